@@ -11,6 +11,13 @@ export async function assertReadable(page: Page): Promise<void> {
     places: nodes.map(({ target, failureSummary }) => `${target.join(' ')}: ${failureSummary}`),
   }))
   assert.deepEqual(found, [])
+  await assertFits(page)
+}
+
+/** Fails if the page is wider than the window. */
+export async function assertFits(page: Page): Promise<void> {
+  // After a resize, the charts follow in the next frame.
+  await page.evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))')
   const spare = await page.evaluate<number>('innerWidth - document.documentElement.scrollWidth')
   assert(spare >= 0, `the page is ${-spare} px wider than its window`)
 }

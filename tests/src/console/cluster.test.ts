@@ -32,7 +32,9 @@ test(
     await assertReadable(page)
     await page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click()
     await follower.server.exit()
-    await page.getByRole('heading', { name: 'All 2 members are healthy.' }).waitFor()
+    await page
+      .getByRole('heading', { name: 'The cluster has an even number of voting members (2).' })
+      .waitFor()
     await page.getByRole('button', { name: 'Add member' }).click()
     await page.getByLabel('Name').fill('new')
     await page.getByLabel('Peer URL').fill('http://127.0.0.1:1')
@@ -76,5 +78,5 @@ test('snapshot download, compaction and defragmentation', { skip }, async (t) =>
   await assert.rejects(etcd.get('/k', { revision: 2 }), { reason: 'compacted' })
   await page.getByRole('button', { name: 'Defragment' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Defragment' }).click()
-  await page.getByText('Defragmentation finished.').waitFor()
+  await page.getByText(/^Defragmented \w+\.$/).waitFor()
 })

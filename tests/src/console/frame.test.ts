@@ -35,7 +35,7 @@ test('the page reports the failure of its member and fails over', { skip: skip |
   opened.expect(/ERR_|WebSocket/)
   await cluster.members[0]!.kill()
   await page.getByText('will lose its quorum if another member fails').waitFor()
-  await page.getByRole('link', { name: 'Keys' }).click()
+  await page.getByRole('link', { name: 'Keys', exact: true }).click()
   await page.getByRole('link', { name: 'Create the first key' }).click()
   await page.getByLabel('Name', { exact: true }).fill('greeting')
   await page.getByRole('button', { name: 'Continue' }).click()
@@ -63,7 +63,7 @@ test('? lists the keyboard shortcuts', { skip }, async (t) => {
   await page.getByRole('dialog', { name: 'Keyboard shortcuts' }).waitFor()
   await assertReadable(page)
   await page.keyboard.press('Escape')
-  await page.getByRole('link', { name: 'Keys' }).click()
+  await page.getByRole('link', { name: 'Keys', exact: true }).click()
   // This text is rendered after the shortcuts have been registered.
   await page.getByText('There are no keys yet.').waitFor()
   await page.keyboard.press('/')

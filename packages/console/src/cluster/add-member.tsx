@@ -9,15 +9,15 @@ import { Command } from '../parts/equivalent-commands.tsx'
 import { commandTarget, request } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { readCluster } from './cluster.ts'
-import type { ClusterFacts } from './health.ts'
+import type { MemberView } from './member-views.ts'
 import { quorumAfter } from './quorum.ts'
 
-export function AddMember({ facts }: { readonly facts: ClusterFacts }): VNode {
+export function AddMember({ members }: { readonly members: readonly MemberView[] }): VNode {
   const [startCommand, setStartCommand] = useState('')
   return (
     <div>
-      <DialogButton text={words.addMember} icon="add">
-        {(onEnd) => <AddMemberDialog facts={facts} onAdded={setStartCommand} onEnd={onEnd} />}
+      <DialogButton text={words.addMember} icon="add" isQuiet>
+        {(onEnd) => <AddMemberDialog members={members} onAdded={setStartCommand} onEnd={onEnd} />}
       </DialogButton>
       {startCommand !== '' && (
         <Dialog title={words.startMember} onEnd={() => setStartCommand('')}>
@@ -33,18 +33,18 @@ export function AddMember({ facts }: { readonly facts: ClusterFacts }): VNode {
 }
 
 interface AddMemberDialogProps {
-  readonly facts: ClusterFacts
+  readonly members: readonly MemberView[]
   readonly onAdded: (command: string) => void
   readonly onEnd: () => void
 }
 
-function AddMemberDialog({ facts, onAdded, onEnd }: AddMemberDialogProps): VNode {
+function AddMemberDialog({ members, onAdded, onEnd }: AddMemberDialogProps): VNode {
   const [name, setName] = useState('')
   const [peerUrl, setPeerUrl] = useState('')
   const [isLearner, setLearner] = useState(true)
   const run = async (): Promise<void> => {
     await request((etcd) => etcd.members.add(peerUrl, { learner: isLearner }))
-    onAdded(commandToStart(name, peerUrl, facts))
+    onAdded(commandToStart(name, peerUrl, members))
     await readCluster()
   }
   return (
@@ -84,13 +84,13 @@ function AddMemberDialog({ facts, onAdded, onEnd }: AddMemberDialogProps): VNode
         />
         {words.asLearner}
       </label>
-      <p>{words.quorum(quorumAfter(facts, { adds: isLearner ? 'learner' : 'voter' }))}</p>
+      <p>{words.quorum(quorumAfter(members, { adds: isLearner ? 'learner' : 'voter' }))}</p>
     </ConfirmDialog>
   )
 }
 
 /** The command line for the new member. By convention, its client port is the peer port minus one. */
-function commandToStart(name: string, peerUrl: string, { members = [] }: ClusterFacts): string {
+function commandToStart(name: string, peerUrl: string, members: readonly MemberView[]): string {
   const others = members
     .filter((member) => member.name !== '')
     .flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))

@@ -1,36 +1,43 @@
 import type { VNode } from 'preact'
 import { RecentChanges } from '../feed/recent-changes.tsx'
 import { words } from '../words/words.ts'
+import { ActivityTables } from './activity-tables.tsx'
+import { ClusterCharts } from './charts/history-charts.tsx'
 import { cluster } from './cluster.ts'
 import { Headline } from './headline.tsx'
 import { MemberList } from './member-list.tsx'
-import { SpaceMeter } from './space-meter.tsx'
+import { StoragePanel } from './space/storage-panel.tsx'
 import { putCommands } from '../commands/key-commands.ts'
 import { EquivalentCommands } from '../parts/equivalent-commands.tsx'
 import { addressOf } from '../route/route.ts'
 import { commandTarget } from '../session/session.ts'
 
-/** The home page: cluster health, members, storage and recent changes. */
+/** The home page: findings, members, storage, the last hour, who causes the load, and recent changes. */
 export function ClusterPage(): VNode {
   const now = cluster.value
+  const isEmpty = now?.members.some(({ facts }) => facts?.keys === 0 && facts.revision === 1)
   return (
     <main class="cluster">
       <Headline />
-      {now?.v2 === 'unprotected' && (
-        <p class="trouble" role="alert">
-          {words.v2.isUnprotected}
-        </p>
-      )}
-      <div class="columns">
-        <div>
-          {now && <MemberList facts={now.facts} />}
-          {now && <SpaceMeter {...now} />}
+      {now && (
+        <div class="dashboard">
+          <section class="block" aria-labelledby="now">
+            <h2 id="now">{words.currentState}</h2>
+            <div class="side">
+              <MemberList members={now.members} />
+              <StoragePanel {...now} />
+            </div>
+          </section>
+          <div class="wide">
+            <ClusterCharts members={now.members} />
+            <ActivityTables />
+          </div>
+          <section class="panel" aria-labelledby="newest">
+            <h3 id="newest">{words.recentChanges}</h3>
+            {isEmpty ? <EmptyStore /> : <RecentChanges />}
+          </section>
         </div>
-        <section class="panel" aria-labelledby="newest">
-          <h2 id="newest">{words.recentChanges}</h2>
-          {now?.keys === 0 && now.facts.status.revision === 1 ? <EmptyStore /> : <RecentChanges />}
-        </section>
-      </div>
+      )}
     </main>
   )
 }

@@ -1,117 +1,98 @@
-/** Polls the state of the cluster while the page is visible. */
+/** Polls the state of the cluster while the page is visible, with the checks of `etcdctl doctor`. */
 import { signal } from '@preact/signals'
-import type { Etcd, Member, Status } from '@etcd-ts/client/web'
+import { type CallOptions, type Client, diagnose, type Etcd } from '@etcd-ts/client/web'
+import type { FetchPage, Finding } from '@etcd-ts/client/web'
+import { route } from '../route/location.ts'
 import { type Connection, ownMember } from '../session/connection.ts'
-import { request } from '../session/session.ts'
-import { type ClusterFacts, idText } from './health.ts'
-import { connectedPeers, type Metrics, parseMetrics, ratesBetween } from './metrics.ts'
-import { readStatuses } from './statuses.ts'
+import { needsUser, request, session } from '../session/session.ts'
+import { type MemberView, memberViewsOf } from './member-views.ts'
+import { isWorthAsking, noteReach } from './reach.ts'
 
 export interface Cluster {
-  readonly facts: ClusterFacts
-  /** Requests per second on the connected member. Undefined until there are two samples. */
-  readonly rates: { readonly reads: number; readonly writes: number } | undefined
-  readonly keys: number | undefined
-  /** How v3 authentication affects the v2 API. Undefined if authentication is disabled or no warning is needed. */
-  readonly v2: 'closed' | 'unprotected' | undefined
+  readonly members: readonly MemberView[]
+  /** What is wrong, the most severe first. */
+  readonly findings: readonly Finding[]
+  /** How v3 authentication affects the v2 API. Empty if it does not, or if that is unknown. */
+  readonly v2: string
 }
 
 /** Undefined until a member has responded. */
 export const cluster = signal<Cluster | undefined>(undefined)
 export const clusterFailure = signal<unknown>(undefined)
 
-const V2_STATES = ['closed', 'unprotected'] as const
-
 const PERIOD_MS = 3_000
-/** The second poll comes sooner, because the rates need two samples. */
-const FIRST_PERIOD_MS = 1_000
+/** On the storage page, the user is waiting for the effect of a step. */
+const GUIDED_PERIOD_MS = 1_000
 const LIMITS = { timeoutMs: 2_500 }
 
 export async function pollCluster(): Promise<void> {
-  for (let pauseMs = FIRST_PERIOD_MS; ; pauseMs = PERIOD_MS) {
+  for (;;) {
     if (!document.hidden) await readCluster()
-    await new Promise((resolve) => setTimeout(resolve, pauseMs))
+    const periodMs = route.peek().page === 'space' ? GUIDED_PERIOD_MS : PERIOD_MS
+    await new Promise((resolve) => setTimeout(resolve, periodMs))
   }
 }
+
+/** The number of reads that have begun, and that of the one on screen. */
+const rounds = { begun: 0, shown: 0 }
 
 /** Polls immediately. Call it after an action that changes the cluster. */
 export async function readCluster(): Promise<void> {
-  try {
-    cluster.value = await request(readNow)
-    clusterFailure.value = undefined
-  } catch (error) {
-    clusterFailure.value = error
-  }
+  const round = ++rounds.begun
+  const [next, failure] = await request(readNow).then(
+    (now) => [now, undefined] as const,
+    (error: unknown) => [cluster.peek(), error] as const,
+  )
+  // Confirming a fault takes seconds, so a later read can end first.
+  if (round < rounds.shown) return
+  rounds.shown = round
+  cluster.value = next
+  clusterFailure.value = failure
 }
 
-/** The previous metrics sample. */
-let last: { readonly endpoint: string; readonly metrics: Metrics; readonly atMs: number } | undefined
+/** The member that served the page. It is asked at the page's URL, which may be that of a reverse proxy. */
+let ownId: bigint | undefined
 
 async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
-  const { endpoint, status } = await readStatus(
-    etcd,
-    last ? [last.endpoint, ...core.endpoints] : core.endpoints,
+  ownId ??= await etcd.maintenance.status(ownMember, LIMITS).then(
+    ({ memberId }) => memberId,
+    () => undefined, // the diagnosis meets the same failure, and may get around it
   )
-  const [members, alarms, metrics] = await Promise.all([
-    readMembers(etcd),
-    // Listing alarms goes through the Raft log, so do it only if the status reports errors.
-    status.errors.length > 0 ? etcd.maintenance.alarms(LIMITS).catch(() => []) : [],
-    readMetrics(endpoint),
-  ])
+  const diagnosis = await diagnose(core, {
+    ...LIMITS,
+    endpointsOf: ({ ID, clientURLs }) => (ID === ownId ? [] : clientURLs.filter(isWorthAsking)),
+    fetchPage: fetchMetrics,
+  })
+  const members = memberViewsOf(diagnosis)
+  const report = members.find(({ facts }) => facts?.report)?.facts?.report
+  const errors = diagnosis.failures.map(({ error }) => error)
+  const denial = report ? undefined : errors.find(needsUser)
+  if (denial !== undefined) throw denial
+  if (!members.some(({ facts }) => facts)) throw errors[0] ?? new Error('no member responded')
+  noteReach(diagnosis)
   // With the members known, the client can fail over if this one goes down.
-  const others = members?.flatMap(({ id, clientUrls }) => (id === status.memberId ? [] : clientUrls)) ?? []
-  if (endpoint === ownMember) core.useEndpoints([ownMember, ...others])
-  let rates = cluster.peek()?.rates
-  if (metrics !== last?.metrics) {
-    const now = { endpoint, metrics, atMs: performance.now() }
-    rates = last?.endpoint === endpoint ? ratesBetween(last, now) : undefined
-    last = now
-  }
-  const quotaBytes = metrics.get('etcd_server_quota_backend_bytes') || undefined
-  const peers = connectedPeers(metrics)
-  const isDown = ({ id }: Member): boolean => peers.get(idText(id)) === false
-  const statuses = new Map([[status.memberId, status]])
-  const facts = { status, statuses, members, alarms, peers, quotaBytes }
-  const v2 = V2_STATES.find((state) => metrics.has(`etcd_ts_v2_api_state{state="${state}"}`))
-  const known = { facts, rates, v2, keys: metrics.get('etcd_debugging_mvcc_keys_total') }
-  // Render the first result now, because the other members may be slow to respond.
-  cluster.value ??= known
-  return { ...known, facts: { ...facts, statuses: await readStatuses(etcd, members ?? [], status, isDown) } }
+  const others = members.flatMap(({ endpoint, clientUrls }) => {
+    return endpoint ?? clientUrls.filter((url) => core.endpoints.includes(url))
+  })
+  if (diagnosis.isListed) core.setEndpoints([...new Set([ownMember, ...others])])
+  return { members, findings: diagnosis.findings, v2: report?.v2State ?? '' }
 }
 
-/** Returns the status of the first endpoint that responds. */
-async function readStatus(
-  etcd: Etcd,
-  endpoints: readonly string[],
-): Promise<{ readonly endpoint: string; readonly status: Status }> {
-  let failure: unknown
-  for (const endpoint of endpoints) {
-    try {
-      return { endpoint, status: await etcd.maintenance.status(endpoint, LIMITS) }
-    } catch (error) {
-      failure ??= error
-    }
-  }
-  throw failure
+/** Members of etcd tell their quota only in their metrics. Their other pages are too costly to probe on each poll. */
+const fetchMetrics: FetchPage = async (endpoint, { path, timeoutMs }) => {
+  if (path !== '/metrics') throw new Error(`the console does not read ${path}`)
+  const url = `${endpoint.replace(/\/$/, '')}${path}`
+  const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) })
+  return { status: response.status, text: await response.text() }
 }
 
-/** Falls back to the last known list, because the request fails without a leader. */
-async function readMembers(etcd: Etcd): Promise<readonly Member[] | undefined> {
-  try {
-    const members = await etcd.members.list(LIMITS)
-    return members.toSorted((a, b) => a.name.localeCompare(b.name))
-  } catch {
-    return cluster.peek()?.facts.members
-  }
-}
-
-/** Empty if a proxy blocks `/metrics`. If the request fails or times out, returns the previous sample. */
-async function readMetrics(endpoint: string): Promise<Metrics> {
-  try {
-    const url = `${endpoint.replace(/\/$/, '')}/metrics`
-    const response = await fetch(url, { signal: AbortSignal.timeout(LIMITS.timeoutMs) })
-    return parseMetrics(response.ok ? await response.text() : '')
-  } catch {
-    return last?.endpoint === endpoint ? last.metrics : new Map()
-  }
+/** Asks each member of etcd-ts that the browser reaches. @returns the responses by member ID, without the failures */
+export async function askMembers<Response>(
+  ask: (client: Client, endpoint: string, options: CallOptions) => Promise<Response>,
+): Promise<ReadonlyMap<bigint, Response>> {
+  const asked = (cluster.peek()?.members ?? []).filter(({ facts }) => facts?.report)
+  const results = await Promise.allSettled(
+    asked.map(async ({ id, endpoint }) => [id, await ask(session.peek().core, endpoint!, LIMITS)] as const),
+  )
+  return new Map(results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])))
 }

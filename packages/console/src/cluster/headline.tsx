@@ -1,59 +1,129 @@
-import type { VNode } from 'preact'
-import type { Alarm } from '@etcd-ts/client/web'
+/** The findings of `etcdctl doctor`, or that there are none. */
+import type { ComponentChildren, VNode } from 'preact'
+import type { Finding } from '@etcd-ts/client/web'
+import { remedyCommand } from '../commands/cluster-commands.ts'
 import { live } from '../feed/live.ts'
+import { Command } from '../parts/equivalent-commands.tsx'
+import { route } from '../route/location.ts'
 import { addressOf } from '../route/route.ts'
-import { cluster, readCluster } from './cluster.ts'
-import { healthSummary } from './health-summary.ts'
-import { disarmCommands } from '../commands/cluster-commands.ts'
-import { DialogButton } from '../parts/dialog-button.tsx'
-import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
-import { commandTarget, request } from '../session/session.ts'
+import { commandTarget } from '../session/session.ts'
 import { words } from '../words/words.ts'
+import { ClearAlarm } from './clear-alarm.tsx'
+import { cluster, clusterFailure } from './cluster.ts'
+import { type FindingText, findingText } from './finding-text.ts'
 
+const tones = { warning: 'warn', critical: 'bad' } as const
+
+/** The most severe finding as the page's title, and the others below it. */
 export function Headline(): VNode {
-  const { tone, title, advice } = healthSummary()
-  const alarms = cluster.value?.facts.alarms ?? []
+  const now = cluster.value
+  if (clusterFailure.value !== undefined) return <Title tone="bad" {...words.health.unreachable} />
+  if (now === undefined) return <Title tone="waiting" title={words.health.connecting} advice="" />
+  const [first, ...others] = now.findings
+  if (first === undefined) return <Title tone="good" {...words.health.healthy(now.members.length)} />
   return (
-    <div class={`headline ${tone}`} role="status">
-      <h1>{title}</h1>
-      <p>{advice}</p>
-      {alarms.length > 0 && live.value?.access.isRoot === true && <ClearAlarm alarms={alarms} />}
+    <>
+      <Title tone={tones[first.severity]} {...findingText(first)}>
+        <Remedies finding={first} />
+      </Title>
+      <Findings findings={others} />
+    </>
+  )
+}
+
+interface TitleProps extends FindingText {
+  readonly tone: 'good' | 'warn' | 'bad' | 'waiting'
+  readonly children?: ComponentChildren
+}
+
+export function Title({ tone, title, advice, children }: TitleProps): VNode {
+  return (
+    <div class={`headline ${tone}`}>
+      <div role="status">
+        <h1>{title}</h1>
+        <p>{advice}</p>
+      </div>
+      {children}
     </div>
   )
 }
 
-/** The health banner on all other pages. Empty while the cluster is healthy. */
-export function HealthBanner(): VNode {
-  const { tone, title } = healthSummary()
+export function Findings({ findings }: { readonly findings: readonly Finding[] }): VNode | null {
+  if (findings.length === 0) return null
   return (
-    <div role="status">
-      {(tone === 'warn' || tone === 'bad') && (
-        <a class={`trouble ${tone}`} href={addressOf({ page: 'cluster' })}>
-          {title}
-        </a>
-      )}
-    </div>
+    <ul class="findings" aria-label={words.findings}>
+      {findings.map((finding) => {
+        const { title, advice } = findingText(finding)
+        return (
+          <li key={finding.kind} class={`panel ${tones[finding.severity]}`}>
+            <h2>{title}</h2>
+            <p>{advice}</p>
+            <Remedies finding={finding} />
+          </li>
+        )
+      })}
+    </ul>
   )
 }
 
-function ClearAlarm({ alarms }: { readonly alarms: readonly Alarm[] }): VNode {
-  const run = async (): Promise<void> => {
-    for (const alarm of alarms) await request((etcd) => etcd.maintenance.disarm(alarm))
-    await readCluster()
+function Remedies({ finding }: { readonly finding: Finding }): VNode {
+  const commands = finding.remedies.map((remedy) => (
+    <div key={`${remedy.endpoint} ${remedy.purpose} ${remedy.args.at(-1)}`}>
+      <span class="aside">{words.remedies[remedy.purpose]}</span>
+      <Command name="etcdctl" text={remedyCommand(commandTarget(), remedy)} />
+    </div>
+  ))
+  if (!isAboutSpace(finding)) {
+    return (
+      <div class="remedies">
+        {commands}
+        {finding.kind === 'corrupt' && live.value?.access.isRoot === true && <ClearAlarm type="corrupt" />}
+      </div>
+    )
   }
   return (
-    <DialogButton text={words.clearAlarm}>
-      {(onEnd) => (
-        <ConfirmDialog
-          title={words.clearAlarm}
-          action={words.clearAlarm}
-          commands={disarmCommands(commandTarget(), alarms)}
-          run={run}
-          onEnd={onEnd}
-        >
-          <p>{words.clearAlarmEffect}</p>
-        </ConfirmDialog>
+    <div class="remedies">
+      <a class="button primary" href={addressOf({ page: 'space' })}>
+        {words.space.freeUp}
+      </a>
+      {commands.length > 0 && (
+        <details class="same-as">
+          <summary>{words.asCommand}</summary>
+          {commands}
+        </details>
       )}
-    </DialogButton>
+    </div>
+  )
+}
+
+function isAboutSpace({ kind }: Finding): boolean {
+  return kind === 'noSpace' || kind === 'fillingUp'
+}
+
+/** Advice that is not urgent enough to follow the user to every page. */
+const QUIET: ReadonlySet<Finding['kind']> = new Set(['evenVoters', 'neverCompacted'])
+
+/** The most severe finding, on all other pages. Empty while the cluster is healthy. */
+export function HealthBanner(): VNode {
+  const isGuided = route.value.page === 'space'
+  const finding = cluster.value?.findings.find(
+    (one) => !QUIET.has(one.kind) && !(isGuided && isAboutSpace(one)),
+  )
+  const link = (tone: string, page: 'cluster' | 'space', text: string): VNode => (
+    <a class={`trouble ${tone}`} href={addressOf({ page })}>
+      {text}
+    </a>
+  )
+  return (
+    <div role="status">
+      {clusterFailure.value === undefined
+        ? finding &&
+          link(
+            tones[finding.severity],
+            isAboutSpace(finding) ? 'space' : 'cluster',
+            findingText(finding).title,
+          )
+        : link('bad', 'cluster', words.health.unreachable.title)}
+    </div>
   )
 }

@@ -1,12 +1,12 @@
 import type { VNode } from 'preact'
-import type { Etcd, Member } from '@etcd-ts/client/web'
+import type { Etcd } from '@etcd-ts/client/web'
 import { moveLeaderCommands, promoteCommands, removeMemberCommands } from '../commands/cluster-commands.ts'
 import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
 import { go } from '../route/location.ts'
 import { commandTarget, request } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { readCluster } from './cluster.ts'
-import { type ClusterFacts, nameOf } from './health.ts'
+import type { MemberView } from './member-views.ts'
 import { quorumAfter } from './quorum.ts'
 
 /** `promote` makes a learner a voter. `lead` transfers leadership to the member. */
@@ -20,12 +20,12 @@ const actions = {
 
 interface MemberActionDialogProps {
   readonly action: MemberAction
-  readonly member: Member
-  readonly facts: ClusterFacts
+  readonly member: MemberView
+  readonly members: readonly MemberView[]
   readonly onEnd: () => void
 }
 
-export function MemberActionDialog({ action, member, facts, onEnd }: MemberActionDialogProps): VNode {
+export function MemberActionDialog({ action, member, members, onEnd }: MemberActionDialogProps): VNode {
   const { id } = member
   const { commands, run } = actions[action]
   const change = action === 'promote' ? { promotes: member } : { removes: member }
@@ -36,7 +36,7 @@ export function MemberActionDialog({ action, member, facts, onEnd }: MemberActio
   }
   return (
     <ConfirmDialog
-      title={`${words.memberActions[action]}: ${nameOf(id, facts.members ?? [])}`}
+      title={`${words.memberActions[action]}: ${member.label}`}
       action={words.memberActions[action]}
       isDestructive={action === 'remove'}
       commands={commands(commandTarget(), id)}
@@ -44,7 +44,7 @@ export function MemberActionDialog({ action, member, facts, onEnd }: MemberActio
       onEnd={onEnd}
     >
       <p>{words.memberActionEffects[action]}</p>
-      {action !== 'lead' && <p>{words.quorum(quorumAfter(facts, change))}</p>}
+      {action !== 'lead' && <p>{words.quorum(quorumAfter(members, change))}</p>}
     </ConfirmDialog>
   )
 }

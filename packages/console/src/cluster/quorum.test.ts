@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Member, Status } from '@etcd-ts/client/web'
+import type { Member } from '@etcd-ts/client/web'
 import { type MemberChange, type Quorum, quorumAfter } from './quorum.ts'
 
 const [a, b, c, learner] = [1n, 2n, 3n, 4n].map((id): Member => ({
@@ -23,16 +23,9 @@ const cases: readonly (readonly [string, MemberChange, readonly bigint[], Quorum
 
 for (const [name, change, away, votes] of cases) {
   test(name, () => {
-    const peers = new Map([2n, 3n, 4n].map((id) => [id.toString(16), !away.includes(id)]))
-    const status = { memberId: 1n, leaderId: 1n } as Status
-    const facts = {
-      members: [a, b, c, learner],
-      status,
-      statuses: new Map(),
-      alarms: [],
-      peers,
-      quotaBytes: undefined,
-    }
-    assert.deepEqual(quorumAfter(facts, change), votes)
+    const members = [a, b, c, learner].map((member) => {
+      return { ...member, state: away.includes(member.id) ? 'down' : 'follower' } as const
+    })
+    assert.deepEqual(quorumAfter(members, change), votes)
   })
 }

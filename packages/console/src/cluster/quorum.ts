@@ -1,5 +1,5 @@
 import type { Member } from '@etcd-ts/client/web'
-import { type ClusterFacts, stateOf } from './health.ts'
+import type { MemberView } from './member-views.ts'
 
 /** Quorum arithmetic: a majority of the voting members must be available. */
 export interface Quorum {
@@ -13,18 +13,21 @@ export type MemberChange =
   { readonly adds: 'voter' | 'learner' } | { readonly removes: Member } | { readonly promotes: Member }
 
 /** The quorum after a membership change. A newly added member counts as unavailable, because it has not started yet. */
-export function quorumAfter(facts: ClusterFacts, change: MemberChange): Quorum {
-  const voting = (facts.members ?? []).filter(({ isLearner }) => !isLearner)
-  const available = new Set(voting.filter((member) => !/^(?:down|notStarted)$/.test(stateOf(member, facts))))
+export function quorumAfter(
+  members: readonly Pick<MemberView, 'id' | 'isLearner' | 'state'>[],
+  change: MemberChange,
+): Quorum {
+  const voting = members.filter(({ isLearner }) => !isLearner)
+  const available = voting.filter(({ state }) => state !== 'down' && state !== 'notStarted')
   let voters = voting.length
-  let reached = available.size
+  let reached = available.length
   if ('adds' in change) voters += change.adds === 'voter' ? 1 : 0
   else if ('promotes' in change) {
     voters++
     reached++
   } else if (!change.removes.isLearner) {
     voters--
-    if (available.has(change.removes)) reached--
+    if (available.some(({ id }) => id === change.removes.id)) reached--
   }
   const needed = Math.floor(voters / 2) + 1
   return { voters, needed, spare: reached - needed }

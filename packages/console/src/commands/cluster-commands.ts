@@ -1,5 +1,5 @@
 import { shellWord } from '@etcd-ts/api'
-import type { Alarm } from '@etcd-ts/client/web'
+import type { Alarm, Remedy } from '@etcd-ts/client/web'
 import { type Commands, curl, etcdctl, type Target } from './command-line.ts'
 
 function memberCommands(target: Target, action: string, path: string, id: bigint): Commands {
@@ -45,8 +45,20 @@ export function compactCommands(target: Target, revision: number): Commands {
   }
 }
 
-export function defragmentCommands(target: Target): Commands {
-  return { etcdctl: etcdctl(target, 'defrag'), curl: curl(target, 'maintenance/defragment', {}) }
+/** One line for each member. A large database takes longer than the default timeout of `etcdctl`. */
+export function defragmentCommands(targets: readonly Target[]): Commands {
+  return {
+    etcdctl: targets.map((target) => etcdctl(target, 'defrag --command-timeout=5m')).join('\n'),
+    curl: targets.map((target) => curl(target, 'maintenance/defragment', {})).join('\n'),
+  }
+}
+
+export function statusCommand(target: Target): string {
+  return etcdctl(target, 'endpoint status --write-out=table')
+}
+
+export function remedyCommand({ user }: Target, { endpoint, args }: Remedy): string {
+  return etcdctl({ member: endpoint.replace(/\/$/, ''), user }, args.join(' '))
 }
 
 const alarmNames = { noSpace: 'NOSPACE', corrupt: 'CORRUPT' } as const

@@ -4,6 +4,7 @@ import { MemberPage } from '../cluster/member-page.tsx'
 import { KeysPage } from '../keys/keys-page.tsx'
 import { ClusterPage } from '../cluster/cluster-page.tsx'
 import { HealthBanner } from '../cluster/headline.tsx'
+import { SpacePage } from '../cluster/space/space-page.tsx'
 import { LeasesPage } from '../leases/leases-page.tsx'
 import { route } from '../route/location.ts'
 import type { Route } from '../route/route.ts'
@@ -28,6 +29,7 @@ export function App(): VNode {
       <Header />
       {place.page !== 'cluster' && <HealthBanner />}
       {place.page === 'cluster' && <ClusterPage />}
+      {place.page === 'space' && <SpacePage />}
       {place.page === 'member' && <MemberPage id={place.id} />}
       {place.page === 'keys' && place.api !== 2 && (
         <KeysPage>

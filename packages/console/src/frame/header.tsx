@@ -9,6 +9,7 @@ import { words } from '../words/words.ts'
 /** Maps each detail page to its navigation tab. */
 const partOf: Partial<Record<Route['page'], Route['page']>> = {
   member: 'cluster',
+  space: 'cluster',
   user: 'users',
   role: 'users',
 }

@@ -6,12 +6,14 @@ export function DialogButton({
   text,
   icon,
   isQuiet = false,
+  isPrimary = false,
   isIconOnly = false,
   children,
 }: {
   readonly text: string
   readonly icon?: IconName
   readonly isQuiet?: boolean
+  readonly isPrimary?: boolean
   /** Use the text only as the tooltip and the accessible name. */
   readonly isIconOnly?: boolean
   /** Renders the dialog. @param onEnd closes it */
@@ -22,7 +24,7 @@ export function DialogButton({
     <>
       <button
         type="button"
-        class={isIconOnly ? 'quiet icon-only' : isQuiet ? 'quiet' : ''}
+        class={isIconOnly ? 'quiet icon-only' : isQuiet ? 'quiet' : isPrimary ? 'primary' : ''}
         {...(isIconOnly && { title: text, 'aria-label': text })}
         onClick={() => setOpen(true)}
       >

@@ -2,6 +2,7 @@
  * Routes live in the URL fragment, so that every view can be linked and the console works under any path prefix:
  *
  *     #/                                      the cluster
+ *     #/space                                 what fills the store, and the steps to free it
  *     #/leases, #/users                       leases, locks and elections; users and roles
  *     #/users/ada, #/roles/app                a user, a role
  *     #/members/8e9e05c52164694d              a member
@@ -40,7 +41,7 @@ export interface NamedRoute {
 }
 
 export interface PlainRoute {
-  readonly page: 'cluster' | 'leases' | 'users'
+  readonly page: 'cluster' | 'space' | 'leases' | 'users'
 }
 
 export type Route = PlainRoute | MemberRoute | NamedRoute | KeysRoute
@@ -64,6 +65,7 @@ export function routeOf(address: string): Route {
   if (member !== undefined) return { page: 'member', id: member }
   const [, kind, name] = /^#\/(user|role)s\/(.+)$/s.exec(path) ?? []
   if (name !== undefined) return { page: kind === 'user' ? 'user' : 'role', name: unescaped(name) }
+  if (path === '#/space') return { page: 'space' }
   if (path === '#/leases') return { page: 'leases' }
   if (path === '#/users') return { page: 'users' }
   if (path !== '#/keys') return { page: 'cluster' }

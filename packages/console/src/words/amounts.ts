@@ -39,3 +39,25 @@ export function ago(seconds: number): string {
   }
   return ''
 }
+
+/** Formats a short duration, such as "2.5 ms" or "1.2 s". The symbols are the same in both languages. */
+export function duration(ms: number): string {
+  return ms < 1000 ? `${rate(ms)} ms` : `${rate(ms / 1000)} s`
+}
+
+const clock = new Intl.DateTimeFormat(language, { timeStyle: 'medium', hourCycle: 'h23' })
+
+export function timeOfDay(unixMs: number): string {
+  return clock.format(unixMs)
+}
+
+const days = new Intl.DateTimeFormat(language, { dateStyle: 'medium' })
+
+export function day(unixMs: number): string {
+  return days.format(unixMs)
+}
+
+/** Rounds down, so that a threshold is never shown before it is reached. */
+export function percent(share: number): string {
+  return `${Math.floor(100 * share)}%`
+}

@@ -17,37 +17,92 @@ export const cluster: typeof english = {
             advice: '这是单成员集群。三个成员的集群可容忍一个成员故障。',
           }
         : { title: `全部 ${count} 个成员运行正常。`, advice: '无需任何操作。' },
-    noLeader: ({ reached, needed, voters }) => ({
+    noLeader: (down, quorum) => ({
       title: '集群没有 Leader，无法写入。',
       advice:
-        reached >= needed
-          ? '正在选举 Leader，需要几秒钟。'
-          : `${voters} 个成员中只能连接到 ${reached} 个，而法定人数为 ${needed}。请启动其他成员。`,
+        down.length === 0
+          ? '各成员都在运行，但未能选出 Leader。请检查各 Peer URL 之间的网络。'
+          : `无法连接 ${members(down)}，而法定人数为${quorum === undefined ? '过半成员' : ` ${quorum}`}。请启动这些成员。`,
+    }),
+    down: (names, spare) => {
+      const tolerance =
+        spare === undefined
+          ? ''
+          : spare > 0
+            ? `，还可容忍 ${spare} 个成员故障`
+            : '，但再有一个成员故障就会失去法定人数'
+      return { title: `无法连接 ${members(names)}。`, advice: `集群仍然可用${tolerance}。请重新启动该成员。` }
+    },
+    partitioned: (names) => ({
+      title: `${members(names)} 与 Leader 失去联系。`,
+      advice: '请检查成员之间的网络、防火墙和 Peer 证书。',
     }),
     corrupt: (names) => ({
       title: `${members(names)} 的数据与其他成员不一致。`,
       advice: '解除告警后，该成员会自动获取正确的数据。如果它或其余所有成员运行的是 etcd，请改为替换该成员。',
     }),
-    full: {
-      title: '已超出存储配额：只能读取和删除。',
-      advice: '请删除不需要的键，压缩历史并进行碎片整理，然后解除告警：etcdctl alarm disarm。',
-    },
-    down: (names, spare) => ({
-      title: `无法连接 ${members(names)}。`,
-      advice:
-        spare > 0
-          ? `集群仍然可用，还可容忍 ${spare} 个成员故障。请重新启动该成员。`
-          : '集群仍然可用，但再有一个成员故障就会失去法定人数。请重新启动该成员。',
-    }),
     notStarted: (names) => ({
       title: `正在等待 ${members(names)} 加入集群。`,
       advice: '该新成员从未启动过。请启动它，或将其移除。',
     }),
-    nearlyFull: (percent) => ({
-      title: `数据库已使用配额的 ${percent}%。`,
-      advice: '达到配额后将无法写入。请删除不需要的键，然后压缩历史并进行碎片整理。',
+    frequentElections: (changes) => ({
+      title: `Leader 在十分钟内切换了 ${changes} 次。`,
+      advice: '每次切换都会使写入暂停。请检查成员或网络是否过载，或调大 --election-timeout。',
+    }),
+    slowDisk: (names, time) => ({
+      title: `${members(names)} 的磁盘过慢。`,
+      advice: `日志每次同步需要 ${time}，写入必须等待同步完成。请为数据目录使用更快的磁盘或独立的磁盘。`,
+    }),
+    clockSkew: (names, time) => ({
+      title: `${members(names)} 的时钟偏差为 ${time}。`,
+      advice: '请同步时钟，例如使用 NTP。令牌和证书的过期时间都以时钟为准。',
+    }),
+    lagging: (names, entries) => ({
+      title: `${members(names)} 落后于集群。`,
+      advice: `还有 ${entries} 条日志尚未应用，该成员上的读取需要等待。请检查 CPU、磁盘和网络。`,
+    }),
+    fillingUp: (names, share) => `${members(names)} 已使用存储配额的 ${share}。`,
+    noSpace: '已超出存储配额：只能读取和删除。',
+    causes: {
+      liveKeys: '空间主要被现有的键占用。请删除不需要的键并压缩历史，或调大 --quota-backend-bytes。',
+      history: '空间主要被历史版本占用。压缩历史即可释放，所有键的当前值都会保留。',
+      freePages: '空间主要被空闲页占用。在碎片整理之前，etcd 成员会将其计入配额。',
+      unknown: '请压缩历史；如果仍然不够，请删除不需要的键。',
+      none: '有响应的成员已有可用空间，但告警尚未解除。',
+    },
+    neverCompacted: (history) => ({
+      title: '历史版本从未压缩过。',
+      advice: `历史版本${history ? `已占用 ${history}，且` : ''}随每次写入增长。请立即压缩，并设置 --auto-compaction-retention。`,
+    }),
+    certificateExpiry: (names, { name, day, hasExpired }) => ({
+      title: hasExpired ? `有证书已于 ${day}过期。` : `有证书将于 ${day}过期。`,
+      advice: `请更新 ${name}，并检查 ${members(names)} 的其他证书。`,
+    }),
+    evenVoters: (voters) => ({
+      title: `集群的投票成员数为偶数（${voters}）。`,
+      advice: `其容错能力与 ${voters - 1} 个成员时相同。${voters > 2 ? '请添加或移除一个成员。' : '请添加第三个成员。'}`,
+    }),
+    openV2: (names) => ({
+      title: `匿名客户端可以访问 ${members(names)} 的 v2 API。`,
+      advice: '认证不保护 v2 API。请以 --enable-v2=false 启动各成员，或启用 v2 认证并删除 guest 角色。',
     }),
   },
+  findings: '诊断结果',
+  remedies: {
+    compact: '清除历史版本：',
+    defragment: '释放空闲页：',
+    disarm: '解除告警：',
+    findLargeKeys: '查看空间占用：',
+    moveLeader: '将 Leader 切换到其他成员：',
+    promote: '提升 Learner：',
+    removeLost: '仅当该成员无法恢复时：',
+    removeVoter: '如需移除一个 Follower：',
+    showLoad: '查看负载：',
+    showStatus: '查看所有成员的状态：',
+  },
+  member: '成员',
+  storageOfFullest: '存储（使用率最高的成员）',
+  fileSize: '磁盘文件',
   members: '成员',
   memberStates: {
     leader: 'Leader',
@@ -58,9 +113,8 @@ export const cluster: typeof english = {
   },
   servesThisPage: '当前成员',
   storage: '存储',
-  usedOfQuota: (used, quota) => `已使用 ${used}，共 ${quota}。`,
+  usedOfQuota: (used, quota) => `${used}，共 ${quota}`,
   storageUsed: (used) => `已使用 ${used}。`,
-  reclaimable: (free) => `其中 ${free} 可通过 etcdctl defrag 释放。`,
   revision: '修订版本',
   writesPerSecond: '每秒写入',
   readsPerSecond: '每秒读取',
@@ -68,6 +122,99 @@ export const cluster: typeof english = {
   recentChanges: '最近变更',
   clearAlarm: '解除告警',
   clearAlarmEffect: '集群将重新接受写入。如果原因仍然存在，告警会再次出现。',
+
+  // ---- charts
+  currentState: '当前状态',
+  lastHour: '最近一小时',
+  charts: {
+    requests: '请求',
+    latency: '延迟',
+    sync: '磁盘同步',
+    size: '数据大小',
+    watchers: '监听器',
+    details: {
+      perSecond: '每秒',
+      p99: '第 99 百分位',
+      slowerP99: '读、写 p99 中的较大值',
+      sync: '预写日志',
+      syncP99: '预写日志，p99',
+      againstQuota: '与配额对比',
+      open: '当前数量',
+    },
+    lines: {
+      all: '全部',
+      reads: '读取',
+      writes: '写入',
+      median: '中位数',
+      used: '已使用',
+      quota: '配额',
+      lagging: '落后',
+    },
+  },
+  lineSummary: (name, latest, peak) => `${name}：最新 ${latest}，最高 ${peak}。`,
+  noHistoryInEtcd: (names) => `${members(names)} 运行的是 etcd，不记录图表和活动数据。`,
+  noFiguresFrom: (names) => `浏览器无法获取 ${members(names)} 的数据。`,
+
+  // ---- activity
+  activity: {
+    title: '实时活动',
+    rootOnly: '这里会显示所有用户的客户端和键，因此仅拥有 root 角色的用户可以查看。',
+    clients: { title: '最繁忙的客户端', none: '最近一分钟没有请求。' },
+    prefixes: { title: '最热的前缀', none: '最近一分钟没有读写。' },
+    watchers: { title: '监听流', none: '没有客户端在监听。' },
+    slow: { title: '慢请求', none: '最近没有慢请求。' },
+    behind: (revisions) => `落后 ${revisions} 个修订版本`,
+    otherKeys: '其他键',
+    columns: {
+      client: '客户端',
+      requests: '每秒请求',
+      lastMinute: '最近一分钟',
+      prefix: '前缀',
+      key: '键',
+      watchers: '监听器',
+      lagging: '落后',
+
+      request: '请求',
+      took: '耗时',
+      when: '时间',
+    },
+  },
+
+  // ---- the way out of a full store
+  space: {
+    freeUp: '释放空间',
+    details: '查看占用',
+    hasRoom: (share) => ({
+      title: '所有成员都有可用空间。',
+      advice: `使用率最高的成员已使用配额的 ${share}，没有空间告警。`,
+    }),
+    unchecked: (names) => ({
+      title: `无法得知 ${members(names)} 的空间使用情况。`,
+      advice: '只要有一个成员写满，整个集群就无法写入。请用下面的命令检查。',
+    }),
+    parts: { live: '现有的键', history: '历史版本', free: '空闲页' },
+    checkYourself: (name) => `浏览器无法获取 ${name} 的数据。请比较它的数据库大小与配额：`,
+    rootOnly: '这里只显示你有权读取的键。第 2 至 4 步请联系拥有 root 角色的用户。',
+    next: '下一步',
+    steps: { delete: '删除不再需要的键', compact: '压缩历史', defragment: '碎片整理', disarm: '解除告警' },
+    deleteHow: '删除的键会成为历史版本，其空间在压缩历史后释放。',
+    largest: '占用最多',
+    browse: '按大小浏览键',
+    compactHow: (history) => `永久清除旧值和已删除的键，可释放${history ? ` ${history}` : '空间'}。`,
+    noHistory: '目前没有历史版本。',
+    neverFragmented: '无需操作：压缩历史释放的空间立即可用。',
+    notFragmented: '无需操作：没有成员因空闲页而空间不足。',
+    fragmented: (names) => `${members(names)} 的空闲页仍计入配额。`,
+    fragmentedLater: (names) => `etcd 会将空闲页计入配额，因此压缩历史后需要整理 ${members(names)}。`,
+    defragmentYourself: (name) => `如果 ${name} 运行的是 etcd，且压缩历史后仍然已满，请运行：`,
+    noAlarm: '没有空间告警。',
+    alarmWaits: (names, clearsItself) =>
+      `${members(names)} 仍然空间不足。所有成员都空出配额的 5% 后，${clearsItself ? '告警会自动解除' : '才能解除告警'}。`,
+    disarmYourself: (names, clearsItself) =>
+      `此页面无法确认 ${members(names)} 是否有可用空间。${clearsItself ? '所有成员都在线且有可用空间后，告警会自动解除。否则，' : ''}请先检查，再运行：`,
+    alarmClears: '所有成员都有可用空间。告警将在几秒钟内自动解除。',
+    alarmStays: '所有成员都有可用空间。此告警不会自动解除。',
+  },
 
   // ---- membership
   addMember: '添加成员',
@@ -102,13 +249,18 @@ export const cluster: typeof english = {
   snapshotSaved: (name) => `快照已保存为 ${name}。`,
   compact: '压缩历史',
   compactTitle: '压缩历史版本？',
-  compactEffect: '该修订版本之前的历史版本将被清除，且无法恢复。键的当前值不受影响。',
+  compactEffect:
+    '该修订版本之前的旧值和已删除的键将被永久清除，无法再读取或恢复；落后于该版本的监听器必须重新开始。键的当前值不受影响。',
   upToRevision: '截至修订版本',
   compacted: (revision) => `已压缩至修订版本 ${revision}。`,
   defragment: '碎片整理',
   defragmentTitle: '对数据库进行碎片整理？',
-  defragmentEffect: '当前成员将重写其数据库以回收磁盘空间，期间仍可处理请求。',
-  defragmented: '碎片整理已完成。',
+  defragmentEffect: (names) =>
+    `${members(names)} 将${names.length > 1 ? '依次' : ''}重写数据库以回收磁盘空间。键和历史版本都不会丢失。`,
+  defragmentBlocks: 'etcd 成员在整理完成之前不处理任何请求。',
+  defragmentSkips: (name) => `浏览器无法连接 ${name}。请在完成后运行：`,
+  defragmenting: (name) => `正在整理 ${name}……`,
+  defragmented: (names) => `${members(names)} 的碎片整理已完成。`,
   changeTypes: { created: '创建', changed: '更新', deleted: '删除' },
   nothingNew: '键的变更会实时显示在这里。',
   pauseUpdates: '暂停刷新',

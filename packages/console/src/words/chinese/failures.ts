@@ -8,7 +8,7 @@ export const failures: typeof english = {
   permissionDenied: '您没有此操作的权限。',
   compacted: '该修订版本已被压缩。',
   futureRevision: '该修订版本尚不存在。',
-  noSpace: '已超出存储配额。请删除不需要的键，然后压缩历史并进行碎片整理。',
+  noSpace: '已超出存储配额。请在“集群”页面释放空间。',
   requestTooLarge: '请求大小超出集群的限制。',
   learnerNotReady: '该 Learner 的日志尚未追上 Leader，请稍后重试。',
   tooManyLearners: 'Learner 数量已达上限。请先提升或移除现有的 Learner。',

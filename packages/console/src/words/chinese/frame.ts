@@ -5,6 +5,7 @@ export const frame: typeof english = {
   pageNames: {
     cluster: '集群',
     member: '集群',
+    space: '存储',
     keys: '键',
     leases: '租约',
     users: '用户',

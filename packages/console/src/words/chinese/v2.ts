@@ -6,8 +6,6 @@ export const v2: typeof english = {
   choose: 'v2 API 使用独立的键空间。请选择一个键。',
   whySignIn: 'v2 API 使用独立的用户体系。请以 v2 用户登录。',
   isClosed: '启用认证后，v2 API 处于关闭状态。如需使用，请以 --enable-v2 启动各成员。',
-  isUnprotected:
-    '认证不保护 v2 API：匿名客户端可以访问其中的键。请以 --enable-v2=false 启动各成员，或启用 v2 认证并删除 guest 角色。',
   isDirectory: '这是一个目录。',
   asDirectory: '创建为目录',
   inDirectory: (_entries, text) => `${text} 个条目`,

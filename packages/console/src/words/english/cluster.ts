@@ -1,4 +1,13 @@
 const members = (names: readonly string[]): string => new Intl.ListFormat('en').format(names)
+const is = (names: readonly string[]): string => (names.length === 1 ? 'is' : 'are')
+const it = (names: readonly string[]): string => (names.length === 1 ? 'it' : 'them')
+
+export interface Certificate {
+  /** Its file, or else its flag. */
+  readonly name: string
+  readonly day: string
+  readonly hasExpired: boolean
+}
 
 export const cluster = {
   // ---- health
@@ -16,43 +25,101 @@ export const cluster = {
             advice: 'This is a single-member cluster. Three members would tolerate one failure.',
           }
         : { title: `All ${count} members are healthy.`, advice: 'No action is needed.' },
-    noLeader: ({ reached, needed, voters }: { reached: number; needed: number; voters: number }) => ({
+    noLeader: (down: readonly string[], quorum: number | undefined) => ({
       title: 'The cluster has no leader and cannot accept writes.',
       advice:
-        reached >= needed
-          ? 'A leader election is in progress. This takes a few seconds.'
-          : `${reached} of ${voters} members are reachable, but a quorum needs ${needed}. Start the others.`,
+        down.length === 0
+          ? 'The members are running, but have not elected a leader. Check the network between their peer URLs.'
+          : `${members(down)} ${is(down)} unreachable, and a quorum needs ${quorum ?? 'most'} members. Start ${it(down)}.`,
+    }),
+    down: (names: readonly string[], spare: number | undefined) => {
+      const tolerance =
+        spare === undefined
+          ? ''
+          : spare > 0
+            ? ` and can tolerate ${spare} more ${spare === 1 ? 'failure' : 'failures'}`
+            : ' but will lose its quorum if another member fails'
+      return {
+        title: `${members(names)} ${is(names)} unreachable.`,
+        advice: `The cluster is still available${tolerance}. Restart ${it(names)}.`,
+      }
+    },
+    partitioned: (names: readonly string[]) => ({
+      title: `${members(names)} ${is(names)} cut off from the leader.`,
+      advice: 'Check the network, the firewall and the peer certificates between the members.',
     }),
     corrupt: (names: readonly string[]) => ({
       title: `Data corruption detected on ${members(names)}.`,
       advice:
         'Its data differs from that of the other members. Clear the alarm, and it fetches the correct data. If it or all the others run etcd, replace it instead.',
     }),
-    full: {
-      title: 'The storage quota is exceeded: only reads and deletes are allowed.',
-      advice: 'Delete unused keys, compact, defragment, and then clear the alarm: etcdctl alarm disarm.',
-    },
-    down: (names: readonly string[], spare: number) => {
-      const [is, it] = names.length === 1 ? ['is', 'it'] : ['are', 'them']
-      const tolerance =
-        spare > 0
-          ? `and can tolerate ${spare} more ${spare === 1 ? 'failure' : 'failures'}`
-          : 'but will lose its quorum if another member fails'
-      return {
-        title: `${members(names)} ${is} unreachable.`,
-        advice: `The cluster is still available ${tolerance}. Restart ${it}.`,
-      }
-    },
     notStarted: (names: readonly string[]) => ({
       title: `Waiting for ${members(names)} to join.`,
       advice: 'This member was added but has never started. Start it or remove it.',
     }),
-    nearlyFull: (percent: number) => ({
-      title: `The database uses ${percent}% of its quota.`,
+    frequentElections: (changes: number) => ({
+      title: `The leader has changed ${changes} times in ten minutes.`,
       advice:
-        'Writes are rejected once the quota is reached. Delete unused keys, then compact and defragment.',
+        'Writes pause at each change. Look for an overloaded member or network, or raise --election-timeout.',
+    }),
+    slowDisk: (names: readonly string[], time: string) => ({
+      title: `The disk is slow on ${members(names)}.`,
+      advice: `A sync of the log takes ${time}, and writes wait for it. Give the data directory a faster disk, or one of its own.`,
+    }),
+    clockSkew: (names: readonly string[], time: string) => ({
+      title: `The clock is off by ${time} on ${members(names)}.`,
+      advice: 'Synchronize the clocks, for example with NTP. Tokens and certificates expire by them.',
+    }),
+    lagging: (names: readonly string[], entries: string) => ({
+      title: `${members(names)} ${is(names)} lagging.`,
+      advice: `${entries} log entries have yet to be applied, and reads there wait for them. Check the CPU, the disk and the network.`,
+    }),
+    fillingUp: (names: readonly string[], share: string) =>
+      `${members(names)} uses ${share} of its storage quota.`,
+    noSpace: 'The storage quota is exceeded: only reads and deletes are allowed.',
+    causes: {
+      liveKeys:
+        'Live keys take most of the space. Delete unused keys and compact, or raise --quota-backend-bytes.',
+      history:
+        'History takes most of the space. A compaction frees it, and keeps the current value of every key.',
+      freePages: 'Free pages take most of the space. A member of etcd counts them until it is defragmented.',
+      unknown: 'Compact the history, and delete unused keys if that is not enough.',
+      none: 'The members that respond have room again, but the alarm is still active.',
+    },
+    neverCompacted: (history: string | undefined) => ({
+      title: 'The history has never been compacted.',
+      advice: `${history ? `It takes ${history}, and` : 'It'} grows with every write. Compact it now, and set --auto-compaction-retention.`,
+    }),
+    certificateExpiry: (names: readonly string[], { name, day, hasExpired }: Certificate) => ({
+      title: hasExpired ? `A certificate expired on ${day}.` : `A certificate expires on ${day}.`,
+      advice: `Renew ${name}, and check the other certificates of ${members(names)}.`,
+    }),
+    evenVoters: (voters: number) => ({
+      title: `The cluster has an even number of voting members (${voters}).`,
+      advice: `It tolerates no more failures than with ${voters - 1}. ${voters > 2 ? 'Add or remove one.' : 'Add a third.'}`,
+    }),
+    openV2: (names: readonly string[]) => ({
+      title: `The v2 API is open to anonymous clients on ${members(names)}.`,
+      advice:
+        'Authentication does not protect it. Start the members with --enable-v2=false, or enable v2 authentication and remove the guest role.',
     }),
   },
+  findings: 'Findings',
+  remedies: {
+    compact: 'Discard the history:',
+    defragment: 'Release the free pages:',
+    disarm: 'Clear the alarm:',
+    findLargeKeys: 'See what is large:',
+    moveLeader: 'Make another member the leader:',
+    promote: 'Promote the learner:',
+    removeLost: 'Only if the member is lost for good:',
+    removeVoter: 'To remove a follower:',
+    showLoad: 'See the load:',
+    showStatus: 'See the status of all members:',
+  },
+  member: 'Member',
+  storageOfFullest: 'Storage, fullest member',
+  fileSize: 'File on disk',
   members: 'Members',
   memberStates: {
     leader: 'Leader',
@@ -63,9 +130,8 @@ export const cluster = {
   },
   servesThisPage: 'serving this page',
   storage: 'Storage',
-  usedOfQuota: (used: string, quota: string) => `${used} of ${quota} used.`,
+  usedOfQuota: (used: string, quota: string) => `${used} of ${quota}`,
   storageUsed: (used: string) => `${used} used.`,
-  reclaimable: (free: string) => `${free} can be reclaimed with etcdctl defrag.`,
   revision: 'Revision',
   writesPerSecond: 'Writes/s',
   readsPerSecond: 'Reads/s',
@@ -74,6 +140,110 @@ export const cluster = {
   clearAlarm: 'Clear alarm',
   clearAlarmEffect:
     'The cluster will accept writes again. If the cause persists, the alarm will be raised again.',
+
+  // ---- charts
+  currentState: 'Now',
+  lastHour: 'Last hour',
+  charts: {
+    requests: 'Requests',
+    latency: 'Latency',
+    sync: 'Disk sync',
+    size: 'Size',
+    watchers: 'Watchers',
+    details: {
+      perSecond: 'per second',
+      p99: '99th percentile',
+      slowerP99: 'p99 of reads or writes, whichever is slower',
+      sync: 'write-ahead log',
+      syncP99: 'write-ahead log, p99',
+      againstQuota: 'against the quota',
+      open: 'open',
+    },
+    lines: {
+      all: 'All',
+      reads: 'Reads',
+      writes: 'Writes',
+      median: 'Median',
+      used: 'Used',
+      quota: 'Quota',
+      lagging: 'Lagging',
+    },
+  },
+  lineSummary: (name: string, latest: string, peak: string) => `${name}: latest ${latest}, highest ${peak}.`,
+  noHistoryInEtcd: (names: readonly string[]) =>
+    `No charts or activity for ${members(names)}: etcd does not record them.`,
+  noFiguresFrom: (names: readonly string[]) => `This browser gets no figures from ${members(names)}.`,
+
+  // ---- activity
+  activity: {
+    title: 'Activity',
+    rootOnly:
+      'Only users with the root role can see this, because it names the clients and keys of all users.',
+    clients: { title: 'Busiest clients', none: 'No requests in the last minute.' },
+    prefixes: { title: 'Hottest prefixes', none: 'No reads or writes in the last minute.' },
+    watchers: { title: 'Watch streams', none: 'No client is watching.' },
+    slow: { title: 'Slow requests', none: 'No recent request was slow.' },
+    behind: (revisions: string) => `${revisions} revisions behind`,
+    otherKeys: 'Other keys',
+    columns: {
+      client: 'Client',
+      requests: 'Requests/s',
+      lastMinute: 'Last minute',
+      prefix: 'Prefix',
+      key: 'Key',
+      watchers: 'Watchers',
+      lagging: 'Lagging',
+
+      request: 'Request',
+      took: 'Duration',
+      when: 'When',
+    },
+  },
+
+  // ---- the way out of a full store
+  space: {
+    freeUp: 'Free up space',
+    details: 'What fills it',
+    hasRoom: (share: string) => ({
+      title: 'Every member has room.',
+      advice: `The fullest uses ${share} of its quota, and no space alarm is active.`,
+    }),
+    unchecked: (names: readonly string[]) => ({
+      title: `The space on ${members(names)} is unknown.`,
+      advice: 'One full member stops the writes of the whole cluster. Check with the command below.',
+    }),
+    parts: { live: 'Live keys', history: 'History', free: 'Free pages' },
+    checkYourself: (name: string) =>
+      `This browser gets no figures from ${name}. Compare its DB size with its quota:`,
+    rootOnly: 'You see only the keys that you may read. Ask a user with the root role for steps 2 to 4.',
+    next: 'Do this next',
+    steps: {
+      delete: 'Delete the keys that you no longer need',
+      compact: 'Compact the history',
+      defragment: 'Defragment',
+      disarm: 'Clear the alarm',
+    },
+    deleteHow: 'Deleted keys become history, so their space is freed by the next step.',
+    largest: 'Largest',
+    browse: 'Browse keys by size',
+    compactHow: (history: string | undefined) =>
+      `This frees ${history ?? 'space'} by discarding old values and deleted keys for good.`,
+    noHistory: 'There is no history at the moment.',
+    neverFragmented: 'Not needed: space that a compaction frees counts at once.',
+    notFragmented: 'Not needed: no member is short of space because of free pages.',
+    fragmented: (names: readonly string[]) =>
+      `Free pages still count against the quota on ${members(names)}.`,
+    fragmentedLater: (names: readonly string[]) =>
+      `Needed on ${members(names)} after the compaction, because etcd counts free pages against the quota.`,
+    defragmentYourself: (name: string) => `If ${name} runs etcd and is still full after the compaction, run:`,
+    noAlarm: 'No space alarm is active.',
+    alarmWaits: (names: readonly string[], clearsItself: boolean) =>
+      `There is no room on ${members(names)} yet. The alarm ${clearsItself ? 'clears itself' : 'can be cleared'} once every member has 5% of its quota free.`,
+    disarmYourself: (names: readonly string[], clearsItself: boolean) =>
+      `This page cannot tell whether there is room on ${members(names)}. ${clearsItself ? 'The alarm clears itself once all members are up and have room. Otherwise, check' : 'Check'} first, then run:`,
+    alarmClears: 'Every member has room. The alarm clears itself in a few seconds.',
+    alarmStays: 'Every member has room. This alarm does not clear itself.',
+  },
 
   // ---- membership
   addMember: 'Add member',
@@ -111,14 +281,19 @@ export const cluster = {
   compact: 'Compact',
   compactTitle: 'Compact the history?',
   compactEffect:
-    'Old versions before this revision are discarded and cannot be restored. Current values are not affected.',
+    'Old values and deleted keys before this revision are lost for good: they can no longer be read or restored, and watchers that are further behind must start over. Current values are not affected.',
   upToRevision: 'Up to revision',
   compacted: (revision: number) => `History compacted up to revision ${revision}.`,
   defragment: 'Defragment',
   defragmentTitle: 'Defragment the database?',
-  defragmentEffect:
-    'The member serving this page rewrites its database to reclaim disk space. It keeps serving requests.',
-  defragmented: 'Defragmentation finished.',
+  defragmentEffect: (names: readonly string[]) =>
+    names.length === 1
+      ? `${members(names)} rewrites its database to reclaim disk space. No keys or history are lost.`
+      : `${members(names)} rewrite their databases to reclaim disk space, one at a time. No keys or history are lost.`,
+  defragmentBlocks: 'A member of etcd serves no requests until it has finished.',
+  defragmentSkips: (name: string) => `This browser cannot reach ${name}. Afterwards, run:`,
+  defragmenting: (name: string) => `Defragmenting ${name}…`,
+  defragmented: (names: readonly string[]) => `Defragmented ${members(names)}.`,
   changeTypes: { created: 'created', changed: 'updated', deleted: 'deleted' },
   nothingNew: 'Changes appear here as they happen.',
   pauseUpdates: 'Pause updates',

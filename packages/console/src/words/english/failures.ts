@@ -7,7 +7,7 @@ export const failures = {
   permissionDenied: 'Permission denied.',
   compacted: 'This revision has been compacted.',
   futureRevision: 'This revision does not exist yet.',
-  noSpace: 'The storage quota is exceeded. Delete unused keys, then compact and defragment.',
+  noSpace: 'The storage quota is exceeded. Free up space on the Cluster page.',
   requestTooLarge: "The request exceeds the cluster's size limit.",
   learnerNotReady: 'The learner has not caught up yet. Try again shortly.',
   tooManyLearners: 'The cluster has the maximum number of learners. Promote or remove one first.',

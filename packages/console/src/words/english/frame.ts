@@ -3,6 +3,7 @@ export const frame = {
   pageNames: {
     cluster: 'Cluster',
     member: 'Cluster',
+    space: 'Storage',
     keys: 'Keys',
     leases: 'Leases',
     users: 'Users',

@@ -5,8 +5,6 @@ export const v2 = {
   whySignIn: 'The v2 API has separate users. Sign in as a v2 user.',
   isClosed:
     'The v2 API is disabled while authentication is enabled. To use it, start the members with --enable-v2.',
-  isUnprotected:
-    'Authentication does not protect the v2 API: anonymous clients can access its keys. Start the members with --enable-v2=false, or enable v2 authentication and remove the guest role.',
   isDirectory: 'This is a directory.',
   asDirectory: 'Create a directory',
   inDirectory: (entries: number, text: string) => (entries === 1 ? '1 entry' : `${text} entries`),

@@ -1,0 +1,51 @@
+import type { Finding, SpaceFigures } from '@etcd-ts/client/web'
+import { count, day, duration, percent, size } from '../words/amounts.ts'
+import { words } from '../words/words.ts'
+import { hasNeverStarted, labelOf } from './member-views.ts'
+
+export interface FindingText {
+  readonly title: string
+  readonly advice: string
+}
+
+export function findingText(finding: Finding): FindingText {
+  const { health: texts } = words
+  const names = finding.members.map(labelOf)
+  switch (finding.kind) {
+    case 'noLeader':
+      return texts.noLeader(names, finding.quorum)
+    case 'unreachable':
+      return finding.members.every(hasNeverStarted)
+        ? texts.notStarted(names)
+        : texts.down(names, finding.spare)
+    case 'partitioned':
+    case 'corrupt':
+    case 'openV2':
+      return texts[finding.kind](names)
+    case 'frequentElections':
+      return texts.frequentElections(finding.leaderChanges)
+    case 'slowDisk':
+      return texts.slowDisk(names, duration(finding.syncMs))
+    case 'clockSkew':
+      return texts.clockSkew(names, duration(Math.abs(finding.aheadMs)))
+    case 'lagging':
+      return texts.lagging(names, count(finding.entries))
+    case 'fillingUp':
+      return { title: texts.fillingUp(names, shareText(finding)), advice: texts.causes[finding.cause] }
+    case 'noSpace':
+      return { title: texts.noSpace, advice: texts.causes[finding.cause] }
+    case 'neverCompacted':
+      return texts.neverCompacted(finding.historyBytes === undefined ? undefined : size(finding.historyBytes))
+    case 'certificateExpiry': {
+      const { flag, file, expiryMs } = finding.certificates[0]!
+      const certificate = { name: file || flag, day: day(expiryMs), hasExpired: expiryMs <= Date.now() }
+      return texts.certificateExpiry(names, certificate)
+    }
+    case 'evenVoters':
+      return texts.evenVoters(finding.voters)
+  }
+}
+
+function shareText({ countedBytes, quotaBytes }: SpaceFigures): string {
+  return percent(countedBytes / quotaBytes)
+}
