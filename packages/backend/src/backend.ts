@@ -160,7 +160,7 @@ export interface Backend extends RowReader {
    * Commits fail somewhat below zero. Deleting rows does not raise it, but a defragmentation does.
    */
   roomBytes(): number
-  /** Returns the bytes of rows that the address space would hold after a defragmentation, whatever their sizes. */
+  /** Returns the bytes of rows that the address space is certain to hold in a new file, whatever their sizes. */
   capacity(): number
   /** Returns the number of written bytes that are not yet durable. */
   pendingBytes(): number

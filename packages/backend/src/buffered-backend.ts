@@ -20,7 +20,7 @@ import { scanMerged } from './merged-scan.ts'
 import { type PendingRow, REMOVED, RowArena, RowBatch } from './row-batch.ts'
 import { ScannedRows, getFrom, rangeOf, readerOf } from './reading.ts'
 import { countMetadata, metadataChange } from './row-bytes.ts'
-import { PACKED_RATIO_MAX, type RowStore, type StoreReplacement } from './row-store.ts'
+import { PAGE_OVERHEAD_MAX, type RowStore, type StoreReplacement } from './row-store.ts'
 import { removeBeginning, removeUnfinished, withoutUnfinished, writeBeginning } from './unfinished-change.ts'
 
 export interface BufferedBackendOptions {
@@ -296,11 +296,11 @@ export class BufferedBackend implements Backend {
   }
 
   roomBytes(): number {
-    return this.capacity() - Math.ceil(this.size() / PACKED_RATIO_MAX) - this.pendingBytes()
+    return this.capacity() - Math.ceil(this.size() / PAGE_OVERHEAD_MAX) - this.pendingBytes()
   }
 
   capacity(): number {
-    return Math.floor((this.#store.sizeMax?.() ?? Infinity) / PACKED_RATIO_MAX)
+    return Math.floor((this.#store.sizeMax?.() ?? Infinity) / PAGE_OVERHEAD_MAX)
   }
 
   pendingBytes(): number {

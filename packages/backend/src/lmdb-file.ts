@@ -49,8 +49,6 @@ const PAGE_BYTES_MAX = 65_536
 /** Slightly larger than the lock file that LMDB would create. */
 const LOCK_BYTES = 16_384
 export const FILE_MODE = 0o600
-/** Upper bound on the ratio of page bytes to row bytes. */
-export const PAGE_OVERHEAD_MAX = 3
 
 export function lockFileOf(path: string): string {
   return `${path}-lock`

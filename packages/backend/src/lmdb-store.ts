@@ -12,7 +12,6 @@ import { capacityOf, chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { RowWriter } from './lmdb-writing.ts'
 import {
-  PAGE_OVERHEAD_MAX,
   checkDataFile,
   lockFileOf,
   removeStrayLocks,
@@ -24,7 +23,7 @@ import {
 import { rewriteRows } from './rewrite-thread.ts'
 import type { RowBatch } from './row-batch.ts'
 import {
-  PACKED_RATIO_MAX,
+  PAGE_OVERHEAD_MAX,
   type PinnedExport,
   type RowStore,
   type StoreReplacement,
@@ -83,7 +82,7 @@ export class LmdbStore implements RowStore {
   constructor(path: string, { isSynced = true, quotaBytes = Infinity }: LmdbStoreOptions = {}) {
     this.#path = path
     this.#isSynced = isSynced
-    this.#wantedBytes = PACKED_RATIO_MAX * quotaBytes
+    this.#wantedBytes = PAGE_OVERHEAD_MAX * quotaBytes
     this.#file = this.#open(path, () => {
       removeTemporaryFiles(path)
       removeStrayLocks(path)

@@ -10,12 +10,13 @@ import { toSent } from './bbolt/messages.ts'
 import type { BboltRow } from './bbolt/reader.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { BackendError } from './error.ts'
-import { PAGE_OVERHEAD_MAX, checkRoom } from './lmdb-file.ts'
+import { checkRoom } from './lmdb-file.ts'
 import { chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { PagedRows } from './lmdb-rows.ts'
 import { lmdbTask, outsideLmdb } from './lmdb-thread.ts'
 import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
+import { PAGE_OVERHEAD_MAX } from './row-store.ts'
 
 /**
  * A transaction is committed and synced at this many rows or bytes, because other syncs on the same disk queue behind

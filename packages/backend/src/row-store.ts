@@ -26,8 +26,11 @@ export interface PinnedExport {
   readonly measured: Promise<BboltExport>
 }
 
-/** The ratio of a packed file to its rows is at most this. It is reached by rows that just exceed half a page, or one page. */
-export const PACKED_RATIO_MAX = 2
+/**
+ * Upper bound on the ratio of page bytes to row bytes, for new rows. Rows of just over a third of a page reach it:
+ * when a third one arrives, LMDB's split leaves the first alone on its page.
+ */
+export const PAGE_OVERHEAD_MAX = 3
 
 /**
  * The durable storage under a `BufferedBackend`: LMDB, or a simulated disk in tests.

@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
-import { writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
 import { describe, test } from 'node:test'
-import { type Backend, importBbolt } from '@etcd-ts/backend'
 import { type RunOptions, type Task, Scheduler, runToCompletion, systemClock } from '@etcd-ts/platform'
 import type { LeaseIndex } from './lease-index.ts'
 import { DamagedRowsError } from './maintenance/restore.ts'
@@ -12,6 +9,7 @@ import {
   TestStore,
   allKeys,
   bytes,
+  carry,
   deleteRequest,
   dump,
   putRequest,
@@ -19,18 +17,6 @@ import {
   refused,
   revisions,
 } from './testing/test-store.ts'
-
-/** Exports a backend and imports it beside another one. @returns the path */
-async function carry(from: Backend, to: TestStore): Promise<string> {
-  const file = await from.exportBbolt()
-  const chunks: Uint8Array[] = []
-  for await (const chunk of file.chunks()) chunks.push(chunk)
-  const source = join(dirname(to.path), 'received')
-  writeFileSync(source, Buffer.concat(chunks))
-  const target = join(dirname(to.path), '5.snap.db')
-  await importBbolt({ source, target })
-  return target
-}
 
 const valueOf = (store: MvccStore, key: string, revision = 0n): string | undefined => {
   const [kv] = store.range(rangeRequest(key, '', { revision })).kvs

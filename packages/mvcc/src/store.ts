@@ -214,9 +214,17 @@ export class MvccStore {
     return this.#rows.index.liveBytes
   }
 
-  /** What the quota counts for older values and deletions: the most that a compaction can free. */
+  /** The `rowBytes` of older values and deletions: the most that a compaction can free. */
   get historyBytes(): number {
     return this.rowBytes - this.liveBytes
+  }
+
+  /**
+   * The part of `rowBytes` that is tombstones of the last finished compaction's own revision. Watchers can still read
+   * them, so only a compaction at a later revision removes them.
+   */
+  get keptTombstoneBytes(): number {
+    return this.#compactions.keptTombstoneBytes
   }
 
   get indexBytes(): number {

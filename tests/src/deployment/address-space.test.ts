@@ -5,7 +5,7 @@ import { truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { promisify } from 'node:util'
-import { Etcd } from '@etcd-ts/client'
+import { Etcd, prefix } from '@etcd-ts/client'
 import {
   ServerProcess,
   freeAfter,
@@ -32,7 +32,7 @@ const limitedServer = (gib: number) => ({ ...ourServer(), command: limited(gib, 
 
 void describe('with little address space', { skip: process.platform !== 'linux' }, () => {
   void test('a member defragments and saves a snapshot, which etcdutl restores and defragments', async (t) => {
-    const server = await ServerProcess.start(t, { program: limitedServer(14) })
+    const server = await ServerProcess.start(t, { program: limitedServer(19) })
     const etcdctl = (...args: string[]): Promise<string> =>
       run([...ourCtlCommand(), '--endpoints', server.endpoint, '--command-timeout=60s', ...args])
     const folder = makeTempDir(t)
@@ -62,6 +62,23 @@ void describe('with little address space', { skip: process.platform !== 'linux' 
       restored.log.tail(1),
       /not enough address space to map .*db: at least \d+ MiB more.*ulimit -v/,
     )
+  })
+
+  void test('a member at the end of its map raises NOSPACE, also under a burst, and can still delete', async (t) => {
+    const server = await ServerProcess.start(t, { program: limitedServer(2.25) })
+    const etcd = new Etcd([server.endpoint])
+    freeAfter(t, () => etcd.close())
+    // Together, the writers' first values are larger than the map.
+    const value = 'v'.repeat(1_000_000)
+    const write = async (writer: number): Promise<never> => {
+      for (let i = 0; ; i++) await etcd.put(`key/${writer}/${i}`, value, { timeoutMs: Infinity })
+    }
+    await Promise.all(Array.from({ length: 160 }, (_, i) => assert.rejects(write(i), { reason: 'noSpace' })))
+    assert.match(server.log.lines.join('\n'), SHORTAGE)
+
+    const { revision } = await etcd.deleteAll(prefix('key/'))
+    await etcd.compact(revision, { physical: true })
+    await server.stop()
   })
 
   void test('a defragmentation without room for its thread fails, and the member continues', async () => {

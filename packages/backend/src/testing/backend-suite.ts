@@ -746,6 +746,45 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         assert.ok(backend.roomBytes() >= roomLeft)
       }))
 
+    void test('metadataBytes equals a recount after commits, lost writes, defragmentations and installations', () =>
+      withBackend(async (first, place) => {
+        const below = seeded(1)
+        let backend = first
+        const check = (when: string): void => {
+          const rows = bucketNames.flatMap((bucket) => (bucket === 'key' ? [] : backend.range(bucket)))
+          const recount = rows.reduce((sum, [key, value]) => sum + 10 + key.length + value.length, 0)
+          assert.equal(backend.metadataBytes(), recount, when)
+        }
+        const write = (): void => {
+          for (let i = 0; i < 200; i++) {
+            const bucket = bucketNames[below(bucketNames.length)]!
+            const key = bytes(`k${below(20)}`)
+            if (below(3) === 0) backend.delete(bucket, key)
+            else backend.put(bucket, key, Buffer.alloc(below(2) * below(5000)))
+            // Several batches then wait for the store, and write the same keys.
+            if (below(60) === 0) backend.commit().catch(() => undefined)
+          }
+        }
+        write()
+        const chunks: Uint8Array[] = []
+        for await (const chunk of (await backend.exportBbolt()).chunks()) chunks.push(chunk)
+        for (const [when, act] of Object.entries({
+          'a commit': () => backend.commit(),
+          'a defragmentation': () => backend.defragment(),
+          'lost writes': async () => {
+            await backend.abandon()
+            backend = place.open(defaults)
+          },
+          'an installation': async () => backend.install(await place.import(Buffer.concat(chunks))),
+          'a later commit': () => backend.commit(),
+        })) {
+          write()
+          await act()
+          check(`after ${when}`)
+        }
+        await backend.close()
+      }))
+
     void test('large values', () =>
       withBackend(async (backend) => {
         const lengths = [0, 1, 2000, 4096, 100_000, 200_000, 1_500_000, 20_000_000]

@@ -1,4 +1,5 @@
 import { ApiError } from '@etcd-ts/api'
+import { rowBytes } from '@etcd-ts/backend'
 import type { Limits, Scheduler, Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { RevisionPins } from '../read/pins.ts'
@@ -21,6 +22,12 @@ const COMMIT_ROWS = 2000
  */
 export const WATCHER_WAIT_MS_MAX = 60_000
 
+/** The tombstones that a compaction keeps at its own revision, and their `rowBytes`. */
+interface KeptTombstones {
+  readonly revision: number
+  bytes: number
+}
+
 export class Compactions {
   readonly #options: MvccStoreOptions
   readonly #scheduler: Scheduler
@@ -40,6 +47,8 @@ export class Compactions {
   revision = -1
   /** The oldest revision that the history still has, or -1. It lags `revision` while a compaction waits for readers. */
   retainedRevision = -1
+  /** @see MvccStore.keptTombstoneBytes */
+  #kept: KeptTombstones = { revision: -1, bytes: 0 }
 
   constructor(options: MvccStoreOptions, scheduler: Scheduler, mutex: Mutex, pins: RevisionPins) {
     this.#options = options
@@ -49,13 +58,14 @@ export class Compactions {
   }
 
   /** Switches to `rows`. @param signal aborts when they are replaced or the store closes */
-  adopt(rows: Rows, { scheduled, finished }: Restored, signal: AbortSignal): void {
+  adopt(rows: Rows, { scheduled, finished, keptBytes }: Restored, signal: AbortSignal): void {
     this.#rows = rows
     this.#signal = signal
     this.revision = Math.max(scheduled, finished)
     this.retainedRevision = this.revision
     this.#scheduled = scheduled
     this.#finished = finished
+    this.#kept = { revision: finished, bytes: keptBytes }
     this.#hashes = []
   }
 
@@ -66,6 +76,10 @@ export class Compactions {
 
   get isDone(): boolean {
     return this.#scheduled <= this.#finished
+  }
+
+  get keptTombstoneBytes(): number {
+    return this.#kept.bytes
   }
 
   /** The hashes of the last ten compactions since the start, oldest first. */
@@ -105,19 +119,21 @@ export class Compactions {
       await rows.index.deletions.written(revision, signal)
       const kept = await this.#run(leftBy(rows.index, revision), signal)
       const hash = new HistoryHash(rows.index, revision, previous, kept)
-      const removedRows = await this.#removeRows(rows, revision, hash, signal)
+      const removal = new RowRemoval(rows, revision, this.#kept, hash, this.#scheduler.limits)
+      await this.#removeRows(rows, removal, signal)
       let indexPauseMs = 0
       await this.#run(compactIndex(rows.index, revision, this.#scheduler.limits), signal, (tookMs) => {
         indexPauseMs = Math.max(indexPauseMs, tookMs)
       })
       signal.throwIfAborted()
       rows.backend.put('meta', FINISHED, revisionKey(revision))
+      this.#kept = removal.kept
       await rows.backend.commit()
       if (rows !== this.#rows) throw signal.reason
       this.#finished = revision
       if (remember) this.#remember({ hash: hash.value, revision, compactRevision: previous })
       const tookMs = clock.monotonicMs() - startedMs
-      this.#options.onCompacted?.({ revision, tookMs, removedRows, indexPauseMs })
+      this.#options.onCompacted?.({ revision, tookMs, removedRows: removal.removedRows, indexPauseMs })
     })
     this.#last = done.catch((error: unknown) => {
       if (error !== signal.reason) this.#options.onFailed(error)
@@ -146,17 +162,16 @@ export class Compactions {
     }
   }
 
-  /** Removes the unreadable rows, with the configured pause after each batch. @returns their number */
-  async #removeRows(rows: Rows, revision: number, hash: HistoryHash, signal: AbortSignal): Promise<number> {
+  /** Removes the unreadable rows, with the configured pause after each batch. */
+  async #removeRows(rows: Rows, removal: RowRemoval, signal: AbortSignal): Promise<void> {
     const options = this.#options
     const { compactionBatchRows = COMPACTION_BATCH_ROWS, compactionPauseMs = COMPACTION_PAUSE_MS } = options
     const batchRows = compactionBatchRows > 0 ? compactionBatchRows : Infinity
-    const removal = new RowRemoval(rows, revision, hash, this.#scheduler.limits)
     let committedRows = 0
     for (let left = batchRows; ;) {
       const rowsMax = Math.min(left, COMMIT_ROWS)
       const hasMore = await this.#run(removal.next(rowsMax), signal, (ms) => options.onCompactionStep?.(ms))
-      if (!hasMore) return removal.removedRows
+      if (!hasMore) return
       const isCommitDue = removal.removedRows - committedRows >= COMMIT_ROWS
       if (isCommitDue) committedRows = removal.removedRows
       const isPauseDue = rowsMax === left && compactionPauseMs > 0
@@ -193,11 +208,16 @@ class RowRemoval {
   readonly #limits: Limits
   readonly #reader = new KeyValueReader()
   #from: Uint8Array = new Uint8Array(0)
+  readonly #keptBefore: KeptTombstones
+  readonly kept: KeptTombstones
   removedRows = 0
 
-  constructor(rows: Rows, revision: number, hash: HistoryHash, limits: Limits) {
+  /** @param keptBefore the previous compaction's, which is reduced as its tombstones are removed */
+  constructor(rows: Rows, revision: number, keptBefore: KeptTombstones, hash: HistoryHash, limits: Limits) {
     this.#rows = rows
     this.#revision = revision
+    this.#keptBefore = keptBefore
+    this.kept = { revision, bytes: 0 }
     this.#hash = hash
     this.#limits = limits
   }
@@ -211,9 +231,12 @@ class RowRemoval {
       this.#hash.add(key, value)
       if (this.#isUnreadable(key, value))
         unreadable.push({ key: new Uint8Array(key), valueLength: value.length })
+      else if (isTombstoneKey(key)) this.kept.bytes += rowBytes(key.length, value.length)
     })
     for (const { key, valueLength } of unreadable) {
       this.#rows.remove(key, valueLength)
+      if (isTombstoneKey(key) && readMain(key) === this.#keptBefore.revision)
+        this.#keptBefore.bytes -= rowBytes(key.length, valueLength)
       if (++this.removedRows % this.#limits.rowsPerStep === 0) yield
     }
     if (next !== undefined) this.#from = next

@@ -17,6 +17,8 @@ export interface Restored {
   readonly finished: number
   /** The `rowBytes` of the bucket `key`. */
   readonly bytes: number
+  /** The part of `bytes` that is tombstones of the revision `finished`. */
+  readonly keptBytes: number
 }
 
 /** The rows of a backend are inconsistent or unreadable, so the store cannot be opened. */
@@ -34,11 +36,11 @@ export function compactionRevision(reader: RowReader, name: Uint8Array): number 
 /** Fills the empty `index` from the rows of a backend. @throws DamagedRowsError */
 export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits): Task<Restored> {
   try {
-    const { newest, bytes } = yield* restoreIndex(reader, index, limits)
     const scheduled = compactionRevision(reader, SCHEDULED)
     const finished = compactionRevision(reader, FINISHED)
+    const { newest, ...sizes } = yield* restoreIndex(reader, index, finished, limits)
     // A compaction may have removed the newest row if it was a tombstone, so the compaction revisions count too.
-    return { revision: Math.max(1, newest, scheduled, finished), scheduled, finished, bytes }
+    return { revision: Math.max(1, newest, scheduled, finished), scheduled, finished, ...sizes }
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause)
     throw new DamagedRowsError(`cannot read the stored keys: ${reason}`, { cause })
@@ -48,23 +50,28 @@ export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits)
 function* restoreIndex(
   rows: RowReader,
   index: KeyIndex,
+  finished: number,
   { rowsPerStep }: Limits,
-): Task<{ newest: number; bytes: number }> {
+): Task<{ newest: number; bytes: number; keptBytes: number }> {
   const reader = new KeyValueReader()
   const row = rows.allRows('key')
   let newest = 0
   let bytes = 0
+  let keptBytes = 0
   try {
     // A large row counts as several rows: it takes longer to read.
     for (let work = 0; row.next();) {
       newest = restoreRow(row, reader, index)
-      bytes += rowBytes(row.valueAt - row.keyAt, row.end - row.valueAt)
+      const keyLength = row.valueAt - row.keyAt
+      const size = rowBytes(keyLength, row.end - row.valueAt)
+      bytes += size
+      if (newest === finished && keyLength === TOMBSTONE_BYTES) keptBytes += size
       work += Math.max(1, (row.end - row.valueAt) / BYTES_PER_ROW)
       if (work < rowsPerStep) continue
       work = 0
       yield
     }
-    return { newest, bytes }
+    return { newest, bytes, keptBytes }
   } finally {
     row.close()
   }

@@ -1,8 +1,10 @@
 /** A test store on a backend in its own directory, and request helpers. */
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
+// oxlint-disable-next-line no-restricted-imports -- LMDB reads the file itself, which bypasses `Disk`
+import { writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { ApiError, type ErrorReason, etcdserverpb } from '@etcd-ts/api'
-import { type Backend, bucketNames, openLmdbBackend } from '@etcd-ts/backend'
+import { type Backend, bucketNames, importBbolt, openLmdbBackend } from '@etcd-ts/backend'
 import { Scheduler, type SchedulerOptions, systemClock } from '@etcd-ts/platform'
 import { type Scope, SeededRandom, freeAfter, makeTempDir } from '@etcd-ts/testkit'
 import type { Pairs } from '../results.ts'
@@ -85,6 +87,18 @@ export class TestStore {
 
 export function openBackend(path: string): Backend {
   return openLmdbBackend({ path, clock: systemClock, onWriteFailed: rethrow })
+}
+
+/** Exports a backend and imports it beside another one. @returns the path */
+export async function carry(from: Backend, to: TestStore): Promise<string> {
+  const file = await from.exportBbolt()
+  const chunks: Uint8Array[] = []
+  for await (const chunk of file.chunks()) chunks.push(chunk)
+  const source = join(dirname(to.path), 'received')
+  writeFileSync(source, Buffer.concat(chunks))
+  const target = join(dirname(to.path), '5.snap.db')
+  await importBbolt({ source, target })
+  return target
 }
 
 export const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1')

@@ -72,7 +72,7 @@ const member = [
     'quota-backend-bytes',
     '0',
     'Member',
-    'Database size at which the NOSPACE alarm is raised and writes are rejected, in bytes; 0 means 2 GiB, negative means no limit.',
+    'Size of the data, history included, at which the NOSPACE alarm is raised and writes are rejected, in bytes; 0 means 2 GiB, negative means no limit.',
   ),
   flag(
     'bool',

@@ -19,11 +19,18 @@ void test('a txn costs its dearer branch, nested ones included', () => {
 
 /** A quota over figures that the test sets. */
 function quotaOf(quotaBackendBytes: number) {
-  const state = { nowMs: 0, rowBytes: 900, reclaimableBytes: 0, addressRoomBytes: Infinity }
+  const state = {
+    nowMs: 0,
+    rowBytes: 900,
+    keptTombstoneBytes: 0,
+    reclaimableBytes: 0,
+    addressRoomBytes: Infinity,
+  }
   const quota = new Quota({
     config: { quotaBackendBytes, backendBatchIntervalMs: 100 },
     clock: { monotonicMs: () => state.nowMs },
     store: state,
+    proposals: { bytes: 50 },
     backend: {
       metadataBytes: () => 100,
       reclaimableBytes: () => state.reclaimableBytes,
@@ -53,16 +60,26 @@ void test('a burst passes the quota for two batch intervals, but no single write
   assert.equal(quota.allows(1), false)
 })
 
+void test('a burst goes on for ten batch intervals while it is within a tenth of the quota', () => {
+  const { quota, state } = quotaOf(2000)
+  assert.equal(quota.allows(1), true)
+  state.rowBytes = 2000
+  state.nowMs = 1000
+  assert.deepEqual([quota.allows(101), quota.allows(99)], [false, true])
+  state.nowMs++
+  assert.equal(quota.allows(1), false)
+})
+
 void test('a negative number means no limit', () => {
   const { quota, state } = quotaOf(-1)
   state.rowBytes = 2 ** 50
   assert.equal(quota.allows(1), true)
 })
 
-void test('the address space limits a larger quota, even in a burst', () => {
+void test('the address space limits a larger quota, even in a burst, and counts pending proposals', () => {
   const { quota, state } = quotaOf(-1)
-  state.addressRoomBytes = 1000
-  assert.deepEqual([quota.allows(999), quota.allows(1000), quota.roomBytes], [true, false, 1000])
+  state.addressRoomBytes = 1050
+  assert.deepEqual([quota.allows(999), quota.allows(1000), quota.roomBytes], [true, false, 1050])
 })
 
 for (const { name, limit, rowBytes, size } of [

@@ -4,6 +4,7 @@ import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Clock } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
+import type { Proposals } from '../raft/proposals.ts'
 
 /** No warning is logged if the backend can hold this much data, even when the quota is larger. */
 const AMPLE_BYTES = 512 * 1024 ** 3
@@ -14,6 +15,8 @@ const RECLAIMABLE_SHARE_MAX = 0.75
  * Here it may for this many, so that as much fits even if this member writes more slowly.
  */
 const BURST_INTERVALS = 2
+/** A burst that has passed the quota only slightly may go on for longer, because a stall could have used up its time. */
+const SLOW_BURST = { intervals: 10, shareMax: 1.1 }
 /** etcd's estimate of the storage overhead per key-value pair. */
 const KEY_VALUE_OVERHEAD_BYTES = 256
 /** etcd's estimate of the size of a lease, in bytes. */
@@ -49,7 +52,8 @@ export function hasOnlyNestedPuts(txn: etcdserverpb.TxnRequest): boolean {
 export interface QuotaParts {
   readonly config: Pick<ServerConfig, 'quotaBackendBytes' | 'backendBatchIntervalMs'>
   readonly clock: Pick<Clock, 'monotonicMs'>
-  readonly store: Pick<MvccStore, 'rowBytes'>
+  readonly store: Pick<MvccStore, 'rowBytes' | 'keptTombstoneBytes'>
+  readonly proposals: Pick<Proposals, 'bytes'>
   readonly backend: Pick<Backend, 'size' | 'reclaimableBytes' | 'metadataBytes' | 'roomBytes' | 'capacity'>
 }
 
@@ -59,25 +63,31 @@ export interface QuotaParts {
  * Members compact at their own pace and may have different quotas, so the quota must never determine the result of an
  * apply. A member that exceeds it raises the NOSPACE alarm instead. The alarm is replicated, and stops writes on every
  * member at the same index.
+ *
+ * @see docs/internals/decisions/0025-quota.md
  */
 export class Quota {
   /** Infinity if the quota is disabled. */
   readonly limitBytes: number
   readonly #parts: QuotaParts
-  readonly #burstMs: number
   /** When a write last fitted below the limit. */
   #fittedMs = -Infinity
 
   constructor(parts: QuotaParts) {
-    const { quotaBackendBytes, backendBatchIntervalMs } = parts.config
+    const { quotaBackendBytes } = parts.config
     this.limitBytes = quotaBackendBytes < 0 ? Infinity : quotaBackendBytes
     this.#parts = parts
-    this.#burstMs = BURST_INTERVALS * backendBatchIntervalMs
   }
 
-  /** What the quota counts, and `dbSizeInUse`: the rows of all buckets, without the unused space in the file. */
+  /**
+   * What the quota counts, and `dbSizeInUse`: the rows of all buckets, without the unused space in the file.
+   *
+   * The tombstones that a compaction has to keep are exempt. Removing them takes a later revision, which a store that
+   * they fill could never reach.
+   */
   get inUseBytes(): number {
-    return this.#parts.store.rowBytes + this.#parts.backend.metadataBytes()
+    const { store, backend } = this.#parts
+    return store.rowBytes - store.keptTombstoneBytes + backend.metadataBytes()
   }
 
   /**
@@ -119,10 +129,14 @@ export class Quota {
   /** Decides on a write of `cost` bytes. It passes if it has no cost, fits, or closely follows one that fitted. */
   allows(cost: number): boolean {
     if (cost <= 0) return true
-    const { backend, clock } = this.#parts
-    if (cost >= this.limitBytes || cost >= backend.roomBytes()) return false
+    const { backend, clock, config, proposals } = this.#parts
+    if (cost >= this.limitBytes) return false
+    // A commit beyond the address space stops the member, so writes that are on their way count too.
+    if (cost + proposals.bytes >= backend.roomBytes()) return false
     const nowMs = clock.monotonicMs()
-    if (this.inUseBytes + cost < this.limitBytes) this.#fittedMs = nowMs
-    return nowMs - this.#fittedMs <= this.#burstMs
+    const bytes = this.inUseBytes + cost
+    if (bytes < this.limitBytes) this.#fittedMs = nowMs
+    const intervals = bytes < SLOW_BURST.shareMax * this.limitBytes ? SLOW_BURST.intervals : BURST_INTERVALS
+    return nowMs - this.#fittedMs <= intervals * config.backendBatchIntervalMs
   }
 }

@@ -45,6 +45,11 @@ export class Proposals {
     return this.#waiting.size
   }
 
+  /** The total size of their entries. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
   requestIds(): number[] {
     return this.#waiting.ids()
   }
