@@ -6,6 +6,8 @@ const SLOW_CONNECT_MS = 300
 const PROBE_MS_MIN = 750
 /** While attempts keep failing, the cause may change. */
 const REPROBE_MS = 3000
+/** The longest election timeout with default flags. */
+const ELECTION_MS = 2000
 
 interface Probe {
   readonly startedMs: number
@@ -31,6 +33,10 @@ export class EndpointMonitor {
 
   constructor(tls: TlsOptions | undefined) {
     this.tls = tls
+  }
+
+  get hasConnection(): boolean {
+    return [...this.#isConnected.values()].includes(true)
   }
 
   onConnection({ endpoint, state }: ConnectionEvent): void {
@@ -61,12 +67,27 @@ export class EndpointMonitor {
           () => abort.abort(),
           Math.max(0, startedMs + PROBE_MS_MIN - performance.now()),
         )
-        const problem = await result.finally(() => clearTimeout(timer))
+        const found = await result.finally(() => clearTimeout(timer))
+        // The command's own connection proves that the host resolves and is reachable.
+        const problem = found && isConnected && abort.signal.aborted ? { kind: 'silent' as const } : found
         // A probe that was cut short by a successful connection has found nothing.
         const hasRecovered = !isConnected && this.#isConnected.get(endpoint)
         return { endpoint, isConnected, problem: hasRecovered ? undefined : problem }
       }),
     )
+  }
+
+  /**
+   * Diagnoses a command that is still running. Once it is connected, it may be merely slow or idle, so only the lack of
+   * a leader counts, and only if that outlasts an election on all connected endpoints.
+   */
+  async diagnoseWait(): Promise<Diagnosis[]> {
+    const found = await this.diagnose(false)
+    if (!found.some(({ isConnected }) => isConnected)) return found
+    if (!found.every(lacksLeader)) return []
+    await new Promise((resolve) => setTimeout(resolve, ELECTION_MS).unref())
+    const later = await this.diagnose(false)
+    return later.every(lacksLeader) ? later : []
   }
 
   #probeOf(endpoint: string): Probe {
@@ -84,4 +105,8 @@ export class EndpointMonitor {
     const probe: Probe = { startedMs: performance.now(), abort, result, isDone: false }
     return probe
   }
+}
+
+function lacksLeader({ problem }: Diagnosis): boolean {
+  return problem?.kind === 'noLeader'
 }

@@ -25,8 +25,9 @@ const ERROR_TEXTS: Readonly<Record<string, ProblemText>> = {
 }
 
 const TOO_SLOW: ProblemText = {
-  cause: 'the cluster is reachable and has a leader, but the request did not finish in time',
-  advice: "Run 'etcdctl doctor', or raise --command-timeout (--dial-timeout for logging in).",
+  cause: 'the request did not finish in time, although the cluster responds and reports a leader',
+  advice:
+    "A member may just have failed: run 'etcdctl doctor', or raise --command-timeout (--dial-timeout for logging in).",
 }
 
 export class Hints {
@@ -62,8 +63,9 @@ export class Hints {
       onRetry: checkSoon,
       onConnection: (event) => {
         monitor.onConnection(event)
-        if (event.state !== 'connected') checkSoon()
-        else if (this.#shown.delete(event.endpoint)) this.#print(`connected to ${event.endpoint}.`)
+        if (!monitor.hasConnection) checkSoon()
+        else if (event.state === 'connected' && this.#shown.delete(event.endpoint))
+          this.#print(`connected to ${event.endpoint}.`)
       },
     }
   }
@@ -78,7 +80,8 @@ export class Hints {
     const reasons = errors.flatMap((each) => (each instanceof ApiError ? [each.reason] : []))
     const isTimeout = reasons.some((reason) => /^(contextDeadlineExceeded|timeout)/.test(reason))
     if (isTimeout || reasons.includes('noLeader') || errors.some(({ name }) => name === 'RpcError')) {
-      const found = await this.#report(errors.some((each) => each instanceof AggregateError))
+      const isEach = errors.some((each) => each instanceof AggregateError)
+      const found = await this.#report((monitor) => monitor.diagnose(isEach))
       const isHealthy = found.every(({ isConnected, problem }) => isConnected && problem === undefined)
       if (isTimeout && found.length > 0 && isHealthy) this.#printText(TOO_SLOW)
     }
@@ -86,19 +89,17 @@ export class Hints {
   }
 
   async #explainWait(): Promise<void> {
-    // A member that is slow to respond may be busy with this very command.
-    await this.#report(false, ({ isConnected, problem }) => isConnected && problem?.kind === 'silent')
+    await this.#report((monitor) => monitor.diagnoseWait())
     this.#isCheckDue = false
   }
 
   /** Prints one line for each new problem, with all the endpoints that have it. */
-  async #report(isEach: boolean, isExcused?: (diagnosis: Diagnosis) => boolean): Promise<Diagnosis[]> {
+  async #report(diagnose: (monitor: EndpointMonitor) => Promise<Diagnosis[]>): Promise<Diagnosis[]> {
     const reports = [...this.#monitors].map(async ([prefix, monitor]) => {
-      const found = await monitor.diagnose(isEach)
+      const found = await diagnose(monitor)
       const groups = new Map<string, { problem: EndpointProblem; endpoints: string[] }>()
-      for (const diagnosis of found) {
-        const { endpoint, problem } = diagnosis
-        if (!problem || problem.kind === this.#shown.get(endpoint) || isExcused?.(diagnosis)) continue
+      for (const { endpoint, problem } of found) {
+        if (!problem || problem.kind === this.#shown.get(endpoint)) continue
         this.#shown.set(endpoint, problem.kind)
         const key = JSON.stringify(problem)
         groups.set(key, { problem, endpoints: [...(groups.get(key)?.endpoints ?? []), endpoint] })

@@ -181,7 +181,9 @@ export class ClientCall extends MessageStream implements CallStream {
 
   onReset(code: number, byPeer: boolean): void {
     const refused = byPeer && code === ErrorCode.RefusedStream
-    this.#end(resetStatus(code), MetadataList.empty, refused)
+    // A Go server cancels the stream at the call's deadline, which may be before the timer here has fired.
+    const isTimeout = code === ErrorCode.Cancel && performance.now() >= this.deadlineAtMs
+    this.#end(isTimeout ? DEADLINE_EXCEEDED : resetStatus(code), MetadataList.empty, refused)
   }
 
   onConnectionLost(): void {
