@@ -89,6 +89,8 @@ test('values are decoded, and heartbeats are set apart', { skip }, async (t) => 
   await value.getByText('0a 1c 3c 69').waitFor()
   await show(page, `keys?key=/message&revision=${revision}`)
   await page.locator('.cm-deletedChunk').getByText('4: 1').waitFor()
+  await page.getByRole('button', { name: 'Hex' }).click()
+  await value.getByText('0a 1c 3c 69').first().waitFor()
   await show(page, 'keys?key=/registry/example.com/widgets/default/blue')
   await page.getByRole('definition').getByText('Widget').waitFor()
   await show(page, 'keys?key=/registry/secrets/default/token')

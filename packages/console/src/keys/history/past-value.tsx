@@ -69,7 +69,13 @@ function PastEntry({
   const others = { nothing: undefined, before: before?.value, now: isNow ? undefined : now?.value }
   const other = others[diffBase]
   const shownOther = useUnpacked(other)?.content ?? other
-  const { format, text, original } = useMemo(() => textsOf(key, shown, shownOther), [key, shown, shownOther])
+  const fields = useMemo(() => fieldTexts(shown, shownOther), [shown, shownOther])
+  const [isHex, setHex] = useState(false)
+  const { format, text, original } = useMemo(() => {
+    if (fields && !isHex) return fields
+    const format = fields ? 'hex' : formatOf(key, shown)
+    return { format, text: linesOf(format, shown), original: shownOther && linesOf(format, shownOther) }
+  }, [key, shown, shownOther, fields, isHex])
   const restore = async (): Promise<void> => {
     if (now === undefined) return
     try {
@@ -94,6 +100,11 @@ function PastEntry({
           {others.before && <option value="before">{words.diffBase.before}</option>}
           {others.now && <option value="now">{words.diffBase.now}</option>}
         </select>
+        {fields && (
+          <button type="button" aria-pressed={isHex} onClick={() => setHex(!isHex)}>
+            {words.formats.hex}
+          </button>
+        )}
         {!isNow && now !== undefined && mayWrite(key) && (
           <button type="button" class="primary" onClick={() => void restore().catch(notifyError)}>
             {words.restore}
@@ -106,17 +117,14 @@ function PastEntry({
   )
 }
 
-/** Writes two versions in the same format. Protobuf is compared field by field, unless that would leave some out. */
-function textsOf(
-  key: string,
+/** Two versions of a protobuf message as trees. @returns undefined for other values, or if a tree is incomplete */
+function fieldTexts(
   value: Uint8Array,
   other: Uint8Array | undefined,
-): Pick<EditorOptions, 'format' | 'text' | 'original'> {
+): Pick<EditorOptions, 'format' | 'text' | 'original'> | undefined {
   const [tree, otherTree] = [decoded(value), other && decoded(other)]
-  if (tree?.isLikely && !tree.isCut && (other === undefined || otherTree?.isCut === false))
-    return { format: 'yaml', text: tree.text, original: otherTree?.text }
-  const format = formatOf(key, value)
-  return { format, text: linesOf(format, value), original: other && linesOf(format, other) }
+  if (!tree?.isLikely || tree.isCut || (other !== undefined && otherTree?.isCut !== false)) return undefined
+  return { format: 'yaml', text: tree.text, original: otherTree?.text }
 }
 
 /** Indents single-line JSON, because a line diff would otherwise mark the whole value as changed. */
