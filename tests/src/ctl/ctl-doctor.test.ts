@@ -15,7 +15,7 @@ import {
   type ServerProgram,
   type TlsFiles,
   clockStepsEnvironment,
-  etcdReleases,
+  count,
   eventually,
   findEtcd,
   freeAfter,
@@ -118,8 +118,8 @@ function connect(scope: Scope, endpoints: readonly string[]): Client {
 async function write({ kv }: Client, share: number, to: 'one' | 'many'): Promise<void> {
   const value = Buffer.alloc(QUOTA_BYTES / 100)
   try {
-    for (let count = 0; count < share * 100; count++)
-      await kv.put({ key: Buffer.from(to === 'one' ? '/one' : `/many/${count}`), value })
+    for (let index = 0; index < share * 100; index++)
+      await kv.put({ key: Buffer.from(to === 'one' ? '/one' : `/many/${index}`), value })
   } catch (error) {
     assert.match(String(error), /database space exceeded/)
   }
@@ -255,7 +255,7 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
 
     const slow = cluster.leader!
     const sync = async (): Promise<void> => {
-      for (let count = 0; count < 3; count++) await client.kv.put({ key: Buffer.from('k') })
+      for (let index = 0; index < 3; index++) await client.kv.put({ key: Buffer.from('k') })
     }
     slow.slowDisk(150)
     await operator.pastes(await operator.finds([`slowDisk ${slow.name}`], sync), ['moveLeader'])
@@ -265,7 +265,7 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
   })
 
   void test('authentication, the v2 API and a lost quorum', async (t) => {
-    const cluster = await startCluster({ bcryptCost: 4 })
+    const cluster = await startCluster({ bcryptCost: 4, heartbeatInterval: 100, electionTimeout: 2000 })
     freeAfter(t, () => cluster.close())
     const [url = ''] = cluster.endpoints
     const client = connect(t, [url])
@@ -346,7 +346,8 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     assert.deepEqual(flags.slice(3).sort(), ['cert', 'cert-file', 'peer-cert-file'])
   })
 
-  for (const release of etcdReleases) {
+  // The oldest and the newest release, and with `ETCD_TS_SCALE` those in between.
+  for (const release of (['3.4', '3.7', '3.5', '3.6'] as const).slice(0, count({ ci: 2, local: 2 }))) {
     const program = findEtcd(release)?.server
     void test(`etcd ${release}`, { skip: skipWithout(program, `etcd ${release}`) ?? false }, async (t) => {
       const hasV2 = release < '3.6'

@@ -149,7 +149,9 @@ class Examination {
     const newest = highest(all, ({ report }) => report?.appliedIndex ?? -1)
     const list = newest?.report?.members ?? (this.#listed instanceof Error ? undefined : this.#listed)
     const cluster: ClusterFacts = {
-      members: (list ?? membersSeenBy(all)).map((member) => this.#examined(member)),
+      members: (list ?? membersSeenBy(all))
+        .map((member) => this.#examined(member))
+        .sort((a, b) => a.name.localeCompare(b.name)),
       isListed: list !== undefined,
       clientCertificates: this.#options.clientCertificates ?? [],
       nowMs: wallMs(),

@@ -22,7 +22,7 @@ export interface ExaminedMember {
 
 /** What findings are derived from. */
 export interface ClusterFacts {
-  /** All members that are known. */
+  /** All members that are known, sorted by name. */
   readonly members: readonly ExaminedMember[]
   /** Whether the member list could be read. If not, `members` is derived from the connections between members. */
   readonly isListed: boolean

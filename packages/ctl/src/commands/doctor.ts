@@ -70,8 +70,11 @@ function ownCertificates({ flags }: Invocation, { tls }: Session): CertificateFa
   })
 }
 
-/** What could not be checked, and why. Endpoints that failed alike share a line. */
-async function gapsOf({ failures, skipped }: Diagnosis, { tls }: Session): Promise<string[]> {
+/** What could not be checked, and why. Members with the same gaps share a line. */
+async function gapsOf(
+  { failures, skipped, members, isListed }: Diagnosis,
+  { tls }: Session,
+): Promise<string[]> {
   const causes = await Promise.all(
     failures.map(async ({ endpoint, error, hasResponded }) => {
       const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
@@ -85,7 +88,9 @@ async function gapsOf({ failures, skipped }: Diagnosis, { tls }: Session): Promi
     check: CHECKS[kind] ?? kind,
     names: namesOf(members),
   }))
+  const unpublished = isListed ? members.filter(({ endpoint }) => endpoint === undefined) : []
   return [
+    ...(unpublished.length > 0 ? [`${namesOf(unpublished)}: no client URL has been advertised yet.`] : []),
     ...grouped(causes.map(({ endpoint, text }) => [text, endpoint])).map(([text, endpoints]) =>
       text.includes(endpoints) ? text : `${endpoints}: ${text}`,
     ),
