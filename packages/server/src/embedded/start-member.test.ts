@@ -29,6 +29,17 @@ void test('a member without options serves clients with and without a socket, an
   assert.throws(() => member.client(), /the member is closed/)
 })
 
+void test('a member closes while peers ask for its version', async (t) => {
+  for (let round = 0; round < 5; round++) {
+    const member = await start(t)
+    const [self] = await member.client().members.list()
+    const ask = async (): Promise<unknown> => (await fetch(`${self?.peerUrls[0]}/version`)).text()
+    const askUntilClosed = (): Promise<void> => ask().then(askUntilClosed, nothing)
+    await ask()
+    await Promise.all([askUntilClosed(), askUntilClosed(), askUntilClosed(), member.close()])
+  }
+})
+
 void test('a data directory outlives its member, and is locked by one member at a time', async (t) => {
   const dataDir = join(makeTempDir(t), 'data')
   const first = await start(t, { dataDir })
