@@ -15,6 +15,7 @@ import {
 import { ourCtlCommand, ourServer, repositoryRoot, reservePort } from '@etcd-ts/testkit'
 import { QUICK_PASSWORDS, addUser, enableAuth, signIn } from '../auth/users.ts'
 import { oracle, skipWithoutOracle } from '../common/oracle.ts'
+import { startGrpcProxy } from '../common/proxies.ts'
 import { inTerminal, skipWithoutTerminal } from './in-terminal.ts'
 import { runTool, runWell } from './run-tool.ts'
 
@@ -95,6 +96,12 @@ void test('top attributes requests to their clients, by every route', async (t) 
         ({ writes, syncs }) => writes.p99Ms! > 0 && syncs.perSecond > 0,
       ),
     )
+  })
+
+  await t.test('through a gRPC proxy, which lists itself as the only member', async (inner) => {
+    const proxy = await startGrpcProxy(inner, [server], [`--advertise-client-url=${endpoint}`])
+    const viaProxy = top.map((word) => word.replace(endpoint, proxy))
+    assert.match(await runWell(viaProxy, '--user=root:root'), /HOTTEST PREFIXES/)
   })
 
   const root = await connect('root')

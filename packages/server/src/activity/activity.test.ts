@@ -28,7 +28,7 @@ function assertNear(actual: number | undefined, expected: number): void {
 
 void test('the sample stays small however many requests there are', () => {
   const sampler = new Sampler()
-  for (const samplesMax of [1000, 120]) {
+  for (const samplesMax of [1000, 200]) {
     let samples = 0
     let weights = 0
     for (let i = 0; i < 1_000_000; i++) {
@@ -40,6 +40,18 @@ void test('the sample stays small however many requests there are', () => {
     assertNear(weights, 1_000_000)
     sampler.nextSecond()
   }
+})
+
+void test('a quiet second after a burst is counted', () => {
+  const sampler = new Sampler()
+  let weights = 0
+  for (let round = 0; round < 10; round++) {
+    for (let i = 0; i < 20_000; i++) sampler.next()
+    sampler.nextSecond()
+    for (let i = 0; i < 50; i++) weights += sampler.next()
+    sampler.nextSecond()
+  }
+  assertNear(weights, 500)
 })
 
 void test('a busy client and a hot prefix stand out among countless others', () => {
@@ -54,7 +66,7 @@ void test('a busy client and a hot prefix stand out among countless others', () 
   assert.deepEqual([clients.length, clients[0]?.client?.address, clients[0]?.method], [64, '10.0.0.1', 'Put'])
   assertNear(clients[0]?.requests, 50_000)
   const prefixes = prefixesOf(activity)
-  assert.ok(prefixes.size <= 33)
+  assert.deepEqual([...prefixes.keys()].sort(), ['', '/users/'])
   assertNear(prefixes.get('/users/'), 50_000)
   assertNear(
     [...prefixes.values()].reduce((sum, count) => sum + count),

@@ -11,6 +11,8 @@ export const RECENT_SECONDS = 10
 const SECONDS_KEPT = 60
 const CLIENTS_MAX = 64
 const PREFIXES_MAX = 32
+/** Below this, one of countless cold prefixes would be listed as hot only because it was in the sample. */
+const PREFIX_SHARE_MIN = 0.01
 
 /** The sampled requests of one second. */
 class Second {
@@ -132,7 +134,7 @@ export class Activity {
         else counts.add(prefix, 0, 0, total)
       }
     }
-    counts.fold(PREFIXES_MAX)
+    counts.fold(PREFIXES_MAX, PREFIX_SHARE_MIN)
     return Array.from(counts.entries, ([prefix, { reads, writes, total }]) => {
       return { prefix: Buffer.from(prefix, 'latin1'), reads, writes, requestsLastMinute: total }
     })

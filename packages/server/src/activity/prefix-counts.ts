@@ -44,8 +44,10 @@ export class PrefixCounts {
   /**
    * Leaves at most `sizeMax` entries besides the empty prefix. Rare prefixes are added to their parents, so that
    * `/users/` shows as hot when each request is for another `/users/ID/`.
+   *
+   * @param shareMin if there are too many entries, none is kept that has a smaller share of the requests
    */
-  fold(sizeMax: number): void {
+  fold(sizeMax: number, shareMin = 0): void {
     const { entries } = this
     if (entries.size <= sizeMax) return
     let recent = 0
@@ -71,7 +73,8 @@ export class PrefixCounts {
     const ranked = Array.from(entries.keys(), (prefix) => ({ prefix, share: shareOf(prefix) }))
       .filter(({ prefix }) => prefix !== '')
       .sort((a, b) => b.share - a.share)
-    for (const { prefix } of ranked.slice(sizeMax)) this.#move(prefix, '')
+    for (const [rank, { prefix, share }] of ranked.entries())
+      if (rank >= sizeMax || share < shareMin) this.#move(prefix, '')
   }
 
   #move(from: string, to: string): void {

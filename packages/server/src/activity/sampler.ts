@@ -1,9 +1,11 @@
 /** After this many samples in a second, the mean distance between samples doubles. */
 const SAMPLES_PER_STRIDE = 64
+/** The mean distance is at most this part of the second's requests so far, or a quiet second after a burst is missed. */
+const STRIDE_SHARE_MAX = 1 / 8
 
 /**
  * Picks the requests to look at, which bounds both the cost of the samples and the memory for them. It takes all of up
- * to 64 requests per second, about 100 per second of a steady load, and 700 of a sudden 100,000.
+ * to 64 requests per second, about 150 per second of a steady load, and 700 of a sudden 100,000.
  */
 export class Sampler {
   #taken = 0
@@ -30,7 +32,9 @@ export class Sampler {
   #take(): number {
     const weight = this.#gap
     this.#seen += weight
-    const stride = this.#firstStride << Math.floor(++this.#taken / SAMPLES_PER_STRIDE)
+    let stride = Math.ceil(this.#seen * STRIDE_SHARE_MAX)
+    if (stride >= this.#firstStride)
+      stride = this.#firstStride << Math.floor(++this.#taken / SAMPLES_PER_STRIDE)
     this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) | 0
     this.#left = this.#gap = 1 + ((this.#seed >>> 8) % (2 * stride - 1))
     return weight

@@ -44,7 +44,8 @@ export class Survey {
     const given = this.#client.endpoints.map((endpoint) => this.#ask(endpoint))
     const headStart = Promise.race([Promise.all(given), sleep(HEAD_START_MS)])
     const listing = this.#client.cluster.memberList({}, { timeoutMs: this.#timeoutMs }).then(
-      ({ members }) => void (this.#members = members),
+      // A gRPC proxy lists itself, without an ID. Only the given endpoints are asked then.
+      ({ members }) => void (this.#members = members.filter(({ ID }) => ID !== 0n)),
       () => undefined, // The rows of the endpoints show why.
     )
     await (this.#members.length === 0 ? listing : Promise.race([listing, headStart]))
