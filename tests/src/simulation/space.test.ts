@@ -67,7 +67,8 @@ class SpaceCluster extends SimCluster {
   }
 
   async fill(): Promise<void> {
-    while ((await this.put(10_000)) === '') await this.pass(CHECK_MS)
+    // Slowly, because a burst would pass the quota.
+    while ((await this.put(10_000)) === '') await this.pass(1100)
     await this.until('an alarm', () => this.hasAlarm && this.isOne())
   }
 
