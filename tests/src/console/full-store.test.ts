@@ -39,7 +39,7 @@ test(
     const { page } = await openConsole(t, { url })
     await page.locator('.space.good [role=meter]').waitFor()
     for (let index = 0; index < 33; index++) await etcd.put(`/logs/${index}`, VALUE)
-    await page.getByRole('heading', { name: 'uses 82% of its storage quota.' }).waitFor()
+    await page.getByRole('heading', { name: 'The database uses 82% of its quota.' }).waitFor()
     await page.locator('.space.warn [role=meter]').waitFor()
     await fill(etcd, (index) => `/logs/more-${index}`)
     await page.getByRole('heading', { name: 'The storage quota is exceeded' }).waitFor()

@@ -63,12 +63,12 @@ test(
     const load = Promise.all(others.map((url, index) => runController(t, url, index, stop.signal)))
     await sleep(LOAD_MS)
     const home = '.cluster:has(canvas):has(.change):has(.data)'
-    await take('cluster', home, { width: 1500, height: 1000 }).finally(() => stop.abort())
+    await take('cluster', home, { width: 1500, height: 992 }).finally(() => stop.abort())
     await load
 
     const report = 'x'.repeat(QUOTA_BYTES / 100)
     for (let i = 0; (await etcd.maintenance.alarms()).length === 0; i++)
       await etcd.put(`/reports/${i % 12}`, report).catch(() => undefined) // the last one exceeds the quota
-    await take('space', '.steps:has(.data) [aria-current]', { path: '#/space', width: 1280, height: 860 })
+    await take('space', '.steps:has(.data) [aria-current]', { path: '#/space', width: 1280, height: 900 })
   },
 )

@@ -4,6 +4,7 @@ import { live } from '../feed/live.ts'
 import { PlainText } from '../parts/plain-text.tsx'
 import { Polled } from '../parts/polled.ts'
 import { addressOf } from '../route/route.ts'
+import { session } from '../session/session.ts'
 import { ago, count, duration, rate } from '../words/amounts.ts'
 import { words } from '../words/words.ts'
 import { askMembers } from './cluster.ts'
@@ -19,7 +20,8 @@ const responses = new Polled(
 
 /** The tables of `etcdctl top`. @param memberId limits them to one member */
 export function ActivityTables({ memberId }: { readonly memberId?: bigint }): VNode {
-  const isRoot = live.value?.access.isRoot
+  // Permissions cannot be read without a quorum. An anonymous user gets this far only if authentication is disabled.
+  const isRoot = session.value.user === undefined || live.value?.access.isRoot
   return (
     <section class="block" aria-labelledby="activity">
       <h2 id="activity">{words.activity.title}</h2>

@@ -1,4 +1,4 @@
-import type { Finding, SpaceFigures } from '@etcd-ts/client/web'
+import type { Finding } from '@etcd-ts/client/web'
 import { count, day, duration, percent, size } from '../words/amounts.ts'
 import { words } from '../words/words.ts'
 import { hasNeverStarted, labelOf } from './member-views.ts'
@@ -31,7 +31,10 @@ export function findingText(finding: Finding): FindingText {
     case 'lagging':
       return texts.lagging(names, count(finding.entries))
     case 'fillingUp':
-      return { title: texts.fillingUp(names, shareText(finding)), advice: texts.causes[finding.cause] }
+      return {
+        title: texts.fillingUp(percent(finding.countedBytes / finding.quotaBytes)),
+        advice: texts.causes[finding.cause],
+      }
     case 'noSpace':
       return { title: texts.noSpace, advice: texts.causes[finding.cause] }
     case 'neverCompacted':
@@ -44,8 +47,4 @@ export function findingText(finding: Finding): FindingText {
     case 'evenVoters':
       return texts.evenVoters(finding.voters)
   }
-}
-
-function shareText({ countedBytes, quotaBytes }: SpaceFigures): string {
-  return percent(countedBytes / quotaBytes)
 }

@@ -60,7 +60,6 @@ export function MemberCharts({ member }: { readonly member: MemberView }): VNode
       lines: lines(
         [names.reads, ({ reads }) => reads.perSecond],
         [names.writes, ({ writes }) => writes.perSecond],
-        [names.all, (load) => load.requestsPerSecond],
       ),
     },
     {
@@ -101,8 +100,10 @@ interface ChartsProps {
 function Charts({ charts, missing }: ChartsProps): VNode {
   return (
     <section class="block" aria-labelledby="last-hour">
-      <h2 id="last-hour">{words.lastHour}</h2>
-      <NoFigures members={missing} />
+      <header>
+        <h2 id="last-hour">{words.lastHour}</h2>
+        <NoFigures members={missing} />
+      </header>
       <div class="charts">
         {charts.map((chart) => (
           <Chart key={chart.title} {...chart} />

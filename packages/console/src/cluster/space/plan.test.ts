@@ -10,9 +10,14 @@ function member(facts?: Partial<MemberFacts>): MemberView {
   return { name: 'm', peerUrls: [], facts: facts && { quotaBytes: 100, ...facts } } as unknown as MemberView
 }
 
-function ours(liveBytes: number, historyBytes: number): MemberView {
+function ours(liveBytes: number, historyBytes: number, compactRevision = 0): MemberView {
   const inUseBytes = liveBytes + historyBytes
-  const report = etcdts.ReportResponse.create({ inUseBytes, historyBytes })
+  const report = etcdts.ReportResponse.create({
+    header: { revision: 9 },
+    inUseBytes,
+    historyBytes,
+    compactRevision,
+  })
   return member({ report, inUseBytes, countedBytes: inUseBytes })
 }
 
@@ -26,6 +31,7 @@ for (const [name, members, findings, next] of [
   ['a store with room needs nothing', [ours(10, 60)], [], undefined],
   ['live keys have to be deleted', [ours(99, 1)], alarm, 'delete'],
   ['history has to be compacted', [ours(50, 50)], alarm, 'compact'],
+  ['a revision is not compacted twice', [ours(50, 50, 9)], alarm, 'delete'],
   ['the compaction comes before the defragmentation', [ours(10, 70), etcd(85, 15)], alarm, 'compact'],
   ['one member of etcd keeps the store full', [ours(10, 0), etcd(12, 88)], alarm, 'defragment'],
   ['live keys fill etcd sooner', [ours(70, 0), etcd(99, 1)], alarm, 'delete'],

@@ -20,6 +20,8 @@ export interface SpacePlan {
   readonly fragmented: readonly KnownMember[]
   /** The same on all members. Undefined if none that responds runs etcd-ts. */
   readonly data: { readonly liveBytes: number; readonly historyBytes: number } | undefined
+  /** False if the store is compacted up to its current revision, which keeps the deletions of that revision. */
+  readonly canCompact: boolean
   readonly alarm: 'none' | 'clearsItself' | 'stays'
   /** Undefined if all known members have room, and there is no alarm. */
   readonly next: Step | undefined
@@ -47,17 +49,19 @@ export function planOf(members: readonly MemberView[], findings: readonly Findin
     liveBytes: report.inUseBytes - report.historyBytes,
     historyBytes: report.historyBytes,
   }
+  const canCompact =
+    !report || (report.historyBytes > 0 && report.compactRevision !== report.header?.revision)
   const noSpace = findings.find((finding) => finding.kind === 'noSpace')
   const alarm = noSpace === undefined ? 'none' : noSpace.clearsItself ? 'clearsItself' : 'stays'
   const nextStep = (): Step | undefined => {
     const fullest = crowded[0]?.facts
     if (fullest === undefined) return alarm === 'none' ? undefined : 'disarm'
     if (shareOf(fullest, data?.liveBytes ?? 0) > 1 - ROOM_SHARE) return 'delete'
-    if (shareOf(fullest, data?.historyBytes ?? 0) >= ROOM_SHARE) return 'compact'
+    if (canCompact && shareOf(fullest, data?.historyBytes ?? 0) >= ROOM_SHARE) return 'compact'
     if (fragmented.length > 0) return 'defragment'
     return alarm !== 'none' && full.length === 0 ? 'disarm' : 'delete'
   }
-  return { known, unknown, full, fragmented, data, alarm, next: nextStep() }
+  return { known, unknown, full, fragmented, data, canCompact, alarm, next: nextStep() }
 }
 
 /** The share of a member's quota that `bytes` take; 0 if it has none. */

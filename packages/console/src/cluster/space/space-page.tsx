@@ -65,12 +65,19 @@ function Members({ known, unknown, data }: SpacePlan): VNode {
         ))}
       <SpaceLegend known={known} data={data} />
       {unknown.map((member) => (
-        <div key={member.label}>
-          <p>{words.space.checkYourself(member.label)}</p>
-          <Command name="etcdctl" text={statusCommand(targetOf(member))} />
-        </div>
+        <Unknown key={member.label} member={member} />
       ))}
     </section>
+  )
+}
+
+function Unknown({ member }: { readonly member: MemberView }): VNode {
+  if (member.state === 'down') return <p>{words.space.isDown(member.label)}</p>
+  return (
+    <div>
+      <p>{words.space.checkYourself(member.label)}</p>
+      <Command name="etcdctl" text={statusCommand(targetOf(member))} />
+    </div>
   )
 }
 
@@ -96,7 +103,7 @@ function DeleteStep({ plan }: Pick<StepProps, 'plan'>): VNode {
 
 function CompactStep({ plan, isRoot }: StepProps): VNode {
   const historyBytes = plan.data?.historyBytes
-  const isClear = historyBytes === 0
+  const isClear = !plan.canCompact
   return (
     <StepPanel step="compact" plan={plan}>
       <p>

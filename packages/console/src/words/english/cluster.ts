@@ -74,8 +74,7 @@ export const cluster = {
       title: `${members(names)} ${is(names)} lagging.`,
       advice: `${entries} log entries have yet to be applied, and reads there wait for them. Check the CPU, the disk and the network.`,
     }),
-    fillingUp: (names: readonly string[], share: string) =>
-      `${members(names)} uses ${share} of its storage quota.`,
+    fillingUp: (share: string) => `The database uses ${share} of its quota.`,
     noSpace: 'The storage quota is exceeded: only reads and deletes are allowed.',
     causes: {
       liveKeys:
@@ -210,9 +209,10 @@ export const cluster = {
     }),
     unchecked: (names: readonly string[]) => ({
       title: `The space on ${members(names)} is unknown.`,
-      advice: 'One full member stops the writes of the whole cluster. Check with the command below.',
+      advice: 'One full member stops the writes of the whole cluster. ',
     }),
     parts: { live: 'Live keys', history: 'History', free: 'Free pages' },
+    isDown: (name: string) => `${name} is down, so its size is unknown. Start it or remove it.`,
     checkYourself: (name: string) =>
       `This browser gets no figures from ${name}. Compare its DB size with its quota:`,
     rootOnly: 'You see only the keys that you may read. Ask a user with the root role for steps 2 to 4.',
@@ -228,7 +228,7 @@ export const cluster = {
     browse: 'Browse keys by size',
     compactHow: (history: string | undefined) =>
       `This frees ${history ?? 'space'} by discarding old values and deleted keys for good.`,
-    noHistory: 'There is no history at the moment.',
+    noHistory: 'There is nothing to compact at the moment.',
     neverFragmented: 'Not needed: space that a compaction frees counts at once.',
     notFragmented: 'Not needed: no member is short of space because of free pages.',
     fragmented: (names: readonly string[]) =>
