@@ -181,7 +181,7 @@ test(
     server.flags = [...server.flags, '--enable-v2']
     await server.restart()
     await page.goto(`${server.clientUrl}/ui/#/`)
-    await page.getByRole('alert').getByText('Authentication does not protect the v2 API').waitFor()
+    await page.getByRole('heading', { name: 'The v2 API is open to anonymous clients' }).waitFor()
     await assertReadable(page)
   },
 )
