@@ -301,7 +301,7 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     await write(client, 0.15, 'one')
     await operator.pastes(await operator.finds(['neverCompacted']), ['compact'])
 
-    await write(client, 1.5, 'one')
+    await write(client, Infinity, 'one')
     const full = await operator.finds(['noSpace m1'])
     assert.deepEqual([causeOf(full), full.findings[0]?.['clearsItself']], ['history', true])
     await operator.pastes(full, ['compact'])
