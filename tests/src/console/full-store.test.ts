@@ -53,6 +53,11 @@ test(
     await page.getByText('History takes most of the space.').waitFor()
     await confirm(nextStep(page, 'Compact the history'), 'Compact')
     await page.getByRole('heading', { name: 'Every member has room.' }).waitFor()
+    // The tombstones that the compaction keeps do not count, so they are no part of the size either.
+    await page
+      .getByRole('region', { name: 'Members' })
+      .getByText(/History\s*0 bytes/)
+      .waitFor()
     await etcd.put('/logs/0', VALUE)
     assert.equal((await etcd.get('/config/color'))?.value, 'green')
   },

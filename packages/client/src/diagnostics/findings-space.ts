@@ -41,8 +41,8 @@ function spaceFinding(view: ClusterView, alarms: readonly etcdts.ReportedAlarm[]
   const figures: SpaceFigures = {
     countedBytes: facts.countedBytes,
     quotaBytes: facts.quotaBytes ?? Infinity,
-    historyBytes: historyBytesOf(view),
-    cause: causeOf(facts, historyBytesOf(view)),
+    historyBytes: reportOf(view)?.historyBytes,
+    cause: causeOf(facts, reportOf(view)),
   }
   const remedies = spaceRemedies(view, figures)
   if (alarms.length > 0) {
@@ -61,16 +61,17 @@ function shareOf(bytes: number, { quotaBytes = Infinity }: MemberFacts): number 
 }
 
 /** All members hold the same history, so in a mixed cluster a member of etcd-ts speaks for those of etcd. */
-function historyBytesOf({ working, responding }: ClusterView): number | undefined {
-  return [...working, ...responding].find(({ facts }) => facts.report)?.facts.report?.historyBytes
+function reportOf({ working, responding }: ClusterView): etcdts.ReportResponse | undefined {
+  return [...working, ...responding].find(({ facts }) => facts.report)?.facts.report
 }
 
-function causeOf(facts: MemberFacts, historyBytes: number | undefined): SpaceFigures['cause'] {
+function causeOf(facts: MemberFacts, report: etcdts.ReportResponse | undefined): SpaceFigures['cause'] {
   const { countedBytes, inUseBytes } = facts
   if (shareOf(countedBytes, facts) < FILLING_UP_SHARE) return 'none'
   if (inUseBytes < countedBytes / 2) return 'freePages'
-  if (historyBytes === undefined) return 'unknown'
-  return historyBytes > inUseBytes / 2 ? 'history' : 'liveKeys'
+  if (report === undefined) return 'unknown'
+  // Both figures are the report's, because etcd may need twice the space for the same rows.
+  return report.historyBytes > report.inUseBytes / 2 ? 'history' : 'liveKeys'
 }
 
 function spaceRemedies(view: ClusterView, { cause, historyBytes, quotaBytes }: SpaceFigures): Remedy[] {
@@ -100,7 +101,7 @@ function compact(view: ClusterView): Remedy[] {
 function neverCompacted(view: ClusterView, facts: MemberFacts): Finding[] {
   const { compactRevision, revision, keys = revision, inUseBytes, quotaBytes = Infinity } = facts
   if (compactRevision !== 0 || view.responding.some(({ facts }) => facts.report?.hasAutoCompaction)) return []
-  const historyBytes = historyBytesOf(view)
+  const historyBytes = reportOf(view)?.historyBytes
   // For etcd, assume that all revisions are of the same size.
   const bytes = historyBytes ?? inUseBytes * (1 - keys / revision)
   const limitBytes = Number.isFinite(quotaBytes) ? quotaBytes : DEFAULT_QUOTA_BYTES

@@ -39,6 +39,24 @@ test('Kubernetes leases and keys with high versions are heartbeats at first sigh
   assert.deepEqual(linesOf(log), ['9 in /old/', '5 in /registry/leases/kube-node-lease/'])
 })
 
+test('the edit of an old key and a rollout are no heartbeats, until the updates go on', () => {
+  const log = new ChangeLog()
+  const pod = event('/pods/web')
+  log.add(
+    [...round('/registry/leases/', 5), event('/config', 500), event(pod.key, 1, 'created'), pod, pod, pod],
+    0,
+  )
+  const lines = [
+    'changed /pods/web ×3',
+    'created /pods/web ×1',
+    'changed /config ×1',
+    '5 in /registry/leases/',
+  ]
+  assert.deepEqual(linesOf(log), lines)
+  for (let i = 0; i < 7; i++) log.add([pod], 0)
+  assert.deepEqual(linesOf(log), [...lines.slice(2), '1 in /pods/'])
+})
+
 test('keys that are updated rarely are no heartbeats', () => {
   const log = new ChangeLog()
   for (const hour of [0, 1, 2]) log.add(round('/config/', 5), hour * 3_600_000)

@@ -26,7 +26,9 @@ export interface Digest {
 /** Twice the number of nodes in the largest Kubernetes cluster. */
 const KEPT_MAX = 10_000
 const PAUSE_MS = 120_000
-/** A key is a heartbeat after this many updates in a row, or at once if its version shows that it had many. */
+/** A key is a heartbeat after this many updates in a row. */
+const TIMES_SURE = 10
+/** Signs of a heartbeat. One alone may as well be a rollout, or the edit of an old key. */
 const TIMES_MIN = 3
 const VERSION_MIN = 100
 const KUBERNETES_LEASE = /^\/registry\/(?:master)?leases\//
@@ -68,11 +70,11 @@ export class ChangeLog {
   /** All changes, with the heartbeats set apart. The creation of such a key is left out. */
   digest(nowMs: number): Digest {
     const all = this.newest()
-    const beating = all.filter((change) => isHeartbeat(change, nowMs))
+    const beating = heartbeatsAmong(all, nowMs)
     if (beating.length <= UNGROUPED_MAX) return { changes: all, heartbeats: [] }
     const folders = new Map<string, Heartbeats>()
     for (const change of beating) {
-      const folder = change.key.slice(0, change.key.lastIndexOf('/') + 1)
+      const folder = folderOf(change)
       const { keys = 0, latest = change } = folders.get(folder) ?? {}
       folders.set(folder, { folder, keys: keys + 1, latest })
     }
@@ -85,7 +87,20 @@ export class ChangeLog {
   }
 }
 
-function isHeartbeat({ type, key, version, times, seenMs }: Change, nowMs: number): boolean {
-  if (type !== 'changed' || nowMs - seenMs >= PAUSE_MS) return false
-  return times >= TIMES_MIN || version >= VERSION_MIN || KUBERNETES_LEASE.test(key)
+function heartbeatsAmong(changes: readonly Change[], nowMs: number): Change[] {
+  const updates = changes.filter(({ type, seenMs }) => type === 'changed' && nowMs - seenMs < PAUSE_MS)
+  const signsOf = ({ times, version }: Change): number =>
+    Number(times >= TIMES_MIN) + Number(version >= VERSION_MIN)
+  const suspects = new Map<string, number>()
+  for (const folder of updates.filter(signsOf).map(folderOf))
+    suspects.set(folder, (suspects.get(folder) ?? 0) + 1)
+  return updates.filter((change) => {
+    if (change.times >= TIMES_SURE || KUBERNETES_LEASE.test(change.key)) return true
+    const isInCrowd = (suspects.get(folderOf(change)) ?? 0) > UNGROUPED_MAX
+    return signsOf(change) >= (isInCrowd ? 1 : 2)
+  })
+}
+
+function folderOf({ key }: Change): string {
+  return key.slice(0, key.lastIndexOf('/') + 1)
 }

@@ -7,6 +7,9 @@ import { useEntry } from '../keys/value/entry.ts'
 import { ShortText } from '../parts/short-text.tsx'
 import { words } from '../words/words.ts'
 
+/** The page has up to a hundred registrations, and services may rewrite theirs all the time. */
+const PAUSE_MS = 15_000
+
 /** The client that last granted or renewed a lease. */
 export function LeaseClient({ client }: { readonly client: LeaseHolder | undefined }): VNode | null {
   if (client === undefined) return null
@@ -21,7 +24,7 @@ export function LeaseClient({ client }: { readonly client: LeaseHolder | undefin
 
 /** The value of a lease's only key, which is how services and Kubernetes API servers register themselves. */
 export function Registration({ name }: { readonly name: string }): VNode | null {
-  const reading = useEntry(name, undefined)
+  const reading = useEntry(name, undefined, PAUSE_MS)
   const value = reading.is === 'read' ? reading.entry.value : undefined
   if (value === undefined) return null
   const address = apiServerOf(name, value)

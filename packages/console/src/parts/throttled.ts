@@ -7,7 +7,7 @@ const PAUSE_MS = 250
  * @param read must report its own errors
  * @returns a function that requests a read, which starts immediately if the throttle is idle
  */
-export function throttled(read: () => Promise<void>): () => void {
+export function throttled(read: () => Promise<void>, pauseMs = PAUSE_MS): () => void {
   let isRequested = false
   let isBusy = false
   const run = async (): Promise<void> => {
@@ -15,7 +15,7 @@ export function throttled(read: () => Promise<void>): () => void {
     while (isRequested) {
       isRequested = false
       await read()
-      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
+      await new Promise((resolve) => setTimeout(resolve, pauseMs))
     }
     isBusy = false
   }

@@ -58,7 +58,7 @@ function report(parts: ReportParts): etcdts.ReportResponse {
     timeMs: Math.round(clock.wallMs()),
     quotaBytes: quota.limitBytes > Number.MAX_SAFE_INTEGER ? 0 : quota.limitBytes,
     inUseBytes: quota.inUseBytes,
-    historyBytes: store.historyBytes,
+    historyBytes: store.historyBytes - store.keptTombstoneBytes,
     fileBytes: quota.fileBytes,
     keys: store.keyCount,
     compactRevision: Math.max(0, store.compactedRevision),

@@ -9,7 +9,7 @@ const REPEAT_MS = 10 * 60_000
 
 export interface SpaceWarningsParts {
   readonly quota: Pick<Quota, 'limitBytes' | 'inUseBytes'>
-  readonly store: Pick<MvccStore, 'revision' | 'liveBytes' | 'historyBytes'>
+  readonly store: Pick<MvccStore, 'revision' | 'liveBytes' | 'historyBytes' | 'keptTombstoneBytes'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly logger: Logger
 }
@@ -38,7 +38,8 @@ export class SpaceWarnings {
 
   #warn(percent: number): void {
     const { quota, store, logger } = this.#parts
-    const { liveBytes, historyBytes, revision } = store
+    const { liveBytes, revision } = store
+    const historyBytes = store.historyBytes - store.keptTombstoneBytes
     const isHistory = historyBytes > liveBytes
     const cause = isHistory ? 'history' : 'live keys'
     logger.warn(`the database has reached ${percent}% of its quota, mostly with ${cause}`, {

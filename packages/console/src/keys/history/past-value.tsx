@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
+import { compareBytes } from '@etcd-ts/api'
 import { ConflictError, type Entry } from '@etcd-ts/client/web'
 import { getCommands } from '../../commands/key-commands.ts'
 import { mayWrite } from '../../feed/live.ts'
@@ -124,6 +125,9 @@ function fieldTexts(
 ): Pick<EditorOptions, 'format' | 'text' | 'original'> | undefined {
   const [tree, otherTree] = [decoded(value), other && decoded(other)]
   if (!tree?.isLikely || tree.isCut || (other !== undefined && otherTree?.isCut !== false)) return undefined
+  // A tree shortens long fields, and must not make different values look the same.
+  if (other !== undefined && tree.text === otherTree?.text && compareBytes(value, other) !== 0)
+    return undefined
   return { format: 'yaml', text: tree.text, original: otherTree?.text }
 }
 

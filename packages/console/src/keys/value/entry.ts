@@ -16,19 +16,26 @@ export function readEntry(key: string, revision?: number): Promise<Found> {
   return request((etcd) => etcd.at('', bytes).get(key, { revision }))
 }
 
-/** Reads a key. Without `revision`, reads it again whenever it changes. */
-export function useEntry(key: string, revision: number | undefined): Reading {
+/**
+ * Reads a key. Without `revision`, reads it again whenever it changes while the page is visible.
+ *
+ * @param pauseMs the least time between two reads
+ */
+export function useEntry(key: string, revision: number | undefined, pauseMs?: number): Reading {
   const [reading, setReading] = useState<Reading & { readonly key?: string }>({ is: 'reading' })
   const feed = live.value?.feed
   useEffect(() => {
     let isStale = false
     const read = throttled(async () => {
+      if (document.hidden)
+        await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }))
+      if (isStale) return
       const next = await readEntry(key, revision).then(
         (entry) => ({ is: 'read', entry }) as const,
         (error: unknown) => ({ is: 'failed', error }) as const,
       )
       if (!isStale) setReading({ ...next, key })
-    })
+    }, pauseMs)
     read()
     const stop =
       revision === undefined &&
@@ -37,7 +44,7 @@ export function useEntry(key: string, revision: number | undefined): Reading {
       isStale = true
       if (stop) stop()
     }
-  }, [key, revision, feed])
+  }, [key, revision, feed, pauseMs])
   // Do not show the previous key's result while this one is loading.
   return reading.key === key ? reading : { is: 'reading' }
 }
