@@ -196,14 +196,28 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     const put = (): Promise<unknown> => client.kv.put({ key: Buffer.from('k') })
     const busy = new AbortController()
     const writing = (async () => {
-      while (!busy.signal.aborted) await put()
+      // Ten thousand revisions would be a finding.
+      for (let puts = 0; puts < 9000 && !busy.signal.aborted; puts++) await put()
     })()
     await operator.isHealthy().finally(() => busy.abort())
     await writing
 
     // As from a browser that reaches only one member.
     const { verdict, members } = await diagnose(client, { endpointsOf: () => [], timeoutMs: WAIT_MS })
-    assert.deepEqual([verdict, members.filter(({ facts }) => facts).length], ['healthy', 1])
+    assert.deepEqual([verdict, members.filter(({ facts }) => facts).length], ['unknown', 1])
+
+    // The advertised URLs lead to another cluster.
+    const other = await ServerProcess.start(t, { flags: CALM })
+    const astray = await diagnose(connect(t, [other.endpoint]), {
+      endpointsOf: () => [m1.endpoint],
+      timeoutMs: WAIT_MS,
+    })
+    assert.deepEqual([astray.verdict, astray.members.length, astray.failures], ['healthy', 1, []])
+    const misled = await diagnose(client, { endpointsOf: () => [other.endpoint], timeoutMs: WAIT_MS })
+    assert.deepEqual(
+      [misled.members.length, misled.failures.map(({ error }) => error.message)],
+      [3, ['it is a member of another cluster']],
+    )
 
     cluster.delay(m1, m2, 4000)
     await operator.finds(['lagging m2'], put)
@@ -261,7 +275,7 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     await operator.pastes(await operator.finds([`slowDisk ${slow.name}`], sync), ['moveLeader'])
     assert.notEqual(cluster.leader, slow)
     slow.slowDisk(0)
-    await operator.pastes(await operator.finds(['frequentElections'], sync), ['showLoad'])
+    await operator.pastes(await operator.finds(['frequentElections']), ['showLoad'])
   })
 
   void test('authentication, the v2 API and a lost quorum', async (t) => {
@@ -334,6 +348,14 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
       /^WARNING: The store is filling up: m1 uses [^]* etcdctl --user=root compaction \d+ /,
     )
     assert.doesNotMatch(stdout, /secret/)
+  })
+
+  void test('many small revisions under the default quota', async (t) => {
+    const { endpoint } = await ServerProcess.start(t, { flags: CALM })
+    const { kv } = connect(t, [endpoint])
+    for (let round = 0; round < 101; round++)
+      await Promise.all(Array.from({ length: 100 }, () => kv.put({ key: Buffer.from('k') })))
+    await new Operator([`--endpoints=${endpoint}`]).finds(['neverCompacted'])
   })
 
   void test('certificates', async (t) => {

@@ -18,8 +18,8 @@ export interface DiagnoseOptions {
   /** Reads `/metrics` and the like from members that give no report. Default: only their status is used. */
   readonly fetchPage?: FetchPage
   /**
-   * Times the disks of members that give no report. That adds a few entries to the log, and needs `fetchPage`.
-   * Default: false.
+   * Times the disks that were slow when last used, and with `fetchPage` those of members that give no report. That
+   * adds a few entries to the log. Default: false.
    */
   readonly probesDisks?: boolean
   /** The client's own certificates, to be checked too. Default: none. */
@@ -29,8 +29,8 @@ export interface DiagnoseOptions {
 /** The result of `diagnose`. */
 export interface Diagnosis extends ClusterFacts {
   /**
-   * The highest severity. `unknown`: no member responded; or nothing was found, but the member list could not be read
-   * or one of the client's own endpoints led to no member.
+   * The highest severity. `unknown`: no member responded; or nothing was found, but the member list could not be read,
+   * a member did not respond, or one of the client's own endpoints led to no member.
    */
   readonly verdict: 'healthy' | 'warning' | 'critical' | 'unknown'
   /** What is wrong, critical findings first. */
@@ -66,9 +66,11 @@ export async function diagnose(client: TransportClient, options: DiagnoseOptions
   const examination = new Examination(client, options)
   let diagnosis = await examination.look()
   const untilMs = examination.begunMs + CONFIRMATION_MS
-  for (let isLast = false; !isLast;) {
-    const needsSyncs = options.probesDisks === true && lacksSyncs(diagnosis)
-    if (!needsSyncs && !diagnosis.findings.some(({ kind }) => PASSING.has(kind))) break
+  // The others responded before a silent member timed out. If that is a frozen leader, they had not missed it yet.
+  let isOutdated = diagnosis.failures.some(({ hasResponded }) => !hasResponded)
+  for (let isLast = false; !isLast; isOutdated = false) {
+    const needsSyncs = options.probesDisks === true && (lacksSyncs(diagnosis) || hasSlowDisk(diagnosis))
+    if (!isOutdated && !needsSyncs && !diagnosis.findings.some(({ kind }) => PASSING.has(kind))) break
     // Listing the alarms goes through the log, and so makes the members of an idle cluster sync.
     if (needsSyncs) client.maintenance.alarms({ timeoutMs: LOOK_INTERVAL_MS }).catch(() => undefined)
     await sleep(clock, LOOK_INTERVAL_MS)
@@ -92,6 +94,8 @@ class Examination {
   /** The member list, if no report has one. */
   #list: Promise<etcdserverpb.Member[] | Error> | undefined
   #listed: etcdserverpb.Member[] | Error | undefined
+  /** That of the first response, which comes from one of the client's own endpoints. */
+  #clusterId: bigint | undefined
 
   constructor(client: TransportClient, options: DiagnoseOptions) {
     this.#visitor = { client, timeoutMs: options.timeoutMs ?? TIMEOUT_MS, fetchPage: options.fetchPage }
@@ -111,6 +115,9 @@ class Examination {
       if (asked.has(addressOf(endpoint))) return
       asked.add(addressOf(endpoint))
       const members = await this.#visit(endpoint)
+      // A single member has just responded. If it runs in a container, its advertised URL may lead to another server,
+      // which has the same IDs if both use the default flags.
+      if (members.length === 1 && members[0]?.ID === this.#visits.get(endpoint)?.last.facts?.id) return
       await Promise.all(members.flatMap((member) => endpointsOf(member)).map(ask))
     }
     await Promise.all([...this.#visitor.client.endpoints, ...this.#visits.keys()].map(ask))
@@ -124,7 +131,7 @@ class Examination {
     // A login that has timed out may succeed at another endpoint, provided that there is a leader.
     const error = before?.last.error
     const isRetried = isTimeout(error) && this.#reportless().some(({ isLeader }) => isLeader)
-    const last = await visit(this.#visitor, endpoint, isRetried ? undefined : error)
+    const last = this.#ofThisCluster(await visit(this.#visitor, endpoint, isRetried ? undefined : error))
     const { facts } = last
     const isOpen =
       before === undefined && facts !== undefined
@@ -135,6 +142,14 @@ class Examination {
     if (facts === undefined || isTimeout(last.error)) return []
     this.#listed = await (this.#list ??= listMembers(this.#visitor))
     return this.#listed instanceof Error ? [] : this.#listed
+  }
+
+  /** An advertised URL may lead to another cluster, whose members must be neither asked nor advised on. */
+  #ofThisCluster(result: Visit): Visit {
+    const clusterId = result.facts?.clusterId
+    this.#clusterId ??= clusterId
+    if (clusterId === undefined || clusterId === this.#clusterId) return result
+    return { ...result, facts: undefined, error: new Error('it is a member of another cluster') }
   }
 
   #reportless(): MemberFacts[] {
@@ -166,6 +181,7 @@ class Examination {
     const { endpoints } = this.#visitor.client
     const isComplete =
       list !== undefined &&
+      cluster.members.every(({ facts }) => facts) &&
       visits.every(([endpoint, { last }]) => isMember(last) || !endpoints.includes(endpoint))
     const verdict =
       all.length === 0 ? 'unknown' : (findings[0]?.severity ?? (isComplete ? 'healthy' : 'unknown'))
@@ -190,6 +206,11 @@ class Examination {
     }
     return { ...member, endpoint, facts, earlier }
   }
+}
+
+/** In an idle cluster, the slow syncs may be minutes old. */
+function hasSlowDisk({ findings }: Diagnosis): boolean {
+  return findings.some(({ kind }) => kind === 'slowDisk')
 }
 
 /** Whether a member that only has counters has yet to sync. */

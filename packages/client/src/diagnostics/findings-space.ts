@@ -9,6 +9,8 @@ const { NOSPACE, CORRUPT } = etcdserverpb.AlarmType
 export const FILLING_UP_SHARE = 0.8
 /** The share of the quota from which it is worth freeing history, or the free pages of etcd. */
 const WORTH_FREEING_SHARE = 0.1
+/** The number of past revisions from which it is worth compacting, however small they are. */
+const WORTH_FREEING_REVISIONS = 10_000
 const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3
 /** A large store needs more than the default of five seconds. */
 const LONG_TIMEOUT = '--command-timeout=5m'
@@ -105,7 +107,8 @@ function neverCompacted(view: ClusterView, facts: MemberFacts): Finding[] {
   // For etcd, assume that all revisions are of the same size.
   const bytes = historyBytes ?? inUseBytes * (1 - keys / revision)
   const limitBytes = Number.isFinite(quotaBytes) ? quotaBytes : DEFAULT_QUOTA_BYTES
-  if (bytes <= inUseBytes / 2 || bytes < limitBytes * WORTH_FREEING_SHARE) return []
+  const isLarge = bytes >= limitBytes * WORTH_FREEING_SHARE || revision - keys >= WORTH_FREEING_REVISIONS
+  if (bytes <= inUseBytes / 2 || !isLarge) return []
   const remedies = compact(view)
   return [{ kind: 'neverCompacted', severity: 'warning', members: [], remedies, revision, historyBytes }]
 }

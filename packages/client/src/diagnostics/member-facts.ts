@@ -17,6 +17,8 @@ export interface CertificateFacts {
 export interface MemberFacts {
   /** The member's ID. */
   readonly id: bigint
+  /** The ID of its cluster, which the metrics do not tell. */
+  readonly clusterId?: bigint | undefined
   /** The member's own `Diagnostics.Report`. etcd has none. */
   readonly report?: etcdts.ReportResponse
   /** Whether it knows a leader. */
@@ -71,6 +73,7 @@ export function factsOfReport(report: etcdts.ReportResponse, trip: RoundTrip): M
   const { inUseBytes, keys, compactRevision, alarms, certificates } = report
   return {
     id,
+    clusterId: report.header?.clusterId,
     report,
     hasLeader: report.leader !== 0n,
     isLeader: report.leader === id,
@@ -101,6 +104,7 @@ export function factsOfStatus(status: etcdserverpb.StatusResponse): MemberFacts 
   })
   return {
     id,
+    clusterId: status.header?.clusterId,
     hasLeader: status.leader !== 0n,
     isLeader: status.leader === id,
     isLearner: status.isLearner,

@@ -53,7 +53,7 @@ async function run(invocation: Invocation): Promise<void> {
     probesDisks: true,
     clientCertificates: ownCertificates(invocation, session),
   })
-  const gaps = await gapsOf(diagnosis, session)
+  const gaps = await gapsOf(diagnosis, session, client.endpoints)
   const commandOf = (remedy: Remedy): string => commandLine(remedy, invocation)
   display(io, session.format, {
     simple: () => plainText(diagnosis, gaps, commandOf),
@@ -74,15 +74,22 @@ function ownCertificates({ flags }: Invocation, { tls }: Session): CertificateFa
 async function gapsOf(
   { failures, skipped, members, isListed }: Diagnosis,
   { tls }: Session,
+  ownEndpoints: readonly string[],
 ): Promise<string[]> {
+  // A member in a container responds at a published port, but not at the URL that it advertises.
+  const isCovered = (url: string): boolean =>
+    !ownEndpoints.includes(url) &&
+    members.some(({ facts, endpoint, clientUrls }) => facts && endpoint !== url && clientUrls.includes(url))
   const causes = await Promise.all(
-    failures.map(async ({ endpoint, error, hasResponded }) => {
-      const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
-      const problem = hasResponded ? undefined : await probeEndpoint(endpoint, { tls, signal })
-      if (problem === undefined) return { endpoint, text: errorText(error) }
-      const { cause, advice } = problemText(problem, [endpoint], tls)
-      return { endpoint, text: `${cause}. ${advice}` }
-    }),
+    failures
+      .filter(({ endpoint }) => !isCovered(endpoint))
+      .map(async ({ endpoint, error, hasResponded }) => {
+        const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
+        const problem = hasResponded ? undefined : await probeEndpoint(endpoint, { tls, signal })
+        if (problem === undefined) return { endpoint, text: errorText(error) }
+        const { cause, advice } = problemText(problem, [endpoint], tls)
+        return { endpoint, text: `${cause}. ${advice}` }
+      }),
   )
   const checks = skipped.map(({ kind, members }) => ({
     check: CHECKS[kind] ?? kind,
