@@ -49,3 +49,16 @@ void test('no run starts whose copy would make too many writes wait', () =>
     runs(8000, (second) => 2000 + 20 * (second % 10)),
     [],
   ))
+
+void test('the writes that filled the store do not delay the run after a compaction', () => {
+  const policy = new DefragPolicy()
+  const isDue = (fileMib: number, inUseMib: number): boolean =>
+    policy.isDue({
+      limitBytes: 1024 * MIB,
+      inUseBytes: inUseMib * MIB,
+      fileBytes: fileMib * MIB,
+      reclaimableBytes: (fileMib - inUseMib) * MIB,
+    })
+  for (let mib = 0; mib <= 1000; mib += 20) assert.ok(!isDue(1.6 * mib, mib))
+  assert.equal(Array.from({ length: 600 }, () => isDue(1600, 500)).indexOf(true), 30)
+})

@@ -7,6 +7,8 @@ const GAIN_BYTES_MIN = 32 * MIB
 const GAIN_QUOTA_SHARE = 1 / 4
 /** The gain must last this long, which leaves it to a script that compacts and then defragments. */
 const SETTLE_SECONDS = 30
+/** A gain that has grown by this factor counts as new. */
+const RENEWED_GAIN_FACTOR = 1.1
 /** Space that writes will reuse within this time is no gain. Kubernetes compacts twice as often. */
 const REUSE_SECONDS = 600
 /** The same after a first run, so that runs do not recur with a slower cycle. Periodic compaction has none slower. */
@@ -27,6 +29,8 @@ export class DefragPolicy {
   /** For how long the gain has been large, and by how much writes have grown the store in that time. */
   #seconds = 0
   #writtenBytes = 0
+  /** The gain at the start of that time. */
+  #firstGainBytes = 0
   #lastInUseBytes = 0
   #reuseSeconds = REUSE_SECONDS
 
@@ -50,7 +54,10 @@ export class DefragPolicy {
       this.#startOver()
       return false
     }
-    if (this.#seconds++ > 0) this.#writtenBytes += grownBytes
+    // Half-filled pages can be a gain while a store fills. Those writes say nothing about space that is freed later.
+    if (sizes.reclaimableBytes > RENEWED_GAIN_FACTOR * this.#firstGainBytes) this.#startOver()
+    if (this.#seconds++ === 0) this.#firstGainBytes = sizes.reclaimableBytes
+    else this.#writtenBytes += grownBytes
     if (this.#seconds <= SETTLE_SECONDS) return false
     const bytesPerSecond = this.#writtenBytes / this.#seconds
     const reusedBytes = bytesPerSecond * Math.max(0, this.#reuseSeconds - this.#seconds)
