@@ -171,10 +171,11 @@ export interface Backend extends RowReader {
    * Rewrites all rows into a new, densely packed data file. Reads and buffered writes continue, but commits wait
    * until it is done.
    *
+   * @param signal abandons a copy that is still being written, which fails the call with `closed`
    * @throws BackendError `writeFailed` if it is unknown which file would survive a crash. After any other error, such
    *   as a full disk, the old file stays in use
    */
-  defragment(onStep?: (step: DefragmentStep) => void): Promise<void>
+  defragment(onStep?: (step: DefragmentStep) => void, signal?: AbortSignal): Promise<void>
   /**
    * Exports the current rows as a bbolt file. The commit hook runs before this call returns, so the export is
    * consistent with any state that the caller reads synchronously. Later writes are excluded. Commits are held back

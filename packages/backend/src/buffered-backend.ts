@@ -314,10 +314,13 @@ export class BufferedBackend implements Backend {
     return new Promise((resolve, reject) => this.#drainWaiters.push({ resolve, reject, replaced: resolve }))
   }
 
-  async defragment(onStep: (step: DefragmentStep) => void = () => undefined): Promise<void> {
+  async defragment(
+    onStep: (step: DefragmentStep) => void = () => undefined,
+    signal?: AbortSignal,
+  ): Promise<void> {
     await this.commit()
     try {
-      await this.#exclusively(() => this.#store.defragment(onStep))
+      await this.#exclusively(() => this.#store.defragment(onStep, signal))
     } catch (error) {
       if (error instanceof BackendError && error.reason === 'writeFailed') this.#fail(error)
       throw error

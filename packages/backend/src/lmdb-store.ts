@@ -171,13 +171,13 @@ export class LmdbStore implements RowStore {
    * Rewrites the rows into a temporary file and renames it, with its lock file, over the live one once it is durable.
    * The new file is opened before the rename, so reads are never without a file.
    */
-  async defragment(onStep: (step: DefragmentStep) => void): Promise<void> {
+  async defragment(onStep: (step: DefragmentStep) => void, signal?: AbortSignal): Promise<void> {
     const temporary = temporaryFileOf(this.#path)
     let next: LmdbFile | undefined
     let closer: Closer | undefined
     try {
       removeTemporaryFiles(this.#path)
-      await rewriteRows({ source: this.#path, format: 'lmdb', target: temporary })
+      await rewriteRows({ source: this.#path, format: 'lmdb', target: temporary }, { signal })
       onStep('copied')
       await syncPath(temporary)
       onStep('synced')

@@ -50,7 +50,7 @@ export interface RowStore extends StoreReader {
   sizeMax?(): number
   /** @see Backend.reclaimableBytes */
   reclaimableBytes(): number
-  defragment(onStep: (step: DefragmentStep) => void): Promise<void>
+  defragment(onStep: (step: DefragmentStep) => void, signal?: AbortSignal): Promise<void>
   /**
    * Starts an export on another thread, and resolves when the rows are pinned. If not implemented, the backend
    * exports a snapshot on the calling thread.

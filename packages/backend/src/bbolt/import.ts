@@ -28,7 +28,7 @@ export interface ImportOptions {
   readonly source: string
   /** The new data file. An existing file is replaced once the new one is complete and durable. */
   readonly target: string
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
   onProgress?(progress: ImportProgress): void
 }
 

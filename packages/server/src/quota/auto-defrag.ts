@@ -36,7 +36,7 @@ export class AutoDefrag {
     this.#parts = parts
   }
 
-  /** Runs until `signal` aborts. */
+  /** Runs until `signal` aborts, which abandons a copy in progress so that it does not delay a shutdown. */
   async run(signal: AbortSignal): Promise<void> {
     const { config, quota, clock, spaceCheckMs } = this.#parts
     if (!config.autoDefrag) return
@@ -63,13 +63,14 @@ export class AutoDefrag {
       const turn = await defragmenter.inTurn(async () => {
         if (signal.aborted) return
         logger.info('starting automatic defragmentation', sizes)
-        await defragmenter.defragment()
+        await defragmenter.defragment(signal)
       })
       if (signal.aborted) return 1
       if (turn === 'unreachable') return postpone('a member is unreachable')
       if (turn === 'busy') return 1 + random.below(RETRY_CHECKS_MAX)
       return this.#pause(fileBytes - quota.fileBytes >= reclaimableBytes / 2)
     } catch (error) {
+      if (signal.aborted) return 1
       const checks = this.#pause(false)
       logger.warn('failed automatic defragmentation', { error: messageOf(error), pause: `${checks}s` })
       return checks

@@ -33,14 +33,14 @@ export class Defragmenter {
   }
 
   /** Starts at once, whatever the other members do. @throws as `Backend.defragment` */
-  async defragment(): Promise<void> {
+  async defragment(signal?: AbortSignal): Promise<void> {
     const { memberId, backend, clock, metrics, logger, spaceCheckMs } = this.#parts
     logger.info('starting defragment', { 'local-member-id': hexId(memberId) })
     const before = backend.size()
     const startedMs = clock.monotonicMs()
     metrics.disk.defragmentations++
     try {
-      await backend.defragment()
+      await backend.defragment(undefined, signal)
     } finally {
       metrics.disk.defragmentations--
       this.#busyUntilMs = clock.monotonicMs() + BUSY_AFTER_CHECKS * spaceCheckMs
