@@ -15,7 +15,9 @@ for (const { valueBytes, when } of [
   { valueBytes: 1000, when: 'at start-up' },
 ] as const) {
   void test(`deleting two of three values of ${valueBytes} bytes and defragmenting ${when} makes room`, async (t) => {
-    const server = await ServerProcess.start(t, { flags: [`--quota-backend-bytes=${QUOTA}`] })
+    // With this batch limit no burst passes the quota, so the sizes do not depend on the machine's speed.
+    const flags = [`--quota-backend-bytes=${QUOTA}`, '--backend-batch-limit=1']
+    const server = await ServerProcess.start(t, { flags })
     const kv = new GrpcKvClient(server.endpoint)
     freeAfter(t, () => kv.close())
     const value = 'v'.repeat(valueBytes)

@@ -19,8 +19,8 @@ const noSpace: KvAnswer = { kind: 'error', code: 8, message: 'etcdserver: mvcc: 
 
 void test('a full store refuses puts but allows deletes, and works again after the alarm is disarmed', async (t) => {
   const server = await ServerProcess.start(t, {
-    // The batch interval bounds how long a burst may pass the quota.
-    flags: [`--quota-backend-bytes=${QUOTA}`, '--auto-disarm-nospace=false', '--backend-batch-interval=1ms'],
+    // With this batch limit, no burst passes the quota.
+    flags: [`--quota-backend-bytes=${QUOTA}`, '--auto-disarm-nospace=false', '--backend-batch-limit=1'],
   })
   const kv = new GrpcKvClient(server.endpoint)
   const http = new HttpClient(server.clientUrl)

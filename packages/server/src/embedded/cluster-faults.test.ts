@@ -30,6 +30,16 @@ void test('compact makes earlier revisions unreadable', async (t) => {
   assert.equal((await etcd.get('color')).value, 'green')
 })
 
+void test('the quota holds while simulated time stands still', async (t) => {
+  const cluster = await startCluster({ members: 1, time: 'simulated', quotaBackendBytes: 250_000 })
+  freeAfter(t, () => cluster.close())
+  const etcd = cluster.client()
+  const value = 'v'.repeat(100_000)
+  await etcd.put('first', value)
+  await etcd.put('second', value)
+  await assert.rejects(etcd.put('third', value), { reason: 'noSpace' })
+})
+
 void test('a NOSPACE alarm rejects puts, but not reads or deletions, until it is cleared', async (t) => {
   const cluster = await startCluster({ members: 1 })
   freeAfter(t, () => cluster.close())

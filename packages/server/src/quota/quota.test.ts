@@ -18,7 +18,7 @@ void test('a txn costs its dearer branch, nested ones included', () => {
 })
 
 /** A quota over figures that the test sets. */
-function quotaOf(quotaBackendBytes: number) {
+function quotaOf(quotaBackendBytes: number, backendBatchLimit = 10_000) {
   const state = {
     nowMs: 0,
     rowBytes: 900,
@@ -27,7 +27,7 @@ function quotaOf(quotaBackendBytes: number) {
     addressRoomBytes: Infinity,
   }
   const quota = new Quota({
-    config: { quotaBackendBytes, backendBatchIntervalMs: 100 },
+    config: { quotaBackendBytes, backendBatchIntervalMs: 100, backendBatchLimit },
     clock: { monotonicMs: () => state.nowMs },
     store: state,
     proposals: { bytes: 50 },
@@ -69,6 +69,21 @@ void test('a burst goes on for ten batch intervals while it is within a tenth of
   state.nowMs++
   assert.equal(quota.allows(1), false)
 })
+
+for (const { batchLimit, burstBytes } of [
+  { batchLimit: 1, burstBytes: 0 },
+  { batchLimit: 3, burstBytes: 20_000 },
+  { batchLimit: 10_000, burstBytes: 64 * 2 ** 20 },
+]) {
+  void test(`with a batch limit of ${batchLimit}, a burst ends ${burstBytes} bytes past the quota`, () => {
+    const { quota, state } = quotaOf(100_000, batchLimit)
+    assert.equal(quota.allows(1), true)
+    state.rowBytes = 100_000 + burstBytes - 10_101
+    assert.equal(quota.allows(10_000), true)
+    state.rowBytes++
+    assert.equal(quota.allows(10_000), false)
+  })
+}
 
 void test('a negative number means no limit', () => {
   const { quota, state } = quotaOf(-1)

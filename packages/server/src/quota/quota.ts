@@ -17,6 +17,8 @@ const RECLAIMABLE_SHARE_MAX = 0.75
 const BURST_INTERVALS = 2
 /** A burst that has passed the quota only slightly may go on for longer, because a stall could have used up its time. */
 const SLOW_BURST = { intervals: 10, shareMax: 1.1 }
+/** No burst passes the quota by more than this, however long the batch interval. */
+const BURST_BYTES_MAX = 64 * 1024 ** 2
 /** etcd's estimate of the storage overhead per key-value pair. */
 const KEY_VALUE_OVERHEAD_BYTES = 256
 /** etcd's estimate of the size of a lease, in bytes. */
@@ -50,7 +52,7 @@ export function hasOnlyNestedPuts(txn: etcdserverpb.TxnRequest): boolean {
 }
 
 export interface QuotaParts {
-  readonly config: Pick<ServerConfig, 'quotaBackendBytes' | 'backendBatchIntervalMs'>
+  readonly config: Pick<ServerConfig, 'quotaBackendBytes' | 'backendBatchIntervalMs' | 'backendBatchLimit'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly store: Pick<MvccStore, 'rowBytes' | 'keptTombstoneBytes'>
   readonly proposals: Pick<Proposals, 'bytes'>
@@ -119,7 +121,7 @@ export class Quota {
   warnIfUnreachable(logger: Logger): void {
     const capacityBytes = this.#parts.backend.capacity()
     if (capacityBytes >= Math.min(this.limitBytes, AMPLE_BYTES)) return
-    logger.warn('not enough address space for the backend quota; NOSPACE is raised at a smaller size', {
+    logger.warn('not enough address space for the backend quota; NOSPACE may be raised at a smaller size', {
       'quota-size-bytes': Number.isFinite(this.limitBytes) ? this.limitBytes : -1,
       'reachable-size-bytes': capacityBytes,
       advice: 'raise the limit on virtual memory (ulimit -v, LimitAS), or lower --quota-backend-bytes',
@@ -133,10 +135,15 @@ export class Quota {
     if (cost >= this.limitBytes) return false
     // A commit beyond the address space stops the member, so writes that are on their way count too.
     if (cost + proposals.bytes >= backend.roomBytes()) return false
-    const nowMs = clock.monotonicMs()
     const bytes = this.inUseBytes + cost
-    if (bytes < this.limitBytes) this.#fittedMs = nowMs
+    if (bytes < this.limitBytes) {
+      this.#fittedMs = clock.monotonicMs()
+      return true
+    }
+    // etcd also commits when a batch is full, so a batch limit of 1 leaves no burst.
+    const burstBytesMax = Math.min(BURST_BYTES_MAX, (config.backendBatchLimit - 1) * cost)
+    if (bytes >= this.limitBytes + burstBytesMax) return false
     const intervals = bytes < SLOW_BURST.shareMax * this.limitBytes ? SLOW_BURST.intervals : BURST_INTERVALS
-    return nowMs - this.#fittedMs <= intervals * config.backendBatchIntervalMs
+    return clock.monotonicMs() - this.#fittedMs <= intervals * config.backendBatchIntervalMs
   }
 }
