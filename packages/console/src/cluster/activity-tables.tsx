@@ -35,6 +35,7 @@ function Tables({ memberId }: { readonly memberId: bigint | undefined }): VNode 
   const { value } = responses.use()
   if (value === undefined) return null
   const shown = [...value].filter(([id]) => memberId === undefined || id === memberId)
+  if (shown.length === 0) return <p class="panel">{words.activity.noResponse}</p>
   const activity = mergeActivity(shown.map(([, response]) => response))
   return (
     <div class="tables">

@@ -29,6 +29,7 @@ const alarm = [{ kind: 'noSpace', clearsItself: false } as Finding]
 
 for (const [name, members, findings, next] of [
   ['a store with room needs nothing', [ours(10, 60)], [], undefined],
+  ['no step works without a leader', [ours(10, 0)], [{ kind: 'noLeader' } as Finding, ...alarm], undefined],
   ['live keys have to be deleted', [ours(99, 1)], alarm, 'delete'],
   ['history has to be compacted', [ours(50, 50)], alarm, 'compact'],
   ['a revision is not compacted twice', [ours(50, 50, 9)], alarm, 'delete'],

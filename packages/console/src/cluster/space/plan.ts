@@ -23,7 +23,7 @@ export interface SpacePlan {
   /** False if the store is compacted up to its current revision, which keeps the deletions of that revision. */
   readonly canCompact: boolean
   readonly alarm: 'none' | 'clearsItself' | 'stays'
-  /** Undefined if all known members have room, and there is no alarm. */
+  /** Undefined if all known members have room and there is no alarm, or if there is no leader to take a step. */
   readonly next: Step | undefined
 }
 
@@ -54,6 +54,7 @@ export function planOf(members: readonly MemberView[], findings: readonly Findin
   const noSpace = findings.find((finding) => finding.kind === 'noSpace')
   const alarm = noSpace === undefined ? 'none' : noSpace.clearsItself ? 'clearsItself' : 'stays'
   const nextStep = (): Step | undefined => {
+    if (findings.some(({ kind }) => kind === 'noLeader')) return undefined
     const fullest = crowded[0]?.facts
     if (fullest === undefined) return alarm === 'none' ? undefined : 'disarm'
     if (shareOf(fullest, data?.liveBytes ?? 0) > 1 - ROOM_SHARE) return 'delete'

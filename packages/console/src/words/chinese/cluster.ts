@@ -164,6 +164,7 @@ export const cluster: typeof english = {
     watchers: { title: '监听流', none: '没有客户端在监听。' },
     slow: { title: '慢请求', none: '最近没有慢请求。' },
     behind: (revisions) => `落后 ${revisions} 个修订版本`,
+    noResponse: '没有数据：请求失败。',
     otherKeys: '其他键',
     columns: {
       client: '客户端',

@@ -183,6 +183,7 @@ export const cluster = {
     watchers: { title: 'Watch streams', none: 'No client is watching.' },
     slow: { title: 'Slow requests', none: 'No recent request was slow.' },
     behind: (revisions: string) => `${revisions} revisions behind`,
+    noResponse: 'No figures: the request for them has failed.',
     otherKeys: 'Other keys',
     columns: {
       client: 'Client',
