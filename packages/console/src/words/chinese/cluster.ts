@@ -191,7 +191,7 @@ export const cluster: typeof english = {
     }),
     unchecked: (names) => ({
       title: `无法得知 ${members(names)} 的空间使用情况。`,
-      advice: '只要有一个成员写满，整个集群就无法写入。',
+      advice: '其他成员没有报告空间告警。只要有一个成员写满，整个集群就无法写入。',
     }),
     parts: { live: '现有的键', history: '历史版本', free: '空闲页' },
     isDown: (name) => `${name} 不在线，无法得知其大小。请启动它，或将其移除。`,

@@ -210,7 +210,8 @@ export const cluster = {
     }),
     unchecked: (names: readonly string[]) => ({
       title: `The space on ${members(names)} is unknown.`,
-      advice: 'One full member stops the writes of the whole cluster. ',
+      advice:
+        'The other members report no space alarm, but one full member can stop the writes of the whole cluster.',
     }),
     parts: { live: 'Live keys', history: 'History', free: 'Free pages' },
     isDown: (name: string) => `${name} is down, so its size is unknown. Start it or remove it.`,
