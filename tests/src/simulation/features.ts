@@ -81,7 +81,7 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
     )
   else flags.push('--snapshot-count=100000')
   if (features.has('version34')) flags.push('--cluster-version-max=3.4')
-  if (features.has('quota')) flags.push(`--quota-backend-bytes=${random.between(4, 28) * 1024}`)
+  if (features.has('quota')) flags.push(`--quota-backend-bytes=${random.between(20, 44) * 1024}`)
   if (features.has('collidingIds')) flags.push(`--initial-cluster-token=${collidingToken()}`)
   const slices = features.has('finestSlices')
     ? { sliceMs: 0, inlineRows: 0, rowsPerStep: 1 }

@@ -203,10 +203,12 @@ for (const isOperators of [false, true])
     const { memberId } = node.parts
     await cluster.fill()
     await cluster.pass(CHECK_MS)
+    const { lastIndex } = cluster.leader!.parts.loop
     cluster.end(node, 'kill')
     if (isOperators)
       for (const { memberID } of cluster.leader!.parts.alarms.list()) await cluster.raiseAsOperator(memberID)
-    for (let i = 0; i < 30; i++) await cluster.ask(DeleteRange, { key: toBytes('none') })
+    while (cluster.leader!.parts.log.firstIndex() <= lastIndex + 1)
+      await cluster.ask(DeleteRange, { key: toBytes('none') })
     await cluster.rejoin()
     assert.ok(node.snapshotSteps > 0)
     await cluster.ask(MoveLeader, { targetID: memberId })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { Quota, putCost, txnCost } from './quota.ts'
+import { EMPTY_DATABASE_BYTES, Quota, putCost, txnCost } from './quota.ts'
 
 const put = etcdserverpb.PutRequest.create({ key: Buffer.from('abc'), value: Buffer.from('de') })
 const putOp: etcdserverpb.RequestOp = { request: { case: 'requestPut', value: put } }
@@ -32,7 +32,7 @@ function quotaOf(quotaBackendBytes: number, backendBatchLimit = 10_000) {
     store: state,
     proposals: { bytes: 50 },
     backend: {
-      metadataBytes: () => 100,
+      metadataBytes: () => 100 - EMPTY_DATABASE_BYTES,
       reclaimableBytes: () => state.reclaimableBytes,
       roomBytes: () => state.addressRoomBytes,
       size: () => 0,

@@ -19,6 +19,8 @@ const BURST_INTERVALS = 2
 const SLOW_BURST = { intervals: 10, shareMax: 1.1 }
 /** No burst passes the quota by more than this, however long the batch interval. */
 const BURST_BYTES_MAX = 64 * 1024 ** 2
+/** The pages that an empty database of etcd has in use. They count, so that a tiny quota is reached as it is there. */
+export const EMPTY_DATABASE_BYTES = 16 * 1024
 /** etcd's estimate of the storage overhead per key-value pair. */
 const KEY_VALUE_OVERHEAD_BYTES = 256
 /** etcd's estimate of the size of a lease, in bytes. */
@@ -89,7 +91,7 @@ export class Quota {
    */
   get inUseBytes(): number {
     const { store, backend } = this.#parts
-    return store.rowBytes - store.keptTombstoneBytes + backend.metadataBytes()
+    return EMPTY_DATABASE_BYTES + store.rowBytes - store.keptTombstoneBytes + backend.metadataBytes()
   }
 
   /**

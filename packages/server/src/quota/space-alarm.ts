@@ -14,6 +14,8 @@ export const BACKEND_PENDING_BYTES_MAX = 256 * 1024 * 1024
 export const ROOM_SHARE = 0.05
 /** It also needs room for the write that it rejected, up to this share: one huge write must not block all others. */
 const ROOM_SHARE_MAX = 0.1
+/** If that write would still not fit, its client has this many checks to retry, which keeps the alarm from flapping. */
+const RETRY_CHECKS = 15
 
 export interface SpaceAlarmParts {
   readonly memberId: bigint
@@ -53,7 +55,8 @@ export class SpaceAlarm {
   /** Whether the alarm could end without coming right back. Not while a client retries a write that does not fit. */
   hasRoom(): boolean {
     const { quota, backend, clock, spaceCheckMs } = this.#parts
-    if (clock.monotonicMs() - this.#exceededMs < spaceCheckMs) return false
+    const quietChecks = quota.roomBytes > this.#exceededCost ? 1 : RETRY_CHECKS
+    if (clock.monotonicMs() - this.#exceededMs < quietChecks * spaceCheckMs) return false
     const limitBytes = Math.min(quota.limitBytes, backend.capacity())
     const neededBytes = Math.max(ROOM_SHARE * limitBytes, this.#exceededCost)
     return quota.roomBytes >= Math.min(neededBytes, ROOM_SHARE_MAX * limitBytes)
