@@ -16,6 +16,9 @@ const USAGE = `npm run bench [-- OPTIONS]
   --rounds N      rounds per load; the median is reported (default 7)
   --seconds S     approximate length of a round (default 1)
   --only TEXT     only the loads, or rows of --fair, whose name contains TEXT
+  --typical-only  only the typical loads of etcd's Go client, which take about 15 minutes (at most three rounds, of at
+                  least 5 s)
+  --no-typical    without the typical loads
   --cluster       add three-member clusters: Put, linearizable Range, failover
   --watch         add watches and leases, in rounds of half the length
   --v2            add the v2 API: PUT, GET, waits
@@ -30,7 +33,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --keys N        keys in the store for --fair (default 1000000)
   --docs          write the results to docs/reference/performance.md, README.md and benchmarks/results
 
-Needs h2load (Debian: nghttp2-client).
+The typical loads need Go, and the others h2load (Debian: nghttp2-client).
 `
 
 const { values: options } = parseOptions({
@@ -40,6 +43,8 @@ const { values: options } = parseOptions({
     rounds: { type: 'string', default: '7' },
     seconds: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
+    'typical-only': { type: 'boolean', default: false },
+    'no-typical': { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
     'cluster-only': { type: 'boolean', default: false },
     watch: { type: 'boolean', default: false },
@@ -78,6 +83,7 @@ const { measureFair } = await import('./fair/measure.mjs')
 const { SNAPSHOT_COUNT } = await import('./fair/rows.mjs')
 const { fill } = await import('./fill.mjs')
 const { measureClients } = await import('./clients.mjs')
+const { measureWorkloads } = await import('./workloads.mjs')
 const { authenticateTo } = await import('./authentication.mjs')
 const { started } = await import('./started.mjs')
 const { endGenerators, streamLoadsOf } = await import('./streams.mjs')
@@ -173,7 +179,8 @@ async function measureWithoutLeader(clusters) {
   )
 }
 
-if (!isInstalled('h2load')) fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
+if (!options['typical-only'] && !isInstalled('h2load'))
+  fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
 const ours = new Server('etcd-ts', [join(root, 'bin', 'etcd')])
 const etcd = theirEtcd()
 const theirs = etcd === undefined ? undefined : new Server('etcd', [etcd])
@@ -188,10 +195,24 @@ const report = {
 }
 
 const includes = (part) => options[part] || options[`${part}-only`]
-const alone = ['cluster-only', 'watch-only', 'v2-only', 'clients-only', 'auth-only', 'tls-only', 'fair']
-if (!alone.some((only) => options[only])) report.loads.push(...(await measureLoads(servers)))
+const alone = [
+  'typical-only',
+  'cluster-only',
+  'watch-only',
+  'v2-only',
+  'clients-only',
+  'auth-only',
+  'tls-only',
+  'fair',
+]
+const isWhole = !alone.some((only) => options[only])
+if ((isWhole && !options['no-typical']) || options['typical-only']) {
+  const typical = await measureWorkloads(servers, { rounds, seconds, only: options.only })
+  report.typical = typical && { date: report.date, machine: report.machine, etcd: report.etcd, ...typical }
+}
+if (isWhole) report.loads.push(...(await measureLoads(servers)))
 if (includes('tls'))
-  report.tls = await measureLoads(servers.map(({ name, command }) => new Server(name, command, true)))
+  report.tls = await measureLoads(servers.map(({ name, command }) => new Server(name, command, 'server')))
 if (includes('watch')) {
   const watched = servers.map((server) => new Server(server.name, server.command))
   started.push(...watched)
@@ -267,14 +288,21 @@ if (options.big) {
   report.big = await measureBig(big)
 }
 
-const table = tableOf(report)
-process.stdout.write(`${table}\n`)
-if (options.docs) {
+process.stdout.write(`${tableOf(report)}\n`)
+if (options.docs) writeDocs()
+
+/** The typical loads and the others may come from separate runs: the part that was not measured now is kept. */
+function writeDocs() {
   const results = join(root, 'benchmarks', 'results')
-  writeFileSync(join(results, 'latest.json'), `${JSON.stringify(report, null, 2)}\n`)
-  writeFileSync(join(results, 'chart.svg'), chartOf(report))
-  replaceTable(join(root, 'docs', 'reference', 'performance.md'), table)
-  replaceTable(join(root, 'README.md'), headlinesOf(report))
+  const previous = JSON.parse(readFileSync(join(results, 'latest.json'), 'utf8'))
+  const all = {
+    ...(options['typical-only'] ? previous : report),
+    typical: report.typical ?? previous.typical,
+  }
+  writeFileSync(join(results, 'latest.json'), `${JSON.stringify(all, null, 2)}\n`)
+  writeFileSync(join(results, 'chart.svg'), chartOf(all))
+  replaceTable(join(root, 'docs', 'reference', 'performance.md'), tableOf(all))
+  replaceTable(join(root, 'README.md'), headlinesOf(all))
 }
 
 /** Replaces the text between `<!-- bench -->` and `<!-- /bench -->` in a file. */

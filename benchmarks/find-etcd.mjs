@@ -1,8 +1,9 @@
 // The etcd to compare with: an installed one, one at a path, or a release that Go builds here once.
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { join } from 'node:path'
 import { root } from '../scripts/setup.mjs'
+import { goEnvironment } from './go-client.mjs'
 import { isInstalled } from './servers.mjs'
 
 /** Modules of the server have this path since 3.5. */
@@ -26,8 +27,8 @@ function build(version) {
   if (existsSync(program)) return program
   process.stderr.write(`building etcd ${version} (once, a minute or two) ...\n`)
   mkdirSync(folder, { recursive: true })
-  const env = { ...process.env, PATH: `${process.env.PATH}${delimiter}/usr/local/go/bin` }
-  const go = (...args) => execFileSync('go', args, { cwd: folder, env, stdio: ['ignore', 'ignore', 'pipe'] })
+  const go = (...args) =>
+    execFileSync('go', args, { cwd: folder, env: goEnvironment, stdio: ['ignore', 'ignore', 'pipe'] })
   try {
     if (!existsSync(join(folder, 'go.mod'))) go('mod', 'init', 'etcd')
     go('get', `${SERVER}@v${version}`)

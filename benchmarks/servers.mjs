@@ -21,7 +21,15 @@ const CALM_LOOK_MS = 500
 const CALM_LOOKS_MAX = 60
 /** The self-signed certificate and the key of servers with TLS. */
 const testdata = (name) => fileURLToPath(new URL(`../packages/server/testdata/${name}`, import.meta.url))
-const tlsFiles = { cert: testdata('localhost.crt'), key: testdata('localhost.key') }
+export const tlsFiles = { cert: testdata('localhost.crt'), key: testdata('localhost.key') }
+
+function tlsFlags(tls) {
+  const identity = [`cert-file=${tlsFiles.cert}`, `key-file=${tlsFiles.key}`]
+  if (tls === undefined) return []
+  if (tls === 'server') return identity.map((flag) => `--${flag}`)
+  const mutual = [...identity, `trusted-ca-file=${tlsFiles.cert}`, 'client-cert-auth']
+  return mutual.flatMap((flag) => [`--${flag}`, `--peer-${flag}`])
+}
 
 export function isInstalled(command) {
   try {
@@ -55,11 +63,16 @@ async function freePort() {
 export class Server {
   #folder
 
-  /** @param hasTls whether clients connect with TLS */
-  constructor(name, command, hasTls = false) {
+  /** @param tls `server` for TLS to clients; `mutual` to require certificates of clients and peers too */
+  constructor(name, command, tls) {
     this.name = name
     this.command = command
-    this.ca = hasTls ? readFileSync(tlsFiles.cert) : undefined
+    this.tls = tls
+    this.ca = tls && readFileSync(tlsFiles.cert)
+    this.credentials = {
+      ca: this.ca,
+      ...(tls === 'mutual' && { cert: this.ca, key: readFileSync(tlsFiles.key) }),
+    }
   }
 
   /** Created on demand, because not every server is started. */
@@ -82,7 +95,7 @@ export class Server {
   }
 
   get peerUrl() {
-    return `http://127.0.0.1:${this.peerPort}`
+    return `${this.tls === 'mutual' ? 'https' : 'http'}://127.0.0.1:${this.peerPort}`
   }
 
   /** @returns the seconds until it was healthy */
@@ -103,7 +116,7 @@ export class Server {
         `--listen-peer-urls=${peer}`,
         `--initial-advertise-peer-urls=${peer}`,
         `--initial-cluster=${initialCluster ?? `${name}=${peer}`}`,
-        ...(this.ca === undefined ? [] : [`--cert-file=${tlsFiles.cert}`, `--key-file=${tlsFiles.key}`]),
+        ...tlsFlags(this.tls),
         '--log-outputs=stderr',
         '--log-level=error',
       ],
@@ -121,7 +134,7 @@ export class Server {
   #get(path) {
     const get = this.ca === undefined ? getPlain : getSecure
     return new Promise((resolve, reject) => {
-      get(`${this.clientUrl}${path}`, { agent: false, ca: this.ca }, resolve).on('error', reject)
+      get(`${this.clientUrl}${path}`, { agent: false, ...this.credentials }, resolve).on('error', reject)
     })
   }
 
@@ -155,6 +168,11 @@ export class Server {
     return Number(readFileSync(`/proc/${this.child.pid}/statm`, 'utf8').split(' ')[1]) * PAGE_BYTES
   }
 
+  /** Resident memory without mapped files, such as the database and the executable. */
+  anonymousBytes() {
+    return Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${this.child.pid}/status`, 'utf8'))[1]) * 1024
+  }
+
   /** Returns the longest event-loop pause since the previous call; undefined for etcd. */
   async longestPauseMs() {
     // Not with `fetch`: Node would compile its parser in the middle of the next measurement.
@@ -172,7 +190,7 @@ export class Server {
       connect: () =>
         this.ca === undefined
           ? connect(address)
-          : connectTls({ ...address, ca: this.ca, ALPNProtocols: ['h2'] }),
+          : connectTls({ ...address, ...this.credentials, ALPNProtocols: ['h2'] }),
       authority: `127.0.0.1:${this.port}`,
       maxRecvMessageBytes: 2 ** 31 - 1,
     })
@@ -198,13 +216,14 @@ export class BareServer extends Server {
   }
 }
 
-/** Three members of one kind on this machine; calls go to the leader. */
+/** Members of one kind on this machine; calls go to the leader. */
 export class ClusterServer {
   isKilled = false
 
-  constructor(name, command) {
+  constructor(name, command, { members = 3, tls } = {}) {
     this.name = name
-    this.members = ['m1', 'm2', 'm3'].map(() => new Server(name, command))
+    this.tls = tls
+    this.members = Array.from({ length: members }, () => new Server(name, command, tls))
     this.leader = this.members[0]
   }
 
@@ -312,6 +331,10 @@ export class ClusterServer {
 
   residentBytes() {
     return this.members.reduce((sum, member) => sum + member.residentBytes(), 0)
+  }
+
+  anonymousBytes() {
+    return this.members.reduce((sum, member) => sum + member.anonymousBytes(), 0)
   }
 
   client() {

@@ -1,10 +1,10 @@
 // The watch and lease loads, for `measure` in loads.mjs. Each server's streams are driven by a process of
 // stream-generator.mjs, and unary requests by h2load.
-import { execFile, execFileSync, fork } from 'node:child_process'
-import { join } from 'node:path'
+import { execFile, fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { etcdserverpb } from '@etcd-ts/api'
+import { buildGoClient } from './go-client.mjs'
 import { calls, flights, h2loadRound, key } from './loads.mjs'
 
 const IDLE_WATCHES = 50_000
@@ -156,26 +156,11 @@ function keepAlive(name, streams, connections) {
   })
 }
 
-/** @returns where etcd's Go client was built, or undefined without Go or the modules */
-function buildGoClient() {
-  const folder = fileURLToPath(new URL('go-client', import.meta.url))
-  const program = join(folder, '..', 'out', 'go-client')
-  try {
-    execFileSync('go', ['build', '-o', program, '.'], { cwd: folder, stdio: 'pipe' })
-    return program
-  } catch (error) {
-    process.stderr.write(
-      `  without the Go client, which could not be built: ${error.stderr ?? error.message}\n`,
-    )
-    return undefined
-  }
-}
-
 /** Lease renewals by etcd's own Go client, which costs more than most servers do; left out where it cannot be built. */
 function goKeepAlives(only) {
   const name = 'Lease: KeepAliveOnce of the Go client'
   if (!name.includes(only)) return []
-  const program = buildGoClient()
+  const program = buildGoClient('keep-alive')
   if (program === undefined) return []
   const { connections, inFlight } = flights[1]
   return [

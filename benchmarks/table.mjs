@@ -43,6 +43,50 @@ function loadTable(loads) {
   return table(head, rows)
 }
 
+function typicalTable(rows) {
+  const cells = rows.map(({ name, setup, members, results: { etcd, 'etcd-ts': ours } }) => {
+    const both = (field, format) => pair(etcd?.[field], ours[field], format)
+    const share = (cores) => `${(cores * 100).toFixed(1)} %`
+    const cpu = ours.cores === undefined ? 'cpuUsPerCall' : 'cores'
+    return [
+      name,
+      setup,
+      both('rate', count),
+      both(cpu, cpu === 'cores' ? share : time),
+      etcd?.[cpu] > 0 ? `**${(ours[cpu] / etcd[cpu]).toFixed(2)}**` : '',
+      both('p50Us', time),
+      both('p99Us', time),
+      both('anonymousBytes', (bytes) => count(bytes / members / 2 ** 20)),
+    ]
+  })
+  return table(
+    ['load', 'cluster', 'per second', 'CPU time', 'CPU ratio', 'p50', 'p99', 'MiB per member'],
+    cells,
+  )
+}
+
+function typicalLoads({ typical }) {
+  if (typical === undefined) return []
+  const { fresh, warm } = typical
+  return [
+    '## Typical loads',
+    conditions(typical),
+    "The load comes from etcd's Go client, connected to all members, with 20,000 keys and random values of 2 KiB.\n" +
+      'The *steady* load resembles that of Kubernetes: requests at random times, half gets and half guarded updates, one in\n' +
+      '200 a list of 500 keys, and ten prefix watchers with previous values. CPU time is per request and for all members\n' +
+      'together, or a share of one core when idle. Memory is anonymous resident memory at the end of a round.',
+    ...(fresh.length === 0
+      ? []
+      : ['In new processes, where V8 is still compiling the code of etcd-ts:', typicalTable(fresh)]),
+    ...(warm.length === 0
+      ? []
+      : [
+          'In warm processes, which have served 15,000 requests of the steady load and then the rows above:',
+          typicalTable(warm),
+        ]),
+  ]
+}
+
 function requests({ loads }) {
   if (loads.length === 0) return []
   const bare = loads.filter(({ results }) => results.bare !== undefined)
@@ -53,8 +97,8 @@ function requests({ loads }) {
     time(results.bare.cpuUsPerCall),
   ])
   return [
-    '## Throughput and latency',
-    'Values are 256 bytes. For three members, CPU time and RSS are the sum of all three.',
+    '## The ceiling: one hot key',
+    'h2load repeats one request, with a value of 256 bytes. For three members, CPU time and RSS are the sum of all three.',
     loadTable(loads),
     ...(limits.length === 0
       ? []
@@ -220,21 +264,25 @@ export function tableOf(report) {
     authentication,
     nodeClients,
   ]
-  return [conditions(report), ...sections.flatMap((section) => section(report))].join('\n\n')
+  const others = sections.flatMap((section) => section(report))
+  if (others.length > 0) others.splice(1, 0, conditions(report))
+  return [...typicalLoads(report), ...others].join('\n\n')
 }
 
 /** Returns the README's summary as Markdown, or undefined if the report compares none of its figures. */
-export function headlinesOf({ loads, streams = [], big, withoutLeader, etcd, machine }) {
-  const resultsOf = (name, inFlight) =>
-    [...loads, ...streams].find((load) => load.name === name && load.inFlight === inFlight)?.results
+export function headlinesOf({ typical, big, withoutLeader, etcd, machine }) {
+  const resultsOf = (name) =>
+    typical?.warm.find((row) => row.name === name && row.setup === 'three members')?.results
+  const [steady, puts] = ['steady, 200 per second', 'put of 2 KiB, 64 in flight'].map(resultsOf)
+  const perMember = (bytes) => mebibytes(bytes / 3)
   const rows = [
-    ['writes per second, one client', resultsOf('Put', 1), 'rate', count],
-    ['writes per second, 1,000 in flight', resultsOf('Put', 1000), 'rate', count],
-    ['linearizable reads per second, one client', resultsOf('Range, linearizable', 1), 'rate', count],
-    ['linearizable reads per second, 1,000 in flight', resultsOf('Range, linearizable', 1000), 'rate', count],
+    ['Kubernetes-like load, 200 requests per second: CPU time per request', steady, 'cpuUsPerCall', time],
+    ['the same: median latency', steady, 'p50Us', time],
+    ['the same: p99 latency', steady, 'p99Us', time],
+    ['the same: anonymous memory per member', steady, 'anonymousBytes', perMember],
+    ['writes of 2 KiB per second, 64 in flight', puts, 'rate', count],
     ["failover after the leader's process is killed, median", withoutLeader, 'medianMs', ms],
-    ['memory with a small store', resultsOf('Put', 1), 'residentBytes', mebibytes],
-    ['memory after a restart with a million keys', big, 'residentStarted', mebibytes],
+    ['resident memory of one member after a restart with a million keys', big, 'residentStarted', mebibytes],
   ]
     .filter(([, results]) => results?.etcd !== undefined)
     .map(([title, results, field, format]) => [

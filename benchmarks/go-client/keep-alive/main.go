@@ -1,7 +1,7 @@
 // Renews leases with etcd's own Go client, as etcd's benchmark tool does: one call of KeepAliveOnce, which is a stream
 // of its own, after the other in each of several goroutines that share connections.
 //
-//	go-client ENDPOINT CONNECTIONS GOROUTINES COUNT
+//	keep-alive ENDPOINT CONNECTIONS GOROUTINES COUNT
 //
 // Prints {"count", "seconds", "meanUs", "p99Us"}.
 package main
