@@ -73,6 +73,10 @@ test(
     const others = cluster.members.map(({ server }) => server.clientUrl)
     const etcd = new Etcd(others[0])
     freeAfter(t, () => etcd.close())
+    // The files of etcd's members differ by several values, so the one that did not raise the alarm may still have
+    // room. A large last write takes the data itself past 95% on all members.
+    for (let i = 0; i < 25; i++) await etcd.put('/status', VALUE)
+    await etcd.put('/status', VALUE.repeat(14))
     await fill(etcd, () => '/status')
     const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/space' })
     expect(/status of 404|ERR_FAILED/) // etcd has no diagnostics, and m3 is blocked below
