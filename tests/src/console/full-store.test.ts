@@ -78,6 +78,8 @@ test(
     for (let i = 0; i < 25; i++) await etcd.put('/status', VALUE)
     await etcd.put('/status', VALUE.repeat(14))
     await fill(etcd, () => '/status')
+    // While the large value is live, etcd copies it with every commit to its page, and soon is full again.
+    await etcd.delete('/status')
     const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/space' })
     expect(/status of 404|ERR_FAILED/) // etcd has no diagnostics, and m3 is blocked below
     await page.getByText('Needed on m2 and m3 after the compaction').waitFor()

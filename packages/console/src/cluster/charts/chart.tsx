@@ -3,6 +3,7 @@ import type { VNode } from 'preact'
 import { timeOfDay } from '../../words/amounts.ts'
 import { words } from '../../words/words.ts'
 import { type Line, type Unit, units } from './line.ts'
+import type * as PlotLibrary from './plot.ts'
 import type { Plot } from './plot.ts'
 
 export interface ChartProps {
@@ -46,7 +47,7 @@ interface CanvasProps extends Pick<ChartProps, 'unit' | 'lines'> {
 function Canvas({ label, unit, lines, setPointed }: CanvasProps): VNode {
   const host = useRef<HTMLDivElement>(null)
   const plot = useRef<Plot | undefined>(undefined)
-  const [library, setLibrary] = useState<typeof import('./plot.ts') | 'missing' | undefined>(undefined)
+  const [library, setLibrary] = useState<typeof PlotLibrary | 'missing' | undefined>(undefined)
   const isEmpty = lines.every(({ points }) => points.length === 0)
   useEffect(() => void import('./plot.ts').then(setLibrary, () => setLibrary('missing')), [])
   useEffect(() => {
