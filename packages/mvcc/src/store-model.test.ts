@@ -135,7 +135,7 @@ function answer(store: MvccStore, call: KvCall): KvAnswer {
 
 async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, calls: number): Promise<void> {
   const leases = new TestLeases([7n, -5n])
-  const options = { leases, compactionBatchRows: 7, cacheBytes: 2 * 1024 * 1024 }
+  const options = { leases, compactionBatchRows: 7, cacheBytes: 0 }
   const opened = await TestStore.open(scope, options)
   const random = new SeededRandom(seed)
   const generator = new KvGenerator(random, { unknownSorts: true })

@@ -43,7 +43,7 @@ import { type OperationCounts, countDelete, countPut, noOperations } from './wri
 import { type TxnView, isReadOnlyTxn, readTxn, writeTxn } from './write/txn.ts'
 import { WriteTxn } from './write/write-txn.ts'
 
-const CACHE_BYTES = 32 * 1024 * 1024
+const CACHE_BYTES = 4 * 1024 * 1024
 
 /** Reading this many changes from the history costs about as much as other work on one row. */
 const CHANGES_PER_ROW = 2

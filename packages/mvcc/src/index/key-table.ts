@@ -11,7 +11,7 @@
  *     float 3   main of the latest revision
  *           4   create revision
  *           5   version
- *           6   position of the row in the cache, or 0
+ *           6   place of the row in the cache (row-cache.ts), or 0
  *           7   (int64) lease
  *
  * Records are allocated in segments of 16,384 and never move; record 0 is unused. The hash table is sharded by the

@@ -1,104 +1,88 @@
-const CHUNK_BYTES = 1024 * 1024
-/** The distance between the positions of consecutive chunks, which bounds their length. */
-const CHUNK_PLACES = 2 * CHUNK_BYTES
+const CHUNK_BYTES = 64 * 1024
+/** A longer row gets a buffer of its own, and is not cached: copying it costs more than looking it up. */
+const ROW_BYTES_MAX = CHUNK_BYTES / 8
 
 /**
- * Caches recently written or read rows, so that most reads avoid a lookup in the backend.
+ * Copies of the rows that are read again and again, which saves their lookup in the backend. All other rows are left
+ * to the page cache.
  *
- * Rows live in chunks: either the backend's write buffers or the cache's own. A fixed number of chunks is kept, and
- * the oldest is evicted first. A chunk whose rows are all superseded is dropped early, so that a few hot keys use
- * little memory. A row is identified by a position that is never reused, so a stale position simply misses. Chunks
- * are append-only, so a view stays valid for as long as it is held.
+ * A row is admitted when it misses twice in a short time. Reads that are spread over many keys would otherwise keep
+ * replacing the chunks, which live long enough to wait for a full garbage collection.
+ *
+ * The caller stores one number for each row, its place: 0 at first, negative after a miss, and otherwise its position
+ * in the cache. Positions are never reused, so a stale one simply misses. The oldest chunk is evicted first. Chunks are
+ * append-only, so a view stays valid for as long as it is held.
  */
 export class RowCache {
-  readonly #chunks: (Buffer | undefined)[]
-  /** The number of current rows in each chunk. */
-  readonly #counts: number[]
-  /** The number of the next chunk. Numbers start at 1. */
-  #nextChunk = 1
-  /** The chunk that the backend is filling, and the one that read rows are copied to. */
-  #written: Buffer | undefined
-  #writtenChunk = 0
-  #own: Buffer | undefined
-  #ownChunk = 0
-  #ownNext = 0
+  readonly #chunks: (Uint8Array | undefined)[]
+  /** The position of the next row. Its quotient by CHUNK_BYTES is the number of its chunk. */
+  #next = CHUNK_BYTES
+  /** The total length of the rows that have missed, which serves as a clock. */
+  #missedBytes = 0
+  readonly #recentBytes: number
+  /** Holds the copies of rows that are not cached. */
+  #passing = new Uint8Array(0)
+  #passingAt = 0
   /** The result of `find`. */
-  chunk: Buffer = Buffer.alloc(0)
+  chunk: Uint8Array = this.#passing
   at = 0
 
   constructor(sizeBytes: number) {
-    const length = Math.max(2, Math.floor(sizeBytes / CHUNK_BYTES))
-    this.#chunks = Array.from<undefined>({ length })
-    this.#counts = Array.from({ length }, () => 0)
+    this.#chunks = Array.from<undefined>({ length: Math.max(2, Math.floor(sizeBytes / CHUNK_BYTES)) })
+    this.#recentBytes = (this.#chunks.length * CHUNK_BYTES) / 2
   }
 
-  /** @param before the chunk that the new one succeeds */
-  #addChunk(chunk: Buffer, before: number): number {
-    if (this.#isHeld(before)) this.#dropIfUnused(before)
-    const slot = this.#nextChunk % this.#chunks.length
-    this.#chunks[slot] = chunk
-    this.#counts[slot] = 0
-    return this.#nextChunk++
-  }
-
-  #dropIfUnused(chunk: number): void {
-    const slot = chunk % this.#chunks.length
-    if (this.#counts[slot] === 0) this.#chunks[slot] = undefined
-  }
-
-  /** Registers a row in the backend's write buffer. @returns its position, or 0 if it is too large to cache */
-  note(bytes: Buffer, at: number): number {
-    if (bytes !== this.#written || !this.#isHeld(this.#writtenChunk)) {
-      if (bytes.length !== CHUNK_BYTES) return 0
-      this.#written = bytes
-      this.#writtenChunk = this.#addChunk(bytes, this.#writtenChunk)
-    }
-    this.#counts[this.#writtenChunk % this.#counts.length]!++
-    return this.#writtenChunk * CHUNK_PLACES + at
-  }
-
-  /** Copies a row into the cache. @returns its position, or 0 if it is too large to cache */
-  copy(row: Uint8Array): number {
+  /** Reports that `row` was not found at `place`, and caches it if it has missed recently. @returns its new place */
+  missed(place: number, row: Uint8Array): number {
     const { length } = row
-    if (length > CHUNK_BYTES / 8) return 0
-    if (this.#own === undefined || this.#ownNext + length > CHUNK_BYTES || !this.#isHeld(this.#ownChunk)) {
-      this.#own = Buffer.allocUnsafeSlow(CHUNK_BYTES)
-      this.#ownChunk = this.#addChunk(this.#own, this.#ownChunk)
-      this.#ownNext = 0
+    if (length > ROW_BYTES_MAX) return 0
+    if (place >= 0 || this.#missedBytes + place > this.#recentBytes) return -(this.#missedBytes += length)
+    let at = this.#next % CHUNK_BYTES
+    if (at + length > CHUNK_BYTES) {
+      this.#next += CHUNK_BYTES - at
+      at = 0
     }
-    const at = this.#ownNext
-    this.#own.set(row, at)
-    this.#ownNext += length
-    this.#counts[this.#ownChunk % this.#counts.length]!++
-    return this.#ownChunk * CHUNK_PLACES + at
+    const slot = this.#slotOf(this.#next)
+    if (at === 0) this.#chunks[slot] = newChunk()
+    this.#chunks[slot]!.set(row, at)
+    this.#next += length
+    return this.#next - length
   }
 
-  forget(place: number): void {
-    const chunk = Math.floor(place / CHUNK_PLACES)
-    if (place === 0 || !this.#isHeld(chunk)) return
-    this.#counts[chunk % this.#counts.length]!--
-    if (chunk !== this.#writtenChunk && chunk !== this.#ownChunk) this.#dropIfUnused(chunk)
+  #slotOf(place: number): number {
+    return Math.floor(place / CHUNK_BYTES) % this.#chunks.length
   }
 
-  #isHeld(chunk: number): boolean {
-    return this.#nextChunk - chunk <= this.#chunks.length
-  }
-
-  /** Sets `chunk` and `at` to the row at `place`. @returns false if it has been evicted */
+  /** Sets `chunk` and `at` to the row at `place`. @returns false if it is not cached */
   find(place: number): boolean {
-    const chunk = Math.floor(place / CHUNK_PLACES)
-    const bytes = this.#chunks[chunk % this.#chunks.length]
-    if (place === 0 || bytes === undefined || !this.#isHeld(chunk)) return false
-    this.chunk = bytes
-    this.at = place - chunk * CHUNK_PLACES
+    if (place <= 0) return false
+    const at = place % CHUNK_BYTES
+    if (this.#next - (place - at) > this.#chunks.length * CHUNK_BYTES) return false
+    this.chunk = this.#chunks[this.#slotOf(place)]!
+    this.at = at
     return true
   }
 
-  /** Returns the row of `length` bytes at `place`, or undefined if it has been evicted. */
+  /** Returns the row of `length` bytes at `place`, or undefined if it is not cached. */
   view(place: number, length: number): Uint8Array | undefined {
-    if (!this.find(place)) return undefined
-    // `subarray` would create a Buffer, which is slower, and a range needs hundreds of views.
-    const { buffer, byteOffset } = this.chunk
-    return new Uint8Array(buffer, byteOffset + this.at, length)
+    return this.find(place) ? new Uint8Array(this.chunk.buffer, this.at, length) : undefined
   }
+
+  /** Copies a row without caching it. Copies share a buffer, because allocating one costs more than the lookup. */
+  copy(row: Uint8Array): Uint8Array {
+    const { length } = row
+    if (length > ROW_BYTES_MAX) return new Uint8Array(row)
+    if (this.#passingAt + length > this.#passing.length) {
+      this.#passing = newChunk()
+      this.#passingAt = 0
+    }
+    const copy = new Uint8Array(this.#passing.buffer, this.#passingAt, length)
+    copy.set(row)
+    this.#passingAt += length
+    return copy
+  }
+}
+
+function newChunk(): Uint8Array<ArrayBuffer> {
+  return new Uint8Array(Buffer.allocUnsafeSlow(CHUNK_BYTES).buffer)
 }

@@ -33,20 +33,16 @@ export class Rows {
     this.#cache = new RowCache(cacheBytes)
   }
 
-  /** Returns the encoded pair at revision (main, sub) of a key. @param keep whether to cache it */
+  /** Returns the encoded pair at revision (main, sub) of a key. @param keep whether it may be cached */
   at(id: number, main: number, sub: number, keep: boolean): Uint8Array {
     const cached = this.#cached(id, main, sub)
     if (cached !== undefined) return cached
     const row = this.#stored(main, sub)
     if (keep && this.#isNewest(id, main, sub)) {
       const { table } = this.index
-      this.#cache.forget(table.float(id, ROW))
-      const place = this.#cache.copy(row)
-      table.setFloat(id, ROW, place)
-      const copy = this.#cache.view(place, row.length)
-      if (copy !== undefined) return copy
+      table.setFloat(id, ROW, this.#cache.missed(table.float(id, ROW), row))
     }
-    return new Uint8Array(row)
+    return this.#cache.copy(row)
   }
 
   /** Like `at`, but without a copy: the bytes are valid only until the next backend call. */
@@ -125,17 +121,13 @@ export class Rows {
     this.bytes += rowBytes(REVISION_BYTES, length)
     writeRevisionKey(slot.bytes, slot.keyAt, main, sub)
     writeKeyValue(slot.bytes, slot.valueAt, key, created, main, version, value, lease)
-    const { index } = this
-    this.#cache.forget(index.table.float(id, ROW))
-    index.put(id, main, sub, created, version, length)
-    index.table.setFloat(id, ROW, this.#cache.note(slot.bytes, slot.valueAt))
+    this.index.put(id, main, sub, created, version, length)
     return slot
   }
 
   tombstone(id: number, key: Uint8Array, main: number, sub: number): void {
     const slot = this.backend.reserve(BUCKET, TOMBSTONE_BYTES, tombstoneSize(key.length))
     this.#writeDeletion(slot, key, main, sub)
-    this.#cache.forget(this.index.table.float(id, ROW))
     this.index.tombstone(id, main, sub)
   }
 
