@@ -287,4 +287,18 @@ void describe('hashes of compactions', () => {
       [13, 7],
     ])
   })
+
+  void test('compactions that have queued up run as one, but not past a reader', async (context) => {
+    const done: number[] = []
+    const { store } = await TestStore.open(context, { onCompacted: ({ revision }) => done.push(revision) })
+    for (let i = 0; i < 20; i++) store.put(putRequest('k', String(i)))
+    await Promise.all([2n, 4n, 6n, 8n].map((revision) => store.compact(revision)))
+    const pin = store.pin(15)
+    const [, second, third] = [10n, 12n, 20n].map((revision) => store.compact(revision))
+    await second
+    assert.deepEqual([done, store.isCompacting], [[2, 8, 10, 12], true])
+    pin.release()
+    await third
+    assert.deepEqual([done.at(-1), store.isCompacting], [20, false])
+  })
 })

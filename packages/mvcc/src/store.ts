@@ -227,6 +227,11 @@ export class MvccStore {
     return this.#compactions.keptTombstoneBytes
   }
 
+  /** Whether a compaction has been requested that has not finished removing its rows. */
+  get isCompacting(): boolean {
+    return !this.#compactions.isDone
+  }
+
   get indexBytes(): number {
     return this.#rows.index.byteLength
   }

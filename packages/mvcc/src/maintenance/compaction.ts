@@ -108,12 +108,16 @@ export class Compactions {
   }
 
   /** @param remember whether to keep the hash, which is comparable only if the compaction at `previous` had finished */
-  #runLater(revision: number, previous: number, remember: boolean): Promise<void> {
+  #runLater(requested: number, previous: number, remember: boolean): Promise<void> {
     const { clock } = this.#options
     const signal = this.#signal
     const rows = this.#rows
     const overdueMs = clock.monotonicMs() + WATCHER_WAIT_MS_MAX
     const done = this.#last.then(async () => {
+      signal.throwIfAborted()
+      if (requested <= this.#finished) return
+      // Compactions that have queued up run as one, so that they cannot fall further and further behind.
+      const revision = remember || this.#pins.hasAnyBelow(this.#scheduled) ? requested : this.#scheduled
       await this.#waitForReaders(revision, overdueMs, signal)
       const startedMs = clock.monotonicMs()
       await rows.index.deletions.written(revision, signal)

@@ -23,6 +23,7 @@ function quotaOf(quotaBackendBytes: number, backendBatchLimit = 10_000) {
     nowMs: 0,
     rowBytes: 900,
     keptTombstoneBytes: 0,
+    isCompacting: false,
     reclaimableBytes: 0,
     addressRoomBytes: Infinity,
   }
@@ -84,6 +85,16 @@ for (const { batchLimit, burstBytes } of [
     assert.equal(quota.allows(10_000), false)
   })
 }
+
+void test('a running compaction lifts the time limit of a burst, but not its size limit', () => {
+  const { quota, state } = quotaOf(1000)
+  state.isCompacting = true
+  assert.equal(quota.allows(500), true)
+  state.rowBytes += 10_000 * 500
+  assert.equal(quota.allows(500), false)
+  Object.assign(state, { rowBytes: 900, isCompacting: false })
+  assert.equal(quota.allows(500), false)
+})
 
 void test('a negative number means no limit', () => {
   const { quota, state } = quotaOf(-1)

@@ -56,7 +56,7 @@ export function hasOnlyNestedPuts(txn: etcdserverpb.TxnRequest): boolean {
 export interface QuotaParts {
   readonly config: Pick<ServerConfig, 'quotaBackendBytes' | 'backendBatchIntervalMs' | 'backendBatchLimit'>
   readonly clock: Pick<Clock, 'monotonicMs'>
-  readonly store: Pick<MvccStore, 'rowBytes' | 'keptTombstoneBytes'>
+  readonly store: Pick<MvccStore, 'rowBytes' | 'keptTombstoneBytes' | 'isCompacting'>
   readonly proposals: Pick<Proposals, 'bytes'>
   readonly backend: Pick<Backend, 'size' | 'reclaimableBytes' | 'metadataBytes' | 'roomBytes' | 'capacity'>
 }
@@ -130,10 +130,13 @@ export class Quota {
     })
   }
 
-  /** Decides on a write of `cost` bytes. It passes if it has no cost, fits, or closely follows one that fitted. */
+  /**
+   * Decides on a write of `cost` bytes. It passes if it has no cost or fits, and within a bound if it closely follows one
+   * that fitted or a compaction is running.
+   */
   allows(cost: number): boolean {
     if (cost <= 0) return true
-    const { backend, clock, config, proposals } = this.#parts
+    const { backend, clock, config, proposals, store } = this.#parts
     if (cost >= this.limitBytes) return false
     // A commit beyond the address space stops the member, so writes that are on their way count too.
     if (cost + proposals.bytes >= backend.roomBytes()) return false
@@ -146,6 +149,8 @@ export class Quota {
     // etcd also commits when a batch is full, so a batch limit of 1 leaves no burst.
     const burstBytesMax = Math.min(BURST_BYTES_MAX, (config.backendBatchLimit - 1) * cost)
     if (bytes >= this.limitBytes + burstBytesMax) return false
+    // The compaction may be about to make room, and nobody can tell how much.
+    if (store.isCompacting) return true
     const intervals = bytes < SLOW_BURST.shareMax * this.limitBytes ? SLOW_BURST.intervals : BURST_INTERVALS
     return clock.monotonicMs() - this.#fittedMs <= intervals * config.backendBatchIntervalMs
   }
