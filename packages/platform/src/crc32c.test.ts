@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { createRequire } from 'node:module'
 import test from 'node:test'
 import { crc32c, crc32cOfView } from './crc32c.ts'
 
@@ -40,4 +41,18 @@ void test('a view into a larger buffer counts from its own start', () => {
   buffer.set(ascii('123456789'), 1000)
   assert.equal(crc32c(buffer.subarray(1000, 1900), 0, 9), 0xe3069283)
   assert.equal(crc32c(buffer, 1000, 1009), 0xe3069283)
+})
+
+void test('the addon takes over after some megabytes, and gives the same results as the tables', () => {
+  const whole = Uint8Array.from({ length: 1 << 16 }, (_, i) => (i * i) ^ (i >>> 3)).subarray(3)
+  let [long, short] = [0, 0]
+  for (let round = 0; round < 100; round++) {
+    long = crc32c(whole, round, whole.length, long)
+    for (let at = round; at < whole.length; at += 1000)
+      short = crc32c(whole, at, Math.min(at + 1000, whole.length), short)
+    assert.equal(long, short, `round ${round}`)
+  }
+  assert.ok(
+    Object.keys(createRequire(import.meta.url).cache).some((path) => /crc32\.[\w-]+\.node$/.test(path)),
+  )
 })

@@ -5,10 +5,34 @@
  *
  * Reading words through a DataView is a third faster than reading bytes, but creating the view costs as much as 250
  * bytes of input (`crc32c.bench.ts`). Short inputs are therefore read bytewise, unless the caller already has a view.
+ *
+ * Long inputs go to `@node-rs/crc32`, which uses the processor's CRC instruction, if it has a binary for this system.
  */
+import { createRequire } from 'node:module'
 
 const POLYNOMIAL = 0x82f63b78
 const VIEW_PAYS_FROM_BYTES = 512
+/** A call of the addon costs as much as 500 bytes of input. */
+const ADDON_PAYS_FROM_BYTES = 1024
+/** Loading the addon costs as much as this input, which most runs of the command-line tools never reach. */
+const LOADING_PAYS_FROM_BYTES = 4 << 20
+
+type NativeCrc = (bytes: Uint8Array, seed: number) => number
+
+let native: NativeCrc | undefined
+let bytesUntilLoading = LOADING_PAYS_FROM_BYTES
+
+/** Counts a long input. @returns the addon's function, once it is worth loading and if it can be loaded */
+function nativeFor(length: number): NativeCrc | undefined {
+  if (native !== undefined || (bytesUntilLoading -= length) > 0) return native
+  try {
+    native = (createRequire(import.meta.url)('@node-rs/crc32') as { crc32c: NativeCrc }).crc32c
+  } catch {
+    // The tables give the same result.
+    bytesUntilLoading = Infinity
+  }
+  return native
+}
 
 const T0 = new Int32Array(256)
 for (let byte = 0; byte < 256; byte++) {
@@ -71,6 +95,9 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 
 
 /** Like `crc32c`, for a caller that already has a view. This is the fastest variant at any length. */
 export function crc32cOfView(view: DataView, start: number, end: number, seed: number): number {
+  const length = end - start
+  const extend = length >= ADDON_PAYS_FROM_BYTES ? nativeFor(length) : undefined
+  if (extend !== undefined) return extend(new Uint8Array(view.buffer, view.byteOffset + start, length), seed)
   let crc = ~seed
   let at = start
   for (const last = end - 16; at <= last; at += 16) {

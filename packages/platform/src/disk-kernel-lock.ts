@@ -4,11 +4,9 @@
  * forward them to the server.
  */
 import { closeSync, openSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { constants } from 'node:os'
-import type * as Ffi from 'ffi-rs'
 import { type DirectoryLock, type FileLockKind, withPath } from './disk.ts'
-import { messageOf } from './error-texts.ts'
+import { callLibc } from './libc.ts'
 
 const LOCK_SH = 1
 const LOCK_EX = 2
@@ -53,51 +51,4 @@ function tryLock(descriptor: number, { call, isShared }: FileLockKind): boolean 
   const code = Object.entries(constants.errno).find(([, value]) => value === errno)?.[0]
   const message = `${code ?? errno}: use a file system that supports locks, cannot lock`
   throw Object.assign(new Error(message), { code })
-}
-
-const LIBC = 'etcd-ts-libc'
-let ffi: typeof Ffi | undefined
-
-/** @returns 0 on success, otherwise `errno` */
-function callLibc(name: string, ...values: (number | Buffer)[]): number {
-  const { DataType, load } = (ffi ??= loadFfi())
-  const { value, errnoCode } = load({
-    library: LIBC,
-    funcName: name,
-    retType: DataType.I32,
-    paramsType: values.map((value) => (typeof value === 'number' ? DataType.I32 : DataType.U8Array)),
-    paramsValue: values,
-    errno: true as const,
-  })
-  return value === 0 ? 0 : errnoCode
-}
-
-/** Loaded lazily, because most runs of the command-line tools take no lock. */
-function loadFfi(): typeof Ffi {
-  // ffi-rs detects glibc or musl from a diagnostic report, which would otherwise do a reverse DNS lookup for every
-  // open socket.
-  const report = process.report as { excludeNetwork?: boolean }
-  const { excludeNetwork = false } = report
-  report.excludeNetwork = true
-  try {
-    const load = createRequire(import.meta.url)
-    const loaded = load('ffi-rs') as typeof Ffi
-    // Node unloads an addon when the last worker that uses it exits, and this one then crashes the process. An extra
-    // dlopen pins it.
-    const addon = Object.keys(load.cache).find((path) => /ffi-rs\.[\w-]+\.node$/.test(path))
-    if (addon !== undefined) loaded.open({ library: addon, path: addon })
-    // An empty path opens the running executable with its loaded libraries, including libc.
-    loaded.open({ library: LIBC, path: '' })
-    return loaded
-  } catch (cause) {
-    // The error has no `code`: callers must not mistake it for a failure of the file that they lock.
-    throw new Error(
-      `cannot load ffi-rs, which etcd-ts needs for file locks, on ${process.platform} ${process.arch} ` +
-        `(${messageOf(cause).split('\n')[0]}): reinstall etcd-ts on this machine with its optional dependencies ` +
-        '(npm install --include=optional)',
-      { cause },
-    )
-  } finally {
-    report.excludeNetwork = excludeNetwork
-  }
 }

@@ -36,11 +36,14 @@ import {
   errorCode,
   withPath,
 } from './disk.ts'
+import { callLibcInBackground } from './libc.ts'
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_TRUNC } = constants
 
 /** Freeing a file's blocks takes about 0.2 ms per megabyte, so larger files are freed off the main thread. */
 const SLOW_TO_FREE_BYTES = 1 << 20
+
+const POSIX_FADV_DONTNEED = 4
 
 const OPEN_FLAGS = {
   read: O_RDONLY,
@@ -188,7 +191,8 @@ class SystemFile implements DiskFile {
   path: string
   readonly #descriptor: number
   readonly #syncs: SyncThread | undefined
-  #syncsRunning = 0
+  /** The calls on other threads that use the descriptor. */
+  #callsRunning = 0
   #isClosed = false
 
   constructor(path: string, descriptor: number, syncs: SyncThread | undefined) {
@@ -241,17 +245,29 @@ class SystemFile implements DiskFile {
 
   async datasync(): Promise<void> {
     const synced = this.#call((descriptor) => this.#syncs?.datasync(descriptor))
-    this.#syncsRunning++
+    this.#callsRunning++
     try {
       await synced
     } catch (error) {
       throw withPath(error, this.path)
     } finally {
-      this.#syncsRunning--
-      // Closing is deferred while the sync thread may use the descriptor, so that its number is not reused for
-      // another file.
-      if (this.#isClosed && this.#syncsRunning === 0) closeSync(this.#descriptor)
+      this.#callEnded()
     }
+  }
+
+  evict(): void {
+    if (process.platform !== 'linux' || this.#isClosed) return
+    this.#callsRunning++
+    callLibcInBackground('posix_fadvise', this.#descriptor, 0n, 0n, POSIX_FADV_DONTNEED)
+      .finally(() => this.#callEnded())
+      .catch(() => {
+        // It is only advice, and concerns only pages that are already durable.
+      })
+  }
+
+  /** Closing is deferred while another thread may use the descriptor, so that its number is not reused for another file. */
+  #callEnded(): void {
+    if (--this.#callsRunning === 0 && this.#isClosed) closeSync(this.#descriptor)
   }
 
   datasyncNow(): void {
@@ -261,7 +277,7 @@ class SystemFile implements DiskFile {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    if (this.#syncsRunning === 0) closeSync(this.#descriptor)
+    if (this.#callsRunning === 0) closeSync(this.#descriptor)
   }
 
   /** Runs a system call on the open descriptor, and adds the path to its errors. */

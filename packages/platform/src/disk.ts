@@ -94,6 +94,8 @@ export interface DiskFile {
   datasync(): Promise<void>
   /** The blocking form of `datasync`. */
   datasyncNow(): void
+  /** Advises the kernel to drop the file's synced pages from the page cache. It does so in the background, if at all. */
+  evict(): void
   /** Closes the file once any pending `datasync` has finished. Idempotent. */
   close(): void
 }

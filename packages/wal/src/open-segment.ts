@@ -9,6 +9,8 @@ import type { WalLock } from './wal-lock.ts'
  * block allocation to journal, which saves a third of its latency (see benchmarks/README.md).
  */
 const ZEROS = new Uint8Array(256 << 10)
+/** A write of this size uses up the zeros at once, so more of them would only be written twice. */
+const LARGE_WRITE_BYTES = ZEROS.length / 4
 /** The name of a segment before it is renamed, in both etcd and etcd-ts. */
 export const TEMPORARY_NAME = /^\d+\.tmp$/
 const BROKEN_SUFFIX = '.broken'
@@ -84,13 +86,13 @@ export class OpenSegment {
     return this.#isClosed
   }
 
-  /** Writes frames. If they extend past the preallocated zeros, the same call appends more zeros. */
+  /** Writes frames. If a few extend past the preallocated zeros, the same call appends more zeros. */
   write(frames: Uint8Array): void {
     const file = this.#file
     const offset = this.#offset
     const end = offset + frames.length
     const zerosEnd = Math.min(Math.ceil(end / ZEROS.length) * ZEROS.length, this.#context.bytesMax)
-    if (end <= this.#zeroedTo || zerosEnd <= end) {
+    if (end <= this.#zeroedTo || zerosEnd <= end || frames.length >= LARGE_WRITE_BYTES) {
       file.writeAt(frames, offset)
       this.#zeroedTo = Math.max(this.#zeroedTo, end)
     } else {
@@ -122,6 +124,15 @@ export class OpenSegment {
     this.#giveName()
     if (this.#nameState === 'given') this.#context.disk.syncDirectoryNow(this.#context.dir)
     this.#nameState = 'durable'
+  }
+
+  /**
+   * Closes a full segment. A restart seldom reads it, so its pages would only crowd the database out of the page
+   * cache. The next segment reuses them, which in a virtual machine is much cheaper than touching new memory.
+   */
+  retire(): void {
+    this.#file.evict()
+    this.close()
   }
 
   close(): void {

@@ -523,7 +523,7 @@ export class Wal {
 
   #closeFull(segment: OpenSegment): void {
     if (segment.isClosed) return
-    segment.close()
+    segment.retire()
     this.#full.splice(this.#full.indexOf(segment), 1)
   }
 

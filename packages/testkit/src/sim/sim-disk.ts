@@ -374,6 +374,7 @@ export class SimDisk implements Disk {
         const { value: state, fault } = this.#callSync('datasync', path, () => captureState(whenOpen()))
         await this.#endSync(fault, () => makeStateDurable(inode, state))
       },
+      evict: () => undefined,
       datasyncNow: () => {
         const { value: state, fault } = this.#callSync('datasync', path, () => captureState(whenOpen()))
         if (!isLie(fault)) makeStateDurable(inode, state)

@@ -1,0 +1,70 @@
+/** Calls the functions of the C library that Node does not expose. */
+import { createRequire } from 'node:module'
+import type * as Ffi from 'ffi-rs'
+import { messageOf } from './error-texts.ts'
+
+/** An `int`, a 64-bit integer, or a pointer. */
+type Argument = number | bigint | Buffer
+
+const LIBC = 'etcd-ts-libc'
+let ffi: typeof Ffi | undefined
+
+/** @returns 0 if the function returned 0, otherwise `errno` */
+export function callLibc(name: string, ...values: Argument[]): number {
+  const { value, errnoCode } = (ffi ??= loadFfi()).load({
+    ...describe(ffi, name, values),
+    errno: true as const,
+  })
+  return value === 0 ? 0 : errnoCode
+}
+
+/** Calls a slow function on another thread, and ignores its result. */
+export async function callLibcInBackground(name: string, ...values: Argument[]): Promise<void> {
+  await (ffi ??= loadFfi()).load({ ...describe(ffi, name, values), runInNewThread: true as const })
+}
+
+function describe(
+  { DataType }: typeof Ffi,
+  name: string,
+  values: Argument[],
+): Ffi.FFIParams<Ffi.DataType.I32> {
+  const typeOf = (value: Argument): Ffi.DataType =>
+    typeof value === 'number' ? DataType.I32 : typeof value === 'bigint' ? DataType.BigInt : DataType.U8Array
+  return {
+    library: LIBC,
+    funcName: name,
+    retType: DataType.I32,
+    paramsType: values.map(typeOf),
+    paramsValue: values,
+  }
+}
+
+/** Loaded lazily, because most runs of the command-line tools take no lock. */
+function loadFfi(): typeof Ffi {
+  // ffi-rs detects glibc or musl from a diagnostic report, which would otherwise do a reverse DNS lookup for every
+  // open socket.
+  const report = process.report as { excludeNetwork?: boolean }
+  const { excludeNetwork = false } = report
+  report.excludeNetwork = true
+  try {
+    const load = createRequire(import.meta.url)
+    const loaded = load('ffi-rs') as typeof Ffi
+    // Node unloads an addon when the last worker that uses it exits, and this one then crashes the process. An extra
+    // dlopen pins it.
+    const addon = Object.keys(load.cache).find((path) => /ffi-rs\.[\w-]+\.node$/.test(path))
+    if (addon !== undefined) loaded.open({ library: addon, path: addon })
+    // An empty path opens the running executable with its loaded libraries, including libc.
+    loaded.open({ library: LIBC, path: '' })
+    return loaded
+  } catch (cause) {
+    // The error has no `code`: callers must not mistake it for a failure of the file that they lock.
+    throw new Error(
+      `cannot load ffi-rs, which etcd-ts needs for file locks, on ${process.platform} ${process.arch} ` +
+        `(${messageOf(cause).split('\n')[0]}): reinstall etcd-ts on this machine with its optional dependencies ` +
+        '(npm install --include=optional)',
+      { cause },
+    )
+  } finally {
+    report.excludeNetwork = excludeNetwork
+  }
+}
