@@ -46,6 +46,11 @@ export function cpuSecondsOf(pid) {
   return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND
 }
 
+/** A process's resident memory without mapped files, such as the database and the executable. */
+export function anonymousBytesOf(pid) {
+  return Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) * 1024
+}
+
 /** The kernel may offer a port again until its server has bound it. */
 const chosenPorts = new Set()
 
@@ -168,9 +173,8 @@ export class Server {
     return Number(readFileSync(`/proc/${this.child.pid}/statm`, 'utf8').split(' ')[1]) * PAGE_BYTES
   }
 
-  /** Resident memory without mapped files, such as the database and the executable. */
   anonymousBytes() {
-    return Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${this.child.pid}/status`, 'utf8'))[1]) * 1024
+    return anonymousBytesOf(this.child.pid)
   }
 
   /** Returns the longest event-loop pause since the previous call; undefined for etcd. */

@@ -120,8 +120,10 @@ class Workloads {
       this.warm.push(row(load.name, mediansOf(rounds)))
     }
     if (wanted.includes(largePut)) {
-      await sleep((AFTER_BURST_SECONDS - this.seconds) * 1000)
-      const idle = await Promise.all(clusters.map(async (each) => [each.name, await this.#idle(each)]))
+      await sleep((AFTER_BURST_SECONDS / 2) * 1000)
+      const idle = await Promise.all(
+        clusters.map(async (each) => [each.name, await this.#idle(each, AFTER_BURST_SECONDS / 2)]),
+      )
       this.warm.push(row('idle, a minute later', Object.fromEntries(idle)))
     }
     for (const cluster of clusters) await discard(cluster)
@@ -137,10 +139,10 @@ class Workloads {
     return results
   }
 
-  async #idle(cluster) {
+  async #idle(cluster, seconds = this.seconds) {
     const before = cluster.cpuSeconds()
-    await sleep(this.seconds * 1000)
-    return { cores: (cluster.cpuSeconds() - before) / this.seconds, anonymousBytes: cluster.anonymousBytes() }
+    await sleep(seconds * 1000)
+    return { cores: (cluster.cpuSeconds() - before) / seconds, anonymousBytes: cluster.anonymousBytes() }
   }
 
   async #round(cluster, { flags }, length = this.seconds) {
