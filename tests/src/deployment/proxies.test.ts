@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { hostname } from 'node:os'
 import { test } from 'node:test'
-import { etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb, etcdts } from '@etcd-ts/api'
 import { Client, Etcd } from '@etcd-ts/client'
 import {
   ClusterProcess,
@@ -124,6 +124,10 @@ void test('the gRPC proxy keeps a watch without a key in its namespace, and forw
   const { responses } = await wire.call(WatchService.Watch, request, { token: direct.token, count: 2 })
   const { events } = responses[1] as etcdserverpb.WatchResponse
   assert.deepEqual(texts(events.map(({ kv }) => kv!)), ['inside'])
+
+  // Diagnostics would name keys outside the namespace.
+  const asRoot = { metadata: { authorization: direct.token! } }
+  await assert.rejects(proxied.call(etcdts.DiagnosticsService.Activity, {}, asRoot), { code: 12 })
 })
 
 void test('the gRPC proxy follows the voting members, and logs messages', async (t) => {

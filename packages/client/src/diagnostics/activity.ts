@@ -80,7 +80,7 @@ export interface Activity {
 export function mergeActivity(responses: readonly etcdts.ActivityResponse[]): Activity {
   const members = responses.map((response) => ({
     ...response,
-    name: printable(response.name),
+    name: escaped(response.name),
     load: response.load ?? etcdts.Load.create(),
   }))
   return {
@@ -123,7 +123,7 @@ function busyClients(members: readonly Loaded[]): BusyClient[] {
 
 function hotPrefixes(members: readonly Loaded[]): HotPrefix[] {
   const rows = members.flatMap(({ prefixes, load }) =>
-    prefixes.map((row) => ({ ...row, prefix: printable(row.prefix), load })),
+    prefixes.map((row) => ({ ...row, prefix: escaped(row.prefix), load })),
   )
   const rate = (row: HotPrefix): number => row.readsPerSecond + row.writesPerSecond
   return groups(rows, (row) => row.prefix)
@@ -167,17 +167,17 @@ function located<Row extends Pick<etcdts.SlowRequest, 'client' | 'key' | 'isRang
   member: string,
   { client, key, isRange, ...rest }: Row,
 ) {
-  return { member, ...identityOf(client), key: printable(key) + (isRange ? '…' : ''), ...rest }
+  return { member, ...identityOf(client), key: escaped(key) + (isRange ? '…' : ''), ...rest }
 }
 
 function identityOf({ address, port, user } = etcdts.ClientIdentity.create()): ClientIdentity {
-  const host = address === '' ? 'local' : printable(address)
+  const host = address === '' ? 'local' : escaped(address)
   const withPort = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
-  return { address: port === 0 ? host : withPort, user: printable(user) }
+  return { address: port === 0 ? host : withPort, user: escaped(user) }
 }
 
 /** Clients choose their keys and names, and must not be able to send control sequences to an operator's terminal. */
-function printable(text: string | Uint8Array): string {
+function escaped(text: string | Uint8Array): string {
   return quote(text).slice(1, -1)
 }
 

@@ -12,7 +12,7 @@ export interface FindingText {
 
 export const PURPOSES: Readonly<Record<Remedy['purpose'], string>> = {
   compact: 'Discard the history; current values stay:',
-  defragment: 'Give back the free pages; the member serves no requests meanwhile:',
+  defragment: 'Give back the free pages; the member serves no requests during that time:',
   disarm: 'Clear the alarm:',
   findLargeKeys: 'See which keys take the space:',
   moveLeader: 'Move the leadership to a member with a faster disk:',

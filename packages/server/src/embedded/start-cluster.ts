@@ -104,7 +104,7 @@ export async function startCluster({
     clients.push(client)
     return client
   }
-  // While the clock stands still no batch interval ends, and with it no burst of writes past the quota.
+  // While the clock is stopped, no batch interval ends, and with it no burst of writes past the quota.
   const defaults = kind === 'real' ? TIMINGS : { ...TIMINGS, backendBatchLimit: 1 }
   const context = { directory: directory.path, options: { ...defaults, ...options }, links, time, connect }
   const members = Array.from({ length: count }, (_, index) => new EmbeddedClusterMember(index, context))

@@ -20,6 +20,7 @@ export interface DefragmenterParts extends PeerSpaceParts {
 export class Defragmenter {
   readonly #parts: DefragmenterParts
   #hasClaim = false
+  #running = 0
   #busyUntilMs = -Infinity
 
   constructor(parts: DefragmenterParts) {
@@ -28,8 +29,7 @@ export class Defragmenter {
 
   /** Whether other members must not start an automatic defragmentation. */
   get isBusy(): boolean {
-    const { clock, metrics } = this.#parts
-    return this.#hasClaim || metrics.disk.defragmentations > 0 || clock.monotonicMs() < this.#busyUntilMs
+    return this.#hasClaim || this.#running > 0 || this.#parts.clock.monotonicMs() < this.#busyUntilMs
   }
 
   /** Starts at once, whatever the other members do. @throws as `Backend.defragment` */
@@ -38,11 +38,11 @@ export class Defragmenter {
     logger.info('starting defragment', { 'local-member-id': hexId(memberId) })
     const before = backend.size()
     const startedMs = clock.monotonicMs()
-    metrics.disk.defragmentations++
+    metrics.disk.defragmentations = ++this.#running
     try {
       await backend.defragment(undefined, signal)
     } finally {
-      metrics.disk.defragmentations--
+      metrics.disk.defragmentations = --this.#running
       this.#busyUntilMs = clock.monotonicMs() + BUSY_AFTER_CHECKS * spaceCheckMs
     }
     metrics.disk.backendDefragSeconds.observe((clock.monotonicMs() - startedMs) / 1000)
@@ -58,7 +58,7 @@ export class Defragmenter {
    *
    * A member announces its claim before it asks the others. Of two that try at the same time, at least one therefore
    * sees the other's claim. This involves no leader, and a claim ends with its process. Members of etcd make no
-   * claims, and never defragment by themselves.
+   * claims, and never defragment automatically.
    */
   async inTurn(work: () => Promise<void>): Promise<'done' | 'busy' | 'unreachable'> {
     if (this.isBusy) return 'busy'

@@ -1,4 +1,4 @@
-/** What fills the store, and which step frees it. It is derived anew from each poll, so the guide keeps no state. */
+/** What fills the store, and which step frees it. It is derived from each poll, so the guide keeps no state. */
 import { FILLING_UP_SHARE, type Finding, type MemberFacts } from '@etcd-ts/client/web'
 import { hasNeverStarted, type MemberView } from '../member-views.ts'
 
