@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { countWithin } from './entry-size.ts'
 import { InvariantError } from './invariant.ts'
 import { MemoryStorage, StorageError } from './memory-storage.ts'
 import { type Entry, EntryType, NO_LIMIT, type Snapshot, emptyConfState } from './messages.ts'
@@ -102,4 +103,29 @@ void test('however it is appended to and compacted, the log is a list with its b
     assert.deepEqual([storage.firstIndex(), storage.lastIndex()], [first, first + list.length - 1])
     assert.deepEqual(storage.entries(first, first + list.length, NO_LIMIT), list)
   }
+})
+
+void test('packed entries read back unchanged, and stay so after their memory is reused', () => {
+  const random = new SimRandom(1)
+  const storage = new MemoryStorage()
+  const all: Entry[] = []
+  const handedOut: Entry[] = []
+  for (let index = 1; index <= 2000; index++) {
+    const length = [-1, 0, 1, 300, 5000, 16_384, 16_385][random.below(7)]!
+    const data = length < 0 ? undefined : new Uint8Array(length).fill(index)
+    const type = index % 5 === 0 ? EntryType.EntryConfChange : EntryType.EntryNormal
+    const entry = { type, term: 2 ** 40 + (index >> 4), index, data }
+    all.push(entry)
+    storage.append([entry])
+    assert.equal(storage.pack(index), Math.max(length, 0))
+    if (index % 100 !== 0) continue
+    storage.compact(index - 1 - random.below(99))
+    const first = storage.firstIndex()
+    assert.equal(storage.term(first - 1), all[first - 2]!.term)
+    assert.equal(storage.term(index), entry.term)
+    const count = countWithin(all, first - 1, index, 40_000)
+    assert.deepEqual(storage.entries(first, index + 1, 40_000), all.slice(first - 1, first - 1 + count))
+    handedOut.push(...storage.entries(first, index + 1, NO_LIMIT))
+  }
+  for (const entry of handedOut) assert.deepEqual(entry, all[entry.index - 1])
 })

@@ -1,15 +1,7 @@
-import { countWithin } from './entry-size.ts'
+import { entrySize } from './entry-size.ts'
 import { broken } from './invariant.ts'
-import {
-  type ConfState,
-  type Entry,
-  EntryType,
-  type HardState,
-  NONE,
-  type Snapshot,
-  emptySnapshot,
-  newEntry,
-} from './messages.ts'
+import { type ConfState, type Entry, type HardState, NONE, type Snapshot, emptySnapshot } from './messages.ts'
+import { PackedEntries } from './packed-entries.ts'
 import type { Storage } from './storage.ts'
 
 /** Why a `MemoryStorage` call failed. */
@@ -32,7 +24,7 @@ export class StorageError extends Error {
 }
 
 /** Placeholder for a compacted entry, so that its data can be garbage collected. */
-const DROPPED = newEntry(EntryType.EntryNormal, undefined)
+const DROPPED = -1
 
 /**
  * An in-memory log, for a driver that also persists the entries.
@@ -43,8 +35,9 @@ const DROPPED = newEntry(EntryType.EntryNormal, undefined)
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0, vote: NONE, commit: 0 }
   #snapshot: Snapshot = emptySnapshot()
-  /** `#entries[#dropped + i]` has the index `#baseIndex + 1 + i`. */
-  #entries: Entry[] = []
+  /** `#entries[#dropped + i]` has the index `#baseIndex + 1 + i`. A number is a position in `#packed`. */
+  #entries: (Entry | number)[] = []
+  #packed = new PackedEntries()
   #dropped = 0
   /** Index and term of the entry before the first one, which was compacted or replaced by a snapshot. */
   #baseIndex = 0
@@ -72,7 +65,7 @@ export class MemoryStorage implements Storage {
     if (index < this.#baseIndex) throw new StorageError('compacted')
     const entry = this.#entries[this.#at(index)]
     if (entry === undefined) throw new StorageError('unavailable')
-    return entry.term
+    return typeof entry === 'number' ? this.#packed.termAt(entry) : entry.term
   }
 
   /** @throws StorageError `compacted` if `low` is before `firstIndex` */
@@ -81,9 +74,28 @@ export class MemoryStorage implements Storage {
     if (high > this.lastIndex() + 1) {
       broken(`entries' hi(${high}) is out of bound lastindex(${this.lastIndex()})`)
     }
-    const from = this.#at(low)
-    const count = countWithin(this.#entries, from, this.#at(high), sizeMax)
-    return this.#entries.slice(from, from + count)
+    const entries: Entry[] = []
+    for (let index = low, size = 0; index < high; index++) {
+      const stored = this.#entries[this.#at(index)]!
+      const entry = typeof stored === 'number' ? this.#packed.entryAt(stored, index) : stored
+      if (sizeMax !== Infinity && (size += entrySize(entry)) > sizeMax && index > low) break
+      entries.push(entry)
+    }
+    return entries
+  }
+
+  /**
+   * Moves the entry at `index` to memory that is reused after its compaction. Reading it then takes a copy, so this is
+   * for entries that have been applied. They must be packed in ascending order, and at most once.
+   *
+   * @returns the length of its data
+   */
+  pack(index: number): number {
+    const at = this.#at(index)
+    const entry = this.#entries[at]
+    if (typeof entry !== 'object') broken(`cannot pack entry ${index}`)
+    this.#entries[at] = this.#packed.add(entry) ?? entry
+    return entry.data?.length ?? 0
   }
 
   snapshot(): Snapshot {
@@ -113,6 +125,7 @@ export class MemoryStorage implements Storage {
     if (index <= this.#snapshot.metadata.index) throw new StorageError('snapshotOutOfDate')
     this.#snapshot = snapshot
     this.#entries = []
+    this.#packed = new PackedEntries()
     this.#dropped = 0
     this.#baseIndex = index
     this.#baseTerm = term
@@ -146,6 +159,12 @@ export class MemoryStorage implements Storage {
     if (index > this.lastIndex()) broken(`compact ${index} is out of bound lastindex(${this.lastIndex()})`)
     this.#baseTerm = this.term(index)
     const dropped = this.#dropped + index - this.#baseIndex
+    for (let at = dropped - 1; at >= this.#dropped; at--) {
+      const entry = this.#entries[at]
+      if (typeof entry !== 'number') continue
+      this.#packed.dropBefore(entry)
+      break
+    }
     this.#entries.fill(DROPPED, this.#dropped, dropped)
     this.#dropped = dropped
     this.#baseIndex = index

@@ -6,17 +6,20 @@ import { RecentLog } from './recent-log.ts'
 
 const MIB = 1024 * 1024
 
-for (const { name, entryBytes, voters = 3, isBehind = false, isTransferring = false, kept } of [
-  { name: '16 MiB of small entries', entryBytes: 992, kept: 16 * 1024 },
+for (const { name, entryBytes, voters = 3, follower = 'current', isTransferring = false, kept } of [
+  { name: '4 MiB of small entries', entryBytes: 224, kept: 16 * 1024 },
+  { name: '16 MiB for a follower that is down', entryBytes: 992, follower: 'down', kept: 16 * 1024 },
   { name: '--snapshot-catchup-entries at a member that is alone', entryBytes: 992, voters: 1, kept: 5000 },
   { name: '--snapshot-catchup-entries of ordinary entries', entryBytes: 10_000, kept: 5000 },
   { name: 'about 80 MiB of large entries', entryBytes: MIB, kept: 79 },
-  { name: '256 MiB for a follower that is behind', entryBytes: MIB, isBehind: true, kept: 256 },
+  { name: '256 MiB for a follower that is behind', entryBytes: MIB, follower: 'behind', kept: 256 },
   { name: '1 GiB while a follower receives the state', entryBytes: MIB, isTransferring: true, kept: 1024 },
 ]) {
   void test(`the log in memory keeps ${name}`, () => {
     const log = new MemoryStorage()
-    const progress = new Map([[2n, { match: 0, recentActive: isBehind }]])
+    const progress = new Map([
+      [2n, { match: follower === 'current' ? Infinity : 0, recentActive: follower !== 'down' }],
+    ])
     const ids = Array.from({ length: voters }, (_, i) => BigInt(i + 1))
     const recent = new RecentLog({
       log,

@@ -8,11 +8,13 @@ const MIB = 1024 * 1024
 const CHUNK_BYTES = MIB
 /** The size charged for an entry in addition to its data. */
 const ENTRY_BYTES = 32
-const KEPT_BYTES = 16 * MIB
+const KEPT_BYTES = 4 * MIB
 /** A single-member cluster has no follower that could need old entries. */
 const KEPT_BYTES_ALONE = MIB
 /** The byte budget per entry of `--snapshot-catchup-entries`. If entries are larger, fewer are kept. */
 const CATCHUP_BYTES_PER_ENTRY = 16 * 1024
+/** The most that is kept for a follower that is down. */
+const INACTIVE_FOLLOWER_BYTES_MAX = 16 * MIB
 /** The most that is kept for an active follower that lags. */
 const FOLLOWER_BYTES_MAX = 256 * MIB
 /** The most that is kept for a follower that is receiving a snapshot and will need the entries after it. */
@@ -33,8 +35,8 @@ interface Mark {
 
 /**
  * Bounds the in-memory log between snapshots, which could otherwise hold 100,000 entries of any size. It keeps about
- * 16 MiB, or 1 MiB in a single-member cluster. It also keeps `--snapshot-catchup-entries` entries and those that an
- * active follower lacks, each up to a byte limit. A follower that needs older entries gets a snapshot instead.
+ * 4 MiB, or 1 MiB in a single-member cluster. It also keeps `--snapshot-catchup-entries` entries and those that a
+ * follower lacks, each up to a byte limit. A follower that needs older entries gets a snapshot instead.
  */
 export class RecentLog {
   readonly #parts: RecentLogParts
@@ -58,8 +60,8 @@ export class RecentLog {
     const markedBefore = this.#markedBytes
     const from = Math.max(this.#index + 1, log.firstIndex())
     if (from > last.index) return
-    for (const { index, data } of log.entries(from, last.index + 1, Infinity)) {
-      this.#bytes += ENTRY_BYTES + (data?.length ?? 0)
+    for (let index = from; index <= last.index; index++) {
+      this.#bytes += ENTRY_BYTES + log.pack(index)
       if (this.#bytes - this.#markedBytes < CHUNK_BYTES) continue
       this.#marks.push({ index, bytes: this.#bytes })
       this.#markedBytes = this.#bytes
@@ -87,8 +89,10 @@ export class RecentLog {
       this.#leaving(voters.length + learners.length > 1 ? KEPT_BYTES : KEPT_BYTES_ALONE),
       Math.max(last.index - entries, this.#leaving(entries * CATCHUP_BYTES_PER_ENTRY)),
     )
-    for (const { match, recentActive } of loop.status().progress.values())
-      if (recentActive) index = Math.min(index, Math.max(match, this.#leaving(FOLLOWER_BYTES_MAX)))
+    for (const { match, recentActive } of loop.status().progress.values()) {
+      const bytesMax = recentActive ? FOLLOWER_BYTES_MAX : INACTIVE_FOLLOWER_BYTES_MAX
+      index = Math.min(index, Math.max(match, this.#leaving(bytesMax)))
+    }
     return index
   }
 
