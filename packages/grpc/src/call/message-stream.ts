@@ -1,5 +1,6 @@
 import { gunzipSync } from 'node:zlib'
 import type { WindowWaiter } from '../http2/assembly-budget.ts'
+import type { BufferPool } from '../http2/buffer-pool.ts'
 import type { Connection } from '../http2/connection.ts'
 import { readUint32 } from '../http2/frames.ts'
 import { MESSAGE_PREFIX_BYTES } from '../http2/sender.ts'
@@ -8,7 +9,7 @@ import { Code, type Status } from './status.ts'
 
 /**
  * Initial buffer size for an incomplete message. The buffer doubles as bytes arrive, so a length prefix alone cannot
- * make us allocate much.
+ * make us allocate much. Only an unused buffer from the pool is taken at the full size right away.
  */
 const INITIAL_CAPACITY_BYTES = 32 * 1024
 
@@ -29,13 +30,16 @@ class PartialMessage {
     return readUint32(this.prefix, 1)
   }
 
-  ensureCapacity(bytes: number): Buffer {
+  ensureCapacity(bytes: number, pool: BufferPool): Buffer {
     const { body } = this
     const needed = this.bodyBytes + bytes
     if (body !== undefined && body.length >= needed) return body
     const size = Math.min(this.length, Math.max(needed, INITIAL_CAPACITY_BYTES, this.bodyBytes * 2))
-    const grown = Buffer.allocUnsafeSlow(size)
-    body?.copy(grown, 0, 0, this.bodyBytes)
+    const grown = pool.takeSpare(this.length) ?? pool.take(size)
+    if (body !== undefined) {
+      body.copy(grown, 0, 0, this.bodyBytes)
+      pool.give(body)
+    }
     this.body = grown
     return grown
   }
@@ -157,13 +161,14 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     const count = Math.min(end - at, partial.length - partial.bodyBytes)
     if (count > 0) {
       if (!this.connection.store(this, count)) return end
-      bytes.copy(partial.ensureCapacity(count), partial.bodyBytes, at, at + count)
+      bytes.copy(partial.ensureCapacity(count, this.connection.buffers), partial.bodyBytes, at, at + count)
       partial.bodyBytes += count
     }
     if (partial.bodyBytes === partial.length) {
-      const body = partial.body ?? Buffer.alloc(0)
+      const { body, bodyBytes } = partial
       this.#dropPartial()
-      this.#deliver(partial.prefix[0]!, body)
+      this.#deliver(partial.prefix[0]!, body?.subarray(0, bodyBytes) ?? Buffer.alloc(0))
+      if (body !== undefined) this.connection.buffers.give(body)
     } else if (!partial.hasRequestedWindow && this.neededWindow > 0) {
       partial.hasRequestedWindow = true
       this.connection.assembly.request(this)

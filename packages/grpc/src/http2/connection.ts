@@ -13,6 +13,7 @@ import type { Socket } from 'node:net'
 import { AscendingMap } from '@etcd-ts/platform/ascending-map'
 import type { ResponseBudget } from './response-budget.ts'
 import { AssemblyBudget } from './assembly-budget.ts'
+import type { BufferPool } from './buffer-pool.ts'
 import { writeGoAway, writePing, writeRstStream, writeWindowUpdate } from './control-frames.ts'
 import { FloodGuard } from './flood-guard.ts'
 import { ErrorCode, errorCodeName } from './frames.ts'
@@ -41,6 +42,7 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
   readonly sender: Sender
   readonly guard: FloodGuard
   readonly assembly: AssemblyBudget
+  abstract readonly buffers: BufferPool
   readonly streams = new AscendingMap<S>()
   closed = false
   /** The peer's first SETTINGS frame has arrived. */

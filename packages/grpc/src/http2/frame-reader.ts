@@ -1,8 +1,10 @@
+import type { BufferPool } from './buffer-pool.ts'
 import { FRAME_HEADER_BYTES, FRAME_PAYLOAD_MAX, PREFACE, readUint32 } from './frames.ts'
 
 export interface FrameSink {
   /** When true, the reader stops delivering frames. */
   readonly closed: boolean
+  readonly buffers: BufferPool
   /** A complete frame. Its payload is `buffer[start, end)`, valid only during the call. */
   onFrame(buffer: Buffer, start: number, end: number, type: number, flags: number, streamId: number): void
   /** A frame exceeds our SETTINGS_MAX_FRAME_SIZE. */
@@ -24,6 +26,7 @@ export class FrameReader {
     this.#prefaceLeft = expectsPreface ? PREFACE.length : 0
   }
 
+  /** Keeps no reference to `chunk`. */
   push(chunk: Buffer): void {
     let at = 0
     if (this.#prefaceLeft > 0) {
@@ -62,7 +65,7 @@ export class FrameReader {
   #keep(chunk: Buffer, at: number): void {
     this.#headerBytes = chunk.copy(this.#header, 0, at)
     if (this.#headerBytes < FRAME_HEADER_BYTES) return
-    this.#payload = Buffer.allocUnsafe(this.#payloadLength())
+    this.#payload = this.#sink.buffers.take(this.#payloadLength())
     this.#payloadBytes = chunk.copy(this.#payload, 0, at + FRAME_HEADER_BYTES)
   }
 
@@ -83,16 +86,18 @@ export class FrameReader {
         return chunk.length
       }
       if (chunk.length - at >= length) return this.#emit(chunk, at, at + length)
-      this.#payload = Buffer.allocUnsafe(length)
+      this.#payload = this.#sink.buffers.take(length)
       this.#payloadBytes = 0
     }
     const payload = this.#payload!
-    const copied = chunk.copy(payload, this.#payloadBytes, at)
+    const length = this.#payloadLength()
+    const copied = chunk.copy(payload, this.#payloadBytes, at, at + length - this.#payloadBytes)
     this.#payloadBytes += copied
     at += copied
-    if (this.#payloadBytes === payload.length) {
+    if (this.#payloadBytes === length) {
       this.#payload = undefined
-      this.#emit(payload, 0, payload.length)
+      this.#emit(payload, 0, length)
+      this.#sink.buffers.give(payload)
     }
     return at
   }

@@ -1,6 +1,8 @@
 /** Validates and dispatches received frames (RFC 9113, section 6), for both clients and servers. */
 import type { Socket } from 'node:net'
 import type { ResponseBudget } from './response-budget.ts'
+import { readBorrowed } from './borrowed-reads.ts'
+import { BufferPool } from './buffer-pool.ts'
 import { Connection } from './connection.ts'
 import {
   PING_BYTES,
@@ -35,12 +37,19 @@ const SETTING_BYTES = 6
 const MAX_FRAME_SIZE_LIMIT = 0xff_ffff
 const STREAM_ID_BITS = 0x7fff_ffff
 
+/** A server's handlers copy what they keep of a request, so all its connections can reuse the same buffers. */
+const serverBuffers = new BufferPool(4 * 1024 * 1024)
+/** A client passes responses on to the application, which may keep them. */
+const clientBuffers = new BufferPool(0)
+
 /** The receiving half of a connection. The client and server subclasses interpret the header blocks. */
 export abstract class FramedConnection<S extends Stream = Stream> extends Connection<S> implements FrameSink {
   /** SETTINGS_MAX_HEADER_LIST_SIZE of the peer. */
   peerHeaderListMax = Infinity
   /** SETTINGS_MAX_CONCURRENT_STREAMS of the peer. */
   peerStreamsMax = Infinity
+
+  readonly buffers: BufferPool
 
   readonly #isServer: boolean
   readonly #reader: FrameReader
@@ -57,9 +66,12 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     super(socket, limits, probe, budget)
     this.#isServer = isServer
     this.#headers = new HeaderAssembler(limits)
+    this.buffers = isServer ? serverBuffers : clientBuffers
     this.#reader = new FrameReader(this, isServer)
     this.output.onDrain = () => this.#onDrain()
-    socket.on('data', (chunk: Buffer) => this.#onBytes(chunk))
+    const onBytes = (chunk: Buffer): void => this.#onBytes(chunk)
+    if (isServer) readBorrowed(socket, onBytes)
+    else socket.on('data', onBytes)
     // `sniff` leaves the socket paused.
     socket.resume()
   }

@@ -19,6 +19,8 @@ import {
   checkMessage,
   decodeEntry,
   decodeMessage,
+  detachEntry,
+  detachMessage,
 } from './message-check.ts'
 
 const LINK_HEARTBEAT = 0
@@ -113,7 +115,7 @@ export class AppendDecoder {
     this.#onMessage = onMessage
   }
 
-  /** Takes ownership of `chunk`: decoded entries are views into it. After a ProtocolError, close the stream. */
+  /** `chunk` may be reused once this returns. After a ProtocolError, close the stream. */
   push(chunk: Uint8Array): void {
     const reader = this.#reader
     reader.push(chunk)
@@ -169,7 +171,9 @@ export class AppendDecoder {
     const reader = this.#reader
     const start = reader.at
     reader.at += this.#sizeBytes
-    this.#entries.push(decodeEntry(reader.bytes, start, reader.at))
+    const entry = decodeEntry(reader.bytes, start, reader.at)
+    if (!reader.isCopy) detachEntry(entry)
+    this.#entries.push(entry)
     this.#missing--
     this.#expected = this.#missing === 0 ? 'commit' : 'entrySize'
   }
@@ -197,6 +201,7 @@ export class AppendDecoder {
       throw new ProtocolError(`message of type ${message.type} in a stream of appends`)
     }
     checkMessage(message)
+    if (!reader.isCopy) detachMessage(message)
     this.#term = message.term
     this.#index = message.entries[message.entries.length - 1]?.index ?? message.index
     this.#onMessage(message)

@@ -1,7 +1,8 @@
 import { ProtocolError } from './message-check.ts'
 
 const NOTHING = new Uint8Array(0)
-const FIRST_CARRY_BYTES = 16 * 1024
+/** Enough for any entry under the default `--max-request-bytes`, which is then copied only once. */
+const FIRST_CARRY_BYTES = 2 * 1024 * 1024
 
 /**
  * Reads fields of known length from a stream that arrives in arbitrary chunks. Fields are views into the chunks; only
@@ -13,6 +14,8 @@ const FIRST_CARRY_BYTES = 16 * 1024
 export class ChunkReader {
   bytes: Uint8Array = NOTHING
   at = 0
+  /** Whether `bytes` is such a copy, which the caller may keep. Otherwise it is valid only as long as the chunk. */
+  isCopy = false
   #end = 0
   /** Remainder of the chunk that completed a spanning field. */
   #rest: Uint8Array = NOTHING
@@ -20,7 +23,7 @@ export class ChunkReader {
   #carriedBytes = 0
   #wantedBytes = 0
 
-  /** Takes ownership of `chunk`, which must not be modified afterwards. Call only after `need` has returned false. */
+  /** Call only after `need` has returned false. `chunk` must not change until `need` returns false again. */
   push(chunk: Uint8Array): void {
     if (this.#carriedBytes === 0) {
       this.#show(chunk)
@@ -35,6 +38,7 @@ export class ChunkReader {
     this.#rest = chunk.subarray(missingBytes)
     this.#carriedBytes = 0
     this.#show(this.#carry.subarray(0, this.#wantedBytes))
+    this.isCopy = true
     this.#carry = NOTHING
   }
 
@@ -73,6 +77,7 @@ export class ChunkReader {
 
   #show(bytes: Uint8Array): void {
     this.bytes = bytes
+    this.isCopy = false
     this.at = 0
     this.#end = bytes.length
   }

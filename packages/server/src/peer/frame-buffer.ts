@@ -36,7 +36,9 @@ export class FrameBuffer {
     const head = this.#isOpen ? 0 : CHUNK_HEAD_BYTES
     if (this.at + head + count + CHUNK_TAIL_BYTES > this.bytes.length) {
       this.#closeSegment()
-      this.bytes = Buffer.allocUnsafeSlow(Math.max(BLOCK_BYTES, head + count + CHUNK_TAIL_BYTES))
+      // Doubling lets the next chunk of this size fit into one block, which is then reused.
+      const doubled = Math.min(2 * this.bytes.length, BLOCK_KEPT_BYTES_MAX / 2)
+      this.bytes = Buffer.allocUnsafeSlow(Math.max(doubled, head + count + CHUNK_TAIL_BYTES))
       this.at = 0
       this.#start = 0
     }

@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import { DecodeError, raftpb } from '@etcd-ts/api'
 import { type Message, MessageType, NONE, isLocalTarget } from '@etcd-ts/raft'
+import { copyEntryData } from '../raft/entry-codec.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
 
 /** A longer message is rejected on its length prefix, before it is read. */
@@ -43,6 +44,19 @@ export function decodeEntry(bytes: Uint8Array, start: number, end: number): raft
   } catch (error) {
     throw asProtocolError(error)
   }
+}
+
+/** Replaces the entry's view into a buffer that will be reused by a copy. */
+export function detachEntry(entry: raftpb.Entry): void {
+  if (entry.data !== undefined) entry.data = copyEntryData(entry.data)
+}
+
+/** Like `detachEntry`, for all byte fields of a message that has passed `checkMessage`. */
+export function detachMessage(message: Message): void {
+  const { entries, context, snapshot } = message
+  for (const entry of entries) detachEntry(entry)
+  if (context !== undefined) message.context = new Uint8Array(context)
+  if (snapshot?.data !== undefined) snapshot.data = new Uint8Array(snapshot.data)
 }
 
 function asProtocolError(error: unknown): unknown {

@@ -6,7 +6,13 @@ import { type Message, MessageType, newMessage } from '@etcd-ts/raft'
 import { raftpb } from '@etcd-ts/api'
 import { ChunkReader } from './chunk-reader.ts'
 import type { FrameBuffer } from './frame-buffer.ts'
-import { MESSAGE_BYTES_MAX, checkMessage, decodeMessage, isLinkHeartbeat } from './message-check.ts'
+import {
+  MESSAGE_BYTES_MAX,
+  checkMessage,
+  decodeMessage,
+  detachMessage,
+  isLinkHeartbeat,
+} from './message-check.ts'
 
 const linkHeartbeat = newMessage(MessageType.MsgHeartbeat, 0n)
 
@@ -33,7 +39,7 @@ export class MessageDecoder {
     this.#onMessage = onMessage
   }
 
-  /** Takes ownership of `chunk`: decoded byte fields are views into it. After a ProtocolError, close the stream. */
+  /** `chunk` may be reused once this returns. After a ProtocolError, close the stream. */
   push(chunk: Uint8Array): void {
     const reader = this.#reader
     reader.push(chunk)
@@ -49,6 +55,7 @@ export class MessageDecoder {
       const message = decodeMessage(reader.bytes, start, reader.at)
       if (isLinkHeartbeat(message)) continue
       checkMessage(message)
+      if (!reader.isCopy) detachMessage(message)
       this.#onMessage(message)
     }
   }

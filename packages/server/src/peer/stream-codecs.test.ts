@@ -36,17 +36,26 @@ const recordedMessages = Buffer.from(
   'hex',
 )
 
+/** Overwrites each chunk afterwards, as the next read of a socket does. */
+function feed(decoder: { push(chunk: Uint8Array): void }, bytes: Uint8Array, chunkBytes: number): void {
+  for (let at = 0; at < bytes.length; at += chunkBytes) {
+    const chunk = Buffer.from(bytes.subarray(at, at + chunkBytes))
+    decoder.push(chunk)
+    chunk.fill(0xee)
+  }
+}
+
 function decodeAppends(bytes: Uint8Array, chunkBytes = bytes.length): Message[] {
   const messages: Message[] = []
   const decoder = new AppendDecoder(FOLLOWER, LEADER, (message) => messages.push(message))
-  for (let at = 0; at < bytes.length; at += chunkBytes) decoder.push(bytes.slice(at, at + chunkBytes))
+  feed(decoder, bytes, chunkBytes)
   return messages
 }
 
 function decodeMessages(bytes: Uint8Array, chunkBytes = bytes.length): Message[] {
   const messages: Message[] = []
   const decoder = new MessageDecoder((message) => messages.push(message))
-  for (let at = 0; at < bytes.length; at += chunkBytes) decoder.push(bytes.slice(at, at + chunkBytes))
+  feed(decoder, bytes, chunkBytes)
   return messages
 }
 
@@ -262,4 +271,20 @@ void test('random bytes at worst close the stream', () => {
       }
     }
   }
+})
+
+void test('the context and entries of a message outlive the chunk that they arrived in', () => {
+  const sent = {
+    ...append(5, 1, 1, [10, 20_000]),
+    type: MessageType.MsgProp,
+    context: Buffer.from('context'),
+  }
+  const buffer = new FrameBuffer()
+  new MessageEncoder().encode(sent, buffer)
+  const { frames } = take(buffer)
+  for (const chunkBytes of [frames.length, 1000])
+    assert.deepEqual(
+      raftpb.Message.encode(decodeMessages(frames, chunkBytes)[0]!),
+      raftpb.Message.encode(sent),
+    )
 })

@@ -1,6 +1,6 @@
-import { type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
 import type { Socket } from 'node:net'
 import { hexId } from '@etcd-ts/api'
+import { readBorrowed } from '@etcd-ts/grpc'
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerRelease } from '../membership/peer-releases.ts'
@@ -18,9 +18,11 @@ import { BAD_CERTIFICATE, isConnectionRefused, peerErrorText, saysBadCertificate
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
 import { type DialLimits, type PeerAddress, type PeerTls, type UrlPicker, dialPeer } from './peer-address.ts'
 import type { PeerStatus } from './peer-status.ts'
-import { readShortBody } from './bodies.ts'
+import { type ResponseHead, ResponseParser } from './response-parser.ts'
 
 const REDIAL_MIN_MS = 100
+/** How much of a refusal's body is logged. */
+const REFUSAL_CHARACTERS_MAX = 1024
 
 /** Sentinel for a stream that the peer closed cleanly. */
 const END = new Error('EOF')
@@ -42,7 +44,7 @@ export const streamTitles: Readonly<Record<StreamType, string>> = {
 
 const endpoints: Readonly<Record<StreamType, string>> = { msgappv2: 'msgapp', message: 'message' }
 
-/** Consumes the chunks of a stream. `push` throws ProtocolError if the stream is malformed. */
+/** Consumes the chunks of a stream, and copies what it keeps. `push` throws ProtocolError if the stream is malformed. */
 export interface FrameDecoder {
   push(chunk: Uint8Array): void
 }
@@ -110,26 +112,28 @@ export class StreamReader {
       this.#dialLater()
       return
     }
-    const request = httpRequest({
-      path: `/raft/stream/${endpoints[type]}/${hexId(local.memberId)}`,
-      headers: { Host: address.authority, ...requestHeaders(local), 'X-Raft-To': hexId(remoteId) },
-      createConnection: () => (this.#socket = dialPeer(address, tls, limits, clock)),
-    })
-    this.#follow(request, address)
-    request.end()
+    const headers = {
+      Host: address.authority,
+      ...requestHeaders(local),
+      'X-Raft-To': hexId(remoteId),
+      Connection: 'close',
+    }
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+    const request = `GET /raft/stream/${endpoints[type]}/${hexId(local.memberId)} HTTP/1.1\r\n${lines.join('')}\r\n`
+    this.#socket = dialPeer(address, tls, limits, clock)
+    this.#follow(this.#socket, request, address)
   }
 
   /** Handles one connection attempt until it fails or its stream closes, then schedules the next. */
-  #follow(request: ClientRequest, address: PeerAddress): void {
-    const { clock, picker } = this.#options
+  #follow(socket: Socket, request: string, address: PeerAddress): void {
+    const { clock, picker, metrics } = this.#options
     const attempt: Attempt = { isOver: false, establishedMs: undefined }
     let deadline: Deadline | undefined
     const fail = (error: unknown): void => {
       if (attempt.isOver) return
       attempt.isOver = true
       deadline?.cancel()
-      request.destroy()
-      this.#socket?.destroy()
+      socket.destroy()
       if (this.#isStopped) return
       const { establishedMs } = attempt
       // A stream that closes right after it was established counts as a failed attempt.
@@ -151,22 +155,58 @@ export class StreamReader {
       else if (!attempt.isOver)
         deadline = new Deadline(clock, IDLE_TIMEOUT_MS, () => fail(new Error('i/o timeout')))
     }
-    request.on('error', fail)
-    request.once('finish', alive)
-    request.once('upgrade', () => fail(new Error('unexpected upgrade')))
-    request.once('response', (response) => {
+    const parser = this.#newParser(attempt, fail)
+    readBorrowed(socket, (bytes) => {
+      if (attempt.isOver || this.#isStopped) return
       alive()
-      response.on('error', fail)
-      const reason = this.#errorOf(response)
-      if (reason === undefined) this.#read(response, attempt, alive, fail)
-      else if (response.statusCode !== 412) fail(new Error(reason))
-      else readShortBody(response).then((body) => fail(new Error(body)), fail)
+      try {
+        parser.push(bytes)
+      } catch (error) {
+        if (attempt.establishedMs !== undefined) metrics.receivedFailures++
+        fail(error)
+      }
+    })
+    socket.on('error', fail)
+    socket.once('end', () => {
+      if (!parser.close()) fail(new Error(attempt.establishedMs === undefined ? 'EOF' : 'unexpected EOF'))
+    })
+    socket.once('close', () => fail(new Error('the connection was closed')))
+    // The callback runs once the connection and its TLS handshake are complete, which have their own timeouts.
+    socket.write(request, 'latin1', alive)
+  }
+
+  /** Passes the body of an accepted stream to a new decoder, and reports any other response to `fail`. */
+  #newParser(attempt: Attempt, fail: (error: unknown) => void): ResponseParser {
+    const { status, metrics, newDecoder } = this.#options
+    let decoder: FrameDecoder | undefined
+    let refusal = ''
+    const refused = (): void => fail(new Error(refusal.slice(0, REFUSAL_CHARACTERS_MAX).trimEnd()))
+    return new ResponseParser({
+      onHead: (head) => {
+        const reason = this.#errorOf(head)
+        if (reason === undefined) {
+          decoder = newDecoder()
+          this.#established(head, attempt)
+        } else if (head.status !== 412) fail(new Error(reason))
+      },
+      onBody: (bytes) => {
+        if (attempt.isOver || this.#isStopped) return
+        if (decoder === undefined) {
+          refusal += Buffer.from(bytes).toString()
+          if (refusal.length > REFUSAL_CHARACTERS_MAX) refused()
+          return
+        }
+        status.isIdentified = true
+        metrics.receivedBytes += bytes.length
+        decoder.push(bytes)
+      },
+      onEnd: () => (decoder === undefined ? refused() : fail(END)),
     })
   }
 
   /** Why the response is not a usable stream, if it is not. Calls `onRemoved` if this member has been removed. */
-  #errorOf(response: IncomingMessage): string | undefined {
-    const { statusCode, headers } = response
+  #errorOf({ status: statusCode, headers }: ResponseHead): string | undefined {
+    if (statusCode === 101) return 'unexpected upgrade'
     if (saysBadCertificate(headers)) return BAD_CERTIFICATE
     if (!supportsStreams(headers)) return 'unsupported stream type'
     if (statusCode === 200) return undefined
@@ -178,34 +218,14 @@ export class StreamReader {
     return `unhandled http status ${statusCode}`
   }
 
-  #read(
-    response: IncomingMessage,
-    attempt: Attempt,
-    alive: () => void,
-    fail: (error: unknown) => void,
-  ): void {
-    const { status, metrics, logger, clock, newDecoder } = this.#options
-    const decoder = newDecoder()
+  #established({ headers }: ResponseHead, attempt: Attempt): void {
+    const { status, logger, clock } = this.#options
     attempt.establishedMs = clock.monotonicMs()
     this.isRefused = false
     this.#lastDialError = ''
-    this.#options.onConnected(releaseOf(response.headers))
+    this.#options.onConnected(releaseOf(headers))
     status.activate()
     logger.info('established TCP streaming connection with remote peer', this.#fields())
-    response.on('data', (chunk: Buffer) => {
-      if (attempt.isOver || this.#isStopped) return
-      alive()
-      status.isIdentified = true
-      metrics.receivedBytes += chunk.length
-      try {
-        decoder.push(chunk)
-      } catch (error) {
-        metrics.receivedFailures++
-        fail(error)
-      }
-    })
-    response.once('end', () => fail(END))
-    response.once('close', () => fail(new Error('the connection was closed')))
   }
 
   #fields(): Readonly<Record<string, string>> {

@@ -58,6 +58,13 @@ function allocateEntry(length: number): Buffer {
   return chunk.subarray(at, chunkNext)
 }
 
+/** Copies the data of a received entry, which the log keeps for longer than the buffer that it arrived in. */
+export function copyEntryData(data: Uint8Array): Uint8Array {
+  const copy = allocateEntry(data.length)
+  copy.set(data)
+  return copy
+}
+
 /** Writes the id `prefix << 48 | suffix` as a varint without a bigint. The seventh byte has bits of both. */
 function writeRequestId(out: Uint8Array, at: number, prefix: number, suffix: number): number {
   if (prefix === 0) return writeVarint(out, at, suffix)

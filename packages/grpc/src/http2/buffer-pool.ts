@@ -1,0 +1,51 @@
+const SMALLEST_BYTES = 16 * 1024
+
+/**
+ * Reuses the buffers in which frames and messages are assembled. Their sizes are powers of two. A buffer belongs to
+ * whoever took it; giving it back is optional, and ends the validity of every view into it.
+ */
+export class BufferPool {
+  readonly #bytesMax: number
+  /** Weak, so that a full garbage collection frees what a past burst has left. */
+  #spares: WeakRef<{ readonly buffers: Buffer[]; bytes: number }> | undefined
+
+  /** @param bytesMax the total size of the unused buffers; with 0, none is reused */
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  /** Returns an unused buffer of at least `bytes`, or undefined if there is none of that size. */
+  takeSpare(bytes: number): Buffer | undefined {
+    const spares = this.#spares?.deref()
+    if (spares === undefined) return undefined
+    const { buffers } = spares
+    const size = sizeFor(bytes)
+    // The newest is the most likely to be in the processor's cache.
+    for (let i = buffers.length - 1; i >= 0; i--) {
+      if (buffers[i]!.length !== size) continue
+      spares.bytes -= size
+      return buffers.splice(i, 1)[0]
+    }
+    return undefined
+  }
+
+  /** Returns a buffer of at least `bytes`, with arbitrary content. */
+  take(bytes: number): Buffer {
+    if (bytes > this.#bytesMax / 2) return Buffer.allocUnsafe(bytes)
+    return this.takeSpare(bytes) ?? Buffer.allocUnsafeSlow(sizeFor(bytes))
+  }
+
+  /** Takes back a buffer of `take` or `takeSpare`, and drops the oldest ones beyond the limit. */
+  give(buffer: Buffer): void {
+    if (buffer.length > this.#bytesMax / 2) return
+    let spares = this.#spares?.deref()
+    if (spares === undefined) this.#spares = new WeakRef((spares = { buffers: [], bytes: 0 }))
+    spares.buffers.push(buffer)
+    spares.bytes += buffer.length
+    while (spares.bytes > this.#bytesMax) spares.bytes -= spares.buffers.shift()!.length
+  }
+}
+
+function sizeFor(bytes: number): number {
+  return bytes <= SMALLEST_BYTES ? SMALLEST_BYTES : 2 ** (32 - Math.clz32(bytes - 1))
+}
