@@ -110,9 +110,13 @@ void test('packed entries read back unchanged, and stay so after their memory is
   const storage = new MemoryStorage()
   const all: Entry[] = []
   const handedOut: Entry[] = []
+  const noise = new Uint8Array(3 << 20)
+  for (let i = 0; i < 150_000; i++) noise[i] = random.below(256)
+  // These end at the end of a chunk, leave room for just a record's head, leave less, and are too large to pack.
+  const firstLengths = [0, 65_523, 65_510, 0, 65_511, 5, (2 << 20) + 1]
   for (let index = 1; index <= 2000; index++) {
-    const length = [-1, 0, 1, 300, 5000, 16_384, 16_385][random.below(7)]!
-    const data = length < 0 ? undefined : new Uint8Array(length).fill(index)
+    const length = firstLengths[index] ?? [-1, 0, 1, 300, 5000, 16_384, 140_000][random.below(7)]!
+    const data = length < 0 ? undefined : noise.subarray(index, index + length)
     const type = index % 5 === 0 ? EntryType.EntryConfChange : EntryType.EntryNormal
     const entry = { type, term: 2 ** 40 + (index >> 4), index, data }
     all.push(entry)

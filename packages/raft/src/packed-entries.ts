@@ -1,5 +1,5 @@
 /**
- * Log entries as bytes, in chunks that are reused. An entry's record never spans two chunks:
+ * Log entries as bytes, in chunks that are reused. Only an entry's data may continue in the next chunks:
  *
  *     term (float64) · length of the data, or -1 if there is none (int32) · type (uint8) · data
  */
@@ -9,9 +9,9 @@ const CHUNK_BYTES = 64 * 1024
 const LENGTH_AT = 8
 const TYPE_AT = 12
 const DATA_AT = 13
-/** Bounds the space that is wasted at the end of a chunk. */
-const DATA_BYTES_MAX = CHUNK_BYTES / 4
 const SPARE_CHUNKS_MAX = 32
+/** A larger entry would need new chunks, which cost more than keeping it as it is. */
+const DATA_BYTES_MAX = SPARE_CHUNKS_MAX * CHUNK_BYTES
 
 interface Chunk {
   readonly bytes: Uint8Array
@@ -33,20 +33,41 @@ export class PackedEntries {
   add({ type, term, data }: Entry): number | undefined {
     const length = data === undefined ? 0 : data.length
     if (length > DATA_BYTES_MAX) return undefined
-    const limit = this.#start + this.#chunks.length * CHUNK_BYTES
-    if (this.#end + DATA_AT + length > limit) {
+    const room = CHUNK_BYTES - (this.#end % CHUNK_BYTES)
+    const position = room < DATA_AT ? this.#end + room : this.#end
+    this.#end = position + DATA_AT + length
+    while (this.#start + this.#chunks.length * CHUNK_BYTES < this.#end)
       this.#chunks.push(this.#spare.pop() ?? newChunk())
-      this.#end = limit
-    }
-    const position = this.#end
     const at = position % CHUNK_BYTES
     const { bytes, view } = this.#chunkOf(position)
     view.setFloat64(at, term, true)
     view.setInt32(at + LENGTH_AT, data === undefined ? -1 : length, true)
     bytes[at + TYPE_AT] = type
-    if (data !== undefined) bytes.set(data, at + DATA_AT)
-    this.#end += DATA_AT + length
+    if (data !== undefined) this.#write(data, position + DATA_AT)
     return position
+  }
+
+  #write(data: Uint8Array, position: number): void {
+    for (let done = 0; done < data.length;) {
+      const at = (position + done) % CHUNK_BYTES
+      const count = Math.min(data.length - done, CHUNK_BYTES - at)
+      this.#chunkOf(position + done).bytes.set(
+        count === data.length ? data : data.subarray(done, done + count),
+        at,
+      )
+      done += count
+    }
+  }
+
+  #read(position: number, length: number): Uint8Array {
+    const data = new Uint8Array(length)
+    for (let done = 0; done < length;) {
+      const at = (position + done) % CHUNK_BYTES
+      const part = this.#chunkOf(position + done).bytes.subarray(at, at + length - done)
+      data.set(part, done)
+      done += part.length
+    }
+    return data
   }
 
   termAt(position: number): number {
@@ -58,7 +79,7 @@ export class PackedEntries {
     const { bytes, view } = this.#chunkOf(position)
     const at = position % CHUNK_BYTES
     const length = view.getInt32(at + LENGTH_AT, true)
-    const data = length < 0 ? undefined : bytes.slice(at + DATA_AT, at + DATA_AT + length)
+    const data = length < 0 ? undefined : this.#read(position + DATA_AT, length)
     return { type: bytes[at + TYPE_AT] as Entry['type'], term: this.termAt(position), index, data }
   }
 
