@@ -115,7 +115,7 @@ export interface Backend extends RowReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void
   /**
    * A zero-copy `put`. The caller must fill the slot with the key and value before its next call to the backend, and
-   * must not modify them afterwards. The slot's memory is never reused.
+   * must not modify them afterwards. The slot's memory is reused once its batch is committed.
    */
   reserve(bucket: Bucket, keyLength: number, valueLength: number): RowSlot
   /** Deleting an absent key is not an error. */

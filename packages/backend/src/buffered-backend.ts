@@ -17,7 +17,8 @@ import { exportSnapshot } from './bbolt/encode.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
 import { BackendError } from './error.ts'
 import { scanMerged } from './merged-scan.ts'
-import { type PendingRow, REMOVED, RowArena, RowBatch } from './row-batch.ts'
+import { type Chunk, RowArena } from './row-arena.ts'
+import { type PendingRow, REMOVED, RowBatch } from './row-batch.ts'
 import { ScannedRows, getFrom, rangeOf, readerOf } from './reading.ts'
 import { countMetadata, metadataChange } from './row-bytes.ts'
 import { PAGE_OVERHEAD_MAX, type RowStore, type StoreReplacement } from './row-store.ts'
@@ -38,8 +39,15 @@ export interface BufferedBackendOptions {
   onWriteFailed(error: BackendError): void
 }
 
-export const BATCH_INTERVAL_MS = 100
-export const BATCH_LIMIT = 10_000
+const BATCH_INTERVAL_MS = 100
+const BATCH_LIMIT = 10_000
+/**
+ * A batch is also full at this size. It is not smaller because a commit can take tens of milliseconds of CPU time,
+ * whatever it writes: lmdb-js verifies the free list, all of which it loads when a large row finds no space.
+ */
+const BATCH_BYTES = 32 * 1024 * 1024
+/** The same for `RowBatch.smallBytes`. LMDB never frees the memory for the single pages that a commit has dirtied. */
+const BATCH_SMALL_BYTES = 2 * 1024 * 1024
 const PENDING_BYTES_MAX = 64 * 1024 * 1024
 
 /** A caller waiting for its earlier writes to become durable. */
@@ -52,6 +60,7 @@ interface Waiter {
 
 class OpenBatch extends RowBatch {
   readonly waiters: Waiter[] = []
+  readonly chunks: Chunk[] = []
   /** Marks an empty placeholder batch, whose rows are produced when it reaches the head of the queue. */
   readonly deferred: DeferredTombstones | undefined
 
@@ -64,7 +73,7 @@ class OpenBatch extends RowBatch {
 /**
  * Buffers writes in memory until a `RowStore` has committed them.
  *
- * Writes go to the current batch. The interval, the size limit or `commit` closes it, after running the hook. Closed
+ * Writes go to the current batch. The interval, a size limit or `commit` closes it, after running the hook. Closed
  * batches queue for the store, which commits one at a time, and are dropped once durable. A read checks the current
  * batch, then the closed ones from newest to oldest, then the store.
  */
@@ -120,12 +129,18 @@ export class BufferedBackend implements Backend {
     const batch = this.#current
     const row = this.#add(batch, bucket, keyLength, valueLength)
     if (batch.count === 1) this.#armTimer()
-    else if (batch.count >= this.#batchLimit && !this.#limitReached) this.#closeSoon()
+    else if (!this.#limitReached && this.#isFull(batch)) this.#closeSoon()
     return row
   }
 
-  #add(batch: RowBatch, bucket: Bucket, keyLength: number, valueLength: number): PendingRow {
-    const keyAt = this.#arena.take(keyLength + Math.max(0, valueLength))
+  /** A batch may grow as large as the backlog, so that a disk with slow syncs catches up. */
+  #isFull({ count, bytes, smallBytes }: RowBatch): boolean {
+    if (count >= this.#batchLimit) return true
+    return (smallBytes >= BATCH_SMALL_BYTES || bytes >= BATCH_BYTES) && bytes >= this.#waitingBytes
+  }
+
+  #add(batch: OpenBatch, bucket: Bucket, keyLength: number, valueLength: number): PendingRow {
+    const keyAt = this.#arena.take(keyLength + Math.max(0, valueLength), batch.chunks)
     const row: PendingRow = {
       bytes: this.#arena.bytes,
       keyAt,
@@ -458,6 +473,8 @@ export class BufferedBackend implements Backend {
   #committed(batch: OpenBatch): void {
     this.#waiting.shift()
     this.#waitingBytes -= batch.bytes
+    this.#arena.release(batch.chunks)
+    if (this.pendingBytes() === 0) this.#arena.shrink()
     for (const waiter of batch.waiters) waiter.resolve()
     if (this.#drainWaiters.length > 0 && this.pendingBytes() <= this.#pendingBytesMax) {
       const waiters = this.#drainWaiters

@@ -11,9 +11,13 @@ import type { StoreReader, StoreSnapshot } from './row-store.ts'
 
 const META_PAGES = 2
 
+interface ReadOptions {
+  readonly transaction: Transaction
+}
+
 /** lmdb-js accepts the options of `get` here, although its type declarations omit them. */
 interface ReadableTable extends Table {
-  getBinaryFast(key: Uint8Array, options?: { transaction: Transaction }): Buffer | undefined
+  getBinaryFast(key: Uint8Array, options?: ReadOptions): Buffer | undefined
 }
 
 const encoder = {
@@ -126,9 +130,10 @@ export class LmdbFile implements StoreReader {
 
   snapshot(): StoreSnapshot {
     const transaction = this.root.useReadTransaction()
+    const options = { transaction }
     this.#snapshots++
     return {
-      peek: (bucket, key) => peekIn(this.tables[bucketIndex[bucket]]!, key, transaction),
+      peek: (bucket, key) => peekIn(this.tables[bucketIndex[bucket]]!, key, options),
       scan: (bucket, from, to, visit) =>
         scanTable(this.tables[bucketIndex[bucket]]!, from, to, transaction, visit),
       close: () => {
@@ -195,12 +200,14 @@ export class LmdbFile implements StoreReader {
   }
 }
 
-function peekIn(table: Table, key: Uint8Array, transaction: Transaction | undefined): Uint8Array | undefined {
-  const bytes = (table as ReadableTable).getBinaryFast(
-    key,
-    transaction === undefined ? undefined : { transaction },
-  )
-  return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
+/** The buffer into which lmdb-js copies a value, and its memory. Asking a buffer for that is a call into C++. */
+let lent: { readonly bytes: Buffer; readonly memory: ArrayBufferLike; readonly at: number } | undefined
+
+function peekIn(table: Table, key: Uint8Array, options: ReadOptions | undefined): Uint8Array | undefined {
+  const bytes = (table as ReadableTable).getBinaryFast(key, options)
+  if (bytes === undefined) return undefined
+  if (lent?.bytes !== bytes) lent = { bytes, memory: bytes.buffer, at: bytes.byteOffset }
+  return new Uint8Array(lent.memory, lent.at, bytes.length)
 }
 
 function scanTable(

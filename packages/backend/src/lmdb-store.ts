@@ -75,6 +75,11 @@ export class LmdbStore implements RowStore {
   /** Computed on demand and cached until the next commit. */
   #size: number | undefined
   #reclaimableBytes: number | undefined
+  /**
+   * The view of the latest commit, for `peek`. Without one, lmdb-js starts a read transaction in every event-loop
+   * iteration that reads, and wakes the thread a millisecond later to end it.
+   */
+  #latest: StoreSnapshot | undefined
 
   readonly #exports = new Set<ExportThread>()
 
@@ -115,7 +120,7 @@ export class LmdbStore implements RowStore {
   }
 
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    return this.#file.peek(bucket, key)
+    return (this.#latest ??= this.#file.snapshot()).peek(bucket, key)
   }
 
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
@@ -147,7 +152,7 @@ export class LmdbStore implements RowStore {
     } catch (error) {
       throw await commitFailure(this.#path, error)
     }
-    this.#forgetSizes()
+    this.#forgetLatest()
   }
 
   size(): number {
@@ -162,7 +167,10 @@ export class LmdbStore implements RowStore {
     return (this.#reclaimableBytes ??= this.#file.reclaimableBytes())
   }
 
-  #forgetSizes(): void {
+  /** Drops what is known about the latest commit. */
+  #forgetLatest(): void {
+    this.#latest?.close()
+    this.#latest = undefined
     this.#size = undefined
     this.#reclaimableBytes = undefined
   }
@@ -238,7 +246,7 @@ export class LmdbStore implements RowStore {
     this.#file.retire(closer)
     this.#file = next
     next.path = this.#path
-    this.#forgetSizes()
+    this.#forgetLatest()
   }
 
   /** Completes a rename from `from`: moves the lock file and syncs the directories. */
@@ -258,6 +266,7 @@ export class LmdbStore implements RowStore {
     const closed = new BackendError('closed', 'the backend is closed')
     for (const thread of this.#exports) thread.close(closed)
     await Promise.all([...this.#exports].map((thread) => thread.ended))
+    this.#forgetLatest()
     await this.#file.root.close()
   }
 }

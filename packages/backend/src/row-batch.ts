@@ -3,6 +3,7 @@ import { bucketNames } from './buckets.ts'
 import { compareBytes } from './key-order.ts'
 
 export const REMOVED = -1
+const PAGE_BYTES = 4096
 
 /** A buffered put, or a deletion if `valueLength` is REMOVED. */
 export interface PendingRow extends RowSlot {
@@ -87,12 +88,16 @@ export class RowBatch {
   readonly removals: readonly RowList[] = bucketNames.map(() => new RowList())
   count = 0
   bytes = 0
+  /** The part of `bytes` in rows that fit on one page. */
+  smallBytes = 0
 
   add(bucket: number, row: PendingRow): void {
     if (row.valueLength === REMOVED) this.removals[bucket]!.push(row)
     else this.puts[bucket]!.push(row)
     this.count++
-    this.bytes += row.keyLength + Math.max(0, row.valueLength)
+    const bytes = row.keyLength + Math.max(0, row.valueLength)
+    this.bytes += bytes
+    if (bytes <= PAGE_BYTES) this.smallBytes += bytes
   }
 
   /** Returns the latest write of `key` in this batch, if any. */
@@ -118,36 +123,5 @@ export class RowBatch {
       if (difference < 0 || (difference === 0 && put!.order > removal!.order)) visit(put!)
       else visit(removal!)
     }
-  }
-}
-
-const CHUNK_BYTES = 1024 * 1024
-/** Larger allocations get their own buffer, which bounds the space wasted at the end of a chunk. */
-const SHARED_BYTES_MAX = 128 * 1024
-
-/**
- * A bump allocator for rows. Memory is never reused, so a view into a chunk stays valid. The garbage collector frees
- * a chunk when none of its rows is referenced.
- */
-export class RowArena {
-  #chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
-  #next = 0
-  /** The buffer that holds the latest allocation. */
-  bytes: Buffer = this.#chunk
-
-  /** Allocates `length` bytes. @returns their offset in `bytes` */
-  take(length: number): number {
-    if (length > SHARED_BYTES_MAX) {
-      this.bytes = Buffer.allocUnsafeSlow(length)
-      return 0
-    }
-    if (this.#next + length > CHUNK_BYTES) {
-      this.#chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
-      this.#next = 0
-    }
-    this.bytes = this.#chunk
-    const at = this.#next
-    this.#next += length
-    return at
   }
 }

@@ -1,6 +1,6 @@
 /**
  * The results of a store's operations. Key-value pairs are encoded mvccpb.KeyValue messages, ready to be sent. Their
- * bytes are immutable, so the caller may keep them, but a small pair can retain the 1 MiB chunk that contains it.
+ * bytes are immutable, so the caller may keep them, but a small pair can retain the chunk that contains it.
  */
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'

@@ -748,3 +748,16 @@ void describe('ranges', () => {
     assert.deepEqual(pairs(kvs), before)
   })
 })
+
+void test('a change stays intact after its batch is committed and later rows are written', async (t) => {
+  const { store, backend } = await TestStore.open(t)
+  const changed: Uint8Array[] = []
+  store.setChangeListener((_, changes) => changed.push(...changes.map(({ kv }) => kv)))
+  await backend.commit()
+  for (const value of ['one', 'two']) {
+    store.put(putRequest('key', value))
+    await backend.commit()
+  }
+  const values = changed.map((kv) => Buffer.from(mvccpb.KeyValue.decode(kv).value).toString())
+  assert.deepEqual(values, ['one', 'two'])
+})

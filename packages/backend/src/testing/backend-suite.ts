@@ -484,6 +484,39 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
       )
     })
 
+    for (const { size, valueBytes, rows } of [
+      { size: '2 MiB of small rows', valueBytes: 2048, rows: 1022 },
+      { size: '32 MiB of large rows', valueBytes: 2 ** 20, rows: 32 },
+    ]) {
+      void test(`a batch is full with ${size}`, async () => {
+        const clock = new HeldClock()
+        await withBackend(
+          async (backend) => {
+            const value = Buffer.alloc(valueBytes)
+            for (let i = 1; i < rows; i++) backend.put('key', bytes(`k${1000 + i}`), value)
+            assert.equal(clock.soons.length, 0)
+            backend.put('key', bytes('last1'), value)
+            assert.equal(clock.soons.length, 1)
+            await backend.abandon()
+          },
+          { ...defaults, clock },
+        )
+      })
+    }
+
+    void test('rows stay intact while the memory of committed batches is reused', () =>
+      withBackend(async (backend) => {
+        const valueOf = (i: number): Buffer => Buffer.alloc(70_000, i)
+        const commits: Promise<void>[] = []
+        for (let i = 0; i < 80; i++) {
+          backend.put('key', Uint8Array.of(i), valueOf(i))
+          if (i % 4 === 0) commits.push(backend.commit())
+          if (commits.length === 3) await commits.shift()
+          for (let k = Math.max(0, i - 15); k <= i; k++)
+            assert.ok(valueOf(k).equals(backend.peek('key', Uint8Array.of(k))!), `row ${k} after row ${i}`)
+        }
+      }))
+
     void test('drained waits while more is pending than allowed', async () => {
       await withBackend(
         async (backend) => {

@@ -138,7 +138,8 @@ export class WriteTxn {
       index.setLease(id, lease)
     }
     if (this.changes !== undefined) {
-      const kv = slot.bytes.subarray(slot.valueAt, slot.valueAt + slot.valueLength)
+      // A copy, because the slot may be committed and reused before the watchers are served.
+      const kv = Buffer.from(slot.bytes.subarray(slot.valueAt, slot.valueAt + slot.valueLength))
       this.changes.push({ deleted: false, kv })
     }
     return { kind: 'put', revision: main, prevKv }

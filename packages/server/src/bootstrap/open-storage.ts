@@ -233,7 +233,7 @@ function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): 
     quotaBytes: config.quotaBackendBytes < 0 ? Infinity : config.quotaBackendBytes,
     clock: ports.clock,
     scheduler: ports.scheduler,
-    batchIntervalMs: config.backendBatchIntervalMs,
+    batchIntervalMs: config.backendCommitIntervalMs,
     batchLimit: config.backendBatchLimit,
     pendingBytesMax: BACKEND_PENDING_BYTES_MAX,
     onCommitted: (durationMs) => ports.metrics.disk.backendCommitSeconds.observe(durationMs / 1000),

@@ -68,6 +68,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     autoDisarmNospace: values.get('auto-disarm-nospace'),
     autoDefrag: values.get('auto-defrag'),
     backendBatchIntervalMs: Math.max(values.get('backend-batch-interval') || 100, 0),
+    backendCommitIntervalMs: Math.max(values.get('backend-batch-interval') || 500, 0),
     backendBatchLimit: values.get('backend-batch-limit') || 10_000,
     backendFreelistType: values.get('backend-bbolt-freelist-type'),
     unsafeNoFsync: values.get('unsafe-no-fsync'),

@@ -108,7 +108,7 @@ const member = [
     'backend-batch-interval',
     '0s',
     'Member',
-    'Maximum time before pending writes are committed to the backend; 0 means 100ms.',
+    'Maximum time before pending writes are committed to the backend; 0 means 500ms.',
   ),
   flag(
     'int',

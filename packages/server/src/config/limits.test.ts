@@ -24,6 +24,13 @@ for (const { flag, value = '0', read, result } of [
   { flag: 'quota-backend-bytes', read: (config) => config.quotaBackendBytes, result: 2 ** 31 },
   { flag: 'quota-backend-bytes', value: '-1', read: (config) => config.quotaBackendBytes, result: -1 },
   { flag: 'backend-batch-interval', read: (config) => config.backendBatchIntervalMs, result: 100 },
+  { flag: 'backend-batch-interval', read: (config) => config.backendCommitIntervalMs, result: 500 },
+  {
+    flag: 'backend-batch-interval',
+    value: '100ms',
+    read: (config) => config.backendCommitIntervalMs,
+    result: 100,
+  },
   {
     flag: 'backend-batch-interval',
     value: '-1s',

@@ -112,7 +112,10 @@ export interface ServerConfig {
   readonly quotaWarnings: boolean
   readonly autoDisarmNospace: boolean
   readonly autoDefrag: boolean
+  /** etcd's interval between commits, by which the quota limits a burst. */
   readonly backendBatchIntervalMs: number
+  /** The same if the flag is set. The default is longer, because the WAL is what makes a write durable. */
+  readonly backendCommitIntervalMs: number
   readonly backendBatchLimit: number
   readonly backendFreelistType: string
   readonly unsafeNoFsync: boolean
