@@ -1,5 +1,5 @@
 export { checkDeleteRange, checkPut, checkRange, checkTxn } from './write/checks.ts'
-export { hasFilter, isInKeyOrder } from './read/range.ts'
+export { type PairSink, type RangeEnding, hasFilter, isInKeyOrder } from './read/range.ts'
 export type { KeyRange } from './index/leaf-ranges.ts'
 export type { LeaseIndex } from './lease-index.ts'
 export { PackedPairs } from './rows/packed-pairs.ts'

@@ -17,13 +17,15 @@ import {
 } from './read/changes.ts'
 import { type MovingPin, type Pin, RevisionPins, untilAborted } from './read/pins.ts'
 import {
+  type PairSink,
+  type RangeEnding,
   askedRevision,
   deletedRange,
   limitOf,
   readDeletedPairs,
   readPacked,
   readRange,
-  readSmallRange,
+  sendSmallRange,
 } from './read/range.ts'
 import { readSizes } from './read/sizes.ts'
 import type {
@@ -258,9 +260,14 @@ export class MvccStore {
     return readRange(request, this.#rows, this.#revision, this.compactedRevision)
   }
 
-  /** Like `range`, but returns undefined if the range has many more than `rowsMax` rows, or the equivalent in bytes. */
-  smallRange(request: etcdserverpb.RangeRequest, rowsMax: number): RangeResult | undefined {
-    return readSmallRange(request, this.#rows, this.#revision, this.compactedRevision, rowsMax)
+  /**
+   * Like `range`, but lends each pair to `sink`, which must not call the store.
+   *
+   * @returns undefined, possibly after some pairs, if the range has many more than `rowsMax` rows, or the equivalent in bytes
+   */
+  smallRange(request: etcdserverpb.RangeRequest, rowsMax: number, sink: PairSink): RangeEnding | undefined {
+    const main = askedRevision(request.revision, this.#revision, this.compactedRevision)
+    return sendSmallRange(request, this.#rows, main, rowsMax, sink)
   }
 
   /** Whether `[from, to)` has more than about `keysMax` keys, including deleted ones. It reads no rows. */

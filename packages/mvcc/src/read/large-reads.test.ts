@@ -147,13 +147,18 @@ void test('a small range is read at once; one of more or larger rows is left to 
   const { store } = await TestStore.open(t)
   for (let i = 0; i < 300; i++) store.put(putRequest(`k${i}`, 'v'))
   store.put(putRequest('large', 'v'.repeat(200_000)))
+  const smallRange = (request: etcdserverpb.RangeRequest, rowsMax: number) => {
+    const kvs: Uint8Array[] = []
+    const ending = store.smallRange(request, rowsMax, { push: (pair) => kvs.push(new Uint8Array(pair)) })
+    return ending && { kind: 'range', revision: store.revision, ...ending, kvs }
+  }
   const all = rangeRequest('k', 'l')
-  assert.deepEqual(store.smallRange(all, 500), store.range(all))
-  assert.equal(store.smallRange(all, 100), undefined)
-  assert.equal(store.smallRange({ ...all, sortOrder: SortOrder.DESCEND }, 100), undefined)
-  assert.equal(store.smallRange({ ...all, limit: 50n }, 300)?.kvs.length, 50)
-  assert.equal(store.smallRange(rangeRequest('l', 'm'), 100), undefined)
-  assert.equal(store.smallRange(rangeRequest('large'), 100)?.count, 1)
+  assert.deepEqual(smallRange(all, 500), store.range(all))
+  assert.equal(smallRange(all, 100), undefined)
+  assert.equal(smallRange({ ...all, sortOrder: SortOrder.DESCEND }, 100), undefined)
+  assert.equal(smallRange({ ...all, limit: 50n }, 300)?.kvs.length, 50)
+  assert.equal(smallRange(rangeRequest('l', 'm'), 100), undefined)
+  assert.equal(smallRange(rangeRequest('large'), 100)?.count, 1)
 })
 
 void test('the size of an answer is known roughly before it is read, also after a restart', async (t) => {

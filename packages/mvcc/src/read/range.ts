@@ -6,7 +6,8 @@ import { KeyValueReader } from '../rows/key-value.ts'
 import { KVS_TAG, PREV_KVS_TAG, PackedPairs } from '../rows/packed-pairs.ts'
 import { CACHED_RANGE_ROWS_MAX, type Rows } from '../rows/rows.ts'
 
-const NONE: readonly Uint8Array[] = []
+const NO_KEY: RangeEnding = { count: 0, more: false }
+const ONE_KEY: RangeEnding = { count: 1, more: false }
 const reader = new KeyValueReader()
 
 /** Resolves a request's revision; 0 or less means the current one. @throws ApiError `futureRevision`, `compacted` */
@@ -35,27 +36,63 @@ export function readRange(
   return readSmallRange(request, rows, current, compacted, Infinity)!
 }
 
-/**
- * Like `readRange`, but returns undefined if the range has many more than `rowsMax` rows, or the equivalent in bytes.
- */
-export function readSmallRange(
+/** Like `readRange`, but returns undefined if the range has many more than `rowsMax` rows, or the equivalent in bytes. */
+function readSmallRange(
   request: etcdserverpb.RangeRequest,
   rows: Rows,
   current: number,
   compacted: number,
   rowsMax: number,
 ): RangeResult | undefined {
-  const main = request.revision === 0n ? current : askedRevision(request.revision, current, compacted)
+  const kvs: Uint8Array[] = []
+  const main = askedRevision(request.revision, current, compacted)
+  const ending = takeSmallRange(request, rows, main, rowsMax, (id, at, sub) => {
+    const row = rows.at(id, at, sub, kvs.length < CACHED_RANGE_ROWS_MAX)
+    kvs.push(request.keysOnly ? withoutValue(row) : row)
+    return row.length
+  })
+  return ending && { kind: 'range', revision: current, count: ending.count, more: ending.more, kvs }
+}
+
+/** Receives the encoded pairs of a range, in order. */
+export interface PairSink {
+  /** @param pair valid only during the call */
+  push(pair: Uint8Array): void
+}
+
+/** Like `readSmallRange` at revision `main`, but lends each pair to `sink` instead of copying it. */
+export function sendSmallRange(
+  request: etcdserverpb.RangeRequest,
+  rows: Rows,
+  main: number,
+  rowsMax: number,
+  sink: PairSink,
+): RangeEnding | undefined {
+  let taken = 0
+  return takeSmallRange(request, rows, main, rowsMax, (id, at, sub) => {
+    const row = rows.peek(id, at, sub, taken++ < CACHED_RANGE_ROWS_MAX)
+    sink.push(request.keysOnly ? withoutValue(row) : row)
+    return row.length
+  })
+}
+
+/** Passes the rows of a range to `take`. @returns undefined, possibly after some rows, if the range is too large */
+function takeSmallRange(
+  request: etcdserverpb.RangeRequest,
+  rows: Rows,
+  main: number,
+  rowsMax: number,
+  take: TakeRow,
+): RangeEnding | undefined {
   const { index } = rows
-  const { key, rangeEnd, keysOnly } = request
+  const { key, rangeEnd } = request
   if (rangeEnd.length === 0 && !hasFilter(request)) {
     const id = index.find(key)
-    if (id === 0 || !index.findLiveAt(id, main)) return result(current, 0, false, NONE)
-    if (request.countOnly) return result(current, 1, false, NONE)
-    const row = rows.at(id, index.main, index.sub, true)
-    return result(current, 1, false, [keysOnly ? withoutValue(row) : row])
+    if (id === 0 || !index.findLiveAt(id, main)) return NO_KEY
+    if (!request.countOnly) take(id, index.main, index.sub)
+    return ONE_KEY
   }
-  if (!isInKeyOrder(request) || hasFilter(request)) return siftedRange(request, rows, main, current, rowsMax)
+  if (!isInKeyOrder(request) || hasFilter(request)) return takeSifted(request, rows, main, rowsMax, take)
   const limit = request.countOnly ? 0 : limitOf(request)
   const count = index.collect(key, rangeEnd, main, limit, rowsMax)
   if (count < 0) return undefined
@@ -63,34 +100,23 @@ export function readSmallRange(
   let bytes = rowsMax * BYTES_PER_ROW
   for (let i = 0; i < ids.length; i++) bytes -= index.rowLengthOf(ids[i]!)
   if (bytes < 0) return undefined
-  const keep = ids.length <= CACHED_RANGE_ROWS_MAX
-  const kvs: Uint8Array[] = []
-  for (let i = 0; i < ids.length; i++) {
-    const row = rows.at(ids[i]!, mains[i]!, subs[i]!, keep)
-    kvs.push(keysOnly ? withoutValue(row) : row)
-  }
-  return result(current, count, count > limit && !request.countOnly, kvs)
+  for (let i = 0; i < ids.length; i++) take(ids[i]!, mains[i]!, subs[i]!)
+  return { count, more: count > limit && !request.countOnly }
 }
 
-function siftedRange(
+function takeSifted(
   request: etcdserverpb.RangeRequest,
   rows: Rows,
   main: number,
-  current: number,
   rowsMax: number,
-): RangeResult | undefined {
+  take: TakeRow,
+): RangeEnding | undefined {
   const { key, rangeEnd } = request
   if (rangeEnd.length > 0 && rows.index.collect(key, rangeEnd, main, Infinity, rowsMax) < 0) return undefined
-  const kvs: Uint8Array[] = []
-  const take: TakeRow = (id, at, sub) => {
-    const row = rows.at(id, at, sub, kvs.length < CACHED_RANGE_ROWS_MAX)
-    kvs.push(request.keysOnly ? withoutValue(row) : row)
-    return row.length
-  }
   const steps = readInSteps(request, rows, main, take)
   for (let rowsRead = 0; rowsRead <= rowsMax; rowsRead += ROWS_PER_STEP) {
     const next = steps.next()
-    if (next.done === true) return result(current, next.value.count, next.value.more, kvs)
+    if (next.done === true) return next.value
   }
   return undefined
 }
@@ -126,10 +152,6 @@ export function* readPacked(
   }
   const { count, more } = yield* readInSteps(request, rows, main, take, options)
   return { kind: 'range', revision: current, count, more, kvs }
-}
-
-function result(revision: number, count: number, more: boolean, kvs: readonly Uint8Array[]): RangeResult {
-  return { kind: 'range', revision, count, more, kvs }
 }
 
 function withoutValue(row: Uint8Array): Uint8Array {

@@ -35,19 +35,21 @@ export class Rows {
 
   /** Returns the encoded pair at revision (main, sub) of a key. @param keep whether it may be cached */
   at(id: number, main: number, sub: number, keep: boolean): Uint8Array {
-    const cached = this.#cached(id, main, sub)
-    if (cached !== undefined) return cached
+    return this.#cached(id, main, sub) ?? this.#cache.copy(this.#missed(id, main, sub, keep))
+  }
+
+  /** Like `at`, but without a copy: the bytes are valid only until the next backend call. */
+  peek(id: number, main: number, sub: number, keep = false): Uint8Array {
+    return this.#cached(id, main, sub) ?? this.#missed(id, main, sub, keep)
+  }
+
+  #missed(id: number, main: number, sub: number, keep: boolean): Uint8Array {
     const row = this.#stored(main, sub)
     if (keep && this.#isNewest(id, main, sub)) {
       const { table } = this.index
       table.setFloat(id, ROW, this.#cache.missed(table.float(id, ROW), row))
     }
-    return this.#cache.copy(row)
-  }
-
-  /** Like `at`, but without a copy: the bytes are valid only until the next backend call. */
-  peek(id: number, main: number, sub: number): Uint8Array {
-    return this.#cached(id, main, sub) ?? this.#stored(main, sub)
+    return row
   }
 
   /** Appends a row to `pairs`, without allocating if it is cached. @returns its size in bytes */

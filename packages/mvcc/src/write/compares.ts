@@ -136,13 +136,13 @@ function holdsFor(
       break
     case CompareTarget.VALUE: {
       const value = compare.targetUnion?.case === 'value' ? compare.targetUnion.value : EMPTY
-      const row = keep ? rows.at(id, main, sub, true) : rows.peek(id, main, sub)
+      const row = rows.peek(id, main, sub, keep)
       reader.read(row)
       difference = Buffer.compare(row.subarray(reader.valueAt, reader.valueAt + reader.valueLength), value)
       break
     }
     case CompareTarget.LEASE: {
-      reader.read(keep ? rows.at(id, main, sub, true) : rows.peek(id, main, sub))
+      reader.read(rows.peek(id, main, sub, keep))
       const { lease } = reader
       const other = compare.targetUnion?.case === 'lease' ? compare.targetUnion.value : 0n
       difference = lease < other ? -1 : lease > other ? 1 : 0

@@ -89,10 +89,11 @@ export class RangeResponder {
     try {
       checkPermission(call, request, this.#parts)
       if (!responseBudget.allowsMore(call.reader)) return false
-      const result = store.smallRange(request, scheduler.limits.inlineRows)
-      if (result === undefined) return false
       const writer = this.#writer
-      writer.range(result, loop.term)
+      writer.header(store.revision, loop.term)
+      const ending = store.smallRange(request, scheduler.limits.inlineRows, writer)
+      if (ending === undefined) return false
+      writer.endRange(ending)
       call.respond(writer.bytes, 0, writer.length)
       this.#count(call, request, true, arrivedMs ?? startMs, startMs)
     } catch (error) {

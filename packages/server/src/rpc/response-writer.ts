@@ -14,8 +14,10 @@ import {
   type DeleteRangeResult,
   type OperationResult,
   PackedPairs,
+  type PairSink,
   type Pairs,
   type PutResult,
+  type RangeEnding,
   type RangeResult,
   type TxnResult,
 } from '@etcd-ts/mvcc'
@@ -27,6 +29,9 @@ const TAG_3_BYTES = 0x1a
 const TAG_2_VARINT = 0x10
 const TAG_3_VARINT = 0x18
 const TAG_4_VARINT = 0x20
+
+/** The fields `more` and `count`. */
+const RANGE_ENDING_BYTES_MAX = 2 + 9
 
 const SCRATCH_BYTES = 64 * 1024
 /** A buffer that a large response has grown beyond this is released afterwards. */
@@ -51,7 +56,7 @@ function pairsSize(pairs: Pairs): number {
  * Encodes responses into a reused buffer: `bytes[0, length)` is valid until the next call. Packed pairs are not
  * copied, so a response that has any consists of chunks, and must be sent with `respondTo`.
  */
-export class ResponseWriter {
+export class ResponseWriter implements PairSink {
   readonly #header: HeaderWriter
   bytes: Uint8Array = Buffer.allocUnsafe(SCRATCH_BYTES)
   length = 0
@@ -80,6 +85,23 @@ export class ResponseWriter {
   range(result: RangeResult<Pairs>, term: number): void {
     this.#beginResult(result, rangeBodySize(result), term)
     this.#writeRangeBody(result)
+    this.length = this.#at
+  }
+
+  /** Adds a pair to a range response that was started with `header`. */
+  push(pair: Uint8Array): void {
+    const size = this.#at + fieldSize(pair.length) + RANGE_ENDING_BYTES_MAX
+    if (size > this.bytes.length) {
+      const written = this.bytes.subarray(0, this.#at)
+      this.bytes = Buffer.allocUnsafe(Math.max(size, 2 * written.length))
+      this.bytes.set(written)
+    }
+    this.#writeBytes(TAG_2_BYTES, pair)
+  }
+
+  /** Completes a range response after its last `push`. */
+  endRange(ending: RangeEnding): void {
+    this.#writeRangeEnding(ending)
     this.length = this.#at
   }
 
@@ -160,8 +182,12 @@ export class ResponseWriter {
     } else for (let i = 0; i < pairs.length; i++) this.#writeBytes(tag, pairs[i] as Uint8Array)
   }
 
-  #writeRangeBody({ kvs, more, count }: RangeResult<Pairs>): void {
-    this.#writePairs(TAG_2_BYTES, kvs)
+  #writeRangeBody(result: RangeResult<Pairs>): void {
+    this.#writePairs(TAG_2_BYTES, result.kvs)
+    this.#writeRangeEnding(result)
+  }
+
+  #writeRangeEnding({ more, count }: RangeEnding): void {
     this.#writeNumber(TAG_3_VARINT, more ? 1 : 0)
     this.#writeNumber(TAG_4_VARINT, count)
   }
