@@ -199,6 +199,31 @@ void test('an idle client is pinged, and disconnected when it does not respond',
   await server.stop()
 })
 
+const BDP_PING = frame(FrameType.Ping, 0, 0, Buffer.of(2, 4, 16, 16, 9, 14, 7, 7))
+const isBdpAck = (f: RawFrame): boolean =>
+  f.type === FrameType.Ping && f.flags === Flag.Ack && BDP_PING.subarray(9).equals(f.payload)
+
+void test("grpc-go's bandwidth ping is acknowledged with the next window update", async () => {
+  const server = await startServer({ limits: { sweepIntervalMs: 3_600_000 } })
+  const peer = await RawPeer.connect(server.port)
+  peer.send(BDP_PING)
+  await peer.sync()
+  assert.equal(peer.frames.some(isBdpAck), false)
+  peer.send(frame(FrameType.WindowUpdate, 0, 0, Buffer.of(0, 0, 64, 0)))
+  await peer.next(isBdpAck)
+  peer.destroy()
+  await server.stop()
+})
+
+void test("grpc-go's bandwidth ping is acknowledged on a connection that stays idle", async () => {
+  const server = await startServer({ limits: quick })
+  const peer = await RawPeer.connect(server.port)
+  peer.send(BDP_PING)
+  await peer.next(isBdpAck)
+  peer.destroy()
+  await server.stop()
+})
+
 void test('our client finds out that its server is gone', async () => {
   const [peer, client] = await serveRaw({
     keepalive: { intervalMs: 20, timeoutMs: 30 },

@@ -41,6 +41,13 @@ const STREAM_ID_BITS = 0x7fff_ffff
 const serverBuffers = new BufferPool(4 * 1024 * 1024)
 /** A client passes responses on to the application, which may keep them. */
 const clientBuffers = new BufferPool(0)
+/**
+ * The PING with which grpc-go estimates the bandwidth-delay product, to size its windows. It sends one with the first
+ * DATA frame after each acknowledgement, so on a quiet connection every response would cost the server another wake-up
+ * and another write. The acknowledgement therefore waits for the next sweep, or for the next WINDOW_UPDATE, which shows
+ * that the client has used a quarter of its window and may need a larger one.
+ */
+const BDP_PING = Buffer.of(2, 4, 16, 16, 9, 14, 7, 7)
 
 /** The receiving half of a connection. The client and server subclasses interpret the header blocks. */
 export abstract class FramedConnection<S extends Stream = Stream> extends Connection<S> implements FrameSink {
@@ -55,6 +62,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   readonly #reader: FrameReader
   readonly #headers: HeaderAssembler
   #readingPaused = false
+  #owesBdpAck = false
 
   constructor(
     socket: Socket,
@@ -245,6 +253,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       if (increment === 0) return this.fail(ErrorCode.ProtocolError, 'WINDOW_UPDATE by 0')
       if (!this.sender.addConnectionWindow(increment))
         return this.fail(ErrorCode.FlowControlError, 'connection window overflows')
+      this.#sendBdpAck()
       return this.#onLessOutput()
     }
     const stream = this.findStream(streamId)
@@ -413,9 +422,22 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     const payload = buffer.subarray(start, end)
     if ((flags & Flag.Ack) !== 0) this.onPingAck(payload)
     else if (this.charge(FloodCost.ping)) {
-      writePing(this.output, payload, Flag.Ack)
+      const mayWait = this.#isServer && !this.#owesBdpAck && BDP_PING.equals(payload)
+      if (mayWait) this.#owesBdpAck = true
+      else writePing(this.output, payload, Flag.Ack)
       this.onPing()
     }
+  }
+
+  #sendBdpAck(): void {
+    if (!this.#owesBdpAck || this.closed) return
+    this.#owesBdpAck = false
+    writePing(this.output, BDP_PING, Flag.Ack)
+  }
+
+  override sweep(nowMs: number): void {
+    this.#sendBdpAck()
+    super.sweep(nowMs)
   }
 
   #onGoAwayFrame(buffer: Buffer, start: number, end: number, streamId: number): void {
