@@ -1,5 +1,5 @@
 import { ApiError } from '@etcd-ts/api'
-import type { Clock, Scheduler, Timer } from '@etcd-ts/platform'
+import type { Clock, Scheduler } from '@etcd-ts/platform'
 import {
   type Entry,
   LOCAL_APPEND_THREAD,
@@ -69,7 +69,7 @@ export class RaftLoop {
   #isStarted = false
   #isStopped = false
   #isScheduled = false
-  #tickTimer: Timer | undefined
+  #lastTickMs = 0
   #leader = 0n
   #isLeader = false
   #isFollower = true
@@ -175,8 +175,10 @@ export class RaftLoop {
       failed: this.#fail,
     })
     this.#isStarted = true
-    this.#options.tasks.every(EXPIRY_SWEEP_MS, () => this.#expire())
-    this.#armTick()
+    const { tasks, clock, heartbeatMs } = this.#options
+    this.#lastTickMs = clock.monotonicMs()
+    tasks.every(EXPIRY_SWEEP_MS, () => this.#expire())
+    tasks.every(heartbeatMs, () => this.#input(this.#tick))
     this.wake()
   }
 
@@ -189,7 +191,6 @@ export class RaftLoop {
   /** Stops immediately. Pending requests are left unresolved; entries already in the WAL are unaffected. */
   stop(): void {
     this.#isStopped = true
-    this.#tickTimer?.cancel()
     if (this.#isStarted) this.#applyQueue.stop()
   }
 
@@ -340,20 +341,17 @@ export class RaftLoop {
     if (context !== undefined) this.#node.readIndex(context)
   }
 
-  #armTick(): void {
+  readonly #tick = (): void => {
     const { clock, heartbeatMs, metrics } = this.#options
-    const armedMs = clock.monotonicMs()
-    this.#tickTimer = clock.setTimer(heartbeatMs, () => {
-      if (this.#isStopped) return
-      // A leader sends one heartbeat per peer on each tick. As in etcd, they count as late after twice the interval.
-      if (this.#isLeader && clock.monotonicMs() - armedMs > 2 * heartbeatMs)
-        metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
-      this.#node.tick()
-      if (this.#isLeader) transferIfDiskStalled(this.#node, this.#writer, this.#options)
-      this.#armTick()
-      // Without this, the WAL of an idle member would not record that its last entries are committed.
-      this.#input(() => this.saveCommit())
-    })
+    const nowMs = clock.monotonicMs()
+    // A leader sends one heartbeat per peer on each tick. As in etcd, they count as late after twice the interval.
+    if (this.#isLeader && nowMs - this.#lastTickMs > 2 * heartbeatMs)
+      metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
+    this.#lastTickMs = nowMs
+    this.#node.tick()
+    if (this.#isLeader) transferIfDiskStalled(this.#node, this.#writer, this.#options)
+    // Without this, the WAL of an idle member would not record that its last entries are committed.
+    this.saveCommit()
   }
 
   /** The only voter campaigns immediately: there can be no other leader to hear from during an election timeout. */

@@ -1,6 +1,13 @@
 import type { Clock, Timer } from '@etcd-ts/platform'
 
-/** Owns a member's periodic timers, the promises that shutdown waits for, and the handling of fatal errors. */
+interface Periodic {
+  readonly intervalMs: number
+  readonly run: () => void
+  /** Time of the next call, since the member's start. */
+  dueMs: number
+}
+
+/** Owns a member's periodic work, the promises that shutdown waits for, and the handling of fatal errors. */
 export class Tasks {
   /** Aborts when the member stops. */
   readonly signal: AbortSignal
@@ -10,11 +17,14 @@ export class Tasks {
   readonly #clock: Clock
   readonly #fatal: (error: unknown) => void
   readonly #running = new Set<Promise<void>>()
-  readonly #timers = new Set<Timer>()
+  readonly #periodic: Periodic[] = []
+  readonly #startMs: number
+  #timer: Timer | undefined
 
   /** @param fatal called once, after a fatal error has stopped the member */
   constructor(clock: Clock, fatal: (error: unknown) => void) {
     this.#clock = clock
+    this.#startMs = clock.monotonicMs()
     this.#fatal = fatal
     this.signal = this.#stopping.signal
   }
@@ -23,18 +33,44 @@ export class Tasks {
     return this.#stopping.signal.aborted
   }
 
-  /** Calls `run` every `intervalMs` until the member stops. An exception is fatal to the member. */
+  /**
+   * Calls `run` every `intervalMs` until the member stops, the first time after at most that long. Calls that were
+   * missed during a stall are not made up for. An exception is fatal to the member.
+   *
+   * Waking an idle process costs far more than most periodic work, so all calls are made at multiples of their interval
+   * since the member's start, from one timer. An interval that is a multiple of another then adds no wake-up.
+   */
   every(intervalMs: number, run: () => void): void {
-    const timer = this.#clock.setTimer(intervalMs, () => {
-      this.#timers.delete(timer)
+    if (this.isStopped) return
+    this.#periodic.push({ intervalMs, run, dueMs: nextMultiple(intervalMs, this.#elapsedMs()) })
+    this.#arm()
+  }
+
+  #elapsedMs(): number {
+    return this.#clock.monotonicMs() - this.#startMs
+  }
+
+  #arm(): void {
+    let dueMs = Infinity
+    for (const work of this.#periodic) dueMs = Math.min(dueMs, work.dueMs)
+    this.#timer?.cancel()
+    this.#timer = this.#clock.setTimer(Math.ceil(dueMs - this.#elapsedMs()), () => this.#runDue(dueMs))
+  }
+
+  #runDue(armedForMs: number): void {
+    // Node's timers count whole milliseconds, and can fire a fraction early.
+    const nowMs = Math.max(armedForMs, this.#elapsedMs())
+    for (const work of this.#periodic) {
+      if (work.dueMs > nowMs) continue
+      work.dueMs = nextMultiple(work.intervalMs, nowMs)
       try {
-        run()
+        work.run()
       } catch (error) {
         this.fail(error)
       }
-      if (!this.isStopped) this.every(intervalMs, run)
-    })
-    this.#timers.add(timer)
+      if (this.isStopped) return
+    }
+    this.#arm()
   }
 
   /** Makes `settled` wait for `work`, which must not reject. */
@@ -45,7 +81,7 @@ export class Tasks {
 
   stop(): void {
     this.#stopping.abort()
-    for (const timer of this.#timers) timer.cancel()
+    this.#timer?.cancel()
   }
 
   /** Stops the member on an unrecoverable error, such as a disk failure or a violated invariant. */
@@ -60,4 +96,8 @@ export class Tasks {
   async settled(): Promise<void> {
     await Promise.allSettled(this.#running)
   }
+}
+
+function nextMultiple(intervalMs: number, afterMs: number): number {
+  return (Math.floor(afterMs / intervalMs) + 1) * intervalMs
 }
