@@ -112,8 +112,13 @@ export function handleAppend(raft: RaftCore, message: Message): void {
     raft.send(response)
     return
   }
+  const committedBefore = log.committed
   const last = log.maybeAppend(index, logTerm, entries, commit)
   if (last !== undefined) {
+    // The entries up to `last` are acknowledged in response to the appends that carried them. If that response is
+    // lost, the leader asks again after a heartbeat, with a commit index that is no longer new.
+    const isCommitNotice = entries.length === 0 && log.committed > committedBefore
+    if (isCommitNotice && raft.options.omitRedundantMessages) return
     response.index = last
     raft.send(response)
     return

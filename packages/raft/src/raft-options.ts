@@ -47,6 +47,12 @@ export interface RaftOptions {
   readonly preVote?: boolean | undefined
   /** Default: `safe`. */
   readonly readOnlyOption?: ReadOnlyOption | undefined
+  /**
+   * Leaves out messages that etcd's Raft sends although they tell the recipient nothing new: the response to an append
+   * that only advances the commit index, and the heartbeats for a read whose sender forms a quorum with the leader.
+   * Members with and without this option work together.
+   */
+  readonly omitRedundantMessages?: boolean | undefined
   /** Followers drop proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding?: boolean | undefined
   /** Accepts every configuration change into the log. The driver has to check that it fits the current configuration. */
@@ -85,6 +91,7 @@ export function completeOptions(given: RaftOptions): CompleteOptions {
     checkQuorum: given.checkQuorum ?? false,
     preVote: given.preVote ?? false,
     readOnlyOption: given.readOnlyOption ?? 'safe',
+    omitRedundantMessages: given.omitRedundantMessages ?? false,
     disableProposalForwarding: given.disableProposalForwarding ?? false,
     disableConfChangeValidation: given.disableConfChangeValidation ?? false,
     stepDownOnRemoval: given.stepDownOnRemoval ?? false,

@@ -32,12 +32,24 @@ function hasCommittedInTerm(raft: RaftCore): boolean {
 
 function confirm(raft: RaftCore, role: Leader, request: Message): void {
   const { committed } = raft.log
-  // With a single voter, no other leader can have been elected.
-  if (raft.options.readOnlyOption === 'leaseBased' || raft.tracker.isOnlyVoter(raft.id)) {
+  if (raft.options.readOnlyOption === 'leaseBased' || isConfirmedOnArrival(raft, request)) {
     respond(raft, request, committed)
     return
   }
   broadcastHeartbeat(raft, role.reads.add(request, committed, raft.id))
+}
+
+/**
+ * Whether the leader and the sender of a request are a quorum, in which case heartbeats would prove nothing more.
+ *
+ * A follower passes a request only to the leader of its own term, and terms never decrease, so the sender's term was at
+ * most the leader's after the read started. No later leader can therefore have been elected before the read. The
+ * request may have been delayed, so it says nothing about any other read.
+ */
+function isConfirmedOnArrival({ id, options, tracker }: RaftCore, { from }: Message): boolean {
+  if (tracker.isOnlyVoter(id)) return true
+  if (!options.omitRedundantMessages) return false
+  return tracker.tally(new Map<bigint, boolean>().set(id, true).set(from, true)) === 'won'
 }
 
 export function handleHeartbeatResponse(

@@ -95,6 +95,7 @@ export function chooseMemberOptions(random: SimRandom, plant: Plant | undefined)
     readOnlyOption: plant === 'readWithoutQuorum' ? 'leaseBased' : 'safe',
     stepDownOnRemoval: random.chance(50),
     disableProposalForwarding: random.chance(10),
+    omitRedundantMessages: random.chance(60),
   }
 }
 

@@ -39,47 +39,6 @@ void test('appends go by one stream and everything else by the other, each in or
   assert.equal(a.transport.activeSinceMs(3n), undefined)
 })
 
-void test('a redundant acknowledgement is sent with the next message, or after a short delay', async (context) => {
-  /** The transport's timers that are due within a few milliseconds. */
-  const soon: (() => void)[] = []
-  const clock: Clock = {
-    ...systemClock,
-    setTimer(delayMs, run) {
-      if (delayMs === 0 || delayMs > 50) return systemClock.setTimer(delayMs, run)
-      soon.push(run)
-      return { cancel: () => soon.splice(soon.indexOf(run), 1) }
-    },
-  }
-  const [a, b] = await startPair(context, { clock })
-  const acknowledge = (index: number): void =>
-    a.transport.send([{ ...messageFrom(1n, 2n, MessageType.MsgAppResp, 1), index }])
-  const received = (): number[] => b.received.map(({ index }) => index)
-  const passOn = async (message: Message): Promise<void> => {
-    const count = b.received.length
-    a.transport.send([message])
-    await b.changed.until(() => b.received.length > count)
-  }
-
-  acknowledge(7)
-  await b.changed.until(() => b.received.length === 1)
-  acknowledge(7)
-  // Appends use a separate stream, so they do not flush the deferred message.
-  await passOn(append(1n, 2n, 1, Buffer.alloc(1)))
-  assert.equal(b.received.filter(({ type }) => type === MessageType.MsgAppResp).length, 1)
-  acknowledge(8)
-  await b.changed.until(() => b.received.length === 4)
-  assert.deepEqual(
-    received().filter((index) => index > 6),
-    [7, 7, 8],
-  )
-  assert.equal(soon.length, 0)
-
-  acknowledge(8)
-  assert.equal(soon.length, 1)
-  soon[0]!()
-  await b.changed.until(() => b.received.length === 5)
-})
-
 void test('a message to id 0 or an unknown member is dropped', async (context) => {
   const [a, b] = await startPair(context)
   a.transport.send([

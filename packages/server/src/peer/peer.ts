@@ -39,8 +39,6 @@ export class Peer {
   #messages: StreamWriter | undefined
   readonly #stopped = new AbortController()
   #dropReportedMs = -Infinity
-  /** Term and index of the highest `MsgAppResp` sent. */
-  #acknowledged = { term: 0, index: 0 }
 
   constructor(id: bigint, urls: readonly string[], context: PeerContext) {
     this.id = id
@@ -110,10 +108,7 @@ export class Peer {
     // A POST reaches whatever listens at the peer's URL by now, which could be an etcd that a v2 call would crash.
     if (stream === undefined && !this.status.isIdentified && message.entries.some(holdsV2Call)) return true
     const sizeBound = messageSizeBound(message)
-    if (!isAppend) {
-      const canWait = this.#isRepeated(message)
-      return stream?.send(message, sizeBound, canWait) ?? this.#pipeline.send(message, sizeBound)
-    }
+    if (!isAppend) return stream?.send(message, sizeBound) ?? this.#pipeline.send(message, sizeBound)
     const startMs = this.#context.clock.monotonicMs()
     this.#context.appendsSent.record(sizeBound, startMs)
     if (stream === undefined) return this.#pipeline.send(message, sizeBound)
@@ -121,18 +116,6 @@ export class Peer {
     if (isSent) this.metrics.appends.succeeded(this.#context.clock.monotonicMs() - startMs)
     else this.metrics.appends.failures++
     return isSent
-  }
-
-  /**
-   * Whether the message is a `MsgAppResp` that acknowledges no new entries, such as the response to a commit index
-   * update. It can be delayed: the leader learns nothing from it unless the previous one was lost.
-   */
-  #isRepeated({ type, reject, term, index }: Message): boolean {
-    if (type !== MessageType.MsgAppResp || reject) return false
-    const last = this.#acknowledged
-    if (term === last.term && index <= last.index) return true
-    this.#acknowledged = { term, index }
-    return false
   }
 
   /** Reports a POST from the peer, before its message is delivered. */

@@ -16,9 +16,6 @@ const WRITE_BYTES_MAX = 256 * 1024
 /** Chunks are cut at this size, so that a large backlog is encoded over several event-loop iterations. */
 const CHUNK_BYTES = 128 * 1024
 
-/** How long a deferrable message waits to be coalesced with another. */
-const HOLD_MS = 5
-
 const LAST_CHUNK = '0\r\n\r\n'
 
 export interface FrameEncoder {
@@ -57,8 +54,6 @@ export class StreamWriter {
   #isScheduled = false
   #isClosed = false
   #timer: Timer
-  /** Set while the queue holds only deferrable messages. */
-  #holdTimer: Timer | undefined
 
   /** @param response must not have been written to; its headers are sent immediately */
   constructor(response: ServerResponse, socket: Socket, options: StreamWriterOptions) {
@@ -71,11 +66,8 @@ export class StreamWriter {
     this.#timer = this.#armHeartbeat()
   }
 
-  /**
-   * @param canWait allows a delay of up to `HOLD_MS`, so that the peer is not woken for this message alone
-   * @returns false if the message was dropped because the queue is full or the stream is closed
-   */
-  send(message: Message, sizeBound: number, canWait = false): boolean {
+  /** @returns false if the message was dropped because the queue is full or the stream is closed */
+  send(message: Message, sizeBound: number): boolean {
     if (this.#isClosed) return false
     const queuedBytes = this.#queuedBytes
     if (
@@ -86,11 +78,7 @@ export class StreamWriter {
     }
     this.#queue.push(message)
     this.#queuedBytes += sizeBound
-    if (canWait) {
-      this.#holdTimer ??= this.#options.clock.setTimer(HOLD_MS, () => this.#schedule(queueMicrotask))
-    } else {
-      this.#schedule(queueMicrotask)
-    }
+    this.#schedule(queueMicrotask)
     return true
   }
 
@@ -133,8 +121,6 @@ export class StreamWriter {
   }
 
   #flush(): void {
-    this.#holdTimer?.cancel()
-    this.#holdTimer = undefined
     this.#encodeSome()
     this.#options.metrics.sentBytes += this.#buffer.sizeBytes
     this.#segments = this.#buffer.takeChunk()
@@ -198,7 +184,6 @@ export class StreamWriter {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#timer.cancel()
-    this.#holdTimer?.cancel()
     const lostMessages = this.#queue.length > 0 || this.#isWriting
     this.#segments = []
     this.#options.onClosed(lostMessages, error)

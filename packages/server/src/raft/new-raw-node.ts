@@ -21,7 +21,7 @@ export interface RawNodeOptions {
   readonly logger: Logger
 }
 
-/** Creates the Raft node. All settings match etcd's except the maximum message size. */
+/** Creates the Raft node. All settings match etcd's except the maximum message size and the omitted messages. */
 export function newRawNode(options: RawNodeOptions): RawNode {
   const { memberId, log, snapshotIndex, electionTicks, config, random, logger } = options
   return new RawNode({
@@ -36,6 +36,7 @@ export function newRawNode(options: RawNodeOptions): RawNode {
     maxUncommittedSize: UNAPPLIED_BYTES_MAX,
     checkQuorum: true,
     preVote: config.preVote,
+    omitRedundantMessages: true,
     random,
     // Raft's info messages are verbose, so they are logged at debug level. The loop logs leader changes itself.
     logger: {
