@@ -65,7 +65,7 @@ export class SimGroup {
     this.#plant = plant
     this.#trace = trace
     this.#openStore = openStore ?? ((_, chance) => new MemoryStore(chance, plant))
-    this.founders = chooseFounders(random)
+    this.founders = chooseFounders(random, focus)
     this.weather = chooseWeather(random, focus)
     const chosen = chooseMemberOptions(random, plant)
     this.options = openStore === undefined ? chosen : { ...chosen, asyncStorageWrites: true }

@@ -38,6 +38,10 @@ void test(`D-05: ${tried.length} random histories of readers have no read that i
   if (tried.length >= 100) assert.ok(reads > tried.length)
 })
 
+void test(`${tried.length} random histories of partitions have no stale read in a minority`, async () => {
+  for (const seed of tried) await run({ seed, focus: 'minorities', rounds: READ_ROUNDS })
+})
+
 void test('the same seed gives the same history', async () => {
   assert.deepEqual(await run({ seed: firstSeed }), await run({ seed: firstSeed }))
 })

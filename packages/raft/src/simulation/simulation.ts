@@ -57,12 +57,14 @@ export class Simulation {
   readonly #seed: number
   readonly #roundsMax: number
   #proposals = 0
+  readonly #focus: SimulationOptions['focus']
   #majorities = 0
 
   constructor(options: SimulationOptions) {
     this.#group = new SimGroup(options)
     this.#random = this.#group.random
     this.#seed = options.seed
+    this.#focus = options.focus
     this.#roundsMax = options.rounds ?? ROUNDS
   }
 
@@ -129,12 +131,16 @@ export class Simulation {
     const random = this.#random
     const network = this.#group.network
     const leader = this.#group.leader()
-    const kind = random.pick(['halves', 'halves', 'ring', 'leader', 'link'] as const)
+    const isFocus = this.#focus === 'minorities'
+    if (isFocus) network.heal()
+    const kind = isFocus ? 'leader' : random.pick(['halves', 'halves', 'ring', 'leader', 'link'] as const)
     if (kind === 'leader' && leader !== undefined) {
-      this.#group.note(`partition of leader ${leader.id}`)
+      // A follower that stays with a deposed leader goes on sending it reads.
+      const group = isFocus ? [leader.id, random.pick(ids)] : [leader.id]
+      this.#group.note(`partition of leader ${group.join(' with ')}`)
       network.partition(
-        [leader.id],
-        ids.filter((id) => id !== leader.id),
+        group,
+        ids.filter((id) => !group.includes(id)),
       )
     } else if (kind === 'ring') {
       // Each member reaches its neighbours, no two members the same ones.

@@ -52,6 +52,17 @@ const readers: Weather = {
   partition: 2,
 }
 
+/** Partitions last long enough for a new leader to commit while the old one still serves reads. */
+const splitReaders: Weather = {
+  ...readers,
+  crash: 0,
+  blackout: 0,
+  standstill: 0,
+  transfer: 0,
+  heal: 0,
+  partition: 2,
+}
+
 const weathers: readonly Weather[] = [
   fair,
   fair,
@@ -68,15 +79,20 @@ const weathers: readonly Weather[] = [
   readers,
 ]
 
-/** `reads`: read contexts are reused, and every heartbeat response is duplicated. */
-export type Focus = 'reads'
+/**
+ * - `reads`: read contexts are reused, and every heartbeat response is duplicated.
+ * - `minorities`: followers read at a leader that is cut off with them, on a network that elects the next one quickly.
+ */
+export type Focus = 'reads' | 'minorities'
 
 export function chooseWeather(random: SimRandom, focus: Focus | undefined): Weather {
   const weather = random.pick(weathers)
+  if (focus === 'minorities') return splitReaders
   return focus === 'reads' ? readers : weather
 }
 
-export function chooseFounders(random: SimRandom): bigint[] {
+export function chooseFounders(random: SimRandom, focus: Focus | undefined): bigint[] {
+  if (focus === 'minorities') return [1n, 2n, 3n, 4n, 5n].slice(0, random.pick([3, 5, 5]))
   return [1n, 2n, 3n, 4n, 5n, 6n, 7n].slice(0, random.pick([1, 2, 3, 3, 3, 4, 5, 5, 7]))
 }
 
@@ -95,11 +111,13 @@ export function chooseMemberOptions(random: SimRandom, plant: Plant | undefined)
     readOnlyOption: plant === 'readWithoutQuorum' ? 'leaseBased' : 'safe',
     stepDownOnRemoval: random.chance(50),
     disableProposalForwarding: random.chance(10),
-    omitRedundantMessages: random.chance(60),
+    omitRedundantMessages: random.chance(80),
   }
 }
 
 export function chooseNetwork(random: SimRandom, focus: Focus | undefined): NetworkOptions {
+  if (focus === 'minorities')
+    return { lossPercent: 0, duplicatePercent: 5, delayMax: 1, stragglerPercent: 1, echoPercent: 0 }
   return {
     lossPercent: random.pick([0, 2, 10, 30]),
     duplicatePercent: random.pick([0, 2, 20, 50]),
