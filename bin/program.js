@@ -58,6 +58,14 @@ exports.lowerHelperPriority = function lowerHelperPriority() {
   }
 }
 
+/**
+ * Resets the flag that has sized the young generation, which keeps its size. With any flag changed, V8 rejects the code
+ * cache of Node's own modules, and a member would take a quarter longer to start.
+ */
+exports.forgetHeapFlag = function forgetHeapFlag() {
+  require('node:v8').setFlagsFromString('--max-semi-space-size=0')
+}
+
 /** V8's optimization threshold by Node major version: the default, then the server's value. */
 const optimizing = {
   20: ['--interrupt-budget=67584', '--interrupt-budget=10000'],

@@ -1,5 +1,12 @@
 import { execFile } from 'node:child_process'
-import { type SchedulerOptions, decodeText, messageOf, systemClock, systemDisk } from '@etcd-ts/platform'
+import {
+  type SchedulerOptions,
+  decodeText,
+  messageOf,
+  releaseMemoryPeriodically,
+  systemClock,
+  systemDisk,
+} from '@etcd-ts/platform'
 import { allowsColor } from '@etcd-ts/platform/terminal'
 import { describeStartFailure } from './bootstrap/start-failure.ts'
 import {
@@ -102,6 +109,9 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   } catch (error) {
     return failToStart(error)
   }
+  releaseMemoryPeriodically().catch((error: unknown) =>
+    logger.warn('failed to release unused memory', { error: messageOf(error) }),
+  )
   const stop = (signal: NodeJS.Signals): void => {
     logger.info('received signal; shutting down', { signal })
     void shutDown(() => exitBySignal(signal))

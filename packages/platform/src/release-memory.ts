@@ -1,0 +1,64 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import v8 from 'node:v8'
+import { measureMemory } from 'node:vm'
+import { callLibcInBackground } from './libc.ts'
+
+const INTERVAL_MS = 20_000
+/** The interval is at least this many times the duration of a collection, which grows with the heap. */
+const INTERVAL_PER_COLLECTION = 200
+/** Less growth is left alone. Repeated collections would make V8 discard the compiled code of an idle process. */
+const GROWTH_BYTES = 4 * 1024 * 1024
+/** V8 frees the buffers that a collection found on another thread. */
+const SWEEP_MS = 1000
+
+/**
+ * Keeps returning unused memory to the system. It affects the whole process, but does not keep it alive.
+ *
+ * V8 collects the old generation only when it has grown, and glibc keeps the pages of freed buffers, so a process would
+ * otherwise stay at the size of its largest burst.
+ */
+export async function releaseMemoryPeriodically(): Promise<never> {
+  let durationMs = 0
+  let collectedBytes = 0
+  let hadGrown = false
+  for (;;) {
+    await sleep(Math.max(INTERVAL_MS, INTERVAL_PER_COLLECTION * durationMs), undefined, { ref: false })
+    const hasGrown = heldBytes() > collectedBytes + GROWTH_BYTES
+    // A second collection frees what was still in use during the first.
+    if (hasGrown || hadGrown) {
+      const startMs = performance.now()
+      await collectGarbage()
+      durationMs = performance.now() - startMs
+      await sleep(SWEEP_MS, undefined, { ref: false })
+      collectedBytes = heldBytes()
+    }
+    hadGrown = hasGrown
+    await trimAllocator()
+  }
+}
+
+/** The size of the old generation and of all buffers, dead or alive. */
+function heldBytes(): number {
+  const old = v8.getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'))
+  return old.reduce((sum, space) => sum + space.space_used_size, v8.getHeapStatistics().external_memory)
+}
+
+/** Runs a full collection. A measurement is Node's only way to start an incremental one; `gc()` would block. */
+export function collectGarbage(): Promise<unknown> {
+  // Node's warning that the function is experimental would be a stray line among the JSON logs.
+  const emitWarning: unknown = Reflect.get(process, 'emitWarning')
+  process.emitWarning = () => undefined
+  try {
+    return measureMemory({ execution: 'eager' })
+  } finally {
+    Reflect.set(process, 'emitWarning', emitWarning)
+  }
+}
+
+export async function trimAllocator(): Promise<void> {
+  try {
+    await callLibcInBackground('malloc_trim', 0n)
+  } catch {
+    // Only glibc has this function. The allocators of musl and macOS return free pages on their own.
+  }
+}
