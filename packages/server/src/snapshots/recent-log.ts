@@ -35,8 +35,9 @@ interface Mark {
 
 /**
  * Bounds the in-memory log between snapshots, which could otherwise hold 100,000 entries of any size. It keeps about
- * 4 MiB, or 1 MiB in a single-member cluster. It also keeps `--snapshot-catchup-entries` entries and those that a
- * follower lacks, each up to a byte limit. A follower that needs older entries gets a snapshot instead.
+ * 4 MiB, or 1 MiB in a single-member cluster. It also keeps `--snapshot-catchup-entries` entries, unless every member
+ * is known to have them, and those that a follower lacks, each up to a byte limit. A follower that needs older entries
+ * gets a snapshot instead.
  */
 export class RecentLog {
   readonly #parts: RecentLogParts
@@ -82,16 +83,17 @@ export class RecentLog {
   }
 
   #lastUnneeded(last: Entry): number {
-    const { loop, applier, config } = this.#parts
+    const { log, loop, applier, config } = this.#parts
     const { voters, learners } = applier.confState
     const entries = config.snapshotCatchupEntries
-    let index = Math.min(
-      this.#leaving(voters.length + learners.length > 1 ? KEPT_BYTES : KEPT_BYTES_ALONE),
-      Math.max(last.index - entries, this.#leaving(entries * CATCHUP_BYTES_PER_ENTRY)),
-    )
-    for (const { match, recentActive } of loop.status().progress.values()) {
+    const catchUp = Math.max(last.index - entries, this.#leaving(entries * CATCHUP_BYTES_PER_ENTRY))
+    const { progress } = loop.status()
+    let index = this.#leaving(voters.length + learners.length > 1 ? KEPT_BYTES : KEPT_BYTES_ALONE)
+    // Only a leader knows what the others lack. A new member lacks everything, so only a whole log is of use to it.
+    if (progress.size === 0 || log.firstIndex() === 1) index = Math.min(index, catchUp)
+    for (const { match, recentActive } of progress.values()) {
       const bytesMax = recentActive ? FOLLOWER_BYTES_MAX : INACTIVE_FOLLOWER_BYTES_MAX
-      index = Math.min(index, Math.max(match, this.#leaving(bytesMax)))
+      index = Math.min(index, Math.max(match, Math.min(catchUp, this.#leaving(bytesMax))))
     }
     return index
   }
