@@ -68,7 +68,7 @@ exports.forgetHeapFlag = function forgetHeapFlag() {
 
 /** V8's optimization threshold by Node major version: the default, then the server's value. */
 const optimizing = {
-  20: ['--interrupt-budget=67584', '--interrupt-budget=10000'],
+  20: ['--interrupt-budget=67584', '--interrupt-budget=30000'],
   22: ['--invocation-count-for-turbofan=3000', '--invocation-count-for-turbofan=1000'],
 }
 
