@@ -1,3 +1,4 @@
+import { BufferPool } from './buffer-pool.ts'
 import type { ResponseBudget } from './response-budget.ts'
 import { Fifo } from './fifo.ts'
 import type { FloodGuard } from './flood-guard.ts'
@@ -21,6 +22,10 @@ export const MESSAGE_PREFIX_BYTES = 5
 
 /** A dynamic table size update to 0 (RFC 7541, 6.3). */
 const TABLE_CLEAR = Uint8Array.of(0x20)
+
+/** The unsent part of a large message waits in reused buffers of this size. New ones cause full garbage collections. */
+const PIECE_BYTES = 64 * 1024
+const pieces = new BufferPool(8 * 1024 * 1024)
 
 /**
  * Writes the frames of streams, within the peer's flow-control windows (RFC 9113, 6.9) and the socket's capacity.
@@ -193,16 +198,23 @@ export class Sender {
     sent: number,
     endStream: boolean,
   ): boolean {
-    const tail = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES + end - start - sent)
-    let at = 0
-    let from = start + sent - MESSAGE_PREFIX_BYTES
-    if (sent === 0) {
-      tail[0] = 0
-      at = writeUint32(tail, 1, end - start)
-      from = start
-    }
-    copy(bytes, from, end, tail, at)
-    this.#append(stream, tail, endStream)
+    let from = sent === 0 ? start : start + sent - MESSAGE_PREFIX_BYTES
+    let prefixBytes = sent === 0 ? MESSAGE_PREFIX_BYTES : 0
+    do {
+      const leftBytes = prefixBytes + end - from
+      const isPooled = leftBytes >= PIECE_BYTES
+      const piece = isPooled ? pieces.take(PIECE_BYTES) : Buffer.allocUnsafe(leftBytes)
+      if (prefixBytes > 0) {
+        piece[0] = 0
+        writeUint32(piece, 1, end - start)
+      }
+      const to = from + piece.length - prefixBytes
+      copy(bytes, from, to, piece, prefixBytes)
+      this.#append(stream, piece, endStream)
+      if (isPooled) (stream.pending!.pooled ??= []).push(piece)
+      from = to
+      prefixBytes = 0
+    } while (from < end)
     return this.#acceptsMore(stream)
   }
 
@@ -376,6 +388,7 @@ export class Sender {
       at = copy(chunk, pending.offset, to, out, at)
       pending.offset = to
       if (to < chunk.length) break
+      if (chunk === pending.pooled?.[0]) pieces.give(pending.pooled.shift()!)
       pending.offset = 0
       used++
     }

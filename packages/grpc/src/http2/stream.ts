@@ -9,6 +9,8 @@ export interface StreamOwner {
 export class PendingOutput {
   /** In order. The first `offset` bytes of the first chunk have already been sent. */
   readonly chunks: Uint8Array[] = []
+  /** Those of `chunks` that return to the sender's pool once they are sent. */
+  pooled: Buffer[] | undefined
   offset = 0
   bytes = 0
   /** Header block that is sent with END_STREAM after the last byte. */
