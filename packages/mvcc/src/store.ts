@@ -39,13 +39,14 @@ import type {
 } from './results.ts'
 import { KeyValueReader } from './rows/key-value.ts'
 import type { PackedPairs } from './rows/packed-pairs.ts'
+import { RowCache } from './rows/row-cache.ts'
 import { Rows } from './rows/rows.ts'
 import type { MvccStoreOptions } from './store-options.ts'
 import { type OperationCounts, countDelete, countPut, noOperations } from './write/operation-counts.ts'
 import { type TxnView, isReadOnlyTxn, readTxn, writeTxn } from './write/txn.ts'
 import { WriteTxn } from './write/write-txn.ts'
 
-const CACHE_BYTES = 4 * 1024 * 1024
+const CACHE_BYTES = 16 * 1024 * 1024
 
 /** Reading this many changes from the history costs about as much as other work on one row. */
 const CHANGES_PER_ROW = 2
@@ -164,7 +165,7 @@ export class MvccStore {
   #adopt(index: KeyIndex, restored: Restored): void {
     this.#rows = new Rows(this.#backend, index, {
       bytes: restored.bytes,
-      cacheBytes: this.#options.cacheBytes ?? CACHE_BYTES,
+      cache: new RowCache(this.#options.cacheBytes ?? CACHE_BYTES, this.#options.clock),
     })
     this.#txn = new WriteTxn(this.#rows, this.#leases, this.#scheduler, this.#counts, {
       ended: this.#end,

@@ -6,8 +6,6 @@ export const KVS_TAG = 0x12
 export const PREV_KVS_TAG = 0x1a
 /** Small enough to be converted to JSON in a few milliseconds. */
 const CHUNK_BYTES = 64 * 1024
-/** Up to this length, a loop is faster than creating a view to copy from. */
-const LOOP_COPY_BYTES = 100
 
 const reader = new KeyValueReader()
 
@@ -28,9 +26,9 @@ export class PackedPairs {
     this.#tag = tag
   }
 
-  /** Copies the encoded KeyValue `bytes[start, end)`. */
-  push(bytes: Uint8Array, start = 0, end = bytes.length): void {
-    const length = end - start
+  /** Copies an encoded KeyValue. */
+  push(pair: Uint8Array): void {
+    const { length } = pair
     const size = 1 + sizeOfPayload(length)
     if (this.#at + size > this.#chunk.length) {
       this.#closeChunk()
@@ -38,14 +36,9 @@ export class PackedPairs {
     }
     const chunk = this.#chunk
     chunk[this.#at] = this.#tag
-    let at = writeVarint(chunk, this.#at + 1, length)
-    this.#lastAt = at
-    if (length <= LOOP_COPY_BYTES) for (let i = start; i < end; i++) chunk[at++] = bytes[i]!
-    else {
-      chunk.set(new Uint8Array(bytes.buffer, bytes.byteOffset + start, length), at)
-      at += length
-    }
-    this.#at = at
+    this.#lastAt = writeVarint(chunk, this.#at + 1, length)
+    chunk.set(pair, this.#lastAt)
+    this.#at += size
     this.bytes += size
   }
 

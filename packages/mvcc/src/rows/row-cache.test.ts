@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { RowCache } from './row-cache.ts'
 
 const SIZE_BYTES = 256 * 1024
+const stopped = { monotonicMs: () => 0 }
 
 /** Reads `count` rows in turn, `rounds` times over. @returns the number of hits */
 function hitsOf(cache: RowCache, { count = 0, rounds = 0, length = 0 }): number {
@@ -18,11 +19,11 @@ function hitsOf(cache: RowCache, { count = 0, rounds = 0, length = 0 }): number 
 }
 
 void test('rows are cached from their second read', () => {
-  assert.equal(hitsOf(new RowCache(SIZE_BYTES), { count: 100, rounds: 5, length: 1000 }), 300)
+  assert.equal(hitsOf(new RowCache(SIZE_BYTES, stopped), { count: 100, rounds: 5, length: 300 }), 300)
 })
 
 void test('a scan of more rows than the cache holds evicts none', () => {
-  const cache = new RowCache(SIZE_BYTES)
+  const cache = new RowCache(SIZE_BYTES, stopped)
   const row = Uint8Array.of(1, 2, 3)
   const place = cache.missed(cache.missed(0, row), row)
   assert.equal(hitsOf(cache, { count: 1000, rounds: 3, length: 1000 }), 0)
@@ -31,7 +32,7 @@ void test('a scan of more rows than the cache holds evicts none', () => {
 
 for (const length of [1000, 1024])
   void test(`a place yields its own row of ${length} bytes, or none once that is evicted`, () => {
-    const cache = new RowCache(SIZE_BYTES)
+    const cache = new RowCache(SIZE_BYTES, stopped)
     const places: number[] = []
     for (let i = 0; i < 600; i++) {
       const row = new Uint8Array(length).fill(i % 251)
@@ -42,3 +43,16 @@ for (const length of [1000, 1024])
       assert.ok(held >= Math.min(i + 1, 192) && held <= 260, `${held} rows`)
     }
   })
+
+void test('old rows stay until a new chunk is needed, and then make way although the cache is not full', () => {
+  let nowMs = 0
+  const cache = new RowCache(SIZE_BYTES, { monotonicMs: () => nowMs })
+  const row = new Uint8Array(8192)
+  const admit = (): number => cache.missed(cache.missed(0, row), row)
+  const old = Array.from({ length: 16 }, admit)
+  const heldOf = (places: number[]): number => places.filter((place) => cache.view(place, row.length)).length
+  nowMs = 60_000
+  assert.equal(heldOf(old), 16)
+  const recent = Array.from({ length: 16 }, admit)
+  assert.deepEqual([heldOf(old), heldOf(recent)], [0, 16])
+})

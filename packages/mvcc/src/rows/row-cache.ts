@@ -1,35 +1,48 @@
+import type { Clock } from '@etcd-ts/platform'
+
 const CHUNK_BYTES = 64 * 1024
 /** A longer row gets a buffer of its own, and is not cached: copying it costs more than looking it up. */
 const ROW_BYTES_MAX = CHUNK_BYTES / 8
+/** A miss is recent until this share of the cache's size has missed after it. */
+const RECENT_SHARE = 1 / 8
+/** Older chunks make way for a new one even if the cache is not full, so only frequent reads make it grow. */
+const CHUNK_LIFE_MS = 2000
+
+interface Chunk {
+  readonly memory: ArrayBuffer
+  readonly startedMs: number
+}
 
 /**
  * Copies of the rows that are read again and again, which saves their lookup in the backend. All other rows are left
  * to the page cache.
  *
  * A row is admitted when it misses twice in a short time. Reads that are spread over many keys would otherwise keep
- * replacing the chunks, which live long enough to wait for a full garbage collection.
+ * replacing the chunks.
  *
  * The caller stores one number for each row, its place: 0 at first, negative after a miss, and otherwise its position
- * in the cache. Positions are never reused, so a stale one simply misses. The oldest chunk is evicted first. Chunks are
- * append-only, so a view stays valid for as long as it is held.
+ * in the cache. Positions are never reused, so a stale one simply misses. The oldest chunk is evicted first. Its memory
+ * is reused, because it has lived long enough to wait for a full garbage collection.
  */
 export class RowCache {
-  readonly #chunks: (Uint8Array | undefined)[]
-  /** The position of the next row. Its quotient by CHUNK_BYTES is the number of its chunk. */
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  /** Oldest first. */
+  readonly #chunks: Chunk[] = []
+  readonly #chunksMax: number
+  /** The positions at which the oldest chunk starts, and at which the next row goes. */
+  #first = CHUNK_BYTES
   #next = CHUNK_BYTES
   /** The total length of the rows that have missed, which serves as a clock. */
   #missedBytes = 0
   readonly #recentBytes: number
-  /** Holds the copies of rows that are not cached. */
-  #passing = new Uint8Array(0)
-  #passingAt = 0
-  /** The result of `find`. */
-  chunk: Uint8Array = this.#passing
-  at = 0
+  /** Holds the results of `copy`. */
+  #passing = new ArrayBuffer(0)
+  #passingAt = CHUNK_BYTES
 
-  constructor(sizeBytes: number) {
-    this.#chunks = Array.from<undefined>({ length: Math.max(2, Math.floor(sizeBytes / CHUNK_BYTES)) })
-    this.#recentBytes = (this.#chunks.length * CHUNK_BYTES) / 2
+  constructor(sizeBytes: number, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock
+    this.#chunksMax = Math.max(2, Math.floor(sizeBytes / CHUNK_BYTES))
+    this.#recentBytes = RECENT_SHARE * this.#chunksMax * CHUNK_BYTES
   }
 
   /** Reports that `row` was not found at `place`, and caches it if it has missed recently. @returns its new place */
@@ -37,52 +50,49 @@ export class RowCache {
     const { length } = row
     if (length > ROW_BYTES_MAX) return 0
     if (place >= 0 || this.#missedBytes + place > this.#recentBytes) return -(this.#missedBytes += length)
-    let at = this.#next % CHUNK_BYTES
-    if (at + length > CHUNK_BYTES) {
-      this.#next += CHUNK_BYTES - at
-      at = 0
+    const end = this.#first + this.#chunks.length * CHUNK_BYTES
+    if (this.#next + length > end) {
+      this.#next = end
+      this.#addChunk()
     }
-    const slot = this.#slotOf(this.#next)
-    if (at === 0) this.#chunks[slot] = newChunk()
-    this.#chunks[slot]!.set(row, at)
+    this.view(this.#next, length)!.set(row)
     this.#next += length
     return this.#next - length
   }
 
-  #slotOf(place: number): number {
-    return Math.floor(place / CHUNK_BYTES) % this.#chunks.length
+  #addChunk(): void {
+    const chunks = this.#chunks
+    const nowMs = this.#clock.monotonicMs()
+    let evicted: Chunk | undefined
+    while (chunks.length === this.#chunksMax || nowMs - (chunks[0]?.startedMs ?? nowMs) > CHUNK_LIFE_MS) {
+      evicted = chunks.shift()
+      this.#first += CHUNK_BYTES
+    }
+    chunks.push({ memory: evicted?.memory ?? newMemory(), startedMs: nowMs })
   }
 
-  /** Sets `chunk` and `at` to the row at `place`. @returns false if it is not cached */
-  find(place: number): boolean {
-    if (place <= 0) return false
-    const at = place % CHUNK_BYTES
-    if (this.#next - (place - at) > this.#chunks.length * CHUNK_BYTES) return false
-    this.chunk = this.#chunks[this.#slotOf(place)]!
-    this.at = at
-    return true
-  }
-
-  /** Returns the row of `length` bytes at `place`, or undefined if it is not cached. */
+  /** Returns the row of `length` bytes at `place`, or undefined if it is not cached. It is valid until the next miss. */
   view(place: number, length: number): Uint8Array | undefined {
-    return this.find(place) ? new Uint8Array(this.chunk.buffer, this.at, length) : undefined
+    const at = place - this.#first
+    if (at < 0) return undefined
+    return new Uint8Array(this.#chunks[Math.floor(at / CHUNK_BYTES)]!.memory, at % CHUNK_BYTES, length)
   }
 
-  /** Copies a row without caching it. Copies share a buffer, because allocating one costs more than the lookup. */
+  /** Returns a copy that the caller may keep. Copies share a buffer, because allocating one costs more than the lookup. */
   copy(row: Uint8Array): Uint8Array {
     const { length } = row
     if (length > ROW_BYTES_MAX) return new Uint8Array(row)
-    if (this.#passingAt + length > this.#passing.length) {
-      this.#passing = newChunk()
+    if (this.#passingAt + length > CHUNK_BYTES) {
+      this.#passing = newMemory()
       this.#passingAt = 0
     }
-    const copy = new Uint8Array(this.#passing.buffer, this.#passingAt, length)
+    const copy = new Uint8Array(this.#passing, this.#passingAt, length)
     copy.set(row)
     this.#passingAt += length
     return copy
   }
 }
 
-function newChunk(): Uint8Array<ArrayBuffer> {
-  return new Uint8Array(Buffer.allocUnsafeSlow(CHUNK_BYTES).buffer)
+function newMemory(): ArrayBuffer {
+  return Buffer.allocUnsafeSlow(CHUNK_BYTES).buffer
 }

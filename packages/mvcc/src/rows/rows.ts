@@ -5,7 +5,7 @@ import { ROW, ROW_LENGTH } from '../index/key-table.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
 import type { PackedPairs } from './packed-pairs.ts'
 import { REVISION_BYTES, TOMBSTONE_BYTES, writeRevisionKey, writeTombstoneKey } from './revision-key.ts'
-import { RowCache } from './row-cache.ts'
+import type { RowCache } from './row-cache.ts'
 
 const BUCKET = 'key'
 /** Larger ranges bypass the cache, so that a scan does not evict the hot rows. */
@@ -22,23 +22,19 @@ export class Rows {
   /** The `rowBytes` of all rows, committed or not. */
   bytes: number
 
-  constructor(
-    backend: Backend,
-    index: KeyIndex,
-    { bytes, cacheBytes }: { bytes: number; cacheBytes: number },
-  ) {
+  constructor(backend: Backend, index: KeyIndex, { bytes, cache }: { bytes: number; cache: RowCache }) {
     this.bytes = bytes
     this.backend = backend
     this.index = index
-    this.#cache = new RowCache(cacheBytes)
+    this.#cache = cache
   }
 
   /** Returns the encoded pair at revision (main, sub) of a key. @param keep whether it may be cached */
   at(id: number, main: number, sub: number, keep: boolean): Uint8Array {
-    return this.#cached(id, main, sub) ?? this.#cache.copy(this.#missed(id, main, sub, keep))
+    return this.#cache.copy(this.peek(id, main, sub, keep))
   }
 
-  /** Like `at`, but without a copy: the bytes are valid only until the next backend call. */
+  /** Like `at`, but without a copy: the bytes are valid only until the next read or write. */
   peek(id: number, main: number, sub: number, keep = false): Uint8Array {
     return this.#cached(id, main, sub) ?? this.#missed(id, main, sub, keep)
   }
@@ -52,15 +48,9 @@ export class Rows {
     return row
   }
 
-  /** Appends a row to `pairs`, without allocating if it is cached. @returns its size in bytes */
+  /** Appends a row to `pairs`. @returns its size in bytes */
   pack(id: number, main: number, sub: number, pairs: PackedPairs): number {
-    if (this.#isNewest(id, main, sub) && this.#cache.find(this.index.table.float(id, ROW))) {
-      const { chunk, at } = this.#cache
-      const length = this.index.rowLengthOf(id)
-      pairs.push(chunk, at, at + length)
-      return length
-    }
-    const row = this.#stored(main, sub)
+    const row = this.peek(id, main, sub)
     pairs.push(row)
     return row.length
   }
