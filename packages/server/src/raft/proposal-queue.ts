@@ -29,6 +29,10 @@ export class ProposalQueue {
     this.#lost = new LostProposals(proposals)
   }
 
+  get isEmpty(): boolean {
+    return this.#entries.length === 0 && this.#forwarded.isEmpty
+  }
+
   add(requestId: number, entry: Entry): void {
     this.#entries.push(entry)
     this.#requestIds.push(requestId)
@@ -53,7 +57,7 @@ export class ProposalQueue {
 
   /** Hands the batch to Raft if a leader currently accepts proposals. */
   propose(transport: PeerTransport): void {
-    if (this.#entries.length === 0 && this.#forwarded.isEmpty) return
+    if (this.isEmpty) return
     if (!this.#canPropose(transport)) {
       this.#isWaiting = true
       return

@@ -178,7 +178,7 @@ export class RaftLoop {
     const { tasks, clock, heartbeatMs } = this.#options
     this.#lastTickMs = clock.monotonicMs()
     tasks.every(EXPIRY_SWEEP_MS, () => this.#expire())
-    tasks.every(heartbeatMs, () => this.#input(this.#tick))
+    tasks.every(heartbeatMs, () => this.#tick())
     this.wake()
   }
 
@@ -341,7 +341,7 @@ export class RaftLoop {
     if (context !== undefined) this.#node.readIndex(context)
   }
 
-  readonly #tick = (): void => {
+  #tick(): void {
     const { clock, heartbeatMs, metrics } = this.#options
     const nowMs = clock.monotonicMs()
     // A leader sends one heartbeat per peer on each tick. As in etcd, they count as late after twice the interval.
@@ -352,6 +352,7 @@ export class RaftLoop {
     if (this.#isLeader) transferIfDiskStalled(this.#node, this.#writer, this.#options)
     // Without this, the WAL of an idle member would not record that its last entries are committed.
     this.saveCommit()
+    if (this.#node.hasReady()) this.wake()
   }
 
   /** The only voter campaigns immediately: there can be no other leader to hear from during an election timeout. */
@@ -363,14 +364,14 @@ export class RaftLoop {
     this.#handleReady()
   }
 
-  /** Fails the proposals and reads whose deadline has passed. */
+  /** Fails the proposals and reads whose deadline has passed, and retries what is still waiting. */
   #expire(): void {
     const nowMs = this.#options.clock.monotonicMs()
     const errorOf = (deadlineMs: number): ApiError => this.#timeoutError(deadlineMs)
     this.#options.proposals.expire(nowMs, errorOf)
     this.#queue.dropAbandoned()
     this.#reads.expire(nowMs, errorOf)
-    this.wake()
+    if (this.#leader === 0n || this.#reads.hasUnconfirmed || !this.#queue.isEmpty) this.wake()
   }
 
   #timeoutError(deadlineMs: number): ApiError {
@@ -395,6 +396,8 @@ export class RaftLoop {
       }
       for (const { requestCtx, index } of ready.readStates)
         this.#reads.confirm(requestCtx, index, this.#appliedIndex)
+      // Reads that arrived during the round need the next one, and no other event may come to start it.
+      if (ready.readStates.length > 0 && this.#reads.hasUnconfirmed) this.wake()
       const outgoing: Message[] = []
       for (const message of ready.messages) {
         if (message.to === LOCAL_APPEND_THREAD) this.#append(message)

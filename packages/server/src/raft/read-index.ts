@@ -55,6 +55,11 @@ export class ReadIndex {
     this.#requestIds = requestIds
   }
 
+  /** Whether any read has yet to be confirmed. */
+  get hasUnconfirmed(): boolean {
+    return this.#round !== undefined || this.#next.length > 0
+  }
+
   add(read: PendingRead): void {
     this.#next.push(read)
   }
