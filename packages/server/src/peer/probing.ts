@@ -6,10 +6,12 @@ import { sendOk } from '../http/responses.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import { peerErrorText } from './dial-error.ts'
 import type { UrlPicker } from './peer-address.ts'
+import { KEPT_IDLE_MS } from './pipeline.ts'
 
 export const PROBING_PATH = '/raft/probing'
 
-const PROBE_INTERVAL_MS = 4000
+/** Short enough to keep the connection open. A new one would cost a TLS handshake, and add it to the round trip. */
+const PROBE_INTERVAL_MS = KEPT_IDLE_MS - 250
 const PROBE_TIMEOUT_MS = 5000
 const REPORT_INTERVAL_MS = 30_000
 const CLOCK_DIFFERENCE_MS_MAX = 1000
@@ -58,7 +60,11 @@ export class Prober {
     const { http, clock, metrics } = this.#options
     const startMs = clock.monotonicMs()
     try {
-      const { body } = await http.request({ url: url + PROBING_PATH, timeoutMs: PROBE_TIMEOUT_MS })
+      const { body } = await http.request({
+        url: url + PROBING_PATH,
+        timeoutMs: PROBE_TIMEOUT_MS,
+        keepsConnection: true,
+      })
       if (this.#isStopped) return
       const roundTripMs = clock.monotonicMs() - startMs
       const theirMs = timeIn(body)

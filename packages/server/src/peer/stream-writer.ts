@@ -96,9 +96,12 @@ export class StreamWriter {
   }
 
   #armHeartbeat(): Timer {
-    return this.#options.clock.setTimer(LINK_HEARTBEAT_MS, () => {
+    const { clock, encoder } = this.#options
+    // All streams use the same multiples of the interval, so that they share a wake-up here and on the peer.
+    const nowMs = clock.monotonicMs()
+    const dueMs = (Math.round(nowMs / LINK_HEARTBEAT_MS) + 1) * LINK_HEARTBEAT_MS
+    return clock.setTimer(dueMs - nowMs, () => {
       this.#timer = this.#armHeartbeat()
-      const { clock, encoder } = this.#options
       if (this.#isWriting && clock.monotonicMs() - this.#writeStartMs > IDLE_TIMEOUT_MS) {
         this.#closed('i/o timeout')
         this.#socket.destroy()
