@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import {
   type SchedulerOptions,
+  collectShortLivedBuffers,
   decodeText,
   messageOf,
   releaseMemoryPeriodically,
@@ -109,6 +110,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   } catch (error) {
     return failToStart(error)
   }
+  collectShortLivedBuffers()
   releaseMemoryPeriodically().catch((error: unknown) =>
     logger.warn('failed to release unused memory', { error: messageOf(error) }),
   )

@@ -1,3 +1,4 @@
+import { allocateShortLived } from '@etcd-ts/platform'
 import { ProtocolError } from './message-check.ts'
 
 const NOTHING = new Uint8Array(0)
@@ -87,7 +88,7 @@ export class ChunkReader {
     const neededBytes = this.#carriedBytes + part.length
     if (neededBytes > this.#carry.length) {
       const capacity = Math.max(neededBytes, 2 * this.#carry.length, FIRST_CARRY_BYTES)
-      const grown = Buffer.allocUnsafeSlow(Math.min(capacity, this.#wantedBytes))
+      const grown = allocateShortLived(Math.min(capacity, this.#wantedBytes))
       grown.set(this.#carry.subarray(0, this.#carriedBytes))
       this.#carry = grown
     }

@@ -10,6 +10,7 @@
  */
 import { type Codec, etcdserverpb, sizeOfVarint, writeVarint } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
+import { allocateShortLived } from '@etcd-ts/platform'
 import type { RequestIds } from './request-id.ts'
 
 /** `InternalRaftRequest` field numbers of the requests that this server proposes. */
@@ -48,7 +49,7 @@ let chunkNext = 0
  * is freed soon after its entries. Node's buffer pool is too small for this: one or two transactions fill it.
  */
 function allocateEntry(length: number): Buffer {
-  if (length > CHUNK_BYTES / 8) return Buffer.allocUnsafeSlow(length)
+  if (length > CHUNK_BYTES / 8) return allocateShortLived(length)
   if (chunkNext + length > chunk.length) {
     chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
     chunkNext = 0
