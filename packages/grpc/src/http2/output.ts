@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 
-const BUFFER_BYTES = 64 * 1024
+/** With half of this, the additional writes cost a response of 1 MB a tenth more CPU time. */
+const BUFFER_BYTES = 128 * 1024
 
 /**
  * Connections that may hold unflushed output at the same time. One more flushes them all, which bounds the buffers in
@@ -83,7 +84,7 @@ export class Output {
     return this.at + this.#socket.writableLength
   }
 
-  /** Ensures room for `bytes` (at most 64 KiB), and returns the offset to write at. May replace `buffer`. */
+  /** Ensures room for `bytes` (at most `BUFFER_BYTES`), and returns the offset to write at. May replace `buffer`. */
   reserve(bytes: number): number {
     if (this.buffer.length - this.at < bytes) this.#ensureCapacity()
     return this.at
