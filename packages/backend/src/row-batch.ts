@@ -62,6 +62,8 @@ class RowList {
     let high = rows.length
     // Fast path: nearly all reads are for a revision older than every pending one.
     if (high > 0 && compareToKey(rows[0]!, key) > 0) return 0
+    // Most others are a transaction's reads of what it has just written.
+    if (high > 0 && compareToKey(rows[high - 1]!, key) === 0) return high - 1
     while (low < high) {
       const middle = (low + high) >>> 1
       if (compareToKey(rows[middle]!, key) < 0) low = middle + 1
