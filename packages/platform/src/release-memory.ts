@@ -40,7 +40,7 @@ export async function releaseMemoryPeriodically(): Promise<never> {
 /** The size of the old generation and of all buffers, dead or alive. */
 function heldBytes(): number {
   const old = v8.getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'))
-  return old.reduce((sum, space) => sum + space.space_used_size, v8.getHeapStatistics().external_memory)
+  return old.reduce((sum, space) => sum + space.space_used_size, process.memoryUsage().arrayBuffers)
 }
 
 /** Runs a full collection. A measurement is Node's only way to start an incremental one; `gc()` would block. */
