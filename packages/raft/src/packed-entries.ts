@@ -28,6 +28,9 @@ export class PackedEntries {
   /** The position at which the first chunk starts, and that of the next record. */
   #start = 0
   #end = 0
+  /** Small copies share a buffer, because allocating one takes longer than the copy. It is never reused. */
+  #copies = new Uint8Array(0)
+  #copiedBytes = 0
 
   /** Copies an entry. @returns its position, or undefined if it is too large */
   add({ type, term, data }: Entry): number | undefined {
@@ -60,7 +63,7 @@ export class PackedEntries {
   }
 
   #read(position: number, length: number): Uint8Array {
-    const data = new Uint8Array(length)
+    const data = this.#allocate(length)
     for (let done = 0; done < length;) {
       const at = (position + done) % CHUNK_BYTES
       const part = this.#chunkOf(position + done).bytes.subarray(at, at + length - done)
@@ -68,6 +71,15 @@ export class PackedEntries {
       done += part.length
     }
     return data
+  }
+
+  #allocate(length: number): Uint8Array {
+    if (length > CHUNK_BYTES / 8) return new Uint8Array(length)
+    if (this.#copiedBytes + length > this.#copies.length) {
+      this.#copies = new Uint8Array(CHUNK_BYTES)
+      this.#copiedBytes = 0
+    }
+    return this.#copies.subarray(this.#copiedBytes, (this.#copiedBytes += length))
   }
 
   termAt(position: number): number {

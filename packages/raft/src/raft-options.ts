@@ -36,6 +36,11 @@ export interface RaftOptions {
   /** Maximum payload of the unacknowledged appends per follower. */
   readonly maxInflightBytes?: number | undefined
   /**
+   * A response fills the window with applied entries only up to this size. Reading those from the storage can take a
+   * copy, and a whole window of them would block the leader.
+   */
+  readonly maxCatchUpBytes?: number | undefined
+  /**
    * The leader steps down if it has not heard from a quorum for `electionTicks`, and followers ignore vote requests
    * while they hear from a leader.
    */
@@ -88,6 +93,7 @@ export function completeOptions(given: RaftOptions): CompleteOptions {
     maxUncommittedSize: given.maxUncommittedSize ?? NO_LIMIT,
     maxInflightMessages: given.maxInflightMessages ?? NO_LIMIT,
     maxInflightBytes: given.maxInflightBytes ?? NO_LIMIT,
+    maxCatchUpBytes: given.maxCatchUpBytes ?? NO_LIMIT,
     checkQuorum: given.checkQuorum ?? false,
     preVote: given.preVote ?? false,
     readOnlyOption: given.readOnlyOption ?? 'safe',

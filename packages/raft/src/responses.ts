@@ -8,6 +8,9 @@ import { releaseEarlyReads } from './reads.ts'
 import { broadcastAppend, maybeSendAppend, sendTimeoutNow } from './replication.ts'
 import type { Leader } from './role.ts'
 
+/** What an entry counts for in `maxCatchUpBytes` besides its payload, since small ones are slower to read per byte. */
+const ENTRY_COST_BYTES = 512
+
 /**
  * Advances the commit index to what a quorum has acknowledged, if that entry is of the current term (section 5.4.2),
  * and serves the reads that waited for it.
@@ -59,11 +62,16 @@ export function handleAppendResponse(
     // Send the commit index now rather than with the next heartbeat.
     maybeSendAppend(raft, from, true)
   }
-  if (from !== raft.id) while (maybeSendAppend(raft, from, false));
+  if (from !== raft.id) while (!hasEnoughToCatchUp(raft, progress) && maybeSendAppend(raft, from, false));
   if (from === role.transferee && progress.match === raft.log.lastIndex) {
     raft.logger.info?.(`${raft.name} sent MsgTimeoutNow to ${hex(from)} after received MsgAppResp`)
     sendTimeoutNow(raft, from)
   }
+}
+
+function hasEnoughToCatchUp({ log, options }: RaftCore, { match, next, inflights }: Progress): boolean {
+  const bytes = inflights.bytes + (next - 1 - match) * ENTRY_COST_BYTES
+  return next <= log.applied && bytes > options.maxCatchUpBytes
 }
 
 function handleAppendRejection(raft: RaftCore, progress: Progress, message: Message): void {

@@ -112,6 +112,7 @@ export function chooseMemberOptions(random: SimRandom, plant: Plant | undefined)
     stepDownOnRemoval: random.chance(50),
     disableProposalForwarding: random.chance(10),
     omitRedundantMessages: random.chance(80),
+    maxCatchUpBytes: random.pick([0, 2000, NO_LIMIT]),
   }
 }
 

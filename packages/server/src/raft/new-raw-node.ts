@@ -6,6 +6,8 @@ import type { Logger } from '../log/index.ts'
 /** One eighth of etcd's limit. A larger message of small entries would block the event loop for too long. */
 const MESSAGE_BYTES_MAX = 128 * 1024
 const INFLIGHT_MESSAGES_MAX = 512
+/** About as much as Linux lets a TCP connection have in flight. */
+const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 /** Same as etcd. A leader with this many unapplied bytes stops accepting proposals, which then wait and time out. */
 const UNAPPLIED_BYTES_MAX = 1024 * 1024 * 1024
 
@@ -21,7 +23,7 @@ export interface RawNodeOptions {
   readonly logger: Logger
 }
 
-/** Creates the Raft node. All settings match etcd's except the maximum message size and the omitted messages. */
+/** Creates the Raft node. All settings match etcd's except two limits on size and the omitted messages. */
 export function newRawNode(options: RawNodeOptions): RawNode {
   const { memberId, log, snapshotIndex, electionTicks, config, random, logger } = options
   return new RawNode({
@@ -33,6 +35,7 @@ export function newRawNode(options: RawNodeOptions): RawNode {
     asyncStorageWrites: true,
     maxSizePerMessage: MESSAGE_BYTES_MAX,
     maxInflightMessages: INFLIGHT_MESSAGES_MAX,
+    maxCatchUpBytes: CATCH_UP_BYTES_MAX,
     maxUncommittedSize: UNAPPLIED_BYTES_MAX,
     checkQuorum: true,
     preVote: config.preVote,
