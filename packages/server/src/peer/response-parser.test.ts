@@ -32,6 +32,11 @@ for (const { name, text, body } of [
     body: 'x'.repeat(4000),
   },
   { name: 'a length', text: `${OK}Content-Length: 3\r\n\r\nabcdef`, body: 'abc$' },
+  {
+    name: 'an interim response before it',
+    text: `HTTP/1.1 103 Early Hints\r\nX-Server-Version: 0\r\n\r\n${OK}\r\nabc`,
+    body: 'abc$',
+  },
   { name: 'an empty body', text: `${OK}Content-Length: 0\r\n\r\n`, body: '$' },
   { name: 'a body up to the end of the connection', text: `${OK}\r\nabc`, body: 'abc$' },
 ]) {

@@ -27,7 +27,7 @@ export class ResponseParser {
   readonly #listener: ResponseListener
   #expected: Expected = 'status'
   #status = 0
-  readonly #headers: Record<string, string> = Object.create(null) as Record<string, string>
+  #headers: Record<string, string> = {}
   #isChunked = false
   /** What is left of the chunk or the body. Infinity if the body ends with the connection. */
   #missingBytes = 0
@@ -79,14 +79,21 @@ export class ResponseParser {
     const [, status] = /^HTTP\/1\.[01] (\d{3})(?: |$)/.exec(line) ?? []
     if (status === undefined) throw malformed('expected HTTP/1.1')
     this.#status = Number(status)
+    this.#headers = Object.create(null) as Record<string, string>
     this.#expected = 'header'
   }
 
   #takeHeader(line: string): void {
-    if (line === '') return this.#startBody()
+    if (line === '') return this.#endHead()
     const colon = line.indexOf(':')
     if (colon <= 0) throw malformed('invalid header')
     this.#headers[line.slice(0, colon).toLowerCase()] ??= line.slice(colon + 1).trim()
+  }
+
+  #endHead(): void {
+    // A proxy may send interim responses, such as 103 Early Hints. After 101, the connection no longer carries HTTP.
+    if (this.#status < 200 && this.#status !== 101) this.#expected = 'status'
+    else this.#startBody()
   }
 
   #startBody(): void {
