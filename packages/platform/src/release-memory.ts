@@ -4,8 +4,11 @@ import { measureMemory } from 'node:vm'
 import { callLibcInBackground } from './libc.ts'
 
 const INTERVAL_MS = 20_000
-/** The interval is at least this many times the duration of a collection, which grows with the heap. */
-const INTERVAL_PER_COLLECTION = 200
+/**
+ * A large heap takes long to collect, so it gets a longer interval. The duration of the last collection would be a poor
+ * guide: during a burst, most of it is spent on requests.
+ */
+const INTERVAL_MS_PER_MIB = 200
 /** Less growth is left alone. Repeated collections would make V8 discard the compiled code of an idle process. */
 const GROWTH_BYTES = 4 * 1024 * 1024
 /** V8 frees the buffers that a collection found on another thread. */
@@ -18,17 +21,15 @@ const SWEEP_MS = 1000
  * otherwise stay at the size of its largest burst.
  */
 export async function releaseMemoryPeriodically(): Promise<never> {
-  let durationMs = 0
   let collectedBytes = 0
   let hadGrown = false
   for (;;) {
-    await sleep(Math.max(INTERVAL_MS, INTERVAL_PER_COLLECTION * durationMs), undefined, { ref: false })
+    const heapMib = v8.getHeapStatistics().used_heap_size / 2 ** 20
+    await sleep(Math.max(INTERVAL_MS, INTERVAL_MS_PER_MIB * heapMib), undefined, { ref: false })
     const hasGrown = heldBytes() > collectedBytes + GROWTH_BYTES
     // A second collection frees what was still in use during the first.
     if (hasGrown || hadGrown) {
-      const startMs = performance.now()
       await collectGarbage()
-      durationMs = performance.now() - startMs
       await sleep(SWEEP_MS, undefined, { ref: false })
       collectedBytes = heldBytes()
     }
