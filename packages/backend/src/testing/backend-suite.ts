@@ -260,7 +260,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         assert.equal(text(committed), 'new')
       }))
 
-    void test('a reserved slot is a row once it is filled', () =>
+    void test('a reserved slot is a row once it is filled, and free once it is committed', () =>
       withBackend(async (backend) => {
         const slot = backend.reserve('key', 2, 3)
         slot.bytes.set(bytes('k1'), slot.keyAt)
@@ -268,7 +268,9 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         assert.equal(text(backend.get('key', bytes('k1'))), 'abc')
         await backend.commit()
         assert.equal(text(backend.get('key', bytes('k1'))), 'abc')
-        assert.equal(text(slot.bytes.subarray(slot.valueAt, slot.valueAt + slot.valueLength)), 'abc')
+        // The slot's memory may now be reused, which must not affect the row.
+        slot.bytes.fill(0, slot.valueAt, slot.valueAt + slot.valueLength)
+        assert.equal(text(backend.get('key', bytes('k1'))), 'abc')
       }))
 
     void test('the last write of a key counts, in one batch and across batches', () =>
