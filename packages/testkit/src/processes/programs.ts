@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { accessSync, constants, existsSync } from 'node:fs'
+import { accessSync, constants, existsSync, readFileSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { inCi, isQuickRun } from '../base/settings.ts'
@@ -23,8 +23,12 @@ const defaultTiering: Readonly<Record<string, readonly string[]>> = {
   22: ['--invocation-count-for-turbofan=3000'],
 }
 
-/** `--v8-pool-size=1` is what the shell line of bin/etcd passes. */
-const nodeFlags = ['--v8-pool-size=1', ...(defaultTiering[process.versions.node.split('.')[0]!] ?? [])]
+/** The flags that the shell lines of bin/etcd pass to Node, and the default tiering. */
+function nodeFlags(launcher: string): string[] {
+  const shellLines = readFileSync(launcher, 'utf8').match(/^':'.*/gm)!
+  const tiering = defaultTiering[process.versions.node.split('.')[0]!] ?? []
+  return [...shellLines.join(' ').match(/--[\w-]+=\d+/g)!, ...tiering]
+}
 
 /** Our server, or the space-separated command in ETCD_TS_SERVER. */
 export function ourServer(): ServerProgram {
@@ -36,9 +40,10 @@ export function ourServer(): ServerProgram {
       readyLine: /enabled capabilities for version|ready to serve client requests/,
     }
   }
+  const launcher = join(repositoryRoot, 'bin', 'etcd')
   return {
     title: 'etcd-ts',
-    command: [process.execPath, ...nodeFlags, join(repositoryRoot, 'bin', 'etcd')],
+    command: [process.execPath, ...nodeFlags(launcher), launcher],
     readyLine: /ready to serve client requests/,
   }
 }

@@ -170,7 +170,11 @@ export class ServerProcess {
   /** Starts the process without waiting. For a start that should fail, follow it with `exit`. */
   spawn(): void {
     if (this.#child !== undefined) throw new Error(`${this.program.title} is running already`)
-    const [command, ...words] = this.program.command
+    // As in bin/etcd, the size of the young generation in NODE_OPTIONS takes precedence.
+    const isSized = (text = ''): boolean => text.includes('--max-semi-space-size')
+    const [command, ...words] = this.program.command.filter(
+      (word) => !(isSized(word) && isSized(this.#env['NODE_OPTIONS'])),
+    )
     this.#exitExpected = false
     this.#startLine = this.log.lines.length
     this.log.reopen()
