@@ -84,7 +84,8 @@ void test('a learner from its addition to its promotion', async (t) => {
     return undefined
   })
   learner.isVoter = true
-  await signInAtAll([learner])
+  // It rejects the request until it has applied its own promotion.
+  learner.grpc.token = await eventually('a token', CATCH_UP_MS, () => signIn(learner.grpc, 'root'))
   for (const member of cluster.members) {
     await eventually(`${member.name} knows the new voter`, CATCH_UP_MS, async () => {
       const { members } = await member.grpc.call(etcdserverpb.ClusterService.MemberList, {})

@@ -250,7 +250,7 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     freeAfter(t, () => cluster.close())
     const operator = new Operator([`--endpoints=${cluster.endpoints.join(',')}`])
     const client = connect(t, cluster.endpoints)
-    const { members } = await client.cluster.memberList({})
+    const { members } = await client.cluster.memberList({ linearizable: true })
     const lead = (index: number): Promise<unknown> =>
       eventually(`m${index} leads`, WAIT_MS, async () => {
         const { ID } = members.find(({ name }) => name === `m${index}`)!
@@ -284,7 +284,10 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     const [url = ''] = cluster.endpoints
     const client = connect(t, [url])
     const ids = new Map(
-      (await client.cluster.memberList({})).members.map(({ name, ID }) => [name, ID.toString(16)]),
+      (await client.cluster.memberList({ linearizable: true })).members.map(({ name, ID }) => [
+        name,
+        ID.toString(16),
+      ]),
     )
     await fetch(`${url}/v2/keys/k?value=v`, { method: 'PUT' })
     const root = new Operator([`--endpoints=${url}`, '--user=root:secret'])

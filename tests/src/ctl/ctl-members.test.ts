@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { after, before, describe, test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import { type AnyCodec, etcdserverpb } from '@etcd-ts/api'
 import {
   type ClusterMember,
@@ -113,15 +114,25 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
     })
     after(() => scope.end())
 
-    /** Runs a command that changes nothing with both programs. */
+    /**
+     * Runs a command that changes nothing with both programs. An idle cluster still changes: a member's size grows when
+     * its backend commits, some time after an entry. So a difference counts once real etcdctl repeats its own output.
+     */
     async function same(
       endpoints: readonly string[],
       args: readonly string[],
       runOne: typeof run = runHealthy,
     ): Promise<void> {
       const all = [`--endpoints=${endpoints.join(',')}`, '--command-timeout=5s', ...args]
-      const [theirs, ours] = [await runOne(programs[0]!, all), await runOne(programs[1]!, all)]
-      assert.deepEqual(masked({ ...ours, ...withoutAdditions(args, ours) }), masked(theirs), args.join(' '))
+      const runReal = async (): Promise<Answer> => masked(await runOne(programs[0]!, all))
+      const [ours, theirs] = await eventually('a cluster that does not change', WAIT_MS, async () => {
+        const first = await runReal()
+        const answer = await runOne(programs[1]!, all)
+        const own = masked({ ...answer, ...withoutAdditions(args, answer) })
+        const isFinal = isDeepStrictEqual(own, first) || isDeepStrictEqual(await runReal(), first)
+        return isFinal ? [own, first] : undefined
+      })
+      assert.deepEqual(ours, theirs, args.join(' '))
     }
 
     for (const [i, format] of FORMATS.entries()) {

@@ -55,7 +55,8 @@ for (const { program, skip } of [
     `a stopped member of ${program.title}: its hash, and its database without unused space`,
     { skip },
     async (t) => {
-      const server = await ServerProcess.start(t, { program })
+      // Each put is committed at once, because rows that are compacted before their commit leave no free pages.
+      const server = await ServerProcess.start(t, { program, flags: ['--backend-batch-limit=1'] })
       const client = clientOf(t, server)
       await fill(client)
       const expected = await hashOf(client)

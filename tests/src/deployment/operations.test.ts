@@ -137,7 +137,7 @@ void test('a damaged member is replaced', { skip }, async (t) => {
   await type(inCluster, folder, servers)
   startAs(t, onHost, folder, servers)
   const joined = clientOf(t, servers[0]!)
-  const { members } = await client.call(ClusterService.MemberList, {})
+  const { members } = await client.call(ClusterService.MemberList, { linearizable: true })
   const ID = members.find(({ isLearner }) => isLearner)!.ID
   await eventually('a vote', 120_000, () => client.call(ClusterService.MemberPromote, { ID }))
   assert.equal(await eventually('an answer', 120_000, () => valueOf(joined)), 'value')

@@ -42,6 +42,12 @@ function writesAndReads(revision: bigint): KvCall[] {
   return [txn(put, range), txn(range, txn(put)), txn(put, txn(range)), txn(deletion, range)]
 }
 
+/** etcd's rule. A txn is serializable if it has no operations but serializable ranges, so also if it only compares. */
+function isSerializable(call: KvCall): boolean {
+  const operations = call.kind === 'txn' ? [...call.success, ...call.failure] : [call]
+  return operations.every((each) => each.kind === 'range' && each.serializable)
+}
+
 /** etcd 3.7 omits the leases from a `keys_only` range, and we do not. */
 function withoutLeasesOfKeys<Answer extends KvAnswer>(call: KvCall | TxnOperation, answer: Answer): Answer {
   if (call.kind === 'range' && answer.kind === 'range' && call.keysOnly)
@@ -84,8 +90,7 @@ void describe('a cluster of etcd-ts and etcd 3.7', { skip: skipWithoutOracle }, 
     const client = clients.get(member)!
     const operations = flatten(call)
     // A serializable read is comparable only once its member has caught up.
-    if (operations.some((each) => each.kind === 'range' && each.serializable))
-      await client.call({ kind: 'range', key: 'a' })
+    if (isSerializable(call)) await client.call({ kind: 'range', key: 'a' })
     const where = `${member.program.title} at revision ${model.revision}, compacted ${model.compactRevision}`
     const needsSpace = isFull && operations.some(({ kind }) => kind === 'put')
     const expected = needsSpace ? (model.validate(call) ?? NO_SPACE) : model.call(call)
