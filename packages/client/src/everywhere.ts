@@ -57,7 +57,7 @@ export type { DeleteOptions, GetOptions, PutOptions, UpdateOptions, Updater } fr
 export type { DeleteAllOptions } from './etcd/key-operations.ts'
 export type { DeleteResult, Found, ListOptions, PutResult } from './etcd/requests.ts'
 export type { Transaction } from './etcd/transaction.ts'
-export type { Condition, Facts, Step, Txn, TxnResult } from './etcd/txn-types.ts'
+export type { Claim, Condition, Facts, Step, Txn, TxnResult } from './etcd/txn-types.ts'
 export type {
   Change,
   Changes,
@@ -69,6 +69,6 @@ export type {
 export { Barrier } from './recipes/barrier.ts'
 export { leastLoaded, type Picker, roundRobin, weighted } from './recipes/pickers.ts'
 export { Queue, type Task } from './recipes/queue.ts'
-export { Semaphore } from './recipes/semaphore.ts'
+export { type Permit, Semaphore } from './recipes/semaphore.ts'
 export { type Discovery, type Registration, Services } from './recipes/services.ts'
 export { type Message, Topic, type TopicOptions } from './recipes/topic.ts'

@@ -30,7 +30,8 @@ const TTL_SECONDS = 10
 const LEAVE_TIMEOUT_MS = 5_000
 
 /**
- * Joins the queue and waits to reach its head. If the lease is lost during the wait, joins again with a new one.
+ * Joins the queue and waits to reach its head. If the lease or the key is lost during the wait, joins again with a
+ * new lease.
  *
  * @param options there is no default timeout
  * @param waits whether to wait for contenders that are ahead
@@ -50,7 +51,7 @@ export function acquire(
       const contender = new Contender(calls.core, name, lease.id)
       try {
         const position = await withAnySignal([signal, lease.signal], (signal) => {
-          return enqueue(calls, contender, value, waits, signal)
+          return enqueue(calls, contender, lease, value, waits, signal)
         })
         if (!waits && !position.isFirst) {
           await lease.revoke({ signal })
@@ -59,7 +60,9 @@ export function acquire(
         if (!lease.signal.aborted)
           return { lease, claim: { key: contender.key, created: position.createRevision } }
       } catch (error) {
-        const isKeyGone = error instanceof EtcdError && error.reason === 'sessionExpired'
+        const isKeyGone =
+          error instanceof EtcdError &&
+          (error.reason === 'sessionExpired' || error.reason === 'leaseNotFound')
         const isLost = isKeyGone || lease.signal.aborted
         // Best effort: if this fails, the key is deleted when the lease expires.
         lease.revoke({ timeoutMs: LEAVE_TIMEOUT_MS }).catch(() => undefined)
@@ -72,6 +75,7 @@ export function acquire(
 async function enqueue(
   calls: Calls,
   contender: Contender,
+  lease: Lease,
   value: Uint8Array,
   waits: boolean,
   signal: AbortSignal,
@@ -80,6 +84,7 @@ async function enqueue(
   const position = await calls.repeatable(limits, ({ extraRetries }) =>
     contender.enter(value, signal, extraRetries),
   )
+  lease.endWith(contender.key, position.createRevision)
   if (waits && !position.isFirst)
     await calls.repeatable(limits, ({ extraRetries }) =>
       contender.waitForTurn(position, signal, extraRetries),

@@ -19,8 +19,8 @@ export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDi
   /** A fencing token: greater than that of every earlier leader. */
   readonly revision: number
   /**
-   * Aborts after `resign`, or when the lease could not be renewed in time. In that case it aborts before another
-   * candidate can be elected.
+   * Aborts when the leadership ends. If the lease could not be renewed in time, it aborts before another candidate
+   * can be elected. If someone deletes the key or revokes the lease, it aborts shortly afterwards.
    */
   readonly signal: AbortSignal
   /** The key and create revision that `holding` checks. */

@@ -1,6 +1,8 @@
+import { textOf } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
 import type { KeptLease } from '../lease/kept-lease.ts'
 import type { Calls, Limits } from './calls.ts'
+import { deletionOf } from './deletion.ts'
 import { EtcdError } from './errors.ts'
 
 /**
@@ -91,6 +93,16 @@ export class Lease implements AsyncDisposable {
   /** Calls `revoke`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.revoke()
+  }
+
+  /** @internal Use `Store.claim`. */
+  endWith(key: Uint8Array, revision: number): void {
+    void deletionOf(this.#calls, key, revision, this.signal).then((isDeleted) => {
+      if (!isDeleted || this.signal.aborted) return
+      this.#abort.abort(new EtcdError('lost', `the key ${JSON.stringify(textOf(key))} was deleted`))
+      // Best effort: the lease is no longer renewed, so it expires otherwise.
+      this.revoke().catch(() => undefined)
+    })
   }
 
   #stop(): void {

@@ -29,8 +29,8 @@ export class Lock implements Claim, AsyncDisposable {
    */
   readonly revision: number
   /**
-   * Aborts after `unlock`, or when the lease could not be renewed in time. In that case it aborts before another
-   * client can acquire the lock.
+   * Aborts when the lock is no longer held. If the lease could not be renewed in time, it aborts before another client
+   * can acquire the lock. If someone deletes the key or revokes the lease, it aborts shortly afterwards.
    */
   readonly signal: AbortSignal
   /** The key and create revision that `holding` checks. */

@@ -26,7 +26,7 @@ import {
 import type { DeleteResult, Found, ListOptions, PutResult, ReadOptions } from './requests.ts'
 import type { Scope, Keyspace } from './keyspace.ts'
 import { transact, type Transaction } from './transaction.ts'
-import type { Txn, TxnResult } from './txn-types.ts'
+import type { Claim, Txn, TxnResult } from './txn-types.ts'
 import { txn } from './txn.ts'
 import { Watch, type StoreWatchOptions } from './watch.ts'
 
@@ -281,6 +281,25 @@ export class Store<Read = string, Written = string | Uint8Array> {
    */
   lease(ttl: number, limits?: Limits): Promise<Lease> {
     return Lease.grant(this.#scope.calls, ttl, limits)
+  }
+
+  /**
+   * Ties a lease to a key, as locks and recipes do: when the key is deleted, the lease's `signal` aborts and the lease
+   * is revoked. The key is watched in the background until the lease ends, which requires permission to read it.
+   *
+   * ```ts
+   * const { revision } = await etcd.put('/owner', 'ada', { lease, ifRevision: 0 })
+   * const claim = etcd.claim('/owner', lease, revision)
+   * await etcd.put('/plan', 'expand', { holding: claim })
+   * ```
+   *
+   * @param revision a revision at which the key existed
+   * @returns a claim for `holding`, provided that the key was created at `revision`
+   */
+  claim(key: Key, lease: Lease, revision: number): Claim {
+    const claim = { key: this.#scope.space.keyOf(key), created: revision }
+    lease.endWith(claim.key, revision)
+    return { claim }
   }
 
   // ---- locks and elections

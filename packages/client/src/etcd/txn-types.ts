@@ -45,7 +45,7 @@ export type Condition<Written> =
     })
   | { readonly holding: Claim }
 
-/** Proof of holding a lock or leadership. It is valid while the key exists with this create revision. */
+/** Proof of holding a lock, leadership, permit or task. It is valid while the key exists with this create revision. */
 export interface Claim {
   readonly claim: { readonly key: Uint8Array; readonly created: number }
 }

@@ -25,7 +25,7 @@ export class Barrier {
 
   /**
    * Joins the barrier and waits for it to open. A process that dies before then stops counting when its lease
-   * expires.
+   * expires. One whose key is deleted joins again.
    */
   async wait(options: AcquireOptions = {}): Promise<void> {
     const lease = await withLease(this.#store, options, async (lease, limits) => {
@@ -33,7 +33,9 @@ export class Barrier {
       try {
         await opened.ready
         const waiting = this.#store.at('waiting/')
-        await waiting.put(String(lease.id), '', { ...limits, lease })
+        const name = String(lease.id)
+        const { revision } = await waiting.put(name, '', { ...limits, lease })
+        waiting.claim(name, lease, revision)
         // Every process counts after it has registered, so the last one sees them all.
         if ((await waiting.count(everything, limits)) >= this.#count) {
           await this.#store.put('open', '', limits)

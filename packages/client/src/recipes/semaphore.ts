@@ -2,7 +2,17 @@ import type { AcquireOptions } from '../etcd/acquire.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
+import type { Claim } from '../etcd/txn-types.ts'
 import { withLease } from './with-lease.ts'
+
+/**
+ * A held permit: a lease that is also a claim for `holding`. `revoke` releases it. Its `signal` also aborts when its key
+ * is deleted.
+ */
+export interface Permit extends Lease, Claim {
+  /** A fencing token: greater than that of every permit that was requested earlier. */
+  readonly revision: number
+}
 
 /**
  * A distributed counting semaphore. Each waiter creates a key on its own lease, and the oldest keys hold the permits.
@@ -30,15 +40,12 @@ export class Semaphore {
     this.#permits = permits
   }
 
-  /**
-   * Waits for a permit.
-   *
-   * @returns the permit's lease; revoke it to release the permit
-   */
-  acquire(options: AcquireOptions = {}): Promise<Lease> {
+  /** Waits for a permit. A waiter whose key is deleted joins again, behind the others. */
+  acquire(options: AcquireOptions = {}): Promise<Permit> {
     return withLease(this.#store, options, async (lease, limits) => {
       const name = String(lease.id)
-      await this.#store.put(name, '', { ...limits, lease })
+      const { revision } = await this.#store.put(name, '', { ...limits, lease })
+      const claim = this.#store.claim(name, lease, revision)
       for (;;) {
         const oldest = this.#store.list(everything, {
           ...limits,
@@ -46,7 +53,10 @@ export class Semaphore {
           limit: this.#permits,
           keysOnly: true,
         })
-        if ((await oldest.all()).some(({ key }) => key === name)) return lease
+        if ((await oldest.all()).some(({ key }) => key === name)) {
+          lease.signal.throwIfAborted()
+          return Object.assign(lease, claim, { revision })
+        }
         // Any deletion may free a permit.
         const left = { ...limits, from: oldest.revision! + 1, only: 'delete' } as const
         await this.#store.watch(everything, left).first()

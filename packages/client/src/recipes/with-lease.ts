@@ -24,11 +24,14 @@ export function withLease<Read, Written, Result>(
           return work(lease, { signal, timeoutMs: Infinity })
         })
       } catch (error) {
-        const isOutcomeUnknown = error instanceof EtcdError && error.outcome === 'unknown'
-        const isFinal = signal.aborted || !(isOutcomeUnknown || lease.signal.aborted)
+        const isInDoubt =
+          error instanceof EtcdError && (error.outcome === 'unknown' || error.reason === 'leaseNotFound')
+        const startsAgain = !signal.aborted && (isInDoubt || lease.signal.aborted)
         // Best effort: if no member is reachable, the lease expires.
         lease.revoke().catch(() => undefined)
-        if (isFinal) throw error
+        if (!startsAgain) throw error
+        // The old keys must be gone first, or a barrier would count this process twice.
+        await lease.revoke({ signal, timeoutMs: Infinity })
       }
     }
   })
