@@ -10,6 +10,7 @@ import {
   type ServerProgram,
   skipWithout,
 } from '@etcd-ts/testkit'
+import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 
 /** One server for the tests of a suite. */
 export interface Setup {
@@ -21,12 +22,13 @@ export interface Setup {
   readonly storeFor: (t: TestContext) => Store
 }
 
-/** Declares a suite for each server: the etcd of this machine, etcd 3.5, and ours. */
+/** Declares a suite for each server: the etcd of this machine, etcd 3.5 and 3.7, and ours. */
 export function onServers(title: string, declare: (setup: Setup) => void): void {
   const [installed, built] = [realServer(), findEtcd('3.5')?.server]
   for (const { name, program, skip } of [
     { name: 'real etcd', program: installed, skip: skipWithout(installed, 'etcd') ?? false },
     { name: 'etcd 3.5', program: built, skip: skipWithout(built, 'etcd 3.5') ?? false },
+    { name: 'etcd 3.7', program: oracle, skip: skipWithoutOracle },
     { name: 'etcd-ts', program: ourServer(), skip: false },
   ]) {
     void describe(`${title} on ${name}`, { skip, concurrency: true }, () => {
