@@ -2,7 +2,8 @@ import { USER_AGENT } from '@etcd-ts/api'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import type { FailedAttempt } from './caller.ts'
 import { type Clock, defaultRandom, defaultClock, TIMER_MS_MAX } from './clock.ts'
-import { rejectMisspelt } from './misspelt-option.ts'
+import { COMMON_SETTINGS } from './options/settings.ts'
+import { dataShape, type Fields, settingsShape } from './options/shape.ts'
 import type { BalancerOptions, ConnectionEvent } from './sockets/balancer.ts'
 import type { TlsOptions } from './sockets/dial.ts'
 import { SocketTransport } from './sockets/socket-transport.ts'
@@ -42,6 +43,21 @@ export interface ClientOptions {
   readonly clock?: Clock | undefined
 }
 
+export const CLIENT_SETTINGS: Fields<ClientOptions> = {
+  ...COMMON_SETTINGS,
+  tls: 'any',
+  dialTimeoutMs: 'number',
+  keepalive: dataShape<NonNullable<ClientOptions['keepalive']>>('keepalive', {
+    intervalMs: 'number',
+    timeoutMs: 'number',
+  }),
+  maxSendBytes: 'number',
+  maxReceiveBytes: 'number',
+  onLog: 'function',
+  onConnection: 'function',
+}
+const SETTINGS = settingsShape<ClientOptions>(CLIENT_SETTINGS)
+
 const SEND_BYTES_MAX = 2 * 1024 * 1024
 const RECEIVE_BYTES_MAX = 2 ** 31 - 1
 const KEEPALIVE_INTERVAL_MIN_MS = 10_000
@@ -75,7 +91,7 @@ export class Client extends TransportClient {
    * @throws Error if `endpoints` is empty or a certificate or key is unusable; TypeError for a misspelt option
    */
   static create(options: ClientOptions): Client {
-    rejectMisspelt(options)
+    SETTINGS.check(options)
     const { endpoints, clock = defaultClock, dialTimeoutMs = DIAL_TIMEOUT_MS, credentials } = options
     if (endpoints.length === 0) throw new Error('etcdclient: no available endpoints')
     // Report unusable TLS options now rather than on every connection attempt.

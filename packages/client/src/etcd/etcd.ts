@@ -1,5 +1,5 @@
-import { Client, type ClientOptions } from '../client.ts'
-import { rejectMisspelt } from '../misspelt-option.ts'
+import { Client, CLIENT_SETTINGS, type ClientOptions } from '../client.ts'
+import { settingsShape } from '../options/shape.ts'
 import { parseEndpoint } from '../sockets/endpoint.ts'
 import { TransportClient } from '../transport-client.ts'
 import { EtcdBase } from './etcd-base.ts'
@@ -15,6 +15,8 @@ export interface EtcdOptions extends Partial<Omit<ClientOptions, 'endpoints'>> {
   /** The default timeout of a call in milliseconds, or `Infinity` for none. Default: 10,000. */
   readonly timeoutMs?: number | undefined
 }
+
+const SETTINGS = settingsShape<EtcdOptions>({ ...CLIENT_SETTINGS, endpoints: 'any', timeoutMs: 'number' })
 
 const PORT = 2379
 const PORT_MAX = 65_535
@@ -47,7 +49,7 @@ function callsTo(target: string | readonly string[] | EtcdOptions | TransportCli
   if (target instanceof TransportClient) return new Calls(target, TIMEOUT_MS)
   const isEndpoints = typeof target === 'string' || Array.isArray(target)
   const options: EtcdOptions = isEndpoints ? { endpoints: target } : (target as EtcdOptions)
-  rejectMisspelt(options, 'timeoutMs')
+  SETTINGS.check(options)
   const { endpoints = 'localhost', timeoutMs = TIMEOUT_MS, keepalive = KEEPALIVE, ...rest } = options
   const list = typeof endpoints === 'string' ? endpoints.split(',') : endpoints
   return new Calls(Client.create({ ...rest, keepalive, endpoints: list.map(withDefaultPort) }), timeoutMs)

@@ -1,6 +1,7 @@
 import type { FailedAttempt } from '../caller.ts'
 import { type Clock, defaultClock } from '../clock.ts'
-import { rejectMisspelt } from '../misspelt-option.ts'
+import { COMMON_SETTINGS } from '../options/settings.ts'
+import { type Fields, settingsShape } from '../options/shape.ts'
 import type { Credentials } from '../tokens.ts'
 import { TransportClient, type TransportClientOptions } from '../transport-client.ts'
 import { WebTransport } from './web-transport.ts'
@@ -22,6 +23,9 @@ export interface ClientOptions {
   readonly clock?: Clock | undefined
 }
 
+export const CLIENT_SETTINGS: Fields<ClientOptions> = { ...COMMON_SETTINGS, onEndpoint: 'function' }
+const SETTINGS = settingsShape<ClientOptions>(CLIENT_SETTINGS)
+
 /** A browser global that Node's types do not declare. */
 declare const location: { readonly href: string }
 
@@ -35,7 +39,7 @@ export class Client extends TransportClient {
    * @throws TypeError if an endpoint is not a URL or an option is misspelt
    */
   static create(options: ClientOptions = {}): Client {
-    rejectMisspelt(options)
+    SETTINGS.check(options)
     const { clock = defaultClock, credentials, onEndpoint, onRetry } = options
     const { endpoints = [new URL('..', location.href).href] } = options
     const transport = new WebTransport(endpoints, { clock, onEndpoint })

@@ -1,14 +1,16 @@
 import { EtcdBase } from '../etcd/etcd-base.ts'
 import { Calls, TIMEOUT_MS } from '../etcd/calls.ts'
-import { rejectMisspelt } from '../misspelt-option.ts'
+import { settingsShape } from '../options/shape.ts'
 import { TransportClient } from '../transport-client.ts'
-import { Client, type ClientOptions } from './client.ts'
+import { Client, CLIENT_SETTINGS, type ClientOptions } from './client.ts'
 
 /** The options of `Etcd` in a browser. */
 export interface EtcdOptions extends ClientOptions {
   /** The default timeout of a call in milliseconds, or `Infinity` for none. Default: 10,000. */
   readonly timeoutMs?: number | undefined
 }
+
+const SETTINGS = settingsShape<EtcdOptions>({ ...CLIENT_SETTINGS, timeoutMs: 'number' })
 
 /**
  * A client for an etcd cluster in a browser, with the same methods as in Node.
@@ -30,7 +32,7 @@ export class Etcd extends EtcdBase {
 
 function callsTo(target: EtcdOptions | TransportClient): Calls {
   if (target instanceof TransportClient) return new Calls(target, TIMEOUT_MS)
-  rejectMisspelt(target, 'timeoutMs')
+  SETTINGS.check(target)
   const { timeoutMs = TIMEOUT_MS, ...options } = target
   return new Calls(Client.create(options), timeoutMs)
 }

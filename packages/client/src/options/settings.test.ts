@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Client } from './client.ts'
-import { Etcd, type EtcdOptions } from './etcd/etcd.ts'
+import { Client } from '../client.ts'
+import { Etcd, type EtcdOptions } from '../etcd/etcd.ts'
 
 const endpoints = ['127.0.0.1:2379']
 
@@ -12,11 +12,17 @@ interface Case {
 }
 
 const refused: readonly Case[] = [
-  { options: { endpoint: 'db1:2379' }, error: 'unknown option "endpoint"; did you mean "endpoints"?' },
-  { options: { endpoints, timeout: 5 }, error: 'unknown option "timeout"; did you mean "timeoutMs"?' },
+  {
+    options: { endpoint: 'db1:2379' },
+    error: `unknown "endpoint" in the client's options; did you mean "endpoints"?`,
+  },
+  {
+    options: { endpoints, timeout: 5 },
+    error: `unknown "timeout" in the client's options; did you mean "timeoutMs"?`,
+  },
   {
     options: { endpoints, keepAlive: {} },
-    error: 'unknown option "keepAlive"; did you mean "keepalive"?',
+    error: `unknown "keepAlive" in the client's options; did you mean "keepalive"?`,
   },
 ]
 for (const { options, error } of refused)

@@ -1,0 +1,123 @@
+/**
+ * Checks the objects that an application passes in. A word that is silently ignored, such as `then` for `do`, turns a
+ * mistake into a wrong result. Public methods check once; internal calls do not.
+ */
+import { hintFor, nameMeantBy } from './foreign-words.ts'
+import { describe, KINDS } from './kinds.ts'
+
+/** A kind of value, a list of the allowed values, or the shape of a nested object. */
+type Kind<Value> = keyof typeof KINDS | readonly Value[] | Shape
+
+/** The kind of each field of `Type`. The compiler rejects a missing field and a surplus one. */
+export type Fields<Type> = { readonly [Name in keyof Type]-?: Kind<Type[Name]> }
+
+/** Whether an unknown word may be ignored. */
+type Tolerance = (word: string, given: object) => boolean
+
+/** The fields that an object may have. Create one with `optionsShape`, `dataShape` or `settingsShape`. */
+export class Shape {
+  readonly #place: string
+  readonly #kinds: ReadonlyMap<string, Kind<unknown>>
+  readonly #tolerates: Tolerance
+
+  constructor(place: string, fields: Readonly<Record<string, Kind<unknown>>>, tolerates: Tolerance) {
+    this.#place = place
+    this.#kinds = new Map(Object.entries(fields))
+    this.#tolerates = tolerates
+  }
+
+  /**
+   * Undefined counts as absent, both for the object and for its fields.
+   *
+   * @throws TypeError that names the mistake and, if it can be guessed, the right word
+   */
+  check(given: unknown): void {
+    if (given === undefined) return
+    if (!isRecord(given)) throw new TypeError(`${this.#place} must be an object, not ${describe(given)}`)
+    for (const word in given) {
+      const kind = this.#kinds.get(word)
+      if (kind === undefined && this.#tolerates(word, given)) continue
+      const value = given[word]
+      if (value === undefined) continue
+      if (kind === undefined)
+        throw new TypeError(`unknown "${word}" in ${this.#place}; ${hintFor(word, [...this.#kinds.keys()])}`)
+      this.#checkValue(word, kind, value)
+    }
+  }
+
+  /**
+   * Like `check`, for a method that returns a promise but is not `async`: `return SHAPE.rejection(options) ?? work()`.
+   */
+  rejection(given: unknown): Promise<never> | undefined {
+    try {
+      this.check(given)
+      return undefined
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  #checkValue(word: string, kind: Kind<unknown>, value: unknown): void {
+    // Null and false turn a nested setting off.
+    if (kind instanceof Shape) return kind.check(value === null || value === false ? undefined : value)
+    if (typeof kind === 'string' ? KINDS[kind].has(value) : kind.includes(value)) return
+    const expected = typeof kind === 'string' ? KINDS[kind].text : `one of ${kind.map(describe).join(', ')}`
+    throw new TypeError(`"${word}" in ${this.#place} must be ${expected}, not ${describe(value)}`)
+  }
+}
+
+/** The fields of `Limits`. */
+export const LIMITS = { signal: 'signal', timeoutMs: 'number' } as const
+
+/** The options of writes and locks. A call that stores nothing can ignore them. */
+export const WRITE_WORDS = ['ttl', 'lease', 'keepLease', 'previous', 'holding'] as const
+
+/**
+ * The options of a call. An instance of a class, such as a lock or a web framework's request, may be passed for its
+ * `signal`, so its other fields are ignored.
+ *
+ * @param call the method's name in error messages
+ * @param ignored options of other calls that cannot change the result of this one, so that one object can be passed
+ *   to both. `timeoutMs` and `serializable` always count as such
+ */
+export function optionsShape<Options>(
+  call: string,
+  fields: Fields<Options>,
+  ignored: readonly string[] = [],
+): Shape {
+  const words = new Set([...ignored, 'timeoutMs', 'serializable'])
+  return new Shape(`the options of ${call}`, fields, (word, given) => words.has(word) || isInstance(given))
+}
+
+/**
+ * An object in which every word counts, such as a step of a transaction.
+ *
+ * @param place its name in error messages
+ */
+export function dataShape<Data>(place: string, fields: Fields<Data>, ignored: readonly string[] = []): Shape {
+  return new Shape(place, fields, (word) => ignored.includes(word))
+}
+
+/**
+ * The options of a client, which may be mixed with the application's own settings. A word is rejected only if it
+ * stands for an option that is missing.
+ */
+export function settingsShape<Settings>(fields: Fields<Settings>): Shape {
+  const names = Object.keys(fields)
+  return new Shape("the client's options", fields, (word, given) => {
+    const meant = nameMeantBy(word, names)
+    return meant === undefined || Reflect.get(given, meant) !== undefined
+  })
+}
+
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  if (typeof value !== 'object' || value === null) return false
+  if (Object.getPrototypeOf(value) === Object.prototype) return true
+  return !(Symbol.iterator in value || value instanceof Promise || value instanceof AbortSignal)
+}
+
+/** Does not compare with `Object.prototype`, which is another object in a `vm` context such as Jest's. */
+function isInstance(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value)
+  return prototype !== null && Object.getPrototypeOf(prototype) !== null
+}
