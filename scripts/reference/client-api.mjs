@@ -25,7 +25,7 @@ const sections = {
   Watches: 'etcd/watch etcd/live-map',
   'Leases, locks and elections': 'etcd/lease etcd/acquire etcd/lock etcd/election',
   Administration: 'etcd/members etcd/maintenance etcd/users etcd/roles',
-  Errors: 'etcd/errors',
+  Errors: 'etcd/errors etcd/invalid-value',
   Recipes: 'recipes/',
   Connections: 'tokens sockets/ platform/ clock',
   'Low-level client':

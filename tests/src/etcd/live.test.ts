@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { json, type LiveMap, prefix } from '@etcd-ts/client'
+import { type LiveMap, prefix } from '@etcd-ts/client'
 import { ClientLink, ServerProcess } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
@@ -10,7 +10,7 @@ function shown(map: LiveMap<string>): string {
     .join(' ')
 }
 
-onServers('live maps', ({ connect, storeFor, server, program }) => {
+onServers('live maps', ({ connect, storeFor, program }) => {
   void test('a live map shows what is there, and what happens', async (t) => {
     const store = storeFor(t)
     await store.put('a', '1')
@@ -89,17 +89,5 @@ onServers('live maps', ({ connect, storeFor, server, program }) => {
     assert.equal(shown(map), 'changed=2 kept=1 new=1')
     const { value } = await changes.next()
     assert.deepEqual(value?.events.map(({ key }) => key).toSorted(), ['changed', 'deleted', 'new'])
-  })
-
-  void test('a value that does not fit ends the map, not without saying so', async (t) => {
-    const store = storeFor(t)
-    await store.put('a', '1')
-    const map = await store.at('', json<number>()).live()
-    const next = map.changes().next()
-    await store.put('a', 'one')
-    await assert.rejects(next, { reason: 'invalidValue' })
-    assert.equal(map.signal.aborted, true)
-    await assert.rejects(store.at('', json<number>()).live(), { reason: 'invalidValue' })
-    assert.equal(server().running, true)
   })
 })

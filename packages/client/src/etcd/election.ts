@@ -5,6 +5,7 @@ import type { Limits } from './calls.ts'
 import { type AcquireOptions, acquire, type Acquired } from './acquire.ts'
 import { type Entry, missing } from './entry.ts'
 import { EtcdError } from './errors.ts'
+import { type InvalidValueOptions, reportInvalid } from './invalid-value.ts'
 import type { Key } from './keys.ts'
 import type { Scope } from './keyspace.ts'
 import type { Found } from './requests.ts'
@@ -91,11 +92,12 @@ export async function leader<Read, Written>(
 export async function* leaders<Read, Written>(
   { calls, space }: Scope<Read, Written>,
   name: Key,
-  { signal }: Pick<Limits, 'signal'> = {},
+  { signal, onInvalid }: Pick<Limits, 'signal'> & InvalidValueOptions = {},
 ): AsyncGenerator<Entry<Read>, void, undefined> {
   try {
     for await (const { kvs } of observeLeaders(calls.core, space.keyOf(name), signal && { signal })) {
-      yield space.entryOf(kvs[0]!)
+      const entry = space.validEntryOf(kvs[0]!, (error) => reportInvalid(error, { onInvalid }))
+      if (entry !== undefined) yield entry
     }
   } catch (error) {
     if (!calls.isClosed) throw calls.errorOf(error, signal)

@@ -3,6 +3,7 @@ import type { Calls } from './calls.ts'
 import type { Codec } from './codecs.ts'
 import type { Entry } from './entry.ts'
 import { EtcdError } from './errors.ts'
+import { InvalidValueError, textOfError } from './invalid-value.ts'
 import { bytesOfKey, endOfPrefix, isKeys, type Key, type Keys } from './keys.ts'
 
 /** A key range as etcd's requests encode it. */
@@ -70,10 +71,21 @@ export class Keyspace<Read, Written> {
 
   /**
    * @param name the relative key, if the caller already has it
-   * @throws EtcdError `invalidValue` if the codec rejects the value
+   * @throws InvalidValueError if the codec rejects the value
    */
   entryOf(keyValue: mvccpb.KeyValue, name = this.nameOf(keyValue.key)): Entry<Read> {
     return entry(keyValue, name, this.#decode(keyValue, name))
+  }
+
+  /** Like `entryOf`, but passes a value that the codec rejects to `skip` and returns undefined. */
+  validEntryOf(keyValue: mvccpb.KeyValue, skip: (error: InvalidValueError) => void): Entry<Read> | undefined {
+    try {
+      return this.entryOf(keyValue)
+    } catch (error) {
+      if (!(error instanceof InvalidValueError)) throw error
+      skip(error)
+      return undefined
+    }
   }
 
   /** An entry from a `keysOnly` read. */
@@ -81,12 +93,11 @@ export class Keyspace<Read, Written> {
     return entry(keyValue, this.nameOf(keyValue.key), undefined)
   }
 
-  #decode({ value, modRevision }: mvccpb.KeyValue, name: string): Read {
+  #decode({ key, value, modRevision }: mvccpb.KeyValue, name: string): Read {
     try {
       return this.#codec.decode(value)
     } catch (cause) {
-      const location = `${JSON.stringify(name)} at revision ${modRevision}`
-      throw new EtcdError('invalidValue', `cannot read ${location}: ${textOfError(cause)}`, { cause })
+      throw new InvalidValueError({ key: name, fullKey: textOf(key), revision: modRevision }, cause)
     }
   }
 
@@ -109,10 +120,6 @@ export function rootKeyspace<Read, Written>(codec: Codec<Read, Written>): Keyspa
 function entry<Value>(keyValue: mvccpb.KeyValue, key: string, value: Value): Entry<Value> {
   const { modRevision: revision, createRevision: created, version, lease } = keyValue
   return { key, value, revision, created, version, lease }
-}
-
-function textOfError(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }
 
 /** The client and keyspace that an operation runs in. */

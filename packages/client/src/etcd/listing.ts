@@ -2,6 +2,7 @@ import type { mvccpb } from '@etcd-ts/api'
 import type { Limits } from './calls.ts'
 import type { Entry } from './entry.ts'
 import { EtcdError } from './errors.ts'
+import { type InvalidValueError, type InvalidValueOptions, reportInvalid } from './invalid-value.ts'
 import type { Keys } from './keys.ts'
 import type { Scope } from './keyspace.ts'
 import { entriesOf, type ListOptions, listRequest } from './requests.ts'
@@ -10,6 +11,15 @@ import { entriesOf, type ListOptions, listRequest } from './requests.ts'
 const PAGE_ENTRIES_FIRST = 256
 const PAGE_ENTRIES_MAX = 10_000
 const PAGE_BYTES = 1024 * 1024
+
+/** The options of `Store.list`. */
+export interface ListingOptions extends ListOptions, Limits {
+  /**
+   * Skips each value that the codec rejects and reports it here. It still counts towards `limit`. Default: the listing
+   * throws an `InvalidValueError`.
+   */
+  readonly onInvalid?: InvalidValueOptions['onInvalid']
+}
 
 /**
  * The result of `Store.list`. Entries are fetched page by page during iteration, and all pages come from one
@@ -25,10 +35,10 @@ const PAGE_BYTES = 1024 * 1024
 export class Listing<Value> implements AsyncIterable<Entry<Value>> {
   readonly #scope: Scope<Value, never>
   readonly #keys: Keys
-  readonly #options: ListOptions & Limits
+  readonly #options: ListingOptions
   #revision: number | undefined
 
-  constructor(scope: Scope<Value, never>, keys: Keys, options: ListOptions & Limits) {
+  constructor(scope: Scope<Value, never>, keys: Keys, options: ListingOptions) {
     this.#scope = scope
     this.#keys = keys
     this.#options = options
@@ -48,7 +58,8 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
    * @throws EtcdError `compacted` if the revision is compacted before the last page is read
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<Entry<Value>, void, undefined> {
-    for await (const page of this.#pages(() => this.#options)) yield* page
+    const skip = (error: InvalidValueError): void => reportInvalid(error, this.#options)
+    for await (const page of this.#pages(() => this.#options, skip)) yield* page
   }
 
   /** Returns all entries as an array. Restarts at a newer revision after a compaction, unless `revision` was given. */
@@ -57,7 +68,10 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
     for (;;) {
       try {
         const pages: Entry<Value>[][] = []
-        for await (const page of this.#pages(limits)) pages.push(page)
+        // Reported at the end, because the listing may restart.
+        const skipped: InvalidValueError[] = []
+        for await (const page of this.#pages(limits, (error) => skipped.push(error))) pages.push(page)
+        for (const error of skipped) reportInvalid(error, this.#options)
         return pages.flat()
       } catch (error) {
         // The caller has seen no entry yet, so the listing can restart at a newer revision.
@@ -67,9 +81,19 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
     }
   }
 
-  async *#pages(limits: () => Limits): AsyncGenerator<Entry<Value>[], void, undefined> {
+  async *#pages(
+    limits: () => Limits,
+    skip: (error: InvalidValueError) => void,
+  ): AsyncGenerator<Entry<Value>[], void, undefined> {
     const { calls, space } = this.#scope
-    const { sort = 'key', reverse = false, keysOnly, limit = Infinity, serializable } = this.#options
+    const {
+      sort = 'key',
+      reverse = false,
+      keysOnly,
+      limit = Infinity,
+      serializable,
+      onInvalid,
+    } = this.#options
     const isPaged = sort === 'key' && !reverse
     let request = listRequest(space, this.#keys, this.#options)
     let pageEntries = isPaged ? PAGE_ENTRIES_FIRST : Infinity
@@ -82,7 +106,9 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
       const revision = Number(request.revision ?? header!.revision)
       this.#revision = revision
       // With `keysOnly`, `Value` is undefined.
-      yield entriesOf(space, kvs, keysOnly) as Entry<Value>[]
+      if (onInvalid === undefined || keysOnly === true)
+        yield entriesOf(space, kvs, keysOnly) as Entry<Value>[]
+      else yield kvs.flatMap((keyValue) => space.validEntryOf(keyValue, skip) ?? [])
       left -= kvs.length
       const last = kvs.at(-1)
       if (!more || !isPaged || left === 0 || last === undefined) return

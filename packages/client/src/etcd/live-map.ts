@@ -1,12 +1,15 @@
+import { mvccpb } from '@etcd-ts/api'
+import { CompactedError } from '../watch/watch-types.ts'
 import type { Limits } from './calls.ts'
 import { type Entry, missing } from './entry.ts'
 import { EtcdError } from './errors.ts'
+import { type InvalidValueError, type InvalidValueOptions, reportInvalid } from './invalid-value.ts'
 import type { Keys } from './keys.ts'
 import { Listing } from './listing.ts'
 import type { Found } from './requests.ts'
 import type { Scope } from './keyspace.ts'
 import { txn } from './txn.ts'
-import { type Changes, Watch, type Change } from './watch.ts'
+import { type Change, type Changes, openWatcher } from './watch.ts'
 
 /**
  * How long `waitForRevision` waits for an event before it checks whether the range has changed at all. Doubles each
@@ -14,6 +17,9 @@ import { type Changes, Watch, type Change } from './watch.ts'
  */
 const POLL_FIRST_MS = 20
 const POLL_MAX_MS = 1_000
+
+/** The options of `Store.live`. `signal` and `timeoutMs` apply to the initial load. */
+export interface LiveOptions extends Limits, InvalidValueOptions {}
 
 /**
  * A local cache of a key range that a watch keeps up to date. Reads are synchronous.
@@ -25,31 +31,38 @@ const POLL_MAX_MS = 1_000
  * ```
  *
  * The map lags slightly behind the cluster; use `waitForRevision` to read your own writes. It survives lost
- * connections and compactions. It stops updating when it is closed, a member rejects the watch, or the codec rejects
- * a value.
+ * connections and compactions. It stops updating when it is closed or a member rejects the watch.
+ *
+ * A key whose value the codec rejects is reported to `onInvalid`, and counts as deleted until it is valid again.
  */
 export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposable {
   readonly #scope: Scope<Value, never>
   readonly #keys: Keys
   readonly #entries = new Map<string, Entry<Value>>()
+  /** The keys that are left out because the codec rejects them, with their revisions. */
+  #invalid = new Map<string, number>()
+  readonly #options: InvalidValueOptions
   readonly #readers = new Set<ChangeReader<Value>>()
   /** Callbacks that wait for the revision to advance. */
   readonly #waiting = new Set<() => void>()
   readonly #ended = new AbortController()
-  #watch: Watch<Value> | undefined
   #revision = 0
 
-  private constructor(scope: Scope<Value, never>, keys: Keys) {
+  private constructor(scope: Scope<Value, never>, keys: Keys, options: InvalidValueOptions) {
     this.#scope = scope
     this.#keys = keys
+    this.#options = options
   }
 
   /** @internal Use `Store.live`. */
-  static async open<Value>(scope: Scope<Value, never>, keys: Keys, limits: Limits): Promise<LiveMap<Value>> {
-    const map = new LiveMap(scope, keys)
-    await map.#load(limits)
-    map.#watch = new Watch(scope, keys, { from: map.#revision + 1, progress: true })
-    void map.#follow(map.#watch)
+  static async open<Value>(
+    scope: Scope<Value, never>,
+    keys: Keys,
+    options: LiveOptions,
+  ): Promise<LiveMap<Value>> {
+    const map = new LiveMap(scope, keys, options)
+    await map.#load(options)
+    void map.#follow()
     return map
   }
 
@@ -160,8 +173,10 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   // ---- synchronization
 
   /** Lists the range and applies the difference to the map. */
-  async #load(limits: Limits): Promise<void> {
-    const listing = new Listing(this.#scope, this.#keys, limits)
+  async #load({ signal, timeoutMs }: Limits): Promise<void> {
+    const skipped: InvalidValueError[] = []
+    const onInvalid = (error: InvalidValueError): unknown => skipped.push(error)
+    const listing = new Listing(this.#scope, this.#keys, { signal, timeoutMs, onInvalid })
     const entries = await listing.all()
     const gone = new Set(this.#entries.keys())
     for (const entry of entries) {
@@ -169,26 +184,54 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
       if (this.#entries.get(entry.key)?.revision !== entry.revision) this.#put(entry)
     }
     for (const key of gone) this.#delete(key)
+    const unreported = skipped.filter(({ key, revision }) => this.#invalid.get(key) !== revision)
+    this.#invalid = new Map(skipped.map(({ key, revision }) => [key, revision]))
     this.#moveTo(listing.revision!)
+    for (const error of unreported) reportInvalid(error, this.#options)
   }
 
   /** Applies watch events until the map is closed. Never rejects. */
-  async #follow(watch: Watch<Value>): Promise<void> {
+  async #follow(): Promise<void> {
+    const { signal } = this
     try {
-      for await (const { revision, events, gap } of watch) {
-        if (gap) await this.#load({ signal: this.signal, timeoutMs: Infinity })
-        // The listing already includes these events.
-        if (gap || revision <= this.#revision) continue
-        for (const event of events) {
-          if (event.type === 'delete') this.#delete(event.key)
-          else this.#put(entryOf(event))
+      for (;;) {
+        try {
+          const watcher = openWatcher(this.#scope, this.#keys, { from: this.#revision + 1, signal })
+          for await (const { header, events } of watcher) this.#apply(events, header!.revision)
+          return this.close()
+        } catch (error) {
+          if (!(error instanceof CompactedError)) throw error
+          await this.#load({ signal, timeoutMs: Infinity })
         }
-        this.#moveTo(revision)
       }
-      this.close()
     } catch (error) {
-      this.#end(error)
+      this.#end(this.#scope.calls.errorOf(error, signal))
     }
+  }
+
+  /** Applies a watch response. One without events is a progress notification for `progress`. */
+  #apply(events: readonly mvccpb.Event[], progress: number): void {
+    const { space } = this.#scope
+    const skipped: InvalidValueError[] = []
+    const skip = (error: InvalidValueError): void => {
+      skipped.push(error)
+      this.#invalid.set(error.key, error.revision)
+      this.#delete(error.key)
+    }
+    for (const { type, kv } of events) {
+      // `#skipAhead` may have passed a key that was created and deleted again.
+      if (kv!.modRevision <= this.#revision) continue
+      if (this.#invalid.size > 0) this.#invalid.delete(space.nameOf(kv!.key))
+      if (type === mvccpb.EventType.DELETE) {
+        this.#delete(space.nameOf(kv!.key))
+      } else {
+        const entry = space.validEntryOf(kv!, skip)
+        if (entry !== undefined) this.#put(entry)
+      }
+    }
+    this.#moveTo(Math.max(this.#revision, events.at(-1)?.kv!.modRevision ?? progress))
+    // Only now, so that `onInvalid` never sees half of a transaction in the map.
+    for (const error of skipped) reportInvalid(error, this.#options)
   }
 
   #put(entry: Entry<Value>): void {
@@ -199,6 +242,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
 
   #delete(key: string): void {
     const previous = this.#entries.get(key)
+    if (previous === undefined) return
     this.#entries.delete(key)
     for (const reader of this.#readers) reader.add({ type: 'delete', ...missing(key) }, previous)
   }
@@ -235,7 +279,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
       limits,
     )
     // The condition cannot see deleted keys, but the count does.
-    const isSame = succeeded && results[0] === this.#entries.size
+    const isSame = succeeded && results[0] === this.#entries.size + this.#invalid.size
     if (isSame && this.#revision === known) this.#moveTo(revision)
   }
 
@@ -256,15 +300,9 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   #end(reason: unknown): void {
     if (this.signal.aborted) return
     this.#ended.abort(reason)
-    this.#watch?.close()
     for (const wake of this.#waiting) wake()
     for (const reader of this.#readers) reader.wake()
   }
-}
-
-/** Strips the event's `type` and `previous`. */
-function entryOf<Value>({ key, value, revision, created, version, lease }: Entry<Value>): Entry<Value> {
-  return { key, value, revision, created, version, lease }
 }
 
 function isClosed({ reason }: AbortSignal): boolean {

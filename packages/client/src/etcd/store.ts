@@ -3,10 +3,11 @@ import type { Codec } from './codecs.ts'
 import type { AcquireOptions } from './acquire.ts'
 import { campaign, leader, leaders, type Leadership } from './election.ts'
 import type { Entry } from './entry.ts'
+import type { InvalidValueOptions } from './invalid-value.ts'
 import { everything, type Key, type Keys } from './keys.ts'
 import { Lease } from './lease.ts'
-import { Listing } from './listing.ts'
-import { LiveMap } from './live-map.ts'
+import { Listing, type ListingOptions } from './listing.ts'
+import { LiveMap, type LiveOptions } from './live-map.ts'
 import { type Lock, lock, tryLock } from './lock.ts'
 import {
   count,
@@ -23,7 +24,7 @@ import {
   type UpdateOptions,
   type Updater,
 } from './key-operations.ts'
-import type { DeleteResult, Found, ListOptions, PutResult, ReadOptions } from './requests.ts'
+import type { DeleteResult, Found, PutResult, ReadOptions } from './requests.ts'
 import type { Scope, Keyspace } from './keyspace.ts'
 import { transact, type Transaction } from './transaction.ts'
 import type { Claim, Txn, TxnResult } from './txn-types.ts'
@@ -147,10 +148,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
   // ---- ranges
 
   /** Lists the keys of a range without their values. */
-  list(
-    keys: Keys | undefined,
-    options: ListOptions & Limits & { readonly keysOnly: true },
-  ): Listing<undefined>
+  list(keys: Keys | undefined, options: ListingOptions & { readonly keysOnly: true }): Listing<undefined>
   /**
    * Lists a range, by default the whole store. Entries are fetched page by page, all from one revision.
    *
@@ -159,8 +157,8 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * const entries = await etcd.list(prefix('/config/')).all()
    * ```
    */
-  list(keys?: Keys, options?: ListOptions & Limits): Listing<Read>
-  list(keys: Keys = everything, options: ListOptions & Limits = {}): Listing<Read | undefined> {
+  list(keys?: Keys, options?: ListingOptions): Listing<Read>
+  list(keys: Keys = everything, options: ListingOptions = {}): Listing<Read | undefined> {
     return new Listing(this.#scope, keys, options)
   }
 
@@ -204,11 +202,9 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * const config = await etcd.at('/config/').live()
    * config.get('color') // synchronous, no request
    * ```
-   *
-   * @param limits apply to the initial load
    */
-  live(keys: Keys = everything, limits: Limits = {}): Promise<LiveMap<Read>> {
-    return LiveMap.open(this.#scope, keys, limits)
+  live(keys: Keys = everything, options: LiveOptions = {}): Promise<LiveMap<Read>> {
+    return LiveMap.open(this.#scope, keys, options)
   }
 
   // ---- transactions
@@ -343,8 +339,11 @@ export class Store<Read = string, Written = string | Uint8Array> {
     return leader(this.#scope, name, limits)
   }
 
-  /** Observes an election: yields the current leader, then each new leader and each proclaimed value. */
-  leaders(name: Key, options?: Pick<Limits, 'signal'>): AsyncIterable<Entry<Read>> {
+  /**
+   * Observes an election: yields the current leader, then each new leader and each proclaimed value. A value that the
+   * codec rejects goes to `onInvalid` instead, and means that the one yielded before it is out of date.
+   */
+  leaders(name: Key, options?: Pick<Limits, 'signal'> & InvalidValueOptions): AsyncIterable<Entry<Read>> {
     return leaders(this.#scope, name, options)
   }
 }

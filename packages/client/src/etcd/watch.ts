@@ -1,7 +1,8 @@
 import { etcdserverpb, mvccpb } from '@etcd-ts/api'
-import { CompactedError, type Watcher } from '../watch/watch-types.ts'
+import { CompactedError, type Watcher, type WatchOptions } from '../watch/watch-types.ts'
 import { type Entry, type Missing, missing } from './entry.ts'
 import { EtcdError } from './errors.ts'
+import { type InvalidValueError, type InvalidValueOptions, reportInvalid } from './invalid-value.ts'
 import type { Key, Keys } from './keys.ts'
 import type { Scope, Keyspace } from './keyspace.ts'
 
@@ -9,7 +10,7 @@ const { FilterType } = etcdserverpb
 const { EventType } = mvccpb
 
 /** The options of `Store.watch`. */
-export interface StoreWatchOptions {
+export interface StoreWatchOptions extends InvalidValueOptions {
   /** The first revision to deliver. Default: only future changes. */
   readonly from?: number | undefined
   /** Delivers only puts or only deletions. Default: both. */
@@ -39,7 +40,7 @@ export interface Changes<Value> {
 export type Change<Value> = (
   ({ readonly type: 'put' } & Entry<Value>) | ({ readonly type: 'delete' } & Missing)
 ) & {
-  /** The key's previous entry, if it was requested and has not been compacted. */
+  /** The key's previous entry, if it was requested, has not been compacted, and the codec accepts it. */
   readonly previous?: Entry<Value>
 }
 
@@ -55,6 +56,9 @@ export type Change<Value> = (
  * The watch starts when it is created, not when it is first read. It resumes automatically after lost connections,
  * member failures and leader changes. A slow consumer applies backpressure and misses nothing, unless the history is
  * compacted, which is reported as a `gap`. Leaving the loop or closing the client cancels the watch.
+ *
+ * A put whose value the codec rejects is left out and reported to `onInvalid`: the key's earlier value is then out of
+ * date.
  */
 export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undefined> {
   readonly #scope: Scope<Value, never>
@@ -77,7 +81,7 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   /**
    * Waits for the next changes.
    *
-   * @throws EtcdError if a member rejects the watch, the codec rejects a value, or `signal` aborts
+   * @throws EtcdError if a member rejects the watch, or `signal` aborts
    */
   next(): Promise<IteratorResult<Changes<Value>, undefined>> {
     return this.#changes.next()
@@ -117,29 +121,17 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   }
 
   #open(from: number | undefined): Watcher {
-    const { only, previous, signal } = this.#options
-    const { calls, space } = this.#scope
-    return calls.core.watch(
-      {
-        ...space.selectionOf(this.#keys),
-        startRevision: BigInt(from ?? 0),
-        prevKv: previous,
-        fragment: true,
-        // Always on: notifications advance the revision from which an idle watch would resume, ahead of compactions.
-        progressNotify: true,
-        filters: only && [only === 'put' ? FilterType.NODELETE : FilterType.NOPUT],
-      },
-      { requireLeader: true, noGap: true, ...(signal && { signal }) },
-    )
+    return openWatcher(this.#scope, this.#keys, { ...this.#options, from })
   }
 
   async *#follow(): AsyncGenerator<Changes<Value>, undefined> {
     const { calls, space } = this.#scope
     const { progress, signal } = this.#options
+    const skip = (error: InvalidValueError): void => reportInvalid(error, this.#options)
     for (;;) {
       try {
         for await (const { header, events } of this.#watcher) {
-          if (events.length > 0) yield* revisionsOf(space, events)
+          if (events.length > 0) yield* revisionsOf(space, events, skip)
           else if (progress === true) yield { revision: header!.revision, events: [], gap: false }
         }
         return undefined
@@ -156,29 +148,55 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   }
 }
 
-/** Groups the events of one response by revision. A response never splits a revision. */
-function revisionsOf<Value>(
-  space: Keyspace<Value, never>,
-  events: readonly mvccpb.Event[],
-): Changes<Value>[] {
-  const revisions: Changes<Value>[] = []
-  let changes: Change<Value>[] = []
-  let revision = 0
-  for (const event of events) {
-    const { modRevision } = event.kv!
-    if (modRevision !== revision) {
-      revision = modRevision
-      changes = []
-      revisions.push({ revision, events: changes, gap: false })
-    }
-    changes.push(changeOf(space, event))
-  }
-  return revisions
+/** Opens the low-level watcher of a watch or a live map. */
+export function openWatcher(
+  { calls, space }: Scope<unknown, never>,
+  keys: Key | Keys,
+  { from, only, previous, signal }: StoreWatchOptions,
+  listeners?: Pick<WatchOptions, 'onInterrupted' | 'onCreated'>,
+): Watcher {
+  return calls.core.watch(
+    {
+      ...space.selectionOf(keys),
+      startRevision: BigInt(from ?? 0),
+      prevKv: previous,
+      fragment: true,
+      // Always on: notifications advance the revision from which an idle watch would resume, ahead of compactions.
+      progressNotify: true,
+      filters: only && [only === 'put' ? FilterType.NODELETE : FilterType.NOPUT],
+    },
+    { requireLeader: true, noGap: true, ...(signal && { signal }), ...listeners },
+  )
 }
 
-function changeOf<Value>(space: Keyspace<Value, never>, { type, kv, prevKv }: mvccpb.Event): Change<Value> {
-  const previous = prevKv && { previous: space.entryOf(prevKv) }
-  return type === EventType.PUT
-    ? { type: 'put', ...space.entryOf(kv!), ...previous }
-    : { type: 'delete', ...missing(space.nameOf(kv!.key)), ...previous }
+/**
+ * Groups the events of one response by revision. A response never splits a revision. Each revision is decoded when the
+ * consumer asks for it, so that `skip` is called in order with the changes.
+ */
+function* revisionsOf<Value>(
+  space: Keyspace<Value, never>,
+  events: readonly mvccpb.Event[],
+  skip: (error: InvalidValueError) => void,
+): Generator<Changes<Value>, void, undefined> {
+  for (let next = 0; next < events.length;) {
+    const revision = events[next]!.kv!.modRevision
+    const changes: Change<Value>[] = []
+    while (events[next]?.kv!.modRevision === revision) {
+      const change = changeOf(space, events[next++]!, skip)
+      if (change !== undefined) changes.push(change)
+    }
+    if (changes.length > 0) yield { revision, events: changes, gap: false }
+  }
+}
+
+function changeOf<Value>(
+  space: Keyspace<Value, never>,
+  { type, kv, prevKv }: mvccpb.Event,
+  skip: (error: InvalidValueError) => void,
+): Change<Value> | undefined {
+  const before = prevKv && space.validEntryOf(prevKv, skip)
+  const previous = before && { previous: before }
+  if (type === EventType.DELETE) return { type: 'delete', ...missing(space.nameOf(kv!.key)), ...previous }
+  const entry = space.validEntryOf(kv!, skip)
+  return entry && { type: 'put', ...entry, ...previous }
 }

@@ -4,7 +4,7 @@ import { EtcdError } from '../etcd/errors.ts'
 import type { Entry } from '../etcd/entry.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Lease } from '../etcd/lease.ts'
-import type { LiveMap } from '../etcd/live-map.ts'
+import type { LiveMap, LiveOptions } from '../etcd/live-map.ts'
 import type { Store } from '../etcd/store.ts'
 import { type Picker, roundRobin } from './pickers.ts'
 import { withLease } from './with-lease.ts'
@@ -48,10 +48,10 @@ export class Services<Read, Written> {
    * Loads the registered instances and keeps the list up to date.
    *
    * @param pick the load-balancing strategy. Default: `roundRobin()`
-   * @param limits apply to the initial load
+   * @param options as for `Store.live`: an instance whose value the codec rejects is left out
    */
-  async discover(pick: Picker<Read> = roundRobin(), limits?: Limits): Promise<Discovery<Read>> {
-    return new Discovery(await this.#store.live(everything, limits), pick)
+  async discover(pick: Picker<Read> = roundRobin(), options?: LiveOptions): Promise<Discovery<Read>> {
+    return new Discovery(await this.#store.live(everything, options), pick)
   }
 }
 

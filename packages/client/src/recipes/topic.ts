@@ -1,6 +1,7 @@
 import type { Limits } from '../etcd/calls.ts'
 import { text } from '../etcd/codecs.ts'
 import { EtcdError } from '../etcd/errors.ts'
+import { type InvalidValueOptions, warnInvalid } from '../etcd/invalid-value.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
 import { putNew } from './put-new.ts'
@@ -14,7 +15,7 @@ export interface Message<Value> {
 }
 
 /** The options of `Topic.read`. */
-export interface TopicOptions {
+export interface TopicOptions extends InvalidValueOptions {
   /** The first revision to read. Ignored if `consumer` has a stored offset. Default: only future messages. */
   readonly from?: number | undefined
   /**
@@ -61,20 +62,23 @@ export class Topic<Read, Written> {
 
   /**
    * Yields messages until the loop is left. For a named `consumer`, delivery is at least once: a message's offset is
-   * committed when the next message is requested.
+   * committed when the next message is requested. A message that the codec rejects is skipped and reported to
+   * `onInvalid`.
    */
-  async *read({ from, reader, consumer = reader, signal }: TopicOptions = {}): AsyncGenerator<
-    Message<Read>,
-    void,
-    undefined
-  > {
+  async *read({
+    from,
+    reader,
+    consumer = reader,
+    signal,
+    onInvalid = warnInvalid,
+  }: TopicOptions = {}): AsyncGenerator<Message<Read>, void, undefined> {
     let last = await this.#offsetOf(consumer, signal)
     if (last === undefined) {
       last = from === undefined ? await this.#newest(signal) : from - 1
       // Commit the start offset now, so that a consumer that stops before its first message misses nothing.
       await this.#commit(consumer, last, signal)
     }
-    for await (const message of this.#after(last, signal)) {
+    for await (const message of this.#after(last, signal, onInvalid)) {
       yield message
       await this.#commit(consumer, message.revision, signal)
     }
@@ -106,12 +110,20 @@ export class Topic<Read, Written> {
   async *#after(
     last: number,
     signal: AbortSignal | undefined,
+    report: NonNullable<TopicOptions['onInvalid']>,
   ): AsyncGenerator<Message<Read>, void, undefined> {
-    const watch = this.#messages.watch(everything, { from: last + 1, only: 'put', signal })
+    // After a compaction, the listing includes older messages, and the watch repeats newer ones.
+    const onInvalid: typeof report = (error) => error.revision > last && report(error)
+    const watch = this.#messages.watch(everything, { from: last + 1, only: 'put', signal, onInvalid })
     for await (const { revision, events, gap } of watch) {
       if (gap) {
         // The events were compacted, but the messages still exist as keys.
-        const messages = this.#messages.list(everything, { sort: 'created', signal, timeoutMs: Infinity })
+        const messages = this.#messages.list(everything, {
+          sort: 'created',
+          signal,
+          timeoutMs: Infinity,
+          onInvalid,
+        })
         for (const { value, revision } of await messages.all()) if (revision > last) yield { value, revision }
         last = messages.revision!
       } else if (revision > last) {

@@ -61,8 +61,8 @@ export class WatchStream implements WatcherOwner {
     return this.#count
   }
 
-  watch(request: WatchRequest, { signal, noGap = false }: WatchOptions): BufferedWatcher {
-    const watcher = new BufferedWatcher(request, this, { bufferBytes: this.#options.bufferBytes, noGap })
+  watch(request: WatchRequest, { signal, ...options }: WatchOptions): BufferedWatcher {
+    const watcher = new BufferedWatcher(request, this, { ...options, bufferBytes: this.#options.bufferBytes })
     this.#count++
     this.#queue.add(watcher)
     for (const slow of this.#full) this.#moveAway(slow)
@@ -123,7 +123,7 @@ export class WatchStream implements WatcherOwner {
     const error = await ended
     this.#stream = undefined
     for (const watcher of this.#watchers.values()) {
-      watcher.onStreamLost()
+      watcher.onStreamLost(error)
       if (this.#options.resume === false) watcher.end()
     }
     const creating = this.#creating === undefined || this.#creating.over ? [] : [this.#creating]

@@ -26,6 +26,10 @@ export interface WatchOptions {
    * after the buffered responses. Default: true.
    */
   readonly resume?: boolean
+  /** Called when the watcher's stream has broken or is being replaced. No changes arrive until `onCreated`. */
+  readonly onInterrupted?: (error: Error | undefined) => void
+  /** Called whenever a member has created the watcher: at first, and on each new stream. Missed changes follow. */
+  readonly onCreated?: () => void
 }
 
 /**

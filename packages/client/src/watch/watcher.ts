@@ -28,7 +28,7 @@ interface Reader {
   readonly reject: (error: Error) => void
 }
 
-export interface BufferOptions extends Pick<WatchOptions, 'noGap'> {
+export interface BufferOptions extends Pick<WatchOptions, 'noGap' | 'onInterrupted' | 'onCreated'> {
   /** The high-water mark. The stream is paused at this many buffered bytes and resumed at half. */
   readonly bufferBytes: number
 }
@@ -45,7 +45,7 @@ export class BufferedWatcher implements Watcher {
   authRetry: AuthRetry | undefined
   owner: WatcherOwner
   readonly #request: WatchRequest
-  readonly #bufferBytes: number
+  readonly #options: BufferOptions
   readonly #resolveCreated: () => void
   #signal: AbortSignal | undefined
   /** The first revision that has not been delivered. Without a start revision, it is 0 until the watcher is created. */
@@ -62,12 +62,12 @@ export class BufferedWatcher implements Watcher {
   #over = false
   #error: Error | undefined
 
-  constructor(request: WatchRequest, owner: WatcherOwner, { bufferBytes, noGap = false }: BufferOptions) {
+  constructor(request: WatchRequest, owner: WatcherOwner, options: BufferOptions) {
     this.#request = request
     this.owner = owner
-    this.#bufferBytes = bufferBytes
+    this.#options = options
     this.#nextRevision = request.startRevision ?? 0n
-    this.#mustDetectGap = noGap
+    this.#mustDetectGap = options.noGap ?? false
     const { promise, resolve } = withResolver<void>()
     this.created = promise
     this.#resolveCreated = resolve
@@ -94,6 +94,7 @@ export class BufferedWatcher implements Watcher {
     // Pin the start revision now, so that no event is missed if the stream breaks before the first one.
     if (this.#nextRevision === 0n) this.#nextRevision = BigInt(header?.revision ?? 0) + 1n
     this.#resolveCreated()
+    this.#options.onCreated?.()
   }
 
   /** Fragments are reassembled. Only a complete response is delivered and advances `#nextRevision`. */
@@ -131,9 +132,10 @@ export class BufferedWatcher implements Watcher {
   }
 
   /** Discards the ID and any incomplete response, which belong to the broken stream. */
-  onStreamLost(): void {
+  onStreamLost(error?: Error): void {
     this.id = undefined
     this.#partial = undefined
+    this.#options.onInterrupted?.(error)
   }
 
   /** Ends the watcher. The consumer receives the buffered responses and then `error`, if any. */
@@ -192,7 +194,7 @@ export class BufferedWatcher implements Watcher {
     const costBytes = sizeBytes + RESPONSE_OVERHEAD_BYTES
     this.#waiting.push({ response, costBytes })
     this.#waitingBytes += costBytes
-    if (this.#waitingBytes >= this.#bufferBytes) this.#setFull(true)
+    if (this.#waitingBytes >= this.#options.bufferBytes) this.#setFull(true)
   }
 
   #take({ costBytes }: Waiting): void {
@@ -202,7 +204,7 @@ export class BufferedWatcher implements Watcher {
       this.#taken = 0
     }
     this.#waitingBytes -= costBytes
-    if (this.#waitingBytes <= this.#bufferBytes / 2) this.#setFull(false)
+    if (this.#waitingBytes <= this.#options.bufferBytes / 2) this.#setFull(false)
   }
 
   #setFull(full: boolean): void {

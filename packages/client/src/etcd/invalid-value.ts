@@ -1,0 +1,61 @@
+/** How a stored value that its codec rejects is reported. */
+import { EtcdError } from './errors.ts'
+
+/** A stored value that the store's codec rejects. Its `reason` is `invalidValue`, and its `cause` the codec's error. */
+export class InvalidValueError extends EtcdError {
+  /** The key, relative to the prefix of the store that read it. */
+  readonly key: string
+  /** The key with its prefix, as `etcdctl` takes it. */
+  readonly fullKey: string
+  /** The revision at which the value was written. Pass it to `ifRevision` to replace or delete only this value. */
+  readonly revision: number
+
+  /** Also matches errors from a second installed copy of the client. */
+  static override [Symbol.hasInstance](error: unknown): error is InvalidValueError {
+    return error instanceof EtcdError && error.reason === 'invalidValue' && 'fullKey' in error
+  }
+
+  /** @internal */
+  constructor(
+    { key, fullKey, revision }: Pick<InvalidValueError, 'key' | 'fullKey' | 'revision'>,
+    cause: unknown,
+  ) {
+    super('invalidValue', `cannot read ${locationOf(key, revision)}: ${textOfError(cause)}`, { cause })
+    this.key = key
+    this.fullKey = fullKey
+    this.revision = revision
+  }
+}
+
+/** The option of everything that follows keys over time, and skips a value that the codec rejects. */
+export interface InvalidValueOptions {
+  /**
+   * Called for each value that is skipped because the codec rejects it. If it throws, its error is logged and reading
+   * goes on. Default: `console.warn`.
+   */
+  readonly onInvalid?: ((error: InvalidValueError) => unknown) | undefined
+}
+
+/** The default of `onInvalid`. */
+export function warnInvalid({ fullKey, revision, cause }: InvalidValueError): void {
+  console.warn(`etcd-ts: skipped the value of ${locationOf(fullKey, revision)}: ${textOfError(cause)}`)
+}
+
+/** Calls `onInvalid` or its default. Never throws. */
+export function reportInvalid(
+  error: InvalidValueError,
+  { onInvalid = warnInvalid }: InvalidValueOptions,
+): void {
+  new Promise((resolve) => resolve(onInvalid(error))).catch((failure: unknown) => {
+    warnInvalid(error)
+    console.warn('etcd-ts: onInvalid failed:', failure)
+  })
+}
+
+export function textOfError(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}
+
+function locationOf(key: string, revision: number): string {
+  return `${JSON.stringify(key)} at revision ${revision}`
+}
