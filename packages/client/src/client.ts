@@ -45,7 +45,16 @@ export interface ClientOptions {
 
 export const CLIENT_SETTINGS: Fields<ClientOptions> = {
   ...COMMON_SETTINGS,
-  tls: 'any',
+  tls: dataShape<TlsOptions>('tls', {
+    ca: 'any',
+    cert: 'any',
+    key: 'any',
+    serverName: 'string',
+    skipVerify: 'boolean',
+    onlyOnRequest: 'boolean',
+    authorities: 'any',
+    certificate: 'any',
+  }),
   dialTimeoutMs: 'number',
   keepalive: dataShape<NonNullable<ClientOptions['keepalive']>>('keepalive', {
     intervalMs: 'number',

@@ -58,7 +58,7 @@ export type { DeleteOptions, GetOptions, PutOptions, UpdateOptions, Updater } fr
 export type { DeleteAllOptions } from './etcd/key-operations.ts'
 export type { DeleteResult, Found, ListOptions, PutResult } from './etcd/requests.ts'
 export type { Transaction } from './etcd/transaction.ts'
-export type { Claim, Condition, Facts, Step, Txn, TxnResult } from './etcd/txn-types.ts'
+export type { Claim, Condition, Facts, Step, Txn, TxnOptions, TxnResult } from './etcd/txn-types.ts'
 export type {
   Change,
   Changes,

@@ -1,4 +1,6 @@
-/** A key with its value and metadata. */
+import { withToJson } from './to-json.ts'
+
+/** A key with its value and metadata. `JSON.stringify` writes `lease` as a decimal string, and bytes as base64. */
 export interface Entry<Value = string> {
   /** The key, relative to the store's prefix. */
   readonly key: string
@@ -29,5 +31,5 @@ export interface Missing {
 }
 
 export function missing(key: string): Missing {
-  return { key, value: undefined, revision: 0, created: 0, version: 0, lease: 0n }
+  return withToJson({ key, value: undefined, revision: 0, created: 0, version: 0, lease: 0n })
 }

@@ -1,4 +1,5 @@
 import { textOf } from '@etcd-ts/api'
+import { checkArgument, checkLimits, LIMITS, optionsShape, WRITE_WORDS } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 import { text } from './codecs.ts'
 import { revoke } from './lease.ts'
@@ -18,6 +19,15 @@ export interface TimeToLive {
   /** The full names of the keys attached to the lease. */
   readonly keys: readonly string[]
 }
+
+const COMPACT = optionsShape<Parameters<EtcdBase['compact']>[1] & {}>(
+  'compact',
+  {
+    physical: 'boolean',
+    ...LIMITS,
+  },
+  WRITE_WORDS,
+)
 
 /** The part of `Etcd` that is the same in Node and in browsers. */
 export class EtcdBase extends Store {
@@ -46,7 +56,8 @@ export class EtcdBase extends Store {
     lease: { readonly id: bigint } | bigint,
     limits?: Limits,
   ): Promise<TimeToLive | undefined> {
-    const request = { ID: typeof lease === 'bigint' ? lease : lease.id, keys: true }
+    checkLimits('timeToLive', limits)
+    const request = { ID: idOf(lease), keys: true }
     const { core } = this.#calls
     const response = await this.#calls.repeatable(limits, (options) =>
       core.lease.timeToLive(request, options),
@@ -60,12 +71,15 @@ export class EtcdBase extends Store {
   }
 
   /** Revokes any lease and deletes its keys. Succeeds if the lease does not exist. */
-  revoke(lease: { readonly id: bigint } | bigint, limits?: Limits): Promise<void> {
-    return revoke(this.#calls, typeof lease === 'bigint' ? lease : lease.id, limits)
+  async revoke(lease: { readonly id: bigint } | bigint, limits?: Limits): Promise<void> {
+    checkLimits('revoke', limits)
+    await revoke(this.#calls, idOf(lease), limits)
   }
 
   /** Enables or disables authentication. Enabling requires a user `root` with the role `root`. */
   async setAuthentication(on: boolean, limits?: Limits): Promise<void> {
+    checkArgument('the argument of setAuthentication', 'boolean', on)
+    checkLimits('setAuthentication', limits)
     const { auth } = this.#calls.core
     await this.#calls.once<unknown>(limits, (options) =>
       on ? auth.authEnable(options) : auth.authDisable(options),
@@ -79,6 +93,8 @@ export class EtcdBase extends Store {
    * @param options `physical`: also wait until the old revisions are removed from the database. Default: false
    */
   async compact(revision: number, options: Limits & { readonly physical?: boolean } = {}): Promise<void> {
+    checkArgument('the revision', 'number', revision)
+    COMPACT.check(options)
     const request = { revision: BigInt(revision), physical: options.physical }
     await this.#calls.once(options, (limits) => this.#calls.core.kv.compact(request, limits))
   }
@@ -95,4 +111,9 @@ export class EtcdBase extends Store {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+}
+
+function idOf(lease: { readonly id: bigint } | bigint): bigint {
+  checkArgument('the lease', 'lease', lease)
+  return typeof lease === 'object' ? lease.id : lease
 }

@@ -174,20 +174,25 @@ export async function count<Read, Written>(
 }
 
 /** The options of `deleteAll`. */
-export interface DeleteAllOptions extends Limits {
+export interface DeleteAllOptions extends Pick<Guards, 'holding'>, Limits {
   /** Includes the deleted entries in the result. Default: false. */
   readonly previous?: boolean | undefined
 }
 
 export async function deleteAll<Read, Written>(
-  { calls, space }: Scope<Read, Written>,
+  scope: Scope<Read, Written>,
   keys: Keys,
   options: DeleteAllOptions = {},
 ): Promise<DeleteResult & { readonly previous?: readonly Entry<Read>[] }> {
-  const request = { ...space.rangeOf(keys), prevKv: options.previous }
+  const { calls, space } = scope
+  const { previous, holding } = options
+  const request = { ...space.rangeOf(keys), prevKv: previous }
+  if (holding !== undefined) {
+    const { results } = await txn(scope, { holding, do: [{ delete: keys, previous }] }, options)
+    return results[0]
+  }
   const response = await calls.once(options, (limits) => calls.core.kv.deleteRange(request, limits))
-  const gone =
-    options.previous === true ? response.prevKvs.map((keyValue) => space.entryOf(keyValue)) : undefined
+  const gone = previous === true ? response.prevKvs.map((keyValue) => space.entryOf(keyValue)) : undefined
   return deleteResult(response.header!.revision, response, gone)
 }
 

@@ -1,10 +1,12 @@
 import { EMPTY, type mvccpb, textOf } from '@etcd-ts/api'
+import { checkArgument, dataShape } from '../options/shape.ts'
 import type { Calls } from './calls.ts'
 import type { Codec } from './codecs.ts'
 import type { Entry } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import { InvalidValueError, textOfError } from './invalid-value.ts'
 import { bytesOfKey, endOfPrefix, isKeys, type Key, type Keys } from './keys.ts'
+import { withToJson } from './to-json.ts'
 
 /** A key range as etcd's requests encode it. */
 export interface WireRange {
@@ -14,6 +16,9 @@ export interface WireRange {
 
 /** As `key`, the smallest possible key. As `rangeEnd`, no upper bound. */
 const ZERO = Uint8Array.of(0)
+
+/** A misspelt `to` would silently remove the upper bound. */
+const RANGE = dataShape<Keys>('a range (use prefix() or range())', { from: 'bytes', to: 'bytes' })
 
 /** A key prefix and a codec. Translates between the application's keys and values and those on the wire. */
 export class Keyspace<Read, Written> {
@@ -31,6 +36,7 @@ export class Keyspace<Read, Written> {
    * @param codec default: this keyspace's codec
    */
   below(prefix: Key, codec?: Codec<unknown, never>): Keyspace<unknown, never> {
+    if (codec !== undefined) checkArgument('the second argument of at', 'codec', codec)
     return new Keyspace(this.keyOf(prefix), codec ?? this.#codec)
   }
 
@@ -46,6 +52,7 @@ export class Keyspace<Read, Written> {
   rangeOf(keys: Keys): WireRange {
     if (!isKeys(keys))
       throw new TypeError('expected a range, not a single key: use prefix(), range() or everything')
+    RANGE.check(keys)
     const { from, to } = keys
     const key = this.#prefixed(from)
     const rangeEnd = to === undefined ? endOfPrefix(this.prefix) : this.#prefixed(to)
@@ -119,7 +126,7 @@ export function rootKeyspace<Read, Written>(codec: Codec<Read, Written>): Keyspa
 
 function entry<Value>(keyValue: mvccpb.KeyValue, key: string, value: Value): Entry<Value> {
   const { modRevision: revision, createRevision: created, version, lease } = keyValue
-  return { key, value, revision, created, version, lease }
+  return withToJson({ key, value, revision, created, version, lease })
 }
 
 /** The client and keyspace that an operation runs in. */

@@ -1,6 +1,8 @@
 import { etcdserverpb } from '@etcd-ts/api'
+import { checkArgument, checkLimits, dataShape } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 import { EtcdError } from './errors.ts'
+import { withToJson } from './to-json.ts'
 
 const { AlarmType } = etcdserverpb
 
@@ -42,6 +44,7 @@ export interface Alarm {
 }
 
 const alarmTypes = { noSpace: AlarmType.NOSPACE, corrupt: AlarmType.CORRUPT } as const
+const ALARM = dataShape<Alarm>('an alarm', { memberId: 'id', type: ['noSpace', 'corrupt'] })
 
 /**
  * Maintenance operations. Methods that address a single member take its endpoint, which defaults to the client's
@@ -56,10 +59,12 @@ export class Maintenance {
 
   /** Returns a member's status. Works without a leader. */
   async status(endpoint?: string, limits?: Limits): Promise<Status> {
+    if (endpoint !== undefined) checkArgument('the endpoint', 'string', endpoint)
+    checkLimits('maintenance.status', limits)
     const response = await this.#calls.repeatable({ ...limits, serializable: true }, (options) => {
       return this.#calls.core.maintenance.status(this.#endpointOr(endpoint), options)
     })
-    return {
+    return withToJson({
       version: response.version,
       memberId: response.header!.memberId,
       leaderId: response.leader,
@@ -71,22 +76,31 @@ export class Maintenance {
       raftIndex: response.raftIndex,
       appliedIndex: response.raftAppliedIndex,
       errors: response.errors,
-    }
+    })
   }
 
   /** Lists the active alarms of all members. */
   async alarms(limits?: Limits): Promise<Alarm[]> {
+    checkLimits('maintenance.alarms', limits)
     const { alarms } = await this.#calls.repeatable(limits, (options) =>
       this.#calls.core.maintenance.alarms(options),
     )
-    return alarms.map(({ memberID, alarm }) => ({
-      memberId: memberID,
-      type: alarm === AlarmType.NOSPACE ? 'noSpace' : 'corrupt',
-    }))
+    return alarms.map(({ memberID, alarm }) =>
+      withToJson<Alarm>({
+        memberId: memberID,
+        type: alarm === AlarmType.NOSPACE ? 'noSpace' : 'corrupt',
+      }),
+    )
   }
 
   /** Clears an alarm that `alarms` returned. */
-  async disarm({ memberId, type }: Alarm, limits?: Limits): Promise<void> {
+  async disarm(alarm: Alarm, limits?: Limits): Promise<void> {
+    checkLimits('maintenance.disarm', limits)
+    checkArgument('an alarm', 'object', alarm)
+    ALARM.check(alarm)
+    const { memberId, type } = alarm
+    if (memberId === undefined || type === undefined)
+      throw new TypeError('an alarm needs "memberId" and "type"')
     const request = { memberID: memberId, alarm: alarmTypes[type] }
     await this.#calls.repeatable(limits, (options) => this.#calls.core.maintenance.disarm(request, options))
   }
@@ -98,6 +112,8 @@ export class Maintenance {
    * @param limits there is no default timeout
    */
   async defragment(endpoint?: string, limits: Limits = {}): Promise<void> {
+    if (endpoint !== undefined) checkArgument('the endpoint', 'string', endpoint)
+    checkLimits('maintenance.defragment', limits)
     const unlimited = { timeoutMs: Infinity, ...limits, serializable: true }
     await this.#calls.once(unlimited, (options) => {
       return this.#calls.core.maintenance.defragment(this.#endpointOr(endpoint), options)
@@ -110,6 +126,8 @@ export class Maintenance {
    * @throws EtcdError `notLeader` if the current leader is not among the client's endpoints
    */
   async moveLeader(memberId: bigint, limits?: Limits): Promise<void> {
+    checkArgument('a member ID', 'id', memberId)
+    checkLimits('maintenance.moveLeader', limits)
     const left = this.#calls.sharedLimits(limits)
     const { core } = this.#calls
     for (const endpoint of core.endpoints) {
@@ -134,8 +152,11 @@ export class Maintenance {
    */
   async *snapshot(
     endpoint?: string,
-    { signal }: Pick<Limits, 'signal'> = {},
+    options: Pick<Limits, 'signal'> = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
+    if (endpoint !== undefined) checkArgument('the endpoint', 'string', endpoint)
+    checkLimits('maintenance.snapshot', options)
+    const { signal } = options
     try {
       yield* this.#calls.core.maintenance.snapshot(this.#endpointOr(endpoint), signal && { signal })
     } catch (error) {

@@ -1,5 +1,7 @@
 import type { etcdserverpb } from '@etcd-ts/api'
+import { checkArgument, checkLimits, LIMITS, optionsShape, WRITE_WORDS } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
+import { withToJson } from './to-json.ts'
 
 /** A member of the cluster. */
 export interface Member {
@@ -15,6 +17,12 @@ export interface Member {
   readonly isLearner: boolean
 }
 
+const ADD = optionsShape<Parameters<Members['add']>[1] & {}>(
+  'members.add',
+  { learner: 'boolean', ...LIMITS },
+  WRITE_WORDS,
+)
+
 /** Cluster membership. */
 export class Members {
   readonly #calls: Calls
@@ -27,6 +35,7 @@ export class Members {
    * Lists all members, including those that are down. Before etcd 3.5 the list is not linearizable and may be stale.
    */
   async list(limits?: Limits): Promise<Member[]> {
+    checkLimits('members.list', limits)
     const request = { linearizable: true }
     const { members } = await this.#calls.repeatable(limits, (options) => {
       return this.#calls.core.cluster.memberList(request, options)
@@ -42,8 +51,10 @@ export class Members {
    */
   async add(
     peerUrls: string | readonly string[],
-    { learner = false, ...limits }: Limits & { readonly learner?: boolean } = {},
+    options: Limits & { readonly learner?: boolean } = {},
   ): Promise<Member> {
+    ADD.check(options)
+    const { learner = false, ...limits } = options
     const request = { peerURLs: urls(peerUrls), isLearner: learner }
     const { core } = this.#calls
     const { member } = await this.#calls.once(limits, (options) => core.cluster.memberAdd(request, options))
@@ -52,11 +63,15 @@ export class Members {
 
   /** Removes a member. Its process then exits. */
   async remove(id: bigint, limits?: Limits): Promise<void> {
+    checkArgument('a member ID', 'id', id)
+    checkLimits('members.remove', limits)
     await this.#calls.once(limits, (options) => this.#calls.core.cluster.memberRemove({ ID: id }, options))
   }
 
   /** Replaces a member's peer URLs. */
   async update(id: bigint, peerUrls: string | readonly string[], limits?: Limits): Promise<void> {
+    checkArgument('a member ID', 'id', id)
+    checkLimits('members.update', limits)
     const request = { ID: id, peerURLs: urls(peerUrls) }
     await this.#calls.once(limits, (options) => this.#calls.core.cluster.memberUpdate(request, options))
   }
@@ -67,6 +82,8 @@ export class Members {
    * @throws EtcdError `learnerNotReady` until it has caught up with the leader
    */
   async promote(id: bigint, limits?: Limits): Promise<void> {
+    checkArgument('a member ID', 'id', id)
+    checkLimits('members.promote', limits)
     await this.#calls.once(limits, (options) => this.#calls.core.cluster.memberPromote({ ID: id }, options))
   }
 }
@@ -76,5 +93,5 @@ function urls(given: string | readonly string[]): string[] {
 }
 
 function memberOf({ ID, name, peerURLs, clientURLs, isLearner }: etcdserverpb.Member): Member {
-  return { id: ID, name, peerUrls: peerURLs, clientUrls: clientURLs, isLearner }
+  return withToJson({ id: ID, name, peerUrls: peerURLs, clientUrls: clientURLs, isLearner })
 }

@@ -3,6 +3,7 @@
  * steps.
  */
 import { etcdserverpb, type mvccpb, textOf } from '@etcd-ts/api'
+import type { Fields } from '../options/shape.ts'
 import { type Entry, type Missing, missing } from './entry.ts'
 import type { Key, Keys } from './keys.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -61,6 +62,20 @@ export interface DeleteResult {
 
 /** The result of reading a single key. */
 export type Found<Value> = Entry<Value> | Missing
+
+export const READ_FIELDS: Fields<ReadOptions> = { revision: 'number', serializable: 'boolean' }
+export const LIST_FIELDS: Fields<ListOptions> = {
+  limit: 'number',
+  sort: ['key', 'value', 'created', 'revision', 'version'],
+  reverse: 'boolean',
+  keysOnly: 'boolean',
+  ...READ_FIELDS,
+}
+export const WRITE_FIELDS: Fields<WriteOptions> = {
+  lease: 'lease',
+  keepLease: 'boolean',
+  previous: 'boolean',
+}
 
 // ---- one key
 

@@ -1,8 +1,10 @@
 import { authpb, isOpenEnd, textOf } from '@etcd-ts/api'
+import { checkArgument, checkLimits, dataShape } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 import { bytes } from './codecs.ts'
 import type { Key, Keys } from './keys.ts'
 import { rootKeyspace } from './keyspace.ts'
+import { withToJson } from './to-json.ts'
 
 const { PermissionType } = authpb
 
@@ -20,6 +22,7 @@ const types = {
   readwrite: PermissionType.READWRITE,
 } as const
 const accesses = ['read', 'write', 'readwrite'] as const
+const PERMISSION = dataShape<Permission>('a permission', { keys: 'any', access: accesses })
 const whole = rootKeyspace(bytes)
 
 /** Roles and their permissions. */
@@ -32,6 +35,7 @@ export class Roles {
 
   /** Lists the names of all roles. */
   async list(limits?: Limits): Promise<string[]> {
+    checkLimits('roles.list', limits)
     const { auth } = this.#calls.core
     return (await this.#calls.repeatable(limits, (options) => auth.roleList(options))).roles
   }
@@ -42,6 +46,7 @@ export class Roles {
    * @throws EtcdError `roleAlreadyExist`
    */
   async add(name: string, limits?: Limits): Promise<void> {
+    checkLimits('roles.add', limits)
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleAdd({ name }, options))
   }
 
@@ -51,6 +56,7 @@ export class Roles {
    * @throws EtcdError `roleNotFound`
    */
   async remove(name: string, limits?: Limits): Promise<void> {
+    checkLimits('roles.remove', limits)
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleDelete({ role: name }, options))
   }
 
@@ -60,6 +66,7 @@ export class Roles {
    * @throws EtcdError `roleNotFound`
    */
   async permissions(name: string, limits?: Limits): Promise<Permission[]> {
+    checkLimits('roles.permissions', limits)
     const { auth } = this.#calls.core
     const { perm } = await this.#calls.repeatable(limits, (options) => auth.roleGet({ role: name }, options))
     return perm.map((permission) => ({ keys: keysOf(permission), access: accesses[permission.permType] }))
@@ -72,7 +79,13 @@ export class Roles {
    * await etcd.roles.grant('app', { keys: prefix('/app/'), access: 'readwrite' })
    * ```
    */
-  async grant(name: string, { keys, access }: Permission, limits?: Limits): Promise<void> {
+  async grant(name: string, permission: Permission, limits?: Limits): Promise<void> {
+    checkLimits('roles.grant', limits)
+    checkArgument('a permission', 'object', permission)
+    PERMISSION.check(permission)
+    const { keys, access } = permission
+    if (access === undefined)
+      throw new TypeError(`a permission needs "access": one of ${accesses.join(', ')}`)
     const request = { name, perm: { ...whole.selectionOf(keys), permType: types[access] } }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleGrantPermission(request, options))
   }
@@ -83,6 +96,7 @@ export class Roles {
    * @param keys must be exactly the key or range that was granted
    */
   async revoke(name: string, keys: Key | Keys, limits?: Limits): Promise<void> {
+    checkLimits('roles.revoke', limits)
     const request = { role: name, ...whole.selectionOf(keys) }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleRevokePermission(request, options))
   }
@@ -90,5 +104,5 @@ export class Roles {
 
 function keysOf({ key, rangeEnd }: authpb.Permission): Key | Keys {
   if (rangeEnd.length === 0) return textOf(key)
-  return { from: key, to: isOpenEnd(rangeEnd) ? undefined : rangeEnd }
+  return withToJson({ from: key, to: isOpenEnd(rangeEnd) ? undefined : rangeEnd })
 }

@@ -1,3 +1,4 @@
+import { checkArgument } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 import type { Codec } from './codecs.ts'
 import type { AcquireOptions } from './acquire.ts'
@@ -26,8 +27,11 @@ import {
 } from './key-operations.ts'
 import type { DeleteResult, Found, PutResult, ReadOptions } from './requests.ts'
 import type { Scope, Keyspace } from './keyspace.ts'
+import { OPTIONS, readOptionsOf } from './store-options.ts'
 import { transact, type Transaction } from './transaction.ts'
-import type { Claim, Txn, TxnResult } from './txn-types.ts'
+import type { Claim, Txn, TxnOptions, TxnResult } from './txn-types.ts'
+import { checkTxn } from './txn-check.ts'
+import type { TxnLiteral } from './txn-literal.ts'
 import { txn } from './txn.ts'
 import { Watch, type StoreWatchOptions } from './watch.ts'
 
@@ -35,7 +39,8 @@ import { Watch, type StoreWatchOptions } from './watch.ts'
  * A view of the key-value store: all keys (`Etcd` extends this class), or the keys under a prefix with values of one
  * type (`at`).
  *
- * Every request accepts `signal` and `timeoutMs`, and rejects with an `EtcdError` on failure.
+ * Every request accepts `signal` and `timeoutMs`, and rejects with an `EtcdError` on failure. A mistake in its
+ * arguments, such as an unknown option, is a `TypeError` before anything is sent.
  */
 export class Store<Read = string, Written = string | Uint8Array> {
   readonly #scope: Scope<Read, Written>
@@ -81,12 +86,12 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * The result is always an object, so `if (await etcd.get(key))` is always true. Test `value`, or use `exists`.
    */
   get(key: Key, options?: GetOptions): Promise<Found<Read>> {
-    return get(this.#scope, key, options)
+    return OPTIONS.get.rejection(options) ?? get(this.#scope, key, readOptionsOf(options))
   }
 
   /** Whether the key exists. Does not transfer its value. */
   exists(key: Key, options?: GetOptions): Promise<boolean> {
-    return exists(this.#scope, key, options)
+    return OPTIONS.exists.rejection(options) ?? exists(this.#scope, key, readOptionsOf(options))
   }
 
   /** Sets a key's value and returns its previous state. */
@@ -109,7 +114,9 @@ export class Store<Read = string, Written = string | Uint8Array> {
    */
   put(key: Key, value: Written, options?: PutOptions): Promise<PutResult>
   put(key: Key, value: Written, options?: PutOptions): Promise<PutResult> {
-    return put(this.#scope, key, value, options)
+    // Its `ttl` would be taken for the option, and the key would expire although the lease is renewed.
+    if (options instanceof Lease) return Promise.reject(new TypeError('to attach a lease, pass { lease }'))
+    return OPTIONS.put.rejection(options) ?? put(this.#scope, key, value, options)
   }
 
   /**
@@ -128,7 +135,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    */
   delete(key: Key, options?: DeleteOptions): Promise<DeleteResult>
   delete(key: Key, options?: DeleteOptions): Promise<DeleteResult> {
-    return remove(this.#scope, key, options)
+    return OPTIONS.delete.rejection(options) ?? remove(this.#scope, key, options)
   }
 
   /**
@@ -142,7 +149,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @returns the key's resulting state
    */
   update(key: Key, change: Updater<Read, Written>, options?: UpdateOptions): Promise<Found<Read>> {
-    return update(this.#scope, key, change, options)
+    return OPTIONS.update.rejection(options) ?? update(this.#scope, key, change, options)
   }
 
   // ---- ranges
@@ -159,12 +166,13 @@ export class Store<Read = string, Written = string | Uint8Array> {
    */
   list(keys?: Keys, options?: ListingOptions): Listing<Read>
   list(keys: Keys = everything, options: ListingOptions = {}): Listing<Read | undefined> {
-    return new Listing(this.#scope, keys, options)
+    OPTIONS.list.check(options)
+    return new Listing(this.#scope, keys, readOptionsOf(options))
   }
 
   /** Counts the keys in a range, by default the whole store. */
   count(keys: Keys = everything, options?: ReadOptions & Limits): Promise<number> {
-    return count(this.#scope, keys, options)
+    return OPTIONS.count.rejection(options) ?? count(this.#scope, keys, readOptionsOf(options))
   }
 
   /** Deletes a range atomically and returns the deleted entries. */
@@ -175,7 +183,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
   /** Deletes a range atomically: `await etcd.deleteAll(prefix('/config/'))`. */
   deleteAll(keys: Keys, options?: DeleteAllOptions): Promise<DeleteResult>
   deleteAll(keys: Keys, options?: DeleteAllOptions): Promise<DeleteResult> {
-    return deleteAll(this.#scope, keys, options)
+    return OPTIONS.deleteAll.rejection(options) ?? deleteAll(this.#scope, keys, options)
   }
 
   // ---- watches
@@ -192,6 +200,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * listing.revision + 1`.
    */
   watch(keys: Key | Keys = everything, options: StoreWatchOptions = {}): Watch<Read> {
+    OPTIONS.watch.check(options)
     return new Watch(this.#scope, keys, options)
   }
 
@@ -204,7 +213,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * ```
    */
   live(keys: Keys = everything, options: LiveOptions = {}): Promise<LiveMap<Read>> {
-    return LiveMap.open(this.#scope, keys, options)
+    return OPTIONS.live.rejection(options) ?? LiveMap.open(this.#scope, keys, options)
   }
 
   // ---- transactions
@@ -220,9 +229,16 @@ export class Store<Read = string, Written = string | Uint8Array> {
    *   else: [{ get: '/owner' }],
    * })
    * ```
+   *
+   * @throws EtcdError `lost` if `holding` is no longer held; no step has run then
    */
-  txn<const Request extends Txn<Written>>(txn_: Request, limits?: Limits): Promise<TxnResult<Read, Request>> {
-    return txn(this.#scope, txn_, limits)
+  async txn<const Request extends Txn<Written>>(
+    request: TxnLiteral<Written, Request>,
+    options?: TxnOptions,
+  ): Promise<TxnResult<Read, Request>> {
+    checkTxn(request)
+    OPTIONS.txn.check(options)
+    return txn(this.#scope, request as Request, options, options?.holding)
   }
 
   /**
@@ -246,7 +262,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
     work: (tx: Transaction<Read, Written>) => Promise<Result>,
     limits?: Limits,
   ): Promise<Result> {
-    return transact(this.#scope, work, limits)
+    return OPTIONS.transact.rejection(limits) ?? transact(this.#scope, work, limits)
   }
 
   // ---- deadlines
@@ -265,7 +281,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @throws EtcdError `contextDeadlineExceeded` on timeout; otherwise whatever `work` throws
    */
   within<Result>(limits: Limits, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    return this.#scope.calls.waiting(limits, work)
+    return OPTIONS.within.rejection(limits) ?? this.#scope.calls.waiting(limits, work)
   }
 
   // ---- leases
@@ -275,7 +291,9 @@ export class Store<Read = string, Written = string | Uint8Array> {
    *
    * @param ttl in seconds, rounded up. The cluster raises it to its minimum, which is 2 by default
    */
-  lease(ttl: number, limits?: Limits): Promise<Lease> {
+  async lease(ttl: number, limits?: Limits): Promise<Lease> {
+    checkArgument('the TTL of a lease', 'number', ttl)
+    OPTIONS.lease.check(limits)
     return Lease.grant(this.#scope.calls, ttl, limits)
   }
 
@@ -316,12 +334,12 @@ export class Store<Read = string, Written = string | Uint8Array> {
    *   to wait, default indefinitely
    */
   lock(name: Key, options?: AcquireOptions): Promise<Lock> {
-    return lock(this.#scope, name, options)
+    return OPTIONS.lock.rejection(options) ?? lock(this.#scope, name, options)
   }
 
   /** Acquires a lock if it is free. Otherwise returns undefined without waiting. */
   tryLock(name: Key, options?: AcquireOptions): Promise<Lock | undefined> {
-    return tryLock(this.#scope, name, options)
+    return OPTIONS.tryLock.rejection(options) ?? tryLock(this.#scope, name, options)
   }
 
   /**
@@ -331,12 +349,12 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @param options as for `lock`
    */
   campaign(name: Key, value: Written, options?: AcquireOptions): Promise<Leadership<Written>> {
-    return campaign(this.#scope, name, value, options)
+    return OPTIONS.campaign.rejection(options) ?? campaign(this.#scope, name, value, options)
   }
 
   /** Returns the current leader of an election. `value` is undefined if there is none. */
   leader(name: Key, limits?: Limits): Promise<Found<Read>> {
-    return leader(this.#scope, name, limits)
+    return OPTIONS.leader.rejection(limits) ?? leader(this.#scope, name, limits)
   }
 
   /**
@@ -344,6 +362,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * codec rejects goes to `onInvalid` instead, and means that the one yielded before it is out of date.
    */
   leaders(name: Key, options?: Pick<Limits, 'signal'> & InvalidValueOptions): AsyncIterable<Entry<Read>> {
+    OPTIONS.leaders.check(options)
     return leaders(this.#scope, name, options)
   }
 }

@@ -1,4 +1,5 @@
 /** The types of declarative transactions, and of the results inferred from them. */
+import type { Limits } from './calls.ts'
 import type { Entry } from './entry.ts'
 import type { Key, Keys } from './keys.ts'
 import type { DeleteResult, Found, ListOptions, PutResult, ReadOptions, WriteOptions } from './requests.ts'
@@ -54,7 +55,7 @@ export interface Claim {
 export type Step<Written> =
   | ({ readonly get: Key } & ReadOptions)
   | ({ readonly list: Keys } & ListOptions)
-  | { readonly count: Keys }
+  | ({ readonly count: Keys } & ReadOptions)
   | ({ readonly put: Key; readonly value: Written } & WriteOptions)
   | { readonly delete: Key | Keys; readonly previous?: boolean | undefined }
   | { readonly txn: Txn<Written> }
@@ -67,6 +68,17 @@ export interface Txn<Written> {
   readonly do?: readonly Step<Written>[] | undefined
   /** The steps to execute otherwise. Default: none. */
   readonly else?: readonly Step<Written>[] | undefined
+  /**
+   * Fencing: unless this is still held, neither `do` nor `else` runs, and the call rejects with the reason `lost`. In
+   * a nested transaction, it guards the outermost one.
+   */
+  readonly holding?: Claim | undefined
+}
+
+/** The options of `txn`. */
+export interface TxnOptions extends Limits {
+  /** Fencing, like `holding` in the transaction itself. */
+  readonly holding?: Claim | undefined
 }
 
 /**

@@ -3,6 +3,7 @@ import type { etcdserverpb } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
 import type { Limits } from './calls.ts'
 import type { Entry } from './entry.ts'
+import { EtcdError } from './errors.ts'
 import { isKeys, type Key, type Keys } from './keys.ts'
 import {
   deleteResult,
@@ -16,35 +17,63 @@ import {
 } from './requests.ts'
 import type { Scope, Keyspace } from './keyspace.ts'
 import { comparesOf } from './txn-conditions.ts'
-import type { Step, Txn, TxnResult } from './txn-types.ts'
+import type { Claim, Condition, Step, Txn, TxnResult } from './txn-types.ts'
 
 type WireStep = etcdserverpb.RequestOpInit
 
+/**
+ * @param holding a claim in addition to those in `spec`
+ * @throws EtcdError `lost` if one of them is no longer held
+ */
 export async function txn<Read, Written, const Request extends Txn<Written>>(
   { calls, space }: Scope<Read, Written>,
   spec: Request,
   limits?: Limits,
+  holding?: Claim,
 ): Promise<TxnResult<Read, Request>> {
-  const request = txnRequest(space, spec)
+  const fence = fenceOf(spec, holding === undefined ? [] : [{ holding }])
+  const isFenced = fence.length > 0
+  // Nested, because `else` must not run either once a claim is lost.
+  const request = txnRequest(space, isFenced ? { if: fence, do: [{ txn: spec }] } : spec)
   const attempt = (options: CallOptions) => calls.core.kv.txn(request, options)
-  const response = onlyReads(spec)
+  const responseToSpec = (response: etcdserverpb.TxnResponse) => (isFenced ? nestedIn(response) : response)
+  const response = onlyReads(stepsOf(spec))
     ? await calls.repeatable(limits, attempt)
-    : invalidatesItsCondition(spec)
-      ? await calls.conditional(limits, attempt, ({ succeeded }) => succeeded)
+    : invalidatesItsCondition(spec) && onlyReads(spec.else ?? [])
+      ? await calls.conditional(limits, attempt, (response) => responseToSpec(response)?.succeeded === true)
       : await calls.once(limits, attempt)
+  const own = responseToSpec(response)
+  if (own === undefined) throw new EtcdError('lost', 'the claim in `holding` was lost')
   // The result types depend on the step types in a way that the compiler cannot verify here.
-  return txnResult(space, spec, response, response.header!.revision) as TxnResult<Read, Request>
+  return txnResult(space, spec, own, response.header!.revision) as TxnResult<Read, Request>
 }
 
-function onlyReads(spec: Txn<unknown>): boolean {
-  return [...(spec.do ?? []), ...(spec.else ?? [])].every((step) => {
-    return 'txn' in step ? onlyReads(step.txn) : !('put' in step || 'delete' in step)
-  })
+function stepsOf(spec: Txn<unknown>): readonly Step<unknown>[] {
+  return [...(spec.do ?? []), ...(spec.else ?? [])]
+}
+
+/** Appends a condition to `fence` for each `holding` of a transaction, at any depth. */
+function fenceOf(spec: Txn<unknown>, fence: Condition<never>[]): readonly Condition<never>[] {
+  if (spec.holding !== undefined) fence.push({ holding: spec.holding })
+  for (const step of stepsOf(spec)) if ('txn' in step) fenceOf(step.txn, fence)
+  return fence
+}
+
+/** The response to the transaction inside a fence; undefined if the fence did not hold. */
+function nestedIn({ responses }: etcdserverpb.TxnResponse): etcdserverpb.TxnResponse | undefined {
+  const response = responses[0]?.response
+  return response?.case === 'responseTxn' ? response.value : undefined
+}
+
+function onlyReads(steps: readonly Step<unknown>[]): boolean {
+  return steps.every((step) =>
+    'txn' in step ? onlyReads(stepsOf(step.txn)) : !('put' in step || 'delete' in step),
+  )
 }
 
 /**
  * Whether `do` modifies a key that `if` requires to be unchanged. Such a transaction can succeed only once, so it is
- * safe to retry.
+ * safe to retry, unless `else` writes too.
  */
 function invalidatesItsCondition(spec: Txn<unknown>): boolean {
   return (spec.if ?? []).some((condition) => {
@@ -73,7 +102,8 @@ function wireStep<Written>(space: Keyspace<unknown, Written>, step: Step<Written
   if ('get' in step) return { request: { case: 'requestRange', value: getRequest(space, step.get, step) } }
   if ('list' in step) return { request: { case: 'requestRange', value: listRequest(space, step.list, step) } }
   if ('count' in step) {
-    return { request: { case: 'requestRange', value: { ...space.rangeOf(step.count), countOnly: true } } }
+    const value = { ...listRequest(space, step.count, step), countOnly: true }
+    return { request: { case: 'requestRange', value } }
   }
   if ('put' in step) {
     return { request: { case: 'requestPut', value: putRequest(space, step.put, step.value, step) } }
@@ -82,8 +112,7 @@ function wireStep<Written>(space: Keyspace<unknown, Written>, step: Step<Written
     const value = { ...space.selectionOf(step.delete), prevKv: step.previous }
     return { request: { case: 'requestDeleteRange', value } }
   }
-  if ('txn' in step) return { request: { case: 'requestTxn', value: txnRequest(space, step.txn) } }
-  throw new TypeError('a step must have one of get, list, count, put, delete or txn')
+  return { request: { case: 'requestTxn', value: txnRequest(space, step.txn) } }
 }
 
 function txnResult<Read>(

@@ -3,6 +3,9 @@ import { type Codec, json, type StandardSchema, text } from './codecs.ts'
 import type { Entry, Missing } from './entry.ts'
 import type { Etcd } from './etcd.ts'
 import { everything, prefix } from './keys.ts'
+import type { Lock } from './lock.ts'
+import type { Store } from './store.ts'
+import type { Step, Txn, TxnResult } from './txn-types.ts'
 
 // Compile-time checks of the public types. Nothing here runs.
 
@@ -87,6 +90,57 @@ async function transactions(etcd: Etcd): Promise<void> {
   void etcd.txn({ do: [{ fetch: 'a' }] })
 }
 
+async function mistakes(etcd: Etcd, lock: Lock): Promise<void> {
+  const put = { put: 'a', value: 'b' }
+  // @ts-expect-error: do
+  void etcd.txn({ if: [{ key: 'a', exists: true }], then: [put] }) // oxlint-disable-line unicorn/no-thenable
+  // @ts-expect-error: if
+  void etcd.txn({ compare: [{ key: 'a', exists: true }], do: [put] })
+  // @ts-expect-error: any other word
+  void etcd.txn({ do: [put], otherwise: [put] })
+  // @ts-expect-error: revision
+  void etcd.txn({ if: [{ key: 'a', exists: true, modRevision: 1 }] })
+  // @ts-expect-error: below a condition
+  void etcd.txn({ if: [{ key: 'a', not: { value: 'b', rev: 1 } }] })
+  // @ts-expect-error: two conditions in one
+  void etcd.txn({ if: [{ holding: lock, key: 'a', exists: true }] })
+  // @ts-expect-error: lease
+  void etcd.txn({ do: [{ put: 'a', value: 'b', ttl: 5 }] })
+  // @ts-expect-error: the option of another step
+  void etcd.txn({ do: [{ put: 'a', value: 'b', revision: 5 }] })
+  // @ts-expect-error: two verbs
+  void etcd.txn({ do: [{ get: 'a', delete: 'a' }] })
+  // @ts-expect-error: in a nested transaction
+  void etcd.txn({ else: [{ txn: { do: [{ get: 'a', prefix: true }] } }] })
+  // @ts-expect-error: not an array
+  void etcd.txn({ do: put })
+  const prepared = { do: [put], failure: [put] }
+  // @ts-expect-error: the common foreign words are found in a variable too
+  void etcd.txn(prepared)
+  // @ts-expect-error: in the options
+  void etcd.txn({ do: [put] }, { timeout: 5 })
+}
+
+async function preparedTransactions<Value, Request extends Txn<Value>>(
+  store: Store<Value, Value>,
+  lock: Lock,
+  request: Request,
+  steps: Step<Value>[],
+  entry: Entry<Value>,
+): Promise<void> {
+  is<TxnResult<Value, Request>>()(await store.txn(request))
+  await store.txn<Txn<Value>>({ do: steps })
+  await store.txn({ if: [entry, { ...entry }, { key: 'a', not: entry }], do: [...steps, { txn: request }] })
+  const mixed = [{ get: 'a' }, { put: 'b', value: entry.value }]
+  await store.txn({ do: mixed, else: ['a'].map((key) => ({ delete: key })) })
+  const fenced = await store.txn(
+    { holding: lock, do: [{ txn: { do: [{ count: everything }] } }] },
+    { holding: lock },
+  )
+  is<true>()(fenced.succeeded)
+  is<number>()(fenced.results[0].results[0])
+}
+
 void test('the types of the public client are precise', () => {
-  void [entries, manyKeys, codecs, watches, transactions]
+  void [entries, manyKeys, codecs, watches, transactions, mistakes, preparedTransactions]
 })

@@ -1,3 +1,4 @@
+import { checkArgument, checkLimits } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 
 /** User management. Users get their permissions from roles, which are enforced while authentication is enabled. */
@@ -10,6 +11,7 @@ export class Users {
 
   /** Lists the names of all users. */
   async list(limits?: Limits): Promise<string[]> {
+    checkLimits('users.list', limits)
     const { auth } = this.#calls.core
     return (await this.#calls.repeatable(limits, (options) => auth.userList(options))).users
   }
@@ -21,6 +23,8 @@ export class Users {
    * @throws EtcdError `userAlreadyExist`
    */
   async add(name: string, password?: string, limits?: Limits): Promise<void> {
+    if (password !== undefined) checkArgument('the password', 'string', password)
+    checkLimits('users.add', limits)
     const request = { name, password, options: { noPassword: password === undefined } }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userAdd(request, options))
   }
@@ -31,6 +35,7 @@ export class Users {
    * @throws EtcdError `userNotFound`
    */
   async remove(name: string, limits?: Limits): Promise<void> {
+    checkLimits('users.remove', limits)
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userDelete({ name }, options))
   }
 
@@ -40,6 +45,8 @@ export class Users {
    * @throws EtcdError `userNotFound`
    */
   async setPassword(name: string, password: string, limits?: Limits): Promise<void> {
+    checkArgument('the password', 'string', password)
+    checkLimits('users.setPassword', limits)
     const request = { name, password }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userChangePassword(request, options))
   }
@@ -50,6 +57,7 @@ export class Users {
    * @throws EtcdError `userNotFound`
    */
   async roles(name: string, limits?: Limits): Promise<string[]> {
+    checkLimits('users.roles', limits)
     const { auth } = this.#calls.core
     return (await this.#calls.repeatable(limits, (options) => auth.userGet({ name }, options))).roles
   }
@@ -60,6 +68,7 @@ export class Users {
    * @throws EtcdError `userNotFound` or `roleNotFound`
    */
   async grant(name: string, role: string, limits?: Limits): Promise<void> {
+    checkLimits('users.grant', limits)
     const request = { user: name, role }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userGrantRole(request, options))
   }
@@ -70,6 +79,7 @@ export class Users {
    * @throws EtcdError `userNotFound` or `roleNotGranted`
    */
   async revoke(name: string, role: string, limits?: Limits): Promise<void> {
+    checkLimits('users.revoke', limits)
     const request = { name, role }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userRevokeRole(request, options))
   }

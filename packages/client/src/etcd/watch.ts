@@ -5,6 +5,7 @@ import { EtcdError } from './errors.ts'
 import { type InvalidValueError, type InvalidValueOptions, reportInvalid } from './invalid-value.ts'
 import type { Key, Keys } from './keys.ts'
 import type { Scope, Keyspace } from './keyspace.ts'
+import { withToJson } from './to-json.ts'
 
 const { FilterType } = etcdserverpb
 const { EventType } = mvccpb
@@ -196,7 +197,8 @@ function changeOf<Value>(
 ): Change<Value> | undefined {
   const before = prevKv && space.validEntryOf(prevKv, skip)
   const previous = before && { previous: before }
-  if (type === EventType.DELETE) return { type: 'delete', ...missing(space.nameOf(kv!.key)), ...previous }
+  if (type === EventType.DELETE)
+    return withToJson({ type: 'delete', ...missing(space.nameOf(kv!.key)), ...previous })
   const entry = space.validEntryOf(kv!, skip)
-  return entry && { type: 'put', ...entry, ...previous }
+  return entry && withToJson({ type: 'put', ...entry, ...previous })
 }

@@ -3,7 +3,7 @@ import { editDistance } from '@etcd-ts/api'
 
 /**
  * Our words, each with those that etcd's API, etcdctl, the Go client and the npm package etcd3 have for it. Case,
- * dashes and underscores do not matter.
+ * dashes, underscores and the `With` of Go's options do not matter.
  */
 const SYNONYMS: Readonly<Record<string, string>> = {
   // Transactions
@@ -17,13 +17,14 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   not: 'notEqual',
   above: 'greater',
   below: 'less',
+  to: 'end rangeEnd',
   created: 'createRevision createRev create',
-  revision: 'modRevision modRev mod rev ifRevision',
+  revision: 'modRevision modRev mod rev',
   version: 'ver',
   // Calls
   timeoutMs: 'timeout deadline commandTimeout requestTimeout defaultCallOptions',
   signal: 'ctx context abortSignal',
-  previous: 'prevKv prev getPrevious withPreviousKV',
+  previous: 'prevKv prev getPrevious previousKv',
   ifRevision: 'revision modRevision modRev rev prevIndex',
   holding: 'lock',
   lease: 'leaseId',
@@ -32,7 +33,7 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   serializable: 'consistency linearizable',
   sort: 'sortBy sortTarget',
   reverse: 'order sortOrder descend descending',
-  from: 'startRevision revision rev',
+  from: 'startRevision revision rev start',
   only: 'filter filters filterPut filterDelete noPut noDelete',
   progress: 'progressNotify',
   learner: 'isLearner',
@@ -59,6 +60,9 @@ const SYNONYMS: Readonly<Record<string, string>> = {
 const ADVICE: readonly (readonly [words: string, advice: string])[] = [
   ['prefix isPrefix recursive', 'pass prefix(key) in place of the key, to list, count, deleteAll or watch'],
   ['rangeEnd end fromKey', 'pass range(from, to) in place of the key, to list, count, deleteAll or watch'],
+  ['signal timeoutMs timeout', 'pass signal and timeoutMs in the last argument of the call'],
+  ['ifRevision', 'it is an option of put and delete; in a transaction, add { key, revision } to "if"'],
+  ['ignoreValue', 'use update, which passes the current value'],
   ['countOnly', 'use count'],
   ['ttl', 'grant a lease with etcd.lease(ttl), and pass it as "lease" of a put'],
   ['target result', 'write a condition as { key, revision: 7 } or { key, above: { version: 3 } }'],
@@ -90,5 +94,5 @@ function isAmong(word: string, words: string): boolean {
 }
 
 function normal(word: string): string {
-  return word.toLowerCase().replaceAll(/[-_]/g, '')
+  return word.toLowerCase().replaceAll(/[-_]|\bwith/g, '')
 }

@@ -11,9 +11,16 @@ export const KINDS = {
   boolean: { text: 'true or false', has: (value) => typeof value === 'boolean' || value === null },
   string: { text: 'a string', has: (value) => typeof value === 'string' },
   function: { text: 'a function', has: (value) => typeof value === 'function' || value === null },
+  object: { text: 'an object', has: isRecord },
+  bytes: { text: 'a Uint8Array', has: (value) => ArrayBuffer.isView(value) },
+  id: { text: 'a bigint', has: isId },
+  codec: {
+    text: 'a codec such as text, bytes or json()',
+    has: (value) => hasField(value, 'decode') || hasField(value, 'encode'),
+  },
   array: { text: 'an array', has: Array.isArray },
   signal: { text: 'an AbortSignal', has: (value) => value === null || hasField(value, 'aborted') },
-  lease: { text: 'a lease or its ID as a bigint', has: isLease },
+  lease: { text: 'a lease or its ID as a bigint', has: (value) => isId(value) || hasField(value, 'id') },
   claim: { text: 'a lock, leadership, task or permit', has: (value) => hasField(value, 'claim') },
   /** Checked where it is used, as a codec checks a value. */
   any: { text: 'anything', has: () => true },
@@ -25,8 +32,15 @@ function isNumeric(value: unknown): boolean {
   return typeof value === 'number' ? !Number.isNaN(value) : typeof value === 'bigint'
 }
 
-function isLease(value: unknown): boolean {
-  return typeof value === 'bigint' || Number.isSafeInteger(value) || hasField(value, 'id')
+/** JSON has an ID as a decimal string. */
+function isId(value: unknown): boolean {
+  return typeof value === 'bigint' || (typeof value === 'string' && /^-?\d+$/.test(value))
+}
+
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  if (typeof value !== 'object' || value === null) return false
+  if (Object.getPrototypeOf(value) === Object.prototype) return true
+  return !(Symbol.iterator in value || value instanceof Promise || value instanceof AbortSignal)
 }
 
 function hasField(value: unknown, name: string): boolean {

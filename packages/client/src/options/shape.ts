@@ -3,7 +3,7 @@
  * mistake into a wrong result. Public methods check once; internal calls do not.
  */
 import { hintFor, nameMeantBy } from './foreign-words.ts'
-import { describe, KINDS } from './kinds.ts'
+import { describe, isRecord, KINDS } from './kinds.ts'
 
 /** A kind of value, a list of the allowed values, or the shape of a nested object. */
 type Kind<Value> = keyof typeof KINDS | readonly Value[] | Shape
@@ -66,6 +66,17 @@ export class Shape {
   }
 }
 
+/**
+ * Checks a required argument.
+ *
+ * @param name its name in the error message
+ * @throws TypeError
+ */
+export function checkArgument(name: string, kind: keyof typeof KINDS, value: unknown): void {
+  const { has, text } = KINDS[kind]
+  if (value === null || !has(value)) throw new TypeError(`${name} must be ${text}, not ${describe(value)}`)
+}
+
 /** The fields of `Limits`. */
 export const LIMITS = { signal: 'signal', timeoutMs: 'number' } as const
 
@@ -89,6 +100,11 @@ export function optionsShape<Options>(
   return new Shape(`the options of ${call}`, fields, (word, given) => words.has(word) || isInstance(given))
 }
 
+/** Checks the options of a call that has no others than `Limits` and stores no key. @throws TypeError */
+export function checkLimits(call: string, limits: unknown): void {
+  if (limits !== undefined) optionsShape(call, LIMITS, WRITE_WORDS).check(limits)
+}
+
 /**
  * An object in which every word counts, such as a step of a transaction.
  *
@@ -108,12 +124,6 @@ export function settingsShape<Settings>(fields: Fields<Settings>): Shape {
     const meant = nameMeantBy(word, names)
     return meant === undefined || Reflect.get(given, meant) !== undefined
   })
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null) return false
-  if (Object.getPrototypeOf(value) === Object.prototype) return true
-  return !(Symbol.iterator in value || value instanceof Promise || value instanceof AbortSignal)
 }
 
 /** Does not compare with `Object.prototype`, which is another object in a `vm` context such as Jest's. */
