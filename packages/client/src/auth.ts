@@ -20,7 +20,7 @@ export class AuthClient {
     request: etcdserverpb.AuthenticateRequestInit,
     options?: CallOptions,
   ): Promise<etcdserverpb.AuthenticateResponse> {
-    return this.#caller.call(AuthService.Authenticate, request, 'once', options)
+    return this.#caller.call(AuthService.Authenticate, request, 'movable', options)
   }
 
   /** Enables authentication. Requires a user `root` with the role `root`. */

@@ -37,6 +37,8 @@ export interface CallOptions {
 
 /** Lets `Etcd` retry failures that `Client` reports to its caller. */
 export interface ExtraRetries {
+  /** Whether the request is idempotent although its method is not, such as a transaction that only reads. */
+  readonly isRepeatable: boolean
   /** Backs off and resolves if the request should be sent again. Otherwise rejects, which ends the call. */
   backOff(error: unknown): Promise<void>
 }
@@ -55,9 +57,10 @@ export interface UnaryMethod<Init, Response> {
 
 /**
  * Whether a request that failed with Unavailable may be retried. `repeatable`: always, because it is idempotent.
- * `once`: only if the transport guarantees that no member has processed it.
+ * `once`: only if the transport guarantees that no member has processed it. `movable`: as `once`, but like a
+ * `repeatable` request it also moves on from a silent member.
  */
-export type RetryPolicy = 'repeatable' | 'once'
+export type RetryPolicy = 'repeatable' | 'movable' | 'once'
 
 /** A failed attempt of a call. It is reported whether or not a retry follows. */
 export interface FailedAttempt {
@@ -132,12 +135,13 @@ export class Caller {
     const { clock } = this
     const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : clock.monotonicMs() + timeoutMs
     const call: Call = { policy, signal, requireLeader, deadlineAtMs, failures: 0, authRetry: undefined }
+    const movable = policy !== 'once' || extraRetries?.isRepeatable === true
     for (;;) {
       let token: string | undefined
       try {
         if (this.#tokens.isFirstMissing) await this.#tokens.renew(this.#remaining(call))
         token = this.#tokens.token
-        const options = this.#transportOptions(call, deadlineAtMs - clock.monotonicMs())
+        const options = this.#transportOptions(call, movable, deadlineAtMs - clock.monotonicMs())
         return method.response.decode(await this.#transport.unary(method.path, bytes, options))
       } catch (error) {
         await this.#prepareRetry(call, error, token).catch((failure: unknown) => {
@@ -180,17 +184,18 @@ export class Caller {
    * where to resume, and whether to renew the token (`authRetry`).
    *
    * @param handlers may be called before this resolves, if the connection closes immediately
+   * @param options `movable`: the owner resumes a broken stream, so it may be ended when its member falls silent
    * @throws ApiError or RpcError if `signal` aborts or the client is closed before the stream is open
    */
   async stream<Init, Response>(
     method: StreamMethod<Init, Response>,
     handlers: StreamHandlers<Response>,
-    { signal, requireLeader = false }: StreamOptions = {},
+    { signal, requireLeader = false, movable = false }: StreamOptions & { readonly movable?: boolean } = {},
   ): Promise<CallStream<Init, Response>> {
     const stream = new CallStream(method, handlers)
     try {
       if (this.#tokens.isFirstMissing) await this.#tokens.renew({ signal })
-      const options = this.#transportOptions({ signal, requireLeader })
+      const options = this.#transportOptions({ signal, requireLeader }, movable)
       stream.onOpen(await this.#transport.stream(method.path, stream, options))
     } catch (error) {
       throw clientError(error)
@@ -218,9 +223,11 @@ export class Caller {
   /** Hot path: assigns properties one by one, which is cheaper than conditional spreads. */
   #transportOptions(
     { signal, requireLeader }: Pick<Call, 'signal' | 'requireLeader'>,
+    movable: boolean,
     deadlineMs = Infinity,
   ): TransportOptions {
     const options: { -readonly [Name in keyof TransportOptions]: TransportOptions[Name] } = {}
+    options.movable = movable && this.retries
     const metadata = this.#metadataFor(requireLeader)
     if (metadata !== undefined) options.metadata = metadata
     if (signal !== undefined) options.signal = signal

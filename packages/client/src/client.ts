@@ -29,6 +29,12 @@ export interface ClientOptions {
    * for `Etcd`.
    */
   readonly keepalive?: { readonly intervalMs: number; readonly timeoutMs: number } | undefined
+  /**
+   * Sends gRPC health checks on a connection that has open calls but receives nothing. Reads, watches and lease
+   * renewals then leave a silent member after about a second, and errors tell why an endpoint is unavailable. Default:
+   * false for `Client`; true for `Etcd`.
+   */
+  readonly healthChecks?: boolean | undefined
   /** The largest request in bytes. Default: 2 MiB. */
   readonly maxSendBytes?: number | undefined
   /** The largest response in bytes. Default: 2 GiB - 1. */
@@ -60,6 +66,7 @@ export const CLIENT_SETTINGS: Fields<ClientOptions> = {
     intervalMs: 'number',
     timeoutMs: 'number',
   }),
+  healthChecks: 'boolean',
   maxSendBytes: 'number',
   maxReceiveBytes: 'number',
   onLog: 'function',
@@ -117,6 +124,10 @@ export class Client extends TransportClient {
       clock,
       transport: transportTo(endpoints),
       transportAt: (endpoint) => transportTo([endpoint]),
+      unavailableEndpoints: () => {
+        const all = transports.flatMap((transport) => transport.unavailableEndpoints())
+        return all.filter((one, at) => all.findIndex(({ endpoint }) => endpoint === one.endpoint) === at)
+      },
       onClose: () => {
         for (const transport of transports) transport.close()
       },
@@ -136,9 +147,10 @@ function clientName(): string {
 }
 
 function socketOptions(options: ClientOptions, clock: Clock, dialTimeoutMs: number): BalancerOptions {
-  const { keepalive, tls, onLog, onConnection } = options
+  const { keepalive, tls, onLog, onConnection, healthChecks = false } = options
   return {
     clock,
+    healthChecks,
     timeoutMs: Math.min(dialTimeoutMs, TIMER_MS_MAX),
     ...(tls && { tls }),
     ...(onLog && { onLog }),

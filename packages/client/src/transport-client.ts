@@ -8,6 +8,7 @@ import { KvClient } from './kv.ts'
 import { LeaseClient } from './lease/lease-client.ts'
 import { DiagnosticsClient } from './diagnostics.ts'
 import { MaintenanceClient } from './maintenance.ts'
+import type { UnavailableEndpoint } from './sockets/endpoint-problem.ts'
 import { Tokens, type Credentials } from './tokens.ts'
 import { WatchClient } from './watch/watch-client.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch/watch-types.ts'
@@ -29,6 +30,8 @@ export interface TransportClientOptions extends Omit<CallerOptions, 'tokens'> {
   readonly watchBufferBytes?: number
   /** Alias of `random`. */
   readonly chance?: Random
+  /** Implements `TransportClient.unavailableEndpoints`. Default: none is known. */
+  readonly unavailableEndpoints?: () => readonly UnavailableEndpoint[]
   /** Called by `close` to close the transports. */
   readonly onClose?: () => void
 }
@@ -67,6 +70,8 @@ export class TransportClient {
   readonly chance: Random
   /** The configured endpoints; empty if the transport has none. */
   readonly endpoints: readonly string[]
+  /** Returns the endpoints that were unable to serve requests when they were last tried. Sends nothing. */
+  readonly unavailableEndpoints: () => readonly UnavailableEndpoint[]
   protected readonly tokens: Tokens
   readonly #watches: WatchClient
   readonly #onClose: (() => void) | undefined
@@ -75,6 +80,7 @@ export class TransportClient {
     const options = { ...given, random: given.chance ?? given.random ?? defaultRandom }
     this.endpoints = endpoints
     this.#onClose = onClose
+    this.unavailableEndpoints = options.unavailableEndpoints ?? (() => [])
     const { clock = defaultClock, authTimeoutMs = Infinity } = options
     this.clock = clock
     this.random = this.chance = options.random

@@ -5,6 +5,7 @@ import { type Clock, factorBetween, sleep, TIMER_MS_MAX } from '../clock.ts'
 import { withAnySignal } from '../async.ts'
 import type { TransportClient } from '../transport-client.ts'
 import { errorOf, EtcdError, withUnknownOutcome, type Reason } from './errors.ts'
+import { withUnavailable } from './unavailable.ts'
 
 /** The cancellation and timeout options that every call of `Etcd` accepts. */
 export interface Limits {
@@ -38,6 +39,9 @@ const PAUSE_MAX_MS = 500
 
 /** Errors that are worth retrying although their status is not Unavailable. */
 const TRANSIENT: ReadonlySet<Reason> = new Set(['proposalDropped', 'tooManyRequests'])
+
+/** The statuses that unavailable endpoints may explain. */
+const UNANSWERED: ReadonlySet<number> = new Set([Code.Unavailable, Code.DeadlineExceeded, Code.Cancelled])
 
 /**
  * Runs the requests of `Etcd` on the low-level client (`core`), adding default timeouts, a retry policy and
@@ -105,7 +109,9 @@ export class Calls {
       return await withAnySignal([signal, abort.signal], work)
     } catch (error) {
       if (!isLate) throw error
-      throw new EtcdError('contextDeadlineExceeded', 'deadline exceeded', { code: Code.DeadlineExceeded })
+      throw this.explained(
+        new EtcdError('contextDeadlineExceeded', 'deadline exceeded', { code: Code.DeadlineExceeded }),
+      )
     } finally {
       timer?.cancel()
       this.#waiting.delete(abort)
@@ -184,9 +190,14 @@ export class Calls {
   errorOf(cause: unknown, signal: AbortSignal | undefined, changes = false): EtcdError {
     if (cause instanceof EtcdError) return cause
     const error = errorOf(cause, changes, signal)
-    if (!this.#isClosed) return error
+    if (!this.#isClosed) return UNANSWERED.has(error.code) ? this.explained(error) : error
     const { code, endpoint, outcome } = error
     return new EtcdError('closed', 'the client is closed', { code, endpoint, outcome })
+  }
+
+  /** Adds the endpoints that are unavailable to an error that they may have caused. */
+  explained(error: EtcdError): EtcdError {
+    return withUnavailable(error, this.core)
   }
 }
 
@@ -205,6 +216,10 @@ class Retries implements ExtraRetries {
     this.#effect = effect
     this.#signal = signal
     this.#deadlineAtMs = deadlineAtMs
+  }
+
+  get isRepeatable(): boolean {
+    return this.#effect === 'repeatable'
   }
 
   record(cause: unknown): EtcdError {

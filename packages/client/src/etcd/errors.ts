@@ -1,6 +1,7 @@
 import { ApiError, type ErrorReason } from '@etcd-ts/api'
 import { Code, GrpcError } from '@etcd-ts/grpc/call'
 import { RpcError } from '../errors.ts'
+import type { UnavailableEndpoint } from '../sockets/endpoint-problem.ts'
 import type { Entry, Missing } from './entry.ts'
 
 /**
@@ -8,6 +9,7 @@ import type { Entry, Missing } from './entry.ts'
  *
  * - the name of an etcd error, such as `compacted`, `permissionDenied` or `noSpace`;
  * - the name of the gRPC status, such as `unavailable`, if etcd has no specific error;
+ * - `unavailable` or `noLeader` instead of `contextDeadlineExceeded` if no endpoint could serve the call in time;
  * - `conflict`: the key did not have the revision in `ifRevision`;
  * - `lost`: a lease, lock or leadership is no longer held;
  * - `invalidValue`: a codec rejected a value;
@@ -28,6 +30,8 @@ export interface EtcdErrorOptions {
   readonly outcome?: Outcome
   /** The underlying cause, such as an abort reason or a codec's error. */
   readonly cause?: unknown
+  /** Default: none. */
+  readonly unavailable?: readonly UnavailableEndpoint[]
 }
 
 /** The error of every failed call of `Etcd`. Match on `reason`; the message may change. */
@@ -41,6 +45,8 @@ export class EtcdError extends Error {
   readonly endpoint: string | undefined
   /** Whether the write may have been applied. Always `failed` for reads. */
   readonly outcome: Outcome
+  /** After a timeout, cancellation or connection error: the endpoints that could not serve requests, and why. */
+  readonly unavailable: readonly UnavailableEndpoint[]
 
   /** Also matches errors from a second installed copy of the client, such as `@etcd-ts/client` next to `etcd-ts/testing`. */
   static override [Symbol.hasInstance](error: unknown): error is EtcdError {
@@ -50,13 +56,20 @@ export class EtcdError extends Error {
   constructor(
     reason: Reason,
     message: string,
-    { code = Code.FailedPrecondition, endpoint, outcome = 'failed', cause }: EtcdErrorOptions = {},
+    {
+      code = Code.FailedPrecondition,
+      endpoint,
+      outcome = 'failed',
+      cause,
+      unavailable = [],
+    }: EtcdErrorOptions = {},
   ) {
     super(message, cause === undefined ? undefined : { cause })
     this.reason = reason
     this.code = code
     this.endpoint = endpoint
     this.outcome = outcome
+    this.unavailable = unavailable
   }
 }
 
@@ -64,8 +77,15 @@ export class EtcdError extends Error {
  * Copies an error with the outcome `unknown`. Not a method: esbuild renames a class that refers to itself, and stack
  * traces would show `_EtcdError`.
  */
-export function withUnknownOutcome({ reason, message, code, endpoint, cause }: EtcdError): EtcdError {
-  return new EtcdError(reason, message, { code, endpoint, outcome: 'unknown', cause })
+export function withUnknownOutcome({
+  reason,
+  message,
+  code,
+  endpoint,
+  cause,
+  unavailable,
+}: EtcdError): EtcdError {
+  return new EtcdError(reason, message, { code, endpoint, outcome: 'unknown', cause, unavailable })
 }
 
 /** Thrown when `ifRevision` does not match the key's revision. Nothing was written. */

@@ -20,7 +20,7 @@ const SETTINGS = settingsShape<EtcdOptions>({ ...CLIENT_SETTINGS, endpoints: 'an
 
 const PORT = 2379
 const PORT_MAX = 65_535
-/** Detects a silently dropped connection, so that watches fail over. */
+/** Closes a silently dropped connection, which health checks only avoid. */
 const KEEPALIVE = { intervalMs: 10_000, timeoutMs: 5_000 }
 
 /**
@@ -52,7 +52,15 @@ function callsTo(target: string | readonly string[] | EtcdOptions | TransportCli
   SETTINGS.check(options)
   const { endpoints = 'localhost', timeoutMs = TIMEOUT_MS, keepalive = KEEPALIVE, ...rest } = options
   const list = typeof endpoints === 'string' ? endpoints.split(',') : endpoints
-  return new Calls(Client.create({ ...rest, keepalive, endpoints: list.map(withDefaultPort) }), timeoutMs)
+  return new Calls(
+    Client.create({
+      ...rest,
+      keepalive,
+      healthChecks: rest.healthChecks ?? true,
+      endpoints: list.map(withDefaultPort),
+    }),
+    timeoutMs,
+  )
 }
 
 /** @throws TypeError if the endpoint is invalid */

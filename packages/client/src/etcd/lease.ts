@@ -107,11 +107,11 @@ export class Lease implements AsyncDisposable {
 
   #stop(): void {
     this.#kept.stop()
-    this.#end('was revoked')
+    this.#abort.abort(new EtcdError('lost', 'the lease was revoked'))
   }
 
   #end(how: string): void {
-    this.#abort.abort(new EtcdError('lost', `the lease ${how}`))
+    this.#abort.abort(this.#calls.explained(new EtcdError('lost', `the lease ${how}`)))
   }
 }
 

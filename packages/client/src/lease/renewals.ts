@@ -109,7 +109,7 @@ export class Renewals implements Renewer {
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const onResponse = (response: Response): void => this.#onResponse(response)
     try {
-      const options = { requireLeader: true, signal: this.#stop.signal }
+      const options = { requireLeader: true, movable: true, signal: this.#stop.signal }
       this.#stream = await this.#caller.stream(LeaseKeepAlive, { onResponse, onEnd }, options)
     } catch (error) {
       return { error: clientError(error), final: true } // the client is closed

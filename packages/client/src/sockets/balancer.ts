@@ -1,7 +1,11 @@
+import { errorReason } from '@etcd-ts/api'
 import { Code, GrpcClient, GrpcError, type GrpcClientOptions } from '@etcd-ts/grpc'
 import { type Clock, defaultRandom, type Timer, factorBetween } from '../clock.ts'
 import { dial, type DialOptions } from './dial.ts'
+import type { EndpointProblem, UnavailableEndpoint } from './endpoint-problem.ts'
 import { authorityOf, parseEndpoint, type Endpoint } from './endpoint.ts'
+import { Health, HealthChecks } from './health-checks.ts'
+import { probeEndpoint } from './probe.ts'
 
 /** A step of a connection attempt. */
 export interface ConnectionEvent {
@@ -19,11 +23,14 @@ export interface BalancerOptions extends DialOptions {
   readonly onConnection?: (event: ConnectionEvent) => void
   /** A failed connection attempt fails the waiting calls with Unavailable, and the next call dials again. Default: false. */
   readonly failFast?: boolean
+  /** Leaves members that fall silent, and probes endpoints that cannot be connected to. Default: false. */
+  readonly healthChecks?: boolean
 }
 
 const BACKOFF_FIRST_MS = 100
 const BACKOFF_MAX_MS = 3_000
 const BACKOFF_FACTOR = 1.6
+const PROBE_TIMEOUT_MS = 2_000
 
 interface Waiter {
   readonly resolve: (client: GrpcClient) => void
@@ -35,9 +42,10 @@ interface Waiter {
 interface Link {
   readonly endpoint: Endpoint
   readonly client: GrpcClient
+  readonly health: Health
   dialing: boolean
-  /** The latest connection attempt has failed. */
-  isUnreachable: boolean
+  /** Set if the latest connection attempt has failed. */
+  failure: { readonly message: string; problem: EndpointProblem } | undefined
   /** Set while the endpoint is avoided. */
   avoidedUntilMs?: number
 }
@@ -53,6 +61,9 @@ export class Balancer {
   readonly #onConnection: BalancerOptions['onConnection']
   readonly #clock: Clock
   readonly #failsFast: boolean
+  readonly #tls: DialOptions['tls']
+  readonly #healthChecks: HealthChecks | undefined
+  readonly #probes = new Set<AbortController>()
   readonly #timers = new Set<Timer>()
   readonly #waiters = new Set<Waiter>()
   #next = 0
@@ -62,17 +73,25 @@ export class Balancer {
 
   constructor(
     endpoints: readonly string[],
-    { grpc, onLog, onConnection, failFast = false, ...options }: BalancerOptions,
+    { grpc, onLog, onConnection, failFast = false, healthChecks = false, ...options }: BalancerOptions,
   ) {
     this.#failsFast = failFast
     this.#log = onLog ?? (() => undefined)
     this.#onConnection = onConnection
     this.#clock = options.clock
+    this.#tls = options.tls
+    if (healthChecks) {
+      this.#healthChecks = new HealthChecks({
+        clock: options.clock,
+        members: () => this.#links.map(({ health }) => health),
+        dial: () => this.#dialMissing(),
+      })
+    }
     this.#newLink = (text) => {
       const endpoint = parseEndpoint(text)
       const connect = () => dial(endpoint, options)
       const client = new GrpcClient({ ...grpc, connect, authority: authorityOf(endpoint) })
-      return { endpoint, client, dialing: false, isUnreachable: false }
+      return { endpoint, client, health: new Health(client), dialing: false, failure: undefined }
     }
     this.setEndpoints(endpoints)
   }
@@ -95,7 +114,15 @@ export class Balancer {
   avoid(client: GrpcClient, durationMs: number): boolean {
     const link = this.#links.find((each) => each.client === client)
     if (link !== undefined) link.avoidedUntilMs = this.#clock.monotonicMs() + durationMs
-    return this.#links.some((each) => !each.isUnreachable && !this.#isAvoided(each))
+    return this.#links.some((each) => each.failure === undefined && !this.#isAvoided(each))
+  }
+
+  /** The endpoints that are known to be unable to serve requests. */
+  unavailableEndpoints(): UnavailableEndpoint[] {
+    return this.#links.flatMap((link) => {
+      const problem = problemOf(link)
+      return problem === undefined ? [] : [{ endpoint: link.endpoint.text, ...problem }]
+    })
   }
 
   /**
@@ -104,6 +131,7 @@ export class Balancer {
   ready(): GrpcClient | undefined {
     const client = this.#nextConnected()
     this.#dialMissing()
+    if (client !== undefined) this.#healthChecks?.start()
     return client
   }
 
@@ -139,6 +167,8 @@ export class Balancer {
   /** Closes all connections and fails the calls that are waiting for one. */
   close(): void {
     this.#closed = true
+    this.#healthChecks?.stop()
+    for (const probe of this.#probes) probe.abort()
     for (const timer of this.#timers) timer.cancel()
     for (const { client } of this.#links) client.close()
     this.#rejectWaiters(Code.Cancelled, 'grpc: the client connection is closing')
@@ -157,8 +187,8 @@ export class Balancer {
     }
   }
 
-  #isAvoided({ avoidedUntilMs }: Link): boolean {
-    return avoidedUntilMs !== undefined && this.#clock.monotonicMs() < avoidedUntilMs
+  #isAvoided({ health, avoidedUntilMs }: Link): boolean {
+    return health.isSilent || (avoidedUntilMs !== undefined && this.#clock.monotonicMs() < avoidedUntilMs)
   }
 
   #nextConnected(): GrpcClient | undefined {
@@ -184,11 +214,12 @@ export class Balancer {
   #dial(link: Link, backoffMs: number): void {
     const endpoint = link.endpoint.text
     link.dialing = true
+    this.#healthChecks?.start()
     this.#onConnection?.({ endpoint, state: 'connecting' })
     link.client.connect().then(
       () => {
         link.dialing = false
-        link.isUnreachable = false
+        link.failure = undefined
         if (!this.#links.includes(link)) return
         this.#log(`connected to ${endpoint}`)
         this.#onConnection?.({ endpoint, state: 'connected' })
@@ -199,10 +230,10 @@ export class Balancer {
       },
       (error: unknown) => {
         if (!this.#links.includes(link)) return
-        link.isUnreachable = true
         this.#lastError = `last connection error: ${(error as Error).message}`
         this.#log(`cannot connect to ${endpoint}: ${(error as Error).message}`)
         if (this.#closed) return
+        void this.#recordFailure(link, (error as Error).message)
         this.#onConnection?.({ endpoint, state: 'failed' })
         if (this.#failsFast) {
           link.dialing = false
@@ -217,4 +248,32 @@ export class Balancer {
       },
     )
   }
+
+  /** Finds the cause now, so that a call that times out later need not wait for it. Never rejects. */
+  async #recordFailure(link: Link, message: string): Promise<void> {
+    if (link.failure?.message === message) return
+    const detail = /desc = "(?:transport: )?(.*)"$/s.exec(message)?.[1] ?? message
+    const failure: Link['failure'] = { message, problem: { kind: 'unreachable', detail } }
+    link.failure = failure
+    if (this.#healthChecks === undefined) return
+    const probe = new AbortController()
+    const timer = this.#clock.setTimer(PROBE_TIMEOUT_MS, () => probe.abort())
+    this.#probes.add(probe)
+    try {
+      const problem = await probeEndpoint(link.endpoint.text, { tls: this.#tls, signal: probe.signal })
+      if (problem !== undefined) failure.problem = problem
+    } catch {
+      // The connection attempt's own error remains.
+    } finally {
+      timer.cancel()
+      this.#probes.delete(probe)
+    }
+  }
+}
+
+function problemOf({ client, health, failure }: Link): EndpointProblem | undefined {
+  if (failure !== undefined) return failure.problem
+  if (health.isOverdue) return { kind: 'silent' }
+  const hasNoLeader = client.connected && errorReason(client.lastStatus?.message ?? '') === 'noLeader'
+  return hasNoLeader ? { kind: 'noLeader' } : undefined
 }

@@ -37,6 +37,12 @@ export interface EndpointProblem {
   readonly detail?: string
 }
 
+/** An endpoint that cannot serve requests, and why. */
+export interface UnavailableEndpoint extends EndpointProblem {
+  /** As in the client's `endpoints`. */
+  readonly endpoint: string
+}
+
 /** What happened on a connection that did not become usable. */
 export interface ConnectionTrace {
   /** The last step that was begun. `authenticating`: both sides have agreed on the TLS parameters. */

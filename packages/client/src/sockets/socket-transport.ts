@@ -11,6 +11,7 @@ import {
 import type { Clock } from '../clock.ts'
 import { Balancer, type BalancerOptions } from './balancer.ts'
 import { callChannel, reported } from './call-channel.ts'
+import type { UnavailableEndpoint } from './endpoint-problem.ts'
 
 /**
  * gRPC over one HTTP/2 connection per endpoint. While no endpoint is reachable, calls wait until their deadline or
@@ -71,6 +72,11 @@ export class SocketTransport implements Transport {
    */
   avoid(stream: TransportStream, durationMs: number): boolean {
     return this.#balancer.avoid(this.#clientOf.get(stream)!, durationMs)
+  }
+
+  /** The endpoints that are known to be unable to serve requests. */
+  unavailableEndpoints(): UnavailableEndpoint[] {
+    return this.#balancer.unavailableEndpoints()
   }
 
   /** Sends new calls to these endpoints. Calls in progress stay where they are. */

@@ -108,12 +108,12 @@ export class WatchStream implements WatcherOwner {
    * again.
    */
   async #serve(): Promise<Error | undefined> {
-    const { caller, requireLeader = false } = this.#options
+    const { caller, requireLeader = false, resume = true } = this.#options
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const onResponse = (response: WatchResponse, sizeBytes: number): void =>
       this.#onResponse(response, sizeBytes)
     try {
-      const options = { requireLeader, signal: this.#stop.signal }
+      const options = { requireLeader, movable: resume, signal: this.#stop.signal }
       this.#stream = await caller.stream(Watch, { onResponse, onEnd }, options)
     } catch (error) {
       return clientError(error)

@@ -52,6 +52,7 @@ export class Client extends TransportClient {
         transports.push(one)
         return one
       },
+      unavailableEndpoints: () => transport.unavailableEndpoints(),
       onClose: () => {
         for (const each of transports) each.close()
       },

@@ -2,6 +2,7 @@
  * The browser transport. It uses the JSON gateway: `fetch` for unary calls and one WebSocket per stream. Requests
  * stay with one member until it fails to respond, then fail over to the next.
  */
+import { errorReason } from '@etcd-ts/api'
 import {
   type CallOptions,
   Code,
@@ -13,6 +14,7 @@ import {
 } from '@etcd-ts/grpc/call'
 import { type Clock, TIMER_MS_MAX } from '../clock.ts'
 import { withAnySignal } from '../async.ts'
+import type { EndpointProblem, UnavailableEndpoint } from '../sockets/endpoint-problem.ts'
 import { errorIn, GatewayMethod } from './gateway-method.ts'
 import { WebStream } from './web-stream.ts'
 
@@ -36,6 +38,8 @@ export class WebTransport implements Transport {
   readonly #endpoints: string[] = []
   readonly #options: WebTransportOptions
   readonly #closing = new AbortController()
+  /** Why the latest request to an endpoint failed, if the endpoint was the cause. */
+  readonly #problems = new Map<string, EndpointProblem>()
   #endpoint = ''
   /** Aborted on failover to close the streams to the previous member, because a browser does not detect a dead host. */
   #leaving = new AbortController()
@@ -55,6 +59,11 @@ export class WebTransport implements Transport {
     return this.#endpoint
   }
 
+  /** The endpoints that were unable to serve their latest request. */
+  unavailableEndpoints(): UnavailableEndpoint[] {
+    return Array.from(this.#problems, ([endpoint, problem]) => ({ endpoint, ...problem }))
+  }
+
   /**
    * Replaces the list of endpoints. The current endpoint stays in use if it is listed.
    *
@@ -67,6 +76,7 @@ export class WebTransport implements Transport {
     if (bad !== undefined)
       throw new TypeError(`${JSON.stringify(bad)} is not a valid member URL; example: https://10.0.0.1:2379`)
     this.#endpoints.splice(0, Infinity, ...endpoints)
+    for (const known of this.#problems.keys()) if (!endpoints.includes(known)) this.#problems.delete(known)
     if (!endpoints.includes(this.#endpoint)) this.#endpoint = first
   }
 
@@ -78,11 +88,14 @@ export class WebTransport implements Transport {
     const timer =
       deadlineMs > TIMER_MS_MAX ? undefined : this.#options.clock.setTimer(deadlineMs, () => late.abort())
     try {
-      return await withAnySignal([signal, late.signal, this.#closing.signal], (signal) =>
+      const response = await withAnySignal([signal, late.signal, this.#closing.signal], (signal) =>
         post(endpoint, method, method.requestText(request), metadata, signal),
       )
+      this.#problems.delete(endpoint)
+      return response
     } catch (error) {
       this.#throwIfEnded(signal)
+      if (!late.signal.aborted && error instanceof GrpcError) this.#record(endpoint, error)
       const authority = authorityOf(endpoint)
       const failure = late.signal.aborted
         ? new GrpcError(Code.DeadlineExceeded, 'context deadline exceeded', { authority })
@@ -122,6 +135,12 @@ export class WebTransport implements Transport {
   /** Cancels all calls and streams. */
   close(): void {
     this.#closing.abort()
+  }
+
+  #record(endpoint: string, { message, cause }: GrpcError): void {
+    if (cause !== undefined) this.#problems.set(endpoint, { kind: 'unreachable' })
+    else if (errorReason(message) === 'noLeader') this.#problems.set(endpoint, { kind: 'noLeader' })
+    else this.#problems.delete(endpoint)
   }
 
   #throwIfEnded(signal: AbortSignal | undefined): void {

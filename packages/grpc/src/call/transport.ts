@@ -11,6 +11,11 @@ export interface CallOptions {
   readonly deadlineMs?: number
   /** Aborting it ends the call with status Cancelled. */
   readonly signal?: AbortSignal
+  /**
+   * The call does no harm if it is executed twice. A transport may then give it up when the server falls silent, with
+   * status Unavailable and marked `unprocessed`, so that the caller repeats it elsewhere. Default: false.
+   */
+  readonly movable?: boolean
 }
 
 /** Makes calls without retrying. An error's `unprocessed` flag tells the caller when a retry is safe. */

@@ -30,6 +30,7 @@ export class ClientCall extends MessageStream implements CallStream {
   readonly path: string
   readonly options: CallOptions
   ended = false
+  awaitsResponse = false
 
   deadlineAtMs: number
   deadlineNext: DeadlineItem | undefined = undefined
@@ -73,6 +74,7 @@ export class ClientCall extends MessageStream implements CallStream {
       })
       return true
     }
+    this.awaitsResponse = true
     return sender.message(this, bytes, start, end, false)
   }
 
@@ -82,6 +84,7 @@ export class ClientCall extends MessageStream implements CallStream {
     if (bytes.length > this.connection.settings.sendBytesMax) this.write(bytes, 0, bytes.length)
     else {
       this.#halfClosed = true
+      this.awaitsResponse = true
       this.connection.sender.message(this, bytes, 0, bytes.length, true)
     }
   }
@@ -95,6 +98,10 @@ export class ClientCall extends MessageStream implements CallStream {
 
   cancel(): void {
     this.#stop(CANCELLED)
+  }
+
+  giveUp(status: Status): void {
+    this.#stop(status, true)
   }
 
   get bufferedBytes(): number {
@@ -144,7 +151,10 @@ export class ClientCall extends MessageStream implements CallStream {
   }
 
   protected onMessageBytes(message: Buffer): void {
-    this.connection.settings.receivedBytes += message.length
+    const { settings } = this.connection
+    settings.receivedBytes += message.length
+    settings.lastStatus = undefined
+    this.awaitsResponse = false
     this.#listener.onMessage?.(message)
   }
 
@@ -160,6 +170,7 @@ export class ClientCall extends MessageStream implements CallStream {
 
   protected onMessagesEnd(): void {
     const final = this.#finalStatus
+    this.connection.settings.lastStatus = final?.status
     if (final !== undefined) this.#end(final.status, final.trailers, false)
     else
       this.#end(
@@ -204,10 +215,10 @@ export class ClientCall extends MessageStream implements CallStream {
   }
 
   /** Ends the call locally, and resets its stream. */
-  #stop(status: Status): void {
+  #stop(status: Status, unprocessed = false): void {
     if (this.ended) return
     this.connection.abandon(this)
-    this.#end(status, MetadataList.empty, false)
+    this.#end(status, MetadataList.empty, unprocessed)
   }
 
   #end(status: Status, trailers: Metadata, unprocessed: boolean): void {

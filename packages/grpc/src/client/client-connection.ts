@@ -26,6 +26,8 @@ export interface ClientSettings {
   readonly sendBytesMax: number
   readonly probe: KeepaliveProbe | undefined
   receivedBytes: number
+  /** The status with which the server last ended a call, unless it has sent a message since. */
+  lastStatus: Status | undefined
   /** The server's SETTINGS frame has arrived. */
   onReady(connection: ClientConnection): void
   /** The connection accepts no new calls. */
@@ -33,9 +35,17 @@ export interface ClientSettings {
   forget(connection: ClientConnection): void
 }
 
-export interface CallStream extends Stream, DeadlineItem {
-  readonly path: string
+/** A call that has been sent and has not ended. */
+export interface OpenCall {
   readonly options: CallOptions
+  /** Whether the call has sent a message since it last received one. */
+  readonly awaitsResponse: boolean
+  /** Resets a `movable` call, and ends it with `status`. */
+  giveUp(status: Status): void
+}
+
+export interface CallStream extends Stream, DeadlineItem, OpenCall {
+  readonly path: string
   readonly ended: boolean
   onOpened(): void
   onHeaderBlock(decoder: HpackDecoder, endStream: boolean): void

@@ -13,7 +13,7 @@ import {
 } from '../http2/limits.ts'
 import { Sweeper } from '../http2/sweeper.ts'
 import { type CallListener, ClientCall } from './client-call.ts'
-import { ClientConnection, type ClientSettings } from './client-connection.ts'
+import { ClientConnection, type ClientSettings, type OpenCall } from './client-connection.ts'
 import type { CallOptions } from '../call/transport.ts'
 
 export interface ClientKeepalive {
@@ -107,6 +107,7 @@ export class GrpcClient {
               withoutStreams: keepalive.permitWithoutStream ?? false,
             },
       receivedBytes: 0,
+      lastStatus: undefined,
       onReady: () => this.#settle(undefined),
       onUnusable: (connection) => this.#onUnusable(connection),
       forget: (connection) => this.#sweeper.delete(connection),
@@ -120,6 +121,26 @@ export class GrpcClient {
   /** True while a usable connection has received the server's preface. */
   get connected(): boolean {
     return this.#connection?.usable === true && this.#connection.handshaken
+  }
+
+  /** True while a connection is waiting for the server's preface. */
+  get connecting(): boolean {
+    return this.#connection?.handshaken === false
+  }
+
+  /** The bytes received on the current connection. */
+  get bytesRead(): number {
+    return this.#connection?.socket.bytesRead ?? 0
+  }
+
+  /** The status with which the server last ended a call, unless it has sent a message since. */
+  get lastStatus(): Status | undefined {
+    return this.#settings.lastStatus
+  }
+
+  /** A snapshot of the calls on the current connection. */
+  openCalls(): readonly OpenCall[] {
+    return this.#connection?.streams.values() ?? []
   }
 
   /** Connects, unless already connected. @throws GrpcError Unavailable if the connection fails */
