@@ -14,7 +14,7 @@ void describe('a paused member', { concurrency: true }, () => {
   ]) {
     void test(`calls leave a paused leader of ${name}, and report a lost quorum`, { skip }, async (t) => {
       const flags = ['--heartbeat-interval=50', '--election-timeout=500']
-      const cluster = await ClusterProcess.start(t, { program: program!, flags })
+      const cluster = await ClusterProcess.start(t, { program, flags })
       const connect = (): Etcd => {
         const keepalive = { intervalMs: NEVER_MS, timeoutMs: NEVER_MS }
         const etcd = new Etcd({ endpoints: cluster.endpoints, timeoutMs: NEVER_MS, keepalive })
@@ -47,13 +47,12 @@ void describe('a paused member', { concurrency: true }, () => {
         [first!.endpoint, 'refused'],
         [second!.endpoint, 'noLeader'],
       ])
-      const error = await eventually('the cause at each endpoint', 120_000, async () => {
+      await eventually('the cause at each endpoint', 120_000, async () => {
         const error = await etcd.lock('lock', { timeoutMs: 100 }).catch((error: unknown) => error)
         assert.ok(error instanceof EtcdError)
         const known = error.unavailable.filter(({ endpoint, kind }) => expected.get(endpoint) === kind)
-        return known.length === expected.size ? error : undefined
+        return (error.reason === 'noLeader' && known.length === expected.size) || undefined
       })
-      assert.equal(error.reason, 'noLeader')
       await cluster.kill()
     })
   }

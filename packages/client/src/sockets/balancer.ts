@@ -38,6 +38,14 @@ interface Waiter {
   readonly stop: () => void
 }
 
+/** Why connection attempts fail. */
+interface Failure {
+  readonly message: string
+  problem: EndpointProblem
+  /** A probe is running, or has reached a conclusion before its timeout. */
+  isProbed: boolean
+}
+
 /** One endpoint and its connection. */
 interface Link {
   readonly endpoint: Endpoint
@@ -45,7 +53,7 @@ interface Link {
   readonly health: Health
   dialing: boolean
   /** Set if the latest connection attempt has failed. */
-  failure: { readonly message: string; problem: EndpointProblem } | undefined
+  failure: Failure | undefined
   /** Set while the endpoint is avoided. */
   avoidedUntilMs?: number
 }
@@ -251,17 +259,20 @@ export class Balancer {
 
   /** Finds the cause now, so that a call that times out later need not wait for it. Never rejects. */
   async #recordFailure(link: Link, message: string): Promise<void> {
-    if (link.failure?.message === message) return
-    const detail = /desc = "(?:transport: )?(.*)"$/s.exec(message)?.[1] ?? message
-    const failure: Link['failure'] = { message, problem: { kind: 'unreachable', detail } }
-    link.failure = failure
-    if (this.#healthChecks === undefined) return
+    if (link.failure?.message !== message) {
+      const detail = /desc = "(?:transport: )?(.*)"$/s.exec(message)?.[1] ?? message
+      link.failure = { message, problem: { kind: 'unreachable', detail }, isProbed: false }
+    }
+    const { failure } = link
+    if (this.#healthChecks === undefined || failure.isProbed) return
+    failure.isProbed = true
     const probe = new AbortController()
     const timer = this.#clock.setTimer(PROBE_TIMEOUT_MS, () => probe.abort())
     this.#probes.add(probe)
     try {
       const problem = await probeEndpoint(link.endpoint.text, { tls: this.#tls, signal: probe.signal })
       if (problem !== undefined) failure.problem = problem
+      failure.isProbed = !probe.signal.aborted
     } catch {
       // The connection attempt's own error remains.
     } finally {
