@@ -1,15 +1,19 @@
-import { mvccpb } from '@etcd-ts/api'
-import { CompactedError } from '../watch/watch-types.ts'
+import { ApiError, mvccpb } from '@etcd-ts/api'
+import { factorBetween, sleep } from '../clock.ts'
+import { LIMITS, optionsShape } from '../options/shape.ts'
+import { CompactedError, type Watcher } from '../watch/watch-types.ts'
 import type { Limits } from './calls.ts'
+import { ChangeReader } from './change-reader.ts'
 import { type Entry, missing } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import { type InvalidValueError, type InvalidValueOptions, reportInvalid } from './invalid-value.ts'
 import type { Keys } from './keys.ts'
+import { isClosed, isLasting, warnStopped } from './lasting-error.ts'
 import { Listing } from './listing.ts'
 import type { Found } from './requests.ts'
 import type { Scope } from './keyspace.ts'
 import { txn } from './txn.ts'
-import { type Change, type Changes, openWatcher } from './watch.ts'
+import { type Changes, openWatcher } from './watch.ts'
 
 /**
  * How long `waitForRevision` waits for an event before it checks whether the range has changed at all. Doubles each
@@ -17,6 +21,29 @@ import { type Change, type Changes, openWatcher } from './watch.ts'
  */
 const POLL_FIRST_MS = 20
 const POLL_MAX_MS = 1_000
+/** The pause after a request of the map itself has failed. */
+const RETRY_MS = 1_000
+
+const WAIT = optionsShape<Limits>('waitForRevision', LIMITS)
+
+/** Why a live map is not current, and since when. */
+export interface Staleness {
+  /**
+   * - `disconnected`: the connection was lost, or the member stopped responding;
+   * - `noLeader`: the member has no leader;
+   * - `catchingUp`: the map is fetching the changes that it missed, or reloading after a compaction;
+   * - `failed`: a member has refused the map, for example with `permissionDenied`. This is final;
+   * - `closed`: the map or its client was closed. This is final.
+   */
+  readonly reason: 'disconnected' | 'noLeader' | 'catchingUp' | 'failed' | 'closed'
+  /**
+   * When the map noticed that it was no longer current, which takes seconds if a member is silent or has no leader. It
+   * stays the same when `reason` changes.
+   */
+  readonly since: Date
+  /** The failure behind `reason`, if there is one. */
+  readonly error: EtcdError | undefined
+}
 
 /** The options of `Store.live`. `signal` and `timeoutMs` apply to the initial load. */
 export interface LiveOptions extends Limits, InvalidValueOptions {}
@@ -31,7 +58,8 @@ export interface LiveOptions extends Limits, InvalidValueOptions {}
  * ```
  *
  * The map lags slightly behind the cluster; use `waitForRevision` to read your own writes. It survives lost
- * connections and compactions. It stops updating when it is closed or a member rejects the watch.
+ * connections and compactions. It stops updating when it is closed or a member rejects the watch. Whenever it is not
+ * current, it serves the last known values and says so in `stale`.
  *
  * A key whose value the codec rejects is reported to `onInvalid`, and counts as deleted until it is valid again.
  */
@@ -47,6 +75,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   readonly #waiting = new Set<() => void>()
   readonly #ended = new AbortController()
   #revision = 0
+  #stale: Staleness | undefined
 
   private constructor(scope: Scope<Value, never>, keys: Keys, options: InvalidValueOptions) {
     this.#scope = scope
@@ -61,14 +90,30 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     options: LiveOptions,
   ): Promise<LiveMap<Value>> {
     const map = new LiveMap(scope, keys, options)
-    await map.#load(options)
-    void map.#follow()
+    const { calls } = scope
+    const left = calls.sharedLimits(options)
+    await map.#load(left())
+    const watcher = map.#watch()
+    void map.#follow(watcher)
+    // Until it is created, a watcher cannot tell that it is interrupted.
+    await calls.waiting(left(), async (signal) => {
+      signal.addEventListener('abort', () => map.close())
+      if (!signal.aborted) await watcher.created
+      if (!signal.aborted) return
+      map.close()
+      throw calls.errorOf(new ApiError('contextCanceled'), options.signal)
+    })
     return map
   }
 
   /** The revision that the map reflects. */
   get revision(): number {
     return this.#revision
+  }
+
+  /** Undefined while the map is current; otherwise why it is not, and since when. */
+  get stale(): Staleness | undefined {
+    return this.#stale
   }
 
   /** Aborts when the map is closed or can no longer be updated. */
@@ -143,12 +188,13 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
    * @throws EtcdError on timeout, or if the map is closed or has failed
    */
   async waitForRevision(revision: number, limits?: Limits): Promise<void> {
+    WAIT.check(limits)
     const { calls } = this.#scope
     const left = calls.sharedLimits(limits)
     await calls.waiting(left(), async (signal) => {
       for (let pollMs = POLL_FIRST_MS; this.#revision < revision; pollMs *= 2) {
         this.signal.throwIfAborted()
-        await this.#advance(Math.min(pollMs, POLL_MAX_MS), signal)
+        await this.#advance(revision, Math.min(pollMs, POLL_MAX_MS), signal)
         if (this.#revision < revision) await this.#skipAhead({ signal })
       }
     })
@@ -190,22 +236,77 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     for (const error of unreported) reportInvalid(error, this.#options)
   }
 
-  /** Applies watch events until the map is closed. Never rejects. */
-  async #follow(): Promise<void> {
+  /** Watches from the map's revision on, and keeps `stale` up to date. */
+  #watch(): Watcher {
+    const { signal } = this
+    const onInterrupted = (cause: Error | undefined): void => {
+      const error = cause && this.#scope.calls.errorOf(cause, signal)
+      this.#markStale(error?.reason === 'noLeader' ? 'noLeader' : 'disconnected', error)
+    }
+    const onCreated = (): void => {
+      if (this.#stale !== undefined) void this.#catchUp(watcher)
+    }
+    const options = { from: this.#revision + 1, signal }
+    const watcher = openWatcher(this.#scope, this.#keys, options, { onInterrupted, onCreated })
+    return watcher
+  }
+
+  /** Applies watch events until the map ends, and reloads it whenever a watcher cannot go on. Never rejects. */
+  async #follow(watcher: Watcher): Promise<void> {
     const { signal } = this
     try {
-      for (;;) {
+      for (; ; watcher = this.#watch()) {
         try {
-          const watcher = openWatcher(this.#scope, this.#keys, { from: this.#revision + 1, signal })
           for await (const { header, events } of watcher) this.#apply(events, header!.revision)
-          return this.close()
         } catch (error) {
           if (!(error instanceof CompactedError)) throw error
-          await this.#load({ signal, timeoutMs: Infinity })
         }
+        this.#markStale('catchingUp')
+        while (!(await this.#tryTo(() => this.#load({ signal, timeoutMs: Infinity }))))
+          signal.throwIfAborted()
       }
     } catch (error) {
       this.#end(this.#scope.calls.errorOf(error, signal))
+    }
+  }
+
+  /**
+   * Clears `stale` once the map has everything that was written before now. That a member has created the watcher does
+   * not show this: the missed events are yet to come, and the member itself may be behind. Never rejects.
+   */
+  async #catchUp(watcher: Watcher): Promise<void> {
+    this.#markStale('catchingUp')
+    const { signal } = this
+    const stale = this.#stale
+    const known = this.#revision
+    let target: number | undefined
+    const check = async (): Promise<void> => {
+      const revision = await this.#skipAhead({ signal })
+      target ??= revision
+    }
+    // Another interruption replaces `#stale`, and is followed by its own catch-up.
+    for (let pollMs = POLL_FIRST_MS; this.#stale === stale && !signal.aborted; pollMs *= 2) {
+      await this.#tryTo(check)
+      if (target === undefined) continue
+      // The cluster was restored from a snapshot, so the watcher would wait for a revision of the future.
+      if (target < known) return watcher.cancel()
+      if (this.#revision < target) await this.#advance(target, Math.min(pollMs, POLL_MAX_MS), signal)
+      if (this.#revision >= target && this.#stale === stale) this.#stale = undefined
+    }
+  }
+
+  /** Resolves to false if `work` fails, after a pause or after ending the map. */
+  async #tryTo(work: () => Promise<void>): Promise<boolean> {
+    const { calls } = this.#scope
+    const { signal } = this
+    try {
+      await work()
+      return true
+    } catch (error) {
+      const pauseMs = RETRY_MS * factorBetween(0.5, 1, calls.core.random)
+      if (isLasting(error)) this.#end(calls.errorOf(error, signal))
+      else await calls.waiting({ signal }, (signal) => sleep(calls.clock, pauseMs, signal))
+      return false
     }
   }
 
@@ -252,17 +353,20 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     for (const wake of this.#waiting) wake()
   }
 
-  /** Resolves when the revision advances, after `delayMs`, or when `signal` aborts. */
-  #advance(delayMs: number, signal: AbortSignal): Promise<void> {
+  /** Resolves when the map reaches `revision` or ends, after `delayMs`, or when `signal` aborts. */
+  #advance(revision: number, delayMs: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         timer.cancel()
-        this.#waiting.delete(wake)
+        this.#waiting.delete(check)
         signal.removeEventListener('abort', wake)
         resolve()
       }
+      const check = (): void => {
+        if (this.#revision >= revision || this.signal.aborted) wake()
+      }
       const timer = this.#scope.calls.clock.setTimer(delayMs, wake)
-      this.#waiting.add(wake)
+      this.#waiting.add(check)
       signal.addEventListener('abort', wake)
     })
   }
@@ -270,8 +374,10 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   /**
    * Advances to the current revision if no key in the range has changed. The watch does not report revisions that
    * only touch other keys.
+   *
+   * @returns the cluster's revision
    */
-  async #skipAhead(limits: Limits): Promise<void> {
+  async #skipAhead(limits: Limits): Promise<number> {
     const known = this.#revision
     const { succeeded, revision, results } = await txn(
       this.#scope,
@@ -280,7 +386,8 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     )
     // The condition cannot see deleted keys, but the count does.
     const isSame = succeeded && results[0] === this.#entries.size + this.#invalid.size
-    if (isSame && this.#revision === known) this.#moveTo(revision)
+    if (isSame && this.#revision === known && revision > known) this.#moveTo(revision)
+    return revision
   }
 
   async *#read(reader: ChangeReader<Value>): AsyncGenerator<Changes<Value>, undefined> {
@@ -289,7 +396,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
         const events = reader.take()
         if (events.length > 0) yield { revision: this.#revision, events, gap: false }
         else if (!this.signal.aborted) await reader.changed()
-        else if (isClosed(this.signal)) return undefined
+        else if (isClosed(this.signal.reason)) return undefined
         else throw this.signal.reason
       }
     } finally {
@@ -297,51 +404,16 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     }
   }
 
-  #end(reason: unknown): void {
+  #markStale(reason: Staleness['reason'], error?: EtcdError): void {
+    if (!this.signal.aborted) this.#stale = { reason, since: this.#stale?.since ?? new Date(), error }
+  }
+
+  #end(error: EtcdError): void {
     if (this.signal.aborted) return
-    this.#ended.abort(reason)
+    this.#markStale(isClosed(error) ? 'closed' : 'failed', error)
+    warnStopped('a live map is no longer updated', error)
+    this.#ended.abort(error)
     for (const wake of this.#waiting) wake()
     for (const reader of this.#readers) reader.wake()
-  }
-}
-
-function isClosed({ reason }: AbortSignal): boolean {
-  return reason instanceof EtcdError && reason.reason === 'closed'
-}
-
-/**
- * The changes that one consumer of a live map has yet to read. Only the latest change of each key is kept, so a slow
- * consumer costs no more memory than the map itself.
- */
-class ChangeReader<Value> {
-  readonly #changes = new Map<string, Change<Value>>()
-  #wake: () => void = () => undefined
-
-  /** @param previous the map's entry before the change */
-  add(change: Change<Value>, previous: Entry<Value> | undefined): void {
-    const unseen = this.#changes.get(change.key)
-    // `previous` must be the state that the consumer saw last.
-    const before = unseen === undefined ? previous : unseen.previous
-    this.#changes.delete(change.key)
-    this.#changes.set(change.key, before === undefined ? change : { ...change, previous: before })
-    this.#wake()
-  }
-
-  /** Returns and clears the pending changes. */
-  take(): Change<Value>[] {
-    const changes = Array.from(this.#changes.values())
-    this.#changes.clear()
-    return changes
-  }
-
-  /** Resolves on the next `add` or `wake`. */
-  changed(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#wake = resolve
-    })
-  }
-
-  wake(): void {
-    this.#wake()
   }
 }

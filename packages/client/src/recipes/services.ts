@@ -1,13 +1,15 @@
-import type { Limits } from '../etcd/calls.ts'
 import type { AcquireOptions } from '../etcd/acquire.ts'
 import { EtcdError } from '../etcd/errors.ts'
 import type { Entry } from '../etcd/entry.ts'
 import { everything } from '../etcd/keys.ts'
-import type { Lease } from '../etcd/lease.ts'
-import type { LiveMap, LiveOptions } from '../etcd/live-map.ts'
+import type { LiveMap, LiveOptions, Staleness } from '../etcd/live-map.ts'
 import type { Store } from '../etcd/store.ts'
+import { LIMITS, optionsShape } from '../options/shape.ts'
 import { type Picker, roundRobin } from './pickers.ts'
+import { Registration } from './registration.ts'
 import { withLease } from './with-lease.ts'
+
+const REGISTER = optionsShape<AcquireOptions>('register', { ...LIMITS, ttl: 'number' })
 
 /**
  * Service registration and discovery.
@@ -29,19 +31,22 @@ export class Services<Read, Written> {
 
   /**
    * Registers an instance until it is deregistered or the client is closed. If the process dies, the registration
-   * expires after `ttl` seconds. If an outage lets it expire, the instance is registered again automatically.
+   * expires after `ttl` seconds.
+   *
+   * The instance is registered again automatically if its lease ends or, provided that the user may read it, its key is
+   * deleted. Of several instances with one name, the last to call `register` has the key, and the others stand by.
    *
    * @param options `signal` and `timeoutMs` apply to this call only; `ttl` defaults to 10
    */
   async register(name: string, value: Written, options: AcquireOptions = {}): Promise<Registration> {
-    const offer = (options: AcquireOptions): Promise<Lease> => {
-      return withLease(this.#store, options, async (lease, limits) => {
-        await this.#store.put(name, value, { ...limits, lease })
-        return lease
-      })
-    }
-    const { ttl } = options
-    return new Registration(await offer(options), () => offer({ ttl, timeoutMs: Infinity }))
+    REGISTER.check(options)
+    const store = this.#store
+    const lease = await withLease(store, options, async (lease, limits) => {
+      const { revision } = await store.put(name, value, { ...limits, lease })
+      store.claim(name, lease, revision)
+      return lease
+    })
+    return new Registration({ store, name, value }, lease)
   }
 
   /**
@@ -51,57 +56,11 @@ export class Services<Read, Written> {
    * @param options as for `Store.live`: an instance whose value the codec rejects is left out
    */
   async discover(pick: Picker<Read> = roundRobin(), options?: LiveOptions): Promise<Discovery<Read>> {
+    if (typeof pick !== 'function')
+      throw new TypeError(
+        'discover takes a picker first and its options second: discover(roundRobin(), options)',
+      )
     return new Discovery(await this.#store.live(everything, options), pick)
-  }
-}
-
-/** A registered service instance. */
-export class Registration implements AsyncDisposable {
-  /** Aborts when the instance is deregistered or could not be registered again. */
-  readonly signal: AbortSignal
-  readonly #registerAgain: () => Promise<Lease>
-  readonly #over = new AbortController()
-  #lease: Lease
-
-  /** @internal Use `Services.register`. */
-  constructor(lease: Lease, registerAgain: () => Promise<Lease>) {
-    this.signal = this.#over.signal
-    this.#lease = lease
-    this.#registerAgain = registerAgain
-    this.#follow(lease)
-  }
-
-  /** Removes the registration. */
-  async deregister(limits?: Limits): Promise<void> {
-    this.#over.abort(new EtcdError('lost', 'the service was deregistered'))
-    await this.#lease.revoke(limits)
-  }
-
-  /** Alias of `deregister`. */
-  withdraw(limits?: Limits): Promise<void> {
-    return this.deregister(limits)
-  }
-
-  /** Calls `deregister`, for `await using`. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.deregister()
-  }
-
-  #follow(lease: Lease): void {
-    lease.signal.addEventListener('abort', () => {
-      if (!this.signal.aborted) void this.#renew()
-    })
-  }
-
-  /** Registers again after the lease was lost. Never rejects. */
-  async #renew(): Promise<void> {
-    try {
-      this.#lease = await this.#registerAgain()
-      if (this.signal.aborted) await this.#lease.revoke()
-      else this.#follow(this.#lease)
-    } catch (error) {
-      this.#over.abort(error)
-    }
   }
 }
 
@@ -117,12 +76,18 @@ export class Discovery<Value> implements AsyncDisposable {
     this.#pick = pick
   }
 
+  /** Undefined while the list is current; otherwise why it is not, and since when. */
+  get stale(): Staleness | undefined {
+    return this.services.stale
+  }
+
   /**
-   * Picks an instance.
+   * Picks an instance. During an outage, picks from those that were last known.
    *
-   * @throws EtcdError `unavailable` if none is registered
+   * @throws EtcdError `unavailable` if none is registered, or the error for which the list is no longer updated
    */
   pick(): Entry<Value> {
+    if (this.stale?.reason === 'failed') throw this.services.signal.reason
     const entries = Array.from(this.services.keys(), (name) => this.services.entry(name) as Entry<Value>)
     if (entries.length === 0) throw new EtcdError('unavailable', 'no instance of the service is registered')
     return this.#pick(entries)

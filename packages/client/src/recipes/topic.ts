@@ -1,9 +1,15 @@
 import type { Limits } from '../etcd/calls.ts'
-import { text } from '../etcd/codecs.ts'
+import { type Codec, text } from '../etcd/codecs.ts'
 import { EtcdError } from '../etcd/errors.ts'
-import { type InvalidValueOptions, warnInvalid } from '../etcd/invalid-value.ts'
+import {
+  InvalidValueError,
+  type InvalidValueOptions,
+  reportInvalid,
+  warnInvalid,
+} from '../etcd/invalid-value.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
+import { LIMITS, optionsShape } from '../options/shape.ts'
 import { putNew } from './put-new.ts'
 
 /** A message of a topic. */
@@ -35,6 +41,24 @@ export interface PublishOptions extends Limits {
   readonly ttl?: number | undefined
 }
 
+const PUBLISH = optionsShape<PublishOptions>('publish', { ...LIMITS, ttl: 'number' })
+const READ = optionsShape<TopicOptions>('read', {
+  from: 'number',
+  consumer: 'string',
+  reader: 'string',
+  signal: 'signal',
+  onInvalid: 'function',
+})
+
+const offset: Codec<number> = {
+  encode: (revision) => text.encode(String(revision)),
+  decode(bytes) {
+    const revision = Number(text.decode(bytes))
+    if (!Number.isSafeInteger(revision)) throw new TypeError('an offset must be a revision')
+    return revision
+  },
+}
+
 /**
  * Publish-subscribe. All consumers receive all messages in the same order.
  *
@@ -47,17 +71,17 @@ export interface PublishOptions extends Limits {
 export class Topic<Read, Written> {
   readonly #messages: Store<Read, Written>
   /** For each named consumer, the revision of the last message that it processed. */
-  readonly #offsets: Store
+  readonly #offsets: Store<number, number>
 
   /** @param store a dedicated prefix */
   constructor(store: Store<Read, Written>) {
     this.#messages = store.at('messages/')
-    this.#offsets = store.at('readers/', text)
+    this.#offsets = store.at('readers/', offset)
   }
 
   /** Appends a message. */
   publish(value: Written, options: PublishOptions = {}): Promise<void> {
-    return putNew(this.#messages, value, options)
+    return PUBLISH.rejection(options) ?? putNew(this.#messages, value, options)
   }
 
   /**
@@ -65,14 +89,10 @@ export class Topic<Read, Written> {
    * committed when the next message is requested. A message that the codec rejects is skipped and reported to
    * `onInvalid`.
    */
-  async *read({
-    from,
-    reader,
-    consumer = reader,
-    signal,
-    onInvalid = warnInvalid,
-  }: TopicOptions = {}): AsyncGenerator<Message<Read>, void, undefined> {
-    let last = await this.#offsetOf(consumer, signal)
+  async *read(options: TopicOptions = {}): AsyncGenerator<Message<Read>, void, undefined> {
+    READ.check(options)
+    const { from, reader, consumer = reader, signal, onInvalid = warnInvalid } = options
+    let last = await this.#offsetOf(consumer, signal, onInvalid)
     if (last === undefined) {
       last = from === undefined ? await this.#newest(signal) : from - 1
       // Commit the start offset now, so that a consumer that stops before its first message misses nothing.
@@ -87,10 +107,17 @@ export class Topic<Read, Written> {
   async #offsetOf(
     consumer: string | undefined,
     signal: AbortSignal | undefined,
+    onInvalid: TopicOptions['onInvalid'],
   ): Promise<number | undefined> {
     if (consumer === undefined) return undefined
-    const { value } = await this.#offsets.get(consumer, { signal })
-    return value === undefined ? undefined : Number(value)
+    try {
+      return (await this.#offsets.get(consumer, { signal })).value
+    } catch (error) {
+      if (!(error instanceof InvalidValueError)) throw error
+      reportInvalid(error, { onInvalid })
+      // Delivery is at least once, so the consumer starts again with the oldest message.
+      return 0
+    }
   }
 
   async #commit(
@@ -100,7 +127,7 @@ export class Topic<Read, Written> {
   ): Promise<void> {
     if (consumer === undefined) return
     try {
-      await this.#offsets.put(consumer, String(revision), { signal, timeoutMs: Infinity })
+      await this.#offsets.put(consumer, revision, { signal, timeoutMs: Infinity })
     } catch (error) {
       // At worst the message is delivered again. The next commit supersedes this one.
       if (!(error instanceof EtcdError && error.outcome === 'unknown')) throw error

@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { describe, test, type TestContext } from 'node:test'
+import { Code } from '@etcd-ts/grpc'
+import {
+  type CallReport,
+  Client,
+  type Etcd,
+  everything,
+  json,
+  prefix,
+  Services,
+  Topic,
+} from '@etcd-ts/client'
+import { ClientLink, eventually } from '@etcd-ts/testkit'
+import { onServers } from './on-servers.ts'
+
+async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  await eventually(what, 120_000, async () => (await holds()) || undefined)
+}
+
+onServers('recovery', ({ connect, storeFor, server }) => {
+  const lowLevel = (t: TestContext): Client => {
+    const client = Client.create({ endpoints: [server().endpoint] })
+    t.after(() => client.close())
+    return client
+  }
+  const leasesAre = (client: Client, count: number): Promise<void> =>
+    until(`${count} leases`, async () => (await client.lease.list()).leases.length === count)
+  /** Long enough that a leaked lease outlasts the test. */
+  const ttl = 600
+
+  // Alarms, compactions, authentication and the number of leases concern the whole server.
+  void describe('one at a time', { concurrency: 1 }, () => {
+    void test('a service comes back after its key was deleted, its lease revoked, and NOSPACE', async (t) => {
+      const [etcd, client, store] = [connect(t), lowLevel(t), storeFor(t)]
+      const services = new Services(store)
+      const registration = await services.register('a', 'here', { ttl })
+      const isBack = () => until('the service', () => store.exists('a'))
+      await store.delete('a')
+      await isBack()
+      await etcd.revoke((await store.get('a')).lease)
+      await isBack()
+
+      const leaving = await services.register('b', 'leaving', { ttl })
+      const { memberId: memberID } = await etcd.maintenance.status()
+      let refused = 0
+      const onCall = (report: unknown): void => {
+        if ((report as CallReport).code === Code.ResourceExhausted) refused++
+      }
+      const body = JSON.stringify({ action: 'ACTIVATE', memberID: String(memberID), alarm: 'NOSPACE' })
+      await (await fetch(`${server().clientUrl}/v3/maintenance/alarm`, { method: 'POST', body })).text()
+      subscribe('etcd-ts:call', onCall)
+      t.after(() => unsubscribe('etcd-ts:call', onCall))
+      for (const { lease } of await store.list().all()) await etcd.revoke(lease)
+      await until('refused attempts', () => refused >= 3)
+      await leaving.deregister()
+      await etcd.maintenance.disarm({ memberId: memberID, type: 'noSpace' })
+      await isBack()
+      await leasesAre(client, 1)
+      assert.deepEqual([await store.count(), registration.signal.aborted], [1, false])
+      await registration.deregister()
+      assert.equal(await store.count(), 0)
+      await leasesAre(client, 0)
+    })
+
+    void test('of two instances with one name, one stands by', async (t) => {
+      const [etcd, client, store] = [connect(t), lowLevel(t), storeFor(t)]
+      const services = new Services(store)
+      const older = await services.register('a', 'older', { ttl })
+      const newer = await services.register('a', 'newer', { ttl })
+      await newer.deregister()
+      await until('the older instance', async () => (await store.get('a')).value === 'older')
+
+      const newest = await services.register('a', 'newest', { ttl })
+      const before = new Set((await client.lease.list()).leases.map(({ ID }) => ID))
+      // Both try to come back, and the one that loses must leave the key alone.
+      await store.delete('a')
+      await until('either instance', () => store.exists('a'))
+      const winner = await store.get('a')
+      await until('both to have new leases', async () => {
+        const { leases } = await client.lease.list()
+        return leases.length === 2 && leases.every(({ ID }) => !before.has(ID))
+      })
+      assert.equal(winner.version, 1)
+      await (winner.value === 'older' ? newest : older).deregister()
+      assert.deepEqual(await store.get('a'), winner)
+      await (winner.value === 'older' ? older : newest).deregister()
+      await leasesAre(client, 0)
+      assert.equal(await etcd.exists(`/${t.name}/a`), false)
+    })
+
+    void test('a live map says since when it is not current, and skips malformed values in a reload', async (t) => {
+      const link = await ClientLink.start(t, server().clientPort)
+      const [etcd, raw] = [connect(t), storeFor(t)]
+      const reported: string[] = []
+      const onInvalid = ({ key }: { key: string }) => reported.push(key)
+      for (const [key, value] of Object.entries({ spoilt: '1', mended: 'two', known: 'three' }))
+        await raw.put(key, value)
+      const linked = connect(t, { endpoints: link.endpoint })
+      const map = await linked.at(`/${t.name}/`, json<number>()).live(everything, { onInvalid })
+      assert.equal(map.stale?.reason, undefined)
+
+      const before = new Date()
+      link.stall()
+      link.cut()
+      await until('the map to notice', () => map.stale !== undefined)
+      const { reason, since } = map.stale!
+      assert.deepEqual([reason, since >= before, map.get('spoilt')], ['disconnected', true, 1])
+      await raw.put('spoilt', 'one')
+      await etcd.compact((await raw.put('mended', '2')).revision)
+      link.cut()
+      link.heal()
+      await until('the map to be current', () => {
+        assert.equal(map.stale?.since ?? since, since)
+        return map.stale === undefined
+      })
+      assert.deepEqual([[...map], reported], [[['mended', 2]], ['known', 'mended', 'spoilt']])
+      await linked.close()
+      await until('the map to be closed', () => map.stale?.reason === 'closed')
+    })
+
+    void test('a topic is read past a malformed message whose history is compacted', async (t) => {
+      const raw = storeFor(t)
+      const topic = new Topic(raw.at('', json<number>()))
+      const { revision } = await raw.put('messages/read before', 'one')
+      await raw.put('messages/bad', 'two')
+      await connect(t).compact((await raw.put('messages/good', '3')).revision)
+      const reported: string[] = []
+      const messages = topic.read({ from: revision + 1, onInvalid: ({ key }) => reported.push(key) })
+      assert.deepEqual([(await messages.next()).value?.value, reported], [3, ['bad']])
+    })
+
+    void test('permission to write is enough for a service, and a loss of permission is reported', async (t) => {
+      const warn = t.mock.method(console, 'warn', () => undefined)
+      const link = await ClientLink.start(t, server().clientPort)
+      const as = (username: string, endpoints = server().endpoint): Etcd =>
+        connect(t, { endpoints, credentials: { username, password: 'secret' } })
+      const root = as('root')
+      for (const name of ['root', 'app']) {
+        await root.users.add(name, 'secret')
+        await root.roles.add(name)
+        await root.users.grant(name, name)
+      }
+      await root.roles.grant('app', { keys: prefix('/written/'), access: 'write' })
+      await root.roles.grant('app', { keys: prefix('/read/'), access: 'read' })
+      await root.put('/read/a', 'there')
+      await root.setAuthentication(true)
+      const app = as('app', link.endpoint)
+      const found = await new Services(app.at('/read/')).discover()
+      const registration = await new Services(app.at('/written/')).register('a', 'here', { ttl: 2 })
+      await root.revoke((await root.get('/written/a')).lease)
+      await until('the service', () => root.exists('/written/a'))
+
+      await root.users.revoke('app', 'app')
+      // A member checks the permission when a watch is created.
+      link.cut()
+      await until('the list to fail', () => found.stale?.reason === 'failed')
+      assert.throws(() => found.pick(), { reason: 'permissionDenied' })
+      await root.revoke((await root.get('/written/a')).lease)
+      await until('the service to give up', () => registration.signal.aborted)
+      assert.throws(() => registration.signal.throwIfAborted(), { reason: 'permissionDenied' })
+      assert.equal(warn.mock.callCount(), 2)
+    })
+  })
+})
