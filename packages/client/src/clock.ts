@@ -13,6 +13,8 @@ export interface Timer {
 export interface Clock {
   /** Fractional milliseconds since an arbitrary origin. Never decreases. */
   monotonicMs(): number
+  /** Milliseconds since the Unix epoch, used only for reports. Default: the system's time. */
+  wallMs?(): number
   /** Calls `run` once, after at least `delayMs` milliseconds. A negative delay counts as 0. */
   setTimer(delayMs: number, run: () => void): Timer
 }
@@ -27,6 +29,11 @@ export const defaultClock: Clock = {
     const handle = setTimeout(run, Math.max(delayMs, 0))
     return { cancel: () => clearTimeout(handle) }
   },
+}
+
+/** The time on `clock` in milliseconds since the Unix epoch. */
+export function wallMsOf(clock: Clock): number {
+  return clock.wallMs?.() ?? Date.now()
 }
 
 /** The longest delay that `setTimeout` supports. Longer timeouts are treated as infinite. */

@@ -101,18 +101,18 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       const map = await linked.at(`/${t.name}/`, json<number>()).live(everything, { onInvalid })
       assert.equal(map.stale?.reason, undefined)
 
-      const before = new Date()
+      const beforeMs = Date.now()
       link.stall()
       link.cut()
       await until('the map to notice', () => map.stale !== undefined)
-      const { reason, since } = map.stale!
-      assert.deepEqual([reason, since >= before, map.get('spoilt')], ['disconnected', true, 1])
+      const { reason, sinceMs } = map.stale!
+      assert.deepEqual([reason, sinceMs >= beforeMs, map.get('spoilt')], ['disconnected', true, 1])
       await raw.put('spoilt', 'one')
       await etcd.compact((await raw.put('mended', '2')).revision)
       link.cut()
       link.heal()
       await until('the map to be current', () => {
-        assert.equal(map.stale?.since ?? since, since)
+        assert.equal(map.stale?.sinceMs ?? sinceMs, sinceMs)
         return map.stale === undefined
       })
       assert.deepEqual([[...map], reported], [[['mended', 2]], ['known', 'mended', 'spoilt']])

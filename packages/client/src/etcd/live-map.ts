@@ -1,5 +1,5 @@
 import { ApiError, mvccpb } from '@etcd-ts/api'
-import { factorBetween, sleep } from '../clock.ts'
+import { factorBetween, sleep, wallMsOf } from '../clock.ts'
 import { LIMITS, optionsShape } from '../options/shape.ts'
 import { CompactedError, type Watcher } from '../watch/watch-types.ts'
 import type { Limits } from './calls.ts'
@@ -37,10 +37,10 @@ export interface Staleness {
    */
   readonly reason: 'disconnected' | 'noLeader' | 'catchingUp' | 'failed' | 'closed'
   /**
-   * When the map noticed that it was no longer current, which takes seconds if a member is silent or has no leader. It
-   * stays the same when `reason` changes.
+   * When the map noticed that it was no longer current, in milliseconds since the Unix epoch like `Date.now()`.
+   * Noticing takes seconds if a member is silent or has no leader. It stays the same when `reason` changes.
    */
-  readonly since: Date
+  readonly sinceMs: number
   /** The failure behind `reason`, if there is one. */
   readonly error: EtcdError | undefined
 }
@@ -405,7 +405,8 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   }
 
   #markStale(reason: Staleness['reason'], error?: EtcdError): void {
-    if (!this.signal.aborted) this.#stale = { reason, since: this.#stale?.since ?? new Date(), error }
+    if (this.signal.aborted) return
+    this.#stale = { reason, sinceMs: this.#stale?.sinceMs ?? wallMsOf(this.#scope.calls.clock), error }
   }
 
   #end(error: EtcdError): void {
