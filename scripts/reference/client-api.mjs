@@ -20,7 +20,7 @@ const FOLLOWED = /^(client\/|server\/dist\/embedded\/|platform\/dist\/tls\/diale
 /** Each declaration goes into the first section with a matching path prefix, and is ordered by that prefix. */
 const sections = {
   'Etcd and stores':
-    'etcd/etcd etcd/store etcd/calls etcd/keys. etcd/entry etcd/key-op etcd/requests etcd/listing etcd/codecs',
+    'etcd/etcd etcd/store etcd/calls etcd/keys. etcd/entry etcd/key-op etcd/update etcd/requests etcd/listing etcd/codecs',
   Transactions: 'etcd/txn etcd/transaction',
   Watches: 'etcd/watch etcd/live-map',
   'Leases, locks and elections': 'etcd/lease etcd/acquire etcd/lock etcd/election',

@@ -39,12 +39,6 @@ export interface DeleteOptions extends Guards, Limits {
   readonly previous?: boolean | undefined
 }
 
-/** The options of `update`. */
-export interface UpdateOptions extends Pick<Guards, 'holding'>, Limits {
-  /** The lease to attach. Default: the key keeps its current lease. */
-  readonly lease?: WriteOptions['lease']
-}
-
 export async function get<Read, Written>(
   { calls, space }: Scope<Read, Written>,
   key: Key,
@@ -128,41 +122,6 @@ export async function remove<Read, Written>(
   return deleteResult(response.header!.revision, response, gone)
 }
 
-/** Computes the new value for `update`. Returning undefined leaves the key unchanged. */
-export type Updater<Read, Written> = (
-  value: Read | undefined,
-  entry: Found<Read>,
-) => Written | undefined | Promise<Written | undefined>
-
-export async function update<Read, Written>(
-  scope: Scope<Read, Written>,
-  key: Key,
-  change: Updater<Read, Written>,
-  options: UpdateOptions = {},
-): Promise<Found<Read>> {
-  const { lease, holding } = options
-  const limits = scope.calls.sharedLimits(options)
-  let entry = await get(scope, key, limits())
-  for (;;) {
-    const value = await change(entry.value, entry)
-    if (value === undefined) return entry
-    const keepLease = lease === undefined && entry.revision > 0
-    const guards = { ...limits(), ifRevision: entry.revision, holding }
-    try {
-      const [, now] = await changeIf(
-        scope,
-        key,
-        [{ put: key, value, lease, keepLease }, { get: key }],
-        guards,
-      )
-      return now
-    } catch (error) {
-      if (!(error instanceof ConflictError)) throw error
-      entry = error.current as Found<Read>
-    }
-  }
-}
-
 export async function count<Read, Written>(
   { calls, space }: Scope<Read, Written>,
   keys: Keys,
@@ -216,7 +175,7 @@ function isGuarded(options: Guards): boolean {
  *
  * @throws ConflictError or EtcdError
  */
-async function changeIf<Read, Written, const Steps extends readonly Step<Written>[]>(
+export async function changeIf<Read, Written, const Steps extends readonly Step<Written>[]>(
   scope: Scope<Read, Written>,
   key: Key,
   steps: Steps,

@@ -21,9 +21,6 @@ import {
   put,
   type PutOptions,
   remove,
-  update,
-  type UpdateOptions,
-  type Updater,
 } from './key-operations.ts'
 import type { DeleteResult, Found, PutResult, ReadOptions } from './requests.ts'
 import type { Scope, Keyspace } from './keyspace.ts'
@@ -33,6 +30,7 @@ import type { Claim, Txn, TxnOptions, TxnResult } from './txn-types.ts'
 import { checkTxn } from './txn-check.ts'
 import type { TxnLiteral } from './txn-literal.ts'
 import { txn } from './txn.ts'
+import { update, type UpdateOptions, type Updater } from './update.ts'
 import { Watch, type StoreWatchOptions } from './watch.ts'
 
 /**
@@ -139,7 +137,8 @@ export class Store<Read = string, Written = string | Uint8Array> {
   }
 
   /**
-   * Atomic read-modify-write. Retries on conflict, so `change` may be called more than once.
+   * Atomic read-modify-write. Retries on conflict, so `change` may be called more than once. Concurrent updates of one
+   * key from one client commit in turn, at about two requests each.
    *
    * ```ts
    * const visits = await etcd.at('/visits/', json<number>()).update('today', (count = 0) => count + 1)

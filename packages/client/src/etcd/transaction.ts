@@ -6,6 +6,7 @@ import { EtcdError } from './errors.ts'
 import { everything, type Key, type Keys } from './keys.ts'
 import { found, type Found, type WriteOptions } from './requests.ts'
 import { type Keyspace, type Scope, type WireRange, rootKeyspace } from './keyspace.ts'
+import { takeTurn } from './turns.ts'
 import type { Condition, Step } from './txn-types.ts'
 import { txn } from './txn.ts'
 
@@ -66,19 +67,22 @@ export async function transact<Read, Written, Result>(
   options?: Limits,
 ): Promise<Result> {
   const limits = calls.sharedLimits(options)
+  let contended: string | undefined
   for (;;) {
+    const turn = contended === undefined ? undefined : await takeTurn(calls, contended, limits())
     const attempt = new Attempt(calls, limits)
     try {
       const result = await work(new Transaction(attempt, space))
       if (await attempt.commit()) return result
+      contended = attempt.busiestKey()
     } catch (error) {
       // The revision being read was compacted. Start again at a newer one.
       if (!(error instanceof EtcdError && error.reason === 'compacted')) throw error
+    } finally {
+      turn?.end()
     }
   }
 }
-
-/** The read set and write set of one run of a `transact` function. Keys include their prefix here. */
 
 const whole = rootKeyspace(bytes)
 
@@ -95,6 +99,7 @@ interface Known {
   written?: { readonly put: Put | undefined }
 }
 
+/** The read set and write set of one run of a `transact` function. Keys include their prefix here. */
 class Attempt {
   readonly #calls: Calls
   readonly #limits: () => Limits
@@ -159,6 +164,16 @@ class Attempt {
       this.#limits(),
     )
     return succeeded
+  }
+
+  /** The most recently modified key of the read set, which is the likeliest cause of a conflict. */
+  busiestKey(): string {
+    let busiest = { name: '', revision: -1 }
+    for (const [name, { read }] of this.#known) {
+      const revision = read === undefined ? -1 : (read.keyValue?.modRevision ?? 0)
+      if (revision > busiest.revision) busiest = { name, revision }
+    }
+    return busiest.name
   }
 
   #knownAt(key: Uint8Array): Known {

@@ -1,0 +1,69 @@
+/** Read-modify-write of a single key. */
+import { mvccpb, textOf } from '@etcd-ts/api'
+import type { Limits } from './calls.ts'
+import { bytes } from './codecs.ts'
+import { ConflictError } from './errors.ts'
+import { changeIf, get, type Guards } from './key-operations.ts'
+import type { Key } from './keys.ts'
+import type { Keyspace, Scope } from './keyspace.ts'
+import type { Found, WriteOptions } from './requests.ts'
+import { takeTurn, type Turn } from './turns.ts'
+
+/** The options of `update`. */
+export interface UpdateOptions extends Pick<Guards, 'holding'>, Limits {
+  /** The lease to attach. Default: the key keeps its current lease. */
+  readonly lease?: WriteOptions['lease']
+}
+
+/** Computes the new value for `update`. Returning undefined leaves the key unchanged. */
+export type Updater<Read, Written> = (
+  value: Read | undefined,
+  entry: Found<Read>,
+) => Written | undefined | Promise<Written | undefined>
+
+export async function update<Read, Written>(
+  { calls, space }: Scope<Read, Written>,
+  key: Key,
+  change: Updater<Read, Written>,
+  options: UpdateOptions = {},
+): Promise<Found<Read>> {
+  const { lease, holding } = options
+  const limits = calls.sharedLimits(options)
+  // The state passes from one update to the next as bytes, because their codecs may differ.
+  const raw = { calls, space: space.below('', bytes) as Keyspace<Uint8Array, Uint8Array> }
+  let state = await get(raw, key, limits())
+  let turn: Turn | undefined
+  try {
+    for (;;) {
+      const entry = decoded(space, state)
+      const changed = await change(entry.value, entry)
+      if (changed === undefined) return entry
+      const put = { put: key, value: space.encode(key, changed), lease }
+      if (turn === undefined) {
+        turn = await takeTurn(calls, textOf(space.keyOf(key)), limits())
+        if (turn.latest !== undefined && turn.latest.revision !== state.revision) {
+          state = turn.latest
+          continue
+        }
+      }
+      const keepLease = lease === undefined && state.revision > 0
+      const guards = { ...limits(), ifRevision: state.revision, holding }
+      try {
+        const [, written] = await changeIf(raw, key, [{ ...put, keepLease }, { get: key }], guards)
+        turn.end(written)
+        return decoded(space, written)
+      } catch (error) {
+        if (!(error instanceof ConflictError)) throw error
+        state = error.current as Found<Uint8Array>
+      }
+    }
+  } finally {
+    turn?.end()
+  }
+}
+
+function decoded<Read>(space: Keyspace<Read, never>, state: Found<Uint8Array>): Found<Read> {
+  if (state.value === undefined) return state
+  const { key, value, revision: modRevision, created: createRevision, version, lease } = state
+  return space.entryOf(mvccpb.KeyValue.create({ value, modRevision, createRevision, version, lease }), key)
+}

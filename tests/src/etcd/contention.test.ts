@@ -1,0 +1,106 @@
+// Many read-modify-write calls of one client on one key.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { Etcd, json, type Store } from '@etcd-ts/client'
+import { ServerProcess, type ServerProgram } from '@etcd-ts/testkit'
+import { onServers } from './on-servers.ts'
+
+const CALLS = 100
+const upTo = (length: number): number[] => Array.from({ length }, (_, i) => i + 1)
+
+/** A server of its own, whose metrics count the requests of one test. */
+async function counted(t: TestContext, program: ServerProgram) {
+  const { endpoint } = await ServerProcess.start(t, { program })
+  const etcd = new Etcd({ endpoints: endpoint, timeoutMs: 120_000 })
+  t.after(() => etcd.close())
+  const requests = async (): Promise<number> => {
+    const text = await (await fetch(`http://${endpoint.replace('http://', '')}/metrics`)).text()
+    const lines = text.matchAll(/^grpc_server_started_total\{.*etcdserverpb\.KV.*\} (\d+)$/gm)
+    return Array.from(lines).reduce((sum, [, count]) => sum + Number(count), 0)
+  }
+  return { etcd, requests }
+}
+
+/** Runs `inner` and a competing write inside the first two runs of an update, so that the second one has the turn. */
+function updateAround(store: Store<number, number>, inner: () => Promise<unknown>) {
+  let runs = 0
+  return store.update('n', async (n = 0) => {
+    if (++runs === 1) await store.put('n', 10)
+    if (runs === 2) await inner()
+    return n + 1
+  })
+}
+
+onServers('contention', ({ program, storeFor }) => {
+  void test('concurrent updates and transactions cost a few requests each', async (t) => {
+    const { etcd, requests } = await counted(t, program)
+    const counters = () => etcd.at('/counters/', json<number>())
+    const entries = await Promise.all(upTo(CALLS).map(() => counters().update('n', (n = 0) => n + 1)))
+    assert.deepEqual(
+      entries.map(({ value }) => value!).toSorted((a, b) => a - b),
+      upTo(CALLS),
+    )
+    assert(entries.every(({ value, version }) => value === version))
+    const afterUpdates = await requests()
+    assert(afterUpdates > CALLS && afterUpdates < 4 * CALLS, `${afterUpdates} requests`)
+
+    await Promise.all(
+      upTo(CALLS).map((order) =>
+        counters().transact(async (tx) => {
+          tx.put('n', (await tx.get('n')).value! - 1)
+          tx.put(`order/${order}`, 1)
+        }),
+      ),
+    )
+    const forTransactions = (await requests()) - afterUpdates
+    assert(forTransactions < 6 * CALLS, `${forTransactions} requests`)
+    assert.equal((await counters().get('n')).value, 0)
+  })
+
+  void test('updates with different codecs, and those that fail or change nothing, do not affect each other', async (t) => {
+    const store = storeFor(t)
+    const lists = store.at('', json<number[]>())
+    await lists.put('n', [])
+    const results = await Promise.allSettled(
+      upTo(20).map((i) => {
+        if (i % 4 === 0) return store.update('n', (text) => JSON.stringify([...JSON.parse(text!), i]))
+        let runs = 0
+        return lists.update('n', (list) => {
+          list!.push(i)
+          if (i % 4 === 1 || ++runs === 1) return list
+          if (i % 4 === 2) throw new Error('no')
+          return undefined
+        })
+      }),
+    )
+    const { value: stored } = await lists.get('n')
+    assert.equal(new Set(stored).size, stored!.length)
+    for (const i of upTo(20)) {
+      const result = results[i - 1]!
+      if (i % 4 < 2) assert(stored!.includes(i))
+      if (result.status === 'rejected') assert(result.reason.message === 'no' && !stored!.includes(i))
+    }
+  })
+
+  void test('an update may wait for another update of its key', async (t) => {
+    const store = storeFor(t).at('', json<number>())
+    const { value } = await updateAround(store, () => store.update('n', (n) => n! + 100))
+    assert.equal(value, 111)
+  })
+
+  void test('an update that is canceled while it waits for its turn writes nothing', async (t) => {
+    const store = storeFor(t).at('', json<number>())
+    const abort = new AbortController()
+    const cancelSoon = (): number => {
+      setImmediate(() => abort.abort())
+      return 0
+    }
+    const { value } = await updateAround(store, () =>
+      assert.rejects(store.update('n', cancelSoon, { signal: abort.signal }), {
+        reason: 'contextCanceled',
+        outcome: 'failed',
+      }),
+    )
+    assert.equal(value, 11)
+  })
+})
