@@ -103,4 +103,18 @@ onServers('contention', ({ program, storeFor }) => {
     )
     assert.equal(value, 11)
   })
+
+  void test('transact commits only while its claim is held, and does not retry once it is lost', async (t) => {
+    const store = storeFor(t)
+    const holding = await store.lock('lock', { ttl: 600 })
+    const append = () =>
+      store.transact(async (tx) => tx.put('a', `${(await tx.get('a')).value ?? ''}x`), { holding })
+    const read = () => store.transact(async (tx) => (await tx.get('a')).value, { holding })
+    await Promise.all([append(), append()])
+    assert.equal(await read(), 'xx')
+    await holding.unlock()
+    await assert.rejects(append(), { reason: 'lost', outcome: 'failed' })
+    await assert.rejects(read(), { reason: 'lost' })
+    assert.equal((await store.get('a')).value, 'xx')
+  })
 })

@@ -2,17 +2,12 @@
 import { LIMITS, optionsShape, WRITE_WORDS } from '../options/shape.ts'
 import type { AcquireOptions } from './acquire.ts'
 import type { Limits } from './calls.ts'
-import type {
-  DeleteAllOptions,
-  DeleteOptions,
-  GetOptions,
-  PutOptions,
-  UpdateOptions,
-} from './key-operations.ts'
+import type { DeleteAllOptions, DeleteOptions, GetOptions, PutOptions } from './key-operations.ts'
 import type { ListingOptions } from './listing.ts'
 import type { LiveOptions } from './live-map.ts'
 import { LIST_FIELDS, READ_FIELDS, WRITE_FIELDS } from './requests.ts'
 import type { TxnOptions } from './txn-types.ts'
+import type { UpdateOptions } from './update.ts'
 import type { StoreWatchOptions } from './watch.ts'
 
 const READ = { ...READ_FIELDS, ...LIMITS } as const
@@ -53,7 +48,7 @@ export const OPTIONS = {
   ),
   live: optionsShape<LiveOptions>('live', { onInvalid: 'function', ...LIMITS }, WRITE_WORDS),
   txn: optionsShape<TxnOptions>('txn', FENCED),
-  transact: optionsShape<Limits>('transact', LIMITS),
+  transact: optionsShape<TxnOptions>('transact', FENCED),
   within: optionsShape<Limits>('within', LIMITS, WRITE_WORDS),
   lease: optionsShape<Limits>('lease', LIMITS, WRITE_WORDS),
   lock: optionsShape<AcquireOptions>('lock', ACQUIRE, ['previous']),

@@ -255,13 +255,13 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * ```
    *
    * @returns the result of `work`
-   * @throws whatever `work` throws; nothing is written then
+   * @throws whatever `work` throws, or EtcdError `lost` if the claim in `holding` was lost; nothing is written then
    */
   transact<Result>(
     work: (tx: Transaction<Read, Written>) => Promise<Result>,
-    limits?: Limits,
+    options?: TxnOptions,
   ): Promise<Result> {
-    return OPTIONS.transact.rejection(limits) ?? transact(this.#scope, work, limits)
+    return OPTIONS.transact.rejection(options) ?? transact(this.#scope, work, options)
   }
 
   // ---- deadlines

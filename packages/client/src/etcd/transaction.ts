@@ -1,4 +1,5 @@
 import { compareBytes, type etcdserverpb, isOpenEnd, mvccpb, textOf } from '@etcd-ts/api'
+import { optionsShape } from '../options/shape.ts'
 import type { Limits, Calls } from './calls.ts'
 import { type Codec, bytes } from './codecs.ts'
 import type { Entry } from './entry.ts'
@@ -7,8 +8,17 @@ import { everything, type Key, type Keys } from './keys.ts'
 import { found, type Found, type WriteOptions } from './requests.ts'
 import { type Keyspace, type Scope, type WireRange, rootKeyspace } from './keyspace.ts'
 import { takeTurn } from './turns.ts'
-import type { Condition, Step } from './txn-types.ts'
+import type { Claim, Condition, Step, TxnOptions } from './txn-types.ts'
 import { txn } from './txn.ts'
+
+const PUT_OPTIONS = optionsShape<Omit<WriteOptions, 'previous'>>(
+  'put in a transaction',
+  {
+    lease: 'lease',
+    keepLease: 'boolean',
+  },
+  ['signal'],
+)
 
 /**
  * The argument of the function passed to `Store.transact`. All reads see one revision plus the transaction's own
@@ -51,7 +61,9 @@ export class Transaction<Read = string, Written = string | Uint8Array> {
 
   /** Sets a key's value on commit. */
   put(key: Key, value: Written, options: Omit<WriteOptions, 'previous'> = {}): void {
-    this.#attempt.put(this.#space.keyOf(key), { ...options, value: this.#space.encode(key, value) })
+    PUT_OPTIONS.check(options)
+    const { lease, keepLease } = options
+    this.#attempt.put(this.#space.keyOf(key), { lease, keepLease, value: this.#space.encode(key, value) })
   }
 
   /** Deletes a key on commit. */
@@ -64,7 +76,7 @@ export class Transaction<Read = string, Written = string | Uint8Array> {
 export async function transact<Read, Written, Result>(
   { calls, space }: Scope<Read, Written>,
   work: (tx: Transaction<Read, Written>) => Promise<Result>,
-  options?: Limits,
+  options?: TxnOptions,
 ): Promise<Result> {
   const limits = calls.sharedLimits(options)
   let contended: string | undefined
@@ -73,7 +85,7 @@ export async function transact<Read, Written, Result>(
     const attempt = new Attempt(calls, limits)
     try {
       const result = await work(new Transaction(attempt, space))
-      if (await attempt.commit()) return result
+      if (await attempt.commit(options?.holding)) return result
       contended = attempt.busiestKey()
     } catch (error) {
       // The revision being read was compacted. Start again at a newer one.
@@ -144,25 +156,26 @@ class Attempt {
    * Applies the writes if the read set is unchanged.
    *
    * @returns false on a conflict
+   * @throws EtcdError `lost` if `holding` is no longer held
    */
-  async commit(): Promise<boolean> {
+  async commit(holding: Claim | undefined): Promise<boolean> {
+    const scope = { calls: this.#calls, space: whole }
     const steps: Step<Uint8Array>[] = []
     const conditions: Condition<Uint8Array>[] = []
     for (const { key, read, written } of this.#known.values()) {
       if (written !== undefined) steps.push(written.put ? { put: key, ...written.put } : { delete: key })
       if (read !== undefined) conditions.push({ key, revision: read.keyValue?.modRevision ?? 0 })
     }
-    // All reads come from one revision, so a read-only transaction needs no validation.
-    if (steps.length === 0) return true
+    if (steps.length === 0) {
+      // All reads come from one revision, so only the claim needs validation.
+      if (holding !== undefined) await txn(scope, { holding }, this.#limits())
+      return true
+    }
     const revision = (await this.#revision) ?? 0
     for (const { key: from, rangeEnd: to } of this.#ranges) {
       conditions.push({ key: { from, to }, below: { revision: revision + 1 } })
     }
-    const { succeeded } = await txn(
-      { calls: this.#calls, space: whole },
-      { if: conditions, do: steps },
-      this.#limits(),
-    )
+    const { succeeded } = await txn(scope, { holding, if: conditions, do: steps }, this.#limits())
     return succeeded
   }
 
