@@ -55,6 +55,10 @@ for (const ms of [0.001, 1, 5000, 99_999, 100_001, 86_400_000, 1e8, 1e10, 1e12])
     assert.ok(back >= ms && back <= ms * 1.01, `${wire} is ${back}`)
   })
 
+void test('rounding a timeout up never adds a ninth digit', () => {
+  assert.deepEqual([1e8 - 0.5, 1e11 - 0.5].map(encodeTimeout), ['100000S', '27778H'])
+})
+
 void test('a timeout in the past is sent as none left', () => assert.equal(encodeTimeout(-5), '0n'))
 
 void test('metadata keeps order, finds first values and carries bytes', () => {

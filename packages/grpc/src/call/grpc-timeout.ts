@@ -20,7 +20,7 @@ export function encodeTimeout(timeoutMs: number): string {
   const limit = 10 ** DIGITS_MAX
   const micros = Math.ceil(timeoutMs * 1000)
   if (micros < limit) return `${micros}u`
-  if (timeoutMs < limit) return `${Math.ceil(timeoutMs)}m`
-  if (timeoutMs / 1000 < limit) return `${Math.ceil(timeoutMs / 1000)}S`
+  if (Math.ceil(timeoutMs) < limit) return `${Math.ceil(timeoutMs)}m`
+  if (Math.ceil(timeoutMs / 1000) < limit) return `${Math.ceil(timeoutMs / 1000)}S`
   return `${Math.min(limit - 1, Math.ceil(timeoutMs / 3_600_000))}H`
 }
