@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import {
   Barrier,
   json,
+  type Lease,
   leastLoaded,
   Queue,
   Semaphore,
@@ -42,6 +43,15 @@ onServers('recipes', ({ connect, storeFor }) => {
     await assert.rejects(waiting, { reason: 'contextCanceled' })
     await there(store, 2)
     for (const permit of permits) await permit.revoke()
+  })
+
+  void test('a permit is a lease', async (t) => {
+    const store = storeFor(t)
+    const permit: Lease = await new Semaphore(store.at('permits/'), 1).acquire()
+    await store.put('mine', '', { lease: permit })
+    assert.equal((await store.get('mine')).lease, permit.id)
+    await permit.revoke()
+    assert.equal(await store.count(), 0)
   })
 
   void test('a barrier opens when enough have come', async (t) => {

@@ -2,7 +2,11 @@ import { ApiError, compareBytes, type etcdserverpb, type v3electionpb } from '@e
 import type { CallOptions } from '../caller.ts'
 import type { TransportClient } from '../transport-client.ts'
 import { Contender, isCreatedAt, type QueuePosition } from './contender.ts'
-import type { Session } from './session.ts'
+import { limitsShape, type Session } from './session.ts'
+
+const CAMPAIGN = limitsShape('Election.campaign')
+const PROCLAIM = limitsShape('Election.proclaim')
+const RESIGN = limitsShape('Election.resign')
 
 /** Identifies a leader: its key, the key's create revision `rev`, and its lease. */
 export type LeaderKey = Pick<v3electionpb.LeaderKey, 'key' | 'rev' | 'lease'>
@@ -75,10 +79,11 @@ export class Election {
   /**
    * Campaigns with `value` and waits until elected. On failure, the session leaves the election.
    *
-   * @throws ApiError `sessionExpired` if the session is lost, `contextCanceled` if `signal` aborts, or the error of a
-   *   request
+   * @throws ApiError `sessionExpired` if the session is lost, or if its key turns out to be deleted when its turn
+   *   comes; `contextCanceled` if `signal` aborts; `contextDeadlineExceeded` on timeout; or the error of a request
    */
-  async campaign(value: Uint8Array, { signal }: Pick<CallOptions, 'signal'> = {}): Promise<void> {
+  async campaign(value: Uint8Array, options: Pick<CallOptions, 'signal' | 'timeoutMs'> = {}): Promise<void> {
+    CAMPAIGN.check(options)
     const enqueue = async (signal: AbortSignal): Promise<QueuePosition> => {
       const position = await this.#contender.enter(value, signal)
       if (compareBytes(position.value, value) !== 0)
@@ -88,7 +93,7 @@ export class Election {
     }
     this.#position = undefined
     this.#position = await this.#session
-      .run(enqueue, signal)
+      .run(enqueue, options.signal, options.timeoutMs)
       .catch((error: unknown) => this.#contender.giveUp(error))
   }
 
@@ -98,6 +103,7 @@ export class Election {
    * @throws ApiError `electionNotLeader` if this session is not the leader
    */
   async proclaim(value: Uint8Array, options?: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<void> {
+    PROCLAIM.check(options)
     if (this.#position === undefined) throw new ApiError('electionNotLeader')
     try {
       await proclaim(this.#session.client, this.#leaderKey(this.#position), value, options)
@@ -109,6 +115,7 @@ export class Election {
 
   /** Gives up leadership. Does nothing if this session is not the leader. */
   async resign(options?: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<void> {
+    RESIGN.check(options)
     if (this.#position === undefined) return
     await resign(this.#session.client, this.#leaderKey(this.#position), options)
     this.#position = undefined

@@ -1,7 +1,7 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
 import { Contender, isCreatedAt } from './contender.ts'
-import type { Session } from './session.ts'
+import { limitsShape, type Session } from './session.ts'
 
 interface Held {
   readonly createRevision: number
@@ -9,6 +9,9 @@ interface Held {
 }
 
 const NOTHING = new Uint8Array()
+const LOCK = limitsShape('Mutex.lock')
+const TRY_LOCK = limitsShape('Mutex.tryLock')
+const UNLOCK = limitsShape('Mutex.unlock')
 
 /**
  * A distributed lock that is granted to sessions in request order. Two mutexes with the same session and name are the
@@ -17,6 +20,8 @@ const NOTHING = new Uint8Array()
  * A session can expire while its owner still believes that it holds the lock, so protected work needs fencing. In
  * etcd, add `isOwner()` to the compares of a transaction. For other resources, use `createRevision` as a fencing
  * token: it increases with each holder, and the resource rejects tokens lower than the highest that it has seen.
+ *
+ * As in etcd's Go client, the key is not watched. For a signal that aborts when it is deleted, use `Store.lock`.
  */
 export class Mutex {
   readonly #session: Session
@@ -56,10 +61,11 @@ export class Mutex {
   /**
    * Waits for the lock. On failure, the session leaves the queue.
    *
-   * @throws ApiError `sessionExpired` if the session is lost, `contextCanceled` if `signal` aborts, or the error of a
-   *   request
+   * @throws ApiError `sessionExpired` if the session is lost, or if its key turns out to be deleted when its turn
+   *   comes; `contextCanceled` if `signal` aborts; `contextDeadlineExceeded` on timeout; or the error of a request
    */
-  async lock({ signal }: Pick<CallOptions, 'signal'> = {}): Promise<void> {
+  async lock(options: Pick<CallOptions, 'signal' | 'timeoutMs'> = {}): Promise<void> {
+    LOCK.check(options)
     const wait = async (signal: AbortSignal): Promise<Held> => {
       const position = await this.#contender.enter(NOTHING, signal)
       if (position.isFirst) return position
@@ -67,7 +73,7 @@ export class Mutex {
     }
     this.#held = undefined
     this.#held = await this.#session
-      .run(wait, signal)
+      .run(wait, options.signal, options.timeoutMs)
       .catch((error: unknown) => this.#contender.giveUp(error))
   }
 
@@ -77,11 +83,12 @@ export class Mutex {
    * @returns whether it was acquired
    * @throws the same errors as `lock`
    */
-  async tryLock({ signal }: Pick<CallOptions, 'signal'> = {}): Promise<boolean> {
+  async tryLock(options: Pick<CallOptions, 'signal' | 'timeoutMs'> = {}): Promise<boolean> {
+    TRY_LOCK.check(options)
     const enter = (signal: AbortSignal) => this.#contender.enter(NOTHING, signal)
     this.#held = undefined
     const position = await this.#session
-      .run(enter, signal)
+      .run(enter, options.signal, options.timeoutMs)
       .catch((error: unknown) => this.#contender.giveUp(error))
     if (position.isFirst) this.#held = position
     else await this.#contender.leave()
@@ -90,6 +97,7 @@ export class Mutex {
 
   /** Releases the lock. */
   async unlock(options?: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<void> {
+    UNLOCK.check(options)
     await this.#contender.leave(options)
     this.#held = undefined
   }

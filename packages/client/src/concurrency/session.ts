@@ -2,6 +2,8 @@ import { ApiError } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
 import type { KeptLease } from '../lease/kept-lease.ts'
 import { withAnySignal } from '../async.ts'
+import { TIMER_MS_MAX } from '../clock.ts'
+import { LIMITS, optionsShape, type Shape } from '../options/shape.ts'
 import type { TransportClient } from '../transport-client.ts'
 
 /** The options of `Session.open`. */
@@ -13,6 +15,20 @@ export interface SessionOptions extends Pick<CallOptions, 'signal'> {
 }
 
 const TTL_SECONDS = 60n
+
+/** The options of `CallOptions` that sessions, mutexes and elections accept without naming them. */
+const CALL_WORDS = ['requireLeader', 'extraRetries']
+const OPEN = optionsShape<SessionOptions>(
+  'Session.open',
+  { signal: 'signal', ttlSeconds: 'number', leaseId: 'any' },
+  CALL_WORDS,
+)
+const CLOSE = limitsShape('Session.close')
+
+/** Checks the options of a method of a session, mutex or election. */
+export function limitsShape(call: string): Shape {
+  return optionsShape<Pick<CallOptions, 'signal' | 'timeoutMs'>>(call, LIMITS, CALL_WORDS)
+}
 
 /**
  * A lease that is kept alive for mutexes and elections. Their keys are deleted when it expires or is revoked.
@@ -36,10 +52,9 @@ export class Session {
    *
    * @throws ApiError `leaseNotFound` if `leaseId` does not exist, or the error of a request
    */
-  static async open(
-    client: TransportClient,
-    { ttlSeconds = TTL_SECONDS, leaseId, ...options }: SessionOptions = {},
-  ): Promise<Session> {
+  static async open(client: TransportClient, settings: SessionOptions = {}): Promise<Session> {
+    OPEN.check(settings)
+    const { ttlSeconds = TTL_SECONDS, leaseId, ...options } = settings
     const askedMs = client.clock.monotonicMs()
     const { ID, TTL } =
       leaseId === undefined
@@ -79,10 +94,9 @@ export class Session {
    * @param options `timeoutMs` defaults to the lease's TTL
    * @throws the error of the request; the lease then expires after its TTL
    */
-  async close({
-    timeoutMs = Number(this.#ttlSeconds) * 1000,
-    ...options
-  }: Pick<CallOptions, 'signal' | 'timeoutMs'> = {}): Promise<void> {
+  async close(limits: Pick<CallOptions, 'signal' | 'timeoutMs'> = {}): Promise<void> {
+    CLOSE.check(limits)
+    const { timeoutMs = Number(this.#ttlSeconds) * 1000, ...options } = limits
     this.orphan()
     try {
       await this.client.lease.revoke({ ID: this.leaseId }, { timeoutMs, ...options })
@@ -92,21 +106,28 @@ export class Session {
   }
 
   /**
-   * Runs `work` with a signal that aborts when `signal` does or the session is lost.
+   * Runs `work` with a signal that aborts when `signal` does, `timeoutMs` passes, or the session is lost.
    *
-   * @throws ApiError `sessionExpired` if the session is lost before `work` has finished; otherwise whatever `work`
-   *   throws
+   * @throws ApiError `sessionExpired` if the session is lost before `work` has finished, `contextDeadlineExceeded`
+   *   on timeout, and otherwise whatever `work` throws
    */
   async run<Result>(
     work: (signal: AbortSignal) => Promise<Result>,
     signal: AbortSignal | undefined,
+    timeoutMs = Infinity,
   ): Promise<Result> {
+    const late = new AbortController()
+    const timer =
+      timeoutMs > TIMER_MS_MAX ? undefined : this.client.clock.setTimer(timeoutMs, () => late.abort())
     try {
-      const result = await withAnySignal([this.lost, signal], work)
+      const result = await withAnySignal([this.lost, signal, late.signal], work)
       if (!this.live) throw this.#expired()
       return result
     } catch (error) {
-      throw this.lost.aborted ? this.#expired() : error
+      if (this.lost.aborted) throw this.#expired()
+      throw late.signal.aborted ? new ApiError('contextDeadlineExceeded') : error
+    } finally {
+      timer?.cancel()
     }
   }
 

@@ -4,6 +4,7 @@
  */
 import { Contender, type QueuePosition } from '../concurrency/contender.ts'
 import { withAnySignal } from '../async.ts'
+import { LIMITS } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 import { EtcdError } from './errors.ts'
 import { Lease } from './lease.ts'
@@ -19,6 +20,9 @@ export interface AcquireOptions extends Limits {
    */
   readonly timeoutMs?: number | undefined
 }
+
+/** The fields of `AcquireOptions`, for checking them. */
+export const ACQUIRE_FIELDS = { ...LIMITS, ttl: 'number' } as const
 
 /** The head of the queue, held with a dedicated lease. */
 export interface Acquired extends Claim {

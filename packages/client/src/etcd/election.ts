@@ -1,6 +1,7 @@
 import { textOf } from '@etcd-ts/api'
 import { ownerRange } from '../concurrency/contender.ts'
 import { observeLeaders } from '../concurrency/leaders.ts'
+import { checkLimits, LIMITS, optionsShape } from '../options/shape.ts'
 import type { Limits } from './calls.ts'
 import { type AcquireOptions, acquire, type Acquired } from './acquire.ts'
 import { type Entry, missing } from './entry.ts'
@@ -11,6 +12,8 @@ import type { Scope } from './keyspace.ts'
 import type { Found } from './requests.ts'
 import { txn } from './txn.ts'
 import type { Claim } from './txn-types.ts'
+
+const PROCLAIM = optionsShape<Limits>('proclaim', LIMITS, ['ttl'])
 
 /**
  * Leadership in an election, held until it is resigned or lost. Like a lock, it needs fencing: pass it as `holding`,
@@ -44,6 +47,7 @@ export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDi
    * @throws EtcdError `lost` if this is no longer the leader
    */
   async proclaim(value: Written, limits?: Limits): Promise<void> {
+    PROCLAIM.check(limits)
     const key = this.#scope.space.nameOf(this.claim.key)
     const { lease } = this.#acquired
     const { succeeded } = await txn(
@@ -55,8 +59,9 @@ export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDi
   }
 
   /** Gives up leadership. If no member is reachable, resolves after the lease's TTL. */
-  resign(limits?: Limits): Promise<void> {
-    return this.#acquired.lease.revoke(limits)
+  async resign(limits?: Limits): Promise<void> {
+    checkLimits('resign', limits)
+    await this.#acquired.lease.revoke(limits)
   }
 
   /** Calls `resign`, for `await using`. */

@@ -1,6 +1,8 @@
 import { textOf } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
 import type { KeptLease } from '../lease/kept-lease.ts'
+import { secondsOf } from '../options/numbers.ts'
+import { checkLimits } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 import { deletionOf } from './deletion.ts'
 import { EtcdError } from './errors.ts'
@@ -76,7 +78,9 @@ export class Lease implements AsyncDisposable {
    *
    * @throws EtcdError if a member rejects the request, `signal` aborts, or an explicit `timeoutMs` passes
    */
-  async revoke({ signal, timeoutMs }: Limits = {}): Promise<void> {
+  async revoke(limits: Limits = {}): Promise<void> {
+    checkLimits('revoke', limits)
+    const { signal, timeoutMs } = limits
     this.#stop()
     try {
       await revoke(this.#calls, this.id, { signal, timeoutMs: timeoutMs ?? this.ttl * 1000 })
@@ -125,7 +129,7 @@ export async function grant(
   ttl: number,
   limits?: Limits,
 ): Promise<{ readonly id: bigint; readonly ttl: number }> {
-  const request = { TTL: BigInt(Math.ceil(ttl)) }
+  const request = { TTL: BigInt(Math.ceil(secondsOf('ttl', ttl))) }
   const { ID, TTL } = await calls.repeatable(limits, (options) => calls.core.lease.grant(request, options))
   return { id: ID, ttl: Number(TTL) }
 }

@@ -1,3 +1,4 @@
+import { checkLimits } from '../options/shape.ts'
 import type { Limits } from './calls.ts'
 import { type AcquireOptions, acquire, type Acquired } from './acquire.ts'
 import type { Key } from './keys.ts'
@@ -46,8 +47,9 @@ export class Lock implements Claim, AsyncDisposable {
   }
 
   /** Releases the lock. If no member is reachable, resolves after the lease's TTL. */
-  unlock(limits?: Limits): Promise<void> {
-    return this.#acquired.lease.revoke(limits)
+  async unlock(limits?: Limits): Promise<void> {
+    checkLimits('unlock', limits)
+    await this.#acquired.lease.revoke(limits)
   }
 
   /** Calls `unlock`, for `await using`. */

@@ -1,6 +1,6 @@
 /** The options that the methods of `Store` accept. */
 import { LIMITS, optionsShape, WRITE_WORDS } from '../options/shape.ts'
-import type { AcquireOptions } from './acquire.ts'
+import { ACQUIRE_FIELDS, type AcquireOptions } from './acquire.ts'
 import type { Limits } from './calls.ts'
 import type { DeleteAllOptions, DeleteOptions, GetOptions, PutOptions } from './key-operations.ts'
 import type { ListingOptions } from './listing.ts'
@@ -12,7 +12,6 @@ import type { StoreWatchOptions } from './watch.ts'
 
 const READ = { ...READ_FIELDS, ...LIMITS } as const
 const FENCED = { holding: 'claim', ...LIMITS } as const
-const ACQUIRE = { ttl: 'number', ...LIMITS } as const
 /** They do not affect whether a key exists, or how many do. */
 const ORDER_WORDS = ['sort', 'reverse', 'keysOnly']
 const LEASE_WORDS = ['ttl', 'lease', 'keepLease']
@@ -51,9 +50,9 @@ export const OPTIONS = {
   transact: optionsShape<TxnOptions>('transact', FENCED),
   within: optionsShape<Limits>('within', LIMITS, WRITE_WORDS),
   lease: optionsShape<Limits>('lease', LIMITS, WRITE_WORDS),
-  lock: optionsShape<AcquireOptions>('lock', ACQUIRE, ['previous']),
-  tryLock: optionsShape<AcquireOptions>('tryLock', ACQUIRE, ['previous']),
-  campaign: optionsShape<AcquireOptions>('campaign', ACQUIRE, ['previous']),
+  lock: optionsShape<AcquireOptions>('lock', ACQUIRE_FIELDS, ['previous']),
+  tryLock: optionsShape<AcquireOptions>('tryLock', ACQUIRE_FIELDS, ['previous']),
+  campaign: optionsShape<AcquireOptions>('campaign', ACQUIRE_FIELDS, ['previous']),
   leader: optionsShape<Limits>('leader', LIMITS, WRITE_WORDS),
   leaders: optionsShape<Pick<LiveOptions, 'signal' | 'onInvalid'>>(
     'leaders',

@@ -1,4 +1,5 @@
 import { checkArgument } from '../options/shape.ts'
+import { countOf } from '../options/numbers.ts'
 import type { Calls, Limits } from './calls.ts'
 import type { Codec } from './codecs.ts'
 import type { AcquireOptions } from './acquire.ts'
@@ -310,8 +311,9 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @returns a claim for `holding`, provided that the key was created at `revision`
    */
   claim(key: Key, lease: Lease, revision: number): Claim {
-    const claim = { key: this.#scope.space.keyOf(key), created: revision }
-    lease.endWith(claim.key, revision)
+    if (!(lease instanceof Lease)) throw new TypeError('claim needs a lease from `lease()`, not its ID')
+    const claim = { key: this.#scope.space.keyOf(key), created: countOf('revision', revision, 1) }
+    lease.endWith(claim.key, claim.created)
     return { claim }
   }
 

@@ -1,7 +1,11 @@
-import type { AcquireOptions } from '../etcd/acquire.ts'
+import { ACQUIRE_FIELDS, type AcquireOptions } from '../etcd/acquire.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
+import { countOf } from '../options/numbers.ts'
+import { optionsShape } from '../options/shape.ts'
 import { withLease } from './with-lease.ts'
+
+const WAIT = optionsShape<AcquireOptions>('wait', ACQUIRE_FIELDS)
 
 /**
  * A single-use barrier. It blocks processes until `count` of them are waiting, and then stays open.
@@ -20,7 +24,7 @@ export class Barrier {
    */
   constructor(store: Store, count: number) {
     this.#store = store
-    this.#count = count
+    this.#count = countOf('count', count, 0)
   }
 
   /**
@@ -28,6 +32,7 @@ export class Barrier {
    * expires. One whose key is deleted joins again.
    */
   async wait(options: AcquireOptions = {}): Promise<void> {
+    WAIT.check(options)
     const lease = await withLease(this.#store, options, async (lease, limits) => {
       const opened = this.#store.watch('open', { ...limits, only: 'put' })
       try {

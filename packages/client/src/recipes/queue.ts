@@ -1,124 +1,188 @@
 import type { Limits } from '../etcd/calls.ts'
 import { text } from '../etcd/codecs.ts'
-import type { AcquireOptions } from '../etcd/acquire.ts'
+import { ACQUIRE_FIELDS, type AcquireOptions } from '../etcd/acquire.ts'
 import { EtcdError } from '../etcd/errors.ts'
-import { everything, prefix } from '../etcd/keys.ts'
-import type { Lease } from '../etcd/lease.ts'
+import {
+  InvalidValueError,
+  type InvalidValueOptions,
+  reportInvalid,
+  textOfError,
+} from '../etcd/invalid-value.ts'
+import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
+import { countOf, secondsOf } from '../options/numbers.ts'
+import { checkArgument, checkLimits, dataShape, LIMITS, optionsShape, WRITE_WORDS } from '../options/shape.ts'
 import { putNew } from './put-new.ts'
+import { QueueKeys, type Taken } from './queue-keys.ts'
+import { outOfAttempts, type RetryPolicy, Task } from './task.ts'
 import { withLease } from './with-lease.ts'
 
+/** The options of `new Queue`. They apply to the tasks that this object takes, so give all workers the same. */
+export interface QueueOptions extends InvalidValueOptions {
+  /** How often a task is taken before it becomes a dead letter. Default: `Infinity`. */
+  readonly maxAttempts?: number | undefined
+  /**
+   * How long a released task waits before it is taken again: a number, or a function of the attempt that failed. A
+   * lease times the delay, so it is rounded up to whole seconds and to the cluster's minimum TTL, which is 2 by
+   * default. Default: 0, no delay.
+   */
+  readonly retryDelaySeconds?: number | ((attempt: number) => number) | undefined
+}
+
+/** A task that is no longer delivered. It is kept until it is requeued or discarded. */
+export interface DeadLetter<Value> {
+  /** The task's ID. */
+  readonly id: string
+  /** The value that was added; undefined if the codec rejects it. */
+  readonly value: Value | undefined
+  /** The value as it is stored. */
+  readonly text: string
+  /** Why it is no longer delivered, in at most 1,000 characters. */
+  readonly reason: string
+}
+
+const QUEUE = dataShape<QueueOptions>('the options of Queue', {
+  maxAttempts: 'number',
+  retryDelaySeconds: 'any',
+  onInvalid: 'function',
+})
+/** `putNew` passes the options of a put on, such as `holding`. */
+const ADD = optionsShape<Limits>('add', LIMITS, WRITE_WORDS)
+const TAKE = optionsShape<AcquireOptions>('take', ACQUIRE_FIELDS)
+const REQUEUE = optionsShape<Limits>('requeue', LIMITS)
+const DISCARD = optionsShape<Limits>('discard', LIMITS)
+
 /**
- * A FIFO work queue. Each task is held by one worker at a time, and is redelivered if that worker dies or loses its
- * connection for longer than its TTL.
+ * A FIFO work queue with at-least-once delivery. Each task is held by one worker at a time, and is redelivered if that
+ * worker releases it, dies, or loses its connection for longer than its TTL.
  *
  * ```ts
- * const mails = new Queue(etcd.at('/mails/', json<Mail>()))
+ * const mails = new Queue(etcd.at('/mails/', json<Mail>()), { maxAttempts: 5, retryDelaySeconds: 30 })
  * await mails.add({ to: 'ada@example.org' })
  *
  * const task = await mails.take()
- * await send(task.value, { signal: task.signal })
- * await task.done()
+ * try {
+ *   await send(task.value, { signal: task.signal })
+ *   await task.done()
+ * } catch (reason) {
+ *   await task.release({ reason })
+ * }
  * ```
  *
- * `take` reads all pending tasks, so the queue suits hundreds of them, not millions.
+ * A task keeps its place for three attempts. After that, each attempt moves it behind the waiting tasks, so that it
+ * cannot starve them. `take` reads the keys of all pending tasks, so the queue suits hundreds of them, not millions.
  */
 export class Queue<Read, Written> {
-  readonly #tasks: Store<Read, Written>
-  /** Contains `tasks/NAME`, and `taken/NAME` on the worker's lease while the task is held. */
-  readonly #all: Store
+  readonly #store: Store<Read, Written>
+  readonly #keys: QueueKeys
+  readonly #policy: RetryPolicy
+  readonly #reporting: InvalidValueOptions
 
   /** @param store a dedicated prefix */
-  constructor(store: Store<Read, Written>) {
-    this.#tasks = store.at('tasks/')
-    this.#all = store.at('', text)
+  constructor(store: Store<Read, Written>, options: QueueOptions = {}) {
+    QUEUE.check(options)
+    this.#store = store
+    this.#keys = new QueueKeys(store.at('', text))
+    this.#policy = policyOf(options)
+    this.#reporting = { onInvalid: options.onInvalid }
   }
 
-  /** Appends a task. */
+  /**
+   * Appends a task. If the response is lost, the request is sent again; a task that was finished in between is then
+   * delivered once more, with the same `id`.
+   */
   add(value: Written, limits: Limits = {}): Promise<void> {
-    return putNew(this.#tasks, value, limits)
+    return ADD.rejection(limits) ?? putNew(this.#store.at('tasks/'), value, limits)
   }
 
-  /** Waits for the oldest unclaimed task and claims it. */
-  take(options: AcquireOptions = {}): Promise<Task<Read>> {
-    return withLease(this.#all, options, async (lease, limits) => {
+  /**
+   * Waits for the first unclaimed task and claims it. A task that the codec rejects is reported to `onInvalid` and
+   * becomes a dead letter.
+   */
+  async take(options: AcquireOptions = {}): Promise<Task<Read>> {
+    TAKE.check(options)
+    return withLease(this.#store, options, async (lease, limits) => {
       for (;;) {
-        const taken = this.#all.list(prefix('taken/'), { ...limits, keysOnly: true })
-        const names = new Set((await taken.all()).map(({ key }) => key))
-        const tasks = await this.#tasks.list(everything, { ...limits, sort: 'created' }).all()
-        for (const { key: name, value } of tasks) {
-          if (!names.has(`taken/${name}`) && (await this.#claim(name, lease, limits))) {
-            return new Task(this.#all, name, value, lease)
-          }
+        const { tasks, revision } = await this.#keys.ready(limits)
+        for (const ready of tasks) {
+          const taken = await this.#keys.take(ready, lease, limits)
+          const task = taken && (await this.#deliver(taken, limits))
+          if (task !== undefined) return task
         }
-        await this.#all.watch(everything, { ...limits, from: taken.revision! + 1 }).first()
+        await this.#keys.changeAfter(revision, limits)
       }
     })
   }
 
-  async #claim(name: string, lease: Lease, limits: Limits): Promise<boolean> {
-    const { succeeded } = await this.#all.txn(
-      {
-        if: [
-          { key: `tasks/${name}`, exists: true },
-          { key: `taken/${name}`, exists: false },
-        ],
-        do: [{ put: `taken/${name}`, value: '', lease }],
-      },
-      limits,
-    )
-    return succeeded
-  }
-}
-
-/** A claimed task. It is held until `done` or `release` is called, or its lease is lost. */
-export class Task<Value> implements AsyncDisposable {
-  /** The value that was added. */
-  readonly value: Value
-  /** Aborts when the task is no longer held. */
-  readonly signal: AbortSignal
-  readonly #queue: Store
-  readonly #name: string
-  readonly #lease: Lease
-
-  /** @internal Use `Queue.take`. */
-  constructor(queue: Store, name: string, value: Value, lease: Lease) {
-    this.value = value
-    this.signal = lease.signal
-    this.#queue = queue
-    this.#name = name
-    this.#lease = lease
+  /** Lists the dead letters, oldest first. */
+  async deadLetters(limits: Limits = {}): Promise<DeadLetter<Read>[]> {
+    checkLimits('deadLetters', limits)
+    const { signal, timeoutMs } = limits
+    const values = new Map<string, Read | undefined>()
+    // A letter that the codec rejects has been reported already.
+    const onInvalid = ({ key }: InvalidValueError): unknown => values.set(key, undefined)
+    const valid = await this.#store.at('dead/').list(everything, { signal, timeoutMs, onInvalid }).all()
+    for (const { key, value } of valid) values.set(key, value)
+    const letters = await this.#keys.dead(limits)
+    return letters
+      .filter(({ id }) => values.has(id))
+      .map((letter) => ({ ...letter, value: values.get(letter.id) }))
   }
 
   /**
-   * Acknowledges the task and removes it from the queue.
+   * Appends a dead letter to the queue again. Its attempts start at 1.
    *
-   * @throws EtcdError `lost` if another worker may have claimed it
+   * @returns false if there is no such dead letter
    */
-  async done(limits?: Limits): Promise<void> {
-    const { succeeded } = await this.#queue.txn(
-      {
-        if: [{ key: `taken/${this.#name}`, lease: this.#lease }],
-        do: [{ delete: `tasks/${this.#name}` }],
-      },
-      limits,
-    )
-    await this.#lease.revoke(limits)
-    if (!succeeded) throw new EtcdError('lost', 'the task is no longer held by this worker')
+  async requeue(id: string, limits?: Limits): Promise<boolean> {
+    checkArgument('the id', 'string', id)
+    REQUEUE.check(limits)
+    return this.#keys.requeue(id, limits)
   }
 
-  /** Returns the task to the queue for another worker. */
-  release(limits?: Limits): Promise<void> {
-    return this.#lease.revoke(limits)
+  /**
+   * Deletes a dead letter. Also works while the cluster is out of space.
+   *
+   * @returns false if there is no such dead letter
+   */
+  async discard(id: string, limits?: Limits): Promise<boolean> {
+    checkArgument('the id', 'string', id)
+    DISCARD.check(limits)
+    return this.#keys.discard(id, limits)
   }
 
-  /** Alias of `release`. */
-  giveBack(limits?: Limits): Promise<void> {
-    return this.release(limits)
+  /** Returns undefined if the task was deleted or has become a dead letter. */
+  async #deliver(taken: Taken, limits: Limits): Promise<Task<Read> | undefined> {
+    const { maxAttempts } = this.#policy
+    if (taken.attempt > maxAttempts) return this.#skip(taken, outOfAttempts(maxAttempts), limits)
+    try {
+      const { value, created } = await this.#store.at('tasks/').get(taken.id, limits)
+      taken.lease.signal.throwIfAborted()
+      return created === 0 ? undefined : new Task(this.#keys, taken, value as Read, this.#policy)
+    } catch (error) {
+      if (!(error instanceof InvalidValueError)) throw error
+      reportInvalid(error, this.#reporting)
+      return this.#skip(taken, `invalid value: ${textOfError(error.cause)}`, limits)
+    }
   }
 
-  /** Calls `release`, for `await using`. Has no effect after `done`. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.release()
+  async #skip(taken: Taken, reason: string, limits: Limits): Promise<undefined> {
+    try {
+      await this.#keys.bury(taken, reason, limits)
+    } catch (error) {
+      // A task near the request size limit cannot be moved. It stays claimed, and so out of the way, with this lease.
+      const isTooLarge =
+        error instanceof EtcdError &&
+        (error.reason === 'requestTooLarge' || error.reason === 'resourceExhausted')
+      if (!isTooLarge) throw error
+    }
+    return undefined
   }
+}
+
+function policyOf({ maxAttempts = Infinity, retryDelaySeconds: delay = 0 }: QueueOptions): RetryPolicy {
+  const secondsFor = (attempt: number): number =>
+    secondsOf('retryDelaySeconds', typeof delay === 'function' ? delay(attempt) : delay)
+  if (typeof delay !== 'function') secondsFor(1)
+  return { maxAttempts: countOf('maxAttempts', maxAttempts, 1), delaySeconds: secondsFor }
 }

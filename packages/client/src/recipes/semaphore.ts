@@ -1,9 +1,13 @@
-import type { AcquireOptions } from '../etcd/acquire.ts'
+import { ACQUIRE_FIELDS, type AcquireOptions } from '../etcd/acquire.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
 import type { Claim } from '../etcd/txn-types.ts'
+import { countOf } from '../options/numbers.ts'
+import { optionsShape } from '../options/shape.ts'
 import { withLease } from './with-lease.ts'
+
+const ACQUIRE = optionsShape<AcquireOptions>('acquire', ACQUIRE_FIELDS)
 
 /**
  * A held permit: a lease that is also a claim for `holding`. `revoke` releases it. Its `signal` also aborts when its key
@@ -37,11 +41,12 @@ export class Semaphore {
    */
   constructor(store: Store, permits: number) {
     this.#store = store
-    this.#permits = permits
+    this.#permits = countOf('permits', permits, 1)
   }
 
   /** Waits for a permit. A waiter whose key is deleted joins again, behind the others. */
-  acquire(options: AcquireOptions = {}): Promise<Permit> {
+  async acquire(options: AcquireOptions = {}): Promise<Permit> {
+    ACQUIRE.check(options)
     return withLease(this.#store, options, async (lease, limits) => {
       const name = String(lease.id)
       const { revision } = await this.#store.put(name, '', { ...limits, lease })

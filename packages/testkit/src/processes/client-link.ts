@@ -15,6 +15,7 @@ export class ClientLink {
   #passes: Readonly<Record<Direction, number>> = EVERYTHING
   readonly #sockets = new Set<Socket>()
   #isStalled = false
+  #unanswered: RegExp | undefined
   #port = 0
 
   private constructor() {}
@@ -45,6 +46,11 @@ export class ClientLink {
     this.#passes = { ...EVERYTHING, [direction]: bytes }
   }
 
+  /** Passes on the next request that matches `pattern`, and from then on drops the answers on its connection. */
+  dropAnswerTo(pattern: RegExp): void {
+    this.#unanswered = pattern
+  }
+
   /** Resets all open connections. */
   cut(): void {
     for (const socket of this.#sockets) resetConnection(socket)
@@ -72,6 +78,11 @@ export class ClientLink {
     }
     const { requests, answers } = this.#passes
     this.#passes = EVERYTHING
+    client.on('data', (chunk: Buffer) => {
+      if (this.#unanswered?.test(chunk.toString('latin1')) !== true) return
+      this.#unanswered = undefined
+      server.removeAllListeners('data')
+    })
     this.#carry(client, server, requests, reset)
     this.#carry(server, client, answers, reset)
   }

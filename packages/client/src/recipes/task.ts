@@ -1,0 +1,143 @@
+import { Code } from '@etcd-ts/grpc/call'
+import type { Limits } from '../etcd/calls.ts'
+import { EtcdError, type Reason } from '../etcd/errors.ts'
+import { textOfError } from '../etcd/invalid-value.ts'
+import type { Claim } from '../etcd/txn-types.ts'
+import { secondsOf } from '../options/numbers.ts'
+import { LIMITS, optionsShape } from '../options/shape.ts'
+import type { QueueKeys, Taken } from './queue-keys.ts'
+
+/** The options of `Task.release`. */
+export interface ReleaseOptions extends Limits {
+  /** Why the attempt failed, as a string or an error. Kept with the dead letter if this was the last attempt. */
+  readonly reason?: unknown
+  /** How long no worker takes the task again. Default: the queue's `retryDelaySeconds`. */
+  readonly delaySeconds?: number | undefined
+}
+
+/** What happens to a task whose attempt has failed. */
+export interface RetryPolicy {
+  readonly maxAttempts: number
+  readonly delaySeconds: (attempt: number) => number
+}
+
+// They ignore `ttl`, so that the options of `take` can be passed again.
+const DONE = optionsShape<Limits>('done', LIMITS, ['ttl'])
+const DEAD_LETTER = optionsShape<Limits>('deadLetter', LIMITS, ['ttl'])
+const RELEASE = optionsShape<ReleaseOptions>(
+  'release',
+  { ...LIMITS, reason: 'any', delaySeconds: 'number' },
+  ['ttl'],
+)
+
+/** The errors that `release` survives: the task goes back to the queue, only without its delay or reason. */
+const SURVIVED_REASONS: ReadonlySet<Reason> = new Set(['lost', 'conflict', 'noSpace', 'closed'])
+const SURVIVED_CODES: ReadonlySet<number> = new Set([Code.Unavailable, Code.DeadlineExceeded])
+
+/**
+ * A claimed task. It is held until `done`, `release` or `deadLetter` is called, or it is lost. Like a lock, it needs
+ * fencing: pass it as `holding`, or use `revision` as a fencing token.
+ */
+export class Task<Value> implements Claim, AsyncDisposable {
+  /** Identifies the task in its queue. It is the same in every attempt. */
+  readonly id: string
+  /** The value that was added. */
+  readonly value: Value
+  /** How often the task has been taken, including this time and by workers that died. */
+  readonly attempt: number
+  /** A fencing token: greater than that of every earlier attempt. */
+  readonly revision: number
+  /** Aborts when the task is no longer held, also if someone deletes it or the key that claims it. */
+  readonly signal: AbortSignal
+  /** The key and create revision that `holding` checks. */
+  readonly claim: Claim['claim']
+  readonly #keys: QueueKeys
+  readonly #taken: Taken
+  readonly #policy: RetryPolicy
+
+  /** @internal Use `Queue.take`. */
+  constructor(keys: QueueKeys, taken: Taken, value: Value, policy: RetryPolicy) {
+    this.id = taken.id
+    this.value = value
+    this.attempt = taken.attempt
+    this.revision = taken.revision
+    this.signal = taken.lease.signal
+    this.claim = keys.claim(taken).claim
+    this.#keys = keys
+    this.#taken = taken
+    this.#policy = policy
+  }
+
+  /**
+   * Acknowledges the task and removes it from the queue. Also works while the cluster is out of space.
+   *
+   * @throws EtcdError `lost` if another worker may have claimed it
+   */
+  async done(limits?: Limits): Promise<void> {
+    DONE.check(limits)
+    await this.#end(await this.#keys.remove(this.#taken, limits), limits)
+  }
+
+  /**
+   * Ends this attempt as failed. The task returns to the queue after the retry delay, or becomes a dead letter if this
+   * was its last attempt. Has no effect if the task is no longer held.
+   */
+  async release(options: ReleaseOptions = {}): Promise<void> {
+    RELEASE.check(options)
+    const { reason, delaySeconds, signal, timeoutMs } = options
+    const limits = { signal, timeoutMs }
+    const seconds = delaySeconds === undefined ? undefined : secondsOf('delaySeconds', delaySeconds)
+    try {
+      if (!this.signal.aborted) await this.#recordFailure(reason, seconds, limits)
+    } catch (error) {
+      if (!isSurvived(error)) throw error
+    } finally {
+      await this.#taken.lease.revoke(limits)
+    }
+  }
+
+  /** Alias of `release`. */
+  giveBack(options?: ReleaseOptions): Promise<void> {
+    return this.release(options)
+  }
+
+  /**
+   * Makes the task a dead letter at once, because no retry can succeed.
+   *
+   * @param reason a string or an error
+   * @throws EtcdError `lost` if another worker may have claimed it
+   */
+  async deadLetter(reason: unknown, limits?: Limits): Promise<void> {
+    DEAD_LETTER.check(limits)
+    await this.#end(await this.#keys.bury(this.#taken, textOfError(reason), limits), limits)
+  }
+
+  /** Calls `release`, for `await using`. Has no effect after `done`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release()
+  }
+
+  async #recordFailure(reason: unknown, delaySeconds: number | undefined, limits: Limits): Promise<void> {
+    const { maxAttempts } = this.#policy
+    if (this.attempt >= maxAttempts) {
+      await this.#keys.bury(this.#taken, textOfError(reason ?? outOfAttempts(maxAttempts)), limits)
+      return
+    }
+    const seconds = delaySeconds ?? this.#policy.delaySeconds(this.attempt)
+    if (seconds > 0) await this.#keys.delay(this, seconds, limits)
+  }
+
+  async #end(wasHeld: boolean, limits: Limits | undefined): Promise<void> {
+    await this.#taken.lease.revoke(limits)
+    if (!wasHeld) throw new EtcdError('lost', 'the task is no longer held by this worker')
+  }
+}
+
+/** The reason of a dead letter whose last worker gave none. */
+export function outOfAttempts(maxAttempts: number): string {
+  return `not done after ${maxAttempts} ${maxAttempts === 1 ? 'attempt' : 'attempts'}`
+}
+
+function isSurvived(error: unknown): boolean {
+  return error instanceof EtcdError && (SURVIVED_REASONS.has(error.reason) || SURVIVED_CODES.has(error.code))
+}
