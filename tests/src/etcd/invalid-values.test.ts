@@ -154,4 +154,20 @@ onServers('malformed values', ({ connect, storeFor }) => {
     await numbers.delete('b', { ifRevision: revision })
     assert.equal((await numbers.list().all()).length, 2)
   })
+
+  void test('a write that returns a malformed value does not claim to have failed', async (t) => {
+    const raw = storeFor(t)
+    const { numbers } = typed(raw)
+    for (const [outcome, write] of [
+      ['unknown', () => numbers.put('a', 1, { previous: true })],
+      ['unknown', () => numbers.delete('a', { previous: true })],
+      ['unknown', () => numbers.deleteAll(everything, { previous: true })],
+      ['unknown', () => numbers.txn({ do: [{ get: 'a' }, { delete: 'a' }] })],
+      ['failed', () => numbers.put('a', 1, { ifRevision: 0 })],
+    ] as const) {
+      await raw.put('a', 'bad')
+      await assert.rejects(write(), { reason: 'invalidValue', key: 'a', outcome })
+      assert.equal((await raw.get('a')).value === 'bad', outcome === 'failed')
+    }
+  })
 })

@@ -19,6 +19,13 @@ async function until(what: string, holds: () => boolean | Promise<boolean>): Pro
   await eventually(what, 120_000, async () => (await holds()) || undefined)
 }
 
+/** Listens to the requests of all clients until the test ends. */
+function onCalls(t: TestContext, listen: (report: CallReport) => unknown): void {
+  const onCall = (report: unknown): void => void listen(report as CallReport)
+  subscribe('etcd-ts:call', onCall)
+  t.after(() => unsubscribe('etcd-ts:call', onCall))
+}
+
 onServers('recovery', ({ connect, storeFor, server }) => {
   const lowLevel = (t: TestContext): Client => {
     const client = Client.create({ endpoints: [server().endpoint] })
@@ -45,13 +52,9 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       const leaving = await services.register('b', 'leaving', { ttl })
       const { memberId: memberID } = await etcd.maintenance.status()
       let refused = 0
-      const onCall = (report: unknown): void => {
-        if ((report as CallReport).code === Code.ResourceExhausted) refused++
-      }
+      onCalls(t, ({ code }) => code === Code.ResourceExhausted && refused++)
       const body = JSON.stringify({ action: 'ACTIVATE', memberID: String(memberID), alarm: 'NOSPACE' })
       await (await fetch(`${server().clientUrl}/v3/maintenance/alarm`, { method: 'POST', body })).text()
-      subscribe('etcd-ts:call', onCall)
-      t.after(() => unsubscribe('etcd-ts:call', onCall))
       for (const { lease } of await store.list().all()) await etcd.revoke(lease)
       await until('refused attempts', () => refused >= 3)
       await leaving.deregister()
@@ -62,6 +65,19 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       await registration.deregister()
       assert.equal(await store.count(), 0)
       await leasesAre(client, 0)
+    })
+
+    void test('deregistering while a service comes back leaves nothing', async (t) => {
+      const store = storeFor(t)
+      const registration = await new Services(store).register('a', 'here', { ttl })
+      const deregistered = new Promise((resolve) => {
+        // The response to the grant has arrived, but the registration does not have the lease yet.
+        onCalls(t, ({ path }) => path.endsWith('LeaseGrant') && resolve(registration.deregister()))
+      })
+      await store.delete('a')
+      await deregistered
+      await leasesAre(lowLevel(t), 0)
+      assert.equal(await store.count(), 0)
     })
 
     void test('of two instances with one name, one stands by', async (t) => {

@@ -1,5 +1,5 @@
 /** How a stored value that its codec rejects is reported. */
-import { EtcdError } from './errors.ts'
+import { EtcdError, type Outcome } from './errors.ts'
 
 /** A stored value that the store's codec rejects. Its `reason` is `invalidValue`, and its `cause` the codec's error. */
 export class InvalidValueError extends EtcdError {
@@ -19,11 +19,24 @@ export class InvalidValueError extends EtcdError {
   constructor(
     { key, fullKey, revision }: Pick<InvalidValueError, 'key' | 'fullKey' | 'revision'>,
     cause: unknown,
+    outcome: Outcome = 'failed',
   ) {
-    super('invalidValue', `cannot read ${locationOf(key, revision)}: ${textOfError(cause)}`, { cause })
+    super('invalidValue', `cannot read ${locationOf(key, revision)}: ${textOfError(cause)}`, {
+      cause,
+      outcome,
+    })
     this.key = key
     this.fullKey = fullKey
     this.revision = revision
+  }
+}
+
+/** Decodes what a write has returned. A malformed value in it must not look as if the write had had no effect. */
+export function afterWrite<Result>(decode: () => Result): Result {
+  try {
+    return decode()
+  } catch (error) {
+    throw error instanceof InvalidValueError ? new InvalidValueError(error, error.cause, 'unknown') : error
   }
 }
 

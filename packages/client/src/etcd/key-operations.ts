@@ -2,6 +2,7 @@
 import type { Limits } from './calls.ts'
 import type { Entry } from './entry.ts'
 import { ConflictError, EtcdError } from './errors.ts'
+import { afterWrite } from './invalid-value.ts'
 import type { Key, Keys } from './keys.ts'
 import { grant, revoke } from './lease.ts'
 import {
@@ -118,7 +119,7 @@ export async function remove<Read, Written>(
   const { calls, space } = scope
   const request = { key: space.keyOf(key), prevKv: previous }
   const response = await calls.once(options, (limits) => calls.core.kv.deleteRange(request, limits))
-  const gone = previous === true ? found(space, key, response.prevKvs[0]) : undefined
+  const gone = previous === true ? afterWrite(() => found(space, key, response.prevKvs[0])) : undefined
   return deleteResult(response.header!.revision, response, gone)
 }
 
@@ -151,7 +152,10 @@ export async function deleteAll<Read, Written>(
     return results[0]
   }
   const response = await calls.once(options, (limits) => calls.core.kv.deleteRange(request, limits))
-  const gone = previous === true ? response.prevKvs.map((keyValue) => space.entryOf(keyValue)) : undefined
+  const gone =
+    previous === true
+      ? afterWrite(() => response.prevKvs.map((keyValue) => space.entryOf(keyValue)))
+      : undefined
   return deleteResult(response.header!.revision, response, gone)
 }
 

@@ -1,6 +1,6 @@
 import { ApiError, mvccpb } from '@etcd-ts/api'
 import { factorBetween, sleep, wallMsOf } from '../clock.ts'
-import { LIMITS, optionsShape } from '../options/shape.ts'
+import { checkArgument, checkLimits } from '../options/shape.ts'
 import { CompactedError, type Watcher } from '../watch/watch-types.ts'
 import type { Limits } from './calls.ts'
 import { ChangeReader } from './change-reader.ts'
@@ -23,8 +23,6 @@ const POLL_FIRST_MS = 20
 const POLL_MAX_MS = 1_000
 /** The pause after a request of the map itself has failed. */
 const RETRY_MS = 1_000
-
-const WAIT = optionsShape<Limits>('waitForRevision', LIMITS)
 
 /** Why a live map is not current, and since when. */
 export interface Staleness {
@@ -188,7 +186,8 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
    * @throws EtcdError on timeout, or if the map is closed or has failed
    */
   async waitForRevision(revision: number, limits?: Limits): Promise<void> {
-    WAIT.check(limits)
+    checkArgument('the revision', 'number', revision)
+    checkLimits('waitForRevision', limits)
     const { calls } = this.#scope
     const left = calls.sharedLimits(limits)
     await calls.waiting(left(), async (signal) => {

@@ -5,6 +5,7 @@
 import { etcdserverpb, type mvccpb, textOf } from '@etcd-ts/api'
 import type { Fields } from '../options/shape.ts'
 import { type Entry, type Missing, missing } from './entry.ts'
+import { afterWrite } from './invalid-value.ts'
 import type { Key, Keys } from './keys.ts'
 import type { Keyspace } from './keyspace.ts'
 
@@ -118,7 +119,9 @@ export function putResult<Read>(
   revision: number,
   { prevKv }: etcdserverpb.PutResponse,
 ): PutResult & { readonly previous?: Found<Read> } {
-  return previous === true ? { revision, previous: found(space, key, prevKv) } : { revision }
+  return previous === true
+    ? { revision, previous: afterWrite(() => found(space, key, prevKv)) }
+    : { revision }
 }
 
 // ---- a single key or a range

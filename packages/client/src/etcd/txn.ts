@@ -4,6 +4,7 @@ import type { CallOptions } from '../caller.ts'
 import type { Limits } from './calls.ts'
 import type { Entry } from './entry.ts'
 import { EtcdError } from './errors.ts'
+import { afterWrite } from './invalid-value.ts'
 import { isKeys, type Key, type Keys } from './keys.ts'
 import {
   deleteResult,
@@ -45,7 +46,8 @@ export async function txn<Read, Written, const Request extends Txn<Written>>(
   const own = responseToSpec(response)
   if (own === undefined) throw new EtcdError('lost', 'the claim in `holding` was lost')
   // The result types depend on the step types in a way that the compiler cannot verify here.
-  return txnResult(space, spec, own, response.header!.revision) as TxnResult<Read, Request>
+  const decode = () => txnResult(space, spec, own, response.header!.revision) as TxnResult<Read, Request>
+  return onlyReads((own.succeeded ? spec.do : spec.else) ?? []) ? decode() : afterWrite(decode)
 }
 
 function stepsOf(spec: Txn<unknown>): readonly Step<unknown>[] {

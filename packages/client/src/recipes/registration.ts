@@ -3,6 +3,7 @@ import { EtcdError } from '../etcd/errors.ts'
 import { isLasting, warnStopped } from '../etcd/lasting-error.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
+import { checkLimits } from '../options/shape.ts'
 
 /** The pause between attempts to register again. It doubles until a registration has lasted for `PAUSE_MAX_MS`. */
 const PAUSE_FIRST_MS = 50
@@ -37,6 +38,7 @@ export class Registration implements AsyncDisposable {
 
   /** Removes the registration, unless another instance has taken over the name. */
   async deregister(limits?: Limits): Promise<void> {
+    checkLimits('deregister', limits)
     this.#over.abort(new EtcdError('lost', 'the service was deregistered'))
     await Promise.all(Array.from(this.#leases, (lease) => lease.revoke(limits)))
   }
