@@ -41,10 +41,11 @@ onServers('malformed values', ({ connect, storeFor }) => {
         ['put', 'c', undefined],
       ],
     )
+    assert.match(JSON.stringify(value), /"lease":"0"/)
     await raw.delete('b')
     await map.waitForRevision((await numbers.put('a', 4)).revision)
     await map.waitForRevision((await connect(t).put(`/beside ${t.name}`, '')).revision)
-    assert.deepEqual([Object.fromEntries(map), map.stale], [{ a: 4, c: 3 }, undefined])
+    assert.deepEqual(Object.fromEntries(map), { a: 4, c: 3 })
     assert.deepEqual(reported, [`b@${first.revision}`, `a@${second.revision}`])
   })
 

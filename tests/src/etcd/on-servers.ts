@@ -35,7 +35,7 @@ export function onServers(title: string, declare: (setup: Setup) => void): void 
       const scope = new ManualScope()
       let server: ServerProcess | undefined
       before(async () => {
-        server = await ServerProcess.start(scope, { program: program! })
+        server = await ServerProcess.start(scope, { program: program!, flags: ['--bcrypt-cost=4'] })
       })
       after(() => scope.end())
       const connect = (t: TestContext, options: EtcdOptions = {}): Etcd => {

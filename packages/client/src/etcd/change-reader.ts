@@ -1,4 +1,5 @@
 import type { Entry } from './entry.ts'
+import { withToJson } from './to-json.ts'
 import type { Change } from './watch.ts'
 
 /**
@@ -21,7 +22,7 @@ export class ChangeReader<Value> {
 
   /** Returns and clears the pending changes. */
   take(): Change<Value>[] {
-    const changes = Array.from(this.#changes.values())
+    const changes = Array.from(this.#changes.values(), (change) => withToJson(change))
     this.#changes.clear()
     return changes
   }
