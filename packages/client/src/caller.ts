@@ -2,7 +2,7 @@
  * Sends the requests of all services: attaches the auth token, retries where that is safe, and converts gRPC statuses
  * to errors.
  */
-import { ApiError } from '@etcd-ts/api'
+import { ApiError, type Codec } from '@etcd-ts/api'
 import {
   Code,
   GrpcError,
@@ -22,6 +22,8 @@ import {
   TIMER_MS_MAX,
 } from './clock.ts'
 import { clientError, statusText } from './errors.ts'
+import { checkMessage } from './options/messages.ts'
+import { LIMITS, settingsShape } from './options/shape.ts'
 
 /** The options of a unary call of `Client`. */
 export interface CallOptions {
@@ -34,6 +36,11 @@ export interface CallOptions {
   /** @internal */
   readonly extraRetries?: ExtraRetries | undefined
 }
+
+const CALL_OPTIONS = settingsShape<CallOptions>(
+  { ...LIMITS, requireLeader: 'boolean', extraRetries: 'any' },
+  'the options of a call',
+)
 
 /** Lets `Etcd` retry failures that `Client` reports to its caller. */
 export interface ExtraRetries {
@@ -51,7 +58,7 @@ export type StreamOptions = Pick<CallOptions, 'signal' | 'requireLeader'>
 /** A unary gRPC method, as the api package declares it. */
 export interface UnaryMethod<Init, Response> {
   readonly path: string
-  readonly request: { encode(request: Init): Uint8Array }
+  readonly request: Pick<Codec<unknown, Init>, 'name' | 'fields' | 'encode'>
   readonly response: { decode(bytes: Uint8Array): Response }
 }
 
@@ -129,8 +136,14 @@ export class Caller {
     method: UnaryMethod<Init, Response>,
     request: Init,
     policy: RetryPolicy,
-    { timeoutMs = Infinity, signal, requireLeader = false, extraRetries }: CallOptions = {},
+    callOptions: CallOptions = {},
   ): Promise<Response> {
+    const { timeoutMs = Infinity, signal, requireLeader = false, extraRetries } = callOptions
+    // `Etcd` has checked its own arguments.
+    if (extraRetries === undefined) {
+      checkMessage(method.request, request)
+      CALL_OPTIONS.check(callOptions)
+    }
     const bytes = method.request.encode(request)
     const { clock } = this
     const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : clock.monotonicMs() + timeoutMs

@@ -1,3 +1,4 @@
+import { etcdserverpb } from '@etcd-ts/api'
 import type { Transport } from '@etcd-ts/grpc/call'
 import type { TokenSource } from './auth-retry.ts'
 import { AuthClient } from './auth.ts'
@@ -11,6 +12,7 @@ import { MaintenanceClient } from './maintenance.ts'
 import type { UnavailableEndpoint } from './sockets/endpoint-problem.ts'
 import { Tokens, type Credentials } from './tokens.ts'
 import { WatchClient } from './watch/watch-client.ts'
+import { checkMessage } from './options/messages.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch/watch-types.ts'
 
 /** The options of `TransportClient`. */
@@ -107,8 +109,9 @@ export class TransportClient {
     this.#watches = new WatchClient(caller, options.watchBufferBytes)
   }
 
-  /** Watches a key or range. Never throws: errors are reported by iterating the watcher. */
+  /** Watches a key or range. Throws only a TypeError for a misspelt field: other errors are reported by iterating the watcher. */
   watch(request: WatchRequest, options?: WatchOptions): Watcher {
+    checkMessage(etcdserverpb.WatchCreateRequest, request)
     return this.#watches.watch(request, options)
   }
 

@@ -1,6 +1,13 @@
 /** Lets `JSON.stringify` accept results, whose IDs are bigints. */
 
-const TO_JSON: PropertyDescriptor = { value: toJSON, writable: true, configurable: true }
+/** An accessor is stored in the objects' shared hidden class. A value would cost each entry 40 bytes. */
+const TO_JSON: PropertyDescriptor = {
+  get: () => toJSON,
+  set(this: object, value: unknown) {
+    Object.defineProperty(this, 'toJSON', { value, writable: true })
+  },
+  configurable: true,
+}
 
 /**
  * Gives a result a `toJSON` that writes bigints as decimal strings and bytes as base64, as etcd's JSON gateway does.

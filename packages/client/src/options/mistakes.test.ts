@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runInNewContext } from 'node:vm'
+import { Client } from '../client.ts'
 import { json } from '../etcd/codecs.ts'
 import { missing } from '../etcd/entry.ts'
 import { Etcd } from '../etcd/etcd.ts'
 import { everything, prefix } from '../etcd/keys.ts'
 
 // On a closed client, a call that gets past the checks rejects with `closed`, and nothing can be sent.
-const etcd = new Etcd()
+const client = Client.create({ endpoints: ['localhost:2379'] })
+const etcd = new Etcd(client)
 await etcd.close()
 
 /** As untyped JavaScript may pass it. */
@@ -65,6 +67,15 @@ const rejected: readonly (readonly [call: () => Promise<unknown>, message: strin
   [() => etcd.roles.grant('a', js({ keys: 'a', access: 'rw' })), 'must be one of "read", "write"'],
   [() => etcd.roles.grant('a', js({ keys: 'a' })), 'a permission needs "access"'],
   [() => etcd.maintenance.disarm(js({ memberId: 1n, type: 'NOSPACE' })), 'must be one of "noSpace"'],
+  [() => client.kv.txn(js({ compares: [] })), 'in etcdserverpb.TxnRequest; did you mean "compare"?'],
+  [
+    () => client.kv.txn(js({ compare: [{ modRevision: 1n }] })),
+    "targetUnion: { case: 'modRevision', value }",
+  ],
+  [() => client.kv.txn(js({ success: [{ request: { case: 'put' } }] })), 'case is one of requestRange'],
+  [() => client.kv.range(js({ range_end: 'a' })), 'did you mean "rangeEnd"?'],
+  [() => client.lease.grant(js({ ttl: 5n })), 'did you mean "TTL"?'],
+  [() => client.kv.range({}, js({ timeout: 5 })), 'in the options of a call; did you mean "timeoutMs"?'],
 ]
 for (const [call, message] of rejected)
   void test(`rejects: ${message}`, () => assert.rejects(call(), isTypeError(message)))
@@ -73,6 +84,7 @@ const thrown: readonly (readonly [call: () => unknown, message: string])[] = [
   [() => etcd.watch('a', js({ startRevision: 1 })), 'did you mean "from"?'],
   [() => etcd.watch('a', js({ only: 'PUT' })), 'must be one of "put", "delete", not "PUT"'],
   [() => etcd.list(everything, js({ sortOrder: 'Descend' })), 'did you mean "reverse"?'],
+  [() => client.watch(js({ start_revision: 1n })), 'did you mean "startRevision"?'],
   [() => etcd.at('a', js(json)), 'must be a codec such as text, bytes or json(), not a function'],
   [() => new Etcd(js({ hosts: 'db1' })), 'did you mean "endpoints"?'],
   [() => new Etcd(js(2379)), "the client's options must be an object, not 2379"],

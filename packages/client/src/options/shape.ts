@@ -115,12 +115,12 @@ export function dataShape<Data>(place: string, fields: Fields<Data>, ignored: re
 }
 
 /**
- * The options of a client, which may be mixed with the application's own settings. A word is rejected only if it
+ * The options of a client, or of a low-level call, which may be mixed with the application's own settings. A word is rejected only if it
  * stands for an option that is missing.
  */
-export function settingsShape<Settings>(fields: Fields<Settings>): Shape {
+export function settingsShape<Settings>(fields: Fields<Settings>, place = "the client's options"): Shape {
   const names = Object.keys(fields)
-  return new Shape("the client's options", fields, (word, given) => {
+  return new Shape(place, fields, (word, given) => {
     const meant = nameMeantBy(word, names)
     return meant === undefined || Reflect.get(given, meant) !== undefined
   })
