@@ -71,6 +71,11 @@ export class EtcdError extends Error {
     this.outcome = outcome
     this.unavailable = unavailable
   }
+
+  /** For `JSON.stringify`: the error's fields, including `message`. */
+  toJSON(): object {
+    return Object.assign({ message: this.message }, this)
+  }
 }
 
 /**

@@ -12,6 +12,7 @@ import { isClosed, isLasting, warnStopped } from './lasting-error.ts'
 import { Listing } from './listing.ts'
 import type { Found } from './requests.ts'
 import type { Scope } from './keyspace.ts'
+import { jsonOf } from './to-json.ts'
 import { txn } from './txn.ts'
 import { type Changes, openWatcher } from './watch.ts'
 
@@ -164,6 +165,16 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   /** Returns a key with its metadata, like `Store.get`. */
   entry(key: string): Found<Value> {
     return this.#entries.get(key) ?? missing(key)
+  }
+
+  /** For `JSON.stringify`: an object of the keys and their values. */
+  toJSON(): Record<string, unknown> {
+    return Object.fromEntries(Array.from(this, ([key, value]) => [key, jsonOf(value)]))
+  }
+
+  /** @internal Makes `console.log` show the contents, which are in a private field. */
+  [Symbol.for('nodejs.util.inspect.custom')](): ReadonlyMap<string, Value> {
+    return new Map(this)
   }
 
   // ---- changes
