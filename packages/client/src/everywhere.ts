@@ -70,7 +70,7 @@ export type {
 
 export { Barrier } from './recipes/barrier.ts'
 export { leastLoaded, type Picker, roundRobin, weighted } from './recipes/pickers.ts'
-export { type DeadLetter, Queue, type QueueOptions } from './recipes/queue.ts'
+export { type AddOptions, type DeadLetter, Queue, type QueueOptions } from './recipes/queue.ts'
 export type { ReleaseOptions, Task } from './recipes/task.ts'
 export { type Permit, Semaphore } from './recipes/semaphore.ts'
 export type { Registration } from './recipes/registration.ts'

@@ -61,7 +61,11 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
     assert.deepEqual([await queue.requeue(first!), await queue.requeue(first!)], [true, false])
     const again = await waiting
     assert.deepEqual([again.id, again.value, again.attempt], [first, 'fails', 1])
-    await again.done()
+    // A task can stand for its signal, and the options of `take` can be passed again.
+    await queue.add('next', again)
+    await again.done({ ...LONG, timeoutMs: 60_000 })
+    await assert.rejects(queue.add('late', { holding: again }), { reason: 'lost' })
+    await (await queue.take(LONG)).done()
     for (const id of others)
       assert.deepEqual([await queue.discard(id), await queue.discard(id)], [true, false])
     assert.deepEqual(await kinds(store), [])
@@ -167,16 +171,23 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
   })
 
   void test('tasks can be finished, released and discarded while the cluster is out of space', async (t) => {
-    const full = await ServerProcess.start(t, { program, flags: ['--quota-backend-bytes=1000000'] })
+    const full = await ServerProcess.start(t, {
+      program,
+      flags: ['--quota-backend-bytes=1000000'],
+      env: { ETCD_AUTO_DISARM_NOSPACE: 'false' },
+    })
     const etcd = connect(t, { endpoints: full.endpoint })
     const store = etcd.at('/queue/')
     const queue = new Queue(store, { retryDelaySeconds: 10_000 })
     for (const value of ['a', 'b', 'c']) await queue.add(value)
     const [a, b, c] = [await queue.take(LONG), await queue.take(LONG), await queue.take(LONG)]
     await c.deadLetter('no')
+    const fill = () => etcd.put('/filler', new Uint8Array(900_000))
+    // Concurrent puts overshoot the quota, and then etcd 3.4 rejects even transactions that only delete.
+    await Promise.allSettled([fill(), fill(), fill()])
     await assert.rejects(
       async () => {
-        for (;;) await etcd.put('/filler', new Uint8Array(200_000))
+        for (;;) await fill()
       },
       { reason: 'noSpace' },
     )

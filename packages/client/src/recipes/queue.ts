@@ -8,10 +8,11 @@ import {
   reportInvalid,
   textOfError,
 } from '../etcd/invalid-value.ts'
+import type { PutOptions } from '../etcd/key-operations.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
 import { countOf, secondsOf } from '../options/numbers.ts'
-import { checkArgument, checkLimits, dataShape, LIMITS, optionsShape, WRITE_WORDS } from '../options/shape.ts'
+import { checkArgument, checkLimits, dataShape, LIMITS, optionsShape } from '../options/shape.ts'
 import { putNew } from './put-new.ts'
 import { QueueKeys, type Taken } from './queue-keys.ts'
 import { outOfAttempts, type RetryPolicy, Task } from './task.ts'
@@ -28,6 +29,9 @@ export interface QueueOptions extends InvalidValueOptions {
    */
   readonly retryDelaySeconds?: number | ((attempt: number) => number) | undefined
 }
+
+/** The options of `Queue.add`. With `ttl` or `lease`, the task is deleted when the lease ends, unless it is a dead letter. */
+export interface AddOptions extends Pick<PutOptions, 'holding' | 'ttl' | 'lease'>, Limits {}
 
 /** A task that is no longer delivered. It is kept until it is requeued or discarded. */
 export interface DeadLetter<Value> {
@@ -46,8 +50,9 @@ const QUEUE = dataShape<QueueOptions>('the options of Queue', {
   retryDelaySeconds: 'any',
   onInvalid: 'function',
 })
-/** `putNew` passes the options of a put on, such as `holding`. */
-const ADD = optionsShape<Limits>('add', LIMITS, WRITE_WORDS)
+const ADD = optionsShape<AddOptions>('add', { ...LIMITS, holding: 'claim', ttl: 'number', lease: 'lease' }, [
+  'previous',
+])
 const TAKE = optionsShape<AcquireOptions>('take', ACQUIRE_FIELDS)
 const REQUEUE = optionsShape<Limits>('requeue', LIMITS)
 const DISCARD = optionsShape<Limits>('discard', LIMITS)
@@ -91,8 +96,10 @@ export class Queue<Read, Written> {
    * Appends a task. If the response is lost, the request is sent again; a task that was finished in between is then
    * delivered once more, with the same `id`.
    */
-  add(value: Written, limits: Limits = {}): Promise<void> {
-    return ADD.rejection(limits) ?? putNew(this.#store.at('tasks/'), value, limits)
+  async add(value: Written, options: AddOptions = {}): Promise<void> {
+    ADD.check(options)
+    const { holding, ttl, lease, signal, timeoutMs } = options
+    await putNew(this.#store.at('tasks/'), value, { holding, ttl, lease, signal, timeoutMs })
   }
 
   /**

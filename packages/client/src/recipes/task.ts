@@ -73,8 +73,9 @@ export class Task<Value> implements Claim, AsyncDisposable {
    *
    * @throws EtcdError `lost` if another worker may have claimed it
    */
-  async done(limits?: Limits): Promise<void> {
-    DONE.check(limits)
+  async done(options?: Limits): Promise<void> {
+    DONE.check(options)
+    const limits = limitsOf(options)
     await this.#end(await this.#keys.remove(this.#taken, limits), limits)
   }
 
@@ -84,8 +85,8 @@ export class Task<Value> implements Claim, AsyncDisposable {
    */
   async release(options: ReleaseOptions = {}): Promise<void> {
     RELEASE.check(options)
-    const { reason, delaySeconds, signal, timeoutMs } = options
-    const limits = { signal, timeoutMs }
+    const { reason, delaySeconds } = options
+    const limits = limitsOf(options)
     const seconds = delaySeconds === undefined ? undefined : secondsOf('delaySeconds', delaySeconds)
     try {
       if (!this.signal.aborted) await this.#recordFailure(reason, seconds, limits)
@@ -107,8 +108,9 @@ export class Task<Value> implements Claim, AsyncDisposable {
    * @param reason a string or an error
    * @throws EtcdError `lost` if another worker may have claimed it
    */
-  async deadLetter(reason: unknown, limits?: Limits): Promise<void> {
-    DEAD_LETTER.check(limits)
+  async deadLetter(reason: unknown, options?: Limits): Promise<void> {
+    DEAD_LETTER.check(options)
+    const limits = limitsOf(options)
     await this.#end(await this.#keys.bury(this.#taken, textOfError(reason), limits), limits)
   }
 
@@ -127,7 +129,7 @@ export class Task<Value> implements Claim, AsyncDisposable {
     if (seconds > 0) await this.#keys.delay(this, seconds, limits)
   }
 
-  async #end(wasHeld: boolean, limits: Limits | undefined): Promise<void> {
+  async #end(wasHeld: boolean, limits: Limits): Promise<void> {
     await this.#taken.lease.revoke(limits)
     if (!wasHeld) throw new EtcdError('lost', 'the task is no longer held by this worker')
   }
@@ -136,6 +138,10 @@ export class Task<Value> implements Claim, AsyncDisposable {
 /** The reason of a dead letter whose last worker gave none. */
 export function outOfAttempts(maxAttempts: number): string {
   return `not done after ${maxAttempts} ${maxAttempts === 1 ? 'attempt' : 'attempts'}`
+}
+
+function limitsOf({ signal, timeoutMs }: Limits = {}): Limits {
+  return { signal, timeoutMs }
 }
 
 function isSurvived(error: unknown): boolean {
