@@ -16,7 +16,7 @@ export class ChangeReader<Value> {
     // `previous` must be the state that the consumer saw last.
     const before = unseen === undefined ? previous : unseen.previous
     this.#changes.delete(change.key)
-    this.#changes.set(change.key, withToJson(before === undefined ? change : { ...change, previous: before }))
+    this.#changes.set(change.key, before === undefined ? change : { ...change, previous: before })
     this.#wake()
   }
 

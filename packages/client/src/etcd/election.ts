@@ -64,6 +64,11 @@ export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDi
     await this.#acquired.lease.revoke(limits)
   }
 
+  /** For `JSON.stringify`: the full key and the fencing token. */
+  toJSON(): object {
+    return { key: textOf(this.claim.key), revision: this.revision }
+  }
+
   /** Calls `resign`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.resign()

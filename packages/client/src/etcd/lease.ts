@@ -94,6 +94,11 @@ export class Lease implements AsyncDisposable {
     }
   }
 
+  /** For `JSON.stringify`: the ID as a decimal string, and the TTL. */
+  toJSON(): object {
+    return { id: String(this.id), ttl: this.ttl }
+  }
+
   /** Calls `revoke`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.revoke()

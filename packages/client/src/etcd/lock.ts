@@ -1,3 +1,4 @@
+import { textOf } from '@etcd-ts/api'
 import { checkLimits } from '../options/shape.ts'
 import type { Limits } from './calls.ts'
 import { type AcquireOptions, acquire, type Acquired } from './acquire.ts'
@@ -50,6 +51,11 @@ export class Lock implements Claim, AsyncDisposable {
   async unlock(limits?: Limits): Promise<void> {
     checkLimits('unlock', limits)
     await this.#acquired.lease.revoke(limits)
+  }
+
+  /** For `JSON.stringify`: the full key and the fencing token. */
+  toJSON(): object {
+    return { key: textOf(this.claim.key), revision: this.revision }
   }
 
   /** Calls `unlock`, for `await using`. */

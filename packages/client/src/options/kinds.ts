@@ -39,7 +39,7 @@ function isId(value: unknown): boolean {
 
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) return false
-  if (Object.getPrototypeOf(value) === Object.prototype) return true
+  if (Object.getPrototypeOf(value) === Object.prototype || 'signal' in value) return true
   return !(Symbol.iterator in value || value instanceof Promise || value instanceof AbortSignal)
 }
 

@@ -115,8 +115,8 @@ export function dataShape<Data>(place: string, fields: Fields<Data>, ignored: re
 }
 
 /**
- * The options of a client, or of a low-level call, which may be mixed with the application's own settings. A word is rejected only if it
- * stands for an option that is missing.
+ * The options of a client, or of a low-level call, which may be mixed with the application's own settings. A word
+ * is rejected only if it stands for an option that is missing.
  */
 export function settingsShape<Settings>(fields: Fields<Settings>, place = "the client's options"): Shape {
   const names = Object.keys(fields)

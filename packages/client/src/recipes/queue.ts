@@ -11,6 +11,7 @@ import {
 import type { PutOptions } from '../etcd/key-operations.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
+import { withToJson } from '../etcd/to-json.ts'
 import { countOf, secondsOf } from '../options/numbers.ts'
 import { checkArgument, checkLimits, dataShape, LIMITS, optionsShape } from '../options/shape.ts'
 import { putNew } from './put-new.ts'
@@ -133,7 +134,7 @@ export class Queue<Read, Written> {
     const letters = await this.#keys.dead(limits)
     return letters
       .filter(({ id }) => values.has(id))
-      .map((letter) => ({ ...letter, value: values.get(letter.id) }))
+      .map((letter) => withToJson({ ...letter, value: values.get(letter.id) }))
   }
 
   /**

@@ -2,6 +2,7 @@ import { Code } from '@etcd-ts/grpc/call'
 import type { Limits } from '../etcd/calls.ts'
 import { EtcdError, type Reason } from '../etcd/errors.ts'
 import { textOfError } from '../etcd/invalid-value.ts'
+import { jsonOf } from '../etcd/to-json.ts'
 import type { Claim } from '../etcd/txn-types.ts'
 import { secondsOf } from '../options/numbers.ts'
 import { LIMITS, optionsShape } from '../options/shape.ts'
@@ -112,6 +113,11 @@ export class Task<Value> implements Claim, AsyncDisposable {
     DEAD_LETTER.check(options)
     const limits = limitsOf(options)
     await this.#end(await this.#keys.bury(this.#taken, textOfError(reason), limits), limits)
+  }
+
+  /** For `JSON.stringify`: `id`, `value`, `attempt` and `revision`. */
+  toJSON(): object {
+    return { id: this.id, value: jsonOf(this.value), attempt: this.attempt, revision: this.revision }
   }
 
   /** Calls `release`, for `await using`. Has no effect after `done`. */

@@ -9,6 +9,7 @@ import {
 } from '../etcd/invalid-value.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
+import { withToJson } from '../etcd/to-json.ts'
 import { LIMITS, optionsShape } from '../options/shape.ts'
 import { putNew } from './put-new.ts'
 
@@ -99,7 +100,7 @@ export class Topic<Read, Written> {
       await this.#commit(consumer, last, signal)
     }
     for await (const message of this.#after(last, signal, onInvalid)) {
-      yield message
+      yield withToJson(message)
       await this.#commit(consumer, message.revision, signal)
     }
   }
