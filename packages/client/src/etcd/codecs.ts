@@ -79,7 +79,13 @@ export interface SchemaIssue {
 
 function checked(schema: StandardSchema<unknown, unknown>, value: unknown): unknown {
   const result = schema['~standard'].validate(value)
-  if (result instanceof Promise) throw new TypeError('asynchronous schemas are not supported')
+  if (result instanceof Promise) {
+    // Zod returns a rejected promise if a transform or refinement throws. Unhandled, it would end the process.
+    result.catch(() => undefined)
+    throw new TypeError(
+      'the schema threw an error or returned a promise; asynchronous schemas are not supported',
+    )
+  }
   if (result.issues === undefined) return result.value
   throw new TypeError(result.issues.map(issueText).join('; '), { cause: result.issues })
 }
