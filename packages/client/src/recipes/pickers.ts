@@ -13,25 +13,33 @@ export function roundRobin<Value>(): Picker<Value> {
 /**
  * Picks instances in proportion to their weights, evenly interleaved (smooth weighted round-robin).
  *
- * @param weightOf must return a positive number
+ * @param weightOf an instance whose weight is not a finite, positive number is left out. If all are, they take turns
  */
 export function weighted<Value>(weightOf: (value: Value) => number): Picker<Value> {
   // On each pick, every instance earns its weight in credits, and the chosen one pays the total.
   let credits = new Map<string, number>()
+  const evenly = roundRobin<Value>()
   return (entries) => {
-    const total = entries.reduce((sum, { value }) => sum + weightOf(value), 0)
-    credits = new Map(
-      entries.map(({ key, value }) => [key, (credits.get(key) ?? 0) + weightOf(value)] as const),
-    )
-    const chosen = greatest(entries, ({ key }) => credits.get(key)!)
-    credits.set(chosen.key, credits.get(chosen.key)! - total)
-    return chosen
+    // Weights come from other processes, and a single NaN would stay in the credits for ever.
+    const weighed = entries
+      .map((entry) => ({ entry, weight: weightOf(entry.value) }))
+      .filter(({ weight }) => Number.isFinite(weight) && weight > 0)
+    if (weighed.length === 0) return evenly(entries)
+    const total = weighed.reduce((sum, { weight }) => sum + weight, 0)
+    credits = new Map(weighed.map(({ entry: { key }, weight }) => [key, (credits.get(key) ?? 0) + weight]))
+    const { entry } = greatest(weighed, ({ entry }) => credits.get(entry.key)!)
+    credits.set(entry.key, credits.get(entry.key)! - total)
+    return entry
   }
 }
 
-/** Picks the instance with the lowest self-reported load. */
+/** Picks the instance with the lowest self-reported load. A load that is not a number counts as the highest. */
 export function leastLoaded<Value>(loadOf: (value: Value) => number): Picker<Value> {
-  return (entries) => greatest(entries, ({ value }) => -loadOf(value))
+  return (entries) =>
+    greatest(entries, ({ value }) => {
+      const spare = -loadOf(value)
+      return Number.isNaN(spare) ? -Infinity : spare
+    })
 }
 
 function greatest<Item>(items: readonly Item[], valueOf: (item: Item) => number): Item {
