@@ -127,6 +127,23 @@ onServers('malformed values', ({ connect, storeFor }) => {
     await assert.rejects(topic.read({ group: 'me' } as never).next(), TypeError)
   })
 
+  void test('a consumer stores no offset that it cannot resume from', async (t) => {
+    const raw = storeFor(t)
+    const { numbers, reported, onInvalid } = typed(raw)
+    const topic = new Topic(numbers)
+    await assert.rejects(topic.read({ consumer: 'me', from: -1 }).next(), RangeError)
+    const stop = new AbortController()
+    const stopped = assert.rejects(topic.read({ consumer: 'me', from: 0, signal: stop.signal }).next())
+    await eventually('the offset', 120_000, () => raw.get('readers/me').then(({ value }) => value))
+    stop.abort()
+    await stopped
+    await topic.publish(1)
+    assert.equal((await topic.read({ consumer: 'me', onInvalid }).next()).value?.value, 1)
+    const { revision } = await raw.put('readers/me', '-7')
+    assert.equal((await topic.read({ consumer: 'me', onInvalid }).next()).value?.value, 1)
+    assert.deepEqual(reported, [`me@${revision}`])
+  })
+
   void test('leaders are observed past a malformed one', async (t) => {
     const raw = storeFor(t)
     const leadership = await raw.campaign('boss', 'one')

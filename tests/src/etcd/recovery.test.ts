@@ -2,17 +2,8 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { describe, test, type TestContext } from 'node:test'
 import { Code } from '@etcd-ts/grpc'
-import {
-  type CallReport,
-  Client,
-  type Etcd,
-  everything,
-  json,
-  prefix,
-  Services,
-  Topic,
-} from '@etcd-ts/client'
-import { ClientLink, eventually } from '@etcd-ts/testkit'
+import { type CallReport, Client, Etcd, everything, json, prefix, Services, Topic } from '@etcd-ts/client'
+import { ClientLink, eventually, ServerProcess } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
 async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
@@ -25,6 +16,26 @@ function onCalls(t: TestContext, listen: (report: CallReport) => unknown): void 
   subscribe('etcd-ts:call', onCall)
   t.after(() => unsubscribe('etcd-ts:call', onCall))
 }
+
+void test('a live map follows a cluster that goes back in time and reuses a revision', async (t) => {
+  const [before, after] = await Promise.all([ServerProcess.start(t), ServerProcess.start(t)])
+  const clientOf = (...endpoints: string[]): Etcd => {
+    const etcd = new Etcd({ endpoints, timeoutMs: 60_000 })
+    t.after(() => etcd.close())
+    return etcd
+  }
+  const [lost, restored] = [clientOf(before.endpoint), clientOf(after.endpoint)]
+  assert.equal((await lost.put('a', 'lost')).revision, (await restored.put('a', 'new')).revision)
+  await lost.put('b', 'lost')
+  const link = await ClientLink.start(t, after.clientPort)
+  link.stall()
+  const map = await clientOf(before.endpoint, link.endpoint).live()
+  assert.equal(map.size, 2)
+  await before.kill()
+  link.heal()
+  await until('the map to reload', () => !map.has('b') && map.stale === undefined)
+  assert.deepEqual([...map], [['a', 'new']])
+})
 
 onServers('recovery', ({ connect, storeFor, server }) => {
   const lowLevel = (t: TestContext): Client => {
@@ -145,6 +156,18 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       const reported: string[] = []
       const messages = topic.read({ from: revision + 1, onInvalid: ({ key }) => reported.push(key) })
       assert.deepEqual([(await messages.next()).value?.value, reported], [3, ['bad']])
+    })
+
+    void test('a consumer misses no message behind one that was repaired and compacted', async (t) => {
+      const raw = storeFor(t)
+      const topic = new Topic(raw)
+      await raw.put('messages/repaired', 'bad')
+      await topic.publish('second')
+      await connect(t).compact((await raw.put('messages/repaired', 'good')).revision)
+      const messages = topic.read({ from: 1 })
+      const values = [(await messages.next()).value?.value, (await messages.next()).value?.value]
+      // In the other order, the offset of "good" would hide "second" from a consumer that restarts between them.
+      assert.deepEqual(values, ['second', 'good'])
     })
 
     void test('permission to write is enough for a service, and a loss of permission is reported', async (t) => {

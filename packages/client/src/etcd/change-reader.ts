@@ -4,7 +4,7 @@ import type { Change } from './watch.ts'
 
 /**
  * The changes that one consumer of a live map has yet to read. Only the latest change of each key is kept, so a slow
- * consumer costs no more memory than the map itself.
+ * consumer costs one entry for each key that has changed, including deleted keys.
  */
 export class ChangeReader<Value> {
   readonly #changes = new Map<string, Change<Value>>()

@@ -237,7 +237,8 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     const gone = new Set(this.#entries.keys())
     for (const entry of entries) {
       gone.delete(entry.key)
-      if (this.#entries.get(entry.key)?.revision !== entry.revision) this.#put(entry)
+      const isKnown = entry.revision <= this.#revision && entry.revision === this.entry(entry.key).revision
+      if (!isKnown) this.#put(entry)
     }
     for (const key of gone) this.#delete(key)
     const unreported = skipped.filter(({ key, revision }) => this.#invalid.get(key) !== revision)
@@ -297,9 +298,12 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     // Another interruption replaces `#stale`, and is followed by its own catch-up.
     for (let pollMs = POLL_FIRST_MS; this.#stale === stale && !signal.aborted; pollMs *= 2) {
       await this.#tryTo(check)
-      if (target === undefined) continue
-      // The cluster was restored from a snapshot, so the watcher would wait for a revision of the future.
-      if (target < known) return watcher.cancel()
+      if (target === undefined || this.#stale !== stale) continue
+      if (target < known) {
+        // The cluster was restored from a snapshot and reuses revisions, so the map's own say nothing about it.
+        this.#revision = 0
+        return watcher.cancel()
+      }
       if (this.#revision < target) await this.#advance(target, Math.min(pollMs, POLL_MAX_MS), signal)
       if (this.#revision >= target && this.#stale === stale) this.#stale = undefined
     }

@@ -10,6 +10,7 @@ import {
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
 import { withToJson } from '../etcd/to-json.ts'
+import { countOf } from '../options/numbers.ts'
 import { LIMITS, optionsShape } from '../options/shape.ts'
 import { putNew } from './put-new.ts'
 
@@ -23,7 +24,10 @@ export interface Message<Value> {
 
 /** The options of `Topic.read`. */
 export interface TopicOptions extends InvalidValueOptions {
-  /** The first revision to read. Ignored if `consumer` has a stored offset. Default: only future messages. */
+  /**
+   * The first revision to read; 1 starts with the oldest message. Ignored if `consumer` has a stored offset. Default,
+   * or 0: only future messages.
+   */
   readonly from?: number | undefined
   /**
    * A name under which the read offset is stored in etcd. A consumer with this name, in any process, resumes after
@@ -55,7 +59,7 @@ const offset: Codec<number> = {
   encode: (revision) => text.encode(String(revision)),
   decode(bytes) {
     const revision = Number(text.decode(bytes))
-    if (!Number.isSafeInteger(revision)) throw new TypeError('an offset must be a revision')
+    if (!Number.isSafeInteger(revision) || revision < 0) throw new TypeError('an offset must be a revision')
     return revision
   },
 }
@@ -92,10 +96,11 @@ export class Topic<Read, Written> {
    */
   async *read(options: TopicOptions = {}): AsyncGenerator<Message<Read>, void, undefined> {
     READ.check(options)
-    const { from, reader, consumer = reader, signal, onInvalid = warnInvalid } = options
+    const { reader, consumer = reader, signal, onInvalid = warnInvalid } = options
+    const from = countOf('from', options.from ?? 0, 0)
     let last = await this.#offsetOf(consumer, signal, onInvalid)
     if (last === undefined) {
-      last = from === undefined ? await this.#newest(signal) : from - 1
+      last = from === 0 ? await this.#newest(signal) : from - 1
       // Commit the start offset now, so that a consumer that stops before its first message misses nothing.
       await this.#commit(consumer, last, signal)
     }
@@ -147,7 +152,8 @@ export class Topic<Read, Written> {
       if (gap) {
         // The events were compacted, but the messages still exist as keys.
         const messages = this.#messages.list(everything, {
-          sort: 'created',
+          // Offsets must ascend, also past a message that was repaired by a later put.
+          sort: 'revision',
           signal,
           timeoutMs: Infinity,
           onInvalid,
