@@ -65,5 +65,6 @@ export async function update<Read, Written>(
 function decoded<Read>(space: Keyspace<Read, never>, state: Found<Uint8Array>): Found<Read> {
   if (state.value === undefined) return state
   const { key, value, revision: modRevision, created: createRevision, version, lease } = state
-  return space.entryOf(mvccpb.KeyValue.create({ value, modRevision, createRevision, version, lease }), key)
+  const keyValue = { key: space.keyOf(key), value, modRevision, createRevision, version, lease }
+  return space.entryOf(mvccpb.KeyValue.create(keyValue), key)
 }

@@ -32,7 +32,13 @@ const RELEASE = optionsShape<ReleaseOptions>(
 )
 
 /** The errors that `release` survives: the task goes back to the queue, only without its delay or reason. */
-const SURVIVED_REASONS: ReadonlySet<Reason> = new Set(['lost', 'conflict', 'noSpace', 'closed'])
+const SURVIVED_REASONS: ReadonlySet<Reason> = new Set([
+  'lost',
+  'conflict',
+  'noSpace',
+  'leaseNotFound',
+  'closed',
+])
 const SURVIVED_CODES: ReadonlySet<number> = new Set([Code.Unavailable, Code.DeadlineExceeded])
 
 /**
