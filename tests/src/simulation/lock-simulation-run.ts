@@ -1,15 +1,7 @@
 /** Runs clients that contend for one lock in a simulated cluster, and checks mutual exclusion. */
-import { Mutex, Session, TransportClient } from '@etcd-ts/client'
-import {
-  type CallOptions,
-  Code,
-  GrpcError,
-  type StreamListener,
-  type Transport,
-  type TransportStream,
-} from '@etcd-ts/grpc'
-import { LocalTransport } from '@etcd-ts/server'
+import { Mutex, Session, type TransportClient } from '@etcd-ts/client'
 import { HistoryError, type SeededRandom } from '@etcd-ts/testkit'
+import { SimClient } from './recipes/sim-client.ts'
 import { type ClusterOptions, SimCluster } from './sim-cluster.ts'
 import { disturb } from './troubles.ts'
 
@@ -70,12 +62,8 @@ export class LockSimulation {
   }
 
   async #contend(): Promise<void> {
-    const { random, cluster } = this
-    const client = new TransportClient({
-      transport: new ClusterTransport(cluster, random),
-      clock: cluster.clock,
-      chance: random,
-    })
+    const { cluster } = this
+    const client = new SimClient(cluster, 'contender').core
     while (!this.#isOver) {
       // After any failure, retry with a new session.
       await this.#hold(client).catch(() => cluster.clock.sleep(100))
@@ -106,45 +94,4 @@ export class LockSimulation {
       else session.orphan()
     }
   }
-}
-
-/** Routes each call to a serving member, and aborts it if that member exits, as a broken connection would. */
-export class ClusterTransport implements Transport {
-  readonly #cluster: SimCluster
-  readonly #random: SeededRandom
-
-  constructor(cluster: SimCluster, random: SeededRandom) {
-    this.#cluster = cluster
-    this.#random = random
-  }
-
-  async unary(path: string, request: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const { transport, over, signal } = this.#pick(options)
-    return transport.unary(path, request, { ...options, signal }).catch((error: GrpcError) => {
-      throw over.aborted ? broken() : error
-    })
-  }
-
-  async stream(path: string, listener: StreamListener, options: CallOptions = {}): Promise<TransportStream> {
-    const { transport, over, signal } = this.#pick(options)
-    const onEnd = (error: GrpcError | undefined): void => listener.onEnd(over.aborted ? broken() : error)
-    const onMessage = (message: Uint8Array): void => listener.onMessage(message)
-    const onDrain = (): void => listener.onDrain()
-    return transport.stream(path, { onMessage, onDrain, onEnd }, { ...options, signal })
-  }
-
-  #pick({ signal }: CallOptions): { transport: Transport; over: AbortSignal; signal: AbortSignal } {
-    const { serving, clock } = this.#cluster
-    if (serving.length === 0) throw new GrpcError(Code.Unavailable, 'no member serves', { unprocessed: true })
-    const { member, over } = this.#random.pick(serving).running!
-    return {
-      transport: new LocalTransport(() => member.services, clock),
-      over,
-      signal: signal === undefined ? over : AbortSignal.any([over, signal]),
-    }
-  }
-}
-
-function broken(): GrpcError {
-  return new GrpcError(Code.Unavailable, 'error reading from server: EOF')
 }

@@ -34,6 +34,8 @@ export interface ClusterOptions {
   readonly plant?: ClusterPlant
   /** The clock skew of every process. By default, each gets a different random one. */
   readonly time?: SimTime
+  /** The clock rate of every process. Their wall clocks still differ. */
+  readonly clockSpeed?: number
   readonly trace?: ((text: string) => void) | undefined
   /** Overrides some of each member's dependencies. */
   readonly ports?: (node: Node, process: SimProcess) => Partial<MemberPorts>
@@ -147,7 +149,9 @@ export class SimCluster {
     const process = node.host.start(
       (call) => faults?.(call) ?? plant?.(call),
       this.#options.time ?? {
-        speed: CLOCK_SPEED_MIN + (CLOCK_SPEED_MAX - CLOCK_SPEED_MIN) * random.fraction(),
+        speed:
+          this.#options.clockSpeed ??
+          CLOCK_SPEED_MIN + (CLOCK_SPEED_MAX - CLOCK_SPEED_MIN) * random.fraction(),
         wallOffsetMs: random.chance(0.2) ? random.between(-3_600_000, 3_600_000) : 0,
       },
     )

@@ -79,7 +79,8 @@ function startSome(cluster: SimCluster): void {
   for (const node of cluster.nodes) if (cluster.random.chance(0.7)) cluster.restart(node)
 }
 
-function cutSome(cluster: SimCluster): void {
+/** Partitions the members until the network is healed. */
+export function cutSome(cluster: SimCluster): void {
   const { random, network } = cluster
   const addresses = cluster.nodes.map(({ address }) => address)
   const leader = cluster.leader?.address
@@ -153,7 +154,8 @@ function holdEntries(cluster: SimCluster, paceMs: number): void {
   clock.setTimer(holdMs * 0.6, () => network.heal())
 }
 
-function moveLeader(cluster: SimCluster): void {
+/** Asks the leader, if there is one, to hand over to a random member. */
+export function moveLeader(cluster: SimCluster): void {
   const { leader, random } = cluster
   const members = cluster.members()
   if (leader === undefined || members.length === 0) return
