@@ -1,7 +1,7 @@
 // Many read-modify-write calls of one client on one key.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { Etcd, json, type Store } from '@etcd-ts/client'
+import { Etcd, json, type Store, type Transaction } from '@etcd-ts/client'
 import { ServerProcess, type ServerProgram } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
@@ -29,6 +29,15 @@ function updateAround(store: Store<number, number>, inner: () => Promise<unknown
     if (runs === 2) await inner()
     return n + 1
   })
+}
+
+/** Returns a function that resolves once it has been called `size` times. */
+function meeting(size: number): () => Promise<void> {
+  const waiting: (() => void)[] = []
+  return () =>
+    new Promise((resolve) => {
+      if (waiting.push(resolve) >= size) for (const release of waiting) release()
+    })
 }
 
 onServers('contention', ({ program, storeFor }) => {
@@ -80,6 +89,31 @@ onServers('contention', ({ program, storeFor }) => {
       if (i % 4 < 2) assert(stored!.includes(i))
       if (result.status === 'rejected') assert(result.reason.message === 'no' && !stored!.includes(i))
     }
+  })
+
+  void test('an update sees its key relative to its own prefix', async (t) => {
+    const store = storeFor(t)
+    const update = (view: Store, key: string) =>
+      view.update(key, (_, entry) => {
+        assert.equal(entry.key, key)
+        return 'x'
+      })
+    await Promise.all(upTo(8).map((i) => (i % 2 ? update(store, 'a/n') : update(store.at('a/'), 'n'))))
+  })
+
+  void test('transactions that only read a common key are retried side by side', async (t) => {
+    const store = storeFor(t)
+    const [first, second] = [meeting(CALLS / 2), meeting(CALLS / 2)]
+    let change: Promise<unknown> | undefined
+    const work = (i: number) => async (tx: Transaction) => {
+      if ((await tx.get('config')).value === undefined) {
+        await first()
+        await (change ??= store.put('config', 'new'))
+      } else await second()
+      tx.put(`out/${i}`, 'x')
+    }
+    // In turn, they would need 49 seconds to meet.
+    await Promise.all(upTo(CALLS / 2).map((i) => store.transact(work(i), { timeoutMs: 45_000 })))
   })
 
   void test('an update may wait for another update of its key', async (t) => {

@@ -85,13 +85,15 @@ export async function transact<Read, Written, Result>(
     const attempt = new Attempt(calls, limits)
     try {
       const result = await work(new Transaction(attempt, space))
-      if (await attempt.commit(options?.holding)) return result
+      const isCommitted = await attempt.commit(options?.holding)
+      if (attempt.hasWrites) turn?.end()
+      if (isCommitted) return result
       contended = attempt.busiestKey()
     } catch (error) {
       // The revision being read was compacted. Start again at a newer one.
       if (!(error instanceof EtcdError && error.reason === 'compacted')) throw error
     } finally {
-      turn?.end()
+      turn?.pass()
     }
   }
 }
@@ -123,6 +125,10 @@ class Attempt {
   constructor(calls: Calls, limits: () => Limits) {
     this.#calls = calls
     this.#limits = limits
+  }
+
+  get hasWrites(): boolean {
+    return Array.from(this.#known.values()).some(({ written }) => written !== undefined)
   }
 
   put(key: Uint8Array, put: Put): void {
@@ -179,11 +185,15 @@ class Attempt {
     return succeeded
   }
 
-  /** The most recently modified key of the read set, which is the likeliest cause of a conflict. */
-  busiestKey(): string {
-    let busiest = { name: '', revision: -1 }
-    for (const [name, { read }] of this.#known) {
-      const revision = read === undefined ? -1 : (read.keyValue?.modRevision ?? 0)
+  /**
+   * The most recently modified key that was both read and written, which is the likeliest to be contended.
+   * Transactions that only read a common key do not conflict with each other.
+   */
+  busiestKey(): string | undefined {
+    let busiest: { name?: string; revision: number } = { revision: -1 }
+    for (const [name, { read, written }] of this.#known) {
+      if (read === undefined || written === undefined) continue
+      const revision = read.keyValue?.modRevision ?? 0
       if (revision > busiest.revision) busiest = { name, revision }
     }
     return busiest.name

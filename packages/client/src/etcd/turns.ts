@@ -15,14 +15,26 @@ type State = Found<Uint8Array>
 export interface Turn {
   /** What the previous turn wrote, if that turn began after this one was requested. */
   readonly latest: State | undefined
-  /** Starts the next turn. Idempotent. */
+  /** Ends a turn that has written or had a conflict. Has no effect once the turn is over. */
   end(written?: State): void
+  /**
+   * Ends a turn that had nothing to write. The waiters may have nothing either, so two of them start: n slow functions
+   * then take log n rounds. Has no effect once the turn is over.
+   */
+  pass(): void
 }
 
 type Waiter = (turn: Turn) => void
 
-/** For each key with a turn in progress, its waiters, oldest first, and `turnsBegun` when they arrived. */
-const clients = new WeakMap<Calls, Map<string, Map<Waiter, number>>>()
+interface Queue {
+  /** The number of turns in progress. More than one only after a `pass`. */
+  running: number
+  /** Oldest first, each with `turnsBegun` when it arrived. */
+  readonly waiters: Map<Waiter, number>
+}
+
+/** The queue of each key with a turn in progress. */
+const clients = new WeakMap<Calls, Map<string, Queue>>()
 let turnsBegun = 0
 
 /**
@@ -30,26 +42,30 @@ let turnsBegun = 0
  * @throws EtcdError on timeout, on cancellation, or when the client is closed
  */
 export async function takeTurn(calls: Calls, key: string, limits: Limits): Promise<Turn> {
-  const queues = clients.get(calls) ?? new Map<string, Map<Waiter, number>>()
+  const queues = clients.get(calls) ?? new Map<string, Queue>()
   clients.set(calls, queues)
-  const queue = queues.get(key) ?? new Map<Waiter, number>()
+  const queue = queues.get(key) ?? { running: 0, waiters: new Map<Waiter, number>() }
 
   const begin = (latest: State | undefined): Turn => {
     const number = ++turnsBegun
     let isOver = false
-    const end = (written?: State): void => {
+    queue.running++
+    const finish = (successors: number, written?: State): void => {
       if (isOver) return
       isOver = true
       timer.cancel()
-      const [next] = queue
-      if (next === undefined) return void queues.delete(key)
-      const [start, arrival] = next
-      queue.delete(start)
-      // An earlier turn may have written before the next call started, and that call must not see an old value.
-      start(begin(arrival < number ? written : undefined))
+      queue.running--
+      for (const [start, arrival] of queue.waiters) {
+        if (successors-- === 0) break
+        queue.waiters.delete(start)
+        // An earlier turn may have written before the next call started, and that call must not see an old value.
+        start(begin(arrival < number ? written : undefined))
+      }
+      if (queue.running === 0) queues.delete(key)
     }
+    const end = (written?: State): void => finish(queue.running === 1 ? 1 : 0, written)
     const timer = calls.clock.setTimer(TURN_MS_MAX, () => end())
-    return { latest, end }
+    return { latest, end, pass: () => finish(2) }
   }
 
   if (!queues.has(key)) {
@@ -59,10 +75,10 @@ export async function takeTurn(calls: Calls, key: string, limits: Limits): Promi
   return calls.waiting(limits, (signal) => {
     return new Promise<Turn>((start, reject) => {
       const leave = (): void => {
-        queue.delete(start)
+        queue.waiters.delete(start)
         reject(calls.errorOf(new ApiError('contextCanceled'), signal))
       }
-      queue.set(start, turnsBegun)
+      queue.waiters.set(start, turnsBegun)
       if (signal.aborted) leave()
       else signal.addEventListener('abort', leave)
     })

@@ -32,10 +32,12 @@ export async function update<Read, Written>(
   // The state passes from one update to the next as bytes, because their codecs may differ.
   const raw = { calls, space: space.below('', bytes) as Keyspace<Uint8Array, Uint8Array> }
   let state = await get(raw, key, limits())
+  // Their prefixes may differ too.
+  const name = state.key
   let turn: Turn | undefined
   try {
     for (;;) {
-      const entry = decoded(space, state)
+      const entry = decoded(space, name, state)
       const changed = await change(entry.value, entry)
       if (changed === undefined) return entry
       const put = { put: key, value: space.encode(key, changed), lease }
@@ -51,20 +53,20 @@ export async function update<Read, Written>(
       try {
         const [, written] = await changeIf(raw, key, [{ ...put, keepLease }, { get: key }], guards)
         turn.end(written)
-        return decoded(space, written)
+        return decoded(space, name, written)
       } catch (error) {
         if (!(error instanceof ConflictError)) throw error
         state = error.current as Found<Uint8Array>
       }
     }
   } finally {
-    turn?.end()
+    turn?.pass()
   }
 }
 
-function decoded<Read>(space: Keyspace<Read, never>, state: Found<Uint8Array>): Found<Read> {
+function decoded<Read>(space: Keyspace<Read, never>, key: string, state: Found<Uint8Array>): Found<Read> {
   if (state.value === undefined) return state
-  const { key, value, revision: modRevision, created: createRevision, version, lease } = state
+  const { value, revision: modRevision, created: createRevision, version, lease } = state
   const keyValue = { key: space.keyOf(key), value, modRevision, createRevision, version, lease }
   return space.entryOf(mvccpb.KeyValue.create(keyValue), key)
 }
