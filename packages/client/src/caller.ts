@@ -203,12 +203,17 @@ export class Caller {
   async stream<Init, Response>(
     method: StreamMethod<Init, Response>,
     handlers: StreamHandlers<Response>,
-    { signal, requireLeader = false, movable = false }: StreamOptions & { readonly movable?: boolean } = {},
+    {
+      signal,
+      requireLeader = false,
+      movable = false,
+      onSilent,
+    }: StreamOptions & Pick<TransportOptions, 'movable' | 'onSilent'> = {},
   ): Promise<CallStream<Init, Response>> {
     const stream = new CallStream(method, handlers)
     try {
       if (this.#tokens.isFirstMissing) await this.#tokens.renew({ signal })
-      const options = this.#transportOptions({ signal, requireLeader }, movable)
+      const options = { ...this.#transportOptions({ signal, requireLeader }, movable), onSilent }
       stream.onOpen(await this.#transport.stream(method.path, stream, options))
     } catch (error) {
       throw clientError(error)

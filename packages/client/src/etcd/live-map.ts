@@ -257,8 +257,9 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     const onCreated = (): void => {
       if (this.#stale !== undefined) void this.#catchUp(watcher)
     }
+    const onSilent = (): void => void this.#catchUp(watcher, 'disconnected')
     const options = { from: this.#revision + 1, signal }
-    const watcher = openWatcher(this.#scope, this.#keys, options, { onInterrupted, onCreated })
+    const watcher = openWatcher(this.#scope, this.#keys, options, { onInterrupted, onCreated, onSilent })
     return watcher
   }
 
@@ -285,8 +286,8 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
    * Clears `stale` once the map has everything that was written before now. That a member has created the watcher does
    * not show this: the missed events are yet to come, and the member itself may be behind. Never rejects.
    */
-  async #catchUp(watcher: Watcher): Promise<void> {
-    this.#markStale('catchingUp')
+  async #catchUp(watcher: Watcher, reason: Staleness['reason'] = 'catchingUp'): Promise<void> {
+    this.#markStale(reason)
     const { signal } = this
     const stale = this.#stale
     const known = this.#revision

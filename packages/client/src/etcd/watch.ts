@@ -154,7 +154,7 @@ export function openWatcher(
   { calls, space }: Scope<unknown, never>,
   keys: Key | Keys,
   { from, only, previous, signal }: StoreWatchOptions,
-  listeners?: Pick<WatchOptions, 'onInterrupted' | 'onCreated'>,
+  listeners?: Pick<WatchOptions, 'onInterrupted' | 'onCreated' | 'onSilent'>,
 ): Watcher {
   return calls.core.watch(
     {

@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test'
 import { etcdserverpb, healthpb } from '@etcd-ts/api'
 import { SimClock } from '@etcd-ts/platform'
 import { Etcd } from '../etcd/etcd.ts'
+import { everything } from '../etcd/keys.ts'
 import { type Handler, StubMember } from '../testing/stub-member.ts'
 
 const { KVService, LeaseService, WatchService, AuthService } = etcdserverpb
@@ -147,6 +148,17 @@ void test('an idle watch leaves a silent member within two seconds', async (t) =
   await scene.clock.advance(1_750)
   await Promise.all([once(scene, 'watch'), scene.backOff(25)])
   assert.deepEqual(scene.membersOf('watch'), [silent, 1 - silent!])
+})
+
+void test('a live map is stale within four seconds if its only member is silent, and keeps its stream', async (t) => {
+  const scene = await Scene.start(t, 1)
+  const map = await scene.etcd.live(everything)
+  scene.holds = () => true
+  await scene.clock.advance(3_750)
+  assert.equal(map.stale?.reason, 'disconnected')
+  scene.release()
+  while (map.stale !== undefined) await scene.etcd.get('a')
+  assert.equal(scene.membersOf('watch').length, 1)
 })
 
 void test('a lease of two seconds is renewed elsewhere before it is lost', async (t) => {

@@ -18,6 +18,8 @@ const TICK_MS = 250
 const IDLE_TICKS = 4
 /** How long a check may take before the other members are checked too. */
 const OVERDUE_TICKS = 2
+/** How long a check may take before `onSilent` is called, even if no other member responds. */
+const REPORT_TICKS = 8
 
 /** Needs no token. With `hasleader`, the response also tells whether the member has a leader. */
 const CHECK_OPTIONS = { metadata: MetadataList.from({ hasleader: 'true' }) }
@@ -42,6 +44,11 @@ export class Health {
   /** Whether a check or a connection attempt has gone unanswered for too long. */
   get isOverdue(): boolean {
     return this.#unansweredTicks >= OVERDUE_TICKS && this.client.bytesRead === this.#bytesRead
+  }
+
+  /** True for one tick of each silence. */
+  get isDueForReport(): boolean {
+    return this.#unansweredTicks === REPORT_TICKS
   }
 
   /** @param isBusy whether calls are open or a connection attempt is in flight */
@@ -98,9 +105,9 @@ export class HealthChecks {
       if (isBusy) this.start()
       member.onTick(isBusy)
       if (member.quietTicks === 0 || !member.client.connected) continue
-      // With one endpoint, an idle stream has nowhere to go.
-      const isIdleTooLong = member.quietTicks >= IDLE_TICKS && members.length > 1
-      if (isIdleTooLong || calls.some((call) => call.awaitsResponse)) this.#check(member, [])
+      if (member.quietTicks >= IDLE_TICKS || calls.some((call) => call.awaitsResponse))
+        this.#check(member, [])
+      if (member.isDueForReport) for (const call of calls) call.options.onSilent?.()
       if (member.isOverdue && (!member.isSilent || calls.some((call) => call.options.movable === true)))
         suspects.push(member)
     }

@@ -112,8 +112,11 @@ export class WatchStream implements WatcherOwner {
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const onResponse = (response: WatchResponse, sizeBytes: number): void =>
       this.#onResponse(response, sizeBytes)
+    const onSilent = (): void => {
+      for (const watcher of this.#watchers.values()) watcher.onSilent()
+    }
     try {
-      const options = { requireLeader, movable: resume, signal: this.#stop.signal }
+      const options = { requireLeader, movable: resume, onSilent, signal: this.#stop.signal }
       this.#stream = await caller.stream(Watch, { onResponse, onEnd }, options)
     } catch (error) {
       return clientError(error)

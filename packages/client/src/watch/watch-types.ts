@@ -30,6 +30,11 @@ export interface WatchOptions {
   readonly onInterrupted?: (error: Error | undefined) => void
   /** Called whenever a member has created the watcher: at first, and on each new stream. Missed changes follow. */
   readonly onCreated?: () => void
+  /**
+   * With `healthChecks`, called when the member has been silent for seconds and no other one responds. The stream stays
+   * open, because resuming it could run into a compaction.
+   */
+  readonly onSilent?: () => void
 }
 
 /**

@@ -28,7 +28,10 @@ interface Reader {
   readonly reject: (error: Error) => void
 }
 
-export interface BufferOptions extends Pick<WatchOptions, 'noGap' | 'onInterrupted' | 'onCreated'> {
+export interface BufferOptions extends Pick<
+  WatchOptions,
+  'noGap' | 'onInterrupted' | 'onCreated' | 'onSilent'
+> {
   /** The high-water mark. The stream is paused at this many buffered bytes and resumed at half. */
   readonly bufferBytes: number
 }
@@ -136,6 +139,10 @@ export class BufferedWatcher implements Watcher {
     this.id = undefined
     this.#partial = undefined
     this.#options.onInterrupted?.(error)
+  }
+
+  onSilent(): void {
+    this.#options.onSilent?.()
   }
 
   /** Ends the watcher. The consumer receives the buffered responses and then `error`, if any. */

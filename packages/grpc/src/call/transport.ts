@@ -16,6 +16,8 @@ export interface CallOptions {
    * status Unavailable and marked `unprocessed`, so that the caller repeats it elsewhere. Default: false.
    */
   readonly movable?: boolean
+  /** Called if the transport finds that the server has been silent for seconds. The call stays open. */
+  readonly onSilent?: (() => void) | undefined
 }
 
 /** Makes calls without retrying. An error's `unprocessed` flag tells the caller when a retry is safe. */
