@@ -3,6 +3,7 @@ import { mvccpb, textOf } from '@etcd-ts/api'
 import type { Limits } from './calls.ts'
 import { bytes } from './codecs.ts'
 import { ConflictError } from './errors.ts'
+import { afterWrite } from './invalid-value.ts'
 import { changeIf, get, type Guards } from './key-operations.ts'
 import type { Key } from './keys.ts'
 import type { Keyspace, Scope } from './keyspace.ts'
@@ -53,7 +54,7 @@ export async function update<Read, Written>(
       try {
         const [, written] = await changeIf(raw, key, [{ ...put, keepLease }, { get: key }], guards)
         turn.end(written)
-        return decoded(space, name, written)
+        return afterWrite(() => decoded(space, name, written))
       } catch (error) {
         if (!(error instanceof ConflictError)) throw error
         state = error.current as Found<Uint8Array>
