@@ -7,6 +7,7 @@ import { createServer as createTlsServer } from 'node:tls'
 import { isDeepStrictEqual } from 'node:util'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc'
+import { SimClock } from '@etcd-ts/platform'
 import { Barrier } from '../recipes/barrier.ts'
 import { Queue } from '../recipes/queue.ts'
 import { Semaphore } from '../recipes/semaphore.ts'
@@ -88,4 +89,16 @@ void test('a timeout keeps its reason while some endpoint is available', async (
   while (error.unavailable[0]?.kind !== 'refused')
   assert.equal(error.reason, 'contextDeadlineExceeded')
   assert.match(error.message, /unavailable: unix:\/\/missing.sock \(nothing is listening/)
+})
+
+void test('calls that wait for an endpoint without a timeout log one warning', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => undefined)
+  const clock = new SimClock()
+  const etcd = new Etcd({ endpoints: 'unix://missing.sock', clock, dialTimeoutMs: Infinity })
+  t.after(() => etcd.close())
+  etcd.watch('a')
+  etcd.get('a', { timeoutMs: Infinity }).catch(() => undefined)
+  await clock.advance(30_000)
+  assert.equal(warn.mock.callCount(), 1)
+  assert.match(String(warn.mock.calls[0]!.arguments[0]), /waiting for an endpoint: unix:\/\/missing.sock \(/)
 })

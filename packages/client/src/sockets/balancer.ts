@@ -6,6 +6,7 @@ import type { EndpointProblem, UnavailableEndpoint } from './endpoint-problem.ts
 import { authorityOf, parseEndpoint, type Endpoint } from './endpoint.ts'
 import { Health, HealthChecks } from './health-checks.ts'
 import { probeEndpoint } from './probe.ts'
+import { unavailableText } from './unavailable-text.ts'
 
 /** A step of a connection attempt. */
 export interface ConnectionEvent {
@@ -23,7 +24,7 @@ export interface BalancerOptions extends DialOptions {
   readonly onConnection?: (event: ConnectionEvent) => void
   /** A failed connection attempt fails the waiting calls with Unavailable, and the next call dials again. Default: false. */
   readonly failFast?: boolean
-  /** Leaves members that fall silent, and probes endpoints that cannot be connected to. Default: false. */
+  /** Leaves silent members, probes endpoints that cannot be connected to, and warns of endless waits. Default: false. */
   readonly healthChecks?: boolean
 }
 
@@ -31,6 +32,8 @@ const BACKOFF_FIRST_MS = 100
 const BACKOFF_MAX_MS = 3_000
 const BACKOFF_FACTOR = 1.6
 const PROBE_TIMEOUT_MS = 2_000
+/** How long a call without a timeout waits for a connection before that is logged. */
+const WARNING_MS = 10_000
 
 interface Waiter {
   readonly resolve: (client: GrpcClient) => void
@@ -76,6 +79,8 @@ export class Balancer {
   readonly #waiters = new Set<Waiter>()
   #next = 0
   #closed = false
+  /** Whether the current outage has been logged. */
+  #hasWarned = false
   /** Included in the error of a call that times out waiting for a connection. */
   #lastError = ''
 
@@ -159,7 +164,7 @@ export class Balancer {
       }
       const onTimeout = (): void => fail(Code.DeadlineExceeded, `latest balancer error: ${this.#lastError}`)
       const onAbort = (): void => fail(Code.Cancelled, 'context canceled')
-      const timer = timeoutMs < Infinity ? this.#clock.setTimer(timeoutMs, onTimeout) : undefined
+      const timer = timeoutMs < Infinity ? this.#clock.setTimer(timeoutMs, onTimeout) : this.#warnLater()
       signal?.addEventListener('abort', onAbort)
       const stop = (): void => {
         timer?.cancel()
@@ -180,6 +185,16 @@ export class Balancer {
     for (const timer of this.#timers) timer.cancel()
     for (const { client } of this.#links) client.close()
     this.#rejectWaiters(Code.Cancelled, 'grpc: the client connection is closing')
+  }
+
+  /** A call without a timeout, such as a watch, has no error that could say why it waits. */
+  #warnLater(): Timer | undefined {
+    if (this.#healthChecks === undefined) return undefined
+    return this.#clock.setTimer(WARNING_MS, () => {
+      if (this.#hasWarned) return
+      this.#hasWarned = true
+      console.warn(`etcd-ts: still waiting for an endpoint: ${unavailableText(this.unavailableEndpoints())}`)
+    })
   }
 
   #takeWaiters(): Waiter[] {
@@ -228,6 +243,7 @@ export class Balancer {
       () => {
         link.dialing = false
         link.failure = undefined
+        this.#hasWarned = false
         if (!this.#links.includes(link)) return
         this.#log(`connected to ${endpoint}`)
         this.#onConnection?.({ endpoint, state: 'connected' })
