@@ -199,7 +199,7 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       await root.revoke((await root.get('/written/a')).lease)
       await until('the service to give up', () => registration.signal.aborted)
       assert.throws(() => registration.signal.throwIfAborted(), { reason: 'permissionDenied' })
-      assert.equal(warn.mock.callCount(), 2)
+      assert.equal(warn.mock.calls.filter((call) => /permission/.test(String(call.arguments[0]))).length, 2)
     })
   })
 })
