@@ -21,13 +21,13 @@ const FOLLOWED = /^(client\/|server\/dist\/embedded\/|platform\/dist\/tls\/diale
 const sections = {
   'Etcd and stores':
     'etcd/etcd etcd/store etcd/calls etcd/keys. etcd/entry etcd/key-op etcd/update etcd/requests etcd/listing etcd/codecs',
-  Transactions: 'etcd/txn etcd/transaction',
+  Transactions: 'etcd/txn etcd/transaction options/foreign-words',
   Watches: 'etcd/watch etcd/live-map',
   'Leases, locks and elections': 'etcd/lease etcd/acquire etcd/lock etcd/election',
   Administration: 'etcd/members etcd/maintenance etcd/users etcd/roles',
   Errors: 'etcd/errors etcd/invalid-value',
   Recipes: 'recipes/',
-  Connections: 'tokens sockets/ platform/ clock',
+  Connections: 'tokens sockets/ platform/ clock options/settings',
   'Low-level client':
     'client. transport-client caller kv watch/ lease/ cluster maintenance auth errors grpc/',
   'Low-level locks and elections': 'concurrency/',

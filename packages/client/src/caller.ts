@@ -15,6 +15,7 @@ import { CallStream, type StreamHandlers, type StreamMethod } from './call-strea
 import {
   type Random,
   type Clock,
+  deadlineOf,
   defaultRandom,
   defaultClock,
   factorBetween,
@@ -146,7 +147,7 @@ export class Caller {
     }
     const bytes = method.request.encode(request)
     const { clock } = this
-    const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : clock.monotonicMs() + timeoutMs
+    const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : deadlineOf(clock, timeoutMs)
     const call: Call = { policy, signal, requireLeader, deadlineAtMs, failures: 0, authRetry: undefined }
     const movable = policy !== 'once' || extraRetries?.isRepeatable === true
     for (;;) {

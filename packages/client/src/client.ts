@@ -3,7 +3,7 @@ import { dialerOf } from '@etcd-ts/platform/tls'
 import type { FailedAttempt } from './caller.ts'
 import { type Clock, defaultRandom, defaultClock, TIMER_MS_MAX } from './clock.ts'
 import { COMMON_SETTINGS } from './options/settings.ts'
-import { dataShape, type Fields, settingsShape } from './options/shape.ts'
+import { type Fields, settingsShape } from './options/shape.ts'
 import type { BalancerOptions, ConnectionEvent } from './sockets/balancer.ts'
 import type { TlsOptions } from './sockets/dial.ts'
 import { SocketTransport } from './sockets/socket-transport.ts'
@@ -51,7 +51,27 @@ export interface ClientOptions {
 
 export const CLIENT_SETTINGS: Fields<ClientOptions> = {
   ...COMMON_SETTINGS,
-  tls: dataShape<TlsOptions>('tls', {
+  tls: 'any',
+  dialTimeoutMs: 'number',
+  keepalive: settingsShape<NonNullable<ClientOptions['keepalive']>>(
+    {
+      intervalMs: 'number',
+      timeoutMs: 'number',
+    },
+    'keepalive',
+  ),
+  healthChecks: 'boolean',
+  maxSendBytes: 'numberOrNull',
+  maxReceiveBytes: 'numberOrNull',
+  onLog: 'functionOrOff',
+  onConnection: 'function',
+}
+const SETTINGS = settingsShape<ClientOptions>(CLIENT_SETTINGS)
+
+/** Options of `node:tls` that restrict or identify a connection, and that the client does not have. */
+const NODE_TLS_WORDS = ['crl', 'checkServerIdentity', 'minVersion', 'ciphers', 'pfx', 'secureContext']
+const TLS = settingsShape<TlsOptions>(
+  {
     ca: 'any',
     cert: 'any',
     key: 'any',
@@ -60,19 +80,10 @@ export const CLIENT_SETTINGS: Fields<ClientOptions> = {
     onlyOnRequest: 'boolean',
     authorities: 'any',
     certificate: 'any',
-  }),
-  dialTimeoutMs: 'number',
-  keepalive: dataShape<NonNullable<ClientOptions['keepalive']>>('keepalive', {
-    intervalMs: 'number',
-    timeoutMs: 'number',
-  }),
-  healthChecks: 'boolean',
-  maxSendBytes: 'number',
-  maxReceiveBytes: 'number',
-  onLog: 'function',
-  onConnection: 'function',
-}
-const SETTINGS = settingsShape<ClientOptions>(CLIENT_SETTINGS)
+  },
+  'tls',
+  NODE_TLS_WORDS,
+)
 
 const SEND_BYTES_MAX = 2 * 1024 * 1024
 const RECEIVE_BYTES_MAX = 2 ** 31 - 1
@@ -110,8 +121,6 @@ export class Client extends TransportClient {
     SETTINGS.check(options)
     const { endpoints, clock = defaultClock, dialTimeoutMs = DIAL_TIMEOUT_MS, credentials } = options
     if (endpoints.length === 0) throw new Error('etcdclient: no available endpoints')
-    // Report unusable TLS options now rather than on every connection attempt.
-    if (options.tls !== undefined) dialerOf(options.tls)
     const sockets = socketOptions(options, clock, dialTimeoutMs)
     const transports: SocketTransport[] = []
     const transportTo = (endpoints: readonly string[]): SocketTransport => {
@@ -141,13 +150,23 @@ export class Client extends TransportClient {
   }
 }
 
+/** Reports unusable TLS options now rather than on every connection attempt. Untyped code may pass a boolean. */
+function tlsOf(given: TlsOptions | boolean | undefined): TlsOptions | undefined {
+  if (!given) return undefined
+  const tls = given === true ? {} : given
+  TLS.check(tls)
+  dialerOf(tls)
+  return tls
+}
+
 /** Looks like a UUID, but only has to distinguish clients in a log. */
 function clientName(): string {
   return '########-####-4###-a###-############'.replace(/#/g, () => defaultRandom.below(16).toString(16))
 }
 
 function socketOptions(options: ClientOptions, clock: Clock, dialTimeoutMs: number): BalancerOptions {
-  const { keepalive, tls, onLog, onConnection, healthChecks = false } = options
+  const { keepalive, onLog, onConnection, healthChecks = false } = options
+  const tls = tlsOf(options.tls)
   return {
     clock,
     healthChecks,

@@ -36,6 +36,11 @@ export function wallMsOf(clock: Clock): number {
   return clock.wallMs?.() ?? Date.now()
 }
 
+/** The monotonic time at which a timeout expires. It may be a numeric string, as from an environment variable. */
+export function deadlineOf(clock: Clock, timeoutMs: number | string): number {
+  return clock.monotonicMs() + Number(timeoutMs)
+}
+
 /** The longest delay that `setTimeout` supports. Longer timeouts are treated as infinite. */
 export const TIMER_MS_MAX = 2 ** 31 - 1
 

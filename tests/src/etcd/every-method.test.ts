@@ -149,6 +149,13 @@ onServers('every method', ({ connect, storeFor }) => {
     await assert.rejects(store.put('a', 'b', await store.lease(60)), /^TypeError: .* pass \{ lease \}/)
   })
 
+  void test('takes a timeout as a string, as from an environment variable', async (t) => {
+    const store = storeFor(t)
+    const limits = { timeoutMs: '60000' } as never
+    await store.update('a', () => 'b', limits)
+    assert.equal((await store.get('a', limits)).value, 'b')
+  })
+
   void test('returns something that can be serialised and logged', async (t) => {
     const etcd = connect(t)
     const store = storeFor(t).at('', bytes)

@@ -1,7 +1,7 @@
 import { ApiError } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
 import type { CallOptions, ExtraRetries } from '../caller.ts'
-import { type Clock, factorBetween, sleep, TIMER_MS_MAX } from '../clock.ts'
+import { type Clock, deadlineOf, factorBetween, sleep, TIMER_MS_MAX } from '../clock.ts'
 import { withAnySignal } from '../async.ts'
 import type { TransportClient } from '../transport-client.ts'
 import { errorOf, EtcdError, withUnknownOutcome, type Reason } from './errors.ts'
@@ -120,7 +120,7 @@ export class Calls {
 
   /** Shares one deadline among several requests. The returned function yields the time that remains. */
   sharedLimits({ signal, timeoutMs = this.#timeoutMs }: Limits = {}): () => Limits {
-    const endMs = this.clock.monotonicMs() + timeoutMs
+    const endMs = deadlineOf(this.clock, timeoutMs)
     return () => ({ signal, timeoutMs: endMs - this.clock.monotonicMs() })
   }
 
@@ -164,7 +164,7 @@ export class Calls {
   ): Promise<Response> {
     if (this.#isClosed) throw new EtcdError('closed', 'the client is closed', { code: Code.Cancelled })
     const requireLeader = !serializable
-    const retry = new Retries(this, effect, signal, this.clock.monotonicMs() + timeoutMs)
+    const retry = new Retries(this, effect, signal, deadlineOf(this.clock, timeoutMs))
     let response: Response
     try {
       response = await attempt(

@@ -1,4 +1,6 @@
 import { Client, CLIENT_SETTINGS, type ClientOptions } from '../client.ts'
+import { isRecord } from '../options/kinds.ts'
+import type { WithoutHosts } from '../options/settings.ts'
 import { settingsShape } from '../options/shape.ts'
 import { parseEndpoint } from '../sockets/endpoint.ts'
 import { TransportClient } from '../transport-client.ts'
@@ -16,7 +18,7 @@ export interface EtcdOptions extends Partial<Omit<ClientOptions, 'endpoints'>> {
   readonly timeoutMs?: number | undefined
 }
 
-const SETTINGS = settingsShape<EtcdOptions>({ ...CLIENT_SETTINGS, endpoints: 'any', timeoutMs: 'number' })
+const SETTINGS = settingsShape<EtcdOptions>({ ...CLIENT_SETTINGS, endpoints: 'strings', timeoutMs: 'number' })
 
 const PORT = 2379
 const PORT_MAX = 65_535
@@ -40,7 +42,9 @@ export class Etcd extends EtcdBase {
    * @param target endpoints, options, or a low-level client, which `close` then closes too
    * @throws TypeError for an invalid endpoint or a misspelt option
    */
-  constructor(target: string | readonly string[] | EtcdOptions | TransportClient = {}) {
+  constructor(target: string | readonly string[] | WithoutHosts<EtcdOptions> | TransportClient = {}) {
+    if (isRecord(arguments[1]))
+      throw new TypeError('Etcd takes one argument; write { endpoints, ...options }')
     super(callsTo(target))
   }
 }

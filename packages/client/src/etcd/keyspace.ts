@@ -1,5 +1,6 @@
 import { EMPTY, type mvccpb, textOf } from '@etcd-ts/api'
-import { checkArgument, dataShape } from '../options/shape.ts'
+import { isUnrelated } from '../options/foreign-words.ts'
+import { checkArgument, Shape } from '../options/shape.ts'
 import type { Calls } from './calls.ts'
 import type { Codec } from './codecs.ts'
 import type { Entry } from './entry.ts'
@@ -18,7 +19,11 @@ export interface WireRange {
 const ZERO = Uint8Array.of(0)
 
 /** A misspelt `to` would silently remove the upper bound. */
-const RANGE = dataShape<Keys>('a range (use prefix() or range())', { from: 'bytes', to: 'bytes' })
+const RANGE = new Shape(
+  'a range (use prefix() or range())',
+  { from: 'bytes', to: 'bytes' },
+  (word, given) => 'to' in given && isUnrelated(word, ['to']),
+)
 
 /** A key prefix and a codec. Translates between the application's keys and values and those on the wire. */
 export class Keyspace<Read, Written> {

@@ -1,5 +1,5 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import { checkArgument, checkLimits, dataShape } from '../options/shape.ts'
+import { checkArgument, checkLimits, settingsShape } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 import { EtcdError } from './errors.ts'
 import { withToJson } from './to-json.ts'
@@ -44,7 +44,7 @@ export interface Alarm {
 }
 
 const alarmTypes = { noSpace: AlarmType.NOSPACE, corrupt: AlarmType.CORRUPT } as const
-const ALARM = dataShape<Alarm>('an alarm', { memberId: 'id', type: ['noSpace', 'corrupt'] })
+const ALARM = settingsShape<Alarm>({ memberId: 'id', type: ['noSpace', 'corrupt'] }, 'an alarm')
 
 /**
  * Maintenance operations. Methods that address a single member take its endpoint, which defaults to the client's
@@ -59,7 +59,7 @@ export class Maintenance {
 
   /** Returns a member's status. Works without a leader. */
   async status(endpoint?: string, limits?: Limits): Promise<Status> {
-    if (endpoint !== undefined) checkArgument('the endpoint', 'string', endpoint)
+    checkArgument('the endpoint', 'string', endpoint ?? '')
     checkLimits('maintenance.status', limits)
     const response = await this.#calls.repeatable({ ...limits, serializable: true }, (options) => {
       return this.#calls.core.maintenance.status(this.#endpointOr(endpoint), options)
@@ -99,8 +99,7 @@ export class Maintenance {
     checkArgument('an alarm', 'object', alarm)
     ALARM.check(alarm)
     const { memberId, type } = alarm
-    if (memberId === undefined || type === undefined)
-      throw new TypeError('an alarm needs "memberId" and "type"')
+    if (memberId === undefined || !type) throw new TypeError('an alarm needs "memberId" and "type"')
     const request = { memberID: memberId, alarm: alarmTypes[type] }
     await this.#calls.repeatable(limits, (options) => this.#calls.core.maintenance.disarm(request, options))
   }
@@ -112,7 +111,7 @@ export class Maintenance {
    * @param limits there is no default timeout
    */
   async defragment(endpoint?: string, limits: Limits = {}): Promise<void> {
-    if (endpoint !== undefined) checkArgument('the endpoint', 'string', endpoint)
+    checkArgument('the endpoint', 'string', endpoint ?? '')
     checkLimits('maintenance.defragment', limits)
     const unlimited = { timeoutMs: Infinity, ...limits, serializable: true }
     await this.#calls.once(unlimited, (options) => {
@@ -154,7 +153,7 @@ export class Maintenance {
     endpoint?: string,
     options: Pick<Limits, 'signal'> = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    if (endpoint !== undefined) checkArgument('the endpoint', 'string', endpoint)
+    checkArgument('the endpoint', 'string', endpoint ?? '')
     checkLimits('maintenance.snapshot', options)
     const { signal } = options
     try {

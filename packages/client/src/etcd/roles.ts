@@ -1,5 +1,5 @@
 import { authpb, isOpenEnd, textOf } from '@etcd-ts/api'
-import { checkArgument, checkLimits, dataShape } from '../options/shape.ts'
+import { checkArgument, checkLimits, settingsShape } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 import { bytes } from './codecs.ts'
 import type { Key, Keys } from './keys.ts'
@@ -22,7 +22,15 @@ const types = {
   readwrite: PermissionType.READWRITE,
 } as const
 const accesses = ['read', 'write', 'readwrite'] as const
-const PERMISSION = dataShape<Permission>('a permission', { keys: 'any', access: accesses })
+const PERMISSION = settingsShape<Permission>({ keys: 'any', access: accesses }, 'a permission', [
+  'prefix',
+  'isPrefix',
+  'rangeEnd',
+  'range_end',
+  'end',
+  'to',
+  'fromKey',
+])
 const whole = rootKeyspace(bytes)
 
 /** Roles and their permissions. */
@@ -84,8 +92,7 @@ export class Roles {
     checkArgument('a permission', 'object', permission)
     PERMISSION.check(permission)
     const { keys, access } = permission
-    if (access === undefined)
-      throw new TypeError(`a permission needs "access": one of ${accesses.join(', ')}`)
+    if (!access) throw new TypeError(`a permission needs "access": one of ${accesses.join(', ')}`)
     const request = { name, perm: { ...whole.selectionOf(keys), permType: types[access] } }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleGrantPermission(request, options))
   }

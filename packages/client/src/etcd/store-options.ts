@@ -36,7 +36,7 @@ export const OPTIONS = {
   watch: optionsShape<StoreWatchOptions>(
     'watch',
     {
-      from: 'number',
+      from: 'numberOrNull',
       only: ['put', 'delete'],
       previous: 'boolean',
       progress: 'boolean',

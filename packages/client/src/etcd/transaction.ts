@@ -1,5 +1,5 @@
 import { compareBytes, type etcdserverpb, isOpenEnd, mvccpb, textOf } from '@etcd-ts/api'
-import { optionsShape } from '../options/shape.ts'
+import { checkNoOptions, optionsShape } from '../options/shape.ts'
 import type { Limits, Calls } from './calls.ts'
 import { type Codec, bytes } from './codecs.ts'
 import type { Entry } from './entry.ts'
@@ -47,6 +47,7 @@ export class Transaction<Read = string, Written = string | Uint8Array> {
 
   /** Reads a key. For a key that this transaction has written, only `value` is meaningful. */
   async get(key: Key): Promise<Found<Read>> {
+    checkNoOptions('get in a transaction', arguments[1])
     return found(this.#space, key, await this.#attempt.get(this.#space.keyOf(key)))
   }
 
@@ -55,6 +56,7 @@ export class Transaction<Read = string, Written = string | Uint8Array> {
    * (`--max-txn-ops`).
    */
   async list(keys: Keys = everything): Promise<Entry<Read>[]> {
+    checkNoOptions('list in a transaction', arguments[1])
     const keyValues = await this.#attempt.list(this.#space.rangeOf(keys))
     return keyValues.map((keyValue) => this.#space.entryOf(keyValue))
   }
@@ -68,6 +70,7 @@ export class Transaction<Read = string, Written = string | Uint8Array> {
 
   /** Deletes a key on commit. */
   delete(key: Key): void {
+    checkNoOptions('delete in a transaction', arguments[1])
     this.#attempt.delete(this.#space.keyOf(key))
   }
 }

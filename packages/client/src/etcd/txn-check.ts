@@ -1,6 +1,6 @@
 /** Checks a transaction that an application wrote, at every depth, before anything is sent. */
 import { nameMeantBy } from '../options/foreign-words.ts'
-import { checkArgument, dataShape, type Fields, type Shape } from '../options/shape.ts'
+import { checkArgument, dataShape, type Fields, LIMITS, Shape } from '../options/shape.ts'
 import { LIST_FIELDS, READ_FIELDS, WRITE_FIELDS } from './requests.ts'
 import type { Condition, Facts, Step, Txn } from './txn-types.ts'
 
@@ -36,6 +36,8 @@ const KEY_CONDITION = dataShape<Extract<Condition<unknown>, { key: unknown }>>(
 const CLAIM_CONDITION = dataShape<Extract<Condition<unknown>, { holding: unknown }>>('a holding condition', {
   holding: 'claim',
 })
+
+const ENTRY_WORDS = ['key', 'revision', 'created', 'version']
 
 const STEPS = {
   get: stepShape('get', { get: 'any', ...READ_FIELDS }),
@@ -81,5 +83,12 @@ function stepShape<Verb extends string>(
   verb: Verb,
   fields: NoInfer<Fields<Extract<Step<unknown>, Record<Verb, unknown>>>>,
 ): Shape {
-  return dataShape(`a ${verb} step`, fields)
+  // The options of the call may be spread into a step, and so may a whole entry, to copy it.
+  return new Shape(
+    `a ${verb} step`,
+    fields,
+    (word, step) =>
+      Object.hasOwn(LIMITS, word) ||
+      (ENTRY_WORDS.includes(word) && ENTRY_WORDS.every((name) => name in step)),
+  )
 }

@@ -2,6 +2,8 @@
  * Makes the compiler reject in a transaction what `checkTxn` rejects at run time. It does not look for excess
  * properties in an argument whose type it infers, nor for those of another member of a union.
  */
+import type { Instead } from '../options/foreign-words.ts'
+import type { Entry } from './entry.ts'
 import type { Condition, Step, Txn } from './txn-types.ts'
 
 /**
@@ -14,18 +16,17 @@ interface StrictTxn<Written>
   extends
     Pick<Txn<Written>, 'holding'>,
     Instead<{ compare: 'if'; then: 'do'; success: 'do'; failure: 'else' }> {
-  readonly if?: readonly StrictCondition<Written>[] | undefined
+  readonly if?: readonly OneOf<Condition<Written>>[] | undefined
   readonly do?: readonly StrictStep<Written>[] | undefined
   readonly else?: readonly StrictStep<Written>[] | undefined
 }
 
-type StrictCondition<Written> = OneOf<Condition<Written>> &
-  Instead<{ modRevision: 'revision'; createRevision: 'created' }>
-
 type StrictStep<Written> = OneOf<
-  Exclude<Step<Written>, { readonly txn: unknown }> | { readonly txn: StrictTxn<Written> }
+  | Exclude<Step<Written>, { readonly txn: unknown }>
+  | { readonly txn: StrictTxn<Written> }
+  | (Extract<Step<Written>, { readonly put: unknown }> & Omit<Entry, 'value' | 'lease'>)
 > &
-  Instead<{ ttl: 'lease'; prevKv: 'previous'; ifRevision: 'if' }>
+  Instead<{ prevKv: 'previous'; ifRevision: 'if' }>
 
 /** A member of a union, without the fields of the others. */
 type OneOf<Union, All = Union> = Union extends unknown
@@ -33,8 +34,3 @@ type OneOf<Union, All = Union> = Union extends unknown
   : never
 
 type NamesOf<Union> = Union extends unknown ? keyof Union : never
-
-/** Gives each foreign word a type that names ours in the compiler's error. */
-type Instead<Words extends Record<string, string>> = {
-  readonly [Word in keyof Words]?: `use ${Words[Word]} instead` | undefined
-}

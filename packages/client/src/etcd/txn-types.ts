@@ -1,4 +1,5 @@
 /** The types of declarative transactions, and of the results inferred from them. */
+import type { Instead } from '../options/foreign-words.ts'
 import type { Limits } from './calls.ts'
 import type { Entry } from './entry.ts'
 import type { Key, Keys } from './keys.ts'
@@ -8,7 +9,7 @@ import type { DeleteResult, Found, ListOptions, PutResult, ReadOptions, WriteOpt
  * The fields of a key that a condition can compare. For a missing key, all numbers are 0 and every comparison of
  * `value` fails.
  */
-export interface Facts<Written> {
+export interface Facts<Written> extends Instead<{ modRevision: 'revision'; createRevision: 'created' }> {
   /** The value, compared as encoded bytes. */
   readonly value?: Written | undefined
   /** The mod revision. */
@@ -56,7 +57,7 @@ export type Step<Written> =
   | ({ readonly get: Key } & ReadOptions)
   | ({ readonly list: Keys } & ListOptions)
   | ({ readonly count: Keys } & ReadOptions)
-  | ({ readonly put: Key; readonly value: Written } & WriteOptions)
+  | ({ readonly put: Key; readonly value: Written } & WriteOptions & Instead<{ ttl: 'lease' }>)
   | { readonly delete: Key | Keys; readonly previous?: boolean | undefined }
   | { readonly txn: Txn<Written> }
 

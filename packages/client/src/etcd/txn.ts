@@ -92,11 +92,11 @@ function txnRequest<Written>(
   space: Keyspace<unknown, Written>,
   spec: Txn<Written>,
 ): etcdserverpb.TxnRequestInit {
-  const wireSteps = (steps: readonly Step<Written>[] = []) => steps.map((step) => wireStep(space, step))
+  const wireSteps = (steps: readonly Step<Written>[]) => steps.map((step) => wireStep(space, step))
   return {
     compare: (spec.if ?? []).flatMap((condition) => comparesOf(space, condition)),
-    success: wireSteps(spec.do),
-    failure: wireSteps(spec.else),
+    success: wireSteps(spec.do ?? []),
+    failure: wireSteps(spec.else ?? []),
   }
 }
 

@@ -1,11 +1,11 @@
 import { test } from 'node:test'
 import { type Codec, json, type StandardSchema, text } from './codecs.ts'
 import type { Entry, Missing } from './entry.ts'
-import type { Etcd } from './etcd.ts'
+import { Etcd, type EtcdOptions } from './etcd.ts'
 import { everything, prefix } from './keys.ts'
 import type { Lock } from './lock.ts'
 import type { Store } from './store.ts'
-import type { Step, Txn, TxnResult } from './txn-types.ts'
+import type { Condition, Step, Txn, TxnResult } from './txn-types.ts'
 
 // Compile-time checks of the public types. Nothing here runs.
 
@@ -117,8 +117,25 @@ async function mistakes(etcd: Etcd, lock: Lock): Promise<void> {
   const prepared = { do: [put], failure: [put] }
   // @ts-expect-error: the common foreign words are found in a variable too
   void etcd.txn(prepared)
+  const facts = { version: 1, modRevision: 1 }
+  // @ts-expect-error: and below a condition
+  void etcd.txn({ if: [{ key: 'a', below: facts }] })
+  // @ts-expect-error: and in conditions that a function builds
+  void (['a'].map((key) => ({ key, modRevision: 1 })) satisfies Condition<string>[])
+  // @ts-expect-error: and in such steps
+  void (['a'].map((key) => ({ put: key, value: 'b', ttl: 5 })) satisfies Step<string>[])
   // @ts-expect-error: in the options
   void etcd.txn({ do: [put] }, { timeout: 5 })
+}
+
+function settings<Options extends EtcdOptions>(options: Options): void {
+  // @ts-expect-error: endpoints
+  void new Etcd({ hosts: 'a' })
+  const foreign = { hosts: 'a', timeoutMs: 5 }
+  // @ts-expect-error: in a variable too
+  void new Etcd(foreign)
+  const both = { ...foreign, endpoints: 'a' }
+  void [new Etcd(both), new Etcd(options), new Etcd({})]
 }
 
 async function preparedTransactions<Value, Request extends Txn<Value>>(
@@ -131,6 +148,7 @@ async function preparedTransactions<Value, Request extends Txn<Value>>(
   is<TxnResult<Value, Request>>()(await store.txn(request))
   await store.txn<Txn<Value>>({ do: steps })
   await store.txn({ if: [entry, { ...entry }, { key: 'a', not: entry }], do: [...steps, { txn: request }] })
+  await store.txn({ do: [{ ...entry, put: 'copy' }] })
   const mixed = [{ get: 'a' }, { put: 'b', value: entry.value }]
   await store.txn({ do: mixed, else: ['a'].map((key) => ({ delete: key })) })
   const fenced = await store.txn(
@@ -142,5 +160,5 @@ async function preparedTransactions<Value, Request extends Txn<Value>>(
 }
 
 void test('the types of the public client are precise', () => {
-  void [entries, manyKeys, codecs, watches, transactions, mistakes, preparedTransactions]
+  void [entries, manyKeys, codecs, watches, transactions, mistakes, settings, preparedTransactions]
 })

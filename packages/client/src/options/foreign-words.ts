@@ -2,6 +2,14 @@
 import { editDistance } from '@etcd-ts/api'
 
 /**
+ * Gives each foreign word a type that names ours in the compiler's error. This also works for an object in a variable,
+ * where the compiler does not look for excess properties.
+ */
+export type Instead<Words extends Record<string, string>> = {
+  readonly [Word in keyof Words]?: `use ${Words[Word]} instead` | undefined
+}
+
+/**
  * Our words, each with those that etcd's API, etcdctl, the Go client and the npm package etcd3 have for it. Case,
  * dashes, underscores and the `With` of Go's options do not matter.
  */
@@ -41,7 +49,7 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   keys: 'key range prefix',
   access: 'permType permission type',
   // Connections
-  endpoints: 'hosts host url urls servers',
+  endpoints: 'hosts host hostname url urls uri address addresses addr servers nodes',
   credentials: 'auth username user password token',
   tls: 'ssl ca cacert cert rootCertificate',
   dialTimeoutMs: 'dialTimeout connectTimeout',
@@ -49,9 +57,11 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   intervalMs: 'interval time keepaliveTime',
   maxSendBytes: 'maxCallSendMsgSize maxRequestBytes',
   maxReceiveBytes: 'maxCallRecvMsgSize maxRecvBytes',
-  username: 'user',
+  username: 'user login',
+  password: 'pass passwd pwd secret',
+  token: 'jwt authToken accessToken',
   ca: 'rootCertificate cacert rootCAs trustedCaFile caFile',
-  cert: 'certChain certFile',
+  cert: 'certChain certFile crt',
   key: 'privateKey keyFile',
   skipVerify: 'insecureSkipVerify insecureSkipTlsVerify rejectUnauthorized',
 }
@@ -63,11 +73,27 @@ const ADVICE: readonly (readonly [words: string, advice: string])[] = [
   ['signal timeoutMs timeout', 'pass signal and timeoutMs in the last argument of the call'],
   ['ifRevision', 'it is an option of put and delete; in a transaction, add { key, revision } to "if"'],
   ['ignoreValue', 'use update, which passes the current value'],
+  ['minModRevision maxModRevision minCreateRevision maxCreateRevision', 'filter the entries of the result'],
   ['countOnly', 'use count'],
   ['ttl', 'grant a lease with etcd.lease(ttl), and pass it as "lease" of a put'],
   ['target result', 'write a condition as { key, revision: 7 } or { key, above: { version: 3 } }'],
   ['rootCertificate privateKey certChain', 'certificates belong in tls: { ca, cert, key }'],
 ]
+
+/** The options that change what some call does. */
+const CALL_NAMES =
+  'ifRevision revision previous holding lease keepLease ttl limit sort reverse keysOnly from only progress'.split(
+    ' ',
+  )
+
+/** A setting is not missing if one of these is given in its place. */
+const ALTERNATIVES: Readonly<Record<string, readonly string[]>> = {
+  ca: ['authorities'],
+  cert: ['certificate'],
+  username: ['name', 'token'],
+  password: ['token'],
+  token: ['password'],
+}
 
 /** In a shorter word, two typing errors cannot be told from another word. */
 const LONG_NAME_LENGTH = 8
@@ -75,18 +101,41 @@ const LONG_NAME_LENGTH = 8
 /** The name among `names` that `word` is a synonym or a misspelling of. */
 export function nameMeantBy(word: string, names: readonly string[]): string | undefined {
   const isNear = (name: string): boolean =>
-    editDistance(normal(word), normal(name)) <= (name.length >= LONG_NAME_LENGTH ? 2 : 0)
+    editDistance(normal(word), normal(name)) <= (name.length >= LONG_NAME_LENGTH ? 2 : 0) &&
+    // `connection` is no misspelling of `onConnection`.
+    normal(name) !== `on${normal(word)}`
   return names.find((name) => isAmong(word, SYNONYMS[name] ?? '')) ?? names.find(isNear)
 }
 
 /** The end of the error message for an unknown word. */
 export function hintFor(word: string, names: readonly string[]): string {
+  return guessFor(word, names) ?? (names.length === 0 ? 'it has none' : `expected one of ${names.join(', ')}`)
+}
+
+/** Whether `word` resembles neither one of `names` nor an option of any call, in this client or in another. */
+export function isUnrelated(word: string, names: readonly string[]): boolean {
+  return guessFor(word, [...names, ...CALL_NAMES]) === undefined
+}
+
+/** Whether `word` in `given` asks for a setting among `names` that `given` lacks. */
+export function asksForMissing(word: string, given: object, names: readonly string[]): boolean {
+  const meant = nameMeantBy(word, names)
+  if (meant === undefined) return false
+  const value: unknown = Reflect.get(given, word)
+  // `ssl: false` and `rejectUnauthorized: true` ask for the default.
+  const isDefault =
+    ['tls', 'credentials', 'skipVerify'].includes(meant) && value === (word === 'rejectUnauthorized')
+  if (isDefault || value === '') return false
+  return [meant, ...(ALTERNATIVES[meant] ?? [])].every((name) => Reflect.get(given, name) === undefined)
+}
+
+function guessFor(word: string, names: readonly string[]): string | undefined {
   const meant = nameMeantBy(word, names)
   if (meant !== undefined) return `did you mean "${meant}"?`
   const advice = ADVICE.find(([words]) => isAmong(word, words))?.[1]
   if (advice !== undefined) return advice
   const near = names.find((name) => editDistance(normal(word), normal(name)) === 1)
-  return near === undefined ? `expected one of ${names.join(', ')}` : `did you mean "${near}"?`
+  return near && `did you mean "${near}"?`
 }
 
 function isAmong(word: string, words: string): boolean {

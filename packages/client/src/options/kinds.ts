@@ -8,9 +8,15 @@ interface KindRow {
 
 export const KINDS = {
   number: { text: 'a number', has: isNumeric },
+  numberOrNull: { text: 'a number', has: (value) => value === null || isNumeric(value) },
   boolean: { text: 'true or false', has: (value) => typeof value === 'boolean' || value === null },
-  string: { text: 'a string', has: (value) => typeof value === 'string' },
+  string: { text: 'a string', has: (value) => typeof value === 'string' || value === null },
+  strings: {
+    text: 'a string or an array',
+    has: (value) => typeof value === 'string' || Array.isArray(value),
+  },
   function: { text: 'a function', has: (value) => typeof value === 'function' || value === null },
+  functionOrOff: { text: 'a function', has: (value) => typeof value === 'function' || !value },
   object: { text: 'an object', has: isRecord },
   bytes: { text: 'a Uint8Array', has: (value) => ArrayBuffer.isView(value) },
   id: { text: 'a bigint', has: isId },
@@ -18,9 +24,12 @@ export const KINDS = {
     text: 'a codec such as text, bytes or json()',
     has: (value) => hasField(value, 'decode') || hasField(value, 'encode'),
   },
-  array: { text: 'an array', has: Array.isArray },
+  array: { text: 'an array', has: (value) => Array.isArray(value) || value === null },
   signal: { text: 'an AbortSignal', has: (value) => value === null || hasField(value, 'aborted') },
-  lease: { text: 'a lease or its ID as a bigint', has: (value) => isId(value) || hasField(value, 'id') },
+  lease: {
+    text: 'a lease or its ID as a bigint',
+    has: (value) => isId(hasField(value, 'id') ? value.id : value),
+  },
   claim: { text: 'a lock, leadership, task or permit', has: (value) => hasField(value, 'claim') },
   /** Checked where it is used, as a codec checks a value. */
   any: { text: 'anything', has: () => true },
@@ -43,7 +52,7 @@ export function isRecord(value: unknown): value is Readonly<Record<string, unkno
   return !(Symbol.iterator in value || value instanceof Promise || value instanceof AbortSignal)
 }
 
-function hasField(value: unknown, name: string): boolean {
+function hasField<Name extends string>(value: unknown, name: Name): value is Record<Name, unknown> {
   return typeof value === 'object' && value !== null && name in value
 }
 

@@ -62,6 +62,8 @@ function checkField({ codec, label }: Field, value: unknown): void {
 }
 
 function checkUnknown(type: MessageType, word: string, message: Readonly<Record<string, unknown>>): void {
+  // False is the default of every field that it could stand for.
+  if (message[word] === false) return
   const plain = word.toLowerCase().replaceAll('_', '')
   const meant = type.fields.find((field) => {
     if (message[propertyOf(field)] !== undefined) return false

@@ -18,6 +18,7 @@ const txn = (request: unknown) => () => etcd.txn(js(request))
 const step = (step: unknown) => txn({ do: [step] })
 const condition = (condition: unknown) => txn({ if: [condition] })
 const put = { put: 'a', value: 'b' }
+const { signal } = new AbortController()
 const lock = { claim: { key: Uint8Array.of(1), created: 1 } }
 
 const rejected: readonly (readonly [call: () => Promise<unknown>, message: string])[] = [
@@ -56,6 +57,20 @@ const rejected: readonly (readonly [call: () => Promise<unknown>, message: strin
   [() => etcd.put('a', 'b', js(runInNewContext('({ TTL: 5 })'))), 'did you mean "ttl"?'],
   [() => etcd.update('a', () => 'b', js({ ttl: 5 })), 'unknown "ttl" in the options of update'],
   [() => etcd.deleteAll(everything, js({ limit: 5 })), 'unknown "limit" in the options of deleteAll'],
+  [() => etcd.deleteAll(everything, js({ signal, limit: 5 })), 'unknown "limit" in the options'],
+  [() => etcd.put('a', 'b', js({ signal, prevKv: true })), 'unknown "prevKv" in the options of put'],
+  [() => etcd.put('a', 'b', js({ lease: { id: undefined } })), 'must be a lease or its ID'],
+  [() => etcd.get('a', js({ version: 3 })), 'unknown "version" in the options of get'],
+  [step({ ...put, revision: 3 }), 'unknown "revision" in a put step'],
+  [
+    () => etcd.transact((tx) => Reflect.apply(tx.list.bind(tx), tx, [everything, { limit: 1 }])),
+    'list in a transaction; it has none',
+  ],
+  [
+    () => etcd.roles.grant('a', js({ keys: 'a', access: 'read', prefix: true })),
+    'unknown "prefix" in a permission',
+  ],
+  [() => etcd.deleteAll(js({ from: prefix('a').from, upTo: 'b' })), 'unknown "upTo" in a range'],
   [() => etcd.deleteAll(js({ from: prefix('a').from, end: 'b' })), 'did you mean "to"?'],
   [() => etcd.deleteAll(js({ from: 'a', to: 'b' })), '(use prefix() or range()) must be a Uint8Array'],
   [() => etcd.lease(js({ ttl: 5 })), 'the TTL of a lease must be a number, not an object'],
@@ -87,6 +102,11 @@ const thrown: readonly (readonly [call: () => unknown, message: string])[] = [
   [() => client.watch(js({ start_revision: 1n })), 'did you mean "startRevision"?'],
   [() => etcd.at('a', js(json)), 'must be a codec such as text, bytes or json(), not a function'],
   [() => new Etcd(js({ hosts: 'db1' })), 'did you mean "endpoints"?'],
+  [() => new Etcd(js({ address: 'db1' })), 'unknown "address"'],
+  [() => Reflect.construct(Etcd, ['db1', { timeoutMs: 5 }]), 'Etcd takes one argument'],
+  [() => new Etcd(js({ credentials: { username: 'a', pass: 'b' } })), 'did you mean "password"?'],
+  [() => new Etcd(js({ tls: { rejectUnauthorized: false } })), 'did you mean "skipVerify"?'],
+  [() => new Etcd(js({ tls: { crl: 'a' } })), 'unknown "crl" in tls'],
   [() => new Etcd(js(2379)), "the client's options must be an object, not 2379"],
   [() => new Etcd(js({ auth: { username: 'a', password: 'b' } })), 'did you mean "credentials"?'],
   [() => new Etcd(js({ credentials: { rootCertificate: 'a' } })), 'certificates belong in tls'],
@@ -109,6 +129,17 @@ const accepted: Readonly<Record<string, () => Promise<unknown>>> = {
   'an unknown word that is undefined': () => etcd.get('a', js({ prefix: undefined })),
   'a number from an environment variable': () => etcd.put('a', 'b', js({ ifRevision: '7' })),
   'a lease ID from JSON': () => etcd.put('a', 'b', js({ lease: '7587869753155676417' })),
+  "the application's own fields beside a signal": () =>
+    etcd.put('a', 'b', js({ signal, requestId: 7, user: 'ada' })),
+  'an entry as the options of a read': () => etcd.get('b', entry),
+  'an entry and limits in a step': step({ ...entry, put: 'b', signal }),
+  'null for what is absent': txn({
+    if: null,
+    do: [{ list: everything, sort: null, prefix: null }],
+    else: null,
+  }),
+  'a range with a name': () => etcd.count(js({ ...prefix('a'), name: 'shard' })),
+  'a permission with its role': () => etcd.roles.grant('a', js({ role: 'a', keys: 'b', access: 'read' })),
   'an entry as a condition': condition({ ...entry }),
   'a watch event as the facts of a condition': condition({ key: 'a', not: { type: 'put', ...entry } }),
 }

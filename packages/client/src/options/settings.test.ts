@@ -30,11 +30,20 @@ for (const { options, error } of refused)
     assert.throws(() => new Etcd(options), { name: 'TypeError', message: error })
   })
 
-const accepted: readonly Case['options'][] = [
+const accepted: readonly object[] = [
   { endpoints, endpoint: 'db1:2379' },
   { endpoints, timeoutMs: 5, timeout: 5 },
   { endpoint: undefined },
   { endpoints, prefix: '/app/', retries: 3, ttl: 10, lock: true },
+  { endpoints, connection: { pool: 3 }, ssl: false, username: '', password: null },
+  { endpoints, tls: false, credentials: '', keepalive: 0, onLog: false, maxSendBytes: null },
+  { endpoints, tls: null },
+  { endpoints, tls: true },
+  { endpoints, tls: { enabled: true, rejectUnauthorized: true, serverName: null } },
+  { endpoints, tls: { authorities: '', caFile: 'ca.pem' } },
+  { endpoints, credentials: { username: 'a', password: 'b', host: 'db1' } },
+  { endpoints, credentials: { token: 'a', user: 'b' } },
+  { endpoints, keepalive: { intervalMs: 20_000, timeoutMs: 5_000, permitWithoutStream: true } },
 ]
 for (const options of accepted)
   void test(`ignored: ${JSON.stringify(options)}`, () => new Etcd(options).close())

@@ -1,12 +1,17 @@
 /** The fields of the options that the clients for Node and for browsers share. */
-import { dataShape } from './shape.ts'
+import type { Instead } from './foreign-words.ts'
+import { settingsShape } from './shape.ts'
 
-const CREDENTIALS = dataShape<Record<'username' | 'password' | 'token' | 'name', string>>('credentials', {
-  username: 'string',
-  password: 'string',
-  token: 'string',
-  name: 'string',
-})
+const CREDENTIALS = settingsShape<Record<'username' | 'password' | 'token' | 'name', string>>(
+  {
+    username: 'string',
+    password: 'string',
+    token: 'string',
+    name: 'string',
+  },
+  'credentials',
+  ['rootCertificate', 'privateKey', 'certChain', 'ca', 'cert'],
+)
 
 export const COMMON_SETTINGS = {
   endpoints: 'array',
@@ -14,3 +19,6 @@ export const COMMON_SETTINGS = {
   onRetry: 'function',
   clock: 'any',
 } as const
+
+/** Makes the compiler reject `hosts`, as the npm package etcd3 has it, unless `endpoints` is given too. */
+export type WithoutHosts<Options> = Options & ({ readonly endpoints: {} } | Instead<{ hosts: 'endpoints' }>)

@@ -2,14 +2,18 @@
  * Checks the objects that an application passes in. A word that is silently ignored, such as `then` for `do`, turns a
  * mistake into a wrong result. Public methods check once; internal calls do not.
  */
-import { hintFor, nameMeantBy } from './foreign-words.ts'
+import { asksForMissing, hintFor, isUnrelated } from './foreign-words.ts'
 import { describe, isRecord, KINDS } from './kinds.ts'
 
 /** A kind of value, a list of the allowed values, or the shape of a nested object. */
 type Kind<Value> = keyof typeof KINDS | readonly Value[] | Shape
 
 /** The kind of each field of `Type`. The compiler rejects a missing field and a surplus one. */
-export type Fields<Type> = { readonly [Name in keyof Type]-?: Kind<Type[Name]> }
+export type Fields<Type> = {
+  readonly [
+    Name in keyof Type as [NonNullable<Type[Name]>] extends [`use ${string} instead`] ? never : Name
+  ]-?: Kind<Type[Name]>
+}
 
 /** Whether an unknown word may be ignored. */
 type Tolerance = (word: string, given: object) => boolean
@@ -27,7 +31,7 @@ export class Shape {
   }
 
   /**
-   * Undefined counts as absent, both for the object and for its fields.
+   * Undefined counts as absent, both for the object and for its fields. So does an unknown word that is null.
    *
    * @throws TypeError that names the mistake and, if it can be guessed, the right word
    */
@@ -38,7 +42,7 @@ export class Shape {
       const kind = this.#kinds.get(word)
       if (kind === undefined && this.#tolerates(word, given)) continue
       const value = given[word]
-      if (value === undefined) continue
+      if (value === undefined || (value === null && kind === undefined)) continue
       if (kind === undefined)
         throw new TypeError(`unknown "${word}" in ${this.#place}; ${hintFor(word, [...this.#kinds.keys()])}`)
       this.#checkValue(word, kind, value)
@@ -58,9 +62,9 @@ export class Shape {
   }
 
   #checkValue(word: string, kind: Kind<unknown>, value: unknown): void {
-    // Null and false turn a nested setting off.
-    if (kind instanceof Shape) return kind.check(value === null || value === false ? undefined : value)
-    if (typeof kind === 'string' ? KINDS[kind].has(value) : kind.includes(value)) return
+    // A falsy value turns a nested setting off, as in `credentials: password && { username, password }`.
+    if (kind instanceof Shape) return kind.check(value || undefined)
+    if (typeof kind === 'string' ? KINDS[kind].has(value) : value === null || kind.includes(value)) return
     const expected = typeof kind === 'string' ? KINDS[kind].text : `one of ${kind.map(describe).join(', ')}`
     throw new TypeError(`"${word}" in ${this.#place} must be ${expected}, not ${describe(value)}`)
   }
@@ -83,9 +87,14 @@ export const LIMITS = { signal: 'signal', timeoutMs: 'number' } as const
 /** The options of writes and locks. A call that stores nothing can ignore them. */
 export const WRITE_WORDS = ['ttl', 'lease', 'keepLease', 'previous', 'holding'] as const
 
+/** An entry or another result may be passed to a read for its `revision`. */
+const RESULT_WORDS = 'key value created version type events gap deleted succeeded results'.split(' ')
+
+const UNRELATED_WORDS_MAX = 100
+
 /**
- * The options of a call. An instance of a class, such as a lock or a web framework's request, may be passed for its
- * `signal`, so its other fields are ignored.
+ * The options of a call. An object may be passed for its `signal`. Then the other fields of an instance of a class, such
+ * as a lock or a web framework's request, are ignored, and those of a plain object unless they resemble an option.
  *
  * @param call the method's name in error messages
  * @param ignored options of other calls that cannot change the result of this one, so that one object can be passed
@@ -97,7 +106,27 @@ export function optionsShape<Options>(
   ignored: readonly string[] = [],
 ): Shape {
   const words = new Set([...ignored, 'timeoutMs', 'serializable'])
-  return new Shape(`the options of ${call}`, fields, (word, given) => words.has(word) || isInstance(given))
+  const names = Object.keys(fields).filter((name) => name !== 'signal')
+  // Remembered, because comparing a word with all others takes longer than the rest of a call.
+  const unrelated = new Set<string>()
+  return new Shape(`the options of ${call}`, fields, (word, given) => {
+    if (words.has(word) || isInstance(given)) return true
+    if ('revision' in fields && 'revision' in given && RESULT_WORDS.includes(word)) return true
+    if (!('signal' in given)) return false
+    if (unrelated.has(word)) return true
+    if (!isUnrelated(word, names)) return false
+    if (unrelated.size < UNRELATED_WORDS_MAX) unrelated.add(word)
+    return true
+  })
+}
+
+/**
+ * For a call that has no options although a similar one has. An index, as `map` passes it, is ignored.
+ *
+ * @throws TypeError
+ */
+export function checkNoOptions(call: string, surplus: unknown): void {
+  if (isRecord(surplus)) optionsShape(call, {}, ['signal']).check(surplus)
 }
 
 /** Checks the options of a call that has no others than `Limits` and stores no key. @throws TypeError */
@@ -115,15 +144,22 @@ export function dataShape<Data>(place: string, fields: Fields<Data>, ignored: re
 }
 
 /**
- * The options of a client, or of a low-level call, which may be mixed with the application's own settings. A word
- * is rejected only if it stands for an option that is missing.
+ * An object that may come from a configuration file and hold the application's own settings too, such as the options
+ * of a client. A word is rejected only if it stands for a setting that is missing.
+ *
+ * @param rejected words that are always rejected, because ignoring them would be unsafe
  */
-export function settingsShape<Settings>(fields: Fields<Settings>, place = "the client's options"): Shape {
+export function settingsShape<Settings>(
+  fields: Fields<Settings>,
+  place = "the client's options",
+  rejected: readonly string[] = [],
+): Shape {
   const names = Object.keys(fields)
-  return new Shape(place, fields, (word, given) => {
-    const meant = nameMeantBy(word, names)
-    return meant === undefined || Reflect.get(given, meant) !== undefined
-  })
+  return new Shape(
+    place,
+    fields,
+    (word, given) => !rejected.includes(word) && !asksForMissing(word, given, names),
+  )
 }
 
 /** Does not compare with `Object.prototype`, which is another object in a `vm` context such as Jest's. */

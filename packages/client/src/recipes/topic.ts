@@ -46,7 +46,11 @@ export interface PublishOptions extends Limits {
   readonly ttl?: number | undefined
 }
 
-const PUBLISH = optionsShape<PublishOptions>('publish', { ...LIMITS, ttl: 'number' })
+const PUBLISH = optionsShape<PublishOptions>('publish', { ...LIMITS, ttl: 'number' }, [
+  'lease',
+  'holding',
+  'previous',
+])
 const READ = optionsShape<TopicOptions>('read', {
   from: 'number',
   consumer: 'string',

@@ -1,5 +1,6 @@
 import { EtcdBase } from '../etcd/etcd-base.ts'
 import { Calls, TIMEOUT_MS } from '../etcd/calls.ts'
+import type { WithoutHosts } from '../options/settings.ts'
 import { settingsShape } from '../options/shape.ts'
 import { TransportClient } from '../transport-client.ts'
 import { Client, CLIENT_SETTINGS, type ClientOptions } from './client.ts'
@@ -25,7 +26,7 @@ const SETTINGS = settingsShape<EtcdOptions>({ ...CLIENT_SETTINGS, timeoutMs: 'nu
  */
 export class Etcd extends EtcdBase {
   /** @param target options, or a low-level client, which `close` then closes too */
-  constructor(target: EtcdOptions | TransportClient = {}) {
+  constructor(target: WithoutHosts<EtcdOptions> | TransportClient = {}) {
     super(callsTo(target))
   }
 }
