@@ -2,6 +2,7 @@
 import { bytesOf, etcdserverpb, mvccpb, textOf } from '@etcd-ts/api'
 import { Code, GrpcError } from '@etcd-ts/grpc'
 import { barrier, election, lock, semaphore } from './claim-scenarios.ts'
+import { outages } from './faults.ts'
 import { queue } from './queue-scenario.ts'
 import type { Scenario } from './recipe-simulation.ts'
 import type { ClientPlant } from './sim-client.ts'
@@ -106,8 +107,8 @@ const retrying: ClientPlant = (transport) => ({
     }),
 })
 
-/** For each bug, the scenario that must find it, and what that must report. */
-export const plants: Readonly<Record<string, readonly [ClientPlant, Scenario, RegExp]>> = {
+/** For each bug, the scenario that must find it, what that must report, and the outages that the bug needs to show. */
+export const plants: Readonly<Record<string, readonly [ClientPlant, Scenario, RegExp, ...string[]]>> = {
   'writes that ignore `holding`': [unconditional('/fenced'), lock, /had lost its claim/],
   'holders that do not watch their key': [watchingInVain, lock, /has not noticed/],
   'clients that overestimate their TTL': [
@@ -116,6 +117,9 @@ export const plants: Readonly<Record<string, readonly [ClientPlant, Scenario, Re
     ),
     semaphore,
     /too many holders/,
+    'paused client',
+    'paused client',
+    'partitioned client',
   ],
   'observers that overlook the leader': [
     receiving(Range, (response) => Range.response.encode({ header: Range.response.decode(response).header })),
@@ -134,14 +138,14 @@ export const plants: Readonly<Record<string, readonly [ClientPlant, Scenario, Re
   'retries without a delay': [misplacing('/jobs/delayed/'), queue, /before its delay/],
   'dead letters that are not stored': [misplacing('/jobs/dead/'), queue, /neither done nor dead/],
   'watches that drop deletions': [missing(({ type }) => type === DELETE), live, /the map has .* at/],
-  'watches that fall silent': [missing(() => true), live, /is not stale/],
+  'watches that fall silent': [missing(() => true), live, /is not stale/, ...Object.keys(outages)],
   'watches that drop messages': [
     missing(({ type, kv }) => type === PUT && kv!.modRevision % 3 === 0),
     topic,
     /got message/,
   ],
   'services that do not come back': [misplacing('/services/'), services, /the registered services/],
-  'retries after an unknown outcome': [retrying, update, /was applied/],
+  'retries after an unknown outcome': [retrying, update, /was applied/, 'lost response', 'lost response'],
   'commits without conditions': [unconditional('/lists/'), transact, /not based on the latest/],
   'reads that ignore their revision': [
     sending(Range, (request) => Range.request.encode({ ...Range.request.decode(request), revision: 0n })),

@@ -43,12 +43,14 @@ export class RecipeSimulation {
   /** The options that fill `reported`. */
   readonly skipping: InvalidValueOptions = { onInvalid: ({ revision }) => this.reported.add(revision) }
   readonly #plant: ClientPlant | undefined
+  readonly #outages: readonly string[]
   readonly #programs = new Map<SimClient, { readonly step: Step; hasEnded: boolean }>()
   readonly #invariants: (() => void)[] = []
   /** When the cluster recovered from the last outage. */
   #calmSinceMs = Infinity
 
-  constructor(seed: number, plant?: ClientPlant) {
+  /** @param faults the outages to inject. Default: each kind once */
+  constructor(seed: number, plant?: ClientPlant, faults = Object.keys(outages)) {
     this.cluster = new SimCluster(seed, {
       members: 3,
       // A lease's safety margin covers only a small difference between clock rates. The clients have that.
@@ -63,6 +65,7 @@ export class RecipeSimulation {
     this.history = new StoreHistory(this.cluster.clock)
     this.operator = new SimClient(this.cluster, 'operator')
     this.#plant = plant
+    this.#outages = faults
   }
 
   /** Runs a scenario, closes its clients, and checks that they leave nothing behind. */
@@ -132,8 +135,12 @@ export class RecipeSimulation {
    */
   async disturb(tampering: Tampering = {}): Promise<void> {
     const { cluster, random } = this
-    const tamperings = Object.entries(tamperingFaults(tampering))
-    const pending = [...Object.entries(outages), ...tamperings, ...tamperings]
+    const tamperings: readonly (readonly [string, Fault])[] = Object.entries(tamperingFaults(tampering))
+    const pending = [
+      ...this.#outages.map((kind) => [kind, outages[kind]!] as const),
+      ...tamperings,
+      ...tamperings,
+    ]
     const started: Promise<void>[] = []
     while (pending.length > 0) {
       await cluster.pass(random.below(FAULT_PACE_MS))

@@ -58,10 +58,12 @@ void test('a seed replays exactly', async () => {
   assert.deepEqual(second.history.puts(''), first.history.puts(''))
 })
 
-for (const [name, [plant, scenario, finding]] of Object.entries(plants)) {
+for (const [name, [plant, scenario, finding, ...outages]] of Object.entries(plants)) {
   void test(`found: ${name}`, async (t) => {
     for (let seed = 1; seed <= SEEDS_MAX; seed++) {
-      const error = await new RecipeSimulation(seed, plant).run(scenario).catch((error: unknown) => error)
+      const error = await new RecipeSimulation(seed, plant, outages)
+        .run(scenario)
+        .catch((error: unknown) => error)
       if (error instanceof HistoryError && finding.test(error.message)) {
         t.diagnostic(`with seed ${seed}: ${error.message}`)
         return
