@@ -1,7 +1,17 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
-import { type Etcd, everything, json, prefix, Queue, type Store, type Task } from '@etcd-ts/client'
+import {
+  type Etcd,
+  everything,
+  json,
+  prefix,
+  Queue,
+  range,
+  type Store,
+  type Task,
+  text,
+} from '@etcd-ts/client'
 import { ClientLink, eventually, ServerProcess } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
@@ -63,7 +73,7 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
     assert.deepEqual([again.id, again.value, again.attempt], [first, 'fails', 1])
     // A task can stand for its signal, and the options of `take` can be passed again.
     await queue.add('next', again)
-    await again.done({ ...LONG, timeoutMs: 60_000 })
+    await again.done({ ...LONG, signal: again.signal })
     await assert.rejects(queue.add('late', { holding: again }), { reason: 'lost' })
     await (await queue.take(LONG)).done()
     for (const id of others)
@@ -128,7 +138,7 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
     assert.equal((await queue.take(LONG)).value, 'z')
   })
 
-  void test('a lost response costs no attempt and no task', async (t) => {
+  void test('a lost response or a cancellation costs no attempt and no task', async (t) => {
     const store = storeFor(t)
     const link = await ClientLink.start(t, server().clientPort)
     const queue = new Queue(connect(t, { endpoints: link.endpoint }).at(`/${t.name}/`), { maxAttempts: 1 })
@@ -152,6 +162,42 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
     const again = await queue.take(LONG)
     await unanswered(/attempts\/\w{32}/, 'tasks/', 0, () => again.done())
     assert.deepEqual(await kinds(store), ['result'])
+
+    // The codec cancels `take` after it has claimed the task.
+    const cancel = new AbortController()
+    const decode = (): never => {
+      cancel.abort()
+      throw new Error('cancelled')
+    }
+    await queue.add('b')
+    const cancelled = new Queue(store.at('', { ...text, decode }), { onInvalid: () => undefined })
+    await assert.rejects(cancelled.take({ ...LONG, signal: cancel.signal }), { reason: 'contextCanceled' })
+    assert.equal((await queue.take(LONG)).attempt, 1)
+  })
+
+  void test('a long queue keeps its order while other workers change it', async (t) => {
+    const store = storeFor(t)
+    const queue = new Queue(store)
+    const idOf = (i: number): string => String(1000 + i)
+    for (const from of [0, 100]) {
+      const ids = Array.from({ length: 100 }, (_, i) => idOf(from + i))
+      await store.txn({ do: ids.map((id) => ({ put: `tasks/${id}`, value: id })) })
+    }
+    // From the first `take` on, the queue works from its listing.
+    const takeIds = async (count: number): Promise<string[]> => {
+      const tasks = await Promise.all(Array.from({ length: count }, () => queue.take(LONG)))
+      return tasks.map(({ id }) => id).sort()
+    }
+    const first = await queue.take(LONG)
+    const second = await new Queue(store).take(LONG)
+    await store.deleteAll(range(`tasks/${idOf(2)}`, `tasks/${idOf(50)}`))
+    assert.deepEqual(await takeIds(4), [50, 51, 52, 53].map(idOf))
+    await second.release()
+    await first.deadLetter('no')
+    await queue.requeue(first.id)
+    assert.deepEqual(await takeIds(2), [1, 54].map(idOf))
+    await store.deleteAll(range(`tasks/${idOf(55)}`, `tasks/${idOf(199)}`))
+    assert.deepEqual([await takeIds(1), await takeIds(1)], [[idOf(199)], [first.id]])
   })
 
   void test('a waiting worker gets a task whose addition was compacted', async (t) => {

@@ -30,7 +30,13 @@ export async function deletionOf(
       // A compaction may have removed the deletion from the history, so only the key itself can tell.
       const seen = isRetry ? await lastSeen(calls, key, revision, signal) : revision
       if (seen === undefined) return true
-      const request = { key, startRevision: BigInt(seen + 1), filters: [FilterType.NOPUT] }
+      // Notifications advance the revision from which the watcher resumes, so a member need not scan days of history.
+      const request = {
+        key,
+        startRevision: BigInt(seen + 1),
+        filters: [FilterType.NOPUT],
+        progressNotify: true,
+      }
       for await (const { events } of calls.core.watch(request, {
         signal,
         requireLeader: true,

@@ -80,7 +80,9 @@ export class Lease implements AsyncDisposable {
    */
   async revoke(limits: Limits = {}): Promise<void> {
     checkLimits('revoke', limits)
-    const { signal, timeoutMs } = limits
+    const { timeoutMs } = limits
+    // The lease's own signal aborts right here, which must not cancel the request.
+    const signal = limits.signal === this.signal ? undefined : limits.signal
     this.#stop()
     try {
       await revoke(this.#calls, this.id, { signal, timeoutMs: timeoutMs ?? this.ttl * 1000 })

@@ -5,7 +5,7 @@
  * | --- | --- | --- |
  * | `tasks/ID` | until the task is done or dead | the task |
  * | `taken/ID` | while a worker holds the task, on its lease | empty |
- * | `attempts/ID` | from the first attempt on; its version is the number of attempts | empty |
+ * | `attempts/ID` | from the first attempt on | the number of attempts |
  * | `delayed/ID` | until the task may be retried, on a lease that is not renewed | empty |
  * | `dead/ID`, `reasons/ID` | while the task is a dead letter | the task, and the reason as text |
  *
@@ -14,24 +14,13 @@
 import { Code } from '@etcd-ts/grpc/call'
 import type { Limits } from '../etcd/calls.ts'
 import { EtcdError } from '../etcd/errors.ts'
-import { everything, prefix } from '../etcd/keys.ts'
+import { prefix } from '../etcd/keys.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
-import type { Claim, Condition, Txn } from '../etcd/txn-types.ts'
+import type { Claim, Condition, Step, Txn } from '../etcd/txn-types.ts'
+import { idOf, type Ready } from './queue-order.ts'
 
-/**
- * A task keeps its place for this many attempts, so that a worker's restart does not reorder the queue. From then on,
- * its place is the revision of its last attempt: behind the tasks that were waiting then, and ahead of later ones.
- */
-const ATTEMPTS_IN_PLACE = 3
 const REASON_LENGTH_MAX = 1_000
-
-/** A task that no worker holds and that is not delayed. */
-export interface Ready {
-  readonly id: string
-  /** The number of attempts so far. */
-  readonly attempts: number
-}
 
 /** A task that this worker has claimed. */
 export interface Taken {
@@ -40,6 +29,8 @@ export interface Taken {
   readonly lease: Lease
   /** The create revision of `taken/ID`. */
   readonly revision: number
+  /** False if the user is not permitted to write `attempts/ID`. */
+  readonly isCounted: boolean
 }
 
 /** A dead letter as it is stored. */
@@ -47,6 +38,13 @@ export interface Dead {
   readonly id: string
   readonly text: string
   readonly reason: string
+}
+
+/** The result of a transaction whose `else` is another such transaction. */
+interface NestedResult {
+  readonly succeeded: boolean
+  readonly revision: number
+  readonly results: readonly NestedResult[]
 }
 
 export class QueueKeys {
@@ -57,57 +55,56 @@ export class QueueKeys {
     this.#store = store
   }
 
-  /** The tasks that can be taken, in order, and the revision at which they were read. */
-  async ready(limits: Limits): Promise<{ readonly tasks: readonly Ready[]; readonly revision: number }> {
-    const keysOf = (kind: string) => ({ list: prefix(`${kind}/`), keysOnly: true }) as const
-    const { results, revision } = await this.#store.txn(
-      { do: [keysOf('tasks'), keysOf('attempts'), keysOf('taken'), keysOf('delayed')] },
-      limits,
+  /**
+   * Claims the first of `tasks` that has not changed since it was found ready, and counts the attempt. Trying them in one
+   * transaction spares competing workers a request for each task that another has won.
+   */
+  async take(
+    tasks: readonly Ready[],
+    lease: Lease,
+    isCounted: boolean,
+    limits: Limits,
+  ): Promise<Taken | undefined> {
+    const claims = tasks.reduceRight<Txn<string> | undefined>(
+      (others, { id, attempts, countedAt }) => ({
+        if: [
+          { key: `tasks/${id}`, exists: true },
+          { key: `taken/${id}`, exists: false },
+          { key: `attempts/${id}`, revision: countedAt },
+        ],
+        do: [{ put: `taken/${id}`, value: '', lease }, ...(isCounted ? [count(id, attempts + 1)] : [])],
+        else: others === undefined ? [] : [{ txn: others }],
+      }),
+      undefined,
     )
-    const [tasks, attempts, taken, delayed] = results
-    const ids = new Set(tasks.map(idOf))
-    for (const id of attempts.map(idOf)) if (!ids.has(id)) await this.#forgetAttempts(id, limits)
-    const busy = new Set([...taken, ...delayed].map(idOf))
-    const counters = new Map(attempts.map((counter) => [idOf(counter), counter]))
-    const placed = tasks.map((task) => {
-      const id = idOf(task)
-      const { version = 0, revision = 0 } = counters.get(id) ?? {}
-      return { id, attempts: version, place: version < ATTEMPTS_IN_PLACE ? task.created : revision }
-    })
-    return { tasks: placed.filter(({ id }) => !busy.has(id)).sort((a, b) => a.place - b.place), revision }
-  }
-
-  /** Claims a task and counts the attempt. Returns undefined if the task has changed since it was `ready`. */
-  async take({ id, attempts }: Ready, lease: Lease, limits: Limits): Promise<Taken | undefined> {
-    const task = { id, attempt: attempts + 1, lease }
+    if (claims === undefined) return undefined
+    const taken = ({ id, attempts }: Ready, revision: number): Taken => {
+      return { id, attempt: attempts + 1, lease, revision, isCounted }
+    }
     try {
-      const { succeeded, revision } = await this.#store.txn(
-        {
-          if: [
-            { key: `tasks/${id}`, exists: true },
-            { key: `taken/${id}`, exists: false },
-            { key: `attempts/${id}`, version: attempts },
-          ],
-          do: [
-            { put: `taken/${id}`, value: '', lease },
-            { put: `attempts/${id}`, value: '' },
-          ],
-        },
-        limits,
-      )
-      return succeeded ? { ...task, revision } : undefined
+      let result = (await this.#store.txn(claims, limits)) as NestedResult
+      for (const task of tasks) {
+        if (result.succeeded) return taken(task, result.revision)
+        result = result.results[0]!
+      }
+      return undefined
     } catch (error) {
       if (!isInDoubt(error)) throw error
       // Starting over would use up an attempt that no worker has seen.
-      const taken = await this.#store.get(`taken/${id}`, limits)
-      if (taken.lease !== lease.id) throw error
-      return { ...task, revision: taken.created }
+      for (const entry of await this.#store.list(prefix('taken/'), limits).all()) {
+        const task = entry.lease === lease.id && tasks.find(({ id }) => id === idOf(entry))
+        if (task) return taken(task, entry.created)
+      }
+      throw error
     }
   }
 
-  /** Waits for any change to the queue after `revision`, or for a compaction that may have hidden one. */
-  async changeAfter(revision: number, { signal }: Limits): Promise<void> {
-    await this.#store.watch(everything, { signal, from: revision + 1 }).first()
+  /** Takes back the attempt that `take` has counted, if it has claimed one of `tasks`. */
+  async uncount(tasks: readonly Ready[], lease: Lease): Promise<void> {
+    const steps = tasks.map(({ id, attempts }) => ({
+      txn: { if: [{ key: `taken/${id}`, lease }], do: [count(id, attempts)] },
+    }))
+    if (steps.length > 0) await this.#store.txn({ do: steps })
   }
 
   /** Ends the task's lease when the task or its claim is deleted. */
@@ -123,7 +120,7 @@ export class QueueKeys {
       const { succeeded } = await this.#store.txn(
         {
           if: [held(task), { key: `tasks/${id}`, exists: true }],
-          do: [{ delete: `tasks/${id}` }, { delete: `attempts/${id}` }],
+          do: [{ delete: `tasks/${id}` }, ...(task.isCounted ? [count(id, 0)] : [])],
         },
         limits,
       )
@@ -165,15 +162,17 @@ export class QueueKeys {
 
   /** The dead letters, oldest first. */
   async dead(limits: Limits): Promise<Dead[]> {
-    const { results } = await this.#store.txn(
-      { do: [{ list: prefix('dead/'), sort: 'created' }, { list: prefix('reasons/') }] },
-      limits,
-    )
-    const reasons = new Map(results[1].map((entry) => [idOf(entry), entry.value]))
-    return results[0].map((entry) => {
-      const id = idOf(entry)
-      return { id, text: entry.value, reason: reasons.get(id) ?? '' }
-    })
+    // In key order, which is paginated.
+    const letters = await this.#store.list(prefix('dead/'), limits).all()
+    const reasons = new Map<string, string>()
+    for (const entry of await this.#store.list(prefix('reasons/'), limits).all())
+      reasons.set(idOf(entry), entry.value)
+    return letters
+      .sort((a, b) => a.created - b.created)
+      .map((entry) => {
+        const id = idOf(entry)
+        return { id, text: entry.value, reason: reasons.get(id) ?? '' }
+      })
   }
 
   /** Makes a dead letter a task. Returns false if there is none. */
@@ -229,22 +228,14 @@ export class QueueKeys {
   async #isHeld({ id, revision }: Taken, limits: Limits | undefined): Promise<boolean> {
     return (await this.#store.get(`taken/${id}`, limits)).created === revision
   }
-
-  /** Deletes the counter of a task that was removed without it, as by an operator or an earlier version. */
-  async #forgetAttempts(id: string, limits: Limits): Promise<void> {
-    await this.#store.txn(
-      { if: [{ key: `tasks/${id}`, exists: false }], do: [{ delete: `attempts/${id}` }] },
-      limits,
-    )
-  }
 }
 
 function held({ id, revision }: Taken): Condition<string> {
   return { key: `taken/${id}`, created: revision }
 }
 
-function idOf({ key }: { readonly key: string }): string {
-  return key.slice(key.indexOf('/') + 1)
+function count(id: string, attempts: number): Step<string> {
+  return attempts === 0 ? { delete: `attempts/${id}` } : { put: `attempts/${id}`, value: String(attempts) }
 }
 
 /** Whether a write may have been applied, and there is time left to find out. */

@@ -1,7 +1,7 @@
 import type { Limits } from '../etcd/calls.ts'
 import { text } from '../etcd/codecs.ts'
 import { ACQUIRE_FIELDS, type AcquireOptions } from '../etcd/acquire.ts'
-import { EtcdError } from '../etcd/errors.ts'
+import { EtcdError, type Reason } from '../etcd/errors.ts'
 import {
   InvalidValueError,
   type InvalidValueOptions,
@@ -10,12 +10,14 @@ import {
 } from '../etcd/invalid-value.ts'
 import type { PutOptions } from '../etcd/key-operations.ts'
 import { everything } from '../etcd/keys.ts'
+import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
 import { withToJson } from '../etcd/to-json.ts'
 import { countOf, secondsOf } from '../options/numbers.ts'
 import { checkArgument, checkLimits, dataShape, LIMITS, optionsShape } from '../options/shape.ts'
 import { putNew } from './put-new.ts'
 import { QueueKeys, type Taken } from './queue-keys.ts'
+import { ignoring, QueueOrder, type Ready } from './queue-order.ts'
 import { outOfAttempts, type RetryPolicy, Task } from './task.ts'
 import { withLease } from './with-lease.ts'
 
@@ -45,6 +47,9 @@ export interface DeadLetter<Value> {
   /** Why it is no longer delivered, in at most 1,000 characters. */
   readonly reason: string
 }
+
+/** Why a task may be impossible to move: it is near the request size limit, or the user may not write dead letters. */
+const IMMOVABLE: ReadonlySet<Reason> = new Set(['requestTooLarge', 'resourceExhausted', 'permissionDenied'])
 
 const QUEUE = dataShape<QueueOptions>('the options of Queue', {
   maxAttempts: 'number',
@@ -76,19 +81,23 @@ const DISCARD = optionsShape<Limits>('discard', LIMITS)
  * ```
  *
  * A task keeps its place for three attempts. After that, each attempt moves it behind the waiting tasks, so that it
- * cannot starve them. `take` reads the keys of all pending tasks, so the queue suits hundreds of them, not millions.
+ * cannot starve them. This object remembers the IDs of a long queue, so keep it for all calls of `take`. Each call still
+ * reads a key or two for every task that is held or has failed, so the queue suits thousands of tasks, not millions.
  */
 export class Queue<Read, Written> {
   readonly #store: Store<Read, Written>
   readonly #keys: QueueKeys
+  readonly #order: QueueOrder
   readonly #policy: RetryPolicy
   readonly #reporting: InvalidValueOptions
+  #hasWarned = false
 
   /** @param store a dedicated prefix */
   constructor(store: Store<Read, Written>, options: QueueOptions = {}) {
     QUEUE.check(options)
     this.#store = store
     this.#keys = new QueueKeys(store.at('', text))
+    this.#order = new QueueOrder(store.at('', text))
     this.#policy = policyOf(options)
     this.#reporting = { onInvalid: options.onInvalid }
   }
@@ -109,17 +118,20 @@ export class Queue<Read, Written> {
    */
   async take(options: AcquireOptions = {}): Promise<Task<Read>> {
     TAKE.check(options)
-    return withLease(this.#store, options, async (lease, limits) => {
-      for (;;) {
-        const { tasks, revision } = await this.#keys.ready(limits)
-        for (const ready of tasks) {
-          const taken = await this.#keys.take(ready, lease, limits)
-          const task = taken && (await this.#deliver(taken, limits))
-          if (task !== undefined) return task
-        }
-        await this.#keys.changeAfter(revision, limits)
+    let ready: readonly Ready[] = []
+    const work = async (lease: Lease, limits: Limits): Promise<Task<Read>> => {
+      for (; ; ready = []) {
+        ready = await this.#order.next(limits)
+        // Without competition, the small transaction is enough.
+        const taken =
+          (await this.#claim(ready.slice(0, 1), lease, limits)) ??
+          (await this.#claim(ready.slice(1), lease, limits).catch(ignoring('tooManyOps')))
+        const task = taken && (await this.#deliver(taken, limits))
+        if (task !== undefined) return task
       }
-    })
+    }
+    // Workers that poll with a timeout would otherwise use up attempts that nobody has seen.
+    return withLease(this.#store, options, work, (lease) => this.#keys.uncount(ready, lease))
   }
 
   /** Lists the dead letters, oldest first. */
@@ -131,7 +143,7 @@ export class Queue<Read, Written> {
     const onInvalid = ({ key }: InvalidValueError): unknown => values.set(key, undefined)
     const valid = await this.#store.at('dead/').list(everything, { signal, timeoutMs, onInvalid }).all()
     for (const { key, value } of valid) values.set(key, value)
-    const letters = await this.#keys.dead(limits)
+    const letters = await this.#keys.dead({ signal, timeoutMs })
     return letters
       .filter(({ id }) => values.has(id))
       .map((letter) => withToJson({ ...letter, value: values.get(letter.id) }))
@@ -159,6 +171,23 @@ export class Queue<Read, Written> {
     return this.#keys.discard(id, limits)
   }
 
+  async #claim(tasks: readonly Ready[], lease: Lease, limits: Limits): Promise<Taken | undefined> {
+    try {
+      return await this.#keys.take(tasks, lease, true, limits)
+    } catch (error) {
+      // A role that was made for an earlier version may permit writing only `tasks/` and `taken/`.
+      const isDenied = error instanceof EtcdError && error.reason === 'permissionDenied'
+      if (!isDenied || this.#policy.maxAttempts < Infinity) throw error
+      const taken = await this.#keys.take(tasks, lease, false, limits)
+      if (!this.#hasWarned)
+        console.warn(
+          "etcd-ts: a queue counts no attempts, because the user may not write the queue's whole prefix",
+        )
+      this.#hasWarned = true
+      return taken
+    }
+  }
+
   /** Returns undefined if the task was deleted or has become a dead letter. */
   async #deliver(taken: Taken, limits: Limits): Promise<Task<Read> | undefined> {
     const { maxAttempts } = this.#policy
@@ -178,11 +207,11 @@ export class Queue<Read, Written> {
     try {
       await this.#keys.bury(taken, reason, limits)
     } catch (error) {
-      // A task near the request size limit cannot be moved. It stays claimed, and so out of the way, with this lease.
-      const isTooLarge =
-        error instanceof EtcdError &&
-        (error.reason === 'requestTooLarge' || error.reason === 'resourceExhausted')
-      if (!isTooLarge) throw error
+      if (!(error instanceof EtcdError && IMMOVABLE.has(error.reason))) throw error
+      // It stays claimed, and so out of the way, with this lease.
+      console.warn(
+        `etcd-ts: skipped the task ${taken.id}, which cannot become a dead letter: ${error.message}`,
+      )
     }
     return undefined
   }

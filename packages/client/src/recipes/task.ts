@@ -82,7 +82,7 @@ export class Task<Value> implements Claim, AsyncDisposable {
    */
   async done(options?: Limits): Promise<void> {
     DONE.check(options)
-    const limits = limitsOf(options)
+    const limits = this.#limitsOf(options)
     await this.#end(await this.#keys.remove(this.#taken, limits), limits)
   }
 
@@ -93,7 +93,7 @@ export class Task<Value> implements Claim, AsyncDisposable {
   async release(options: ReleaseOptions = {}): Promise<void> {
     RELEASE.check(options)
     const { reason, delaySeconds } = options
-    const limits = limitsOf(options)
+    const limits = this.#limitsOf(options)
     const seconds = delaySeconds === undefined ? undefined : secondsOf('delaySeconds', delaySeconds)
     try {
       if (!this.signal.aborted) await this.#recordFailure(reason, seconds, limits)
@@ -117,7 +117,7 @@ export class Task<Value> implements Claim, AsyncDisposable {
    */
   async deadLetter(reason: unknown, options?: Limits): Promise<void> {
     DEAD_LETTER.check(options)
-    const limits = limitsOf(options)
+    const limits = this.#limitsOf(options)
     await this.#end(await this.#keys.bury(this.#taken, textOfError(reason), limits), limits)
   }
 
@@ -129,6 +129,11 @@ export class Task<Value> implements Claim, AsyncDisposable {
   /** Calls `release`, for `await using`. Has no effect after `done`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release()
+  }
+
+  /** Ending the task aborts its own signal, which must not cancel that very call. */
+  #limitsOf({ signal, timeoutMs }: Limits = {}): Limits {
+    return { signal: signal === this.signal ? undefined : signal, timeoutMs }
   }
 
   async #recordFailure(reason: unknown, delaySeconds: number | undefined, limits: Limits): Promise<void> {
@@ -150,10 +155,6 @@ export class Task<Value> implements Claim, AsyncDisposable {
 /** The reason of a dead letter whose last worker gave none. */
 export function outOfAttempts(maxAttempts: number): string {
   return `not done after ${maxAttempts} ${maxAttempts === 1 ? 'attempt' : 'attempts'}`
-}
-
-function limitsOf({ signal, timeoutMs }: Limits = {}): Limits {
-  return { signal, timeoutMs }
 }
 
 function isSurvived(error: unknown): boolean {

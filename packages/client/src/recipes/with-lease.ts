@@ -10,11 +10,13 @@ import { withAnySignal } from '../async.ts'
  * lease. Revoking the old one removes whatever the earlier attempt wrote.
  *
  * @param work receives limits for its calls, whose signal aborts when the lease is lost
+ * @param onCancel runs in the background after a cancellation or timeout, before the lease is revoked
  */
 export function withLease<Read, Written, Result>(
   store: Store<Read, Written>,
   { ttl = 10, signal, timeoutMs }: AcquireOptions,
   work: (lease: Lease, limits: Limits) => Promise<Result>,
+  onCancel?: (lease: Lease) => Promise<void>,
 ): Promise<Result> {
   return store.within({ signal, timeoutMs }, async (signal) => {
     for (let limits: Limits = { signal, timeoutMs }; ; limits = { signal, timeoutMs: Infinity }) {
@@ -28,7 +30,8 @@ export function withLease<Read, Written, Result>(
           error instanceof EtcdError && (error.outcome === 'unknown' || error.reason === 'leaseNotFound')
         const startsAgain = !signal.aborted && (isInDoubt || lease.signal.aborted)
         // Best effort: if no member is reachable, the lease expires.
-        lease.revoke().catch(() => undefined)
+        const revoke = (): Promise<void> => lease.revoke().catch(() => undefined)
+        void (signal.aborted && onCancel !== undefined ? onCancel(lease).then(revoke, revoke) : revoke())
         if (!startsAgain) throw error
         // The old keys must be gone first, or a barrier would count this process twice.
         await lease.revoke({ signal, timeoutMs: Infinity })
