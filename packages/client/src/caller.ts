@@ -39,7 +39,7 @@ export interface CallOptions {
 }
 
 const CALL_OPTIONS = settingsShape<CallOptions>(
-  { ...LIMITS, requireLeader: 'boolean', extraRetries: 'any' },
+  { ...LIMITS, requireLeader: 'flag', extraRetries: 'any' },
   'the options of a call',
 )
 

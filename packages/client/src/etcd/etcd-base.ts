@@ -23,7 +23,7 @@ export interface TimeToLive {
 const COMPACT = optionsShape<Parameters<EtcdBase['compact']>[1] & {}>(
   'compact',
   {
-    physical: 'boolean',
+    physical: 'flag',
     ...LIMITS,
   },
   WRITE_WORDS,

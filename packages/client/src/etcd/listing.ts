@@ -106,8 +106,7 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
       const revision = Number(request.revision ?? header!.revision)
       this.#revision = revision
       // With `keysOnly`, `Value` is undefined.
-      if (onInvalid === undefined || keysOnly === true)
-        yield entriesOf(space, kvs, keysOnly) as Entry<Value>[]
+      if (onInvalid === undefined || keysOnly) yield entriesOf(space, kvs, keysOnly) as Entry<Value>[]
       else yield kvs.flatMap((keyValue) => space.validEntryOf(keyValue, skip) ?? [])
       left -= kvs.length
       const last = kvs.at(-1)
