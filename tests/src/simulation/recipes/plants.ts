@@ -2,7 +2,6 @@
 import { bytesOf, etcdserverpb, mvccpb, textOf } from '@etcd-ts/api'
 import { Code, GrpcError } from '@etcd-ts/grpc'
 import { barrier, election, lock, semaphore } from './claim-scenarios.ts'
-import { outages } from './faults.ts'
 import { queue } from './queue-scenario.ts'
 import type { Scenario } from './recipe-simulation.ts'
 import type { ClientPlant } from './sim-client.ts'
@@ -121,8 +120,14 @@ export const plants: Readonly<Record<string, readonly [ClientPlant, Scenario, Re
     'paused client',
     'partitioned client',
   ],
-  'observers that overlook the leader': [
-    receiving(Range, (response) => Range.response.encode({ header: Range.response.decode(response).header })),
+  'observers that see other values': [
+    receiving(Range, (response) => {
+      const range = Range.response.decode(response)
+      return Range.response.encode({
+        ...range,
+        kvs: range.kvs.map((kv) => ({ ...kv, value: bytesOf('999') })),
+      })
+    }),
     election,
     /never led/,
   ],
@@ -138,7 +143,12 @@ export const plants: Readonly<Record<string, readonly [ClientPlant, Scenario, Re
   'retries without a delay': [misplacing('/jobs/delayed/'), queue, /before its delay/],
   'dead letters that are not stored': [misplacing('/jobs/dead/'), queue, /neither done nor dead/],
   'watches that drop deletions': [missing(({ type }) => type === DELETE), live, /the map has .* at/],
-  'watches that fall silent': [missing(() => true), live, /is not stale/, ...Object.keys(outages)],
+  'watches that fall silent': [
+    missing(() => true),
+    live,
+    /is not stale/,
+    ...Array<string>(8).fill('NOSPACE'),
+  ],
   'watches that drop messages': [
     missing(({ type, kv }) => type === PUT && kv!.modRevision % 3 === 0),
     topic,

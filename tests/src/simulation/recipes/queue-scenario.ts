@@ -25,6 +25,7 @@ export async function queue(sim: RecipeSimulation): Promise<void> {
     await client.idleUntil(() => !isDraining && history.list('/jobs/tasks/').length < 4)
     const queue = queueOf(client)
     await ledger.attempt((id) => queue.add(id))
+    await client.idle(800)
     const [letter] = client.random.chance(0.2) ? await queue.deadLetters() : []
     if (letter !== undefined) await queue.requeue(letter.id)
   })

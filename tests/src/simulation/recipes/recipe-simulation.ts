@@ -13,7 +13,7 @@ export const TTL = 2
 export const REACTION_MS = 3_000
 /** The time in which the programs must make progress after the faults. */
 const PROGRESS_MS = 20_000
-const FAULT_PACE_MS = 2_000
+const FAULT_PACE_MS = 1_400
 const CLOSE_MS = 2_200
 /** No scenario needs more at one time, so any more have leaked. */
 const LEASES_PER_CLIENT_MAX = 2

@@ -52,7 +52,8 @@ void test(`recipes keep their promises under faults, with ${tried.length} seeds 
 })
 
 void test('a seed replays exactly', async () => {
-  const [first, second] = [new RecipeSimulation(firstSeed), new RecipeSimulation(firstSeed)]
+  const replay = () => new RecipeSimulation(firstSeed, undefined, ['killed member', 'lost response'])
+  const [first, second] = [replay(), replay()]
   for (const sim of [first, second]) await underSeed(firstSeed, () => sim.run(scenarios.topic))
   assert.deepEqual(second.cluster.journal, first.cluster.journal)
   assert.deepEqual(second.history.puts(''), first.history.puts(''))
