@@ -15,7 +15,7 @@ const header = { revision: 7 }
  */
 async function setUp(
   t: TestContext,
-  errors: ErrorReason[],
+  errors: (ErrorReason | undefined)[],
   succeeded = true,
 ): Promise<{ readonly etcd: Etcd; readonly attempts: () => number }> {
   let attempts = 0
@@ -107,6 +107,20 @@ void test('a write with an unknown outcome is not sent again after earlier retri
   const { etcd, attempts } = await setUp(t, ['noLeader', 'timeout'])
   await assert.rejects(etcd.put('a', '1'), { reason: 'timeout', outcome: 'unknown' })
   assert.equal(attempts(), 2)
+})
+
+void test('an update or transaction that creates its key is not retried, because the key may have been deleted again', async (t) => {
+  const { etcd, attempts } = await setUp(t, [undefined, 'timeout', undefined, 'timeout'])
+  const unknown = { reason: 'timeout', outcome: 'unknown' }
+  await assert.rejects(
+    etcd.update('a', () => '1'),
+    unknown,
+  )
+  await assert.rejects(
+    etcd.transact(async (tx) => tx.put('a', (await tx.get('a')).value ?? '1')),
+    unknown,
+  )
+  assert.equal(attempts(), 4)
 })
 
 void test("instanceof matches errors from another copy of the client, but not other libraries' errors", async () => {

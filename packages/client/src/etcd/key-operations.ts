@@ -177,6 +177,7 @@ function isGuarded(options: Guards): boolean {
 /**
  * Executes `steps` in a transaction that is conditional on the guards.
  *
+ * @param matches the condition that stands for `ifRevision`
  * @throws ConflictError or EtcdError
  */
 export async function changeIf<Read, Written, const Steps extends readonly Step<Written>[]>(
@@ -184,10 +185,11 @@ export async function changeIf<Read, Written, const Steps extends readonly Step<
   key: Key,
   steps: Steps,
   options: Guards & Limits,
+  matches: Condition<Written> = { key, revision: options.ifRevision },
 ): Promise<ResultsOf<Read, Steps>> {
   const { ifRevision, holding } = options
   const conditions: Condition<Written>[] = []
-  if ('ifRevision' in options) conditions.push({ key, revision: ifRevision })
+  if ('ifRevision' in options) conditions.push(matches)
   if (holding !== undefined) conditions.push({ holding })
   const response = await txn(scope, { if: conditions, do: steps, else: [{ get: key }] }, options)
   if (response.succeeded) return response.results

@@ -9,7 +9,7 @@ import { found, type Found, type WriteOptions } from './requests.ts'
 import { type Keyspace, type Scope, type WireRange, rootKeyspace } from './keyspace.ts'
 import { takeTurn } from './turns.ts'
 import type { Claim, Condition, Step, TxnOptions } from './txn-types.ts'
-import { txn } from './txn.ts'
+import { txn, unchanged } from './txn.ts'
 
 const PUT_OPTIONS = optionsShape<Omit<WriteOptions, 'previous'>>(
   'put in a transaction',
@@ -173,7 +173,7 @@ class Attempt {
     const conditions: Condition<Uint8Array>[] = []
     for (const { key, read, written } of this.#known.values()) {
       if (written !== undefined) steps.push(written.put ? { put: key, ...written.put } : { delete: key })
-      if (read !== undefined) conditions.push({ key, revision: read.keyValue?.modRevision ?? 0 })
+      if (read !== undefined) conditions.push(unchanged(key, read.keyValue?.modRevision ?? 0))
     }
     if (steps.length === 0) {
       // All reads come from one revision, so only the claim needs validation.

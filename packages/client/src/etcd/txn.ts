@@ -88,6 +88,14 @@ function invalidatesItsCondition(spec: Txn<unknown>): boolean {
   })
 }
 
+/**
+ * The condition of a read-modify-write. That a key is missing can become true again, if someone deletes what the write
+ * has created. So it is expressed in a form that `invalidatesItsCondition` does not accept as a reason to retry.
+ */
+export function unchanged(key: Key, revision: number): Condition<never> {
+  return revision > 0 ? { key, revision } : { key, version: 0 }
+}
+
 function txnRequest<Written>(
   space: Keyspace<unknown, Written>,
   spec: Txn<Written>,

@@ -9,6 +9,7 @@ import type { Key } from './keys.ts'
 import type { Keyspace, Scope } from './keyspace.ts'
 import type { Found, WriteOptions } from './requests.ts'
 import { takeTurn, type Turn } from './turns.ts'
+import { unchanged } from './txn.ts'
 
 /** The options of `update`. */
 export interface UpdateOptions extends Pick<Guards, 'holding'>, Limits {
@@ -52,7 +53,8 @@ export async function update<Read, Written>(
       const keepLease = lease === undefined && state.revision > 0
       const guards = { ...limits(), ifRevision: state.revision, holding }
       try {
-        const [, written] = await changeIf(raw, key, [{ ...put, keepLease }, { get: key }], guards)
+        const steps = [{ ...put, keepLease }, { get: key }] as const
+        const [, written] = await changeIf(raw, key, steps, guards, unchanged(key, state.revision))
         turn.end(written)
         return afterWrite(() => decoded(space, name, written))
       } catch (error) {
