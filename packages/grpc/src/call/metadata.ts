@@ -66,7 +66,7 @@ export class MetadataList implements Metadata {
     return value === undefined ? undefined : decodeBinary(value)
   }
 
-  *entries(): Generator<readonly [name: string, value: string]> {
-    for (const field of this.#fields) yield [field.name, field.value]
+  entries(): IterableIterator<readonly [name: string, value: string]> {
+    return this.#fields.map(({ name, value }) => [name, value] as const).values()
   }
 }

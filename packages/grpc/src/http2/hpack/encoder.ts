@@ -62,9 +62,11 @@ function writeLiteral(
 
 /** Writes a field without referencing or modifying the dynamic table. Returns the next offset. */
 export function writePlainField(out: Uint8Array, at: number, name: string, value: string): number {
-  const index = staticIndex(name, value)
+  // The name first: gRPC's own are not in the table, and looking up a value has to hash it.
+  const nameIndex = staticNameIndex(name)
+  const index = nameIndex === 0 ? 0 : staticIndex(name, value)
   if (index > 0) return writeInteger(out, at, 0x80, 7, index)
-  return writeLiteral(out, at, WITHOUT_INDEXING, staticNameIndex(name), name, value)
+  return writeLiteral(out, at, WITHOUT_INDEXING, nameIndex, name, value)
 }
 
 /** Writes a never-indexed literal, which intermediaries must not add to their tables (RFC 7541, 7.1.3). */
