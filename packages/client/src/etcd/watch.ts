@@ -122,7 +122,9 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   }
 
   #open(from: number | undefined): Watcher {
-    return openWatcher(this.#scope, this.#keys, { ...this.#options, from })
+    // Not a spread, which would miss a `signal` that is a getter.
+    const { only, previous, signal } = this.#options
+    return openWatcher(this.#scope, this.#keys, { from, only, previous, signal })
   }
 
   async *#follow(): AsyncGenerator<Changes<Value>, undefined> {
@@ -156,9 +158,12 @@ export function openWatcher(
   { from, only, previous, signal }: StoreWatchOptions,
   listeners?: Pick<WatchOptions, 'onInterrupted' | 'onCreated' | 'onSilent'>,
 ): Watcher {
+  // A literal that starts with a spread would get a hidden class of its own, for 400 bytes per watcher.
+  const { key, rangeEnd } = space.selectionOf(keys)
   return calls.core.watch(
     {
-      ...space.selectionOf(keys),
+      key,
+      rangeEnd,
       startRevision: BigInt(from ?? 0),
       prevKv: previous,
       fragment: true,

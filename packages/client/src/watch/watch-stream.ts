@@ -61,12 +61,12 @@ export class WatchStream implements WatcherOwner {
     return this.#count
   }
 
-  watch(request: WatchRequest, { signal, ...options }: WatchOptions): BufferedWatcher {
-    const watcher = new BufferedWatcher(request, this, { ...options, bufferBytes: this.#options.bufferBytes })
+  watch(request: WatchRequest, options: WatchOptions): BufferedWatcher {
+    const watcher = new BufferedWatcher(request, this, this.#options.bufferBytes, options)
     this.#count++
     this.#queue.add(watcher)
     for (const slow of this.#full) this.#moveAway(slow)
-    if (signal !== undefined) watcher.endOn(signal)
+    if (options.signal !== undefined) watcher.endOn(options.signal)
     this.#advance()
     return watcher
   }

@@ -28,14 +28,6 @@ interface Reader {
   readonly reject: (error: Error) => void
 }
 
-export interface BufferOptions extends Pick<
-  WatchOptions,
-  'noGap' | 'onInterrupted' | 'onCreated' | 'onSilent'
-> {
-  /** The high-water mark. The stream is paused at this many buffered bytes and resumed at half. */
-  readonly bufferBytes: number
-}
-
 /**
  * Buffers a watcher's responses between stream and consumer, and tracks the revision from which a new stream must
  * resume.
@@ -48,7 +40,8 @@ export class BufferedWatcher implements Watcher {
   authRetry: AuthRetry | undefined
   owner: WatcherOwner
   readonly #request: WatchRequest
-  readonly #options: BufferOptions
+  readonly #bufferBytes: number
+  readonly #options: WatchOptions
   readonly #resolveCreated: () => void
   #signal: AbortSignal | undefined
   /** The first revision that has not been delivered. Without a start revision, it is 0 until the watcher is created. */
@@ -65,9 +58,11 @@ export class BufferedWatcher implements Watcher {
   #over = false
   #error: Error | undefined
 
-  constructor(request: WatchRequest, owner: WatcherOwner, options: BufferOptions) {
+  /** @param bufferBytes the high-water mark. The stream is paused at this many buffered bytes and resumed at half */
+  constructor(request: WatchRequest, owner: WatcherOwner, bufferBytes: number, options: WatchOptions) {
     this.#request = request
     this.owner = owner
+    this.#bufferBytes = bufferBytes
     this.#options = options
     this.#nextRevision = request.startRevision ?? 0n
     this.#mustDetectGap = options.noGap ?? false
@@ -201,7 +196,7 @@ export class BufferedWatcher implements Watcher {
     const costBytes = sizeBytes + RESPONSE_OVERHEAD_BYTES
     this.#waiting.push({ response, costBytes })
     this.#waitingBytes += costBytes
-    if (this.#waitingBytes >= this.#options.bufferBytes) this.#setFull(true)
+    if (this.#waitingBytes >= this.#bufferBytes) this.#setFull(true)
   }
 
   #take({ costBytes }: Waiting): void {
@@ -211,7 +206,7 @@ export class BufferedWatcher implements Watcher {
       this.#taken = 0
     }
     this.#waitingBytes -= costBytes
-    if (this.#waitingBytes <= this.#options.bufferBytes / 2) this.#setFull(false)
+    if (this.#waitingBytes <= this.#bufferBytes / 2) this.#setFull(false)
   }
 
   #setFull(full: boolean): void {
