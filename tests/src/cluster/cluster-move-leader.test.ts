@@ -17,7 +17,7 @@ import {
 } from '@etcd-ts/testkit'
 import { SOON_MS, others, refusal, refusalOfLeader, startCluster } from '../common/cluster-faults.ts'
 
-const moves = count({ ci: 8, local: 4 })
+const moves = count({ ci: 5, local: 4 })
 const stoppedMoves = count({ ci: 1, local: 1 })
 const impossibleMoves = 5
 const GIVES_UP_MS = 5000

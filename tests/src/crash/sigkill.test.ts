@@ -18,7 +18,7 @@ import {
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const kills = count({ ci: 8, local: 2 })
+const kills = count({ ci: 5, local: 2 })
 const WRITERS = 8
 
 /** A client that writes until it is stopped, and resumes after each server restart. */

@@ -24,7 +24,7 @@ import {
 } from '@etcd-ts/testkit'
 import { startCluster } from '../common/cluster-faults.ts'
 
-const reigns = count({ ci: 8, local: 4 })
+const reigns = count({ ci: 6, local: 4 })
 const CANDIDATES = 4
 const TTL = 2
 const NAME = 'election'

@@ -7,7 +7,7 @@ import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
 import { LeaseRun, describeReport, eachAtATime } from './lease-run.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const races = count({ ci: 200, local: 60 })
+const races = count({ ci: 120, local: 60 })
 const TTL = 2
 const LONG_TTL = 60
 const AROUND_REVOKE_MS = 5

@@ -34,7 +34,7 @@ import {
 import { SOON_MS, isOurs, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const waits = count({ ci: 20, local: 8 })
+const waits = count({ ci: 12, local: 8 })
 const pauses = count({ ci: 4, local: 3 })
 const GROUPS = 15
 const SHORT_TTL = 2

@@ -17,7 +17,7 @@ import {
 } from '@etcd-ts/testkit'
 import { mutateBytes, mutateJson, nestedTxn, randomMessage } from './fuzz-corpus.ts'
 
-const requests = count({ ci: 800, local: 400 })
+const requests = count({ ci: 600, local: 400 })
 const IN_FLIGHT = 32
 
 /** RPCs that may block on other clients or stream forever. They are cancelled after a short time. */

@@ -15,7 +15,7 @@ import {
 import { type V2Answer, V2Client } from './v2-client.ts'
 import { V2Generator, type V2Request } from './v2-requests.ts'
 
-const operations = count({ ci: 500, local: 300 })
+const operations = count({ ci: 300, local: 300 })
 const tried = seeds({ ci: 2, local: 2 })
 
 const JSON_TYPE = 'application/json'

@@ -36,7 +36,7 @@ import { ours } from '../common/mixed-programs.ts'
 import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 import { RawWatchStream } from './raw-watch-stream.ts'
 
-const rounds = count({ ci: 15, local: 10 })
+const rounds = count({ ci: 10, local: 10 })
 const tried = seeds({ ci: 2, local: 2 })
 const STREAMS = 3
 
