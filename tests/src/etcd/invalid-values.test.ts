@@ -1,6 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { everything, InvalidValueError, json, roundRobin, Services, type Store, Topic } from '@etcd-ts/client'
+import {
+  everything,
+  InvalidValueError,
+  json,
+  roundRobin,
+  Services,
+  type Store,
+  text,
+  Topic,
+} from '@etcd-ts/client'
 import { eventually } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
@@ -187,5 +196,11 @@ onServers('malformed values', ({ connect, storeFor }) => {
       await assert.rejects(write(), { reason: 'invalidValue', key: 'a', outcome })
       assert.equal((await raw.get('a')).value === 'bad', outcome === 'failed')
     }
+    const unreadable = raw.at('', { ...text, decode: () => assert.fail('unreadable') })
+    await assert.rejects(
+      unreadable.update('b', () => 'written'),
+      { reason: 'invalidValue', key: 'b', outcome: 'unknown' },
+    )
+    assert.equal((await raw.get('b')).value, 'written')
   })
 })

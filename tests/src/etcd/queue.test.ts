@@ -1,17 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
-import {
-  type Etcd,
-  everything,
-  json,
-  prefix,
-  Queue,
-  range,
-  type Store,
-  type Task,
-  text,
-} from '@etcd-ts/client'
+import { Etcd, everything, json, prefix, Queue, range, type Store, type Task, text } from '@etcd-ts/client'
 import { ClientLink, eventually, ServerProcess } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
@@ -31,6 +21,28 @@ async function kinds(store: Store): Promise<string[]> {
 async function kill(etcd: Etcd, task: Task<unknown>): Promise<void> {
   await etcd.revoke((await etcd.get(task.claim.key)).lease)
 }
+
+/** Calls `take` with a codec that cancels it, and waits until its claim is gone. */
+async function cancelAfterClaim(store: Store): Promise<void> {
+  const cancel = new AbortController()
+  const decode = (): never => {
+    cancel.abort()
+    throw new Error('cancelled')
+  }
+  const queue = new Queue(store.at('', { ...text, decode }), { onInvalid: () => undefined })
+  await assert.rejects(queue.take({ ...LONG, signal: cancel.signal }), { reason: 'contextCanceled' })
+  await until('the end of the claim', async () => (await store.count(prefix('taken/'))) === 0)
+}
+
+void test('a cancellation costs no attempt if transactions must be small', async (t) => {
+  const { endpoint } = await ServerProcess.start(t, { flags: ['--max-txn-ops=8'] })
+  const etcd = new Etcd({ endpoints: endpoint, timeoutMs: 60_000 })
+  t.after(() => etcd.close())
+  const queue = new Queue(etcd)
+  await Promise.all(Array.from({ length: 10 }, () => queue.add('')))
+  await cancelAfterClaim(etcd)
+  assert.equal((await queue.take(LONG)).attempt, 1)
+})
 
 onServers('queues', ({ connect, storeFor, server, program }) => {
   void test('a task that always fails is kept, and does not starve the others', async (t) => {
@@ -83,7 +95,9 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
 
   void test('a released task waits for the lease that times its delay', async (t) => {
     const [etcd, store] = [connect(t), storeFor(t)]
-    const queue = new Queue(store, { retryDelaySeconds: (attempt) => attempt * 10_000 })
+    const link = await ClientLink.start(t, server().clientPort)
+    const linked = connect(t, { endpoints: link.endpoint }).at(`/${t.name}/`)
+    const queue = new Queue(linked, { retryDelaySeconds: (attempt) => attempt * 10_000 })
     for (const value of ['a', 'b']) await queue.add(value)
     const first = await queue.take(LONG)
     await first.release()
@@ -96,7 +110,18 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
     assert.equal((await etcd.timeToLive(lease))?.granted, 10_000)
     const waiting = queue.take(LONG)
     await etcd.revoke(lease)
-    assert.equal((await waiting).attempt, 2)
+    const again = await waiting
+    assert.equal(again.attempt, 2)
+
+    // `release` also succeeds if an outage lasts longer than the delay.
+    const outage = async (): Promise<void> => {
+      await until('the delay', () => store.exists(`delayed/${first.id}`))
+      await etcd.revoke((await store.get(`delayed/${first.id}`)).lease)
+      link.cut()
+    }
+    link.dropAnswerTo(/delayed\/\w{32}/)
+    await Promise.all([again.release(), outage()])
+    assert.equal((await queue.take(LONG)).attempt, 3)
   })
 
   void test('a malformed task is reported once and kept, and the others go on', async (t) => {
@@ -113,6 +138,13 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
     assert.match(letter!.reason, /^invalid value: .*JSON/)
     await queue.requeue('x')
     assert((await store.txn({ if: [{ key: 'tasks/x', value: malformed }] })).succeeded)
+
+    // A malformed number of attempts counts as none.
+    for (const attempts of ['many', '-5', '1.5', 'Infinity']) {
+      await store.put(`tasks/${attempts}`, '4')
+      await store.put(`attempts/${attempts}`, attempts)
+      assert.equal((await queue.take(LONG)).attempt, 1)
+    }
   })
 
   void test('a task that is deleted is lost, and leaves nothing behind', async (t) => {
@@ -163,15 +195,8 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
     await unanswered(/attempts\/\w{32}/, 'tasks/', 0, () => again.done())
     assert.deepEqual(await kinds(store), ['result'])
 
-    // The codec cancels `take` after it has claimed the task.
-    const cancel = new AbortController()
-    const decode = (): never => {
-      cancel.abort()
-      throw new Error('cancelled')
-    }
     await queue.add('b')
-    const cancelled = new Queue(store.at('', { ...text, decode }), { onInvalid: () => undefined })
-    await assert.rejects(cancelled.take({ ...LONG, signal: cancel.signal }), { reason: 'contextCanceled' })
+    await cancelAfterClaim(store)
     assert.equal((await queue.take(LONG)).attempt, 1)
   })
 

@@ -123,7 +123,7 @@ function firstReady({ tasks, revision }: Listed, [counters, taken, delayed]: Mar
     const id = idOf(counter)
     const created = tasks.get(id)
     if (created === undefined || busy.has(id)) continue
-    const attempts = Number(counter.value) || 0
+    const attempts = attemptsOf(counter)
     const place = attempts < ATTEMPTS_IN_PLACE ? created : counter.revision
     // A task that has moved since the listing may be behind tasks that are not in it.
     if (place <= revision) placed.push({ id, attempts, countedAt: counter.revision, place })
@@ -135,6 +135,12 @@ function firstReady({ tasks, revision }: Listed, [counters, taken, delayed]: Mar
     if (!busy.has(id) && !counted.has(id)) placed.push({ id, attempts: 0, countedAt: 0, place })
   }
   return placed.sort((a, b) => a.place - b.place).slice(0, LONG_QUEUE)
+}
+
+/** A malformed counter starts again, so that its task is still delivered. */
+function attemptsOf({ value }: Entry): number {
+  const attempts = Number(value)
+  return Number.isSafeInteger(attempts) && attempts > 0 ? attempts : 0
 }
 
 function* batchesOf<Item>(items: readonly Item[]): Generator<readonly Item[], void, undefined> {

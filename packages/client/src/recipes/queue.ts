@@ -118,20 +118,24 @@ export class Queue<Read, Written> {
    */
   async take(options: AcquireOptions = {}): Promise<Task<Read>> {
     TAKE.check(options)
-    let ready: readonly Ready[] = []
+    // Only the tasks of the latest claim: if that fits into `--max-txn-ops`, so does `uncount`.
+    let tried: readonly Ready[] = []
     const work = async (lease: Lease, limits: Limits): Promise<Task<Read>> => {
-      for (; ; ready = []) {
-        ready = await this.#order.next(limits)
+      const claim = (tasks: readonly Ready[]): Promise<Taken | undefined> => {
+        tried = tasks
+        return this.#claim(tasks, lease, limits)
+      }
+      for (; ; tried = []) {
+        const ready = await this.#order.next(limits)
         // Without competition, the small transaction is enough.
         const taken =
-          (await this.#claim(ready.slice(0, 1), lease, limits)) ??
-          (await this.#claim(ready.slice(1), lease, limits).catch(ignoring('tooManyOps')))
+          (await claim(ready.slice(0, 1))) ?? (await claim(ready.slice(1)).catch(ignoring('tooManyOps')))
         const task = taken && (await this.#deliver(taken, limits))
         if (task !== undefined) return task
       }
     }
     // Workers that poll with a timeout would otherwise use up attempts that nobody has seen.
-    return withLease(this.#store, options, work, (lease) => this.#keys.uncount(ready, lease))
+    return withLease(this.#store, options, work, (lease) => this.#keys.uncount(tried, lease))
   }
 
   /** Lists the dead letters, oldest first. */
