@@ -7,6 +7,12 @@ export interface Deadline {
   readonly signal?: AbortSignal | undefined
 }
 
+/** Bounds the wait for a new token. */
+export interface RenewOptions extends Deadline {
+  /** Whether to authenticate again after a failure that may pass, such as a change of leader. Default: false. */
+  readonly persists?: boolean
+}
+
 /** Supplies the auth token that requests carry. */
 export interface TokenSource {
   readonly token: string | undefined
@@ -18,7 +24,7 @@ export interface TokenSource {
    * @returns false if the client has no password to authenticate with
    * @throws ApiError
    */
-  renew(options: Deadline): Promise<boolean>
+  renew(options: RenewOptions): Promise<boolean>
 }
 
 /** Bounds the retries of one request while users and roles keep changing. */
@@ -59,7 +65,7 @@ export class AuthRetry {
    */
   async allows(
     error: Error,
-    options: Deadline,
+    options: RenewOptions,
     sent: Pick<TokenSource, 'token'> = this.#tokens,
   ): Promise<boolean> {
     const { token } = sent

@@ -10,7 +10,7 @@ import {
   type CallOptions as TransportOptions,
   type Transport,
 } from '@etcd-ts/grpc/call'
-import { AuthRetry, type Deadline, isAuthProblem, type TokenSource } from './auth-retry.ts'
+import { AuthRetry, type Deadline, isAuthProblem, type RenewOptions, type TokenSource } from './auth-retry.ts'
 import { CallStream, type StreamHandlers, type StreamMethod } from './call-stream.ts'
 import {
   type Random,
@@ -148,7 +148,16 @@ export class Caller {
     const bytes = method.request.encode(request)
     const { clock } = this
     const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : deadlineOf(clock, timeoutMs)
-    const call: Call = { policy, signal, requireLeader, deadlineAtMs, failures: 0, authRetry: undefined }
+    const persists = extraRetries !== undefined
+    const call: Call = {
+      policy,
+      signal,
+      requireLeader,
+      persists,
+      deadlineAtMs,
+      failures: 0,
+      authRetry: undefined,
+    }
     const movable = policy !== 'once' || extraRetries?.isRepeatable === true
     for (;;) {
       let token: string | undefined
@@ -189,8 +198,8 @@ export class Caller {
     if (call.failures % this.#quorum === 0) await this.#pause(this.#remaining(call))
   }
 
-  #remaining({ deadlineAtMs, signal }: Call): Deadline {
-    return { timeoutMs: deadlineAtMs - this.clock.monotonicMs(), signal }
+  #remaining({ deadlineAtMs, signal, persists }: Call): RenewOptions {
+    return { timeoutMs: deadlineAtMs - this.clock.monotonicMs(), signal, persists }
   }
 
   /**
@@ -213,7 +222,7 @@ export class Caller {
   ): Promise<CallStream<Init, Response>> {
     const stream = new CallStream(method, handlers)
     try {
-      if (this.#tokens.isFirstMissing) await this.#tokens.renew({ signal })
+      if (this.#tokens.isFirstMissing) await this.#tokens.renew({ signal, persists: movable && this.retries })
       const options = { ...this.#transportOptions({ signal, requireLeader }, movable), onSilent }
       stream.onOpen(await this.#transport.stream(method.path, stream, options))
     } catch (error) {
@@ -291,6 +300,8 @@ interface Call {
   readonly policy: RetryPolicy
   readonly signal: AbortSignal | undefined
   readonly requireLeader: boolean
+  /** Whether the call retries until its deadline, as those of `Etcd` do. */
+  readonly persists: boolean
   readonly deadlineAtMs: number
   failures: number
   authRetry: AuthRetry | undefined

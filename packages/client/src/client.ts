@@ -128,10 +128,12 @@ export class Client extends TransportClient {
       transports.push(transport)
       return transport
     }
+    const transport = transportTo(endpoints)
     return new Client({
       endpoints,
       clock,
-      transport: transportTo(endpoints),
+      transport,
+      warnLater: () => transport.warnLater(),
       transportAt: (endpoint) => transportTo([endpoint]),
       unavailableEndpoints: () => {
         const all = transports.flatMap((transport) => transport.unavailableEndpoints())

@@ -3,7 +3,7 @@ import type { Transport } from '@etcd-ts/grpc/call'
 import type { TokenSource } from './auth-retry.ts'
 import { AuthClient } from './auth.ts'
 import { Caller, type CallerOptions } from './caller.ts'
-import { type Random, type Clock, defaultRandom, defaultClock } from './clock.ts'
+import { type Random, type Clock, defaultRandom, defaultClock, type Timer } from './clock.ts'
 import { ClusterClient } from './cluster.ts'
 import { KvClient } from './kv.ts'
 import { LeaseClient } from './lease/lease-client.ts'
@@ -34,6 +34,8 @@ export interface TransportClientOptions extends Omit<CallerOptions, 'tokens'> {
   readonly chance?: Random
   /** Implements `TransportClient.unavailableEndpoints`. Default: none is known. */
   readonly unavailableEndpoints?: () => readonly UnavailableEndpoint[]
+  /** @internal Schedules the warning for a call without a timeout that waits for a token. */
+  readonly warnLater?: () => Timer | undefined
   /** Called by `close` to close the transports. */
   readonly onClose?: () => void
 }
@@ -87,7 +89,7 @@ export class TransportClient {
     this.clock = clock
     this.random = this.chance = options.random
     const auth = (): AuthClient => new AuthClient(new Caller({ ...options, tokens: noToken }))
-    this.tokens = new Tokens(credentials, auth, authTimeoutMs, clock)
+    this.tokens = new Tokens(credentials, auth, authTimeoutMs, clock, options.warnLater)
     const caller = new Caller({ ...options, tokens: this.tokens })
     const callers = new Map<string, Caller>()
     const callerAt = (endpoint: string): Caller => {

@@ -27,17 +27,20 @@ export async function leaderOf(
  * order. Each response has one key-value; ignore `more` and `count`.
  *
  * @param options `signal` stops it with `contextCanceled`
+ * @param range sends the reads, for a caller with its own retry policy
  * @throws ApiError or RpcError as a watcher does, except that compacted history is skipped
  */
 export async function* observeLeaders(
   client: TransportClient,
   name: Uint8Array,
   options: Pick<CallOptions, 'signal'> = {},
+  range = (request: etcdserverpb.RangeRequestInit): Promise<etcdserverpb.RangeResponse> =>
+    client.kv.range(request, options),
 ): AsyncGenerator<etcdserverpb.RangeResponse, never> {
   const watchOptions = { ...options, requireLeader: true, noGap: true }
   let shown: mvccpb.KeyValue | undefined
   for (;;) {
-    const read = await client.kv.range(ownerRange(name), options)
+    const read = await range(ownerRange(name))
     const found = read.kvs.length > 0 ? read : await firstCandidate(client, name, read, options)
     const leader = found?.kvs[0]
     if (found === undefined || leader === undefined) continue

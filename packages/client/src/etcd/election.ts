@@ -1,4 +1,4 @@
-import { textOf } from '@etcd-ts/api'
+import { type etcdserverpb, textOf } from '@etcd-ts/api'
 import { ownerRange } from '../concurrency/contender.ts'
 import { observeLeaders } from '../concurrency/leaders.ts'
 import { checkLimits, LIMITS, optionsShape } from '../options/shape.ts'
@@ -104,8 +104,10 @@ export async function* leaders<Read, Written>(
   name: Key,
   { signal, onInvalid }: Pick<Limits, 'signal'> & InvalidValueOptions = {},
 ): AsyncGenerator<Entry<Read>, void, undefined> {
+  const range = (request: etcdserverpb.RangeRequestInit): Promise<etcdserverpb.RangeResponse> =>
+    calls.repeatable({ signal, timeoutMs: Infinity }, (options) => calls.core.kv.range(request, options))
   try {
-    for await (const { kvs } of observeLeaders(calls.core, space.keyOf(name), signal && { signal })) {
+    for await (const { kvs } of observeLeaders(calls.core, space.keyOf(name), signal && { signal }, range)) {
       const entry = space.validEntryOf(kvs[0]!, (error) => reportInvalid(error, { onInvalid }))
       if (entry !== undefined) yield entry
     }

@@ -195,5 +195,5 @@ export async function changeIf<Read, Written, const Steps extends readonly Step<
   if (response.succeeded) return response.results
   const [current] = response.results
   if ('ifRevision' in options && current.revision !== ifRevision) throw new ConflictError(current)
-  throw new EtcdError('lost', 'the lock or leadership in `holding` was lost')
+  throw new EtcdError('lost', 'the claim in `holding` was lost')
 }

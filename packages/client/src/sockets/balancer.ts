@@ -164,7 +164,7 @@ export class Balancer {
       }
       const onTimeout = (): void => fail(Code.DeadlineExceeded, `latest balancer error: ${this.#lastError}`)
       const onAbort = (): void => fail(Code.Cancelled, 'context canceled')
-      const timer = timeoutMs < Infinity ? this.#clock.setTimer(timeoutMs, onTimeout) : this.#warnLater()
+      const timer = timeoutMs < Infinity ? this.#clock.setTimer(timeoutMs, onTimeout) : this.warnLater()
       signal?.addEventListener('abort', onAbort)
       const stop = (): void => {
         timer?.cancel()
@@ -188,12 +188,13 @@ export class Balancer {
   }
 
   /** A call without a timeout, such as a watch, has no error that could say why it waits. */
-  #warnLater(): Timer | undefined {
+  warnLater(): Timer | undefined {
     if (this.#healthChecks === undefined) return undefined
     return this.#clock.setTimer(WARNING_MS, () => {
-      if (this.#hasWarned) return
+      const unavailable = this.unavailableEndpoints()
+      if (this.#hasWarned || unavailable.length === 0) return
       this.#hasWarned = true
-      console.warn(`etcd-ts: still waiting for an endpoint: ${unavailableText(this.unavailableEndpoints())}`)
+      console.warn(`etcd-ts: still waiting for an endpoint: ${unavailableText(unavailable)}`)
     })
   }
 

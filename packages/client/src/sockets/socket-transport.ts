@@ -8,7 +8,7 @@ import {
   type Transport,
   type TransportStream,
 } from '@etcd-ts/grpc'
-import type { Clock } from '../clock.ts'
+import type { Clock, Timer } from '../clock.ts'
 import { Balancer, type BalancerOptions } from './balancer.ts'
 import { callChannel, reported } from './call-channel.ts'
 import type { UnavailableEndpoint } from './endpoint-problem.ts'
@@ -77,6 +77,11 @@ export class SocketTransport implements Transport {
   /** The endpoints that are known to be unable to serve requests. */
   unavailableEndpoints(): UnavailableEndpoint[] {
     return this.#balancer.unavailableEndpoints()
+  }
+
+  /** Logs the unavailable endpoints after a while, unless the timer is cancelled. */
+  warnLater(): Timer | undefined {
+    return this.#balancer.warnLater()
   }
 
   /** Sends new calls to these endpoints. Calls in progress stay where they are. */

@@ -218,11 +218,14 @@ export class WatchStream implements WatcherOwner {
    * watcher stays in `#creating`, which holds back other requests. Never rejects.
    */
   async #retryRejected(watcher: BufferedWatcher, rejection: Error): Promise<void> {
-    watcher.authRetry ??= this.#options.caller.authRetry()
+    const { caller } = this.#options
+    watcher.authRetry ??= caller.authRetry()
     const stream = this.#stream
     let failure = rejection
     try {
-      if (await watcher.authRetry.allows(rejection, { signal: this.#stop.signal })) {
+      if (
+        await watcher.authRetry.allows(rejection, { signal: this.#stop.signal, persists: caller.retries })
+      ) {
         stream?.cancel()
         return
       }
