@@ -29,6 +29,8 @@ export interface TokenSource {
 
 /** Bounds the retries of one request while users and roles keep changing. */
 const OLD_REVISIONS_MAX = 100
+/** Bounds the new tokens of a request that persists. In an outage, even a new token can expire before it is used. */
+const RENEWALS_MAX = 3
 
 /**
  * Errors that a new token fixes. An empty user means that authentication was still disabled when the client
@@ -47,7 +49,7 @@ const TOKEN_PROBLEMS: ReadonlySet<ErrorReason> = new Set([
 export class AuthRetry {
   readonly #tokens: TokenSource
   readonly #pause: (options: Deadline) => Promise<void>
-  #isRenewed = false
+  #renewals = 0
   #oldRevisions = 0
 
   /** @param pause a short delay with jitter */
@@ -77,9 +79,8 @@ export class AuthRetry {
       // Only a JWT embeds an auth revision. For a certificate or a simple token, the member uses its current
       // revision.
       if (token?.split('.').length !== 3) return true
-    } else {
-      if (this.#isRenewed) return false
-      this.#isRenewed = true
+    } else if (++this.#renewals > (options.persists === true ? RENEWALS_MAX : 1)) {
+      return false
     }
     // A concurrent call may already have renewed the token.
     return token !== this.#tokens.token || this.#tokens.renew(options)

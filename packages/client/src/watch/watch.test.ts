@@ -283,7 +283,7 @@ void test('a rejected watcher reports the reason, and the others continue', asyn
   assert.deepEqual(await revisions(other), [10])
 })
 
-void test('a rejected token is renewed once', async (t) => {
+void test('a rejected token is renewed at most three times', async (t) => {
   let issued = 0
   const authenticate: Handler = (call) =>
     call.respond(AuthService.Authenticate.response.encode({ token: `token.${++issued}` }))
@@ -298,7 +298,7 @@ void test('a rejected token is renewed once', async (t) => {
     canceled: true,
     cancelReason: 'rpc error: code = Unauthenticated desc = etcdserver: invalid auth token',
   }
-  for (const token of ['token.1', 'token.2']) {
+  for (const token of ['token.1', 'token.2', 'token.3', 'token.4']) {
     const stream = await streams.next()
     assert.equal(stream.call.metadata.get('token'), token)
     await stream.creation()
