@@ -118,7 +118,7 @@ function add(metadata: MetadataList, name: string, value: string): void {
       `header key ${quoted} contains value with non-printable ASCII characters`,
     )
   }
-  metadata.add(name, value)
+  addEntry(metadata, name, value.trim())
 }
 
 function addBinary(metadata: MetadataList, name: string, value: string): void {
@@ -130,7 +130,16 @@ function addBinary(metadata: MetadataList, name: string, value: string): void {
     const header = canonicalHeader(METADATA_PREFIX + name)
     throw new InvalidHeaderError(Code.InvalidArgument, `invalid binary header ${header}: ${error.message}`)
   }
-  metadata.add(name, bytes)
+  addEntry(metadata, name, bytes)
+}
+
+/** `MetadataList` has the last word on what is valid, so the checks above need not repeat its rules. */
+function addEntry(metadata: MetadataList, name: string, value: string | Uint8Array): void {
+  try {
+    metadata.add(name, value)
+  } catch {
+    throw new InvalidHeaderError(Code.Internal, `header key ${JSON.stringify(name)} is not valid metadata`)
+  }
 }
 
 const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 }

@@ -167,6 +167,8 @@ void describe('who asks', () => {
     ['nobody', [], {}, undefined, ''],
     ['a token as the name of a protocol', ['Bearer', 'abc.123'], {}, 'Bearer abc.123', 'Bearer'],
     ['a token as a cookie', [], { Cookie: 'a=b; token=def.456' }, 'Bearer def.456', ''],
+    ['an empty cookie', [], { Cookie: 'token=' }, undefined, ''],
+    ['a cookie that ends with a space', [], { Cookie: 'token=def.456 ; a=b' }, 'Bearer def.456', ''],
     ['a header that etcd does not look at', [], { Authorization: 'ghi.789' }, undefined, ''],
   ] as const) {
     void test(name, async () => {

@@ -107,7 +107,7 @@ function authorizationOf(headers: IncomingMessage['headers']): string | undefine
   const token =
     /(?:^|;\s*)token="?([^;"]*)/.exec(headers.cookie ?? '')?.[1] ??
     /Bearer,(.*)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1]?.trim()
-  return token === undefined ? undefined : `Bearer ${token}`
+  return token === undefined || token === '' ? undefined : `Bearer ${token}`
 }
 
 /** A pseudo-subprotocol, which is followed in the list by an auth token. */
