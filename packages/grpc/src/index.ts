@@ -26,7 +26,7 @@ export {
 export { alertText, handshakeErrorText } from './client/handshake-error.ts'
 export type { CallOptions, StreamListener, Transport, TransportStream } from './call/transport.ts'
 export type { HttpHead, HttpStream } from './server/http-stream.ts'
-export { GrpcError, type GrpcErrorOptions } from './call/grpc-error.ts'
+export { GrpcError, type GrpcErrorOptions, InternalStatus } from './call/grpc-error.ts'
 export { MetadataList } from './call/metadata.ts'
 export type { MethodStats } from './server/method-table.ts'
 export { ResponseBudget, type ResponseReader } from './http2/response-budget.ts'

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test, { after, before } from 'node:test'
+import { Barrier, messageOf } from '@etcd-ts/platform'
 import { gzipSync } from 'node:zlib'
 import { GrpcError } from './call/grpc-error.ts'
 import { MetadataList } from './call/metadata.ts'
@@ -128,20 +129,20 @@ void test('a service that throws ends its call', async () => {
       },
     ],
   ])
-  const own = await startServer({ services })
-  const calls = own.client()
-  assert.deepEqual(await statusOfCall(calls.unary('/t.T/Error', Buffer.of())), {
-    code: Code.Unknown,
-    message: 'thrown',
+  const reported: string[] = []
+  const own = await startServer({
+    services,
+    barrier: new Barrier((error) => reported.push(messageOf(error))),
   })
+  const calls = own.client()
+  const internal = { code: Code.Internal, message: 'etcdserver: internal error; see the server log' }
+  assert.deepEqual(await statusOfCall(calls.unary('/t.T/Error', Buffer.of())), internal)
   assert.deepEqual(await statusOfCall(calls.unary('/t.T/Status', Buffer.of())), {
     code: Code.NotFound,
     message: 'not here',
   })
-  assert.deepEqual(await statusOfCall(calls.unary('/t.T/Stream', Buffer.of())), {
-    code: Code.Unknown,
-    message: 'in the middle',
-  })
+  assert.deepEqual(await statusOfCall(calls.unary('/t.T/Stream', Buffer.of())), internal)
+  assert.deepEqual(reported, ['thrown', 'in the middle'])
   await own.stop()
 })
 

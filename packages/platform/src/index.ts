@@ -1,3 +1,5 @@
+export { Barrier } from './barrier.ts'
+export { type Borrowed, endLoan } from './borrowed.ts'
 export { type Clock, type Timer, systemClock } from './clock.ts'
 export { crc32c, crc32cOfView } from './crc32c.ts'
 export {

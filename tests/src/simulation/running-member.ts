@@ -77,7 +77,11 @@ export class RunningMember {
     let transport = this.#transports.get(user)
     if (transport === undefined) {
       const caller = { metadata: MetadataList.empty, socket: connectionOf(user) }
-      transport = new LocalTransport(() => this.member.services, this.#process.clock, caller)
+      transport = new LocalTransport(
+        () => this.member.services,
+        { clock: this.#process.clock, barrier: this.member.parts.barrier },
+        caller,
+      )
       this.#transports.set(user, transport)
     }
     return transport

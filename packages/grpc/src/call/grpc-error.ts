@@ -37,10 +37,21 @@ export class GrpcError extends Error implements Status {
 }
 
 /**
- * The status for an error that a handler has thrown: its own for a `GrpcError`, otherwise Unknown with the error's
- * message.
+ * The status of a call that an unexpected exception has ended. The client learns nothing about the exception. The
+ * transport that is given this status reports it to the `Barrier`, even if the call has already ended, and calls
+ * `onCancel` so that the handler releases what it holds.
  */
+export class InternalStatus implements Status {
+  readonly code = Code.Internal
+  readonly message = 'etcdserver: internal error; see the server log'
+  readonly exception: unknown
+
+  constructor(exception: unknown) {
+    this.exception = exception
+  }
+}
+
+/** The status for an error that a handler has thrown: its own for a `GrpcError`, otherwise Internal. */
 export function statusOf(error: unknown): Status {
-  if (error instanceof GrpcError) return error
-  return { code: Code.Unknown, message: error instanceof Error ? error.message : String(error) }
+  return error instanceof GrpcError ? error : new InternalStatus(error)
 }

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
+import type { Barrier } from '@etcd-ts/platform/barrier'
 import type { DeadlineItem, DeadlineWheel } from '../call/deadline-wheel.ts'
-import { statusOf } from '../call/grpc-error.ts'
+import { InternalStatus, statusOf } from '../call/grpc-error.ts'
 import { TRUNCATED_MESSAGE, MessageStream } from '../call/message-stream.ts'
 import type { CancelReason, Metadata, StreamCall, UnaryCall } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
@@ -24,6 +25,7 @@ export interface CallHost {
   readonly sendBytesMax: number
   readonly onCallEnded: ((path: string, tookMs: number) => void) | undefined
   readonly responseBudget: ResponseBudget
+  readonly barrier: Barrier
   receivedBytes: number
   sentBytes: number
 }
@@ -168,10 +170,7 @@ export class ServerStream
   }
 
   protected onMessageError(status: Status): void {
-    if (this.ended) return
-    const { onCancel } = this
-    this.#finish(status)
-    if (this.#entry.kind === 'stream') onCancel?.('cancelled')
+    this.#abort(status, 'cancelled')
   }
 
   protected onTruncatedMessage(): void {
@@ -266,7 +265,7 @@ export class ServerStream
   #beginMessage(messageBytes: number): boolean {
     const { host } = this.connection
     if (messageBytes > host.sendBytesMax) {
-      this.#finish(tooLarge('', messageBytes, host.sendBytesMax))
+      this.#abort(tooLarge('', messageBytes, host.sendBytesMax), 'cancelled')
       return false
     }
     this.#sendHeaders()
@@ -290,6 +289,11 @@ export class ServerStream
 
   /** Ends the call with a status: as Trailers, or as a Trailers-Only response if no headers have been sent. */
   #finish(status: Status): void {
+    if (status instanceof InternalStatus) {
+      this.connection.host.barrier.report(status.exception)
+      this.#abort({ code: status.code, message: status.message }, 'cancelled')
+      return
+    }
     if (this.ended) return
     const { hasResponseHeaders } = this
     this.#markEnded(status.code)
@@ -327,14 +331,23 @@ export class ServerStream
     sender.forget(this)
     if (!ended) this.#markEnded(code)
     sender.trailers(this, plainBlock(statusPairs({ code, message: STALLED })))
-    if (!ended) onCancel?.('disconnected')
+    if (!ended) this.#notify(onCancel, 'disconnected')
   }
 
   onDeadline(): void {
+    this.#abort(DEADLINE_EXCEEDED, 'deadline')
+  }
+
+  /** Ends the call with a status that its handler did not choose. */
+  #abort(status: Status, reason: CancelReason): void {
     if (this.ended) return
     const { onCancel } = this
-    this.#finish(DEADLINE_EXCEEDED)
-    onCancel?.('deadline')
+    this.#finish(status)
+    this.#notify(onCancel, reason)
+  }
+
+  #notify(onCancel: ServerStream['onCancel'], reason: CancelReason): void {
+    if (onCancel !== undefined) this.connection.host.barrier.run(() => onCancel(reason))
   }
 
   onReset(_code: number, byPeer: boolean): void {
@@ -349,11 +362,15 @@ export class ServerStream
     if (this.ended) return
     const { onCancel } = this
     this.#markEnded(Code.Cancelled)
-    onCancel?.(reason)
+    this.#notify(onCancel, reason)
   }
 
   onSendDrained(): void {
-    if (!this.ended) this.onDrain?.()
+    try {
+      if (!this.ended) this.onDrain?.()
+    } catch (error) {
+      this.#finish(statusOf(error))
+    }
   }
 }
 

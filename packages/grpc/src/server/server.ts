@@ -1,5 +1,6 @@
 /** The gRPC server. It does not listen: the caller accepts connections and passes them to `handle`. */
 import type { Socket } from 'node:net'
+import { Barrier } from '@etcd-ts/platform/barrier'
 import { DeadlineWheel } from '../call/deadline-wheel.ts'
 import type { ServiceTable } from '../call/service.ts'
 import {
@@ -43,6 +44,8 @@ export interface GrpcServerOptions {
   readonly responseBudget?: ResponseBudget
   /** Called with the duration of each finished call. If unset, calls are not timed. */
   readonly onCallEnded?: ((path: string, tookMs: number) => void) | undefined
+  /** Takes the unexpected exceptions of handlers and connections. By default they are printed. */
+  readonly barrier?: Barrier
   /** Overrides for `defaultLimits`. */
   readonly limits?: Partial<Limits>
 }
@@ -68,6 +71,7 @@ class Host implements ServerHost {
   readonly onRequest: ((stream: HttpStream) => void) | undefined
   readonly onCallEnded: GrpcServerOptions['onCallEnded']
   readonly responseBudget: ResponseBudget
+  readonly barrier: Barrier
   receivedBytes = 0
   sentBytes = 0
   openStreams = 0
@@ -96,6 +100,7 @@ class Host implements ServerHost {
     this.onRequest = options.onRequest
     this.onCallEnded = options.onCallEnded
     this.responseBudget = options.responseBudget ?? new ResponseBudget(Infinity)
+    this.barrier = options.barrier ?? new Barrier(console.error)
     this.forget = forget
   }
 }

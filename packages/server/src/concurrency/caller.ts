@@ -2,8 +2,7 @@
 import type { Codec } from '@etcd-ts/api'
 import { RpcError, TransportClient } from '@etcd-ts/client'
 import { Code, type CallContext, type Method, type ServiceTable, type UnaryCall } from '@etcd-ts/grpc'
-import type { Clock } from '@etcd-ts/platform'
-import { LocalTransport } from '../rpc/local-transport.ts'
+import { type LocalParts, LocalTransport } from '../rpc/local-transport.ts'
 import { unary } from '../rpc/respond.ts'
 
 export type ClientFor = (call: CallContext) => TransportClient
@@ -14,15 +13,15 @@ const OWN_LEASE_SECONDS = 60n
 const WATCH_BUFFER_BYTES = 4 * 1024
 
 /** In-process clients do not retry: errors go to the caller, which can fail over to another member. */
-export function clientsOf(services: () => ServiceTable, clock: Clock): ClientFor {
+export function clientsOf(services: () => ServiceTable, parts: LocalParts): ClientFor {
   return (call) => {
     // The transport sends the caller's token. The client needs it only to decide whether a retry can succeed after a
     // permission change.
     const token = call.metadata.get('token') ?? call.metadata.get('authorization')
     return new TransportClient({
       ...(token !== undefined && { credentials: { token } }),
-      transport: new LocalTransport(services, clock, call),
-      clock,
+      transport: new LocalTransport(services, parts, call),
+      clock: parts.clock,
       retries: false,
       watchBufferBytes: WATCH_BUFFER_BYTES,
     })

@@ -6,6 +6,7 @@ import { systemClock } from '@etcd-ts/platform'
 import { LocalCall } from '../rpc/local-call.ts'
 import { clientsOf } from './caller.ts'
 import { electionService } from './election.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const { KVService, RangeResponse, WatchRequest, WatchResponse, WatchService } = etcdserverpb
 const { LeaderRequest, LeaderResponse, ElectionService } = v3electionpb
@@ -58,7 +59,9 @@ class World {
         },
       ],
     ])
-    const methods = electionService(clientsOf(() => services, systemClock))
+    const methods = electionService(
+      clientsOf(() => services, { clock: systemClock, barrier: failingBarrier }),
+    )
     const observe = new Map(methods).get(ElectionService.Observe.path)
     assert.ok(observe?.kind === 'stream')
     this.call = new LocalCall(
@@ -72,7 +75,13 @@ class World {
         onEnd: ({ code, message }) => (this.ended = `${code} ${message}`),
         onResume: () => undefined,
       },
-      { path: ElectionService.Observe.path, metadata, timeoutMs: undefined, clock: systemClock },
+      {
+        path: ElectionService.Observe.path,
+        metadata,
+        timeoutMs: undefined,
+        barrier: failingBarrier,
+        clock: systemClock,
+      },
     )
     this.call.startStream(observe)
   }

@@ -97,7 +97,10 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
   const { clientUrls: endpoints, member } = served
   const client = (): Etcd => {
     if (closing !== undefined) throw new Error('the member is closed')
-    const transport = new LocalTransport(() => member.services, systemClock)
+    const transport = new LocalTransport(() => member.services, {
+      clock: systemClock,
+      barrier: member.parts.barrier,
+    })
     const onClose = (): void => {
       transport.close()
       clients.delete(etcd)

@@ -122,6 +122,7 @@ export class Frontend {
         maxConcurrentCalls: config.maxConcurrentStreams,
         maxRequestMessageBytes: messageBytesMax(config),
         scheduler,
+        barrier: member.parts.barrier,
         metrics: this.#metrics.grpc,
       })
     }
@@ -248,10 +249,11 @@ function grpcServer(
   member: Member,
   onRequest?: GrpcServerOptions['onRequest'],
 ): GrpcServer {
-  const { config, responseBudget, metrics } = member.parts
+  const { config, responseBudget, metrics, barrier } = member.parts
   return new GrpcServer({
     services,
     responseBudget,
+    barrier,
     onRequest,
     onCallEnded: metrics.grpc.onCallEnded,
     maxRecvMessageBytes: messageBytesMax(config),

@@ -13,6 +13,7 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { CancelReason, Metadata, Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
 import { Scheduler, systemClock } from '@etcd-ts/platform'
 import { JsonGateway } from './json-gateway.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const { KVService, LeaseService, MaintenanceService, WatchService } = etcdserverpb
 
@@ -60,7 +61,13 @@ function listen(gateway: JsonGateway): Promise<Server> {
 const urlOf = (of: Server): string => `http://127.0.0.1:${(of.address() as AddressInfo).port}`
 
 before(async () => {
-  server = await listen(new JsonGateway(services, { maxConcurrentCalls: 100, maxRequestMessageBytes: 1000 }))
+  server = await listen(
+    new JsonGateway(services, {
+      barrier: failingBarrier,
+      maxConcurrentCalls: 100,
+      maxRequestMessageBytes: 1000,
+    }),
+  )
   base = urlOf(server)
 })
 
@@ -110,7 +117,9 @@ void test('other work has a turn between the pieces of a large answer, however f
   }
   const ranges = new Map<string, Method>([[KVService.Range.path, { kind: 'unary', handle }]])
   const scheduler = new Scheduler(systemClock, { sliceMs: 0 })
-  const other = await listen(new JsonGateway(ranges, { maxConcurrentCalls: 1, scheduler }))
+  const other = await listen(
+    new JsonGateway(ranges, { barrier: failingBarrier, maxConcurrentCalls: 1, scheduler }),
+  )
   context.after(() => {
     other.closeAllConnections()
     other.close()
@@ -637,7 +646,7 @@ void describe('a stream of requests', () => {
 })
 
 void test('calls above the limit wait their turn', async () => {
-  const limited = await listen(new JsonGateway(services, { maxConcurrentCalls: 1 }))
+  const limited = await listen(new JsonGateway(services, { barrier: failingBarrier, maxConcurrentCalls: 1 }))
   try {
     const calls: UnaryCall[] = []
     let onCall: (() => void) | undefined

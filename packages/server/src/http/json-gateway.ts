@@ -12,7 +12,7 @@
 import type { IncomingMessage } from 'node:http'
 import { JsonError, type JsonValue, type ServiceMethod, errorTable, gatewayMethods } from '@etcd-ts/api'
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
-import { type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
+import { type Barrier, type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { GrpcMetrics } from '../metrics/index.ts'
 import { sendError, targetOf } from './responses.ts'
 import { CallSlots } from './call-slots.ts'
@@ -34,6 +34,7 @@ export interface GatewayOptions {
   readonly maxRequestMessageBytes?: number
   /** See `ExchangeLimits`. Default: 60,000. */
   readonly stallTimeoutMs?: number
+  readonly barrier: Barrier
   readonly clock?: Clock
   /** Converts large messages to JSON. Default: a new scheduler. */
   readonly scheduler?: Scheduler
@@ -61,6 +62,7 @@ export class JsonGateway {
   readonly #limits: ExchangeLimits
   readonly #slots: CallSlots
   readonly #clock: Clock
+  readonly #barrier: Barrier
   readonly #scheduler: Scheduler
   readonly #metrics: GrpcMetrics | undefined
   readonly #webSockets: GatewayWebSockets
@@ -74,6 +76,7 @@ export class JsonGateway {
       stallTimeoutMs: options.stallTimeoutMs ?? STALL_TIMEOUT_MS_DEFAULT,
     }
     this.#slots = new CallSlots(options.maxConcurrentCalls, CALLS_WAITING_MAX)
+    this.#barrier = options.barrier
     this.#clock = options.clock ?? systemClock
     this.#scheduler = options.scheduler ?? new Scheduler(this.#clock)
     this.#metrics = options.metrics
@@ -122,6 +125,7 @@ export class JsonGateway {
         metadata,
         timeoutMs,
         clock: this.#clock,
+        barrier: this.#barrier,
         scheduler: this.#scheduler,
         metrics: this.#metrics,
       }

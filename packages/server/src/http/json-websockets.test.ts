@@ -8,6 +8,7 @@ import { type CancelReason, type Metadata, type Method, type StreamCall, writeCh
 import { WebSocket } from 'ws'
 import { clientHttpHandler, clientHttpUpgrade } from '../frontend/client-http.ts'
 import { JsonGateway } from './json-gateway.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const { KVService, LeaseService, MaintenanceService } = etcdserverpb
 const STALL_TIMEOUT_MS = 300
@@ -48,6 +49,7 @@ let port: number
 
 before(async () => {
   gateway = new JsonGateway(services, {
+    barrier: failingBarrier,
     maxConcurrentCalls: 100,
     maxRequestMessageBytes: 1000,
     stallTimeoutMs: STALL_TIMEOUT_MS,

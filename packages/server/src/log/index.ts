@@ -1,3 +1,4 @@
+export { createBarrier } from './barrier.ts'
 export {
   createLogger,
   silentLogger,

@@ -22,7 +22,7 @@ import type { MemberParts } from './parts.ts'
 /** Builds the member's gRPC services. The JSON gateway calls the same table. */
 export function memberServices(parts: MemberParts): ServiceTable {
   // The lock and election services are in-process clients of this table.
-  const clientFor = clientsOf(() => services, parts.clock)
+  const clientFor = clientsOf(() => services, parts)
   const methods = [
     ...kvService(parts),
     ...watchService(parts),

@@ -20,6 +20,7 @@ import { History } from '../diagnostics/history.ts'
 import { LeaderLeases } from '../lease/leader-leases.ts'
 import { LeaseExpiry } from '../lease/lease-expiry.ts'
 import { LeaseRouter } from '../lease/lease-router.ts'
+import { createBarrier } from '../log/index.ts'
 import { ClusterVersionMonitor, VersionGate } from '../membership/cluster-version.ts'
 import { Downgrades } from '../membership/downgrade.ts'
 import { LeaderTransfer } from '../membership/leader-transfer.ts'
@@ -76,7 +77,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     announcedVersion: announcedVersionOf(COMPAT_VERSION, config.clusterVersionMax),
   }
   const spaceCheckMs = ports.spaceCheckMs ?? SPACE_CHECK_MS
-  const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions, spaceCheckMs }
+  const barrier = createBarrier(ports)
+  const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions, spaceCheckMs, barrier }
 
   // Raft: proposals in, committed entries out.
   const node = newRawNode(base)

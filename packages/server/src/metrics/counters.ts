@@ -32,6 +32,8 @@ export class Counters {
   readonly proxy = { watchersCoalescing: 0, eventsCoalescing: 0 }
   readonly grpc: GrpcMetrics
   readonly scrapes = { inFlight: 0, total: new LabelledValues(['code']) }
+  /** Unexpected exceptions that the `Barrier` has caught. */
+  internalErrors = 0
   beforeRender: () => void = () => undefined
 
   constructor(extensive: boolean) {

@@ -19,6 +19,11 @@ const program: readonly Family[] = [
     'server_go_version',
     () => RUNTIME_VERSION,
   ),
+  counter(
+    'etcd_ts_internal_errors_total',
+    'Unexpected exceptions while serving a request. Each ended one call or connection, and is a bug.',
+    (m) => m.internalErrors,
+  ),
 ]
 
 const server: readonly Family[] = [

@@ -2,7 +2,7 @@ import { hostname } from 'node:os'
 import { errorReason, etcdserverpb } from '@etcd-ts/api'
 import { TransportClient } from '@etcd-ts/client'
 import { GrpcError, GrpcServer, type Method, type ServiceTable, type UnaryCall } from '@etcd-ts/grpc'
-import { messageOf, systemClock } from '@etcd-ts/platform'
+import { type Barrier, messageOf, systemClock } from '@etcd-ts/platform'
 import { type ProxyValues, parseUrl } from '../config/index.ts'
 import { createHttpServer, serveByNode, split } from '../frontend/protocols.ts'
 import { sendOk, sendError, sendNotFound, targetOf } from '../http/responses.ts'
@@ -11,7 +11,7 @@ import { http2Handler } from '../http/http2-messages.ts'
 import type { HttpHandler, HttpResponse } from '../http/messages.ts'
 import { sendMetrics } from '../http/metrics-page.ts'
 import { Listener } from '../listen/listener.ts'
-import type { Logger } from '../log/index.ts'
+import { type Logger, createBarrier } from '../log/index.ts'
 import { type ServerMetrics, createProxyMetrics } from '../metrics/index.ts'
 import { LocalTransport } from '../rpc/local-transport.ts'
 import { statusOf } from '../rpc/respond.ts'
@@ -42,7 +42,8 @@ export async function startGrpcProxy(
 ): Promise<void> {
   const members = new Members(flags, endpoints, logger)
   const metrics = createProxyMetrics()
-  const services = servicesOf(flags, members, metrics, logger)
+  const barrier = createBarrier({ logger, clock: systemClock, metrics })
+  const services = servicesOf(flags, members, metrics, logger, barrier)
 
   const address = flags.text('listen-addr')
   const plainUrl = parseUrl(`http://${address}`)
@@ -56,6 +57,7 @@ export async function startGrpcProxy(
   const onRequest = http2Handler(handle, new HttpDate(systemClock))
   const grpc = new GrpcServer({
     services,
+    barrier,
     maxRecvMessageBytes: receiveBytesMax(flags),
     maxConcurrentStreams: flags.number('max-concurrent-streams'),
     keepalive: {
@@ -71,7 +73,7 @@ export async function startGrpcProxy(
   const metricsUrl = flags.text('metrics-addr')
   if (metricsUrl !== '') {
     const pages = await Listener.open(parseUrl(metricsUrl), listenerTls)
-    const http2 = new GrpcServer({ services: new Map(), onRequest })
+    const http2 = new GrpcServer({ services: new Map(), barrier, onRequest })
     pages.serve((socket) => split(pages, socket, http2, (plain) => serveByNode(http, plain)))
   }
   const syncIntervalMs = flags.milliseconds('endpoints-auto-sync-interval')
@@ -85,6 +87,7 @@ function servicesOf(
   members: Members,
   metrics: ServerMetrics,
   logger: Logger,
+  barrier: Barrier,
 ): ServiceTable {
   const namespace = flags.text('namespace')
   const rewritings = namespace === '' ? new Map<string, Rewriting>() : namespaced(Buffer.from(namespace))
@@ -101,7 +104,9 @@ function servicesOf(
   const forwarding = new Map([...forwardingServices(members.calls, rewritings), [path, watch]])
   const address = flags.text('advertise-client-url')
   if (address === '') return forwarding
-  const client = new TransportClient({ transport: new LocalTransport(() => forwarding, systemClock) })
+  const client = new TransportClient({
+    transport: new LocalTransport(() => forwarding, { clock: systemClock, barrier }),
+  })
   const prefix = flags.text('resolver-prefix')
   const ttlSeconds = flags.number('resolver-ttl')
   if (prefix !== '' && ttlSeconds > 0) void stayRegistered({ client, prefix, address, ttlSeconds, logger })

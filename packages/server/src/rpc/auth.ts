@@ -1,6 +1,6 @@
 import { ApiError, authpb, etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, PASSWORD_BYTES_MAX, type Passwords, ROOT, checkPermission } from '@etcd-ts/auth'
-import type { CallContext, Method, UnaryCall } from '@etcd-ts/grpc'
+import { type CallContext, Code, GrpcError, type Method, type UnaryCall } from '@etcd-ts/grpc'
 import { type Requesters, addressOf } from '../auth/requesters.ts'
 import type { Authentication, Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -152,7 +152,7 @@ async function hashFor(
   password: string,
 ): Promise<{ password: string; hashedPassword: string }> {
   if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX)
-    throw new Error(`bcrypt: password length exceeds ${PASSWORD_BYTES_MAX} bytes`)
+    throw new GrpcError(Code.Unknown, `bcrypt: password length exceeds ${PASSWORD_BYTES_MAX} bytes`)
   const hash = await passwords.hash(password)
   return {
     password: isBefore35(cluster.version) ? password : '',
@@ -163,9 +163,12 @@ async function hashFor(
 /** Like `hashFor`, for a client's hash. Only canonical base64 is accepted, so that all members decode it alike. */
 function givenHash({ cluster }: AuthParts, hashedPassword: string): { hashedPassword: string } {
   if (isBefore35(cluster.version))
-    throw new Error('auth: hashedPassword needs the cluster version 3.5 or later; send the password instead')
+    throw new GrpcError(
+      Code.Unknown,
+      'auth: hashedPassword needs the cluster version 3.5 or later; send the password instead',
+    )
   const joined = hashedPassword.replaceAll(/[\r\n]/g, '')
   if (Buffer.from(joined, 'base64').toString('base64') !== joined)
-    throw new Error('auth: hashedPassword must be a bcrypt hash encoded in base64')
+    throw new GrpcError(Code.Unknown, 'auth: hashedPassword must be a bcrypt hash encoded in base64')
   return { hashedPassword }
 }

@@ -21,6 +21,7 @@ import type { ProposedRequest, Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { clusterService } from './cluster.ts'
 import { maintenanceService } from './maintenance.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const noMetadata = { get: () => undefined, getBinary: () => undefined, entries: () => [] }
 
@@ -110,7 +111,13 @@ function call<Request, RequestInit, Response, ResponseInit>(
         },
         onResume: () => undefined,
       },
-      { path: method.path, metadata: noMetadata, timeoutMs: undefined, clock: new SteppingClock() },
+      {
+        path: method.path,
+        metadata: noMetadata,
+        timeoutMs: undefined,
+        barrier: failingBarrier,
+        clock: new SteppingClock(),
+      },
     )
     const handler = table.get(method.path)
     if (handler?.kind !== 'unary') throw new Error(`${method.path} is not served`)

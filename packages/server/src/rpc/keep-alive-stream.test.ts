@@ -8,6 +8,7 @@ import { authParts } from '../auth/testing/auth-parts.ts'
 import { LocalCall } from './local-call.ts'
 import type { RenewalWaiter } from '../lease/leader-leases.ts'
 import { KeepAliveStream } from './keep-alive-stream.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const { LeaseKeepAliveRequest, LeaseKeepAliveResponse } = etcdserverpb
 
@@ -36,7 +37,7 @@ class World {
         onEnd: (status) => (this.status = status),
         onResume: () => undefined,
       },
-      { path: '', metadata, timeoutMs: undefined, clock: new SimClock() },
+      { path: '', metadata, timeoutMs: undefined, barrier: failingBarrier, clock: new SimClock() },
     )
     const auth = authParts()
     const method: StreamMethod = {

@@ -3,6 +3,7 @@ import {
   type ResponseReader,
   Code,
   type CancelReason,
+  InternalStatus,
   type Metadata,
   type Status,
   type StreamCall,
@@ -10,8 +11,9 @@ import {
   type UnaryCall,
   type UnaryMethod,
 } from '@etcd-ts/grpc'
-import type { Clock, Timer } from '@etcd-ts/platform'
+import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
 import type { CallObserver, GrpcMetrics } from '../metrics/index.ts'
+import { statusOf } from './respond.ts'
 
 /** The longest delay that a timer supports. A later deadline counts as none. */
 const TIMER_MS_MAX = 2 ** 31 - 1
@@ -49,6 +51,7 @@ export interface LocalCallOptions {
   /** Undefined for no timeout. */
   readonly timeoutMs: number | undefined
   readonly clock: Clock
+  readonly barrier: Barrier
   /** Omitted for the calls that a member makes for itself. */
   readonly metrics?: GrpcMetrics | undefined
 }
@@ -69,6 +72,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   readonly #caller: LocalCaller
   readonly #clock: Clock
+  readonly #barrier: Barrier
   readonly #deadlineMs: number | undefined
   readonly #timer: Timer | undefined
   readonly #held: Uint8Array[] = []
@@ -81,16 +85,18 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
   #paused = false
   #ended = false
 
-  constructor(caller: LocalCaller, { path, metadata, socket, timeoutMs, clock, metrics }: LocalCallOptions) {
+  constructor(caller: LocalCaller, options: LocalCallOptions) {
+    const { path, metadata, socket, timeoutMs, clock, barrier, metrics } = options
     this.path = path
     this.metadata = metadata
     this.socket = socket
     this.#caller = caller
     this.#clock = clock
+    this.#barrier = barrier
     this.#metrics = metrics
     if (timeoutMs === undefined || timeoutMs > TIMER_MS_MAX) return
     this.#deadlineMs = clock.monotonicMs() + timeoutMs
-    this.#timer = clock.setTimer(timeoutMs, () => this.#expire())
+    this.#timer = clock.setTimer(timeoutMs, () => barrier.run(() => this.#expire()))
   }
 
   // The service's side.
@@ -221,13 +227,17 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   /** Resumes a service that `onMessage` had paused. */
   drained(): void {
-    if (!this.#ended) this.onDrain?.()
+    if (!this.#ended) this.#guard(() => this.onDrain?.())
   }
 
   cancel(reason: CancelReason): void {
     if (this.#ended) return
     this.#close(Code.Cancelled)
-    this.onCancel?.(reason)
+    this.#notify(reason)
+  }
+
+  #notify(reason: CancelReason): void {
+    this.#barrier.run(() => this.onCancel?.(reason))
   }
 
   #countStart(): void {
@@ -256,20 +266,24 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     try {
       work()
     } catch (error) {
-      this.fail({ code: Code.Unknown, message: error instanceof Error ? error.message : String(error) })
+      this.fail(statusOf(error))
     }
   }
 
   #expire(): void {
     if (this.#ended) return
     this.#end({ code: Code.DeadlineExceeded, message: 'context deadline exceeded' }, false)
-    this.onCancel?.('deadline')
+    this.#notify('deadline')
   }
 
   #end(status: Status, byService: boolean): void {
+    const isInternal = status instanceof InternalStatus
+    if (isInternal) this.#barrier.report(status.exception)
     if (this.#ended) return
     this.#close(status.code)
-    this.#caller.onEnd(status, byService)
+    if (isInternal) this.#notify('cancelled')
+    // A copy, so that a caller that passes the status on does not report the exception again.
+    this.#caller.onEnd(isInternal ? { code: status.code, message: status.message } : status, byService)
   }
 
   #close(code: number): void {

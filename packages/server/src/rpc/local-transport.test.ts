@@ -12,12 +12,17 @@ import {
 } from '@etcd-ts/grpc'
 import { systemClock } from '@etcd-ts/platform'
 import { LocalTransport } from './local-transport.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const [ONE, TWO, THREE] = [Buffer.from('1'), Buffer.from('2'), Buffer.from('3')]
 
 function transportTo(methods: Record<string, Method>, metadata?: Metadata): LocalTransport {
   const services = new Map(Object.entries(methods))
-  return new LocalTransport(() => services, systemClock, metadata && { metadata, socket: undefined })
+  return new LocalTransport(
+    () => services,
+    { clock: systemClock, barrier: failingBarrier },
+    metadata && { metadata, socket: undefined },
+  )
 }
 
 function unary(handle: (call: UnaryCall, request: Uint8Array) => void): Record<string, Method> {

@@ -13,15 +13,16 @@ import {
   type Transport,
   type TransportStream,
 } from '@etcd-ts/grpc'
-import type { Clock } from '@etcd-ts/platform'
-import { LocalCall, type LocalCaller } from './local-call.ts'
+import { LocalCall, type LocalCallOptions, type LocalCaller } from './local-call.ts'
 
 /** The identity of a client on whose behalf calls are made. */
 type Caller = Pick<CallContext, 'metadata' | 'socket'>
 
+export type LocalParts = Pick<LocalCallOptions, 'clock' | 'barrier'>
+
 export class LocalTransport implements Transport {
   readonly #services: () => ServiceTable
-  readonly #clock: Clock
+  readonly #parts: LocalParts
   readonly #caller: Caller | undefined
   readonly #open = new Set<CancellableCall>()
   #isClosed = false
@@ -30,9 +31,9 @@ export class LocalTransport implements Transport {
    * @param services looked up for each call, because services themselves use this transport
    * @param caller if set, its metadata replaces that of every call
    */
-  constructor(services: () => ServiceTable, clock: Clock, caller?: Caller) {
+  constructor(services: () => ServiceTable, parts: LocalParts, caller?: Caller) {
     this.#services = services
-    this.#clock = clock
+    this.#parts = parts
     this.#caller = caller
   }
 
@@ -72,7 +73,8 @@ export class LocalTransport implements Transport {
       socket: this.#caller?.socket,
       timeoutMs: deadlineMs,
       signal,
-      clock: this.#clock,
+      clock: this.#parts.clock,
+      barrier: this.#parts.barrier,
       open: this.#open,
     }
   }
@@ -85,10 +87,9 @@ export class LocalTransport implements Transport {
   }
 }
 
-interface LocalOptions extends Caller {
+interface LocalOptions extends Caller, LocalParts {
   readonly timeoutMs: number | undefined
   readonly signal: AbortSignal | undefined
-  readonly clock: Clock
   /** Contains the call while it is open. */
   readonly open: Set<CancellableCall>
 }

@@ -6,6 +6,7 @@ import { SimClock } from '@etcd-ts/testkit'
 import { LocalCall } from './local-call.ts'
 import { type GuardParts, guarded } from './guard.ts'
 import { OpenStreams } from './open-streams.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const ELECTION_MS = 1000
 
@@ -44,7 +45,13 @@ class Fixture {
       onResume: () => undefined,
     }
     const metadata = MetadataList.from(hasleader === undefined ? {} : { hasleader })
-    result.call = new LocalCall(caller, { path: '/a/b', metadata, timeoutMs: undefined, clock: this.clock })
+    result.call = new LocalCall(caller, {
+      path: '/a/b',
+      metadata,
+      timeoutMs: undefined,
+      barrier: failingBarrier,
+      clock: this.clock,
+    })
     if (method.kind === 'stream') result.call.startStream(method)
     return result
   }

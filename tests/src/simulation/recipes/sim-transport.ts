@@ -256,7 +256,10 @@ export class SimTransport implements Transport {
     const [process, { member }] = [node.process!, node.running!]
     const connection = {
       node,
-      member: new LocalTransport(() => member.services, process.clock),
+      member: new LocalTransport(() => member.services, {
+        clock: process.clock,
+        barrier: member.parts.barrier,
+      }),
       toMember: new Pipe(clock, this.#random, process),
       toClient: new Pipe(clock, this.#random, this.#process),
     }
