@@ -114,5 +114,6 @@ export const rows: readonly Row[] = [
   { method: DiagnosticsService.Report, request: {}, may: users },
 
   { method: HealthService.Check, request: {}, may: anybody },
+  { method: HealthService.List, request: {}, may: anybody },
   { method: HealthService.Watch, request: {}, may: anybody, count: 1 },
 ]

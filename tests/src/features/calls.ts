@@ -513,6 +513,10 @@ export const callRows: readonly CallRow[] = [
     request: {},
     check: ({ status }) => assert.equal(status, ServingStatus.SERVING),
   })),
+  row(Health.List, { header: 'none' }, () => ({
+    request: {},
+    check: ({ statuses }) => assert.deepEqual([...statuses], [['', { status: ServingStatus.SERVING }]]),
+  })),
   row(Health.Watch, { header: 'none' }, () => ({
     request: {},
     count: 1,

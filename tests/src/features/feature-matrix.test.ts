@@ -15,8 +15,7 @@ import { TwoMembers } from './two-members.ts'
 import { World } from './world.ts'
 
 const NOT_FOR_LEARNERS = /rpc not supported for learner$/
-/** The one method of the service table that members do not serve. */
-const UNSERVED = healthpb.HealthService.List
+const UNSERVED = { ...healthpb.HealthService.Check, path: '/grpc.health.v1.Health/Unknown' }
 
 void test('every method and every route has its rows', () => {
   const pathsOf = (rows: readonly { readonly method: ServiceMethod }[]): Set<string> =>
@@ -24,7 +23,6 @@ void test('every method and every route has its rows', () => {
   const all = new Set(
     Object.values(services).flatMap((methods) => Object.values(methods).map(({ path }) => path)),
   )
-  all.delete(UNSERVED.path)
   assert.deepEqual(new Set(methodNeeds.keys()), all, 'server/src/auth/access-table.ts')
   assert.deepEqual(pathsOf(callRows), all, 'features/calls.ts')
   assert.deepEqual(pathsOf(permissionRows), all, 'auth/matrix.ts')

@@ -104,6 +104,18 @@ void describe('a range of 12 MB', { skip: skipLong }, () => {
     assert.deepEqual([counted?.count, counted?.kvs.length, others.length], [KEYS, 0, 0])
   })
 
+  void test('a sort target without an order sorts each part of a stream, and loses no key', async () => {
+    const names = Array.from({ length: 25 }, (_, i) => `s${nameOf(i)}`)
+    for (const name of names.toReversed()) await client.kv.put({ key: Buffer.from(name) })
+    const range = { key: Buffer.from('s'), rangeEnd: Buffer.from('t'), sortTarget: SortTarget.CREATE }
+    const parts = await all(client.kv.rangeStream(range))
+    assert.deepEqual(
+      parts.map(({ kvs }) => kvs.map(({ key }) => textOf(key))),
+      [names.slice(0, 10).reverse(), names.slice(10).reverse()],
+    )
+    await client.kv.deleteRange(range)
+  })
+
   void test('a stream has the order of the keys, and no filters', async () => {
     const refused = (what: string): object => ({ code: 12, detail: `RangeStream does not support ${what}` })
     const sorted = { ...ALL, sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.MOD }

@@ -3,7 +3,6 @@ import { type Backend, type RowReader, bucketNames } from '@etcd-ts/backend'
 import { type Limits, type Scheduler, type Task, crc32c } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import { TOMBSTONE_BIT } from '../index/revision-history.ts'
-import { toBound } from '../read/range.ts'
 import type { HashKvResult } from '../results.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
@@ -114,8 +113,10 @@ export async function hashHistory(
   signal: AbortSignal,
 ): Promise<HashKvResult> {
   if (asked > 0n && asked < compacted) throw new ApiError('compacted')
+  // The result could not state such a revision without rounding it.
+  if (asked < Number.MIN_SAFE_INTEGER) throw new ApiError('compacted')
   if (asked > current) throw new ApiError('futureRevision')
-  const revision = asked === 0n ? current : toBound(asked)
+  const revision = asked === 0n ? current : Number(asked)
   function* compute(): Task<HashKvResult> {
     const hash = new HistoryHash(index, revision, compacted, yield* visibleAt(index, revision))
     // A negative revision has no rows, so its hash is that of the empty history.

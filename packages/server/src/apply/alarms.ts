@@ -1,5 +1,6 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
+import { Code, GrpcError } from '@etcd-ts/grpc'
 
 const BUCKET = 'alarm'
 /** Clients can raise alarms for arbitrary member ids and types, and every Status response lists them all. */
@@ -40,11 +41,14 @@ export class Alarms {
     return this.#active.has(keyOf({ memberID, alarm: etcdserverpb.AlarmType.NOSPACE }))
   }
 
-  /** Checks a client's request before it is proposed. @throws Error if it would exceed `ALARMS_MAX` */
+  /** Checks a client's request before it is proposed. @throws GrpcError if it would exceed `ALARMS_MAX` */
   checkRoom(request: etcdserverpb.AlarmRequest): void {
     if (request.action !== etcdserverpb.AlarmAction.ACTIVATE) return
     if (this.#active.size < ALARMS_MAX || this.#active.has(keyOf(request))) return
-    throw new Error(`etcdserver: too many alarms: ${ALARMS_MAX} are active; disarm some first`)
+    throw new GrpcError(
+      Code.Unknown,
+      `etcdserver: too many alarms: ${ALARMS_MAX} are active; disarm some first`,
+    )
   }
 
   /** Idempotent. @returns the alarm */

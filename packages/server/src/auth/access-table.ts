@@ -89,6 +89,7 @@ export const methodNeeds: ReadonlyMap<string, MethodNeed> = new Map<string, Meth
 
   [Health.Check.path, 'nothing'],
   [Health.Watch.path, 'nothing'],
+  [Health.List.path, 'nothing'],
 ])
 
 /**

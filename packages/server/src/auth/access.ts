@@ -113,10 +113,13 @@ export class Access {
    * the entry although a change to users or roles may have overtaken it.
    */
   revokeLease(requester: Requester | undefined, leaseId: bigint): void {
-    const { authStore, cluster } = this.#parts
-    const isRoot =
-      requester !== undefined && authStore.findUser(requester.user)?.roles.includes(ROOT) === true
-    if (!isRoot || isBefore35(cluster.version)) this.writeLease(requester, leaseId)
+    if (!this.#isRoot(requester) || isBefore35(this.#parts.cluster.version))
+      this.writeLease(requester, leaseId)
+  }
+
+  /** Like `writeLease`. Here and in the reads of leases, the root role passes even with an old auth revision. */
+  renewLease(requester: Requester | undefined, leaseId: bigint): void {
+    if (!this.#isRoot(requester)) this.writeLease(requester, leaseId)
   }
 
   /** Requires write permission on every key attached to a lease. Passes if there is no such lease. */
@@ -128,7 +131,19 @@ export class Access {
   /** Requires read permission on every key attached to a lease. */
   readLease(requester: Requester | undefined, leaseId: bigint): void {
     const { authStore } = this.#parts
-    if (authStore.isEnabled) this.#checkKeys(leaseId, (key, end) => authStore.checkRead(requester, key, end))
+    if (authStore.isEnabled && !this.#isRoot(requester))
+      this.#checkKeys(leaseId, (key, end) => authStore.checkRead(requester, key, end))
+  }
+
+  /** Like `readLease`, for the keys that the leader has reported. */
+  readLeaseKeys(requester: Requester | undefined, keys: readonly Uint8Array[]): void {
+    if (!this.#isRoot(requester)) for (const key of keys) this.#parts.authStore.checkRead(requester, key)
+  }
+
+  #isRoot(requester: Requester | undefined): boolean {
+    return (
+      requester !== undefined && this.#parts.authStore.findUser(requester.user)?.roles.includes(ROOT) === true
+    )
   }
 
   /** A lease can have very many keys. Most users' permissions cover their whole span, so spans are tried first. */

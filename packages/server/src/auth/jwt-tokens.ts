@@ -1,5 +1,6 @@
 import type { KeyObject } from 'node:crypto'
 import type { AuthStore, Requester } from '@etcd-ts/auth'
+import { Code, GrpcError } from '@etcd-ts/grpc'
 import type { Clock } from '@etcd-ts/platform'
 import { SignJWT, jwtVerify } from 'jose'
 import { type Authentication, Tokens } from './tokens.ts'
@@ -47,7 +48,8 @@ export class JwtTokens extends Tokens {
 
   override issue({ user, authRevision }: Authentication): Promise<string> {
     const { clock, signMethod, signingKey, ttlMs } = this.#parts
-    if (signingKey === undefined) throw new Error('auth: token signing attempted with verify-only key')
+    if (signingKey === undefined)
+      throw new GrpcError(Code.Unknown, 'auth: token signing attempted with verify-only key')
     return new SignJWT({ username: user, revision: authRevision })
       .setProtectedHeader({ alg: signMethod, typ: 'JWT' })
       .setExpirationTime(Math.floor((clock.wallMs() + ttlMs) / 1000))

@@ -20,7 +20,7 @@ export abstract class Tokens {
   /** Called on every member when an `Authenticate` entry is applied. */
   authenticated(_authentication: Authentication): void {}
 
-  /** Creates the token that is returned to the client. @throws Error if this member cannot issue tokens */
+  /** Creates the token that is returned to the client. @throws GrpcError if this member cannot issue tokens */
   abstract issue(authentication: Authentication): string | Promise<string>
 
   /** The user that a token belongs to. Undefined if it is invalid, has expired, or needs `learn` first. */

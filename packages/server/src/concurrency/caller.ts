@@ -1,9 +1,17 @@
 /** The lock and election services are in-process clients of their own member, and use their caller's credentials. */
 import type { Codec } from '@etcd-ts/api'
 import { RpcError, TransportClient } from '@etcd-ts/client'
-import { Code, type CallContext, type Method, type ServiceTable, type UnaryCall } from '@etcd-ts/grpc'
+import {
+  Code,
+  type CallContext,
+  InternalStatus,
+  type Method,
+  type ServiceTable,
+  type Status,
+  type UnaryCall,
+} from '@etcd-ts/grpc'
 import { type LocalParts, LocalTransport } from '../rpc/local-transport.ts'
-import { unary } from '../rpc/respond.ts'
+import { callerGone, failOnRejection, statusOf, unary } from '../rpc/respond.ts'
 
 export type ClientFor = (call: CallContext) => TransportClient
 
@@ -33,13 +41,6 @@ export async function leaseOf(client: TransportClient, lease: bigint): Promise<b
   return lease === 0n ? (await client.lease.grant({ TTL: OWN_LEASE_SECONDS })).ID : lease
 }
 
-/** A signal that aborts when the call is cancelled or its deadline passes. */
-export function callerGone(call: CallContext): AbortSignal {
-  const gone = new AbortController()
-  call.onCancel = () => gone.abort()
-  return gone.signal
-}
-
 /** Defines a unary method that runs `handle` on behalf of its caller. Every error is returned as Unknown. */
 export function unaryFor<Request, RequestInit, Response, ResponseInit>(
   clientFor: ClientFor,
@@ -57,11 +58,17 @@ export function unaryFor<Request, RequestInit, Response, ResponseInit>(
       call.fail(unknown(error))
     }
   }
-  return [method.path, unary((call, bytes) => void run(call, method.request.decode(Uint8Array.from(bytes))))]
+  return [
+    method.path,
+    unary((call, bytes) => failOnRejection(call, run(call, method.request.decode(Uint8Array.from(bytes))))),
+  ]
 }
 
 /** Converts an error to a status. As in etcd, the message is kept and the code becomes Unknown. */
-export function unknown(error: unknown): { code: Code; message: string } {
+export function unknown(error: unknown): Status {
   if (error instanceof RpcError) return { code: Code.Unknown, message: error.detail }
-  return { code: Code.Unknown, message: error instanceof Error ? error.message : String(error) }
+  // The client reports the reason for which a watcher was cancelled as a plain Error.
+  const isReason = error instanceof Error && error.constructor === Error
+  const status = isReason ? { code: Code.Unknown, message: error.message } : statusOf(error)
+  return status instanceof InternalStatus ? status : { code: Code.Unknown, message: status.message }
 }

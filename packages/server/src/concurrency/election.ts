@@ -2,7 +2,8 @@
 import { ApiError, v3electionpb } from '@etcd-ts/api'
 import { Contender, leaderOf, observeLeaders, proclaim, resign, type TransportClient } from '@etcd-ts/client'
 import { Code, type Method, type StreamCall } from '@etcd-ts/grpc'
-import { type ClientFor, callerGone, leaseOf, unaryFor, unknown } from './caller.ts'
+import { callerGone } from '../rpc/respond.ts'
+import { type ClientFor, leaseOf, unaryFor, unknown } from './caller.ts'
 
 const { ElectionService } = v3electionpb
 /** The status that grpc-go returns when a client half-closes without sending a request. */
@@ -63,19 +64,15 @@ function observe(call: StreamCall, client: TransportClient): void {
   call.onDrain = () => resume()
   gone.addEventListener('abort', () => resume())
   const send = async (name: Uint8Array): Promise<void> => {
-    try {
-      for await (const { header, kvs } of observeLeaders(client, name, { signal: gone })) {
-        if (!call.write(response.encode({ header, kv: kvs[0] })))
-          await new Promise<void>((resolve) => (resume = resolve))
-      }
-    } catch (error) {
-      call.end(unknown(error))
+    for await (const { header, kvs } of observeLeaders(client, name, { signal: gone })) {
+      if (!call.write(response.encode({ header, kv: kvs[0] })) && !gone.aborted)
+        await new Promise<void>((resolve) => (resume = resolve))
     }
   }
   call.onHalfClose = () => call.end(NO_REQUEST)
   call.onMessage = (bytes) => {
     call.onMessage = undefined
     call.onHalfClose = undefined
-    void send(request.decode(Uint8Array.from(bytes)).name)
+    send(request.decode(Uint8Array.from(bytes)).name).catch((error: unknown) => call.end(unknown(error)))
   }
 }

@@ -1,4 +1,5 @@
 import { getHeapStatistics } from 'node:v8'
+import { Code, GrpcError } from '@etcd-ts/grpc'
 
 /** Heap size of a lease without keys. */
 const LEASE_BYTES = 256
@@ -12,11 +13,12 @@ const leasesMax = Math.min(LEASES_MAX, Math.floor(getHeapStatistics().heap_size_
  * would let clients grant more leases than a member can load on restart.
  *
  * @param leases the current number of leases
- * @throws Error if they occupy a quarter of the heap
+ * @throws GrpcError if they occupy a quarter of the heap
  */
 export function checkLeaseLimit(leases: number): void {
   if (leases < leasesMax) return
-  throw new Error(
+  throw new GrpcError(
+    Code.Unknown,
     `etcdserver: too many leases: this member has room for ${leasesMax}; ` +
       'revoke some, or give all members more with NODE_OPTIONS=--max-old-space-size=MIB',
   )

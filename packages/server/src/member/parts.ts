@@ -86,7 +86,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     storage.memberId,
     ports.firstRequestCounter ?? ports.random.below(FIRST_COUNTER_LIMIT),
   )
-  const proposals = new Proposals(proposalObserver(base))
+  const proposals = new Proposals(barrier, proposalObserver(base))
   const loop = new RaftLoop({ ...base, node, requestIds, proposals })
   const proposer = new Proposer({ ...base, loop, requestIds, proposals })
 

@@ -5,6 +5,7 @@ import { EntryType, type Message, MessageType, newEntry, newMessage } from '@etc
 import { SimClock } from '@etcd-ts/testkit'
 import { ForwardedProposals, LostProposals } from './proposal-queue.ts'
 import { Proposals } from './proposals.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 function proposal(bytes: number): Message {
   const message = newMessage(MessageType.MsgProp, 1n)
@@ -37,7 +38,7 @@ void test('the proposals that wait are bounded in bytes, and room comes back', (
 })
 
 void test('only proposals lost with the old leader fail at the first entry of the next term', () => {
-  const proposals = new Proposals()
+  const proposals = new Proposals(failingBarrier)
   const outcomes = new Map<number, unknown>()
   const register = (id: number): void =>
     proposals.register(

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError } from '@etcd-ts/api'
 import { Proposals, type Waiter } from './proposals.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const BYTE = new Uint8Array(1)
 
@@ -18,7 +19,7 @@ function waiter(deadlineMs: number): Waiter & { readonly outcomes: unknown[] } {
 }
 
 void test('a waiter hears of its entry once', () => {
-  const proposals = new Proposals()
+  const proposals = new Proposals(failingBarrier)
   const call = waiter(10)
   proposals.register(1, call, new Uint8Array(5))
   proposals.resolve(1, 'done')
@@ -29,7 +30,7 @@ void test('a waiter hears of its entry once', () => {
 })
 
 void test('expiry fails only the proposals whose deadline has passed', () => {
-  const proposals = new Proposals()
+  const proposals = new Proposals(failingBarrier)
   const calls = [waiter(10), waiter(11), waiter(12)] as const
   for (const [id, call] of calls.entries()) proposals.register(id, call, BYTE)
   proposals.expire(11, () => new ApiError('timeout'))
@@ -40,7 +41,7 @@ void test('expiry fails only the proposals whose deadline has passed', () => {
 })
 
 void test('pending proposals are bounded in number and size, and completing them frees capacity', () => {
-  const proposals = new Proposals()
+  const proposals = new Proposals(failingBarrier)
   const half = new Uint8Array(128 * 1024 * 1024)
   proposals.register(1, waiter(10), half)
   proposals.register(2, waiter(10), half)

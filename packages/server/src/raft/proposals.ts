@@ -1,10 +1,14 @@
 import { ApiError, decodeProposal } from '@etcd-ts/api'
-import type { Clock } from '@etcd-ts/platform'
+import type { Barrier, Clock } from '@etcd-ts/platform'
 import { AscendingMap } from '@etcd-ts/platform/ascending-map'
 import { type Counters, operationName } from '../metrics/index.ts'
 import { ProposalField } from './entry-codec.ts'
+import { failWaiter } from './failed-waiter.ts'
 
-/** Waits for an entry to be applied on this member. Exactly one of `applied` and `failed` is called, once. */
+/**
+ * Waits for an entry to be applied on this member. Exactly one of `applied` and `failed` is called, unless it throws:
+ * `failed` is then called with an internal error.
+ */
 export interface Waiter<Result = unknown> {
   /** Monotonic time after which `failed` is called with a timeout error. */
   readonly deadlineMs: number
@@ -34,10 +38,12 @@ const WAITING_BYTES_MAX = 256 * 1024 * 1024
  */
 export class Proposals {
   readonly #waiting = new AscendingMap<Waiter>()
+  readonly #barrier: Barrier
   readonly #observe: ProposalObserver | undefined
   #bytes = 0
 
-  constructor(observe?: ProposalObserver) {
+  constructor(barrier: Barrier, observe?: ProposalObserver) {
+    this.#barrier = barrier
     this.#observe = observe
   }
 
@@ -78,17 +84,17 @@ export class Proposals {
 
   /** Completes a proposal with the result of applying it. Unknown ids are ignored. */
   resolve(requestId: number, result: unknown): void {
-    this.#take(requestId, true)?.applied(result)
+    this.#settle(requestId, 'applied', result)
   }
 
   /** Completes a proposal with the error that applying it produced. */
   reject(requestId: number, error: unknown): void {
-    this.#take(requestId, true)?.failed(error)
+    this.#settle(requestId, 'rejected', error)
   }
 
   /** Fails a proposal whose entry has not been applied. */
   fail(requestId: number, error: unknown): void {
-    this.#take(requestId, false)?.failed(error)
+    this.#settle(requestId, 'unapplied', error)
   }
 
   requestOf(requestId: number): unknown {
@@ -113,12 +119,17 @@ export class Proposals {
     for (const requestId of this.#waiting.ids()) this.fail(requestId, error)
   }
 
-  #take(requestId: number, isApplied: boolean): Waiter | undefined {
+  #settle(requestId: number, outcome: 'applied' | 'rejected' | 'unapplied', value: unknown): void {
     const waiter = requestId < 0 ? undefined : this.#waiting.take(requestId)
-    if (waiter === undefined) return undefined
+    if (waiter === undefined) return
     this.#bytes -= waiter.entry!.length
-    this.#observe?.(waiter, isApplied)
-    return waiter
+    try {
+      this.#observe?.(waiter, outcome !== 'unapplied')
+      if (outcome === 'applied') waiter.applied(value)
+      else waiter.failed(value)
+    } catch (exception) {
+      failWaiter(this.#barrier, waiter, exception)
+    }
   }
 }
 

@@ -1,5 +1,5 @@
 import { ApiError } from '@etcd-ts/api'
-import type { Clock, Scheduler } from '@etcd-ts/platform'
+import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import {
   type Entry,
   LOCAL_APPEND_THREAD,
@@ -36,6 +36,7 @@ export interface RaftLoopOptions extends Timing {
   readonly requestIds: RequestIds
   readonly proposals: Proposals
   readonly tasks: Tasks
+  readonly barrier: Barrier
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly logger: Logger
@@ -90,7 +91,7 @@ export class RaftLoop {
     this.#options = options
     this.#node = node
     this.#writer = new LogWriter(log, wal, clock, metrics)
-    this.#reads = new ReadIndex(requestIds, metrics.server.readIndexes)
+    this.#reads = new ReadIndex(requestIds, options.barrier, metrics.server.readIndexes)
     this.#queue = new ProposalQueue(node, proposals, clock, options.electionTimeoutMs)
     this.#appliedIndex = options.snapshotIndex
   }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ReadIndex } from './read-index.ts'
 import { RequestIds } from './request-id.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 class Read {
   readonly deadlineMs: number
@@ -28,7 +29,7 @@ function startRound(reads: ReadIndex, nowMs: number): Uint8Array {
   return context
 }
 
-const newReads = (): ReadIndex => new ReadIndex(new RequestIds(1n, 0))
+const newReads = (): ReadIndex => new ReadIndex(new RequestIds(1n, 0), failingBarrier)
 
 void test('all reads that wait share one round, and those that come later wait for the next', () => {
   const reads = newReads()

@@ -1,4 +1,6 @@
 import type { ApiError } from '@etcd-ts/api'
+import type { Barrier } from '@etcd-ts/platform'
+import { failWaiter } from './failed-waiter.ts'
 import type { RequestIds } from './request-id.ts'
 
 /** A linearizable read. It waits until every entry committed before it started has been applied locally. */
@@ -48,9 +50,11 @@ export class ReadIndex {
   /** Confirmed rounds whose `index` has not been applied yet, in ascending order. */
   #confirmed: { readonly index: number; reads: PendingRead[] }[] = []
   readonly #requestIds: RequestIds
+  readonly #barrier: Barrier
   readonly #counts: RoundCounts
 
-  constructor(requestIds: RequestIds, counts: RoundCounts = { failed: 0, slow: 0 }) {
+  constructor(requestIds: RequestIds, barrier: Barrier, counts: RoundCounts = { failed: 0, slow: 0 }) {
+    this.#barrier = barrier
     this.#counts = counts
     this.#requestIds = requestIds
   }
@@ -87,7 +91,7 @@ export class ReadIndex {
     }
     const { reads } = this.#round
     this.#round = undefined
-    if (appliedIndex >= index) for (const read of reads) read.ready()
+    if (appliedIndex >= index) for (const read of reads) this.#ready(read)
     else this.#confirmed.push({ index, reads })
   }
 
@@ -99,7 +103,7 @@ export class ReadIndex {
 
   applied(appliedIndex: number): void {
     while (this.#confirmed.length > 0 && (this.#confirmed[0]?.index ?? 0) <= appliedIndex) {
-      for (const read of this.#confirmed.shift()?.reads ?? []) read.ready()
+      for (const read of this.#confirmed.shift()?.reads ?? []) this.#ready(read)
     }
   }
 
@@ -107,7 +111,7 @@ export class ReadIndex {
   passLargeEntry(): void {
     for (const confirmed of this.#confirmed) {
       const { index, reads } = confirmed
-      confirmed.reads = reads.filter((read) => read.readyBefore?.(index) !== true)
+      confirmed.reads = reads.filter((read) => !this.#readyBefore(read, index))
     }
   }
 
@@ -118,7 +122,7 @@ export class ReadIndex {
       this.#round = undefined
       this.#counts.slow++
     }
-    for (const read of expired) read.failed(error(read.deadlineMs))
+    for (const read of expired) this.#fail(read, error(read.deadlineMs))
   }
 
   /** The old leader will not respond, so the round is retried immediately with the new one. */
@@ -129,7 +133,32 @@ export class ReadIndex {
   }
 
   rejectAll(error: unknown): void {
-    for (const read of this.#take(() => true)) read.failed(error)
+    for (const read of this.#take(() => true)) this.#fail(read, error)
+  }
+
+  #ready(read: PendingRead): void {
+    try {
+      read.ready()
+    } catch (exception) {
+      failWaiter(this.#barrier, read, exception)
+    }
+  }
+
+  #readyBefore(read: PendingRead, index: number): boolean {
+    try {
+      return read.readyBefore?.(index) === true
+    } catch (exception) {
+      failWaiter(this.#barrier, read, exception)
+      return true
+    }
+  }
+
+  #fail(read: PendingRead, error: unknown): void {
+    try {
+      read.failed(error)
+    } catch (exception) {
+      failWaiter(this.#barrier, read, exception)
+    }
   }
 
   #take(matches: (read: PendingRead) => boolean): PendingRead[] {

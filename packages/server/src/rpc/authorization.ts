@@ -6,7 +6,7 @@ import { isCounted } from '../activity/counted-methods.ts'
 import type { Audit } from '../audit/audit.ts'
 import { methodNeeds } from '../auth/access-table.ts'
 import type { Requesters } from '../auth/requesters.ts'
-import { statusOf } from './respond.ts'
+import { failOnRejection, statusOf } from './respond.ts'
 
 export interface AuthorizationParts {
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
@@ -54,7 +54,11 @@ function authorize(path: string, method: UnaryMethod, parts: AuthorizationParts)
     const learning = requesters.learn(call)
     if (learning !== undefined) {
       const kept = Uint8Array.from(request)
-      learning.then(() => run(call, kept)).catch((error: unknown) => call.fail(statusOf(error)))
+      // A handler that started after the end of its call would never be cancelled.
+      failOnRejection(
+        call,
+        learning.then(() => call.ended || run(call, kept)),
+      )
       return
     }
     try {

@@ -1,6 +1,6 @@
 import { healthpb } from '@etcd-ts/api'
 import { Code, type Method } from '@etcd-ts/grpc'
-import { statusOf, unary } from './respond.ts'
+import { statusOf, unary, unaryAsync } from './respond.ts'
 
 const { HealthCheckRequest, HealthCheckResponse, HealthService, ServingStatus } = healthpb
 
@@ -30,5 +30,6 @@ export function healthService(): [path: string, method: Method][] {
   return [
     [HealthService.Check.path, check],
     [HealthService.Watch.path, watch],
+    unaryAsync(HealthService.List, () => ({ statuses: new Map([['', { status: ServingStatus.SERVING }]]) })),
   ]
 }

@@ -11,7 +11,7 @@ import { statusOf } from './respond.ts'
 
 export interface KeepAliveParts extends HeaderSource {
   readonly activity: Activity
-  readonly access: Pick<Access, 'writeLease'>
+  readonly access: Pick<Access, 'renewLease'>
   readonly requesters: Pick<Requesters, 'of'>
   readonly leaseRouter: Pick<LeaseRouter, 'renew'>
   readonly loop: Pick<RaftLoop, 'term' | 'deadlineMs'>
@@ -51,7 +51,7 @@ export class KeepAliveStream {
       const { ID } = etcdserverpb.LeaseKeepAliveRequest.decode(message)
       const { access, requesters, activity } = this.#parts
       activity.countRequest(this.call)
-      access.writeLease(requesters.of(this.call), ID)
+      access.renewLease(requesters.of(this.call), ID)
       activity.leaseHolders.set(ID, this.#client)
       // Take the header before renewing, so that a later revocation never has a lower revision than this response.
       const renewal = new KeepAlive(this, ID, fullHeader(this.#parts), this.#parts.loop.deadlineMs())
@@ -63,8 +63,16 @@ export class KeepAliveStream {
     }
   }
 
-  /** Responds to the finished renewals, up to the first unfinished one. */
+  /** Responds to the finished renewals, up to the first unfinished one. It never throws, because apply may be the caller. */
   respond(): void {
+    try {
+      this.#respond()
+    } catch (error) {
+      this.call.end(statusOf(error))
+    }
+  }
+
+  #respond(): void {
     const { call } = this
     let count = 0
     while (!this.#isBlocked && !call.ended) {

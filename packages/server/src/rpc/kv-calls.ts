@@ -14,7 +14,7 @@ import type { Waiter } from '../raft/proposals.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PendingRead } from '../raft/read-index.ts'
 import type { RangeResponder } from './range-responder.ts'
-import { CALLER_GONE, finish, onBehalfOf, statusOf } from './respond.ts'
+import { CALLER_GONE, failOnRejection, finish, onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 
 export interface CallParts {
@@ -96,7 +96,7 @@ export class DeleteRangeCall extends WriteCall<DeleteRangeResult> {
     const { writer, loop } = this.parts
     if (result.unread === undefined) {
       writer.deleteRange(result, loop.term)
-      void writer.respondTo(this.call)
+      failOnRejection(this.call, writer.respondTo(this.call))
     } else
       this.respondAfter(result.unread, (prevKvs) => writer.deleteRange({ ...result, prevKvs }, loop.term))
   }
@@ -107,7 +107,7 @@ export class TxnCall extends WriteCall<TxnResult> {
     const { writer } = this.parts
     if (result.unread === undefined) {
       this.write(result)
-      void writer.respondTo(this.call)
+      failOnRejection(this.call, writer.respondTo(this.call))
     } else this.respondAfter(result.unread, (whole) => this.write(whole))
   }
 
@@ -136,11 +136,12 @@ export class CompactionCall extends WriteCall<CompactionResult, etcdserverpb.Com
       this.#respond(result.revision)
       return
     }
-    result.done.then(
+    const responded = result.done.then(
       () => this.#respond(result.revision),
       // This fails only when the member stops. The compaction resumes after the restart.
       () => this.failed(new ApiError('stopped')),
     )
+    failOnRejection(this.call, responded)
   }
 
   #respond(revision: number): void {
@@ -201,7 +202,7 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
     }
     finish(call, scheduler, this.#read(startedMs, false), (result) => {
       write(result)
-      void writer.respondTo(call)
+      failOnRejection(call, writer.respondTo(call))
     })
   }
 

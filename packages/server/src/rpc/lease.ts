@@ -1,5 +1,4 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import type { AuthStore } from '@etcd-ts/auth'
 import type { Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { Scheduler, Task } from '@etcd-ts/platform'
@@ -14,10 +13,9 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { RequestIds } from '../raft/request-id.ts'
 import { fullHeader } from './header.ts'
 import { type KeepAliveParts, KeepAliveStream } from './keep-alive-stream.ts'
-import { finish, statusOf, unary, unaryAsync } from './respond.ts'
+import { failOnRejection, finish, statusOf, unary, unaryAsync } from './respond.ts'
 
 export interface LeaseParts extends KeepAliveParts {
-  readonly authStore: AuthStore
   readonly access: Access
   readonly leaseRouter: LeaseRouter
   readonly lessor: Lessor
@@ -84,12 +82,12 @@ async function queryLease(
 /** Encodes a LeaseTimeToLive response, checking the caller's permission for each key. */
 function* timeToLive(call: UnaryCall, ttl: TimeToLive, parts: LeaseParts): Task<Uint8Array[]> {
   const { LeaseTimeToLiveResponse } = etcdserverpb
-  const { authStore, requesters } = parts
+  const { access, requesters } = parts
   const requester = requesters.of(call)
   const head = LeaseTimeToLiveResponse.encode({ ...ttl, keys: [], header: fullHeader(parts, ttl.revision) })
   return yield* withList(head, ttl.keys, (names) => {
     const keys = names.map((name) => Buffer.from(name, 'latin1'))
-    for (const key of keys) authStore.checkRead(requester, key)
+    access.readLeaseKeys(requester, keys)
     return LeaseTimeToLiveResponse.encode({ keys })
   })
 }
@@ -105,7 +103,7 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
   }
   const respond = (call: UnaryCall, steps: Task<Uint8Array[]>): void =>
     finish(call, scheduler, steps, (chunks) => {
-      if (chunks.length > 2) void call.respondChunks(chunks)
+      if (chunks.length > 2) failOnRejection(call, call.respondChunks(chunks))
       else call.respond(Buffer.concat(chunks))
     })
   return [

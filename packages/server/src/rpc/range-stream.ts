@@ -8,6 +8,8 @@ import { type RangeParts, checkPermission } from './range-responder.ts'
 import { onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 
+const { SortOrder, SortTarget } = etcdserverpb
+
 /** `range_response` of RangeStreamResponse. */
 const RESPONSE_TAG = 0x0a
 /** As in etcd, the first chunk has this many keys, and later ones grow to about the maximum request size. */
@@ -26,6 +28,8 @@ export interface RangeStreamParts extends RangeParts {
  * etcd 3.7's RangeStream: a range at one revision, in chunks. Each chunk is read only after the client has consumed
  * the previous one, so a slow client holds one chunk of memory. A compaction does not wait for the stream, but fails
  * it.
+ *
+ * Chunks follow each other in key order. A sort target without a sort order sorts each of them, as in etcd.
  */
 export function rangeStream(parts: RangeStreamParts, writer: ResponseWriter): Method {
   const handle = (call: StreamCall): void => {
@@ -75,23 +79,27 @@ async function respond(
       metrics.requests.rangeReads.observe(success, clock.monotonicMs() - startedMs)
     }
   }
+  const run = (part: Partial<etcdserverpb.RangeRequest>): Promise<RangeResult<PackedPairs>> =>
+    scheduler.run(read(part), onBehalfOf(call))
   let { key } = request
   let left = request.limit > 0n ? Number(request.limit) : Infinity
   let last: RangeResult<PackedPairs> | undefined
   for (let keys = FIRST_CHUNK_KEYS; !request.countOnly && last === undefined;) {
     const limit = Math.min(keys, left)
-    const chunk = await scheduler.run(read({ key, limit: BigInt(limit) }), onBehalfOf(call))
+    const page = { key, limit: BigInt(limit) }
+    const chunk = await run({ ...page, sortTarget: SortTarget.KEY })
     left -= limit
-    if (!chunk.more || left === 0) last = chunk
+    if (!chunk.more || left === 0) last = isInKeyOrder(request) ? chunk : await run(page)
     else {
-      const { kvs } = chunk
-      key = kvs.nextKey()
+      const rangeEnd = chunk.kvs.nextKey()
+      const { kvs } = isInKeyOrder(request) ? chunk : await run({ key, rangeEnd, limit: 0n })
+      key = rangeEnd
       if (kvs.bytes < config.maxRequestBytes / 2) keys = Math.min(keys * 2, CHUNK_KEYS_MAX)
       else if (kvs.bytes > config.maxRequestBytes * 2) keys = Math.ceil(keys / 2)
       if (!write(call, kvs.finish())) await drained(call)
     }
   }
-  const counted = await scheduler.run(read({ countOnly: true }), onBehalfOf(call))
+  const counted = await run({ countOnly: true })
   writer.range(
     { ...counted, revision: revision!, more: last?.more ?? false, kvs: last?.kvs ?? [] },
     loop.term,
@@ -105,7 +113,7 @@ function rejectionOf(request: etcdserverpb.RangeRequest): Status | undefined {
   const unsupported = (what: string): Status => {
     return { code: Code.Unimplemented, message: `RangeStream does not support ${what}` }
   }
-  if (!isInKeyOrder(request)) return unsupported('custom sort orders')
+  if (request.sortOrder !== SortOrder.NONE && !isInKeyOrder(request)) return unsupported('custom sort orders')
   return hasFilter(request) ? unsupported('revision filters') : undefined
 }
 

@@ -1,14 +1,39 @@
 import { ApiError, type Codec, DecodeError } from '@etcd-ts/api'
-import { type CallContext, Code, type Method, type Status, type UnaryCall } from '@etcd-ts/grpc'
+import { BackendError } from '@etcd-ts/backend'
+import { RpcError } from '@etcd-ts/client'
+import {
+  type CallContext,
+  Code,
+  GrpcError,
+  InternalStatus,
+  type Method,
+  type Status,
+  type UnaryCall,
+} from '@etcd-ts/grpc'
 import type { RunOptions, Scheduler, Task } from '@etcd-ts/platform'
 
-/** The status that a client gets for `error`. Errors without a row in the error table are Unknown, as in etcd. */
+/**
+ * The status that a client gets for `error`. Operating errors without a code of their own are Unknown, as in etcd. Any
+ * other exception is a bug: the transport reports it, and the client does not see its text.
+ */
 export function statusOf(error: unknown): Status {
-  if (error instanceof ApiError) return { code: error.code, message: error.message }
+  if (error instanceof ApiError || error instanceof GrpcError)
+    return { code: error.code, message: error.message }
   if (error instanceof DecodeError) {
     return { code: Code.Internal, message: `grpc: error unmarshalling request: ${error.message}` }
   }
-  return { code: Code.Unknown, message: error instanceof Error ? error.message : String(error) }
+  return isOperatingError(error) ? { code: Code.Unknown, message: error.message } : new InternalStatus(error)
+}
+
+/** Whether the backend, a call to another service or the operating system has failed, for example on a full disk. */
+function isOperatingError(error: unknown): error is Error {
+  if (error instanceof BackendError || error instanceof RpcError) return true
+  return error instanceof Error && 'code' in error && /^E[A-Z\d]+$/.test(String(error.code))
+}
+
+/** Fails `call` if `work` rejects. Nothing else needs to await `work`. */
+export function failOnRejection(call: Pick<UnaryCall, 'fail'>, work: Promise<unknown>): void {
+  work.catch((error: unknown) => call.fail(statusOf(error)))
 }
 
 export function unary(handle: (call: UnaryCall, request: Uint8Array) => void): Method {
@@ -34,16 +59,23 @@ export function unaryAsync<Request, RequestInit, Response, ResponseInit>(
   handle: (request: Request, call: UnaryCall) => Promise<ResponseInit> | ResponseInit,
 ): [path: string, method: Method] {
   const run = async (call: UnaryCall, request: Request): Promise<void> => {
-    try {
-      call.respond(method.response.encode(await handle(request, call)))
-    } catch (error) {
-      call.fail(statusOf(error))
-    }
+    call.respond(method.response.encode(await handle(request, call)))
   }
-  return [method.path, unary((call, bytes) => void run(call, method.request.decode(Uint8Array.from(bytes))))]
+  return [
+    method.path,
+    unary((call, bytes) => failOnRejection(call, run(call, method.request.decode(Uint8Array.from(bytes))))),
+  ]
 }
 
 export const CALLER_GONE = new ApiError('canceled')
+
+/** A signal that aborts with `CALLER_GONE` when the call is cancelled or its deadline passes. It takes `onCancel`. */
+export function callerGone(call: CallContext): AbortSignal {
+  const gone = new AbortController()
+  if (call.ended) gone.abort(CALLER_GONE)
+  else call.onCancel = () => gone.abort(CALLER_GONE)
+  return gone.signal
+}
 
 /** The options for a task that serves `call`. The task is aborted with `CALLER_GONE` once the call has ended. */
 export function onBehalfOf(call: Pick<CallContext, 'ended'>): RunOptions {

@@ -28,7 +28,7 @@ type Dependencies = ExportParts & {
 export function serveSnapshot(call: StreamCall, parts: Dependencies): void {
   call.onMessage = () => {
     call.onMessage = undefined
-    void send(call, parts).catch((error: unknown) => call.end(statusOf(error)))
+    send(call, parts).catch((error: unknown) => call.end(statusOf(error)))
   }
   call.onHalfClose = () => {
     if (call.onMessage !== undefined) call.end({ code: Code.Unknown, message: 'EOF' })

@@ -17,6 +17,7 @@ import { Alarms } from '../alarms.ts'
 import { Applier } from '../applier.ts'
 import { SlowApplies } from '../slow-applies.ts'
 import { responseSize } from '../../rpc/response-writer.ts'
+import { failingBarrier } from '../../log/testing/failing-barrier.ts'
 
 const rethrow = (error: unknown): never => {
   throw error
@@ -42,7 +43,7 @@ export class World {
   readonly backend: Backend
   readonly lessor: Lessor
   readonly store: MvccStore
-  readonly proposals = new Proposals()
+  readonly proposals = new Proposals(failingBarrier)
   readonly requestIds = new RequestIds(1n, 5)
   readonly alarms: Alarms
   readonly auth: ReturnType<typeof authParts>

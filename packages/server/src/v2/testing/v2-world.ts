@@ -15,6 +15,7 @@ import { RequestIds } from '../../raft/request-id.ts'
 import type { V2Guard } from '../v2-parts.ts'
 import { V2Http, type V2HttpParts } from '../v2-http.ts'
 import { wallNs } from '../wall-time.ts'
+import { failingBarrier } from '../../log/testing/failing-barrier.ts'
 
 export const CLUSTER_ID = 0xc1n
 export const MEMBER_ID = 0x3en
@@ -60,7 +61,7 @@ export class V2World {
   readonly scheduler = new Scheduler(this.clock, { sliceMs: 0 })
   readonly #server: Server
   readonly #requestIds = new RequestIds(MEMBER_ID, 5)
-  readonly #proposals = new Proposals()
+  readonly #proposals = new Proposals(failingBarrier)
   readonly #applier: V2Applier
 
   private constructor({ guard = openGuard, reconfiguration = unasked }: V2WorldOptions) {
