@@ -1,3 +1,4 @@
+import type { Borrowed } from '@etcd-ts/platform'
 import type { Bucket } from './buckets.ts'
 
 /** The maximum key length: about half of LMDB's own limit with 4 KiB pages, the smallest page size in use. */
@@ -12,14 +13,14 @@ export type Row = readonly [key: Uint8Array, value: Uint8Array]
  *
  * @returns false to stop the scan
  */
-export type RowVisitor = (key: Uint8Array, value: Uint8Array) => boolean
+export type RowVisitor = (key: Borrowed, value: Borrowed) => boolean
 
 /**
  * Iterates over rows in key order without allocating per row. After `next`, the key is `bytes[keyAt, valueAt)` and
  * the value is `bytes[valueAt, end)`. Both are valid until the next call.
  */
 export interface RowCursor {
-  readonly bytes: Uint8Array
+  readonly bytes: Borrowed
   readonly keyAt: number
   readonly valueAt: number
   readonly end: number
@@ -134,7 +135,7 @@ export interface Backend extends RowReader {
    */
   endChange(deferred?: DeferredTombstones): void
   /** Like `get`, but returns a view that is valid until the next call to the backend. */
-  peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
+  peek(bucket: Bucket, key: Uint8Array): Borrowed | undefined
 
   /** The hook runs just before each batch is closed, and its writes join that batch. */
   setCommitHook(hook: () => void): void

@@ -1,4 +1,5 @@
 import { type RangeOptions, type RootDatabase, type Transaction, open } from 'lmdb'
+import { type Borrowed, endLoan } from '@etcd-ts/platform'
 import type { RowCursor, RowVisitor } from './backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
@@ -15,9 +16,14 @@ interface ReadOptions {
   readonly transaction: Transaction
 }
 
+interface ValueBuffer extends Buffer {
+  /** Marks the buffer that lmdb-js reuses. Any other may be a view of the read-only map. */
+  readonly isGlobal?: boolean
+}
+
 /** lmdb-js accepts the options of `get` here, although its type declarations omit them. */
 interface ReadableTable extends Table {
-  getBinaryFast(key: Uint8Array, options?: ReadOptions): Buffer | undefined
+  getBinaryFast(key: Uint8Array, options?: ReadOptions): ValueBuffer | undefined
 }
 
 const encoder = {
@@ -201,9 +207,10 @@ export class LmdbFile implements StoreReader {
 }
 
 /** The buffer into which lmdb-js copies a value, and its memory. Asking a buffer for that is a call into C++. */
-let lent: { readonly bytes: Buffer; readonly memory: ArrayBufferLike; readonly at: number } | undefined
+let lent: { readonly bytes: ValueBuffer; readonly memory: ArrayBufferLike; readonly at: number } | undefined
 
-function peekIn(table: Table, key: Uint8Array, options: ReadOptions | undefined): Uint8Array | undefined {
+function peekIn(table: Table, key: Uint8Array, options: ReadOptions | undefined): Borrowed | undefined {
+  if (lent?.bytes.isGlobal === true) endLoan(lent.bytes, 0, lent.bytes.length)
   const bytes = (table as ReadableTable).getBinaryFast(key, options)
   if (bytes === undefined) return undefined
   if (lent?.bytes !== bytes) lent = { bytes, memory: bytes.buffer, at: bytes.byteOffset }

@@ -4,6 +4,7 @@
  */
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { closeSync, openSync, readSync } from 'node:fs'
+import { type Borrowed, endLoan } from '@etcd-ts/platform'
 import type { RowCursor } from './backend.ts'
 import type { Bucket } from './buckets.ts'
 import { BackendError } from './error.ts'
@@ -80,6 +81,7 @@ export class PagedRows implements RowCursor {
   }
 
   next(): boolean {
+    endLoan(this.bytes, this.keyAt, this.end)
     if (this.#offsetAt === this.#offsetsEnd && !this.#nextLeaf()) return false
     const leaves = this.#leaves
     const node = this.#leafAt + HEADER_BYTES + uint16(leaves, this.#offsetAt)
@@ -178,7 +180,7 @@ export class PageFile {
   }
 
   /** @returns a view that is valid until the next call */
-  read(first: number, count: number): Uint8Array {
+  read(first: number, count: number): Borrowed {
     const pages = this.#memory.subarray(0, count * this.pageSize)
     this.readAt(first * this.pageSize, pages, 0)
     return pages

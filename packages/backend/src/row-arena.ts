@@ -1,3 +1,5 @@
+import { endLoan } from '@etcd-ts/platform'
+
 const CHUNK_BYTES = 1024 * 1024
 /** Larger allocations get their own buffer, which bounds the space wasted at the end of a chunk. */
 const SHARED_BYTES_MAX = CHUNK_BYTES / 4
@@ -47,6 +49,7 @@ export class RowArena {
   release(held: readonly Chunk[]): void {
     for (const chunk of held) {
       if (--chunk.holders > 0) continue
+      endLoan(chunk.bytes, 0, chunk.usedBytes)
       chunk.usedBytes = 0
       if (chunk !== this.#chunk) this.#spare.push(chunk)
     }

@@ -12,7 +12,7 @@
  */
 import type { raftpb } from '@etcd-ts/api'
 import { walpb } from '@etcd-ts/api'
-import { crc32cOfView } from '@etcd-ts/platform'
+import { type Borrowed, crc32cOfView, endLoan } from '@etcd-ts/platform'
 
 export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const
 
@@ -84,11 +84,12 @@ export class FrameWriter {
   }
 
   /** Everything encoded since `clear`, as a view that is valid until the next call. */
-  get encoded(): Uint8Array {
+  get encoded(): Borrowed {
     return this.#bytes.subarray(0, this.#length)
   }
 
   clear(): void {
+    endLoan(this.#bytes, 0, this.#length)
     this.#length = 0
     if (this.#bytes.length > KEPT_BYTES_MAX) this.#allocate(INITIAL_BYTES)
   }

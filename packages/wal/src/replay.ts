@@ -1,7 +1,7 @@
 /** Replays a WAL and checks that its records are consistent. */
 import { join } from 'node:path'
 import { DecodeError, raftpb, walpb } from '@etcd-ts/api'
-import type { Disk } from '@etcd-ts/platform'
+import { type Borrowed, type Disk, endLoan } from '@etcd-ts/platform'
 import { FrameReader, RecordType } from './frame.ts'
 import { type SegmentName, lastRun, listSegments, segmentsFrom } from './segment.ts'
 import { judgeTail } from './tail.ts'
@@ -182,7 +182,8 @@ class FileReader {
   }
 
   /** @returns the content of a file, valid until the next call */
-  read(path: string): Uint8Array {
+  read(path: string): Borrowed {
+    endLoan(this.#memory)
     const file = this.disk.open(path, 'read')
     try {
       const size = file.size()

@@ -1,3 +1,4 @@
+import { endLoan } from '@etcd-ts/platform'
 import { BackendError } from '../error.ts'
 import { compareBytes } from '../key-order.ts'
 import {
@@ -175,6 +176,7 @@ export class BboltReader {
     const { pageBytes } = this.#meta
     const length = pages * pageBytes
     let buffer = buffers[depth]
+    if (buffer !== undefined) endLoan(buffer)
     if (buffer === undefined || buffer.length < length) buffer = Buffer.allocUnsafeSlow(length)
     buffers[depth] = buffer
     const bytes = buffer.subarray(0, length)

@@ -1,5 +1,5 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
-import { BYTES_PER_ROW, ROWS_PER_STEP, SortedRuns, type Task } from '@etcd-ts/platform'
+import { BYTES_PER_ROW, type Borrowed, ROWS_PER_STEP, SortedRuns, type Task } from '@etcd-ts/platform'
 import type { Pairs, RangeResult } from '../results.ts'
 import type { KeyRange } from '../index/leaf-ranges.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
@@ -56,8 +56,7 @@ function readSmallRange(
 
 /** Receives the encoded pairs of a range, in order. */
 export interface PairSink {
-  /** @param pair valid only during the call */
-  push(pair: Uint8Array): void
+  push(pair: Borrowed): void
 }
 
 /** Like `readSmallRange` at revision `main`, but lends each pair to `sink` instead of copying it. */

@@ -1,4 +1,4 @@
-import type { Clock } from '@etcd-ts/platform'
+import { type Borrowed, type Clock, endLoan } from '@etcd-ts/platform'
 
 const CHUNK_BYTES = 64 * 1024
 /** A longer row gets a buffer of its own, and is not cached: copying it costs more than looking it up. */
@@ -46,7 +46,7 @@ export class RowCache {
   }
 
   /** Reports that `row` was not found at `place`, and caches it if it has missed recently. @returns its new place */
-  missed(place: number, row: Uint8Array): number {
+  missed(place: number, row: Borrowed): number {
     const { length } = row
     if (length > ROW_BYTES_MAX) return 0
     if (place >= 0 || this.#missedBytes + place > this.#recentBytes) return -(this.#missedBytes += length)
@@ -65,21 +65,22 @@ export class RowCache {
     const nowMs = this.#clock.monotonicMs()
     let evicted: Chunk | undefined
     while (chunks.length === this.#chunksMax || nowMs - (chunks[0]?.startedMs ?? nowMs) > CHUNK_LIFE_MS) {
-      evicted = chunks.shift()
+      evicted = chunks.shift()!
+      endLoan(new Uint8Array(evicted.memory))
       this.#first += CHUNK_BYTES
     }
     chunks.push({ memory: evicted?.memory ?? newMemory(), startedMs: nowMs })
   }
 
   /** Returns the row of `length` bytes at `place`, or undefined if it is not cached. It is valid until the next miss. */
-  view(place: number, length: number): Uint8Array | undefined {
+  view(place: number, length: number): Borrowed | undefined {
     const at = place - this.#first
     if (at < 0) return undefined
     return new Uint8Array(this.#chunks[Math.floor(at / CHUNK_BYTES)]!.memory, at % CHUNK_BYTES, length)
   }
 
   /** Returns a copy that the caller may keep. Copies share a buffer, because allocating one costs more than the lookup. */
-  copy(row: Uint8Array): Uint8Array {
+  copy(row: Borrowed): Uint8Array {
     const { length } = row
     if (length > ROW_BYTES_MAX) return new Uint8Array(row)
     if (this.#passingAt + length > CHUNK_BYTES) {

@@ -1,5 +1,5 @@
 import { type Backend, type DeferredTombstones, type RowSlot, rowBytes } from '@etcd-ts/backend'
-import type { Scheduler, Task } from '@etcd-ts/platform'
+import type { Borrowed, Scheduler, Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import { ROW, ROW_LENGTH } from '../index/key-table.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
@@ -35,7 +35,7 @@ export class Rows {
   }
 
   /** Like `at`, but without a copy: the bytes are valid only until the next read or write. */
-  peek(id: number, main: number, sub: number, keep = false): Uint8Array {
+  peek(id: number, main: number, sub: number, keep = false): Borrowed {
     return this.#cached(id, main, sub) ?? this.#missed(id, main, sub, keep)
   }
 
@@ -56,7 +56,7 @@ export class Rows {
   }
 
   /** Like `peek`, but returns only the value. */
-  peekValue(id: number, main: number, sub: number): Uint8Array {
+  peekValue(id: number, main: number, sub: number): Borrowed {
     const row = this.peek(id, main, sub)
     reader.read(row)
     return row.subarray(reader.valueAt, reader.valueAt + reader.valueLength)

@@ -1,4 +1,4 @@
-import { allocateShortLived } from '@etcd-ts/platform'
+import { type Borrowed, allocateShortLived } from '@etcd-ts/platform'
 import { ProtocolError } from './message-check.ts'
 
 const NOTHING = new Uint8Array(0)
@@ -13,7 +13,7 @@ const FIRST_CARRY_BYTES = 2 * 1024 * 1024
  * `at`. Otherwise it waits for the next `push`.
  */
 export class ChunkReader {
-  bytes: Uint8Array = NOTHING
+  bytes: Borrowed = NOTHING
   at = 0
   /** Whether `bytes` is such a copy, which the caller may keep. Otherwise it is valid only as long as the chunk. */
   isCopy = false
@@ -25,7 +25,7 @@ export class ChunkReader {
   #wantedBytes = 0
 
   /** Call only after `need` has returned false. `chunk` must not change until `need` returns false again. */
-  push(chunk: Uint8Array): void {
+  push(chunk: Borrowed): void {
     if (this.#carriedBytes === 0) {
       this.#show(chunk)
       return

@@ -1,3 +1,5 @@
+import { endLoan } from '@etcd-ts/platform'
+
 const BLOCK_BYTES = 64 * 1024
 /** A block that grew for a large message is reused only up to this size. */
 const BLOCK_KEPT_BYTES_MAX = 1024 * 1024
@@ -87,6 +89,7 @@ export class FrameBuffer {
   /** Reuses the block from its start. Call only after every segment taken from it has been sent. */
   recycle(): void {
     if (this.#isOpen) return
+    endLoan(this.bytes, 0, this.at)
     if (this.bytes.length > BLOCK_KEPT_BYTES_MAX) this.bytes = Buffer.allocUnsafeSlow(BLOCK_BYTES)
     this.at = 0
     this.#start = 0

@@ -21,6 +21,7 @@ import {
   type RangeResult,
   type TxnResult,
 } from '@etcd-ts/mvcc'
+import { type Borrowed, endLoan } from '@etcd-ts/platform'
 import { HeaderWriter } from './header.ts'
 
 const TAG_1_BYTES = 0x0a
@@ -58,7 +59,7 @@ function pairsSize(pairs: Pairs): number {
  */
 export class ResponseWriter implements PairSink {
   readonly #header: HeaderWriter
-  bytes: Uint8Array = Buffer.allocUnsafe(SCRATCH_BYTES)
+  bytes: Borrowed = Buffer.allocUnsafe(SCRATCH_BYTES)
   length = 0
   #at = 0
   /** In a response with packed pairs, the chunks that precede `bytes`. The first is the header. */
@@ -89,7 +90,7 @@ export class ResponseWriter implements PairSink {
   }
 
   /** Adds a pair to a range response that was started with `header`. */
-  push(pair: Uint8Array): void {
+  push(pair: Borrowed): void {
     const size = this.#at + fieldSize(pair.length) + RANGE_ENDING_BYTES_MAX
     if (size > this.bytes.length) {
       const written = this.bytes.subarray(0, this.#at)
@@ -121,6 +122,7 @@ export class ResponseWriter implements PairSink {
   respondTo(call: UnaryCall): Promise<void> {
     if (this.#chunks.length > 0) return call.respondChunks(this.takeChunks())
     call.respond(this.bytes, 0, this.length)
+    endLoan(this.bytes, 0, this.length)
     return Promise.resolve()
   }
 
@@ -146,6 +148,7 @@ export class ResponseWriter implements PairSink {
   }
 
   #begin(size: number): void {
+    endLoan(this.bytes, 0, this.#at)
     if (size > this.bytes.length || (this.bytes.length > SCRATCH_KEPT_BYTES && size <= SCRATCH_KEPT_BYTES)) {
       this.bytes = Buffer.allocUnsafe(Math.max(size, SCRATCH_BYTES))
     }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code, type StreamCall } from '@etcd-ts/grpc'
-import type { Scheduler } from '@etcd-ts/platform'
+import { type Scheduler, endLoan } from '@etcd-ts/platform'
 import type { StorageVersion } from '../membership/storage-version.ts'
 import { isAtLeast } from '../membership/version.ts'
 import { type ExportParts, measuredExport } from '../metrics/index.ts'
@@ -54,6 +54,7 @@ async function send(call: StreamCall, parts: Dependencies): Promise<void> {
       if (size > message.length) message = new Uint8Array(size)
       etcdserverpb.SnapshotResponse.write(response, message, 0)
       const hasRoom = call.write(message, 0, size)
+      endLoan(message)
       if (!hasRoom && !call.ended) await new Promise<void>((resolve) => (wake = resolve))
     }
     let { appliedIndex } = loop

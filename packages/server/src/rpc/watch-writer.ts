@@ -1,6 +1,7 @@
 import { etcdserverpb, sizeOfVarint, sizeOfVarint64, writeVarint, writeVarint64 } from '@etcd-ts/api'
 import { type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES, type WatchBatch } from '@etcd-ts/mvcc'
+import { endLoan } from '@etcd-ts/platform'
 import { type HeaderSource, HeaderWriter, memberHeader } from './header.ts'
 
 const { WatchResponse } = etcdserverpb
@@ -45,7 +46,9 @@ export class WatchWriter {
   created(call: StreamCall, watchId: WatchId): boolean {
     const out = this.#created
     const start = this.#writeHead(out, BATCH_HEAD_BYTES, watchId, this.#source.store.revision)
-    return call.write(out, start, out.length)
+    const hasRoom = call.write(out, start, out.length)
+    endLoan(out, start, BATCH_HEAD_BYTES)
+    return hasRoom
   }
 
   /** Sends a response without events. @param revision for the header */
@@ -65,7 +68,9 @@ export class WatchWriter {
       return writeChunked(call, [this.#head(watchId, batch, false), ...batch.chunks])
     const { bytes, revision } = batch
     const start = this.#writeHead(bytes, BATCH_HEAD_BYTES, watchId, revision)
-    return call.write(bytes, start, bytes.length)
+    const hasRoom = call.write(bytes, start, bytes.length)
+    endLoan(bytes, start, BATCH_HEAD_BYTES)
+    return hasRoom
   }
 
   /** Sends a batch in responses below `bytesMax`, unless a single event is larger. */
