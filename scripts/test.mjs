@@ -49,7 +49,10 @@ function groupsOf(files) {
  */
 function writeModule(group, preload) {
   const path = join(target, `${relative(root, group[0]).replaceAll(/[\\/]/g, '-')}.mjs`)
-  const files = [join(root, 'scripts', 'testing', 'flush-events.mjs'), ...group]
+  const hooks = ['flush-events.mjs', 'internal-errors.mjs'].map((name) =>
+    join(root, 'scripts', 'testing', name),
+  )
+  const files = [...hooks, ...group]
   const urls = files.map((file) => JSON.stringify(pathToFileURL(file).href))
   const imports =
     preload === undefined
@@ -78,6 +81,8 @@ async function runGroup(group, { phase, preload, timeoutFactor = 1 }) {
 }
 
 await setup()
+// Overwrites every lent buffer when its loan ends (packages/platform/src/borrowed.ts).
+process.env.TEST_POISON_BUFFERS = '1'
 const inCi = process.env.CI === 'true'
 const isQuick = !inCi && process.argv.length === 2
 if (isQuick) process.env.ETCD_TS_QUICK = '1'

@@ -1,4 +1,6 @@
 export { clockStepsEnvironment } from './processes/clock-steps.ts'
+export { cleanEnvironment } from './processes/environment.ts'
+export { checkLoggedErrors, takeInternalErrors } from './base/internal-errors.ts'
 export { type Fault, type FaultCall, FaultInjector } from './processes/fault-injector.ts'
 export { OutputLog } from './processes/output-log.ts'
 export { reservePort, reservePortBlock, reservePorts } from './processes/ports.ts'

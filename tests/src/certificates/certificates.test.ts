@@ -12,6 +12,7 @@ import {
   SeededRandom,
   ServerProcess,
   type ServerProgram,
+  cleanEnvironment,
   count,
   findEtcd,
   firstSeed,
@@ -110,7 +111,10 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
 
   function run(command: readonly string[], args: (urls: string) => string[], env: NodeJS.ProcessEnv = {}) {
     return (scope: Scope, urls: string[]): void => {
-      const child = spawn(command[0]!, [...command.slice(1), ...args(urls.join())], { env, stdio: 'ignore' })
+      const child = spawn(command[0]!, [...command.slice(1), ...args(urls.join())], {
+        env: { ...cleanEnvironment(), ...env },
+        stdio: 'ignore',
+      })
       const closed = once(child, 'close')
       freeAfter(scope, async () => {
         child.kill('SIGKILL')

@@ -4,7 +4,15 @@ import { execFile } from 'node:child_process'
 import { after, before, describe, test } from 'node:test'
 import { promisify } from 'node:util'
 import { etcdserverpb } from '@etcd-ts/api'
-import { GrpcClient, ManualScope, ServerProcess, findProgram, freeAfter, skipWithout } from '@etcd-ts/testkit'
+import {
+  GrpcClient,
+  ManualScope,
+  ServerProcess,
+  cleanEnvironment,
+  findProgram,
+  freeAfter,
+  skipWithout,
+} from '@etcd-ts/testkit'
 import { Etcd3 } from 'etcd3'
 import { python } from './python.ts'
 
@@ -179,7 +187,7 @@ void describe('clients of etcd', () => {
 
   void test('real etcdctl', { skip: skip(etcdctl, 'etcdctl') }, async () => {
     const ctl = async (words: string[], input?: string): Promise<string> => {
-      const env = { PATH: process.env['PATH'], ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: server.endpoint }
+      const env = { ...cleanEnvironment(), ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: server.endpoint }
       const running = run(etcdctl ?? '', words, { env })
       running.child.stdin?.end(input)
       return (await running).stdout

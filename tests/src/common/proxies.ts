@@ -3,6 +3,8 @@ import {
   OutputLog,
   type Scope,
   type ServerProgram,
+  checkLoggedErrors,
+  cleanEnvironment,
   freeAfter,
   makeTempDir,
   ourServer,
@@ -18,11 +20,10 @@ export async function startProxy(
   const address = `127.0.0.1:${await reservePort(scope)}`
   const [command = '', ...words] = program.command
   const all = [...words, ...args, `--listen-addr=${address}`]
-  const env = { PATH: process.env['PATH'] }
   const child = spawn(command, all, {
     stdio: ['ignore', 'pipe', 'pipe'],
     cwd: makeTempDir(scope, 'proxy'),
-    env,
+    env: cleanEnvironment(),
   })
   const log = new OutputLog()
   const ended = new Promise<void>((resolve) => {
@@ -34,6 +35,7 @@ export async function startProxy(
   freeAfter(scope, async () => {
     child.kill()
     await ended
+    checkLoggedErrors('the proxy', log.lines)
   })
   log.follow(child.stdout)
   log.follow(child.stderr)

@@ -14,7 +14,14 @@ import * as keys from '@etcd-ts/console/commands/key-commands'
 import * as transfer from '@etcd-ts/console/commands/transfer-commands'
 import * as v2 from '@etcd-ts/console/commands/v2-commands'
 import { startMember } from '@etcd-ts/server'
-import { findProgram, freeAfter, makeTempDir, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
+import {
+  cleanEnvironment,
+  findProgram,
+  freeAfter,
+  makeTempDir,
+  repositoryRoot,
+  skipWithout,
+} from '@etcd-ts/testkit'
 
 const lacking = ['bash', 'curl', 'jq'].find((name) => findProgram(name) === undefined)
 const skip = skipWithout(lacking === undefined, lacking ?? '') ?? false
@@ -34,6 +41,7 @@ async function startWorld(t: TestContext, program: keyof Commands) {
   freeAfter(t, () => client.close())
   const cwd = makeTempDir(t)
   const env = {
+    ...cleanEnvironment(),
     PATH: [ctlDirectory, dirname(process.execPath), process.env['PATH']].join(delimiter),
   }
   /** @returns the output, whether or not the command succeeds */

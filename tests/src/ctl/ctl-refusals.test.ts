@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { suite, test } from 'node:test'
-import { findProgram, ourCtlCommand, skipWithout } from '@etcd-ts/testkit'
+import { cleanEnvironment, findProgram, ourCtlCommand, skipWithout } from '@etcd-ts/testkit'
 
 const refused = [
   'a',
@@ -57,7 +57,7 @@ const realCtl = findProgram('etcdctl')
 const nowhere = '--endpoints=unix:///nowhere/etcd'
 
 function refusalOf([program = '', ...before]: readonly string[], words: readonly string[]): object {
-  const env = { PATH: process.env['PATH'], ETCDCTL_API: '3' }
+  const env = { ...cleanEnvironment(), ETCDCTL_API: '3' }
   const { status, stderr } = spawnSync(program, [...before, nowhere, ...words], { encoding: 'utf8', env })
   return { status, stderr: stderr.replace(/^\{"level":.*\n/gm, '') }
 }

@@ -1,5 +1,12 @@
 import { spawn } from 'node:child_process'
-import { OutputLog, type Scope, findProgram, freeAfter, skipWithout } from '@etcd-ts/testkit'
+import {
+  OutputLog,
+  type Scope,
+  cleanEnvironment,
+  findProgram,
+  freeAfter,
+  skipWithout,
+} from '@etcd-ts/testkit'
 
 const python = findProgram('python3')
 export const skipWithoutTerminal = skipWithout(python, 'python3') ?? false
@@ -21,7 +28,7 @@ export function inTerminal(
   env: Record<string, string> = {},
 ): Terminal {
   const child = spawn(python!, ['-c', SPAWN, ...command], {
-    env: { PATH: process.env['PATH'], HOME: process.env['HOME'], ...env },
+    env: { ...cleanEnvironment(), HOME: process.env['HOME'], ...env },
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   const screen = new OutputLog()

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import {
   type Scope,
   bootstrapMemberId,
+  cleanEnvironment,
   eventually,
   freeAfter,
   hexOfId,
@@ -131,6 +132,7 @@ export class GuideWorld {
   get #environment(): NodeJS.ProcessEnv {
     const { PATH, BASH_ENV } = process.env
     return {
+      ...cleanEnvironment(),
       PATH: `${repositoryRoot}/bin:${PATH}`,
       HOME: this.#dir,
       ENDPOINT: `127.0.0.1:${this.clientPort}`,

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import {
   ServerProcess,
   findProgram,
+  cleanEnvironment,
   makeTempDir,
   repositoryRoot,
   reservePorts,
@@ -26,7 +27,12 @@ void test('every command on the page about security prints what the page shows',
   const server = await ServerProcess.start(t, { flags })
   const { path, steps } = new Guide(join(repositoryRoot, 'docs/operations/security.md'))
   const PATH = `${repositoryRoot}/bin:${process.env['PATH']}`
-  const first = new Shell(t, { PATH, ENDPOINT: server.endpoint, ETCDCTL_ENDPOINTS: server.endpoint })
+  const first = new Shell(t, {
+    ...cleanEnvironment(),
+    PATH,
+    ENDPOINT: server.endpoint,
+    ETCDCTL_ENDPOINTS: server.endpoint,
+  })
 
   await first.run(`cd '${auditFolder}'`)
 
@@ -35,6 +41,7 @@ void test('every command on the page about security prints what the page shows',
   const [clientPort, peerPort] = await reservePorts(t, 2)
   const peerUrl = `http://127.0.0.1:${peerPort}`
   const env = {
+    ...cleanEnvironment(),
     PATH,
     HOME: folder,
     ETCD_LISTEN_PEER_URLS: peerUrl,

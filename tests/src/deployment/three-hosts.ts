@@ -6,7 +6,14 @@ import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_pro
 import { once } from 'node:events'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, delimiter } from 'node:path'
-import { OutputLog, type Scope, findProgram, freeAfter, makeTempDir } from '@etcd-ts/testkit'
+import {
+  OutputLog,
+  type Scope,
+  cleanEnvironment,
+  findProgram,
+  freeAfter,
+  makeTempDir,
+} from '@etcd-ts/testkit'
 
 const PREFIX = 'etcd-ts-net'
 const ADDRESSES = '10.213.7.'
@@ -170,7 +177,10 @@ export class HostProgram {
   }
 }
 
-/** An environment with only PATH, which starts with `folder` and Node's directory. */
+/** A clean environment whose PATH starts with `folder` and Node's directory. */
 export function environment(folder: string): Record<string, string> {
-  return { PATH: [folder, dirname(process.execPath), process.env['PATH'] ?? ''].join(delimiter) }
+  return {
+    ...cleanEnvironment(),
+    PATH: [folder, dirname(process.execPath), process.env['PATH'] ?? ''].join(delimiter),
+  }
 }

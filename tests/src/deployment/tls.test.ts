@@ -16,6 +16,7 @@ import { GrpcClient } from '@etcd-ts/grpc'
 import {
   ManualScope,
   ServerProcess,
+  cleanEnvironment,
   eventually,
   findProgram,
   freeAfter,
@@ -140,7 +141,7 @@ const servesBoth = (processes: number) => (): void => {
   ]) {
     const etcdctl = (api: string, ...args: string[]): string => {
       const [command = '', ...before] = program
-      const env = { PATH: process.env['PATH'], ETCDCTL_API: api, NODE_EXTRA_CA_CERTS: file('localhost.crt') }
+      const env = { ...cleanEnvironment(), ETCDCTL_API: api, NODE_EXTRA_CA_CERTS: file('localhost.crt') }
       const endpoint = `--endpoints=https://127.0.0.1:${port}`
       return execFileSync(command, [...before, endpoint, ...args], { env, encoding: 'utf8' })
     }

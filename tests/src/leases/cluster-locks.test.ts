@@ -19,6 +19,7 @@ import {
   OutputLog,
   type Scope,
   SeededRandom,
+  cleanEnvironment,
   count,
   eventually,
   findProgram,
@@ -306,7 +307,7 @@ class Locker {
       command,
       [...rest, `--endpoints=${endpoints.join(',')}`, 'lock', `--ttl=${KEPT_TTL}`, name],
       {
-        env: { PATH: process.env['PATH'], ETCDCTL_API: '3' },
+        env: { ...cleanEnvironment(), ETCDCTL_API: '3' },
         stdio: ['ignore', 'pipe', 'inherit'],
       },
     )

@@ -1,8 +1,12 @@
+import { channel } from 'node:diagnostics_channel'
 import { Barrier, type Clock, withSourcePositions } from '@etcd-ts/platform'
 import type { Logger } from './logger.ts'
 
 /** A client may be able to cause the same exception with every request. */
 const LOG_INTERVAL_MS = 10_000
+
+/** Lets the application around an embedded member, such as a test, see each exception. */
+const exceptions = channel('etcd-ts:internal-error')
 
 export interface BarrierParts {
   readonly logger: Logger
@@ -15,6 +19,7 @@ export function createBarrier({ logger, clock, metrics }: BarrierParts): Barrier
   let loggedAtMs = -Infinity
   return new Barrier((error) => {
     const total = ++metrics.internalErrors
+    exceptions.publish(error)
     const nowMs = clock.monotonicMs()
     if (nowMs - loggedAtMs < LOG_INTERVAL_MS) return
     loggedAtMs = nowMs

@@ -1,6 +1,7 @@
 /** The environment variables that set the length and the seeds of a test run. tests/README.md documents them. */
 import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { checkInternalErrors } from './internal-errors.ts'
 
 /** Whether every case runs at full length, and a missing program is a failure instead of a reason to skip. */
 export const inCi = process.env['CI'] === 'true'
@@ -58,7 +59,9 @@ export async function underSeed<T>(
   // Several test files may share this process, so `argv` does not identify the caller.
   const place = new Error().stack?.match(/file:.*\.test\.js/)?.[0]
   try {
-    return await run()
+    const result = await run()
+    checkInternalErrors()
+    return result
   } catch (cause) {
     const settings = Object.entries({
       ...(inCi && { CI: true }),

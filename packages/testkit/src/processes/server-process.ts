@@ -1,9 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { TlsFiles } from '../clients/grpc-client.ts'
+import { cleanEnvironment } from './environment.ts'
 import type { FaultInjector } from './fault-injector.ts'
 import { OutputLog } from './output-log.ts'
 import { reservePort } from './ports.ts'
 import { type ServerProgram, ourServer } from './programs.ts'
+import { checkLoggedErrors } from '../base/internal-errors.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 import { makeTempDir } from '../base/temp-dir.ts'
 
@@ -19,7 +21,7 @@ export interface ServerOptions {
   readonly name?: string
   /** Added after the flags that every server gets (name, data directory, URLs, cluster). */
   readonly flags?: readonly string[]
-  /** Added to an environment that holds PATH and HOME only. */
+  /** Added to `cleanEnvironment()` and HOME. */
   readonly env?: Readonly<Record<string, string>>
   /** Default: a fresh directory, removed at the end. */
   readonly dataDir?: string
@@ -58,7 +60,7 @@ process.on('exit', () => {
 
 /**
  * A server process, by default a single-member cluster. Tests can stop, kill, pause and restart it with the same
- * ports and data directory. If it exits unexpectedly, the test fails when its scope ends, with the last log lines.
+ * ports and data directory. If it exits unexpectedly or logs an internal error, the test fails when its scope ends.
  */
 export class ServerProcess {
   /** The program for the next start. A test may change it while the server is down. */
@@ -90,7 +92,7 @@ export class ServerProcess {
     this.tlsFiles = options.tls
     this.flags = options.flags ?? []
     this.cluster = options.cluster
-    this.#env = { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '/', ...options.env }
+    this.#env = { ...cleanEnvironment(), HOME: process.env['HOME'] ?? '/', ...options.env }
     if (options.faults !== undefined) {
       Object.assign(this.#env, options.faults.environment(this.#env['NODE_OPTIONS']))
     }
@@ -104,6 +106,7 @@ export class ServerProcess {
     freeAfter(scope, async () => {
       await server.kill()
       if (server.#crash !== undefined) throw new Error(server.#crash)
+      checkLoggedErrors(server.name, server.log.lines)
     })
     return server
   }

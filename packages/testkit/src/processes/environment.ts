@@ -1,0 +1,5 @@
+/** The variables that a program under test inherits. The others are left out, because `ETCD_*` would configure it. */
+export function cleanEnvironment(): Record<string, string> {
+  const { PATH = '', TEST_POISON_BUFFERS } = process.env
+  return { PATH, ...(TEST_POISON_BUFFERS !== undefined && { TEST_POISON_BUFFERS }) }
+}
