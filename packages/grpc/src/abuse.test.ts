@@ -221,20 +221,6 @@ void test('a header block beyond all bounds ends the connection', async () => {
 
 // ---- messages
 
-void test('the metadata of open calls is bounded, and a call that ends makes room', async (t) => {
-  const small = await startServer({ limits: { openHeaderBytesMax: 100_000 } })
-  t.after(() => small.stop())
-  const client = small.client()
-  const options = { metadata: MetadataList.from({ baggage: '~'.repeat(60_000) }) }
-  await client.unary(ECHO, EMPTY, options)
-  await client.unary(ECHO, EMPTY, options)
-  const open = client.stream('/test.Test/Hang', options)
-  await assert.rejects(client.unary(ECHO, EMPTY, options), { code: Code.ResourceExhausted })
-  await client.unary(ECHO, EMPTY)
-  open.cancel()
-  await client.unary(ECHO, EMPTY, options)
-})
-
 void test('a declared length of 4 GiB reserves nothing', async () => {
   const before = process.memoryUsage.rss()
   const peers = await Promise.all(Array.from({ length: 20 }, () => RawPeer.connect(server.port)))

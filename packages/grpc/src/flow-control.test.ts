@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import test from 'node:test'
 import { type CancelReason, type StreamCall, type UnaryCall, writeChunked } from './call/service.ts'
 import { Code, type Status } from './call/status.ts'
-import { ResponseBudget } from './http2/response-budget.ts'
+import { MemoryBudget } from './budget/memory-budget.ts'
 import { ErrorCode, FrameType, Setting } from './http2/frames.ts'
 import { data, frame, headers, message, RawPeer, uint32 } from './testing/raw-peer.ts'
 import { startServer, streaming, unary } from './testing/test-server.ts'
@@ -211,27 +211,14 @@ void test('a large request gets its window as soon as its length is known', asyn
 void test('large uploads beyond the budget are queued, and all arrive', async () => {
   const server = await startServer({
     services: unary((call, request) => call.respond(Buffer.of(request.length >> 16))),
-    limits: { grantBytesMax: 2 * MEBIBYTE, streamWindowBytes: 65_535, assemblyBytesMax: 4 * MEBIBYTE },
+    limits: { grantBytesMax: 2 * MEBIBYTE, streamWindowBytes: 65_535 },
+    budget: new MemoryBudget(12 * MEBIBYTE),
   })
   const client = server.client()
   const answers = await Promise.all(
     Array.from({ length: 24 }, () => client.unary(DO, Buffer.alloc(16 * 65_536))),
   )
   assert.ok(answers.every((answer) => answer[0] === 16))
-  await server.stop()
-})
-
-void test('unfinished messages beyond the limit of a connection cost their stream', async () => {
-  const server = await startServer({ limits: { assemblyBytesMax: 100_000 } })
-  const peer = await RawPeer.connect(server.port)
-  for (const id of [1, 3, 5, 7]) {
-    peer.send(headers(id, '/test.Test/Echo'))
-    const body = message(Buffer.alloc(1_000_000))
-    for (let at = 0; at < 32_768; at += 16_384) peer.send(data(id, body.subarray(at, at + 16_384)))
-  }
-  assert.equal(await peer.reset(7), ErrorCode.EnhanceYourCalm)
-  assert.ok(!peer.frames.some((f) => f.type === FrameType.RstStream && f.streamId !== 7))
-  peer.destroy()
   await server.stop()
 })
 
@@ -323,18 +310,18 @@ void test('a stream whose client grants no window ends after the stall time, and
 })
 
 void test('a response that its client does not read is dropped, with a status that is not retried', async () => {
-  const responseBudget = new ResponseBudget(1000)
+  const budget = new MemoryBudget(Infinity, 1000)
   const server = await startServer({
     services: unary((call) => void call.respondChunks([Buffer.alloc(50_000), Buffer.alloc(50_000)])),
-    responseBudget,
+    budget,
     limits: { stallTimeoutMs: 50, sweepIntervalMs: 10 },
   })
   const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
   peer.send(headers(1, DO), data(1, message(''), true))
   await peer.headers(1)
-  assert.equal(responseBudget.usedBytes, 100_005)
+  assert.equal(budget.responses.usedBytes, 100_005)
   assert.equal((await peer.headers(1)).get('grpc-status'), String(Code.ResourceExhausted))
-  assert.equal(responseBudget.usedBytes, 0)
+  assert.equal(budget.responses.usedBytes, 0)
   peer.destroy()
   await server.stop()
 })
@@ -348,18 +335,18 @@ void test('a chunked response arrives as one message, in the frames that the win
 })
 
 void test('the bytes that wait for a connection are forgotten with it', async () => {
-  const responseBudget = new ResponseBudget(1000)
+  const budget = new MemoryBudget(Infinity, 1000)
   const server = await startServer({
     services: unary((call) => call.respond(Buffer.alloc(100_000))),
-    responseBudget,
+    budget,
   })
   const peer = await RawPeer.connect(server.port)
   peer.send(headers(1, DO), data(1, message(''), true))
   await peer.headers(1)
   await peer.sync()
-  assert.equal(responseBudget.usedBytes, 100_005 - 65_535)
+  assert.equal(budget.responses.usedBytes, 100_005 - 65_535)
   peer.destroy()
-  await until(() => responseBudget.usedBytes === 0)
+  await until(() => budget.responses.usedBytes === 0)
   await server.stop()
 })
 

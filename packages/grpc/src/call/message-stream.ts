@@ -8,10 +8,10 @@ import { Stream } from '../http2/stream.ts'
 import { Code, type Status } from './status.ts'
 
 /**
- * Initial buffer size for an incomplete message. The buffer doubles as bytes arrive, so a length prefix alone cannot
- * make us allocate much. Only an unused buffer from the pool is taken at the full size right away.
+ * The buffer of an incomplete message doubles as bytes arrive, so a length prefix alone holds no memory. An unused
+ * buffer of the full size saves the copies, and is taken once this share of the message has arrived.
  */
-const INITIAL_CAPACITY_BYTES = 32 * 1024
+const SPARE_SHARE = 1 / 16
 
 /** The status of a stream that ended in the middle of a message. */
 export const TRUNCATED_MESSAGE: Status = { code: Code.Internal, message: 'unexpected EOF' }
@@ -34,8 +34,8 @@ class PartialMessage {
     const { body } = this
     const needed = this.bodyBytes + bytes
     if (body !== undefined && body.length >= needed) return body
-    const size = Math.min(this.length, Math.max(needed, INITIAL_CAPACITY_BYTES, this.bodyBytes * 2))
-    const grown = pool.takeSpare(this.length) ?? pool.take(size)
+    const spare = needed >= this.length * SPARE_SHARE ? pool.takeSpare(this.length) : undefined
+    const grown = spare ?? pool.take(Math.min(this.length, 2 * needed))
     if (body !== undefined) {
       body.copy(grown, 0, 0, this.bodyBytes)
       pool.give(body)
@@ -59,8 +59,8 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
   #partial: PartialMessage | undefined = undefined
   #paused = false
   /** Bytes received while paused. They share one buffer, so that tiny frames add no per-frame overhead. */
-  #held: Buffer | undefined = undefined
-  #heldBytes = 0
+  #kept: Buffer | undefined = undefined
+  #keptBytes = 0
   /** Whether END_STREAM was received while paused. */
   #isEndPending = false
 
@@ -87,7 +87,7 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
   onData(bytes: Buffer, start: number, end: number): void {
     if (!this.wantsMessages) return
     if (this.#paused) {
-      this.#hold(bytes, start, end)
+      this.#keep(bytes, start, end)
       return
     }
     this.#read(bytes, start, end)
@@ -105,31 +105,31 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     if (paused === this.#paused) return
     this.#paused = paused
     if (paused) return
-    const held = this.#takeHeld()
-    if (held !== undefined) this.#read(held, 0, held.length)
+    const kept = this.#takeKept()
+    if (kept !== undefined) this.#read(kept, 0, kept.length)
     // A message handler may have paused the stream again.
     if (this.#paused || !this.wantsMessages) return
     if (this.#isEndPending) this.onRemoteEnd()
     else if (!this.remoteClosed) this.returnWindow()
   }
 
-  #hold(bytes: Buffer, start: number, end: number): void {
-    if (!this.connection.store(this, end - start)) return
-    const needed = this.#heldBytes + end - start
-    if (this.#held === undefined || this.#held.length < needed) {
-      const grown = Buffer.allocUnsafe(Math.max(needed, 2 * this.#heldBytes))
-      this.#held?.copy(grown, 0, 0, this.#heldBytes)
-      this.#held = grown
+  #keep(bytes: Buffer, start: number, end: number): void {
+    const needed = this.#keptBytes + end - start
+    if (this.#kept === undefined || this.#kept.length < needed) {
+      const grown = Buffer.allocUnsafe(Math.max(needed, 2 * this.#keptBytes))
+      this.#kept?.copy(grown, 0, 0, this.#keptBytes)
+      this.hold(grown.length - (this.#kept?.length ?? 0))
+      this.#kept = grown
     }
-    this.#heldBytes += bytes.copy(this.#held, this.#heldBytes, start, end)
+    this.#keptBytes += bytes.copy(this.#kept, this.#keptBytes, start, end)
   }
 
-  #takeHeld(): Buffer | undefined {
-    const held = this.#held?.subarray(0, this.#heldBytes)
-    this.connection.assemblyBytes -= this.#heldBytes
-    this.#held = undefined
-    this.#heldBytes = 0
-    return held
+  #takeKept(): Buffer | undefined {
+    const kept = this.#kept?.subarray(0, this.#keptBytes)
+    if (this.#kept !== undefined) this.hold(-this.#kept.length)
+    this.#kept = undefined
+    this.#keptBytes = 0
+    return kept
   }
 
   #read(bytes: Buffer, start: number, end: number): void {
@@ -145,7 +145,7 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
       this.#deliver(flag, bytes.subarray(bodyAt, at))
     }
     if (at === end || !this.wantsMessages) return
-    if (this.#paused) this.#hold(bytes, at, end)
+    if (this.#paused) this.#keep(bytes, at, end)
     else this.#continue((this.#partial = new PartialMessage()), bytes, at, end)
   }
 
@@ -160,8 +160,10 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     }
     const count = Math.min(end - at, partial.length - partial.bodyBytes)
     if (count > 0) {
-      if (!this.connection.store(this, count)) return end
-      bytes.copy(partial.ensureCapacity(count, this.connection.buffers), partial.bodyBytes, at, at + count)
+      const before = partial.body?.length ?? 0
+      const body = partial.ensureCapacity(count, this.connection.buffers)
+      if (body.length !== before) this.hold(body.length - before)
+      bytes.copy(body, partial.bodyBytes, at, at + count)
       partial.bodyBytes += count
     }
     if (partial.bodyBytes === partial.length) {
@@ -242,14 +244,14 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     const partial = this.#partial
     if (partial === undefined) return
     this.#partial = undefined
-    this.connection.assemblyBytes -= partial.bodyBytes
+    this.hold(-(partial.body?.length ?? 0))
     if (partial.reserved > 0) this.connection.assembly.release(partial.reserved)
   }
 
   /** Discards all buffered input when the call ends. */
   protected dropMessages(): void {
     this.wantsMessages = false
-    this.#takeHeld()
+    this.#takeKept()
     this.#dropPartial()
   }
 }

@@ -1,6 +1,6 @@
 /** A service is a table of methods that take and return encoded messages, independent of the transport. */
 import type { Socket } from 'node:net'
-import type { ResponseReader } from '../http2/response-budget.ts'
+import type { ResponseReader } from '../budget/response-budget.ts'
 import type { Status } from './status.ts'
 
 /** Request or response metadata. Keys are lower-case; `-bin` keys have binary values, all others strings. */
@@ -25,8 +25,18 @@ export interface CallContext {
   remainingMs(): number | undefined
   /** True once the call has ended. Later responses are silently discarded. */
   readonly ended: boolean
-  /** Set by the handler. Called at most once, when the caller cancels or disconnects, or the deadline expires. */
+  /**
+   * Set by the handler. Called at most once, when the call ends without the handler's choice: the caller cancels or
+   * disconnects, the deadline expires, the call is evicted, or it fails with an `InternalStatus`.
+   */
   onCancel: ((reason: CancelReason) => void) | undefined
+  /**
+   * Charges the `MemoryBudget` with memory that the handler keeps for this call, beyond its request. The end of the
+   * call releases the charge.
+   *
+   * @param bytes negative to release some earlier
+   */
+  hold(bytes: number): void
   /** Adds initial metadata. Must precede the first response message. */
   setHeader(name: string, value: string): void
   /** Adds trailing metadata. Must precede the end of the call. */

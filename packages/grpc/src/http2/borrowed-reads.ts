@@ -6,6 +6,7 @@
  * Node's constructor would set it. A runtime or a socket without those fields keeps emitting `data`.
  */
 import type { Socket } from 'node:net'
+import { type Borrowed, endLoan } from '@etcd-ts/platform/borrowed'
 
 const BUFFER_BYTES = 64 * 1024
 
@@ -22,7 +23,7 @@ interface SocketInternals {
  *
  * @param onBytes must copy what it keeps: the next read of any socket overwrites the bytes
  */
-export function readBorrowed(socket: Socket, onBytes: (bytes: Buffer) => void): void {
+export function readBorrowed(socket: Socket, onBytes: (bytes: Borrowed<Buffer>) => void): void {
   let hasTried = false
   socket.on('data', (chunk: Buffer) => {
     onBytes(chunk)
@@ -48,6 +49,7 @@ function useSharedBuffer(socket: SocketInternals, onBytes: (bytes: Buffer) => vo
       onBytes(buffer.subarray(0, length))
     } finally {
       isLent = false
+      endLoan(buffer, 0, length)
     }
   }
   handle.useUserBuffer(buffer)

@@ -1,4 +1,8 @@
+import { endLoan } from '@etcd-ts/platform/borrowed'
+
 const SMALLEST_BYTES = 16 * 1024
+/** A smaller buffer has its exact size and is not reused, so that a few bytes do not hold `SMALLEST_BYTES`. */
+const POOLED_BYTES_MIN = 1024
 
 /**
  * Reuses the buffers in which frames and messages are assembled. Their sizes are powers of two. A buffer belongs to
@@ -32,12 +36,14 @@ export class BufferPool {
   /** Returns a buffer of at least `bytes`, with arbitrary content. */
   take(bytes: number): Buffer {
     if (bytes > this.#bytesMax / 2) return Buffer.allocUnsafe(bytes)
+    if (bytes < POOLED_BYTES_MIN) return Buffer.allocUnsafeSlow(bytes)
     return this.takeSpare(bytes) ?? Buffer.allocUnsafeSlow(sizeFor(bytes))
   }
 
   /** Takes back a buffer of `take` or `takeSpare`, and drops the oldest ones beyond the limit. */
   give(buffer: Buffer): void {
-    if (buffer.length > this.#bytesMax / 2) return
+    if (buffer.length < POOLED_BYTES_MIN || buffer.length > this.#bytesMax / 2) return
+    endLoan(buffer)
     let spares = this.#spares?.deref()
     if (spares === undefined) this.#spares = new WeakRef((spares = { buffers: [], bytes: 0 }))
     spares.buffers.push(buffer)

@@ -11,7 +11,7 @@
  */
 import type { Socket } from 'node:net'
 import { AscendingMap } from '@etcd-ts/platform/ascending-map'
-import type { ResponseBudget } from './response-budget.ts'
+import type { Account } from '../budget/account.ts'
 import { AssemblyBudget } from './assembly-budget.ts'
 import type { BufferPool } from './buffer-pool.ts'
 import { writeGoAway, writePing, writeRstStream, writeWindowUpdate } from './control-frames.ts'
@@ -38,6 +38,8 @@ const closeReasons = {
 export abstract class Connection<S extends Stream = Stream> implements Sweepable {
   readonly socket: Socket
   readonly limits: Limits
+  /** Is charged with all that the connection buffers. Undefined in a client. */
+  readonly account: Account | undefined
   readonly output: Output
   readonly sender: Sender
   readonly guard: FloodGuard
@@ -47,8 +49,6 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
   closed = false
   /** The peer's first SETTINGS frame has arrived. */
   handshaken = false
-  /** Received bytes that streams are buffering: incomplete messages, and bodies that have not been consumed. */
-  assemblyBytes = 0
 
   /** Streams that we have reset. Frames that were in flight for them must be tolerated (RFC 9113, 5.1). */
   protected readonly resetIds = new IdRing()
@@ -64,16 +64,16 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
   #lastStream: S | undefined
   #lingerUntilMs = 0
 
-  /** @param budget accounts for this connection's buffered output, if given */
-  constructor(socket: Socket, limits: Limits, probe: KeepaliveProbe | undefined, budget?: ResponseBudget) {
+  constructor(socket: Socket, limits: Limits, probe: KeepaliveProbe | undefined, account?: Account) {
     this.socket = socket
     this.limits = limits
+    this.account = account
     this.receiveWindow = limits.connectionWindowBytes
     this.liveness = new Liveness(limits, probe)
     this.guard = new FloodGuard(limits)
     this.assembly = new AssemblyBudget(limits.grantBytesMax)
-    this.output = new Output(socket, isTls(socket))
-    this.sender = new Sender(this.output, limits, this.guard, budget)
+    this.output = new Output(socket, isTls(socket), account)
+    this.sender = new Sender(this.output, limits, this.guard, account)
     socket.setNoDelay(true)
     socket.setKeepAlive(true, limits.tcpKeepAliveMs)
     socket.on('end', () => this.lost('EOF'))
@@ -115,16 +115,6 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     if (this.closed) return
     stream.receiveWindow += bytes
     writeWindowUpdate(this.output, stream.id, bytes)
-  }
-
-  /** Accounts for bytes that `stream` buffers. Over the connection's limit, resets it and returns false. */
-  store(stream: Stream, bytes: number): boolean {
-    if (this.assemblyBytes + bytes > this.limits.assemblyBytesMax) {
-      this.resetStream(stream, ErrorCode.EnhanceYourCalm)
-      return false
-    }
-    this.assemblyBytes += bytes
-    return true
   }
 
   // ---- streams
@@ -230,6 +220,7 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
       if (nowMs >= this.#lingerUntilMs) this.socket.destroy()
       return
     }
+    this.output.chargeBacklog()
     const state = this.liveness.check(nowMs, this.socket, this.handshaken, this.streams.size > 0)
     if (state === 'ping') writePing(this.output, KEEPALIVE_PING, 0)
     else if (state !== 'ok') {

@@ -4,6 +4,8 @@ import { FRAME_HEADER_BYTES, FRAME_PAYLOAD_MAX, PREFACE, readUint32 } from './fr
 export interface FrameSink {
   /** When true, the reader stops delivering frames. */
   readonly closed: boolean
+  /** When true, `push` returns before the next frame. */
+  readonly isYielding: boolean
   readonly buffers: BufferPool
   /** A complete frame. Its payload is `buffer[start, end)`, valid only during the call. */
   onFrame(buffer: Buffer, start: number, end: number, type: number, flags: number, streamId: number): void
@@ -26,22 +28,28 @@ export class FrameReader {
     this.#prefaceLeft = expectsPreface ? PREFACE.length : 0
   }
 
-  /** Keeps no reference to `chunk`. */
-  push(chunk: Buffer): void {
+  /** The memory of the incomplete frame. */
+  get heldBytes(): number {
+    return this.#payload?.length ?? 0
+  }
+
+  /** Keeps no reference to `chunk`. @returns the number of bytes taken: all, unless the sink yields */
+  push(chunk: Buffer): number {
     let at = 0
     if (this.#prefaceLeft > 0) {
       at = this.#readPreface(chunk)
-      if (this.#prefaceLeft > 0) return
+      if (this.#prefaceLeft > 0) return chunk.length
     }
     if (this.#headerBytes > 0) at = this.#completeFrame(chunk, at)
     const sink = this.#sink
     const length = chunk.length
     while (length - at >= FRAME_HEADER_BYTES) {
-      if (sink.closed) return
+      if (sink.closed) return length
+      if (sink.isYielding) return at
       const payloadBytes = (chunk[at]! << 16) | (chunk[at + 1]! << 8) | chunk[at + 2]!
       if (payloadBytes > FRAME_PAYLOAD_MAX) {
         sink.onOversizedFrame()
-        return
+        return length
       }
       const start = at + FRAME_HEADER_BYTES
       if (length - start < payloadBytes) break
@@ -49,6 +57,7 @@ export class FrameReader {
       sink.onFrame(chunk, start, at, chunk[start - 6]!, chunk[start - 5]!, readStreamId(chunk, start - 4))
     }
     if (at < length && !sink.closed) this.#keep(chunk, at)
+    return length
   }
 
   #readPreface(chunk: Buffer): number {

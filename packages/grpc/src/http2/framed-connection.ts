@@ -1,6 +1,6 @@
 /** Validates and dispatches received frames (RFC 9113, section 6), for both clients and servers. */
 import type { Socket } from 'node:net'
-import type { ResponseBudget } from './response-budget.ts'
+import type { Account } from '../budget/account.ts'
 import { readBorrowed } from './borrowed-reads.ts'
 import { BufferPool } from './buffer-pool.ts'
 import { Connection } from './connection.ts'
@@ -37,6 +37,12 @@ const SETTING_BYTES = 6
 const MAX_FRAME_SIZE_LIMIT = 0xff_ffff
 const STREAM_ID_BITS = 0x7fff_ffff
 
+/**
+ * While other connections are active, a server handles this many frames of one connection and then lets the event loop
+ * continue. One read can hold thousands of requests, and Node repeats a read up to 32 times.
+ */
+const FRAMES_PER_TURN = 256
+
 /** A server's handlers copy what they keep of a request, so all its connections can reuse the same buffers. */
 const serverBuffers = new BufferPool(4 * 1024 * 1024)
 /** A client passes responses on to the application, which may keep them. */
@@ -62,6 +68,11 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   readonly #reader: FrameReader
   readonly #headers: HeaderAssembler
   #readingPaused = false
+  #framesLeft = FRAMES_PER_TURN
+  /** The rest of a read whose turn has ended. The socket is paused until that has been handled. */
+  #unread: Buffer | undefined
+  /** What the account has been charged for an incomplete frame, header block or read. */
+  #inputBytes = 0
   #owesBdpAck = false
 
   constructor(
@@ -69,15 +80,15 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     limits: Limits,
     isServer: boolean,
     probe: KeepaliveProbe | undefined,
-    budget?: ResponseBudget,
+    account?: Account,
   ) {
-    super(socket, limits, probe, budget)
+    super(socket, limits, probe, account)
     this.#isServer = isServer
     this.#headers = new HeaderAssembler(limits)
     this.buffers = isServer ? serverBuffers : clientBuffers
     this.#reader = new FrameReader(this, isServer)
     this.output.onDrain = () => this.#onDrain()
-    const onBytes = (chunk: Buffer): void => this.#onBytes(chunk)
+    const onBytes = (chunk: Buffer): void => this.onBytes(chunk)
     if (isServer) readBorrowed(socket, onBytes)
     else socket.on('data', onBytes)
     // `sniff` leaves the socket paused.
@@ -118,13 +129,45 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     writeWindowUpdate(output, 0, this.limits.connectionWindowBytes - DEFAULT_WINDOW)
   }
 
-  #onBytes(chunk: Buffer): void {
+  get isYielding(): boolean {
+    return this.#framesLeft <= 0 && this.account?.budget.contention.isContended === true
+  }
+
+  protected onBytes(chunk: Buffer): void {
     if (this.closed) return
     this.liveness.hasRead = true
     this.readAtMs = Math.floor(performance.now())
-    this.#reader.push(chunk)
+    // A TLS socket delivers the records that it has already decrypted, even while it is paused.
+    if (this.#unread !== undefined) this.#unread = Buffer.concat([this.#unread, chunk])
+    else {
+      const taken = this.#reader.push(chunk)
+      if (taken < chunk.length) this.#yield(Buffer.from(chunk.subarray(taken)))
+    }
+    this.#chargeInput()
     // Only the server stops reading. If both endpoints did, each could wait for the other forever.
     if (this.#isServer && this.output.backlogBytes > this.limits.socketBacklogBytesMax) this.#pauseReading()
+  }
+
+  #yield(unread: Buffer): void {
+    this.#unread = unread
+    this.socket.pause()
+    setImmediate(() => {
+      const bytes = this.#unread!
+      this.#unread = undefined
+      this.#framesLeft = FRAMES_PER_TURN
+      this.onBytes(bytes)
+      this.#resumeReading()
+    })
+  }
+
+  #chargeInput(): void {
+    const bytes = this.#reader.heldBytes + this.#headers.block.length + (this.#unread?.length ?? 0)
+    if (bytes !== this.#inputBytes) this.account?.charge(bytes - this.#inputBytes)
+    this.#inputBytes = bytes
+  }
+
+  #resumeReading(): void {
+    if (!this.#readingPaused && this.#unread === undefined) this.socket.resume()
   }
 
   #pauseReading(): void {
@@ -140,7 +183,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     this.#onLessOutput()
     if (!this.#readingPaused) return
     this.#readingPaused = false
-    this.socket.resume()
+    this.#resumeReading()
   }
 
   #onLessOutput(): void {
@@ -157,6 +200,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   }
 
   onFrame(buffer: Buffer, start: number, end: number, type: number, flags: number, streamId: number): void {
+    if (this.#framesLeft > 0) this.#framesLeft--
     if (this.#headers.streamId !== 0) {
       if (type === FrameType.Continuation && streamId === this.#headers.streamId)
         this.#onContinuation(buffer, start, end, flags)

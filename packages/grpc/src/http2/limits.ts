@@ -13,18 +13,10 @@ export interface Limits {
   readonly continuationsMax: number
   /** Concurrent streams. Bounds memory even when the server advertises no SETTINGS_MAX_CONCURRENT_STREAMS. */
   readonly streamsMax: number
-  /** Total size of the header lists of all open requests. A request that would exceed it is rejected. */
-  readonly openHeaderBytesMax: number
   /** Initial receive window of a stream. A larger message is granted the rest once its length prefix has arrived. */
   readonly streamWindowBytes: number
   /** Receive window of the connection: about one round trip of requests on a fast network. */
   readonly connectionWindowBytes: number
-  /**
-   * Buffered bytes of incomplete messages; the stream that exceeds the limit is reset. A server allows at least four
-   * messages of the maximum size. grpc-go interleaves the frames of its calls, so each of its concurrent large
-   * requests holds up to `streamWindowBytes`.
-   */
-  readonly assemblyBytesMax: number
   /**
    * Window that may be granted to incomplete messages beyond `streamWindowBytes`, in total. Further messages queue
    * for it, so many concurrent large uploads use little more memory than a few.
@@ -73,13 +65,11 @@ export interface Limits {
 export const defaultLimits: Limits = {
   handshakeTimeoutMs: 10_000,
   headerListBytesMax: 64 * 1024,
-  openHeaderBytesMax: 128 * 1024 * 1024,
   headerBlockBytesMax: 256 * 1024,
   continuationsMax: 32,
   streamsMax: 100_000,
   streamWindowBytes: 256 * 1024,
   connectionWindowBytes: 4 * 1024 * 1024,
-  assemblyBytesMax: 256 * 1024 * 1024,
   grantBytesMax: 16 * 1024 * 1024,
   streamHighWaterBytes: 256 * 1024,
   streamLowWaterBytes: 64 * 1024,
@@ -105,7 +95,6 @@ export const clientLimits: Limits = {
   ...defaultLimits,
   streamWindowBytes: 4 * 1024 * 1024,
   connectionWindowBytes: 16 * 1024 * 1024,
-  assemblyBytesMax: Infinity,
   sweepIntervalMs: 250,
 }
 

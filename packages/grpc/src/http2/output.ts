@@ -1,4 +1,6 @@
 import type { Socket } from 'node:net'
+import { endLoan } from '@etcd-ts/platform/borrowed'
+import type { Account } from '../budget/account.ts'
 
 /** With half of this, the additional writes cost a response of 1 MB a tenth more CPU time. */
 const BUFFER_BYTES = 128 * 1024
@@ -68,13 +70,16 @@ export class Output {
   readonly #socket: Socket
   /** True for a TLS socket, which references the written buffer until it has encrypted it. */
   readonly #keepsBytes: boolean
+  readonly #account: Account | undefined
   #listed = false
 
-  constructor(socket: Socket, keepsBytes: boolean) {
+  constructor(socket: Socket, keepsBytes: boolean, account?: Account) {
+    this.#account = account
     this.#socket = socket
     this.#keepsBytes = keepsBytes
     socket.on('drain', () => {
       this.blocked = false
+      this.chargeBacklog()
       this.onDrain?.()
     })
   }
@@ -82,6 +87,15 @@ export class Output {
   /** Bytes written here that the kernel has not accepted yet. */
   get backlogBytes(): number {
     return this.at + this.#socket.writableLength
+  }
+
+  /**
+   * Charges the backlog, and the buffer that it keeps alive. A TLS socket has a small backlog after every write, which
+   * ends without an event, so that is not charged.
+   */
+  chargeBacklog(): void {
+    const bytes = this.#socket.writableLength
+    this.#account?.setBacklog(bytes < (this.#keepsBytes ? BLOCKED_BYTES : 1) ? 0 : bytes + BUFFER_BYTES)
   }
 
   /** Ensures room for `bytes` (at most `BUFFER_BYTES`), and returns the offset to write at. May replace `buffer`. */
@@ -109,31 +123,32 @@ export class Output {
     this.at = 0
     const socket = this.#socket
     if (at === 0 || socket.destroyed || socket.writableEnded) {
-      release(buffer)
+      release(buffer, at)
       return
     }
-    if (this.#keepsBytes) {
-      if (at < COPIED_BYTES_MAX) {
-        socket.write(Buffer.from(buffer.subarray(0, at)))
-        release(buffer)
-      } else {
-        held++
-        socket.write(buffer.subarray(0, at), () => {
-          held--
-          release(buffer)
-        })
-      }
+    // Behind a backlog, every write would keep a whole buffer alive.
+    if (this.#keepsBytes ? at < COPIED_BYTES_MAX : at < BUFFER_BYTES / 2 && socket.writableLength > 0) {
+      socket.write(Buffer.from(buffer.subarray(0, at)))
+      release(buffer, at)
+    } else if (this.#keepsBytes) {
+      held++
+      socket.write(buffer.subarray(0, at), () => {
+        held--
+        release(buffer, at)
+      })
     } else {
       socket.write(at === buffer.length ? buffer : buffer.subarray(0, at))
       // An empty backlog means that the kernel has copied the bytes. Otherwise the socket still references the
       // buffer, and it never returns to the pool.
-      if (socket.writableLength === 0) release(buffer)
+      if (socket.writableLength === 0) release(buffer, at)
     }
     const mayHoldMore = this.#keepsBytes && held <= HELD_MAX
     this.blocked = socket.writableLength >= (mayHoldMore ? TLS_BLOCKED_BYTES : BLOCKED_BYTES)
+    this.chargeBacklog()
   }
 }
 
-function release(buffer: Buffer): void {
+function release(buffer: Buffer, usedBytes: number): void {
+  endLoan(buffer, 0, usedBytes)
   if (pool.length < HELD_MAX) pool.push(buffer)
 }

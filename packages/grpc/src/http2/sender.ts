@@ -1,5 +1,5 @@
+import type { Account } from '../budget/account.ts'
 import { BufferPool } from './buffer-pool.ts'
-import type { ResponseBudget } from './response-budget.ts'
 import { Fifo } from './fifo.ts'
 import type { FloodGuard } from './flood-guard.ts'
 import {
@@ -25,6 +25,8 @@ const TABLE_CLEAR = Uint8Array.of(0x20)
 
 /** The unsent part of a large message waits in reused buffers of this size. New ones cause full garbage collections. */
 const PIECE_BYTES = 64 * 1024
+/** The memory of a buffered chunk beyond its bytes. */
+const CHUNK_BYTES = 128
 const pieces = new BufferPool(8 * 1024 * 1024)
 
 /**
@@ -42,15 +44,15 @@ export class Sender {
   /** Buffered bytes of all streams. */
   pendingBytes = 0
 
-  readonly #budget: ResponseBudget | undefined
+  readonly #account: Account | undefined
   readonly #limits: Limits
   readonly #guard: FloodGuard
   readonly #ready = new Fifo<Stream>()
   #pumping = false
 
-  constructor(output: Output, limits: Limits, guard: FloodGuard, budget: ResponseBudget | undefined) {
+  constructor(output: Output, limits: Limits, guard: FloodGuard, account: Account | undefined) {
     this.output = output
-    this.#budget = budget
+    this.#account = account
     this.#limits = limits
     this.#guard = guard
   }
@@ -223,7 +225,7 @@ export class Sender {
     pending.chunks.push(bytes)
     pending.bytes += bytes.length
     pending.endStream ||= endStream
-    this.#count(bytes.length)
+    this.#count(bytes.length, 1)
     this.#enqueue(stream)
   }
 
@@ -282,29 +284,30 @@ export class Sender {
 
   forget(stream: Stream): void {
     if (stream.pending === undefined) return
-    this.#count(-stream.pending.bytes)
+    this.#count(-stream.pending.bytes, -stream.pending.chunks.length)
     stream.pending = undefined
   }
 
   /** Whether so much output is buffered that the peer's requests should be held back. */
   get isFull(): boolean {
     const { connectionHighWaterBytes, streamHighWaterBytes } = this.#limits
-    const isExhausted = this.#budget?.isExhausted === true
+    const isExhausted = this.#account?.budget.responses.isExhausted === true
     return this.pendingBytes > (isExhausted ? streamHighWaterBytes : connectionHighWaterBytes)
   }
 
   /** How long a stream's buffer may go without progress. */
   get stallTimeoutMs(): number {
     const { stallTimeoutMs, contendedStallTimeoutMs } = this.#limits
-    return this.#budget?.isContended === true
+    return this.#account?.budget.responses.isContended === true
       ? Math.min(stallTimeoutMs, contendedStallTimeoutMs)
       : stallTimeoutMs
   }
 
   /** Adjusts the count of buffered bytes, here and in the shared budget. */
-  #count(bytes: number): void {
+  #count(bytes: number, chunks: number): void {
     this.pendingBytes += bytes
-    this.#budget?.count(bytes)
+    this.#account?.budget.responses.count(bytes)
+    this.#account?.chargeResponses(bytes + chunks * CHUNK_BYTES)
   }
 
   /** Applies a WINDOW_UPDATE to the connection. Returns false if the window would exceed 2^31 - 1. */
@@ -396,7 +399,7 @@ export class Sender {
     output.at = at
     pending.bytes -= count
     pending.movedAtMs = performance.now()
-    this.#count(-count)
+    this.#count(-count, -used)
     writeQuota.spend(count)
     this.window -= count
     stream.sendWindow -= count

@@ -1,7 +1,9 @@
+import type { Account } from '../budget/account.ts'
 import type { Limits } from './limits.ts'
 
 export interface StreamOwner {
   readonly limits: Limits
+  readonly account: Account | undefined
   grantWindow(stream: Stream, bytes: number): void
 }
 
@@ -45,14 +47,30 @@ export abstract class Stream {
   contentLeft = -1
   /** Server only: when the request was read, in whole milliseconds of `performance.now`. */
   openedAtMs = 0
-  /** Server only: the size of the request's header list. */
-  headerBytes = 0
+  /** Server only: the memory that the stream has charged to its connection's account, apart from `pending`. */
+  heldBytes = 0
+  /** Server only: whether the stream renews leases, and is therefore not evicted. */
+  isSpared = false
 
   constructor(connection: StreamOwner, id: number, sendWindow: number, receiveWindow: number) {
     this.connection = connection
     this.id = id
     this.sendWindow = sendWindow
     this.receiveWindow = receiveWindow
+  }
+
+  /** Charges the connection's account, or releases memory if `bytes` is negative. Closing releases the rest. */
+  hold(bytes: number): void {
+    if (this.localClosed) return
+    this.heldBytes += bytes
+    this.connection.account?.charge(bytes)
+  }
+
+  /** Keeps the stream, and its connection, from being evicted. */
+  spare(): void {
+    const { account } = this.connection
+    this.isSpared = true
+    if (account !== undefined) account.renewsLeases = true
   }
 
   /** Whether the DATA received so far stops in the middle of a message. */

@@ -1,10 +1,17 @@
 import type { Socket } from 'node:net'
+import type { Barrier } from '@etcd-ts/platform/barrier'
+import type { Account, RequestMemory } from '../budget/account.ts'
 import type { Connection } from '../http2/connection.ts'
 import { ErrorCode } from '../http2/frames.ts'
 import { Stream } from '../http2/stream.ts'
 import { type Pair, plainBlock } from './response-blocks.ts'
 
+/** The memory of a chunk of the body beyond its bytes. */
+const CHUNK_BYTES = 128
+
 interface HttpConnection extends Connection {
+  readonly host: { readonly barrier: Barrier }
+  readonly account: Account
   onResponseComplete(stream: Stream): void
 }
 
@@ -18,7 +25,7 @@ export interface HttpHead {
 }
 
 /** A non-gRPC HTTP/2 request and its response. */
-export class HttpStream extends Stream {
+export class HttpStream extends Stream implements RequestMemory {
   declare readonly connection: HttpConnection
   readonly head: HttpHead
   /** Receives a copy of each chunk of the request body. Call `readMore` once it has been consumed. */
@@ -28,12 +35,16 @@ export class HttpStream extends Stream {
   onDrain: (() => void) | undefined
   /** The final event: the response is complete, or the stream or connection was closed. */
   onClose: (() => void) | undefined
-  /** Bytes delivered to `onBody` since the last `readMore`. */
-  #unread = 0
+  /** The memory of what `onBody` has received since the last `consumed`. */
+  #inputBytes = 0
 
   constructor(connection: HttpConnection, id: number, head: HttpHead) {
     super(connection, id, connection.sender.initialWindow, connection.limits.streamWindowBytes)
     this.head = head
+  }
+
+  get account(): Account {
+    return this.connection.account
   }
 
   get socket(): Socket {
@@ -47,25 +58,33 @@ export class HttpStream extends Stream {
 
   // ---- request
 
-  onData(bytes: Buffer, start: number, end: number): void {
-    if (!this.connection.store(this, end - start)) return
-    this.#unread += end - start
-    this.onBody?.(Buffer.from(bytes.subarray(start, end)))
+  open(onRequest: (stream: HttpStream) => void): void {
+    this.#guard(() => onRequest(this))
   }
 
-  /** Marks the delivered chunks as consumed, which replenishes the client's window. */
+  /** Runs code that serves this request behind the server's barrier. */
+  #guard(work: () => void): void {
+    this.connection.host.barrier.run(work, () => this.cancel())
+  }
+
+  onData(bytes: Buffer, start: number, end: number): void {
+    this.#inputBytes += end - start + CHUNK_BYTES
+    this.hold(end - start + CHUNK_BYTES)
+    this.#guard(() => this.onBody?.(Buffer.from(bytes.subarray(start, end))))
+  }
+
+  /** Marks the delivered chunks as read, which replenishes the client's window. */
   readMore(): void {
-    this.#release()
     if (!this.remoteClosed) this.returnWindow()
   }
 
-  #release(): void {
-    this.connection.assemblyBytes -= this.#unread
-    this.#unread = 0
+  consumed(): void {
+    this.hold(-this.#inputBytes)
+    this.#inputBytes = 0
   }
 
   onRemoteEnd(): void {
-    if (!this.localClosed) this.onBodyEnd?.()
+    if (!this.localClosed) this.#guard(() => this.onBodyEnd?.())
   }
 
   // ---- response
@@ -100,15 +119,24 @@ export class HttpStream extends Stream {
 
   /** Aborts the response with RST_STREAM INTERNAL_ERROR. */
   cancel(): void {
+    this.#reset(ErrorCode.InternalError)
+  }
+
+  /** Aborts the request to release its memory. */
+  evict(): void {
+    this.#reset(ErrorCode.EnhanceYourCalm)
+  }
+
+  #reset(code: number): void {
     if (this.localClosed) return
-    this.connection.cancelStream(this, ErrorCode.InternalError)
+    this.connection.cancelStream(this, code)
     this.#close()
   }
 
   // ---- called by the connection
 
   onSendDrained(): void {
-    this.onDrain?.()
+    this.#guard(() => this.onDrain?.())
   }
 
   onLocalEnd(): void {
@@ -125,9 +153,8 @@ export class HttpStream extends Stream {
   }
 
   #close(): void {
-    this.#release()
     const { onClose } = this
     this.onClose = undefined
-    onClose?.()
+    if (onClose !== undefined) this.#guard(onClose)
   }
 }

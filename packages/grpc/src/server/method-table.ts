@@ -3,6 +3,12 @@ import { Code } from '../call/status.ts'
 
 const CODE_COUNT = Code.Unauthenticated + 1
 
+/**
+ * How a method's calls share the server. A `write` waits for its connection's `WriteWindow`, so it must end without the
+ * help of a later call. A `spared` call is not evicted from the `MemoryBudget`.
+ */
+export type MethodClass = 'write' | 'spared' | 'other'
+
 /** Monotonic call counters of one method. */
 export interface MethodStats {
   readonly path: string
@@ -18,15 +24,17 @@ export class MethodEntry implements MethodStats {
   readonly path: string
   readonly kind: Method['kind']
   readonly method: Method
+  readonly class: MethodClass
   started = 0
   messagesReceived = 0
   messagesSent = 0
   readonly handled: number[] = new Array<number>(CODE_COUNT).fill(0)
 
-  constructor(path: string, method: Method) {
+  constructor(path: string, method: Method, methodClass: MethodClass) {
     this.path = path
     this.kind = method.kind
     this.method = method
+    this.class = methodClass
   }
 
   countEnd(code: number): void {
@@ -38,10 +46,10 @@ export class MethodTable {
   readonly entries: ReadonlyMap<string, MethodEntry>
   readonly #services = new Set<string>()
 
-  constructor(services: ServiceTable) {
+  constructor(services: ServiceTable, classOf: (path: string) => MethodClass = () => 'other') {
     const entries = new Map<string, MethodEntry>()
     for (const [path, method] of services) {
-      entries.set(path, new MethodEntry(path, method))
+      entries.set(path, new MethodEntry(path, method, classOf(path)))
       this.#services.add(path.slice(1, path.lastIndexOf('/')))
     }
     this.entries = entries

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
+import type { Account } from '../budget/account.ts'
+import type { MemoryBudget } from '../budget/memory-budget.ts'
 import { writeGoAway, writePing } from '../http2/control-frames.ts'
-import { Code } from '../call/status.ts'
 import { Fifo } from '../http2/fifo.ts'
 import { FramedConnection } from '../http2/framed-connection.ts'
 import { ErrorCode, Setting, STREAM_ID_MAX } from '../http2/frames.ts'
@@ -18,6 +19,7 @@ import { type CallHost, ServerStream } from './server-stream.ts'
 export interface ServerHost extends CallHost {
   readonly methods: MethodTable
   readonly limits: Limits
+  readonly budget: MemoryBudget
   /** SETTINGS_MAX_CONCURRENT_STREAMS, or Infinity. */
   readonly concurrentStreamsMax: number
   readonly probe: KeepaliveProbe
@@ -39,27 +41,23 @@ const IDLE_PING_INTERVAL_MS = 2 * 60 * 60 * 1000
 
 const DRAIN_PING = Buffer.from('drain\0\0\0', 'latin1')
 
-const TOO_MANY_HEADERS: Rejection = {
-  httpStatus: 200,
-  code: Code.ResourceExhausted,
-  message: 'the open calls of this connection have too much metadata; send less, or use more connections',
-}
-
-/** A unary request that is held back until the client has read more responses. */
-interface HeldRequest {
-  readonly stream: ServerStream
-  readonly message: Buffer
-}
+/** The memory of an open call, apart from its metadata and messages. */
+const UNARY_CALL_BYTES = 768
+const OTHER_CALL_BYTES = 4096
+/** A place in the queue of held requests, which outlasts a call that is cancelled while it waits. */
+const HELD_CALL_BYTES = 512
 
 /** The server side of a connection: turns request header blocks into calls. */
 export class ServerConnection extends FramedConnection<ServerStream | HttpStream> {
+  declare readonly account: Account
   readonly host: ServerHost
   readonly blocks = new ResponseBlocks()
   readonly #decoder: HpackDecoder
   readonly #heads: RequestHeadReader
-  readonly #held = new Fifo<HeldRequest>()
-  /** Total header list size of the open streams. */
-  #headerBytes = 0
+  /** Unary calls that wait until the client has read more responses. */
+  readonly #held = new Fifo<ServerStream>()
+  /** The complete requests that wait for their handler, in `#held` or in the `WriteWindow`. */
+  #waitingBytes = 0
   #pingStrikes = 0
   #lastPingAtMs = -Infinity
   /** The value of `guard.responseFrames` at the last ping. */
@@ -71,8 +69,9 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   protected lastProcessedId = 0
 
   constructor(socket: Socket, host: ServerHost) {
-    super(socket, host.limits, true, host.probe, host.responseBudget)
+    super(socket, host.limits, true, host.probe, host.budget.accountOf(socket))
     this.host = host
+    this.account.evictCalls = (bytes) => this.#guard(() => this.#evictCalls(bytes))
     this.#decoder = new HpackDecoder(host.limits.headerListBytesMax)
     this.#heads = new RequestHeadReader(this.#decoder, host.methods, host.limits.headerListBytesMax)
     const settings: [number, number][] = [
@@ -83,6 +82,26 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
       settings.push([Setting.MaxConcurrentStreams, host.concurrentStreamsMax])
     this.writeOpening(settings)
   }
+
+  // ---- the barrier, for the entries that are not events of the socket
+
+  protected override onBytes(chunk: Buffer): void {
+    this.#guard(() => super.onBytes(chunk))
+  }
+
+  override sweep(nowMs: number): void {
+    this.#guard(() => super.sweep(nowMs))
+  }
+
+  #guard(work: () => void): void {
+    this.host.barrier.run(work, this.#abort)
+  }
+
+  readonly #abort = (): void => {
+    this.fail(ErrorCode.InternalError, 'internal error; see the server log')
+  }
+
+  // ---- requests
 
   protected onHeaderBlock(
     streamId: number,
@@ -126,17 +145,13 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
       this.#refuse(streamId, ErrorCode.RefusedStream, FloodCost.refusedStream)
       return
     }
-    if (this.#headerBytes + head.listBytes > this.limits.openHeaderBytesMax) {
-      const rejection = head.http === undefined ? TOO_MANY_HEADERS : { ...TOO_MANY_HEADERS, httpStatus: 429 }
-      this.#reject(streamId, rejection, endStream)
-      return
-    }
+    host.budget.contention.requested(this.account, this.readAtMs)
     const { entry, http } = head
     if (http !== undefined && host.onRequest !== undefined) {
       const stream = new HttpStream(this, streamId, http)
       stream.contentLeft = head.contentLength
-      this.#begin(stream, head, endStream)
-      host.onRequest(stream)
+      this.#begin(stream, head, endStream, OTHER_CALL_BYTES)
+      stream.open(host.onRequest)
       if (endStream) stream.onRemoteEnd()
       return
     }
@@ -146,16 +161,15 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     }
     entry.started++
     const stream = new ServerStream(this, streamId, head, entry)
-    this.#begin(stream, head, endStream)
+    this.#begin(stream, head, endStream, entry.kind === 'unary' ? UNARY_CALL_BYTES : OTHER_CALL_BYTES)
     if (head.timeoutMs >= 0) host.deadlines.add(stream)
     stream.open()
     if (endStream) stream.onRemoteEnd()
   }
 
-  #begin(stream: ServerStream | HttpStream, head: RequestHead, endStream: boolean): void {
+  #begin(stream: ServerStream | HttpStream, head: RequestHead, endStream: boolean, callBytes: number): void {
     this.host.openStreams++
-    stream.headerBytes = head.listBytes
-    this.#headerBytes += head.listBytes
+    stream.hold(callBytes + head.listBytes)
     this.guard.frames.earn(FloodCredit.call)
     stream.remoteClosed = endStream
     this.addStream(stream)
@@ -218,13 +232,14 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   protected onSettings(): void {}
 
   protected onStreamRemoved(stream: Stream): void {
-    this.#headerBytes -= stream.headerBytes
+    this.account.charge(-stream.heldBytes)
     this.host.openStreams--
     if (this.#draining === 'last id sent' && this.streams.size === 0) this.finish('drained')
   }
 
   override lost(reason: string, cause?: Error): void {
     if (!this.closed) this.host.openStreams -= this.streams.size
+    for (const stream of this.streams.values()) this.account.charge(-stream.heldBytes)
     super.lost(reason, cause)
   }
 
@@ -239,24 +254,40 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     return this.sender.isFull || this.#held.size > 0
   }
 
-  /** Held requests occupy memory, so the client gets no window to send more. */
+  /** Waiting requests occupy memory, so the client gets no window to send more. */
   protected get withholdsWindow(): boolean {
-    return this.#held.size > 0
+    return this.#held.size > 0 || this.#waitingBytes > this.limits.connectionWindowBytes
   }
 
-  holdRequest(stream: ServerStream, message: Buffer): void {
-    this.#held.push({ stream, message })
-    this.assemblyBytes += message.length
-    if (this.assemblyBytes > this.limits.assemblyBytesMax)
-      this.fail(ErrorCode.EnhanceYourCalm, 'too many requests for a client that reads no responses')
+  countWaiting(bytes: number): void {
+    this.#waitingBytes += bytes
+    if (bytes < 0) this.returnWindow()
+  }
+
+  holdRequest(stream: ServerStream): void {
+    this.#held.push(stream)
+    this.account.charge(HELD_CALL_BYTES)
   }
 
   protected onOutputDrained(): void {
     while (this.#held.size > 0 && !this.sender.isFull) {
-      const { stream, message } = this.#held.shift()!
-      this.assemblyBytes -= message.length
-      stream.resume(message)
+      this.account.charge(-HELD_CALL_BYTES)
+      this.#held.shift()!.resume()
     }
+  }
+
+  /** Ends the calls that hold the most, until they have released `bytes`. */
+  #evictCalls(bytes: number): void {
+    const targetBytes = this.account.heldBytes - bytes
+    const sizeOf = ({ heldBytes, pending }: Stream): number => heldBytes + (pending?.bytes ?? 0)
+    const streams = this.streams.values().filter(({ isSpared }) => !isSpared)
+    // Among equals the newest goes first, because it has waited least.
+    for (const stream of streams.sort((a, b) => sizeOf(b) - sizeOf(a) || b.id - a.id)) {
+      if (this.account.heldBytes <= targetBytes) break
+      if (!stream.localClosed) stream.evict()
+    }
+    this.onOutputDrained()
+    this.returnWindow()
   }
 
   protected override onStalled(stream: ServerStream | HttpStream): void {

@@ -1,13 +1,17 @@
 import type { Socket } from 'node:net'
 import type { Barrier } from '@etcd-ts/platform/barrier'
+import { type Borrowed, endLoan } from '@etcd-ts/platform/borrowed'
+import type { Account } from '../budget/account.ts'
+import type { ResponseReader } from '../budget/response-budget.ts'
+import type { WaitingWrite } from '../budget/write-window.ts'
 import type { DeadlineItem, DeadlineWheel } from '../call/deadline-wheel.ts'
 import { InternalStatus, statusOf } from '../call/grpc-error.ts'
 import { TRUNCATED_MESSAGE, MessageStream } from '../call/message-stream.ts'
 import type { CancelReason, Metadata, StreamCall, UnaryCall } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
-import type { ResponseBudget, ResponseReader } from '../http2/response-budget.ts'
 import type { Connection } from '../http2/connection.ts'
 import { ErrorCode } from '../http2/frames.ts'
+import { EVICTED } from '../budget/memory-budget.ts'
 import type { MethodEntry } from './method-table.ts'
 import type { RequestHead } from './request-head.ts'
 import {
@@ -24,7 +28,6 @@ export interface CallHost {
   readonly receiveBytesMax: number
   readonly sendBytesMax: number
   readonly onCallEnded: ((path: string, tookMs: number) => void) | undefined
-  readonly responseBudget: ResponseBudget
   readonly barrier: Barrier
   receivedBytes: number
   sentBytes: number
@@ -32,9 +35,11 @@ export interface CallHost {
 
 interface CallConnection extends Connection {
   readonly host: CallHost
+  readonly account: Account
   readonly blocks: ResponseBlocks
   readonly holdsRequests: boolean
-  holdRequest(stream: ServerStream, message: Buffer): void
+  holdRequest(stream: ServerStream): void
+  countWaiting(bytes: number): void
   onResponseComplete(stream: ServerStream): void
 }
 
@@ -53,7 +58,7 @@ const STALLED = 'the client has read nothing of its response for too long'
 /** A server-side call. One object is both the HTTP/2 stream and the call that the handler receives. */
 export class ServerStream
   extends MessageStream
-  implements UnaryCall, StreamCall, ResponseReader, DeadlineItem
+  implements UnaryCall, StreamCall, ResponseReader, DeadlineItem, WaitingWrite
 {
   declare readonly connection: CallConnection
   readonly path: string
@@ -71,6 +76,10 @@ export class ServerStream
 
   readonly #entry: MethodEntry
   readonly #startedMs: number
+  /** A unary request that has not reached its handler yet. */
+  #waiting: Buffer | undefined = undefined
+  /** The size of the unary request that the handler has received, or -1. */
+  #startedBytes = -1
   #headers: Pair[] | undefined = undefined
   #trailers: Pair[] | undefined = undefined
 
@@ -84,11 +93,16 @@ export class ServerStream
     )
     this.#entry = entry
     this.#startedMs = connection.host.onCallEnded === undefined ? 0 : performance.now()
+    if (entry.class === 'spared') this.spare()
     this.path = head.path
     this.metadata = head.metadata
     this.encoding = head.encoding
     this.contentLeft = head.contentLength
     this.deadlineAtMs = head.timeoutMs < 0 ? Infinity : performance.now() + head.timeoutMs
+  }
+
+  get account(): Account {
+    return this.connection.account
   }
 
   get socket(): Socket {
@@ -136,7 +150,7 @@ export class ServerStream
     try {
       method.handle(this)
     } catch (error) {
-      this.end(statusOf(error))
+      this.#fail(error)
     }
   }
 
@@ -145,28 +159,68 @@ export class ServerStream
     const { method } = entry
     entry.messagesReceived++
     this.connection.host.receivedBytes += message.length
-    try {
-      if (method.kind === 'stream') {
+    if (method.kind === 'stream') {
+      try {
         this.onMessage?.(message)
-        return
+      } catch (error) {
+        this.#fail(error)
       }
-      this.wantsMessages = false
-      if (this.connection.holdsRequests) this.connection.holdRequest(this, Buffer.from(message))
-      else method.handle(this, message)
+      return
+    }
+    this.wantsMessages = false
+    // The request is copied, either to wait here or by its handler.
+    this.hold(message.length)
+    const { connection } = this
+    if (!connection.holdsRequests && this.#mayStart) {
+      this.#start(message)
+      return
+    }
+    this.#waiting = Buffer.from(message)
+    connection.countWaiting(message.length)
+    if (connection.holdsRequests) connection.holdRequest(this)
+    else this.account.writes.wait(this)
+  }
+
+  get #mayStart(): boolean {
+    return this.#entry.class !== 'write' || this.account.writes.isOpen
+  }
+
+  /** Continues with a request that was held back until the client had read more responses. */
+  resume(): void {
+    if (this.ended || this.#mayStart) this.onTurn()
+    else this.account.writes.wait(this)
+  }
+
+  onTurn(): void {
+    const request = this.#takeWaiting()
+    if (request === undefined) return
+    this.#start(request)
+    endLoan(request)
+  }
+
+  #takeWaiting(): Buffer | undefined {
+    const request = this.#waiting
+    this.#waiting = undefined
+    if (request !== undefined) this.connection.countWaiting(-request.length)
+    return request
+  }
+
+  #start(request: Borrowed): void {
+    const { method } = this.#entry
+    this.#startedBytes = request.length
+    if (this.#entry.class === 'write') this.account.writes.started(request.length)
+    try {
+      if (method.kind === 'unary') method.handle(this, request)
     } catch (error) {
-      this.#finish(statusOf(error))
+      this.#fail(error)
     }
   }
 
-  /** Dispatches a unary request that was held back until the client had read more responses. */
-  resume(message: Buffer): void {
-    const { method } = this.#entry
-    if (this.ended || method.kind !== 'unary') return
-    try {
-      method.handle(this, message)
-    } catch (error) {
-      this.#finish(statusOf(error))
-    }
+  /** Ends the call because its handler has thrown. */
+  #fail(error: unknown): void {
+    const status = statusOf(error)
+    if (status instanceof InternalStatus) this.#finish(status)
+    else this.#abort(status, 'cancelled')
   }
 
   protected onMessageError(status: Status): void {
@@ -186,7 +240,7 @@ export class ServerStream
     try {
       this.onHalfClose?.()
     } catch (error) {
-      this.#finish(statusOf(error))
+      this.#fail(error)
     }
   }
 
@@ -315,6 +369,9 @@ export class ServerStream
     this.#entry.countEnd(code)
     this.connection.host.onCallEnded?.(this.#entry.path, performance.now() - this.#startedMs)
     this.dropMessages()
+    this.#takeWaiting()
+    if (this.#startedBytes >= 0 && this.#entry.class === 'write')
+      this.account.writes.finished(this.#startedBytes)
   }
 
   onLocalEnd(): void {
@@ -325,12 +382,22 @@ export class ServerStream
 
   /** Discards the output that the client is not reading, and sends an error status instead. */
   abandon(): void {
+    this.#discard(this.#entry.kind === 'unary' ? Code.ResourceExhausted : Code.Unavailable, STALLED)
+  }
+
+  /** Ends the call to release its memory. The status tells the client of a write whether that may have been applied. */
+  evict(): void {
+    if (this.#entry.kind === 'stream') this.#discard(Code.Unavailable, EVICTED)
+    else this.#discard(this.#startedBytes < 0 ? Code.ResourceExhausted : Code.Cancelled, EVICTED)
+  }
+
+  #discard(code: number, message: string): void {
     const { sender } = this.connection
-    const { ended, onCancel } = this
-    const code = this.#entry.kind === 'unary' ? Code.ResourceExhausted : Code.Unavailable
+    const { ended, onCancel, hasResponseHeaders } = this
     sender.forget(this)
     if (!ended) this.#markEnded(code)
-    sender.trailers(this, plainBlock(statusPairs({ code, message: STALLED })))
+    const pairs = [...(hasResponseHeaders ? [] : headerPairs(200)), ...statusPairs({ code, message })]
+    sender.trailers(this, plainBlock(pairs))
     if (!ended) this.#notify(onCancel, 'disconnected')
   }
 
@@ -369,7 +436,7 @@ export class ServerStream
     try {
       if (!this.ended) this.onDrain?.()
     } catch (error) {
-      this.#finish(statusOf(error))
+      this.#fail(error)
     }
   }
 }

@@ -1,6 +1,7 @@
 /** The gRPC server. It does not listen: the caller accepts connections and passes them to `handle`. */
 import type { Socket } from 'node:net'
 import { Barrier } from '@etcd-ts/platform/barrier'
+import { MemoryBudget } from '../budget/memory-budget.ts'
 import { DeadlineWheel } from '../call/deadline-wheel.ts'
 import type { ServiceTable } from '../call/service.ts'
 import {
@@ -10,10 +11,9 @@ import {
   SEND_MESSAGE_BYTES_MAX,
 } from '../http2/limits.ts'
 import type { KeepaliveProbe } from '../http2/liveness.ts'
-import { ResponseBudget } from '../http2/response-budget.ts'
 import { Sweeper } from '../http2/sweeper.ts'
 import type { HttpStream } from './http-stream.ts'
-import { type MethodStats, MethodTable } from './method-table.ts'
+import { type MethodClass, type MethodStats, MethodTable } from './method-table.ts'
 import { type PingPolicy, ServerConnection, type ServerHost } from './server-connection.ts'
 
 export interface ServerKeepalive {
@@ -40,8 +40,10 @@ export interface GrpcServerOptions {
   readonly keepalive?: ServerKeepalive
   /** Handles non-gRPC requests. By default they get HTTP status 415. */
   readonly onRequest?: ((stream: HttpStream) => void) | undefined
-  /** Bounds the memory of unsent responses; several servers may share one. Default: unlimited. */
-  readonly responseBudget?: ResponseBudget
+  /** Bounds the memory that clients hold; several servers may share one. Default: unlimited. */
+  readonly budget?: MemoryBudget
+  /** Default: `other` for all methods. */
+  readonly classOf?: (path: string) => MethodClass
   /** Called with the duration of each finished call. If unset, calls are not timed. */
   readonly onCallEnded?: ((path: string, tookMs: number) => void) | undefined
   /** Takes the unexpected exceptions of handlers and connections. By default they are printed. */
@@ -70,7 +72,7 @@ class Host implements ServerHost {
   readonly pingPolicy: PingPolicy
   readonly onRequest: ((stream: HttpStream) => void) | undefined
   readonly onCallEnded: GrpcServerOptions['onCallEnded']
-  readonly responseBudget: ResponseBudget
+  readonly budget: MemoryBudget
   readonly barrier: Barrier
   receivedBytes = 0
   sentBytes = 0
@@ -79,13 +81,9 @@ class Host implements ServerHost {
 
   constructor(options: GrpcServerOptions, forget: (connection: ServerConnection) => void) {
     const keepalive = options.keepalive ?? {}
-    this.methods = new MethodTable(options.services)
+    this.methods = new MethodTable(options.services, options.classOf)
     this.receiveBytesMax = options.maxRecvMessageBytes ?? RECEIVE_MESSAGE_BYTES_MAX
-    this.limits = {
-      ...defaultLimits,
-      assemblyBytesMax: Math.max(defaultLimits.assemblyBytesMax, 4 * this.receiveBytesMax),
-      ...options.limits,
-    }
+    this.limits = { ...defaultLimits, ...options.limits }
     this.sendBytesMax = options.maxSendMessageBytes ?? SEND_MESSAGE_BYTES_MAX
     this.concurrentStreamsMax = options.maxConcurrentStreams ?? Infinity
     this.probe = {
@@ -99,7 +97,7 @@ class Host implements ServerHost {
     }
     this.onRequest = options.onRequest
     this.onCallEnded = options.onCallEnded
-    this.responseBudget = options.responseBudget ?? new ResponseBudget(Infinity)
+    this.budget = options.budget ?? new MemoryBudget(Infinity)
     this.barrier = options.barrier ?? new Barrier(console.error)
     this.forget = forget
   }

@@ -38,6 +38,9 @@ abstract class AuditedContext<Call extends CallContext> implements CallContext {
   remainingMs(): number | undefined {
     return this.call.remainingMs()
   }
+  hold(bytes: number): void {
+    this.call.hold(bytes)
+  }
   setHeader(name: string, value: string): void {
     this.call.setHeader(name, value)
   }

@@ -82,6 +82,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     compactionSleepIntervalMs: Math.max(values.get('compaction-sleep-interval') || 10, 0),
     maxTxnOps: values.get('max-txn-ops'),
     maxRequestBytes: values.get('max-request-bytes'),
+    maxClientMemoryBytes: values.get('max-client-memory-bytes'),
     maxUnreadResponseBytes: values.get('max-unread-response-bytes'),
     maxConcurrentStreams: values.get('max-concurrent-streams') || UINT32_MAX,
     grpcKeepAliveMinTimeMs: Math.max(values.get('grpc-keepalive-min-time'), 0),

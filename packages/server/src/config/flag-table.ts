@@ -121,10 +121,17 @@ const member = [
   flag('uint', 'max-request-bytes', '1572864', 'Member', 'Maximum size of a client request, in bytes.'),
   flag(
     'uint64',
+    'max-client-memory-bytes',
+    '0',
+    'Member',
+    "Memory that all clients together may hold, in bytes; beyond it, the largest holder's calls fail. 0 means a quarter of the cgroup's limit or of the machine's memory.",
+  ),
+  flag(
+    'uint64',
     'max-unread-response-bytes',
     '268435456',
     'Member',
-    'Memory budget for responses that clients have not read yet, in bytes; large responses wait while it is exhausted.',
+    'The part of max-client-memory-bytes, at most half, for responses that clients have not read yet; large responses wait while it is exhausted.',
   ),
   flag(
     'uint32',
@@ -1005,6 +1012,7 @@ export const ownFlags: readonly FlagName[] = [
   'become-voter',
   'cluster-version-max',
   'enable-console',
+  'max-client-memory-bytes',
   'max-unread-answer-bytes',
   'max-unread-response-bytes',
   'quota-warnings',

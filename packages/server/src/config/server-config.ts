@@ -128,6 +128,8 @@ export interface ServerConfig {
 
   readonly maxTxnOps: number
   readonly maxRequestBytes: number
+  /** 0 for a limit that is derived from the available memory. */
+  readonly maxClientMemoryBytes: number
   readonly maxUnreadResponseBytes: number
   readonly maxConcurrentStreams: number
   readonly grpcKeepAliveMinTimeMs: number

@@ -1,9 +1,17 @@
 import type { IncomingMessage, Server } from 'node:http'
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
+import type { Barrier } from '@etcd-ts/platform'
 import { type ClientRoute, clientRoutes, routeOf } from '../auth/access-table.ts'
 import { commonNameOf } from '../auth/common-name.ts'
-import { sendOk, sendError, sendNotFound, rejectsMethod, targetOf } from '../http/responses.ts'
+import {
+  sendOk,
+  sendError,
+  sendInternalError,
+  sendNotFound,
+  rejectsMethod,
+  targetOf,
+} from '../http/responses.ts'
 import type { JsonGateway } from '../http/json-gateway.ts'
 import { handleConsole } from '../http/console.ts'
 import { type HealthParts, handleHealth } from '../http/health.ts'
@@ -200,34 +208,22 @@ function handleDebugVars(
   return true
 }
 
-export function clientHttpHandler(parts: ClientHttpParts, onError: (error: unknown) => void): HttpHandler {
-  return (request, response) => {
-    serve(parts, request, response).catch((error: unknown) => sendInternalError(response, error, onError))
-  }
+export function clientHttpHandler(parts: ClientHttpParts, barrier: Barrier): HttpHandler {
+  return (request, response) =>
+    barrier.watch(serve(parts, request, response), () => sendInternalError(response))
 }
 
 /** Creates the handler for the v2 requests that `PlainServer` parses. */
 export function plainV2Handler(
   parts: ClientHttpParts & { readonly v2: Pick<V2Http, 'handle'> },
-  onError: (error: unknown) => void,
 ): (request: HttpRequest, response: HttpResponse) => void {
   return (request, response) => {
-    try {
-      const target = targetToServe(parts, request, response)
-      if (target === undefined) return
-      const route = routeOf(clientRoutes, target.path)
-      if (route?.servedBy === 'v2') parts.v2.handle(request, response, target, route)
-      else sendNotFound(response)
-    } catch (error) {
-      sendInternalError(response, error, onError)
-    }
+    const target = targetToServe(parts, request, response)
+    if (target === undefined) return
+    const route = routeOf(clientRoutes, target.path)
+    if (route?.servedBy === 'v2') parts.v2.handle(request, response, target, route)
+    else sendNotFound(response)
   }
-}
-
-function sendInternalError(response: HttpResponse, error: unknown, onError: (error: unknown) => void): void {
-  onError(error)
-  if (response.headersSent) response.destroy()
-  else sendError(response, 500, 'Internal Server Error')
 }
 
 /** Gateway paths can become WebSockets. All others are served without upgrading. */

@@ -2,7 +2,7 @@ import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { GrpcServer, type GrpcServerOptions, type ServiceTable, isTls } from '@etcd-ts/grpc'
 import { isSecure, isUnix } from '../config/index.ts'
-import { sendError, sendNotFound } from '../http/responses.ts'
+import { sendError, sendInternalError, sendNotFound } from '../http/responses.ts'
 import {
   type ClientHttpParts,
   clientHttpHandler,
@@ -16,6 +16,7 @@ import { HttpDate } from '../http/http-date.ts'
 import { http2Handler } from '../http/http2-messages.ts'
 import { JsonGateway } from '../http/json-gateway.ts'
 import type { HttpHandler, HttpRequest, StreamedResponse } from '../http/messages.ts'
+import { IDLE_TIMEOUT_MS, createHttpServer, serveByNode } from '../http/node-server.ts'
 import { PlainServer } from '../http/plain-server.ts'
 import { expiryMs } from '../listen/certificate-expiry.ts'
 import type { Listener } from '../listen/listener.ts'
@@ -24,11 +25,12 @@ import type { TlsSource } from '../listen/tls-source.ts'
 import type { Member } from '../member/member.ts'
 import type { ServerMetrics } from '../metrics/index.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
+import { classOf } from '../rpc/method-classes.ts'
 import type { V2Gate } from '../v2/v2-gate.ts'
 import { V2Http, V2_KEYS } from '../v2/v2-http.ts'
 import type { Listeners } from './listeners.ts'
 import { peerHttpHandler } from './peer-http.ts'
-import { IDLE_TIMEOUT_MS, createHttpServer, serveByNode, split } from './protocols.ts'
+import { split } from './protocols.ts'
 
 /** Grace period for in-flight requests at shutdown. */
 const DRAIN_MS = 1000
@@ -60,12 +62,14 @@ export class Frontend {
   #peerServer: HttpServer | undefined
 
   constructor(listeners: Listeners, member: Member, metrics: ServerMetrics, source: TlsSource) {
-    const { logger } = member.parts
+    const { logger, barrier, budget } = member.parts
     this.#listeners = listeners
     this.#member = member
     this.#metrics = metrics
     this.#peerGrpc = grpcServer(member.services, member)
     for (const listener of Object.values(listeners).flat() as Listener[]) {
+      listener.barrier = barrier
+      if (!listeners.peer.includes(listener)) listener.budget = budget
       listener.onRejected = (error, client) =>
         // TCP health probes disconnect before the handshake, and would flood the log with warnings.
         logger[error === 'EOF' ? 'debug' : 'warn']('rejected connection', {
@@ -104,7 +108,7 @@ export class Frontend {
   }
 
   servePeers(): void {
-    const http = createHttpServer(peerHttpHandler(this.#member))
+    const http = createHttpServer(peerHttpHandler(this.#member), { barrier: this.#member.parts.barrier })
     this.#peerServer = http
     for (const listener of this.#listeners.peer)
       listener.serve((socket) =>
@@ -114,15 +118,13 @@ export class Frontend {
 
   serveClients(): void {
     const member = this.#member
-    const { config, logger, scheduler } = member.parts
-    const onError = (error: unknown): void =>
-      logger.error('failed to serve an HTTP request', { error: String(error) })
+    const { config, scheduler, barrier } = member.parts
     if (config.enableGrpcGateway) {
       this.#gateway = new JsonGateway(member.services, {
         maxConcurrentCalls: config.maxConcurrentStreams,
         maxRequestMessageBytes: messageBytesMax(config),
         scheduler,
-        barrier: member.parts.barrier,
+        barrier,
         metrics: this.#metrics.grpc,
       })
     }
@@ -139,24 +141,31 @@ export class Frontend {
       hostWhitelist: config.hostWhitelist,
       cors: config.cors,
     }
-    const handle = clientHttpHandler(parts, onError)
-    const clientHttp = createHttpServer(handle)
+    const handle = clientHttpHandler(parts, barrier)
+    const clientHttp = createHttpServer(handle, member.parts)
     const upgrade = clientHttpUpgrade(parts, clientHttp)
-    clientHttp.on('upgrade', (request, _socket, head) => upgrade(request, head))
+    clientHttp.on('upgrade', (request, socket, head) =>
+      barrier.run(
+        () => upgrade(request, head),
+        () => socket.destroy(),
+      ),
+    )
     const handleMetricsAlone: HttpHandler = (request, response) => {
-      void serveMetricsListener(member, render, request, response).catch(onError)
+      barrier.watch(serveMetricsListener(member, render, request, response), () =>
+        sendInternalError(response),
+      )
     }
-    const metricsHttp = createHttpServer(handleMetricsAlone)
+    const metricsHttp = createHttpServer(handleMetricsAlone, member.parts)
 
     this.#clientServers.push(clientHttp, metricsHttp)
     const serveHttp =
       v2 === undefined
         ? (socket: Socket) => serveByNode(clientHttp, socket)
-        : this.#plainFirst(clientHttp, plainV2Handler({ ...parts, v2 }, onError))
+        : this.#plainFirst(clientHttp, plainV2Handler({ ...parts, v2 }))
 
     const date = new HttpDate(member.parts.clock)
     const openGrpc = (services: ServiceTable, handle?: HttpHandler): GrpcServer => {
-      const server = grpcServer(services, member, handle && http2Handler(handle, date))
+      const server = grpcServer(services, member, handle && http2Handler(handle, date, barrier))
       this.#clientGrpc.push(server)
       return server
     }
@@ -179,8 +188,10 @@ export class Frontend {
 
   /** Handles the non-HTTP/2 connections to a gRPC-only address. */
   #grpcOnly(grpc: GrpcServer): (socket: Socket) => void {
-    const http = createHttpServer((_, response) =>
-      sendError(response, 415, 'this address serves only gRPC; use one of --listen-client-http-urls'),
+    const http = createHttpServer(
+      (_, response) =>
+        sendError(response, 415, 'this address serves only gRPC; use one of --listen-client-http-urls'),
+      this.#member.parts,
     )
     this.#clientServers.push(http)
     // On this address, a TLS client that negotiated no ALPN protocol can only be a gRPC client.
@@ -196,12 +207,15 @@ export class Frontend {
 
   /** Routes connections through `PlainServer`, so that simple v2 key requests bypass the slower node:http. */
   #plainFirst(fallback: HttpServer, handle: ReturnType<typeof plainV2Handler>): (socket: Socket) => void {
+    const { clock, barrier, budget } = this.#member.parts
     const plain = new PlainServer({
       prefix: V2_KEYS,
       handle,
       fallback,
       idleTimeoutMs: IDLE_TIMEOUT_MS,
-      clock: this.#member.parts.clock,
+      clock,
+      barrier,
+      budget,
     })
     this.#plain = plain
     return (socket) => plain.serve(socket)
@@ -249,10 +263,11 @@ function grpcServer(
   member: Member,
   onRequest?: GrpcServerOptions['onRequest'],
 ): GrpcServer {
-  const { config, responseBudget, metrics, barrier } = member.parts
+  const { config, budget, metrics, barrier } = member.parts
   return new GrpcServer({
     services,
-    responseBudget,
+    budget,
+    classOf,
     barrier,
     onRequest,
     onCallEnded: metrics.grpc.onCallEnded,

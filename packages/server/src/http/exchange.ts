@@ -1,11 +1,13 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
+import type { RequestMemory } from '@etcd-ts/grpc'
 import type { ValueSink } from './json-body.ts'
 
 /** The parts of a request from which gRPC metadata is derived. */
 export interface CallHead extends Pick<IncomingMessage, 'headers' | 'rawHeaders'> {
   readonly url?: string | undefined
   readonly socket: Pick<Socket, 'remoteAddress'>
+  readonly memory?: RequestMemory | undefined
 }
 
 export type Pairs = readonly (readonly [name: string, value: string])[]
@@ -51,4 +53,6 @@ export interface Exchange {
   /** Like `write`, for a chunk of a large response. The last chunk goes through `write` or `end`. */
   writePart(text: string, metadata: Pairs): boolean
   end(ending: Ending): void
+  /** Ends the exchange after an unexpected exception. `onGone` follows. */
+  abort(): void
 }

@@ -1,8 +1,7 @@
 import { type ServiceMethod, formatJson } from '@etcd-ts/api'
-import { Code, type Status } from '@etcd-ts/grpc'
+import { type Account, Code, type Status } from '@etcd-ts/grpc'
 import { LocalCall, type LocalCallOptions, type LocalCaller } from '../rpc/local-call.ts'
-import type { Scheduler, Task } from '@etcd-ts/platform'
-import { statusOf } from '../rpc/respond.ts'
+import type { Barrier, Scheduler, Task } from '@etcd-ts/platform'
 import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
 import { ChunkedJson } from './chunked-json.ts'
@@ -15,8 +14,6 @@ export interface GatewayCallOptions extends Omit<LocalCallOptions, 'path'> {
 /** One call through the JSON gateway: converts the service's responses to JSON and writes them to the client. */
 export class GatewayCall implements LocalCaller {
   readonly call: LocalCall
-  /** Called exactly once, when the call ends for any reason. */
-  onDone: (() => void) | undefined
 
   readonly #method: ServiceMethod
   readonly #exchange: Exchange
@@ -30,11 +27,16 @@ export class GatewayCall implements LocalCaller {
   /** Wakes `#sendChunks` when it is waiting for the client to read. */
   #resumeSending = (): void => undefined
   #isGone = false
+  readonly #barrier: Barrier
+  #releases: (() => void)[] = []
+  /** The request of a write that waits for its turn. */
+  #waiting: Uint8Array | undefined
 
   constructor(method: ServiceMethod, exchange: Exchange, options: GatewayCallOptions) {
     this.#method = method
     this.#exchange = exchange
     this.#scheduler = options.scheduler
+    this.#barrier = options.barrier
     this.call = new LocalCall(this, { ...options, path: method.path })
     exchange.onDrain = () => {
       this.#resumeSending()
@@ -45,8 +47,34 @@ export class GatewayCall implements LocalCaller {
       this.#resumeSending()
       if (this.call.ended) return
       this.call.cancel('disconnected')
-      this.onDone?.()
+      this.#done()
     }
+  }
+
+  /** Calls `release` once, when the call ends for any reason. */
+  whenDone(release: () => void): void {
+    this.#releases.push(release)
+  }
+
+  #done(): void {
+    this.#waiting = undefined
+    for (const release of this.#releases.splice(0)) release()
+  }
+
+  /** Calls `start` once the connection's window has room for this write, unless the call ends first. */
+  whenAdmitted(writes: Account['writes'], request: Uint8Array, start: (request: Uint8Array) => void): void {
+    const { length } = request
+    this.#waiting = request
+    const onTurn = (): void => {
+      const waiting = this.#waiting
+      if (waiting === undefined || this.call.ended) return
+      this.#waiting = undefined
+      writes.started(length)
+      this.whenDone(() => writes.finished(length))
+      this.#barrier.run(() => start(waiting))
+    }
+    if (writes.isOpen) onTurn()
+    else writes.wait({ onTurn })
   }
 
   begin(): void {
@@ -58,7 +86,7 @@ export class GatewayCall implements LocalCaller {
     if (this.call.ended) return
     this.call.cancel('cancelled')
     this.#exchange.end({ ...errorEnding(status), isLast })
-    this.onDone?.()
+    this.#done()
   }
 
   onMessage(bytes: Uint8Array): boolean {
@@ -77,14 +105,21 @@ export class GatewayCall implements LocalCaller {
     try {
       const body = await this.#sendChunks('', chunks)
       if (body !== undefined) this.#exchange.end({ status: 200, body, trailers: this.call.trailers })
+    } catch (error) {
+      this.#barrier.fail(error, () => this.#exchange.abort())
     } finally {
-      this.onDone?.()
+      this.#done()
     }
   }
 
   onChunkedMessage(chunks: readonly Uint8Array[]): void {
+    const bytes = chunks.reduce((sum, { length }) => sum + length, 0)
+    const { memory } = this.#exchange.head
+    memory?.account.chargeResponses(bytes)
     this.#sendLater(async () => {
-      const rest = await this.#sendChunks('{"result":', chunks)
+      const rest = await this.#sendChunks('{"result":', chunks).finally(() =>
+        memory?.account.chargeResponses(-bytes),
+      )
       if (rest !== undefined) this.#exchange.write(`${rest}}`, this.call.headers)
     })
   }
@@ -93,7 +128,7 @@ export class GatewayCall implements LocalCaller {
   #sendLater(send: () => unknown): void {
     const sending: Promise<unknown> = (this.#sending ?? Promise.resolve())
       .then(send)
-      .catch((error: unknown) => this.call.fail(statusOf(error)))
+      .catch((error: unknown) => this.#barrier.fail(error, () => this.#exchange.abort()))
       .finally(() => {
         if (this.#sending !== sending) return
         this.#sending = undefined
@@ -140,7 +175,7 @@ export class GatewayCall implements LocalCaller {
     } else {
       this.#exchange.end({ status: 200, body: this.#body, metadata: headers, trailers })
     }
-    this.onDone?.()
+    this.#done()
   }
 
   onResume(): void {

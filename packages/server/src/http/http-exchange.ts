@@ -4,6 +4,7 @@ import { BodyValues, type ValueSink } from './json-body.ts'
 import { collectBody } from './whole-body.ts'
 import { METADATA_PREFIX, TRAILER_PREFIX, canonicalHeader } from './json-metadata.ts'
 import type { StreamedRequest, StreamedResponse } from './messages.ts'
+import { sendInternalError } from './responses.ts'
 
 /** etcd's gateway copies this gRPC header into every response. In a trailers-only response it is a trailer. */
 const GRPC_CONTENT_TYPE = ['content-type', 'application/grpc'] as const
@@ -78,6 +79,10 @@ export class HttpExchange implements Exchange {
     response.end(body)
     // Discard the unread part of the body, which would block the next request on this connection.
     this.head.resume()
+  }
+
+  abort(): void {
+    sendInternalError(this.#response)
   }
 
   #wantsTrailers(): boolean {

@@ -3,15 +3,22 @@ import { EventEmitter } from 'node:events'
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
-import type { HttpHead, HttpStream } from '@etcd-ts/grpc'
+import type { HttpHead, HttpStream, RequestMemory } from '@etcd-ts/grpc'
+import type { Barrier } from '@etcd-ts/platform'
 import type { HttpDate } from './http-date.ts'
 import type { HttpHandler, StreamedRequest, StreamedResponse } from './messages.ts'
 
 /** Creates the handler for HTTP/2 requests that are not gRPC calls. */
-export function http2Handler(handle: HttpHandler, date: HttpDate): (stream: HttpStream) => void {
+export function http2Handler(
+  handle: HttpHandler,
+  date: HttpDate,
+  barrier: Barrier,
+): (stream: HttpStream) => void {
   return (stream) => {
     const request = new Http2Request(stream)
     const response = new Http2Response(stream, date)
+    // A Readable emits its events from callbacks of its own, outside the barrier of the stream.
+    barrier.guardEvents(request, () => stream.cancel())
     stream.onClose = () => {
       request.destroy()
       response.onClose()
@@ -26,6 +33,7 @@ class Http2Request extends Readable implements StreamedRequest {
   readonly headers: IncomingHttpHeaders
   readonly rawHeaders: string[]
   readonly socket: Socket
+  readonly memory: RequestMemory
   readonly #stream: HttpStream
 
   constructor(stream: HttpStream) {
@@ -36,6 +44,7 @@ class Http2Request extends Readable implements StreamedRequest {
     this.headers = headersOf(fields)
     this.rawHeaders = fields.flat()
     this.socket = stream.socket
+    this.memory = stream
     this.#stream = stream
     stream.onBody = (bytes) => void this.push(bytes)
     stream.onBodyEnd = () => void this.push(null)

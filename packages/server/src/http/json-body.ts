@@ -63,7 +63,8 @@ export class BodyValues {
           this.#stopped = true
           this.#sink.onEnd()
         } else {
-          if (this.#splitter.pendingLength > this.#valueLengthMax) this.#fail(undefined)
+          if (this.#splitter.pendingLength === 0) this.#request.memory?.consumed()
+          else if (this.#splitter.pendingLength > this.#valueLengthMax) this.#fail(undefined)
           return
         }
       }
@@ -71,6 +72,7 @@ export class BodyValues {
   }
 
   #take(text: string): void {
+    this.#request.memory?.consumed()
     try {
       this.#sink.onValue(firstValue(text))
     } catch (error) {

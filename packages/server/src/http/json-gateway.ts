@@ -14,6 +14,7 @@ import { JsonError, type JsonValue, type ServiceMethod, errorTable, gatewayMetho
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
 import { type Barrier, type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { GrpcMetrics } from '../metrics/index.ts'
+import { classOf } from '../rpc/method-classes.ts'
 import { sendError, targetOf } from './responses.ts'
 import { CallSlots } from './call-slots.ts'
 import type { Exchange, ExchangeLimits } from './exchange.ts'
@@ -80,7 +81,7 @@ export class JsonGateway {
     this.#clock = options.clock ?? systemClock
     this.#scheduler = options.scheduler ?? new Scheduler(this.#clock)
     this.#metrics = options.metrics
-    this.#webSockets = new GatewayWebSockets(this.#limits)
+    this.#webSockets = new GatewayWebSockets(this.#limits, options.barrier)
   }
 
   /** @returns false, leaving the request untouched, if the path is not a gateway path */
@@ -123,6 +124,7 @@ export class JsonGateway {
       const metadata = metadataOf(exchange.head)
       const options = {
         metadata,
+        memory: exchange.head.memory,
         timeoutMs,
         clock: this.#clock,
         barrier: this.#barrier,
@@ -135,6 +137,9 @@ export class JsonGateway {
       exchange.end(errorEnding(error))
       return
     }
+    const { memory } = exchange.head
+    memory?.account.budget.contention.requested(memory.account, this.#clock.monotonicMs())
+    if (classOf(method.path) === 'spared') memory?.spare()
     if (method.clientStreaming) this.#streamRequests(method, exchange, gatewayCall)
     else this.#readRequest(method, exchange, gatewayCall)
   }
@@ -153,7 +158,9 @@ export class JsonGateway {
         gatewayCall.reject({ code: Code.InvalidArgument, message: error.message })
         return
       }
-      this.#start(gatewayCall, message)
+      const writes = classOf(method.path) === 'write' ? exchange.head.memory?.account.writes : undefined
+      if (writes === undefined) this.#start(gatewayCall, message)
+      else gatewayCall.whenAdmitted(writes, message, (admitted) => this.#start(gatewayCall, admitted))
     })
   }
 
@@ -202,7 +209,7 @@ export class JsonGateway {
         this.#slots.release()
         return
       }
-      gatewayCall.onDone = () => this.#slots.release()
+      gatewayCall.whenDone(() => this.#slots.release())
       gatewayCall.begin()
       const method = this.#services.get(call.path)
       if (method === undefined)

@@ -64,7 +64,7 @@ before(async () => {
     hostWhitelist: ['127.0.0.1'],
     cors: [],
   }
-  server = createServer(clientHttpHandler(parts, assert.ifError))
+  server = createServer(clientHttpHandler(parts, failingBarrier))
   const upgrade = clientHttpUpgrade(parts, server)
   server.on('upgrade', (request, _socket, head: Buffer) => upgrade(request, head))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))

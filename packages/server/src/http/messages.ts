@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
+import type { RequestMemory } from '@etcd-ts/grpc'
 
 /** The subset of `IncomingMessage` that handlers use, so that `PlainRequest` can implement it too. */
 export interface HttpRequest {
@@ -29,6 +30,8 @@ export interface HttpResponse {
 /** A request whose body supports backpressure. */
 export interface StreamedRequest extends HttpRequest {
   readonly rawHeaders: string[]
+  /** Undefined if the connection is not charged to a budget. */
+  readonly memory?: RequestMemory | undefined
   pause(): unknown
   resume(): unknown
 }

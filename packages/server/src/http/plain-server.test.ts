@@ -2,8 +2,10 @@ import assert from 'node:assert/strict'
 import { type Server as HttpServer, createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, type Server, type Socket, connect, createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { MemoryBudget } from '@etcd-ts/grpc'
 import { once } from 'node:events'
 import { systemClock } from '@etcd-ts/platform'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 import { collectBody } from './whole-body.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 import { PlainServer } from './plain-server.ts'
@@ -24,7 +26,15 @@ async function openWorld(t: TestContext, handle: Handler, idleTimeoutMs = IDLE_M
     request.on('data', (chunk: Buffer) => chunks.push(chunk))
     request.on('end', () => response.end(`node ${request.url} ${Buffer.concat(chunks).toString()}\n`))
   })
-  const plain = new PlainServer({ prefix: '/plain', handle, fallback, idleTimeoutMs, clock: systemClock })
+  const plain = new PlainServer({
+    prefix: '/plain',
+    handle,
+    fallback,
+    idleTimeoutMs,
+    clock: systemClock,
+    barrier: failingBarrier,
+    budget: new MemoryBudget(Infinity),
+  })
   const server: Server = createServer({ allowHalfOpen: true }, (socket) => plain.serve(socket))
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')

@@ -1,10 +1,13 @@
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Clock } from '@etcd-ts/platform'
+import type { MemoryBudget } from '@etcd-ts/grpc'
+import type { Barrier, Clock } from '@etcd-ts/platform'
 import type { HttpRequest, HttpResponse } from './messages.ts'
+import { MeteredConnection } from './metered-connection.ts'
 import { ConnectionOutput, PlainOutput } from './plain-output.ts'
 import { PLAIN_BODY_BYTES_MAX, PlainHeads, PlainRequest } from './plain-request.ts'
 import { PlainResponse } from './plain-response.ts'
+import { sendInternalError } from './responses.ts'
 
 const NOTHING: Buffer = Buffer.alloc(0)
 /** The socket is paused when this many bytes of pipelined requests are waiting behind the current one. */
@@ -21,6 +24,8 @@ export interface PlainServerOptions {
   /** A connection is closed after this long without data, between requests or in the middle of one. */
   readonly idleTimeoutMs: number
   readonly clock: Clock
+  readonly barrier: Barrier
+  readonly budget: MemoryBudget
 }
 
 /**
@@ -62,6 +67,7 @@ class PlainConnection {
   readonly #output: ConnectionOutput
   readonly #options: PlainServerOptions
   readonly #onLeft: () => void
+  readonly #memory: MeteredConnection
   readonly #heads = new PlainHeads()
   /** Received bytes that have not been parsed yet. */
   #held = NOTHING
@@ -76,11 +82,12 @@ class PlainConnection {
     this.#output = output
     this.#options = options
     this.#onLeft = onLeft
+    this.#memory = MeteredConnection.attach(output.socket, options.budget)
   }
 
   readonly #onData = (chunk: Buffer): void => {
     this.#held = this.#held.length === 0 ? chunk : Buffer.concat([this.#held, chunk])
-    if (this.#response === undefined) this.#take()
+    if (this.#isReady) this.#take()
     else if (this.#held.length > HELD_BYTES_MAX) this.#socket.pause()
   }
 
@@ -98,7 +105,8 @@ class PlainConnection {
   }
 
   readonly #onDrain = (): void => {
-    this.#response?.emit('drain')
+    if (this.#response === undefined) this.#continue()
+    else this.#response.emit('drain')
   }
 
   readonly #onClose = (): void => {
@@ -127,10 +135,15 @@ class PlainConnection {
     this.#socket.destroy()
   }
 
+  /** Whether the next request may start. A client that does not read its responses gets no more of them. */
+  get #isReady(): boolean {
+    return this.#response === undefined && !this.#socket.writableNeedDrain
+  }
+
   /** Handles buffered requests in order, until one does not complete synchronously. */
   #take(): void {
     this.#isTaking = true
-    while (this.#held.length > 0 && this.#response === undefined && !this.#isLast) {
+    while (this.#held.length > 0 && this.#isReady && !this.#isLast) {
       const head = this.#heads.read(this.#held)
       if (head === undefined || !head.url.startsWith(this.#options.prefix)) {
         this.#handOff()
@@ -145,8 +158,12 @@ class PlainConnection {
       const request = new PlainRequest(head, this.#socket)
       const response = new PlainResponse(this.#output, head.method === 'HEAD', () => this.#onResponseEnd())
       this.#response = response
-      this.#options.handle(request, response)
-      request.emitBody(body)
+      try {
+        this.#options.handle(request, response)
+        request.emitBody(body)
+      } catch (error) {
+        this.#options.barrier.fail(error, () => sendInternalError(response))
+      }
     }
     this.#isTaking = false
   }
@@ -159,6 +176,12 @@ class PlainConnection {
       this.#socket.end()
       return
     }
+    this.#memory.consumed()
+    this.#continue()
+  }
+
+  #continue(): void {
+    if (!this.#isReady) return
     if (this.#socket.isPaused()) this.#socket.resume()
     if (!this.#isTaking && this.#held.length > 0) this.#take()
   }

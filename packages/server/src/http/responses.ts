@@ -40,3 +40,9 @@ export function targetOf(request: HttpRequest): URL {
   const url = target.startsWith('/') ? `http://member${target}` : target
   return new URL(URL.canParse(url, 'http://member') ? url : NO_TARGET, 'http://member')
 }
+
+/** Ends a request after an unexpected exception. A response that has started can only be cut off. */
+export function sendInternalError(response: HttpResponse): void {
+  if (response.headersSent) response.destroy()
+  else sendError(response, 500, 'Internal Server Error')
+}

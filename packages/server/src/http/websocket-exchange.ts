@@ -1,13 +1,18 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { JsonError, JsonReader } from '@etcd-ts/api'
+import type { Barrier } from '@etcd-ts/platform'
 import { type RawData, type WebSocket, WebSocketServer } from 'ws'
 import type { CallHead, Ending, Exchange, ExchangeLimits } from './exchange.ts'
 import type { ValueSink } from './json-body.ts'
+import { MeteredConnection } from './metered-connection.ts'
 import { rejectWebSocket } from './upgrade.ts'
 
 /** Close code from RFC 6455, 7.4.1. */
 const NORMAL_CLOSURE = 1000
+const INTERNAL_ERROR = 1011
+/** The header and mask of a client's control frame. */
+const CONTROL_FRAME_BYTES = 6
 
 /**
  * A gateway call over a WebSocket. Each client message holds one or more requests, and each response is one message.
@@ -25,7 +30,11 @@ export class WebSocketExchange implements Exchange {
     const { socket } = request
     this.#webSocket = webSocket
     this.#socket = socket
-    this.head = headOf(request)
+    const memory = MeteredConnection.of(socket)
+    this.head = { ...headOf(request), memory }
+    memory?.open(request)
+    const onControlFrame = ({ length }: Buffer): void => memory?.consumedChunk(CONTROL_FRAME_BYTES + length)
+    webSocket.on('ping', onControlFrame).on('pong', onControlFrame)
     // Disconnect a client that stops reading, or that never sends a request.
     socket.setTimeout(stallTimeoutMs, () => {
       if (!this.#hasRequest || socket.writableLength > 0) socket.destroy()
@@ -64,6 +73,7 @@ export class WebSocketExchange implements Exchange {
   /** Skips blank messages, which some clients send as keepalives. */
   #onText(take: (text: string) => void): void {
     this.#webSocket.on('message', (data: RawData) => {
+      this.head.memory?.consumed()
       const text = (data as Buffer).toString()
       if (text.trim() !== '') take(text)
     })
@@ -91,6 +101,10 @@ export class WebSocketExchange implements Exchange {
     if (body !== '') this.#webSocket.send(body)
     this.#webSocket.close(NORMAL_CLOSURE)
   }
+
+  abort(): void {
+    this.#webSocket.close(INTERNAL_ERROR)
+  }
 }
 
 /** Selects the handshake headers that become metadata: the credentials, Origin and Referer. */
@@ -116,9 +130,11 @@ const BEARER = 'Bearer'
 export class GatewayWebSockets {
   readonly #server: WebSocketServer
   readonly #limits: ExchangeLimits
+  readonly #barrier: Barrier
 
   /** A client that sends a message larger than `limits.requestBytesMax` is disconnected. */
-  constructor(limits: ExchangeLimits) {
+  constructor(limits: ExchangeLimits, barrier: Barrier) {
+    this.#barrier = barrier
     this.#limits = limits
     this.#server = new WebSocketServer({
       noServer: true,
@@ -134,6 +150,7 @@ export class GatewayWebSockets {
 
   accept(request: IncomingMessage, head: Buffer, onOpen: (exchange: WebSocketExchange) => void): void {
     this.#server.handleUpgrade(request, request.socket, head, (webSocket) => {
+      this.#barrier.guardEvents(webSocket, () => webSocket.close(INTERNAL_ERROR))
       onOpen(new WebSocketExchange(webSocket, request, this.#limits))
     })
   }

@@ -1,6 +1,9 @@
 import type { IncomingMessage } from 'node:http'
 import type { HttpRequest } from './messages.ts'
 
+/** A sender can make each chunk a single byte, so this many are merged into one. */
+const LOOSE_CHUNKS_MAX = 64
+
 /** An HTTP request or response body exceeded its size limit. */
 export class BodyTooLargeError extends Error {
   override readonly name = 'BodyTooLargeError'
@@ -19,16 +22,19 @@ export function collectBody(
 ): void {
   const chunks: Buffer[] = []
   let bytes = 0
+  let merged = 0
   message.on('data', (chunk: Buffer) => {
     bytes += chunk.length
-    if (bytes <= bytesMax) chunks.push(chunk)
-    else if (bytes - chunk.length <= bytesMax) {
+    if (bytes <= bytesMax) {
+      if (chunks.push(chunk) - merged === LOOSE_CHUNKS_MAX)
+        chunks.push(Buffer.concat(chunks.splice(merged++)))
+    } else if (bytes - chunk.length <= bytesMax) {
       chunks.length = 0
       onBody(undefined)
     }
   })
   message.on('end', () => {
-    if (bytes <= bytesMax) onBody(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks))
+    if (bytes <= bytesMax) onBody(chunks.length === 1 ? chunks.pop() : Buffer.concat(chunks.splice(0)))
   })
 }
 

@@ -1,4 +1,6 @@
 import { type Server, type Socket, createServer } from 'node:net'
+import type { MemoryBudget } from '@etcd-ts/grpc'
+import type { Barrier } from '@etcd-ts/platform'
 import { type EndpointUrl, isSecure, isUnix, socketPath, withHost } from '../config/index.ts'
 import { bind } from './bind.ts'
 import type { ConnectionLimit } from './connection-limit.ts'
@@ -12,6 +14,9 @@ import {
 
 /** Idle time before the first TCP keepalive probe. */
 export const KEEPALIVE_MS = 30_000
+
+/** The buffers and the state of a TLS connection. */
+const TLS_BYTES = 48 * 1024
 
 export interface ListenerOptions {
   /** Whether an http address also accepts TLS. Default: false. */
@@ -40,6 +45,10 @@ export class Listener {
   onArrived: () => void = () => undefined
   /** Called for each accepted connection, after the TLS handshake if there is one. */
   onAccepted: (socket: Socket) => void = () => undefined
+  /** Guards every event of every connection. Set it before `serve`. */
+  barrier: Barrier | undefined
+  /** Is charged with TLS connections from their handshake on. */
+  budget: MemoryBudget | undefined
   #waiting: Socket[] = []
   #serve: ((socket: Socket) => void) | undefined
 
@@ -80,7 +89,13 @@ export class Listener {
 
   /** Performs the TLS handshake on a raw connection, then serves the decrypted stream. */
   startTls(socket: Socket): void {
-    this.#tls?.take(socket)
+    this.budget?.accountOf(socket).charge(TLS_BYTES)
+    this.#behindBarrier(socket, () => this.#tls?.take(socket))
+  }
+
+  #behindBarrier(socket: Socket, work: () => void): void {
+    if (this.barrier === undefined) work()
+    else this.barrier.run(work, () => socket.destroy())
   }
 
   /** The bound `HOST:PORT`, with port 0 resolved, or the socket path. */
@@ -99,8 +114,11 @@ export class Listener {
 
   /** Passes all queued and future connections to `handle`. */
   serve(handle: (socket: Socket) => void): void {
-    this.#serve = handle
-    for (const socket of this.#waiting) handle(socket)
+    this.#serve = (socket) => {
+      this.barrier?.guardEvents(socket, () => socket.destroy())
+      this.#behindBarrier(socket, () => handle(socket))
+    }
+    for (const socket of this.#waiting) this.#serve(socket)
     this.#waiting = []
   }
 

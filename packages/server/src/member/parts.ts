@@ -1,6 +1,5 @@
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import { AuthStore, Passwords } from '@etcd-ts/auth'
-import { ResponseBudget } from '@etcd-ts/grpc'
 import type { Lessor } from '@etcd-ts/lease'
 import { type MvccStore, WatchHub } from '@etcd-ts/mvcc'
 import { Activity } from '../activity/activity.ts'
@@ -44,6 +43,7 @@ import { RaftLoop } from '../raft/raft-loop.ts'
 import { FIRST_COUNTER_LIMIT, RequestIds } from '../raft/request-id.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { timingOf } from '../raft/timeouts.ts'
+import { messageBytesMax } from '../rpc/message-size.ts'
 import { OpenStreams } from '../rpc/open-streams.ts'
 import { responseSize } from '../rpc/response-writer.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
@@ -52,6 +52,7 @@ import { Resync } from '../snapshots/resync.ts'
 import { V2Barrier } from '../snapshots/v2-barrier.ts'
 import { V2Admission } from '../v2/v2-admission.ts'
 import { V2Expiry } from '../v2/v2-expiry.ts'
+import { createMemoryBudget } from './client-memory.ts'
 import type { MemberPorts } from './member-ports.ts'
 
 /** The state restored from the data directory, or newly created in it. */
@@ -80,13 +81,15 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const barrier = createBarrier(ports)
   const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions, spaceCheckMs, barrier }
 
+  const budget = createMemoryBudget({ ...config, messageBytesMax: messageBytesMax(config) }, ports)
+
   // Raft: proposals in, committed entries out.
   const node = newRawNode(base)
   const requestIds = new RequestIds(
     storage.memberId,
     ports.firstRequestCounter ?? ports.random.below(FIRST_COUNTER_LIMIT),
   )
-  const proposals = new Proposals(barrier, proposalObserver(base))
+  const proposals = new Proposals(barrier, proposalObserver({ ...base, budget }), budget.limitBytes / 2)
   const loop = new RaftLoop({ ...base, node, requestIds, proposals })
   const proposer = new Proposer({ ...base, loop, requestIds, proposals })
 
@@ -153,7 +156,6 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const autoDisarm = new AutoDisarm({ ...state, spaceAlarm, defragmenter })
   const spaceWarnings = new SpaceWarnings({ ...member, quota })
 
-  const responseBudget = new ResponseBudget(config.maxUnreadResponseBytes)
   const activity = new Activity(member)
   const history = new History({ ...state, activity, quota })
   const streams = new OpenStreams(clock, config.electionTimeoutMs, loop)
@@ -181,7 +183,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     autoDefrag,
     autoDisarm,
     spaceWarnings,
-    responseBudget,
+    budget,
+    responseBudget: budget.responses,
     streams,
     activity,
     history,

@@ -1,3 +1,4 @@
+import type { MemoryBudget } from '@etcd-ts/grpc'
 import { V2Activity } from '@etcd-ts/v2store'
 import { AppendLatency, RequestRate } from './append-traffic.ts'
 import { GrpcMetrics } from './grpc-metrics.ts'
@@ -34,6 +35,11 @@ export class Counters {
   readonly scrapes = { inFlight: 0, total: new LabelledValues(['code']) }
   /** Unexpected exceptions that the `Barrier` has caught. */
   internalErrors = 0
+  clientMemory: Pick<MemoryBudget, 'usedBytes' | 'limitBytes' | 'evictions'> = {
+    usedBytes: 0,
+    limitBytes: 0,
+    evictions: 0,
+  }
   beforeRender: () => void = () => undefined
 
   constructor(extensive: boolean) {

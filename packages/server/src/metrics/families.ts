@@ -24,6 +24,21 @@ const program: readonly Family[] = [
     'Unexpected exceptions while serving a request. Each ended one call or connection, and is a bug.',
     (m) => m.internalErrors,
   ),
+  gauge(
+    'etcd_ts_client_memory_bytes',
+    'Memory that clients hold: connections, requests, watchers and unsent responses.',
+    (m) => m.clientMemory.usedBytes,
+  ),
+  gauge(
+    'etcd_ts_client_memory_limit_bytes',
+    'The memory that clients may hold.',
+    (m) => m.clientMemory.limitBytes,
+  ),
+  counter(
+    'etcd_ts_client_memory_evictions_total',
+    'Times that calls of a connection were ended, or that it was closed, to keep clients within their memory.',
+    (m) => m.clientMemory.evictions,
+  ),
 ]
 
 const server: readonly Family[] = [

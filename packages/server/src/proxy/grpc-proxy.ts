@@ -4,16 +4,19 @@ import { TransportClient } from '@etcd-ts/client'
 import { GrpcError, GrpcServer, type Method, type ServiceTable, type UnaryCall } from '@etcd-ts/grpc'
 import { type Barrier, messageOf, systemClock } from '@etcd-ts/platform'
 import { type ProxyValues, parseUrl } from '../config/index.ts'
-import { createHttpServer, serveByNode, split } from '../frontend/protocols.ts'
+import { split } from '../frontend/protocols.ts'
 import { sendOk, sendError, sendNotFound, targetOf } from '../http/responses.ts'
 import { HttpDate } from '../http/http-date.ts'
 import { http2Handler } from '../http/http2-messages.ts'
 import type { HttpHandler, HttpResponse } from '../http/messages.ts'
 import { sendMetrics } from '../http/metrics-page.ts'
+import { createHttpServer, serveByNode } from '../http/node-server.ts'
 import { Listener } from '../listen/listener.ts'
 import { type Logger, createBarrier } from '../log/index.ts'
+import { createMemoryBudget } from '../member/client-memory.ts'
 import { type ServerMetrics, createProxyMetrics } from '../metrics/index.ts'
 import { LocalTransport } from '../rpc/local-transport.ts'
+import { classOf } from '../rpc/method-classes.ts'
 import { statusOf } from '../rpc/respond.ts'
 import type { ProxyEndpoint } from './endpoints.ts'
 import { forwardingServices } from './forward.ts'
@@ -43,6 +46,10 @@ export async function startGrpcProxy(
   const members = new Members(flags, endpoints, logger)
   const metrics = createProxyMetrics()
   const barrier = createBarrier({ logger, clock: systemClock, metrics })
+  const budget = createMemoryBudget(
+    { maxClientMemoryBytes: 0, messageBytesMax: 0 },
+    { logger, clock: systemClock, metrics },
+  )
   const services = servicesOf(flags, members, metrics, logger, barrier)
 
   const address = flags.text('listen-addr')
@@ -54,10 +61,12 @@ export async function startGrpcProxy(
   )
   metrics.beforeRender = () => metrics.grpc.collect([grpc.stats])
   const handle = pagesOf(members, metrics)
-  const onRequest = http2Handler(handle, new HttpDate(systemClock))
+  const onRequest = http2Handler(handle, new HttpDate(systemClock), barrier)
   const grpc = new GrpcServer({
     services,
     barrier,
+    budget,
+    classOf: (path) => (classOf(path) === 'spared' ? 'spared' : 'other'),
     maxRecvMessageBytes: receiveBytesMax(flags),
     maxConcurrentStreams: flags.number('max-concurrent-streams'),
     keepalive: {
@@ -67,13 +76,15 @@ export async function startGrpcProxy(
     },
     onRequest,
   })
-  const http = createHttpServer(handle)
+  const http = createHttpServer(handle, { barrier, budget })
+  Object.assign(listener, { barrier, budget })
   listener.serve((socket) => split(listener, socket, grpc, (plain) => serveByNode(http, plain)))
 
   const metricsUrl = flags.text('metrics-addr')
   if (metricsUrl !== '') {
     const pages = await Listener.open(parseUrl(metricsUrl), listenerTls)
-    const http2 = new GrpcServer({ services: new Map(), barrier, onRequest })
+    const http2 = new GrpcServer({ services: new Map(), barrier, budget, onRequest })
+    Object.assign(pages, { barrier, budget })
     pages.serve((socket) => split(pages, socket, http2, (plain) => serveByNode(http, plain)))
   }
   const syncIntervalMs = flags.milliseconds('endpoints-auto-sync-interval')

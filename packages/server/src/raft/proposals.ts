@@ -1,4 +1,5 @@
 import { ApiError, decodeProposal } from '@etcd-ts/api'
+import type { MemoryBudget } from '@etcd-ts/grpc'
 import type { Barrier, Clock } from '@etcd-ts/platform'
 import { AscendingMap } from '@etcd-ts/platform/ascending-map'
 import { type Counters, operationName } from '../metrics/index.ts'
@@ -40,10 +41,13 @@ export class Proposals {
   readonly #waiting = new AscendingMap<Waiter>()
   readonly #barrier: Barrier
   readonly #observe: ProposalObserver | undefined
+  readonly #bytesMax: number
   #bytes = 0
 
-  constructor(barrier: Barrier, observe?: ProposalObserver) {
+  /** @param bytesMax lowers the limit on their size. A proposal outlasts its call, so no account bounds it. */
+  constructor(barrier: Barrier, observe?: ProposalObserver, bytesMax = Infinity) {
     this.#barrier = barrier
+    this.#bytesMax = Math.min(bytesMax, WAITING_BYTES_MAX)
     this.#observe = observe
   }
 
@@ -62,7 +66,7 @@ export class Proposals {
 
   /** Registers the waiter of the entry whose data is `entry`. @throws ApiError `tooManyRequests` at either limit */
   register(requestId: number, waiter: Waiter, entry: Uint8Array): void {
-    if (this.#waiting.size >= WAITING_MAX || this.#bytes + entry.length > WAITING_BYTES_MAX) {
+    if (this.#waiting.size >= WAITING_MAX || this.#bytes + entry.length > this.#bytesMax) {
       throw new ApiError('tooManyRequests')
     }
     waiter.entry = entry
@@ -149,8 +153,9 @@ export function proposalObserver(parts: {
   readonly clock: Clock
   readonly requestTimeoutMs: number
   readonly metrics: Counters
+  readonly budget: Pick<MemoryBudget, 'contention'>
 }): ProposalObserver {
-  const { clock, requestTimeoutMs, metrics } = parts
+  const { clock, requestTimeoutMs, metrics, budget } = parts
   return (waiter, isApplied) => {
     const { entry, deadlineMs, ended } = waiter
     const success = isApplied && !ended
@@ -159,6 +164,7 @@ export function proposalObserver(parts: {
     if (type === undefined) return
     const tookMs = clock.monotonicMs() - (deadlineMs - requestTimeoutMs)
     metrics.requests.ofType(type).observe(success, tookMs)
+    if (isApplied) budget.contention.committed(tookMs)
     waiter.timed?.(tookMs)
   }
 }

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import {
+  type RequestMemory,
   type ResponseReader,
   Code,
   type CancelReason,
@@ -17,6 +18,9 @@ import { statusOf } from './respond.ts'
 
 /** The longest delay that a timer supports. A later deadline counts as none. */
 const TIMER_MS_MAX = 2 ** 31 - 1
+
+/** The memory of a queued message beyond its bytes. */
+const MESSAGE_BYTES = 128
 
 export interface LocalCaller {
   /** The message is valid only during the call. @returns false to pause the service until `LocalCall.drained` */
@@ -48,6 +52,8 @@ export interface LocalCallOptions {
   readonly metadata: Metadata
   /** The connection of the client on whose behalf the call is made, if any. */
   readonly socket?: Socket | undefined
+  /** Is charged with what the service holds. Omitted for the calls that a member makes for itself. */
+  readonly memory?: RequestMemory | undefined
   /** Undefined for no timeout. */
   readonly timeoutMs: number | undefined
   readonly clock: Clock
@@ -79,6 +85,8 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
   readonly #metrics: GrpcMetrics | undefined
   /** Set when the call starts. */
   #observer: CallObserver | undefined
+  readonly #memory: RequestMemory | undefined
+  #heldBytes = 0
   #startedMs = 0
   #started = false
   #halfClosed = false
@@ -94,6 +102,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     this.#clock = clock
     this.#barrier = barrier
     this.#metrics = metrics
+    this.#memory = options.memory
     if (timeoutMs === undefined || timeoutMs > TIMER_MS_MAX) return
     this.#deadlineMs = clock.monotonicMs() + timeoutMs
     this.#timer = clock.setTimer(timeoutMs, () => barrier.run(() => this.#expire()))
@@ -117,6 +126,10 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     return this.#caller
   }
 
+  get account(): ResponseReader['account'] {
+    return this.#memory?.account
+  }
+
   get waitingBytes(): number {
     return this.bufferedBytes
   }
@@ -127,6 +140,12 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   remainingMs(): number | undefined {
     return this.#deadlineMs === undefined ? undefined : this.#deadlineMs - this.#clock.monotonicMs()
+  }
+
+  hold(bytes: number): void {
+    if (this.#ended) return
+    this.#heldBytes += bytes
+    this.#memory?.hold(bytes)
   }
 
   setHeader(name: string, value: string): void {
@@ -216,7 +235,9 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   /** Passes a stream message to the service, taking ownership of the bytes. */
   deliver(message: Uint8Array): void {
+    if (this.#ended) return
     this.#held.push(message)
+    this.hold(MESSAGE_BYTES + message.length)
     this.#deliverHeld()
   }
 
@@ -249,6 +270,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     while (!this.paused && !this.#ended) {
       const message = this.#held.shift()
       if (message !== undefined) {
+        this.hold(-MESSAGE_BYTES - message.length)
         this.#observer?.received(message.length)
         this.#guard(() => this.onMessage?.(message))
       } else {
@@ -283,11 +305,13 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     this.#close(status.code)
     if (isInternal) this.#notify('cancelled')
     // A copy, so that a caller that passes the status on does not report the exception again.
-    this.#caller.onEnd(isInternal ? { code: status.code, message: status.message } : status, byService)
+    const ending = isInternal ? { code: status.code, message: status.message } : status
+    this.#barrier.run(() => this.#caller.onEnd(ending, byService))
   }
 
   #close(code: number): void {
     this.#observer?.ended(code, this.#clock.monotonicMs() - this.#startedMs)
+    this.hold(-this.#heldBytes)
     this.#ended = true
     this.#timer?.cancel()
     this.#held.length = 0

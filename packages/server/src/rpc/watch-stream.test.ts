@@ -34,11 +34,16 @@ class TestCall implements StreamCall {
   readonly sizes: number[] = []
   status: Status | undefined
   isPaused = false
+  heldBytes = 0
   /** What `write` answers. */
   accepts = true
 
   remainingMs(): undefined {
     return undefined
+  }
+
+  hold(bytes: number): void {
+    this.heldBytes += bytes
   }
 
   setHeader(): void {
@@ -155,47 +160,30 @@ void describe('what is too much', () => {
   const tooMany = (what: string): string =>
     `rpc error: code = ResourceExhausted desc = etcdserver: too many watchers: ${what}`
 
-  void test('watchers of one stream and of one member have an end', async () => {
+  void test('the watchers of one stream are limited', async () => {
     const fixture = await Fixture.open()
-    const calls = Array.from({ length: 10 }, () => fixture.stream())
-    for (const call of calls) {
-      for (let i = 0; i < 10_000; i++) call.create({ key: bytes('a') })
-      const answers = call.take()
-      assert.ok(answers.length === 10_000 && answers.every(({ canceled }) => !canceled))
-      call.create({ key: bytes('a') })
-      const [{ watchId, created, canceled, cancelReason } = assert.fail()] = call.take()
-      assert.deepEqual([watchId, created, canceled], [-1n, true, true])
-      assert.equal(cancelReason, tooMany('this stream has 10000 watchers'))
-    }
-    const another = fixture.stream()
-    another.create({ key: bytes('a') })
-    assert.equal(another.take()[0]?.cancelReason, tooMany('this member has 100000 watchers'))
-    calls[0]!.ask({ requestUnion: { case: 'cancelRequest', value: { watchId: 5n } } })
-    another.create({ key: bytes('a') })
-    assert.equal(another.take()[0]?.canceled, false)
-    assert.equal(fixture.hub.watchers, 100_000)
-    for (const call of [...calls, another]) call.onCancel?.('cancelled')
+    const call = fixture.stream()
+    for (let i = 0; i < 10_000; i++) call.create({ key: bytes('a') })
+    const responses = call.take()
+    assert.ok(responses.length === 10_000 && responses.every(({ canceled }) => !canceled))
+    call.create({ key: bytes('a') })
+    const [{ watchId, created, canceled, cancelReason } = assert.fail()] = call.take()
+    assert.deepEqual([watchId, created, canceled], [-1n, true, true])
+    assert.equal(cancelReason, tooMany('this stream has 10000 watchers'))
+    call.ask({ requestUnion: { case: 'cancelRequest', value: { watchId: 5n } } })
+    call.create({ key: bytes('a') })
+    assert.equal(call.take()[1]?.canceled, false)
+    assert.equal(fixture.hub.watchers, 10_000)
+    call.onCancel?.('cancelled')
     assert.equal(fixture.hub.watchers, 0)
   })
 
-  void test('so have the keys that they wait for', async () => {
-    const fixture = await Fixture.open()
-    const call = fixture.stream()
-    const key = Buffer.alloc(2 * 1024 * 1024, 'k')
-    for (let i = 0; i < 128; i++) call.create({ key })
-    call.create({ key: bytes('a') })
-    assert.ok(call.take().every(({ canceled }, i) => canceled === (i === 128)))
-    call.ask({ requestUnion: { case: 'cancelRequest', value: { watchId: 5n } } })
-    call.create({ key: bytes('a') })
-    assert.deepEqual(
-      call.take().map(({ created, canceled }) => [created, canceled]),
-      [
-        [false, true],
-        [true, false],
-      ],
-    )
-    call.onCancel?.('cancelled')
-    assert.equal(fixture.hub.keyBytes, 0)
+  void test('a watcher and its keys are charged to the call until it is cancelled', async () => {
+    const call = (await Fixture.open()).stream()
+    call.create({ key: Buffer.alloc(100_000, 'a'), rangeEnd: Buffer.alloc(100_000, 'b') })
+    assert.ok(call.heldBytes > 200_000)
+    call.ask({ requestUnion: { case: 'cancelRequest', value: { watchId: 0n } } })
+    assert.equal(call.heldBytes, 0)
   })
 
   void test('a client that does not read is not listened to, and gets what it missed when it does', async () => {

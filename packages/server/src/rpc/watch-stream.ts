@@ -30,9 +30,12 @@ export interface WatchStreamParts {
 }
 
 const WATCHERS_PER_STREAM_MAX = 10_000
-const WATCHERS_PER_MEMBER_MAX = 100_000
-/** Limits the total size of the keys that a member's watchers watch. */
-const KEY_BYTES_MAX = 256 * 1024 * 1024
+const TOO_MANY_WATCHERS = statusText(
+  Code.ResourceExhausted,
+  `etcdserver: too many watchers: this stream has ${WATCHERS_PER_STREAM_MAX} watchers`,
+)
+/** The memory of a watcher beyond its keys. */
+const WATCHER_BYTES = 512
 /** The id in responses that belong to no watcher. */
 const NO_WATCHER = -1n
 const FROM_ZERO = Uint8Array.of(0)
@@ -43,10 +46,12 @@ class StreamWatcher extends Watcher {
   readonly id: WatchId
   readonly fragment: boolean
   readonly progressNotify: boolean
+  readonly heldBytes: number
 
   constructor(stream: WatchStream, id: WatchId, request: etcdserverpb.WatchCreateRequest) {
     super(stream, toStart(request.startRevision), wantsOf(request))
     this.id = id
+    this.heldBytes = WATCHER_BYTES + request.key.length + request.rangeEnd.length
     this.fragment = request.fragment
     this.progressNotify = request.progressNotify
   }
@@ -76,6 +81,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   /** Set while progress requests wait for watchers that are behind. One response serves them all. */
   #owesProgress = false
   #waitsForMemory = false
+  #isClosed = false
   /** The response that filled the stream, until the stream drains. */
   #blocked: { readonly eventCount: number; readonly sinceMs: number } | undefined
 
@@ -86,13 +92,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#client = parts.activity.identityOf(call)
     parts.activity.watchStreams.add(this)
     parts.metrics.mvcc.watchStreams++
-    call.onMessage = (bytes) => {
-      try {
-        this.#receive(etcdserverpb.WatchRequest.decode(bytes))
-      } catch (error) {
-        this.#end(statusOf(error))
-      }
-    }
+    call.onMessage = (bytes) => this.#guard(() => this.#receive(etcdserverpb.WatchRequest.decode(bytes)))
     call.onDrain = () => this.#drained()
     call.onCancel = () => this.#close()
   }
@@ -133,7 +133,18 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#close()
   }
 
+  /** Runs a callback of the hub or the clock. An exception ends this stream, and not the delivery to others. */
+  #guard(work: () => void): void {
+    try {
+      work()
+    } catch (error) {
+      this.#end(statusOf(error))
+    }
+  }
+
   #close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
     this.#parts.activity.watchStreams.delete(this)
     this.#parts.metrics.mvcc.watchStreams--
     this.#progressTimer?.cancel()
@@ -164,8 +175,10 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
       return
     }
     const watcher = new StreamWatcher(this, this.#takeId(request.watchId), request)
-    this.#watchers.set(watcher.id, watcher)
     this.#written(this.#parts.writer.created(this.#call, watcher.id))
+    if (this.#isClosed) return
+    this.#watchers.set(watcher.id, watcher)
+    this.#call.hold(watcher.heldBytes)
     const key = request.key.length === 0 ? FROM_ZERO : request.key
     this.#parts.watches.add(watcher, key, request.rangeEnd)
     if (watcher.progressNotify) this.#startProgress()
@@ -181,12 +194,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
       return 'mvcc: watcher range is empty'
     if (watchId !== 0n && this.#isTaken(watchIdOf(watchId)))
       return 'mvcc: duplicate watch ID provided on the WatchStream'
-    if (this.#watchers.size + this.#compacted.size >= WATCHERS_PER_STREAM_MAX)
-      return exhausted(`this stream has ${WATCHERS_PER_STREAM_MAX} watchers`)
-    if (this.#parts.watches.watchers >= WATCHERS_PER_MEMBER_MAX)
-      return exhausted(`this member has ${WATCHERS_PER_MEMBER_MAX} watchers`)
-    if (this.#parts.watches.keyBytes + key.length + rangeEnd.length > KEY_BYTES_MAX)
-      return exhausted(`the keys of this member's watchers have ${KEY_BYTES_MAX} bytes`)
+    if (this.#watchers.size + this.#compacted.size >= WATCHERS_PER_STREAM_MAX) return TOO_MANY_WATCHERS
     return undefined
   }
 
@@ -215,12 +223,17 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     return this.#nextId++
   }
 
+  #forget({ id, heldBytes }: StreamWatcher): void {
+    this.#watchers.delete(id)
+    this.#call.hold(-heldBytes)
+  }
+
   #cancel(watchId: bigint): void {
     const id = watchIdOf(watchId)
     const watcher = this.#watchers.get(id)
     if (watcher !== undefined) {
       this.#parts.watches.remove(watcher)
-      this.#watchers.delete(id)
+      this.#forget(watcher)
     } else if (!this.#compacted.delete(id)) {
       return
     }
@@ -250,9 +263,9 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     const wait = (): void => {
       this.#progressTimer = clock.setTimer(intervalMs, () => {
         const startedMs = clock.monotonicMs()
-        this.#notifyProgress()
+        this.#guard(() => this.#notifyProgress())
         metrics.watchSends.progressSeconds.observe((clock.monotonicMs() - startedMs) / 1000)
-        wait()
+        if (!this.#isClosed) wait()
       })
     }
     wait()
@@ -275,12 +288,17 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   override send(watcher: StreamWatcher, batch: WatchBatch): boolean {
     const { writer, fragmentBytes } = this.#parts
     const { id, fragment } = watcher
-    const accepts =
-      fragment && batch.count > 1
-        ? writer.fragments(this.#call, id, batch, fragmentBytes)
-        : writer.batch(this.#call, id, batch)
-    this.#count(batch.count, accepts)
-    return accepts || this.#pause()
+    try {
+      const accepts =
+        fragment && batch.count > 1
+          ? writer.fragments(this.#call, id, batch, fragmentBytes)
+          : writer.batch(this.#call, id, batch)
+      this.#count(batch.count, accepts)
+      return accepts || this.#pause()
+    } catch (error) {
+      this.#end(statusOf(error))
+      return true
+    }
   }
 
   /** Large responses wait while unread ones exhaust the budget. Queuing there drops stalled streams sooner. */
@@ -293,19 +311,19 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     const reader = { connection: this, waitingBytes: call.bufferedBytes, isReading: true }
     void responseBudget
       .reserve(reader, sizeBytes, () => !call.ended)
-      .then(() => {
-        responseBudget.release(reader, sizeBytes)
+      .then((isReserved) => {
+        if (isReserved) responseBudget.release(reader, sizeBytes)
         this.#waitsForMemory = false
-        if (!call.ended) watches.resume(this)
+        if (!call.ended) this.#guard(() => watches.resume(this))
       })
     return false
   }
 
   override compacted(watcher: StreamWatcher, revision: number): void {
     const { id } = watcher
-    this.#watchers.delete(id)
+    this.#forget(watcher)
     this.#compacted.add(id)
-    this.#write({ watchId: BigInt(id), canceled: true, compactRevision: revision }, 0)
+    this.#guard(() => this.#write({ watchId: BigInt(id), canceled: true, compactRevision: revision }, 0))
   }
 
   override overflowed(): void {
@@ -319,7 +337,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   override caughtUp(): void {
     if (!this.#owesProgress) return
     this.#owesProgress = false
-    this.#parts.clock.soon(() => this.#respondToProgress())
+    this.#parts.clock.soon(() => this.#guard(() => this.#respondToProgress()))
   }
 
   #write(response: etcdserverpb.WatchResponseInit, headerRevision?: number): void {
@@ -344,8 +362,4 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#call.pause(true)
     return false
   }
-}
-
-function exhausted(what: string): string {
-  return statusText(Code.ResourceExhausted, `etcdserver: too many watchers: ${what}`)
 }

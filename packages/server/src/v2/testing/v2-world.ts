@@ -94,7 +94,7 @@ export class V2World {
       hostWhitelist: [],
       cors: [],
     }
-    this.#server = createServer(clientHttpHandler(parts, (error) => void Promise.reject(error as Error)))
+    this.#server = createServer(clientHttpHandler(parts, failingBarrier))
   }
 
   static async open(t: TestContext, options: V2WorldOptions = {}): Promise<V2World> {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
-import { ResponseBudget, type ResponseReader } from './http2/response-budget.ts'
+import { ResponseBudget, type ResponseReader } from './response-budget.ts'
 
 class Reader implements ResponseReader {
   readonly connection = this
@@ -83,8 +83,7 @@ void describe('the memory for answers', () => {
     await budget.reserve(reader, 100, wanted)
     const late = budget.reserve(reader, 100, () => isWanted)
     isWanted = false
-    assert.equal(await late, true)
-    budget.release(reader, 100)
+    assert.equal(await late, false)
     budget.release(reader, 100)
     assert.equal(budget.usedBytes, 0)
   })

@@ -1,7 +1,11 @@
+import type { Account } from './account.ts'
+
 /** The receiving side of a response, as the budget sees it. */
 export interface ResponseReader {
   /** Identifies the connection that the call shares with others. Compared by reference only. */
   readonly connection: object
+  /** Is charged with the reservations. Undefined for an in-process call. */
+  readonly account?: Account | undefined
   /** Response bytes that are buffered on that connection. */
   readonly waitingBytes: number
   /** Whether bytes written now would be sent without buffering. */
@@ -67,8 +71,8 @@ export class ResponseBudget {
   /**
    * Reserves memory for a response, waiting until it fits.
    *
-   * @param isWanted false once the caller has gone; the reservation is then granted without waiting
-   * @returns true if the caller must call `release`; false if the client has read nothing for too long
+   * @param isWanted false once the caller has gone
+   * @returns true if the caller must call `release`; false if it has gone, or has read nothing for too long
    */
   reserve(reader: ResponseReader, bytes: number, isWanted: () => boolean): Promise<boolean> {
     return new Promise((resolve) => {
@@ -89,7 +93,8 @@ export class ResponseBudget {
     })
   }
 
-  #reserve({ connection }: ResponseReader, bytes: number): void {
+  #reserve({ connection, account }: ResponseReader, bytes: number): void {
+    account?.chargeResponses(bytes)
     this.#usedBytes += bytes
     const reserved = (this.#reservedBytes.get(connection) ?? 0) + bytes
     if (reserved === 0) this.#reservedBytes.delete(connection)
@@ -117,7 +122,8 @@ export class ResponseBudget {
       waiting.sort((a, b) => this.#heldFor(a.reader) - this.#heldFor(b.reader))
     for (const waiter of waiting) {
       const { reader, bytes, isWanted, sinceMs, resolve } = waiter
-      if (!isWanted() || this.#fits(waiter)) {
+      if (!isWanted()) resolve(false)
+      else if (this.#fits(waiter)) {
         this.#reserve(reader, bytes)
         resolve(true)
       } else if (!reader.isReading && nowMs - sinceMs > NOT_READING_MS_MAX) resolve(false)

@@ -1,0 +1,75 @@
+import type { Socket } from 'node:net'
+import type { MemoryBudget } from './memory-budget.ts'
+import { WriteWindow } from './write-window.ts'
+
+/** The memory of one HTTP request, as the code that serves it sees it. */
+export interface RequestMemory {
+  readonly account: Account
+  /** See `CallContext.hold`. */
+  hold(bytes: number): void
+  /** Reports that the input received so far is no longer held. Otherwise it counts until the request ends. */
+  consumed(): void
+  /** Marks the request as a lease renewal, which is not evicted. */
+  spare(): void
+}
+
+/** The memory that one client connection holds. Closing the account releases all of it, whatever was forgotten. */
+export class Account {
+  readonly budget: MemoryBudget
+  readonly writes: WriteWindow
+  socket: Socket
+  /** What counts against the budget. */
+  heldBytes = 0
+  /** `MemoryBudget.charges` at the last charge. */
+  lastCharge = 0
+  /** Whether the connection has carried a lease renewal. */
+  renewsLeases = false
+  /** Ends the largest calls until they have released `bytes`. Unset if a call cannot end without its connection. */
+  evictCalls: ((bytes: number) => void) | undefined = undefined
+
+  #responseBytes = 0
+  #backlogBytes = 0
+  #isClosed = false
+
+  constructor(budget: MemoryBudget, socket: Socket) {
+    this.budget = budget
+    this.socket = socket
+    this.writes = new WriteWindow(this)
+  }
+
+  /** @param bytes negative when memory is released */
+  charge(bytes: number): void {
+    if (this.#isClosed) return
+    this.heldBytes += bytes
+    this.lastCharge = ++this.budget.charges
+    this.budget.count(bytes)
+  }
+
+  /**
+   * Like `charge`, for responses. They count up to half of the budget, because the `ResponseBudget` admits one
+   * response of any size, and evicting it would make a large range fail every time.
+   */
+  chargeResponses(bytes: number): void {
+    const countedMax = Math.floor(this.budget.limitBytes / 2)
+    const before = Math.min(this.#responseBytes, countedMax)
+    this.#responseBytes += bytes
+    this.charge(Math.min(this.#responseBytes, countedMax) - before)
+  }
+
+  /** Sets the memory of the output that the socket has not passed to the kernel yet. */
+  setBacklog(bytes: number): void {
+    if (bytes === this.#backlogBytes) return
+    this.chargeResponses(bytes - this.#backlogBytes)
+    this.#backlogBytes = bytes
+  }
+
+  disconnect(): void {
+    this.close()
+    this.socket.destroy()
+  }
+
+  close(): void {
+    this.charge(-this.heldBytes)
+    this.#isClosed = true
+  }
+}

@@ -1,0 +1,203 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { MetadataList } from '../call/metadata.ts'
+import type { Method, UnaryCall } from '../call/service.ts'
+import { Code } from '../call/status.ts'
+import { FrameType, Setting } from '../http2/frames.ts'
+import { RawPeer, data, headers, message } from '../testing/raw-peer.ts'
+import { type TestServer, startServer, testServices } from '../testing/test-server.ts'
+import { EVICTED, MemoryBudget } from './memory-budget.ts'
+
+const MEBIBYTE = 1024 * 1024
+const [ECHO, HANG, RENEW] = ['/test.Test/Echo', '/test.Test/Hang', '/test.Test/EchoStream']
+const [WRITE, LARGE] = ['/test.Test/Write', '/test.Test/Large']
+const EMPTY = Buffer.alloc(0)
+
+interface World {
+  readonly server: TestServer
+  readonly budget: MemoryBudget
+  /** The writes that have reached their handler, which never responds itself. */
+  readonly writes: { call: UnaryCall; request: string }[]
+}
+
+async function start(t: TestContext, limitBytes: number): Promise<World> {
+  const budget = new MemoryBudget(limitBytes)
+  const writes: World['writes'] = []
+  const services = new Map<string, Method>([
+    ...testServices,
+    [
+      WRITE,
+      {
+        kind: 'unary',
+        handle: (call, bytes) => writes.push({ call, request: Buffer.from(bytes).toString() }),
+      },
+    ],
+    [
+      LARGE,
+      { kind: 'unary', handle: (call, [mebibytes]) => call.respond(Buffer.alloc(mebibytes! * MEBIBYTE)) },
+    ],
+  ])
+  const classOf = (path: string) => (path === WRITE ? 'write' : path === RENEW ? 'spared' : 'other')
+  const server = await startServer({
+    services,
+    budget,
+    classOf,
+    keepalive: { minTimeMs: 0, permitWithoutStream: true },
+  })
+  t.after(async () => {
+    await server.stop()
+    assert.equal(budget.usedBytes, 0)
+  })
+  return { server, budget, writes }
+}
+
+async function until(isDone: () => boolean): Promise<void> {
+  while (!isDone()) await nextTurn()
+}
+
+const streamIds = (count: number, first = 1): number[] =>
+  Array.from({ length: count }, (_, i) => first + 2 * i)
+
+/** Sends the first `bytes` of a message of 2 MB on each stream. */
+async function sendParts(peer: RawPeer, ids: number[], bytes: number): Promise<void> {
+  const body = message(Buffer.alloc(2_000_000))
+  for (const id of ids) {
+    peer.send(headers(id, ECHO))
+    for (let at = 0; at < bytes; at += 16_384)
+      peer.send(data(id, body.subarray(at, Math.min(bytes, at + 16_384))))
+  }
+  await peer.sync()
+}
+
+async function renew(peer: RawPeer, id: number): Promise<void> {
+  peer.send(data(id, message('renew')))
+  await peer.type(FrameType.Data, id)
+}
+
+void test('the start of a message does not take a spare buffer of its full size', async (t) => {
+  const { server, budget } = await start(t, Infinity)
+  const peer = await RawPeer.connect(server.port)
+  const client = server.client()
+  for (const id of streamIds(10)) {
+    await client.unary('/test.Test/Sink', Buffer.alloc(2_000_000))
+    await sendParts(peer, [id], 15)
+  }
+  assert.ok(budget.usedBytes < 100_000, `${budget.usedBytes} bytes`)
+})
+
+void test('a call that ends releases all that it was charged', async (t) => {
+  const { server, budget } = await start(t, Infinity)
+  const client = server.client()
+  await client.unary(ECHO, EMPTY)
+  const idleBytes = budget.usedBytes
+  const metadata = MetadataList.from({ baggage: '~'.repeat(60_000) })
+  const open = client.stream(HANG, { metadata })
+  await client.unary(ECHO, Buffer.alloc(3 * MEBIBYTE))
+  assert.ok(budget.usedBytes > idleBytes + 60_000)
+  open.cancel()
+  await until(() => budget.usedBytes === idleBytes)
+})
+
+void test('the largest holder loses its calls, but not its renewals, and others lose nothing', async (t) => {
+  const { server, budget } = await start(t, 4 * MEBIBYTE)
+  const [small, large] = [await RawPeer.connect(server.port), await RawPeer.connect(server.port)]
+  await sendParts(small, [1, 3], 100_000)
+  large.send(headers(1, RENEW))
+  await sendParts(large, streamIds(40, 3), 100_000)
+  const trailers = large.frames.find(({ type, streamId }) => type === FrameType.Headers && streamId > 1)
+  assert.ok(trailers !== undefined && budget.usedBytes <= budget.limitBytes)
+  await renew(large, 1)
+  await small.sync()
+  assert.ok(small.frames.every(({ type }) => type !== FrameType.Headers && type !== FrameType.RstStream))
+})
+
+void test('the status of an evicted call says whether its handler has run', async (t) => {
+  const { server, writes } = await start(t, 4 * MEBIBYTE)
+  const client = server.client()
+  const codes = new Map<string, unknown>()
+  const send = (name: string, bytes: number): void =>
+    void client
+      .unary(WRITE, Buffer.alloc(bytes, name))
+      .catch(({ code, message }: Error & { code: number }) => {
+        if (message === EVICTED) codes.set(name, code)
+      })
+  send('a', 2 * MEBIBYTE)
+  await until(() => writes.length === 1)
+  send('b', 1.5 * MEBIBYTE)
+  send('c', 1.5 * MEBIBYTE)
+  await until(() => codes.size > 0)
+  for (const [name, code] of codes) {
+    const hasRun = writes.some(({ request }) => request.startsWith(name))
+    assert.equal(code, hasRun ? Code.Cancelled : Code.ResourceExhausted)
+  }
+})
+
+void test('the unread responses of all connections share the budget', async (t) => {
+  const { server, budget } = await start(t, 4 * MEBIBYTE)
+  for (let i = 0; i < 10; i++) {
+    const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
+    peer.send(headers(1, LARGE), data(1, message(Buffer.of(1)), true))
+    await peer.sync()
+    assert.ok(budget.usedBytes <= budget.limitBytes)
+  }
+  assert.ok(budget.evictions >= 6)
+})
+
+void test('a single response may be larger than the budget', async (t) => {
+  const { server } = await start(t, MEBIBYTE)
+  assert.equal((await server.client().unary(LARGE, Buffer.of(3))).length, 3 * MEBIBYTE)
+})
+
+void test('too many connections close the idlest, but not one that renews leases', async (t) => {
+  const { server, budget } = await start(t, MEBIBYTE)
+  const holder = await RawPeer.connect(server.port)
+  holder.send(headers(1, RENEW))
+  await renew(holder, 1)
+  for (let i = 0; i < 100; i++) await RawPeer.connect(server.port)
+  assert.ok(budget.usedBytes <= budget.limitBytes && server.sockets[1]!.destroyed)
+  await renew(holder, 1)
+  await server.client().unary(ECHO, EMPTY)
+})
+
+void test('renewal streams are no way around the budget', async (t) => {
+  const { server, budget } = await start(t, MEBIBYTE)
+  const peer = await RawPeer.connect(server.port)
+  peer.send(...streamIds(1000).map((id) => headers(id, RENEW)))
+  await until(() => server.sockets[0]!.destroyed)
+  assert.equal(budget.usedBytes, 0)
+})
+
+void test('beside another client, the writes of a connection start in order, a window at a time', async (t) => {
+  const { server, writes } = await start(t, Infinity)
+  const [other, busy] = [server.client(), server.client()]
+  await other.unary(ECHO, EMPTY)
+  const numbers = Array.from({ length: 1000 }, (_, i) => String(i))
+  const all = Promise.all(numbers.map((text) => busy.unary(WRITE, Buffer.from(text))))
+  // Reads pass the waiting writes, and so do the writes of the other client.
+  await busy.unary(ECHO, EMPTY)
+  const window = writes.length
+  assert.ok(window > 0 && window <= 64, `${window} writes`)
+  const overtaking = other.unary(WRITE, Buffer.from('other'))
+  await until(() => writes.length > window)
+  assert.equal(writes.at(-1)!.request, 'other')
+  for (let done = 0; done <= numbers.length; done++) {
+    await until(() => writes.length > done)
+    writes[done]!.call.respond(EMPTY)
+  }
+  await Promise.all([all, overtaking])
+  assert.deepEqual(
+    writes.map(({ request }) => request).filter((text) => text !== 'other'),
+    numbers,
+  )
+})
+
+void test('a client that is alone has all its writes in flight', async (t) => {
+  const { server, writes } = await start(t, Infinity)
+  const client = server.client()
+  const all = Promise.all(Array.from({ length: 1000 }, () => client.unary(WRITE, EMPTY)))
+  await client.unary(ECHO, EMPTY)
+  assert.equal(writes.length, 1000)
+  for (const { call } of writes) call.respond(EMPTY)
+  await all
+})

@@ -1,0 +1,89 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Account, MemoryBudget, RequestMemory } from '@etcd-ts/grpc'
+
+/** The memory of a received chunk beyond its bytes. */
+const CHUNK_BYTES = 256
+/** The request and response objects of node:http, and the call that serves them. */
+const REQUEST_BYTES = 6 * 1024
+/** The memory of a header's name or value beyond its characters. */
+const HEADER_BYTES = 48
+
+const connections = new WeakMap<Socket, MeteredConnection>()
+
+/**
+ * Charges an HTTP/1.1 or WebSocket connection to the `MemoryBudget`. It measures at the socket, so it covers what the
+ * parsers of node:http and ws buffer too: input counts until its request has ended or has `consumed` it, and output
+ * until the kernel has taken it. Requests are served one at a time, so they share this object.
+ */
+export class MeteredConnection implements RequestMemory {
+  readonly account: Account
+  #inputBytes = 0
+  #openRequests = 0
+
+  private constructor(socket: Socket, account: Account) {
+    this.account = account
+    const chargeBacklog = (): void => account.setBacklog(socket.writableNeedDrain ? socket.writableLength : 0)
+    const write = socket.write.bind(socket) as (...args: unknown[]) => boolean
+    socket.write = (...args: unknown[]) => {
+      const acceptsMore = write(...args)
+      if (!acceptsMore) chargeBacklog()
+      return acceptsMore
+    }
+    socket.on('drain', chargeBacklog)
+  }
+
+  /** Call this whenever a server has taken the socket: node:http bypasses the `data` listeners that it finds. */
+  static attach(socket: Socket, budget: MemoryBudget): MeteredConnection {
+    let connection = connections.get(socket)
+    if (connection === undefined)
+      connections.set(socket, (connection = new MeteredConnection(socket, budget.accountOf(socket))))
+    socket.off('data', connection.#onData).prependListener('data', connection.#onData)
+    return connection
+  }
+
+  static of(socket: Socket): MeteredConnection | undefined {
+    return connections.get(socket)
+  }
+
+  readonly #onData = ({ length }: Buffer): void => {
+    this.#inputBytes += length + CHUNK_BYTES
+    this.account.charge(length + CHUNK_BYTES)
+  }
+
+  /** Charges a request of node:http until its response closes. @param response undefined for a WebSocket */
+  open({ url = '', rawHeaders }: IncomingMessage, response?: ServerResponse): void {
+    let bytes = REQUEST_BYTES + url.length
+    for (const { length } of rawHeaders) bytes += HEADER_BYTES + length
+    this.account.charge(bytes)
+    this.#openRequests++
+    response?.on('close', () => {
+      this.account.charge(-bytes)
+      this.#openRequests--
+      // The input of pipelined requests cannot be told apart, so each is taken to have held an equal part.
+      this.#release(Math.ceil(this.#inputBytes / (this.#openRequests + 1)))
+    })
+  }
+
+  hold(bytes: number): void {
+    this.account.charge(bytes)
+  }
+
+  consumed(): void {
+    if (this.#openRequests <= 1) this.#release(this.#inputBytes)
+  }
+
+  /** Reports that one chunk with `bytes` of input is no longer held. */
+  consumedChunk(bytes: number): void {
+    this.#release(Math.min(this.#inputBytes, bytes + CHUNK_BYTES))
+  }
+
+  #release(bytes: number): void {
+    this.#inputBytes -= bytes
+    this.account.charge(-bytes)
+  }
+
+  spare(): void {
+    this.account.renewsLeases = true
+  }
+}
