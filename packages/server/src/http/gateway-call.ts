@@ -14,6 +14,8 @@ export interface GatewayCallOptions extends Omit<LocalCallOptions, 'path'> {
 /** One call through the JSON gateway: converts the service's responses to JSON and writes them to the client. */
 export class GatewayCall implements LocalCaller {
   readonly call: LocalCall
+  /** The single request, until the service takes it. Queues refer only to the call, so a cancelled one holds no request. */
+  request: Uint8Array | undefined
 
   readonly #method: ServiceMethod
   readonly #exchange: Exchange
@@ -29,8 +31,6 @@ export class GatewayCall implements LocalCaller {
   #isGone = false
   readonly #barrier: Barrier
   #releases: (() => void)[] = []
-  /** The request of a write that waits for its turn. */
-  #waiting: Uint8Array | undefined
 
   constructor(method: ServiceMethod, exchange: Exchange, options: GatewayCallOptions) {
     this.#method = method
@@ -57,21 +57,18 @@ export class GatewayCall implements LocalCaller {
   }
 
   #done(): void {
-    this.#waiting = undefined
+    this.request = undefined
     for (const release of this.#releases.splice(0)) release()
   }
 
   /** Calls `start` once the connection's window has room for this write, unless the call ends first. */
-  whenAdmitted(writes: Account['writes'], request: Uint8Array, start: (request: Uint8Array) => void): void {
-    const { length } = request
-    this.#waiting = request
+  whenAdmitted(writes: Account['writes'], start: () => void): void {
     const onTurn = (): void => {
-      const waiting = this.#waiting
-      if (waiting === undefined || this.call.ended) return
-      this.#waiting = undefined
+      if (this.request === undefined) return
+      const { length } = this.request
       writes.started(length)
       this.whenDone(() => writes.finished(length))
-      this.#barrier.run(() => start(waiting))
+      start()
     }
     if (writes.isOpen) onTurn()
     else writes.wait({ onTurn })
@@ -106,7 +103,7 @@ export class GatewayCall implements LocalCaller {
       const body = await this.#sendChunks('', chunks)
       if (body !== undefined) this.#exchange.end({ status: 200, body, trailers: this.call.trailers })
     } catch (error) {
-      this.#barrier.fail(error, () => this.#exchange.abort())
+      this.#barrier.fail(error, () => this.onBroken())
     } finally {
       this.#done()
     }
@@ -128,7 +125,7 @@ export class GatewayCall implements LocalCaller {
   #sendLater(send: () => unknown): void {
     const sending: Promise<unknown> = (this.#sending ?? Promise.resolve())
       .then(send)
-      .catch((error: unknown) => this.#barrier.fail(error, () => this.#exchange.abort()))
+      .catch((error: unknown) => this.#barrier.fail(error, () => this.onBroken()))
       .finally(() => {
         if (this.#sending !== sending) return
         this.#sending = undefined
@@ -175,6 +172,11 @@ export class GatewayCall implements LocalCaller {
     } else {
       this.#exchange.end({ status: 200, body: this.#body, metadata: headers, trailers })
     }
+    this.#done()
+  }
+
+  onBroken(): void {
+    this.#exchange.abort()
     this.#done()
   }
 

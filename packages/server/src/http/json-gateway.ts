@@ -150,17 +150,17 @@ export class JsonGateway {
         this.#rejectBody(exchange, gatewayCall)
         return
       }
-      let message: Uint8Array
+      if (gatewayCall.call.ended) return
       try {
-        message = encode(method, firstValue(text))
+        gatewayCall.request = encode(method, firstValue(text))
       } catch (error) {
         if (!(error instanceof JsonError)) throw error
         gatewayCall.reject({ code: Code.InvalidArgument, message: error.message })
         return
       }
       const writes = classOf(method.path) === 'write' ? exchange.head.memory?.account.writes : undefined
-      if (writes === undefined) this.#start(gatewayCall, message)
-      else gatewayCall.whenAdmitted(writes, message, (admitted) => this.#start(gatewayCall, admitted))
+      if (writes === undefined) this.#start(gatewayCall)
+      else gatewayCall.whenAdmitted(writes, () => this.#start(gatewayCall))
     })
   }
 
@@ -171,7 +171,7 @@ export class JsonGateway {
     const begin = (): void => {
       if (started) return
       started = true
-      this.#start(gatewayCall, undefined)
+      this.#start(gatewayCall)
     }
     exchange.readAll({
       get paused() {
@@ -201,8 +201,8 @@ export class JsonGateway {
     })
   }
 
-  /** Hands the call to its service once a slot is free. @param message undefined for a client stream */
-  #start(gatewayCall: GatewayCall, message: Uint8Array | undefined): void {
+  /** Hands the call to its service once a slot is free. */
+  #start(gatewayCall: GatewayCall): void {
     const { call } = gatewayCall
     const taken = this.#slots.take(() => {
       if (call.expireIfDue()) {
@@ -211,6 +211,8 @@ export class JsonGateway {
       }
       gatewayCall.whenDone(() => this.#slots.release())
       gatewayCall.begin()
+      const message = gatewayCall.request
+      gatewayCall.request = undefined
       const method = this.#services.get(call.path)
       if (method === undefined)
         call.fail({ code: Code.Unimplemented, message: this.#explainMissing(call.path) })

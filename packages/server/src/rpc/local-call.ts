@@ -42,6 +42,8 @@ export interface LocalCaller {
   bufferedBytes(): number
   /** The last callback. It is not called after `cancel`. @param byService false if the deadline expired */
   onEnd(status: Status, byService: boolean): void
+  /** Called if `onEnd` has thrown, to end the caller's request in some other way. */
+  onBroken?(): void
   /** Called whenever the service starts or resumes accepting messages. */
   onResume(): void
 }
@@ -306,7 +308,10 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     if (isInternal) this.#notify('cancelled')
     // A copy, so that a caller that passes the status on does not report the exception again.
     const ending = isInternal ? { code: status.code, message: status.message } : status
-    this.#barrier.run(() => this.#caller.onEnd(ending, byService))
+    this.#barrier.run(
+      () => this.#caller.onEnd(ending, byService),
+      () => this.#caller.onBroken?.(),
+    )
   }
 
   #close(code: number): void {
