@@ -3,8 +3,6 @@ import { once } from 'node:events'
 import net from 'node:net'
 import test, { after, before } from 'node:test'
 import { gzipSync } from 'node:zlib'
-import { MetadataList } from './call/metadata.ts'
-import { Code } from './call/status.ts'
 import { ErrorCode, Flag, FrameType, PREFACE, Setting } from './http2/frames.ts'
 import {
   block,

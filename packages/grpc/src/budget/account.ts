@@ -1,6 +1,15 @@
 import type { Socket } from 'node:net'
-import type { MemoryBudget } from './memory-budget.ts'
-import { WriteWindow } from './write-window.ts'
+import type { ResponseBudget } from './response-budget.ts'
+import { type Contention, WriteWindow } from './write-window.ts'
+
+/** The `MemoryBudget`, as its accounts see it. */
+interface SharedBudget {
+  readonly limitBytes: number
+  readonly responses: ResponseBudget
+  readonly contention: Contention
+  /** Adds to the total. @returns a number that grows with every call */
+  count(bytes: number): number
+}
 
 /** The memory of one HTTP request, as the code that serves it sees it. */
 export interface RequestMemory {
@@ -15,12 +24,12 @@ export interface RequestMemory {
 
 /** The memory that one client connection holds. Closing the account releases all of it, whatever was forgotten. */
 export class Account {
-  readonly budget: MemoryBudget
+  readonly budget: SharedBudget
   readonly writes: WriteWindow
   socket: Socket
   /** What counts against the budget. */
   heldBytes = 0
-  /** `MemoryBudget.charges` at the last charge. */
+  /** Orders the accounts by their last activity. */
   lastCharge = 0
   /** Whether the connection has carried a lease renewal. */
   renewsLeases = false
@@ -31,7 +40,7 @@ export class Account {
   #backlogBytes = 0
   #isClosed = false
 
-  constructor(budget: MemoryBudget, socket: Socket) {
+  constructor(budget: SharedBudget, socket: Socket) {
     this.budget = budget
     this.socket = socket
     this.writes = new WriteWindow(this)
@@ -41,8 +50,7 @@ export class Account {
   charge(bytes: number): void {
     if (this.#isClosed) return
     this.heldBytes += bytes
-    this.lastCharge = ++this.budget.charges
-    this.budget.count(bytes)
+    this.lastCharge = this.budget.count(bytes)
   }
 
   /**

@@ -28,8 +28,6 @@ export class MemoryBudget {
   readonly responses: ResponseBudget
   readonly contention = new Contention()
   usedBytes = 0
-  /** Counts the charges, which orders the accounts by their last activity. */
-  charges = 0
   /** How often a connection was made to give up memory. */
   evictions = 0
   /** Called before a connection is made to give up memory. */
@@ -37,6 +35,7 @@ export class MemoryBudget {
 
   /** By TCP socket, oldest first. */
   readonly #accounts = new Map<Socket, Account>()
+  #charges = 0
   #isRelieving = false
 
   /** @param responseBytesMax lowers the part for unsent responses */
@@ -65,10 +64,14 @@ export class MemoryBudget {
     return account
   }
 
-  /** For `Account`. Evictions wait until the current callback has returned, because they end calls. */
-  count(bytes: number): void {
+  count(bytes: number): number {
     this.usedBytes += bytes
-    if (this.usedBytes <= this.limitBytes || this.#isRelieving) return
+    if (this.usedBytes > this.limitBytes && !this.#isRelieving) this.#relieveSoon()
+    return ++this.#charges
+  }
+
+  /** Evictions end calls, so they wait until the callback that made the charge has returned. */
+  #relieveSoon(): void {
     this.#isRelieving = true
     process.nextTick(() => {
       this.#isRelieving = false

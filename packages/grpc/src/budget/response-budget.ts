@@ -1,11 +1,9 @@
-import type { Account } from './account.ts'
-
 /** The receiving side of a response, as the budget sees it. */
 export interface ResponseReader {
   /** Identifies the connection that the call shares with others. Compared by reference only. */
   readonly connection: object
   /** Is charged with the reservations. Undefined for an in-process call. */
-  readonly account?: Account | undefined
+  readonly account?: { chargeResponses(bytes: number): void } | undefined
   /** Response bytes that are buffered on that connection. */
   readonly waitingBytes: number
   /** Whether bytes written now would be sent without buffering. */

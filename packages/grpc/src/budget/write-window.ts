@@ -1,5 +1,4 @@
-import { Fifo } from '../http2/fifo.ts'
-import type { Account } from './account.ts'
+import { Fifo } from '@etcd-ts/platform/fifo'
 
 /** Other clients count as active for this long after a request. */
 const ACTIVE_MS = 10_000
@@ -20,7 +19,7 @@ const WAITING_BYTES = 512
 export class Contention {
   /** Whether several connections have sent requests recently, as of the last request. */
   isContended = false
-  #last: Account | undefined
+  #last: object | undefined
   #switchedAtMs = -Infinity
   /** The lowest commit latency of the current period of `ACTIVE_MS`, and of the one before. */
   #latencyMs = Infinity
@@ -28,7 +27,7 @@ export class Contention {
   #periodEndMs = 0
 
   /** @param nowMs on the clock of `performance.now` */
-  requested(account: Account, nowMs: number): void {
+  requested(account: object, nowMs: number): void {
     if (account !== this.#last && this.#last !== undefined) this.#switchedAtMs = nowMs
     this.#last = account
     this.isContended = nowMs - this.#switchedAtMs < ACTIVE_MS
@@ -50,6 +49,11 @@ export class Contention {
   }
 }
 
+interface WindowOwner {
+  readonly budget: { readonly contention: Contention; readonly limitBytes: number }
+  charge(bytes: number): void
+}
+
 export interface WaitingWrite {
   /** Starts the write, unless its call has ended. It must not throw. */
   onTurn(): void
@@ -60,13 +64,13 @@ export interface WaitingWrite {
  * were proposed before it. A connection's further writes wait here instead, in order, where they delay nobody else.
  */
 export class WriteWindow {
-  readonly #account: Account
+  readonly #account: WindowOwner
   readonly #waiting = new Fifo<WaitingWrite>()
   #writes = 0
   #bytes = 0
   #isAdmitScheduled = false
 
-  constructor(account: Account) {
+  constructor(account: WindowOwner) {
     this.#account = account
   }
 

@@ -1,4 +1,4 @@
-import { Fifo } from './fifo.ts'
+import { Fifo } from '@etcd-ts/platform/fifo'
 
 /** A stream whose incomplete message is larger than its receive window. */
 export interface WindowWaiter {

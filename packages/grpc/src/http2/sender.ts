@@ -1,6 +1,6 @@
 import type { Account } from '../budget/account.ts'
 import { BufferPool } from './buffer-pool.ts'
-import { Fifo } from './fifo.ts'
+import { Fifo } from '@etcd-ts/platform/fifo'
 import type { FloodGuard } from './flood-guard.ts'
 import {
   DEFAULT_WINDOW,

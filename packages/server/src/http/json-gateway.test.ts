@@ -258,9 +258,9 @@ void describe('errors', () => {
     })
   }
 
-  void test('of a service that throws are Unknown', async () => {
+  void test('that a service throws keep their code, and their text is escaped', async () => {
     put = () => {
-      throw new Error('<broken>')
+      throw new GrpcError(Code.Unknown, '<broken>')
     }
     const answer = await ask('{}')
     assert.equal(
