@@ -10,6 +10,7 @@ import {
 import type { AddressInfo } from 'node:net'
 import { after, before, describe, test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { Code, GrpcError } from '@etcd-ts/grpc'
 import type { CancelReason, Metadata, Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
 import { Scheduler, systemClock } from '@etcd-ts/platform'
 import { JsonGateway } from './json-gateway.ts'
