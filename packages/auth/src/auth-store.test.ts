@@ -270,14 +270,22 @@ void test('a deleted role leaves its users', () => {
   assert.deepEqual(world.store.rolesOf('alice'), [])
 })
 
-void test('a name that exceeds the key size limit is rejected', () => {
+void test('names that are long or not UTF-8 survive a reload', () => {
+  const { store } = new World()
+  const names = ['r'.repeat(1025), 'r\udcfe', 'r\udcff']
+  for (const name of names) store.addRole(name)
+  store.reload()
+  assert.deepEqual(store.roleNames(), names)
+})
+
+void test('a name that exceeds the key size limit of bbolt is rejected', () => {
   const { store } = new World()
   assert.equal(
-    outcome(() => store.addUser('u'.repeat(1025), bytes('h'), WITH_PASSWORD)),
+    outcome(() => store.addUser('u'.repeat(32_769), bytes('h'), WITH_PASSWORD)),
     'requestTooLarge',
   )
   assert.equal(
-    outcome(() => store.addRole('r'.repeat(1025))),
+    outcome(() => store.addRole('r'.repeat(32_769))),
     'requestTooLarge',
   )
 })

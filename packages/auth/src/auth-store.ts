@@ -1,5 +1,5 @@
-import { ApiError, authpb, type etcdserverpb, isOpenEnd } from '@etcd-ts/api'
-import { type Backend, KEY_BYTES_MAX } from '@etcd-ts/backend'
+import { ApiError, authpb, bytesOf, type etcdserverpb, isOpenEnd, textOf } from '@etcd-ts/api'
+import { type Backend, LONG_KEY_BYTES_MAX } from '@etcd-ts/backend'
 import { KeyRanges } from './key-ranges.ts'
 
 /** Name of the user that must exist to enable authentication, and of the role that has every permission. */
@@ -55,9 +55,9 @@ export class AuthStore {
     this.#roles.clear()
     this.#permissions.clear()
     for (const [name, row] of this.#backend.range('authUsers'))
-      this.#users.set(Buffer.from(name).toString(), authpb.User.decode(row))
+      this.#users.set(textOf(name), authpb.User.decode(row))
     for (const [name, row] of this.#backend.range('authRoles'))
-      this.#roles.set(Buffer.from(name).toString(), authpb.Role.decode(row))
+      this.#roles.set(textOf(name), authpb.Role.decode(row))
     this.#isEnabled = this.#backend.get('auth', ENABLED)?.[0] === 1
     const revision = this.#backend.get('auth', REVISION)
     this.#revision = revision === undefined ? 0 : Number(Buffer.from(revision).readBigUInt64BE())
@@ -131,11 +131,13 @@ export class AuthStore {
     const user = this.#users.get(name)
     if (user === undefined) throw new ApiError('permissionDenied')
     const permissions = user.roles.flatMap((role) => this.#roles.get(role)?.keyPermission ?? [])
-    const { READ, WRITE } = authpb.PermissionType
+    const { READ, WRITE, READWRITE } = authpb.PermissionType
     const merged: UserPermissions = {
       isRoot: user.roles.includes(ROOT),
-      read: new KeyRanges(permissions.filter(({ permType }) => permType !== WRITE)),
-      write: new KeyRanges(permissions.filter(({ permType }) => permType !== READ)),
+      read: new KeyRanges(permissions.filter(({ permType }) => permType === READ || permType === READWRITE)),
+      write: new KeyRanges(
+        permissions.filter(({ permType }) => permType === WRITE || permType === READWRITE),
+      ),
     }
     this.#permissions.set(name, merged)
     return merged
@@ -185,7 +187,7 @@ export class AuthStore {
     if (this.#users.has(name)) throw new ApiError('userAlreadyExist')
     checkNameLength(name)
     this.#storeUser({
-      name: Buffer.from(name),
+      name: bytesOf(name),
       password: noPassword ? NO_BYTES : password,
       roles: [],
       options: { noPassword },
@@ -198,7 +200,7 @@ export class AuthStore {
     if (this.#isEnabled && name === ROOT) throw new ApiError('invalidAuthManagement')
     this.#user(name)
     this.#users.delete(name)
-    this.#backend.delete('authUsers', Buffer.from(name))
+    this.#backend.delete('authUsers', bytesOf(name))
     this.#changed()
   }
 
@@ -246,7 +248,7 @@ export class AuthStore {
     if (name === '') throw new ApiError('roleEmpty')
     if (this.#roles.has(name)) throw new ApiError('roleAlreadyExist')
     checkNameLength(name)
-    this.#storeRole({ name: Buffer.from(name), keyPermission: [] })
+    this.#storeRole({ name: bytesOf(name), keyPermission: [] })
     this.#changed()
   }
 
@@ -259,7 +261,7 @@ export class AuthStore {
     if (this.#isEnabled && name === ROOT) throw new ApiError('invalidAuthManagement')
     this.#role(name)
     this.#roles.delete(name)
-    this.#backend.delete('authRoles', Buffer.from(name))
+    this.#backend.delete('authRoles', bytesOf(name))
     for (const user of this.#users.values())
       if (user.roles.includes(name)) this.#storeUser(withoutRole(user, name))
     this.#changed()
@@ -312,13 +314,13 @@ export class AuthStore {
   /** Caches a copy decoded from the row, so that the cache does not retain the log entry's buffer. */
   #storeUser(user: authpb.User): void {
     const row = authpb.User.encode(user)
-    this.#users.set(Buffer.from(user.name).toString(), authpb.User.decode(row))
+    this.#users.set(textOf(user.name), authpb.User.decode(row))
     this.#backend.put('authUsers', user.name, row)
   }
 
   #storeRole(role: authpb.Role): void {
     const row = authpb.Role.encode(role)
-    this.#roles.set(Buffer.from(role.name).toString(), authpb.Role.decode(row))
+    this.#roles.set(textOf(role.name), authpb.Role.decode(row))
     this.#backend.put('authRoles', role.name, row)
   }
 
@@ -331,8 +333,9 @@ export class AuthStore {
   }
 }
 
+/** No member of etcd can store a longer name either, and no snapshot could hold it. */
 function checkNameLength(name: string): void {
-  if (Buffer.byteLength(name) > KEY_BYTES_MAX) throw new ApiError('requestTooLarge')
+  if (bytesOf(name).length > LONG_KEY_BYTES_MAX) throw new ApiError('requestTooLarge')
 }
 
 function withoutRole(user: authpb.User, role: string): authpb.User {
@@ -347,5 +350,5 @@ function isSameRange(a: Range, b: Range): boolean {
 
 /** Orders names by their UTF-8 bytes, as the backend does. */
 export function compareNames(a: string, b: string): number {
-  return Buffer.compare(Buffer.from(a), Buffer.from(b))
+  return Buffer.compare(bytesOf(a), bytesOf(b))
 }

@@ -3,6 +3,11 @@ import type { Bucket } from './buckets.ts'
 
 /** The maximum key length: about half of LMDB's own limit with 4 KiB pages, the smallest page size in use. */
 export const KEY_BYTES_MAX = 1024
+/**
+ * The maximum key length in `authUsers` and `authRoles`, which is bbolt's. `put`, `delete`, `get`, `range` and exports
+ * handle such keys. `scan` and `allRows` show their rows as they are stored: see `long-keys.ts`.
+ */
+export const LONG_KEY_BYTES_MAX = 32_768
 
 /** A key and its value, both owned by the caller. */
 export type Row = readonly [key: Uint8Array, value: Uint8Array]
@@ -165,7 +170,9 @@ export interface Backend extends RowReader {
   capacity(): number
   /** Returns the number of written bytes that are not yet durable. */
   pendingBytes(): number
-  /** Backpressure: resolves when `pendingBytes` is at most `pendingBytesMax`. */
+  /** Whether the writes that are not yet durable take more memory than `pendingBytesMax`. */
+  isBacklogged(): boolean
+  /** Backpressure: resolves once `isBacklogged` is false. */
   drained(): Promise<void>
 
   /**

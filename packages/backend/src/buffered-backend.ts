@@ -16,6 +16,7 @@ import {
 import { exportSnapshot } from './bbolt/encode.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
 import { BackendError } from './error.ts'
+import { isLongKey, storedKey, storedRow } from './long-keys.ts'
 import { scanMerged } from './merged-scan.ts'
 import { type Chunk, RowArena } from './row-arena.ts'
 import { type PendingRow, REMOVED, RowBatch } from './row-batch.ts'
@@ -32,7 +33,7 @@ export interface BufferedBackendOptions {
   readonly batchIntervalMs?: number
   /** A batch with this many writes is closed at the end of the current event-loop iteration. Default: 10,000. */
   readonly batchLimit?: number
-  /** `drained` waits while more bytes than this are not durable. Default: 64 MiB. */
+  /** `drained` waits while writes that are not durable take more memory than this. Default: 64 MiB. */
   readonly pendingBytesMax?: number
   onCommitted?(durationMs: number): void
   /** Called once, on the first failed commit. No later write will become durable. */
@@ -49,6 +50,8 @@ const BATCH_BYTES = 32 * 1024 * 1024
 /** The same for `RowBatch.smallBytes`. LMDB never frees the memory for the single pages that a commit has dirtied. */
 const BATCH_SMALL_BYTES = 2 * 1024 * 1024
 const PENDING_BYTES_MAX = 64 * 1024 * 1024
+/** The heap size of a `PendingRow`, which exceeds the bytes of a small row. */
+const PENDING_ROW_BYTES = 80
 
 /** A caller waiting for its earlier writes to become durable. */
 interface Waiter {
@@ -98,6 +101,7 @@ export class BufferedBackend implements Backend {
   readonly #tasks: (() => Promise<void>)[] = []
   #order = 0
   #waitingBytes = 0
+  #waitingRows = 0
   #metadataBytes: number
   #timer: Timer | undefined
   #limitReached = false
@@ -125,6 +129,10 @@ export class BufferedBackend implements Backend {
     if (keyLength > KEY_BYTES_MAX) {
       throw new BackendError('keyTooLong', `a key of ${keyLength} bytes in the bucket ${bucket}`)
     }
+    return this.#reserve(bucket, keyLength, valueLength)
+  }
+
+  #reserve(bucket: Bucket, keyLength: number, valueLength: number): RowSlot {
     if (this.#closed) throw new BackendError('closed', 'the backend is closed')
     const batch = this.#current
     const row = this.#add(batch, bucket, keyLength, valueLength)
@@ -154,13 +162,21 @@ export class BufferedBackend implements Backend {
   }
 
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
-    const slot = this.reserve(bucket, key.length, value.length)
+    const isLong = isLongKey(bucket, key)
+    if (isLong) [key, value] = storedRow(key, value)
+    const slot = isLong
+      ? this.#reserve(bucket, key.length, value.length)
+      : this.reserve(bucket, key.length, value.length)
     slot.bytes.set(key, slot.keyAt)
     slot.bytes.set(value, slot.valueAt)
   }
 
   delete(bucket: Bucket, key: Uint8Array): void {
-    const slot = this.reserve(bucket, key.length, REMOVED)
+    const isLong = isLongKey(bucket, key)
+    if (isLong) key = storedKey(key)
+    const slot = isLong
+      ? this.#reserve(bucket, key.length, REMOVED)
+      : this.reserve(bucket, key.length, REMOVED)
     slot.bytes.set(key, slot.keyAt)
   }
 
@@ -293,6 +309,7 @@ export class BufferedBackend implements Backend {
     this.#limitReached = false
     const forgotten = this.#waiting.splice(this.#committing === undefined ? 0 : 1)
     this.#waitingBytes = this.#committing?.bytes ?? 0
+    this.#waitingRows = this.#committing?.count ?? 0
     const waiters = [...forgotten.flatMap((batch) => batch.waiters), ...this.#drainWaiters]
     this.#drainWaiters = []
     return waiters
@@ -322,9 +339,14 @@ export class BufferedBackend implements Backend {
     return this.#waitingBytes + this.#current.bytes
   }
 
+  isBacklogged(): boolean {
+    const rows = this.#waitingRows + this.#current.count
+    return this.pendingBytes() + rows * PENDING_ROW_BYTES > this.#pendingBytesMax
+  }
+
   drained(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure)
-    if (this.pendingBytes() <= this.#pendingBytesMax) return Promise.resolve()
+    if (!this.isBacklogged()) return Promise.resolve()
     this.#closeBatch()
     return new Promise((resolve, reject) => this.#drainWaiters.push({ resolve, reject, replaced: resolve }))
   }
@@ -395,6 +417,7 @@ export class BufferedBackend implements Backend {
     this.#limitReached = false
     this.#waiting.push(batch)
     this.#waitingBytes += batch.bytes
+    this.#waitingRows += batch.count
     this.#next()
   }
 
@@ -461,6 +484,7 @@ export class BufferedBackend implements Backend {
     }
     this.#waiting.unshift(batch)
     this.#waitingBytes += batch.bytes
+    this.#waitingRows += batch.count
     return batch
   }
 
@@ -473,10 +497,11 @@ export class BufferedBackend implements Backend {
   #committed(batch: OpenBatch): void {
     this.#waiting.shift()
     this.#waitingBytes -= batch.bytes
+    this.#waitingRows -= batch.count
     this.#arena.release(batch.chunks)
     if (this.pendingBytes() === 0) this.#arena.shrink()
     for (const waiter of batch.waiters) waiter.resolve()
-    if (this.#drainWaiters.length > 0 && this.pendingBytes() <= this.#pendingBytesMax) {
+    if (this.#drainWaiters.length > 0 && !this.isBacklogged()) {
       const waiters = this.#drainWaiters
       this.#drainWaiters = []
       for (const waiter of waiters) waiter.resolve()

@@ -5,6 +5,7 @@ export {
   type BboltExport,
   type DefragmentStep,
   KEY_BYTES_MAX,
+  LONG_KEY_BYTES_MAX,
   type DeferredTombstones,
   type Row,
   type RowCursor,

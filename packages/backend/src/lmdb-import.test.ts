@@ -145,7 +145,7 @@ void describe('importing a bbolt file', () => {
     },
     {
       name: 'a key that is too long',
-      content: () => fileOf({ authUsers: [['u'.repeat(1025), '']] }),
+      content: () => fileOf({ members: [['u'.repeat(1025), '']] }),
       reason: 'keyTooLong',
     },
   ]) {

@@ -1,5 +1,6 @@
-import type { Row, RowCursor, RowReader } from './backend.ts'
+import { KEY_BYTES_MAX, type Row, type RowCursor, type RowReader } from './backend.ts'
 import type { Bucket } from './buckets.ts'
+import { allowsLongKeys, compareRows, isLongKey, originalRow, storedKey } from './long-keys.ts'
 import type { StoreReader } from './row-store.ts'
 
 const NO_BYTES: Uint8Array = new Uint8Array(0)
@@ -11,13 +12,15 @@ export function rangeOf(reader: RowReader, bucket: Bucket, from = NO_BYTES, to?:
     rows.push([new Uint8Array(key), new Uint8Array(value)])
     return true
   })
-  return rows
+  if (!allowsLongKeys(bucket)) return rows
+  return rows.map((row) => (row[0].length > KEY_BYTES_MAX ? originalRow(row[1]) : row)).sort(compareRows)
 }
 
 /** Returns a copy of the value. */
 export function getFrom(store: StoreReader, bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-  const value = store.peek(bucket, key)
-  return value === undefined ? undefined : new Uint8Array(value)
+  const isLong = isLongKey(bucket, key)
+  const value = store.peek(bucket, isLong ? storedKey(key) : key)
+  return value === undefined ? undefined : new Uint8Array(isLong ? originalRow(value)[1] : value)
 }
 
 export function readerOf(view: StoreReader): RowReader {

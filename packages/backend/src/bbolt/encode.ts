@@ -1,6 +1,7 @@
-import type { BboltExport, RowCursor } from '../backend.ts'
+import type { BboltExport, Row, RowCursor } from '../backend.ts'
 import { bucketNames } from '../buckets.ts'
 import { BackendError } from '../error.ts'
+import { allowsLongKeys } from '../long-keys.ts'
 import { readerOf } from '../reading.ts'
 import type { StoreReader, StoreSnapshot } from '../row-store.ts'
 import { withoutUnfinished } from '../unfinished-change.ts'
@@ -36,7 +37,7 @@ function* writeTrees(view: StoreReader, pages: PageWriter, isHeld: () => boolean
   const root = new PageTree(pages)
   for (const bucket of bucketNames) {
     const tree = new PageTree(pages)
-    const rows = reader.allRows(bucket)
+    const rows = allowsLongKeys(bucket) ? cursorOver(reader.range(bucket)) : reader.allRows(bucket)
     try {
       while (addRows(tree, rows, isHeld)) yield
     } finally {
@@ -45,6 +46,26 @@ function* writeTrees(view: StoreReader, pages: PageWriter, isHeld: () => boolean
     root.add(BUCKET, Buffer.from(bucket), tree.finishBucket())
   }
   return root.finish()
+}
+
+function cursorOver(rows: readonly Row[]): RowCursor {
+  const remaining = rows.values()
+  const cursor = {
+    bytes: Buffer.alloc(0),
+    keyAt: 0,
+    valueAt: 0,
+    end: 0,
+    next(): boolean {
+      const { done, value: row } = remaining.next()
+      if (done === true) return false
+      cursor.bytes = Buffer.concat(row)
+      cursor.valueAt = row[0].length
+      cursor.end = cursor.bytes.length
+      return true
+    },
+    close: () => undefined,
+  }
+  return cursor
 }
 
 /** @returns false once the cursor is exhausted */

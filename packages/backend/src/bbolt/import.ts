@@ -1,7 +1,8 @@
 import { type Bucket, bucketNames } from '../buckets.ts'
 import { INDEX_ROW, TERM_ROW } from '../consistent-index.ts'
 import { BackendError } from '../error.ts'
-import { KEY_BYTES_MAX } from '../backend.ts'
+import { allowsLongKeys, compareRows, isLongKey, storedRow } from '../long-keys.ts'
+import { KEY_BYTES_MAX, type Row } from '../backend.ts'
 import type { BboltSource } from './format.ts'
 import { BboltReader, type BboltRow } from './reader.ts'
 
@@ -51,6 +52,15 @@ function counterOf(value: Uint8Array): number {
   return Number.isSafeInteger(counter) ? counter : 0
 }
 
+/** Converts the rows with long keys, which can change their order. The bucket is small enough to be copied. */
+function asStored(bucket: Bucket, rows: Iterable<BboltRow>): BboltRow[] {
+  return Array.from(rows, ({ key, value }): Row =>
+    isLongKey(bucket, key) ? storedRow(key, value) : [new Uint8Array(key), new Uint8Array(value)],
+  )
+    .sort(compareRows)
+    .map(([key, value]) => ({ key, value }))
+}
+
 /** Reads and counts the rows of the known buckets in a bbolt file. */
 export class BboltRows {
   readonly #reader: BboltReader
@@ -65,7 +75,7 @@ export class BboltRows {
     this.#reader = new BboltReader(file)
   }
 
-  /** Yields all rows in key order, bucket by bucket. Each is a view that is valid until the next. */
+  /** Yields all rows as a data file stores them, in key order, bucket by bucket. Each is a view that is valid until the next. */
   *all(): Generator<readonly [Bucket, BboltRow]> {
     for (const bucket of this.#reader.buckets()) {
       const { name } = bucket
@@ -73,8 +83,9 @@ export class BboltRows {
         this.#unknownBuckets++
         continue
       }
-      for (const row of this.#reader.rows(bucket)) {
-        if (row.key.length > KEY_BYTES_MAX) {
+      const rows = this.#reader.rows(bucket)
+      for (const row of allowsLongKeys(name) ? asStored(name, rows) : rows) {
+        if (row.key.length > KEY_BYTES_MAX && !allowsLongKeys(name)) {
           throw new BackendError('keyTooLong', `a key of ${row.key.length} bytes in the bucket ${name}`)
         }
         this.rows++

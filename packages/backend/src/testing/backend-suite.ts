@@ -6,9 +6,11 @@ import {
   type BackendSnapshot,
   type BboltExport,
   KEY_BYTES_MAX,
+  LONG_KEY_BYTES_MAX,
   type RowReader,
 } from '../backend.ts'
 import { BboltRows } from '../bbolt/import.ts'
+import { BboltReader } from '../bbolt/reader.ts'
 import { sourceOf } from './memory-files.ts'
 import { type Bucket, bucketNames } from '../buckets.ts'
 import type { BufferedBackendOptions } from '../buffered-backend.ts'
@@ -846,13 +848,55 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
       withBackend(async (backend) => {
         assert.throws(() => backend.put('authUsers', bytes(''), bytes('')), isReason('emptyKey'))
         assert.throws(
-          () => backend.put('authUsers', Buffer.alloc(KEY_BYTES_MAX + 1), bytes('')),
+          () => backend.put('members', Buffer.alloc(KEY_BYTES_MAX + 1), bytes('')),
           isReason('keyTooLong'),
         )
         const longest = Buffer.alloc(KEY_BYTES_MAX, 'x')
         backend.put('authUsers', longest, bytes('1'))
         await backend.commit()
         assert.equal(text(backend.get('authUsers', longest)), '1')
+      }))
+
+    void test('user and role names may be as long as in bbolt, also in exports', () =>
+      withBackend(async (backend) => {
+        const prefix = 'x'.repeat(KEY_BYTES_MAX)
+        const names = [
+          'a',
+          prefix,
+          ...['a', 'b', 'c', 'd'].map((end) => prefix + end),
+          'y'.repeat(LONG_KEY_BYTES_MAX),
+          'z',
+        ]
+        const expected = names.map((name, i) => `${name}=${i}`)
+        names.forEach((name, i) => backend.put('authRoles', bytes(name), bytes(`${i}`)))
+        backend.put('authRoles', bytes(`${prefix}gone`), bytes(''))
+        await backend.commit()
+        backend.delete('authRoles', bytes(`${prefix}gone`))
+        await backend.defragment()
+        assert.equal(text(backend.get('authRoles', bytes(`${prefix}b`))), '3')
+        assert.deepEqual(
+          backend.range('authRoles').map(([key, value]) => `${text(key)}=${text(value)}`),
+          expected,
+        )
+        const file = await contentOf(await backend.exportBbolt())
+        const reader = new BboltReader(sourceOf(file))
+        const bucket = [...reader.buckets()].find((each) => each.name === 'authRoles')!
+        assert.deepEqual(
+          Array.from(reader.rows(bucket), ({ key, value }) => `${text(key)}=${text(value)}`),
+          expected,
+        )
+        const stored: string[] = []
+        backend.scan(
+          'authRoles',
+          bytes(''),
+          undefined,
+          (key, value) => stored.push(`${text(key)}=${text(value)}`) > 0,
+        )
+        assert.deepEqual(rowsIn(file, 'authRoles'), stored)
+        assert.throws(
+          () => backend.put('authRoles', Buffer.alloc(LONG_KEY_BYTES_MAX + 1), bytes('')),
+          isReason('keyTooLong'),
+        )
       }))
 
     void test('a closed backend takes nothing', async () => {

@@ -66,8 +66,10 @@ export class AuthApplier {
       }
     if (authUserChangePassword !== undefined)
       return () => {
-        authStore.changePassword(authUserChangePassword.name, this.#hashIn(authUserChangePassword))
-        tokens.userChanged(authUserChangePassword.name)
+        const { name } = authUserChangePassword
+        const hasPassword = authStore.findUser(name)?.options?.noPassword !== true
+        authStore.changePassword(name, hasPassword ? this.#hashIn(authUserChangePassword) : NO_HASH)
+        tokens.userChanged(name)
       }
     if (authUserGrantRole !== undefined)
       return () => authStore.grantRole(authUserGrantRole.user, authUserGrantRole.role)
@@ -94,14 +96,27 @@ export class AuthApplier {
     return undefined
   }
 
-  /** Normally the proposer hashes the password. etcd 3.4 proposes the plaintext, which each member hashes. */
+  /**
+   * Normally the proposer hashes the password. etcd 3.4 proposes the plaintext, which each member hashes.
+   *
+   * @throws ApiError `passwordForNoPasswordUser`, as etcd does, if a client's own hash is not base64
+   */
   #hashIn({ password, hashedPassword }: { password: string; hashedPassword: string }): Uint8Array {
-    if (hashedPassword !== '') return Buffer.from(hashedPassword, 'base64')
-    return Buffer.from(this.#parts.passwords.hashNow(password))
+    if (hashedPassword === '') return Buffer.from(this.#parts.passwords.hashNow(password))
+    if (isBase64(hashedPassword)) return Buffer.from(hashedPassword, 'base64')
+    // etcd 3.4 does not know the field.
+    if (isBefore35(this.#parts.cluster.version)) return Buffer.from(this.#parts.passwords.hashNow(password))
+    throw new ApiError('passwordForNoPasswordUser')
   }
 }
 
 const NO_HASH = new Uint8Array(0)
+
+/** By Go's rules. Node's decoder accepts any text. */
+function isBase64(text: string): boolean {
+  const joined = text.replaceAll(/[\r\n]/g, '')
+  return joined.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(joined)
+}
 
 /** Whether the request only reads the auth store. etcd proposes such requests; they have no effect. */
 export function isAuthRead(request: etcdserverpb.InternalRaftRequest): boolean {

@@ -1,5 +1,6 @@
 import { ApiError, authpb, etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, PASSWORD_BYTES_MAX, type Passwords, ROOT, checkPermission } from '@etcd-ts/auth'
+import { KEY_BYTES_MAX } from '@etcd-ts/backend'
 import { type CallContext, Code, GrpcError, type Method, type UnaryCall } from '@etcd-ts/grpc'
 import { type Requesters, addressOf } from '../auth/requesters.ts'
 import type { Authentication, Tokens } from '../auth/tokens.ts'
@@ -70,6 +71,7 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
 
     unaryAsync(service.UserAdd, async ({ name, password, options }, call) => {
       await checked(call)
+      if (isTooLong(name)) throw new ApiError('requestTooLarge')
       const hashed = options?.noPassword === true ? {} : await hashFor(parts, password)
       return change(call, { authUserAdd: { name, options, ...hashed } })
     }),
@@ -91,7 +93,11 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
       return { ...response, users: authStore.userNames() }
     }),
 
-    unaryAsync(service.RoleAdd, (authRoleAdd, call) => change(call, { authRoleAdd })),
+    unaryAsync(service.RoleAdd, async (authRoleAdd, call) => {
+      if (!isTooLong(authRoleAdd.name)) return change(call, { authRoleAdd })
+      await checked(call)
+      throw new ApiError('requestTooLarge')
+    }),
     unaryAsync(service.RoleDelete, (authRoleDelete, call) => change(call, { authRoleDelete })),
     unaryAsync(service.RoleGrantPermission, (authRoleGrantPermission, call) => {
       checkPermission(authRoleGrantPermission.perm)
@@ -138,6 +144,11 @@ async function authenticateUser(
     // If the password changed during the check, discard the token and check again.
     if (hashOf(authStore, name) === hash) return { result: await tokens.issue(result), revision }
   }
+}
+
+/** Longer names are applied, but not proposed: members of an earlier build would reject the committed entry. */
+function isTooLong(name: string): boolean {
+  return Buffer.byteLength(name) > KEY_BYTES_MAX
 }
 
 function hashOf(authStore: AuthStore, name: string): string | undefined {
