@@ -27,14 +27,13 @@ for (const {
 ]) {
   void test(`the log in memory keeps ${name}`, () => {
     const log = new MemoryStorage()
-    const progress = new Map([
-      [2n, { match: follower === 'current' ? Infinity : 0, recentActive: follower !== 'down' }],
-    ])
+    const progress = new Map([[2n, { match: follower === 'current' ? Infinity : 0, recentActive: false }]])
     if (!isLeader) progress.clear()
     const ids = Array.from({ length: voters }, (_, i) => BigInt(i + 1))
     const recent = new RecentLog({
       log,
       loop: { status: () => ({ progress }) as unknown as ReturnType<RaftLoop['status']> },
+      transport: { activeSinceMs: () => (follower === 'down' ? undefined : 0) },
       applier: { confState: { ...emptySnapshot().metadata.confState, voters: ids } },
       config: { snapshotCatchupEntries: 5000 },
     })

@@ -142,9 +142,7 @@ export class Snapshots implements SnapshotKeeper {
     this.#index = index
     this.#worthwhileAtBytes = data.length <= SMALL_BYTES ? 0 : bytesWritten + LOG_PER_SNAPSHOT * data.length
     logger.info('saved snapshot', { 'snapshot-index': index })
-    if (!this.#mayCutLog()) return
-    const compactIndex = index - this.#parts.config.snapshotCatchupEntries
-    if (compactIndex >= log.firstIndex()) log.compact(compactIndex)
+    this.#recentLog.snapshotTaken(index, !this.#mayCutLog())
   }
 
   async #saveFile(snapshot: raftpb.SnapshotInit, encodingMs: number): Promise<void> {
