@@ -1,6 +1,7 @@
 // Saving, inspecting and restoring snapshots of running members, with our tools and with etcd's.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -185,6 +186,33 @@ void test(
     assert.equal(compactRevision, 1_000_002)
   },
 )
+
+void test('a revision bump must leave room for writes', async (t) => {
+  const server = await ServerProcess.start(t)
+  const snapshot = join(makeTempDir(t, 'snapshot'), 'snap.db')
+  await runWell(ctl, `--endpoints=${server.endpoint}`, 'snapshot', 'save', snapshot)
+  await server.kill()
+  rmSync(server.dataDir, { recursive: true })
+  const restore = (bump: number): Promise<unknown> =>
+    runWell(
+      utl,
+      'snapshot',
+      'restore',
+      snapshot,
+      `--data-dir=${server.dataDir}`,
+      `--bump-revision=${bump}`,
+      '--mark-compacted',
+    )
+  await assert.rejects(restore(Number.MAX_SAFE_INTEGER), /is too high/)
+  const highest = 2 ** 53 - 2 ** 48
+  await restore(highest)
+  await server.start()
+  const client = clientOf(t, server)
+  const key = Buffer.from('key')
+  for (const value of ['old', 'new']) await client.call(KVService.Put, { key, value: Buffer.from(value) })
+  const { kvs } = await client.call(KVService.Range, { key, revision: BigInt(highest + 1) })
+  assert.deepEqual([Buffer.from(kvs[0]!.value).toString(), kvs[0]!.modRevision], ['old', highest + 1])
+})
 
 /** The response to a watch whose start revision is no longer available. */
 function refusedWatch(

@@ -29,6 +29,8 @@ export function formatOf(path: string): DatabaseFormat {
 }
 
 export interface DatabaseCopy extends RowEditor {
+  /** Returns the revision of the newest row. */
+  revision(): number
   /** Bumps the current revision by `count` and marks all earlier ones as compacted. @returns the new revision */
   skipRevisions(count: number): number
 }
@@ -122,6 +124,7 @@ function editable(
     range: (bucket) => rows.range(bucket),
     put: (bucket, key, value) => rows.put(bucket, key, value),
     delete: (bucket, key) => rows.delete(bucket, key),
+    revision: newest,
     skipRevisions(count) {
       const revision = newest() + count
       const { key, meta } = skipTo(revision)

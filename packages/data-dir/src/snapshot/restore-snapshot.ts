@@ -48,6 +48,8 @@ export interface RestoreOptions {
 /** The term of the bootstrap entries. */
 const TERM = 1
 const REPORT_EVERY_MS = 1000
+/** A member cannot count beyond 2^53 - 1. This leaves it 89 years at 100,000 writes per second. */
+const REVISION_MAX = 2 ** 53 - 2 ** 48
 
 /**
  * Creates the data directory of one member of a new cluster from a snapshot. Both etcd and etcd-ts can start on it.
@@ -105,6 +107,9 @@ async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
     prepare: options.prepare,
     change(copy) {
       replaceMembers(copy, members)
+      const first = copy.revision() + bumpRevision
+      if (first > REVISION_MAX)
+        throw new Error(`revision ${first} is too high: a cluster can start at ${REVISION_MAX} at most`)
       if (bumpRevision === 0) return
       const revision = copy.skipRevisions(bumpRevision)
       logger.info('marking revision compacted', { revision, 'bump-amount': bumpRevision })
