@@ -26,6 +26,10 @@ export const allFeatures = [
   'timeouts',
   /** The cluster has the version 3.4, and must apply entries as that release does. Never with `auth`. */
   'version34',
+  /** Members have different limits, which change whenever they restart. */
+  'differentFlags',
+  /** Apply waits for the backend after every few entries. */
+  'backlog',
 ] as const
 export type Feature = (typeof allFeatures)[number]
 
@@ -42,6 +46,7 @@ const CHANCES: Partial<Record<Feature, number>> = {
   indexChecks: 0.1,
   manyKeys: 0.05,
   timeouts: 0.1,
+  backlog: 0.2,
 }
 
 const HEARTBEAT_MS = 40
@@ -86,14 +91,30 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
   const slices = features.has('finestSlices')
     ? { sliceMs: 0, inlineRows: 0, rowsPerStep: 1 }
     : random.pick([{}, { sliceMs: 0, inlineRows: 4, rowsPerStep: 2 }])
+  const flagsRandom = random.fork()
   return {
     flags,
+    flagsAtStart: features.has('differentFlags') ? () => localFlags(flagsRandom) : undefined,
+    pendingBytesMax: features.has('backlog') ? 1000 : undefined,
     ports: ({ starts }, { clock }) => ({
       scheduler: new Scheduler(clock, slices),
       spaceCheckMs: features.has('quota') ? 20 : undefined,
       firstRequestCounter: features.has('collidingIds') ? starts * 1_000_000 : undefined,
     }),
   }
+}
+
+/** Flags on which members need not agree. None is so low that it rejects a key-value request of the simulation. */
+function localFlags(random: SeededRandom): string[] {
+  return [
+    `--max-learners=${random.between(0, 3)}`,
+    `--max-txn-ops=${random.pick([128, 1000])}`,
+    `--max-request-bytes=${random.pick([1_572_864, 8_000_000])}`,
+    `--bcrypt-cost=${random.between(4, 5)}`,
+    `--backend-batch-interval=${random.pick([1, 20, 100])}ms`,
+    `--backend-batch-limit=${random.pick([1, 10, 10_000])}`,
+    `--compaction-batch-limit=${random.pick([1, 5, 1000])}`,
+  ]
 }
 
 let token: string | undefined

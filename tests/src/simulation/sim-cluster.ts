@@ -31,6 +31,10 @@ export interface ClusterOptions {
   readonly members?: number
   /** Overrides the flags that the seed would choose. */
   readonly flags?: readonly string[]
+  /** Further flags for one start of one member. */
+  readonly flagsAtStart?: ((node: Node) => readonly string[]) | undefined
+  /** Overrides the backlog of the backend at which apply waits. */
+  readonly pendingBytesMax?: number | undefined
   readonly plant?: ClusterPlant
   /** The clock skew of every process. By default, each gets a different random one. */
   readonly time?: SimTime
@@ -192,6 +196,7 @@ export class SimCluster {
     const known = this.members().flatMap((member) => this.nodeOf(member) ?? [])
     return [
       ...this.#flags,
+      ...(this.#options.flagsAtStart?.(node) ?? []),
       `--name=${node.name}`,
       `--initial-advertise-peer-urls=${node.peerUrl}`,
       `--advertise-client-urls=http://${node.name}:2379`,
@@ -210,7 +215,10 @@ export class SimCluster {
       metrics: new Counters(false),
       walSegmentBytes: this.#walSegmentBytes,
       openBackend: (options: BufferedBackendOptions) => {
-        const backend = process.openBackend(options)
+        const { pendingBytesMax } = this.#options
+        const backend = process.openBackend(
+          pendingBytesMax === undefined ? options : { ...options, pendingBytesMax },
+        )
         this.#options.plant?.backend?.(backend)
         return backend
       },

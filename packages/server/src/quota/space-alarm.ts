@@ -7,7 +7,7 @@ import type { Tasks } from '../raft/tasks.ts'
 import { QUOTA_REQUESTER } from './alarm-origins.ts'
 import type { Quota } from './quota.ts'
 
-/** Backpressure: writes are rejected while more than this many bytes are waiting to be committed to the backend. */
+/** Backpressure: apply waits, and writes are rejected, while uncommitted backend writes take more memory than this. */
 export const BACKEND_PENDING_BYTES_MAX = 256 * 1024 * 1024
 
 /** A member has room again once this share of its quota is free. */
@@ -20,7 +20,7 @@ const RETRY_CHECKS = 15
 export interface SpaceAlarmParts {
   readonly memberId: bigint
   readonly quota: Quota
-  readonly backend: Pick<Backend, 'pendingBytes' | 'capacity'>
+  readonly backend: Pick<Backend, 'isBacklogged' | 'capacity'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly alarms: { isOutOfSpace(memberId: bigint): boolean }
   readonly spaceCheckMs: number
@@ -49,7 +49,7 @@ export class SpaceAlarm {
       this.raise(cost)
       throw new ApiError('noSpace')
     }
-    if (backend.pendingBytes() > BACKEND_PENDING_BYTES_MAX) throw new ApiError('tooManyRequests')
+    if (backend.isBacklogged()) throw new ApiError('tooManyRequests')
   }
 
   /** Whether the alarm could end without coming right back. Not while a client retries a write that does not fit. */

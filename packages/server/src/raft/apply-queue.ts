@@ -1,10 +1,12 @@
-import type { Scheduler } from '@etcd-ts/platform'
-import type { Message } from '@etcd-ts/raft'
+import type { Backend } from '@etcd-ts/backend'
+import type { Scheduler, Task } from '@etcd-ts/platform'
+import type { Entry, Message } from '@etcd-ts/raft'
 import type { EntryApplier } from './driven-parts.ts'
 
 export interface ApplyQueueOptions {
   readonly scheduler: Scheduler
   readonly applier: EntryApplier
+  readonly backend: Pick<Backend, 'isBacklogged' | 'drained'>
   /** Called when all entries of a message have been applied. */
   applied(message: Message): void
   /** Called after `applied` if applying took more than one event-loop iteration. */
@@ -14,13 +16,18 @@ export interface ApplyQueueOptions {
 
 /**
  * Applies committed entries in log order, normally synchronously. A large entry becomes a scheduler task, and later entries wait
- * until it is done.
+ * until it is done. They also wait while the backend is backlogged. That is checked before each entry, because an entry's size
+ * says nothing about how much it writes.
  */
 export class ApplyQueue {
   readonly #options: ApplyQueueOptions
   /** Set while a large entry is applied, or entries wait for other work. */
   #applying: Promise<void> | undefined
   #held: Message[] = []
+  /** The position of the next entry in the message that is being applied. */
+  #next = 0
+  /** Ends the wait for the backend. */
+  #stopWaiting: (() => void) | undefined
   readonly #stopping = new AbortController()
 
   constructor(options: ApplyQueueOptions) {
@@ -37,11 +44,34 @@ export class ApplyQueue {
       return
     }
     const { scheduler, applier } = this.#options
-    const task = applier.apply(message.entries)
-    if (scheduler.runInline(task) === undefined) {
-      const rest = scheduler.run(task, { priority: 'raft', signal: this.#stopping.signal })
+    const { entries } = message
+    this.#next = 0
+    const task = applier.apply(this.#untilBacklogged(entries))
+    const isDone = scheduler.runInline(task) !== undefined
+    if (isDone && this.#next === entries.length) this.#options.applied(message)
+    else {
+      const rest = this.#applyRest(entries, isDone ? undefined : task)
       this.#applying = this.#finish(rest, () => this.#options.applied(message))
-    } else this.#options.applied(message)
+    }
+  }
+
+  *#untilBacklogged(entries: readonly Entry[]): Iterable<Entry> {
+    const { backend } = this.#options
+    while (this.#next < entries.length && !backend.isBacklogged()) yield entries[this.#next++]!
+  }
+
+  async #applyRest(entries: readonly Entry[], unfinished: Task<void> | undefined): Promise<void> {
+    const { scheduler, applier, backend } = this.#options
+    const { signal } = this.#stopping
+    if (unfinished !== undefined) await scheduler.run(unfinished, { priority: 'raft', signal })
+    while (this.#next < entries.length) {
+      signal.throwIfAborted()
+      await new Promise<void>((resolve, reject) => {
+        this.#stopWaiting = resolve
+        backend.drained().then(resolve, reject)
+      })
+      await scheduler.run(applier.apply(this.#untilBacklogged(entries)), { priority: 'raft', signal })
+    }
   }
 
   /** Holds entries back until `work` settles. No entry may be in the middle of being applied. */
@@ -74,6 +104,7 @@ export class ApplyQueue {
   /** Also aborts a large entry midway. The next start applies that entry again from the beginning. */
   stop(): void {
     this.#stopping.abort()
+    this.#stopWaiting?.()
   }
 
   /** Resolves when no entry is being applied. */

@@ -18,7 +18,7 @@ export interface DrivenParts {
 
 export interface EntryApplier {
   /** Applies entries in order: in one step, unless one of them is large. */
-  apply(entries: readonly Entry[]): Task<void>
+  apply(entries: Iterable<Entry>): Task<void>
 }
 
 /** Creates, sends and installs snapshots. */

@@ -1,4 +1,5 @@
 import { ApiError } from '@etcd-ts/api'
+import type { Backend } from '@etcd-ts/backend'
 import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import {
   type Entry,
@@ -15,6 +16,7 @@ import {
 import type { Wal } from '@etcd-ts/wal'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
+import { ApplyBacklog } from './apply-backlog.ts'
 import { ApplyQueue } from './apply-queue.ts'
 import type { DrivenParts } from './driven-parts.ts'
 import { LogWriter } from './log-writer.ts'
@@ -31,6 +33,7 @@ export interface RaftLoopOptions extends Timing {
   readonly node: RawNode
   readonly log: MemoryStorage
   readonly wal: Wal
+  readonly backend: Pick<Backend, 'isBacklogged' | 'drained'>
   /** Index of the latest snapshot. Later entries are replayed. */
   readonly snapshotIndex: number
   readonly requestIds: RequestIds
@@ -64,6 +67,7 @@ export class RaftLoop {
   readonly #writer: LogWriter
   readonly #reads: ReadIndex
   readonly #queue: ProposalQueue
+  readonly #backlog: ApplyBacklog
   /** Set by `start`. No batch runs before that. */
   #driven!: DrivenParts
   #applyQueue!: ApplyQueue
@@ -93,6 +97,7 @@ export class RaftLoop {
     this.#writer = new LogWriter(log, wal, clock, metrics)
     this.#reads = new ReadIndex(requestIds, options.barrier, metrics.server.readIndexes)
     this.#queue = new ProposalQueue(node, proposals, clock, options.electionTimeoutMs)
+    this.#backlog = new ApplyBacklog(node)
     this.#appliedIndex = options.snapshotIndex
   }
 
@@ -171,6 +176,7 @@ export class RaftLoop {
     this.#applyQueue = new ApplyQueue({
       scheduler: this.#options.scheduler,
       applier: parts.applier,
+      backend: this.#options.backend,
       applied: (message) => this.#applied(message),
       resumed: () => this.#resume(),
       failed: this.#fail,
@@ -272,11 +278,24 @@ export class RaftLoop {
       this.#heldSnapshot = message
       return
     }
+    if (this.#isStarted && this.isApplying && this.#exceedsBacklog(message)) return
     if (message.type === MessageType.MsgProp && this.#isStarted) {
       for (const reviewer of this.#driven.proposalReviewers)
         if (reviewer.intercept(message, this.#step)) return
     }
     this.#step(message)
+  }
+
+  /**
+   * Backpressure: a member that cannot keep up drops the messages that would extend its log, and no others. The leader
+   * sends a dropped append again. A dropped proposal times out, so only a stalled backend justifies that.
+   */
+  #exceedsBacklog({ type, entries }: Message): boolean {
+    const extendsLog =
+      type === MessageType.MsgApp
+        ? entries.length > 0
+        : type === MessageType.MsgProp && this.#isLeader && this.#options.backend.isBacklogged()
+    return extendsLog && this.#backlog.isFull()
   }
 
   readonly #step = (message: Message): void => {
@@ -505,6 +524,7 @@ export class RaftLoop {
     const last = entries[entries.length - 1]
     if (last !== undefined) {
       this.#appliedIndex = last.index
+      this.#backlog.applied(entries)
       this.#queue.applied(last.term)
       this.#driven.snapshots.applied(last)
     }

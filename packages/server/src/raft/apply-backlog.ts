@@ -1,0 +1,45 @@
+import { type Entry, NO_LIMIT, type RawNode } from '@etcd-ts/raft'
+
+const BACKLOG_BYTES_MAX = 32 * 1024 * 1024
+/** The size charged for an entry in addition to its data. */
+const ENTRY_BYTES = 200
+
+/**
+ * Measures the entries that are committed but not applied. Raft does not limit them on a follower, which acknowledges
+ * an entry as soon as it is in the WAL. Entries are counted only on demand, so a member that keeps up pays nothing.
+ */
+export class ApplyBacklog {
+  readonly #node: RawNode
+  /** `#bytes` is the size of the unapplied entries through this index. */
+  #countedIndex = 0
+  #bytes = 0
+
+  constructor(node: RawNode) {
+    this.#node = node
+  }
+
+  isFull(): boolean {
+    const { log } = this.#node.raft
+    // A snapshot skips entries without applying them.
+    const doneIndex = Math.max(log.applied, log.firstIndex - 1)
+    if (this.#countedIndex <= doneIndex) {
+      this.#countedIndex = doneIndex
+      this.#bytes = 0
+    }
+    for (const entry of log.slice(this.#countedIndex + 1, log.committed + 1, NO_LIMIT))
+      this.#bytes += sizeOf(entry)
+    this.#countedIndex = log.committed
+    return this.#bytes > BACKLOG_BYTES_MAX
+  }
+
+  applied(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      if (entry.index > this.#countedIndex) return
+      this.#bytes -= sizeOf(entry)
+    }
+  }
+}
+
+function sizeOf({ data }: Entry): number {
+  return ENTRY_BYTES + (data?.length ?? 0)
+}

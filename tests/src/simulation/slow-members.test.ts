@@ -1,0 +1,118 @@
+// Members whose backend or WAL cannot keep up with the cluster.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
+import { toBytes } from '@etcd-ts/testkit'
+import { OperatedCluster } from './operated-cluster.ts'
+import type { Node } from './sim-node.ts'
+
+const { Put } = etcdserverpb.KVService
+const { LeaseGrant } = etcdserverpb.LeaseService
+
+const MIB = 1024 * 1024
+const PENDING_BYTES_MAX = 100_000
+const VALUE_BYTES = 30_000
+/** The limit, and the entry that crosses it. */
+const PENDING_BYTES_BOUND = PENDING_BYTES_MAX + VALUE_BYTES + 1000
+const key = toBytes('key')
+
+/** Restarts a follower, whose calls of `operation` take `latencyMs` from then on. */
+async function slowDown(
+  cluster: OperatedCluster,
+  node: Node,
+  operation: string,
+  latencyMs: number,
+): Promise<void> {
+  cluster.end(node, 'kill')
+  let isSlow = false
+  cluster.start(node, (call) => (isSlow && call.operation === operation ? { latencyMs } : undefined))
+  await cluster.rejoin()
+  isSlow = true
+}
+
+/** Each entry takes a few bytes, and writes the whole value again. */
+async function rewriteValue(cluster: OperatedCluster, through: Node, times: number): Promise<void> {
+  assert.equal(await cluster.ask(Put, { key, value: new Uint8Array(VALUE_BYTES) }, through), '')
+  for (let i = 0; i < times; i++) {
+    assert.equal(await cluster.ask(Put, { key, ignoreValue: true }, through), '')
+    await cluster.settle('a commit', through.parts.backend.commit())
+  }
+}
+
+/** Starts a cluster that fails if a backend buffers more than the bound. */
+async function startBounded(): Promise<OperatedCluster> {
+  let cluster: OperatedCluster | undefined
+  const check = (): void => {
+    for (const { name, parts } of cluster?.serving ?? [])
+      assert.ok(parts.backend.pendingBytes() <= PENDING_BYTES_BOUND, `${name} buffers too much`)
+  }
+  return (cluster = await OperatedCluster.start({ pendingBytesMax: PENDING_BYTES_MAX, check }))
+}
+
+void test('a defragmenting leader stops applying, but keeps its term and renews leases', async () => {
+  const cluster = await startBounded()
+  const slow = cluster.follower
+  await slowDown(cluster, slow, 'defragment', 4000)
+  cluster.leader!.loop.transferLeader(slow.parts.memberId)
+  await cluster.until('the transfer', () => cluster.leader === slow && cluster.isOne())
+  const { loop, backend, leaderLeases } = slow.parts
+  const { term } = loop
+  assert.equal(await cluster.ask(LeaseGrant, { ID: 7n, TTL: 3n }), '')
+  await cluster.settle('a commit', backend.commit())
+  const defragmented = backend.defragment()
+  await rewriteValue(cluster, cluster.follower, 12)
+  for (let i = 0; i < 6; i++) {
+    assert.ok(loop.appliedIndex < loop.committedIndex)
+    assert.deepEqual(await cluster.settle('a renewal', leaderLeases.renewMany([7n], loop.deadlineMs())), [3])
+    await cluster.pass(1000)
+  }
+  assert.equal(loop.term, term)
+  await cluster.settle('the defragmentation', defragmented)
+  await cluster.rejoin()
+})
+
+void test('replay waits for the backend, and so can a member that is being stopped', async () => {
+  const cluster = await startBounded()
+  const slow = cluster.follower
+  await slowDown(cluster, slow, 'commit', 5000)
+  await rewriteValue(cluster, cluster.leader!, 30)
+  await cluster.pass(500)
+  assert.ok(slow.storedIndex < slow.loop.committedIndex - 20)
+  cluster.end(slow, 'kill')
+  cluster.start(slow, ({ operation }) => (operation === 'commit' ? { latencyMs: 500 } : undefined))
+  await cluster.until('a wait', () => slow.running !== undefined && slow.parts.backend.isBacklogged())
+  await cluster.settle('the stop', slow.running!.stop())
+  cluster.end(slow, 'kill')
+  await cluster.rejoin()
+})
+
+void test('a defragmenting follower takes only a bounded number of entries that it cannot apply', async () => {
+  const cluster = await OperatedCluster.start({ pendingBytesMax: PENDING_BYTES_MAX })
+  const slow = cluster.follower
+  await slowDown(cluster, slow, 'defragment', 4000)
+  const { term } = slow.loop
+  const defragmented = slow.parts.backend.defragment()
+  const value = new Uint8Array(MIB)
+  await rewriteValue(cluster, cluster.leader!, 5)
+  // These fail in apply, so that the simulated backends stay small.
+  for (let i = 0; i < 40; i++)
+    assert.match(await cluster.ask(Put, { key, value, lease: 1n }), /lease not found/)
+  await cluster.pass(500)
+  assert.ok(cluster.leader!.loop.lastIndex - slow.loop.lastIndex >= 5)
+  await cluster.settle('the defragmentation', defragmented)
+  await cluster.rejoin()
+  assert.deepEqual([slow.loop.term, cluster.network.transfers.whole], [term, 0])
+})
+
+void test('a connected follower that lags across snapshots catches up from the log', async () => {
+  const cluster = await OperatedCluster.start({
+    flags: ['--snapshot-count=5', '--snapshot-catchup-entries=1'],
+  })
+  const slow = cluster.follower
+  await slowDown(cluster, slow, 'datasync', 2000)
+  const { log, loop } = cluster.leader!.parts
+  const { lastIndex } = slow.loop
+  for (let i = 0; i < 20; i++) assert.equal(await cluster.ask(Put, { key }), '')
+  await cluster.until('a snapshot', () => log.snapshot().metadata.index > lastIndex + 5)
+  assert.ok(log.firstIndex() <= loop.matchOf(slow.parts.memberId)! + 1)
+})
