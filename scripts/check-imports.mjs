@@ -69,6 +69,9 @@ const layers = {
   ],
 }
 
+/** Lower layers that a directory must not import either. The result of applying an entry must not depend on flags. */
+const barred = { server: { apply: ['config'] } }
+
 function sourcesIn(folder) {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name)
@@ -119,6 +122,9 @@ function layerViolations(name, root, src, imports) {
     const upward = edges.filter(({ from, to }) => order.indexOf(to) < order.indexOf(from))
     return [
       ...unknown,
+      ...edges
+        .filter(({ from, to }) => barred[name]?.[from]?.includes(to))
+        .map(({ file, from, to }) => `${file} imports ${to}/, which ${from}/ must not depend on`),
       ...upward.map(
         ({ file, target }) => `${file} imports ${relative(src, target)}, which is in a higher layer`,
       ),

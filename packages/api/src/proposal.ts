@@ -1,10 +1,31 @@
+import type { Codec } from './codec.ts'
 import { InternalRaftRequest, Request } from './generated/etcdserverpb.ts'
-import { DecodeError } from './wire.ts'
+import { DEPTH_MAX, DecodeError } from './wire.ts'
 
 /** The request in a normal log entry: a v3 request, or a v2 request in either of its two encodings. */
 export type Proposal =
   | { readonly kind: 'v3'; readonly request: InternalRaftRequest }
   | { readonly kind: 'v2'; readonly request: Request }
+
+/** The deepest nesting that etcd decodes. */
+const COMMITTED_DEPTH_MAX = 10_000
+
+/**
+ * Decodes a message in a log entry. `DEPTH_MAX` limits only what clients send to this server: etcd proposes deeper
+ * transactions, and the entry itself adds a level.
+ *
+ * @throws DecodeError
+ */
+export function decodeCommitted<Message, Init>(
+  codec: Codec<Message, Init>,
+  data: Uint8Array,
+  start = 0,
+  end = data.length,
+): Message {
+  const message = codec.create()
+  codec.merge(message, data, start, end, DEPTH_MAX - COMMITTED_DEPTH_MAX)
+  return message
+}
 
 /**
  * Decodes the data of a non-empty normal log entry.
@@ -19,7 +40,7 @@ export function decodeProposal(data: Uint8Array): Proposal {
   if (beginsWithMethod(data)) return { kind: 'v2', request: Request.decode(data) }
   let request: InternalRaftRequest
   try {
-    request = InternalRaftRequest.decode(data)
+    request = decodeCommitted(InternalRaftRequest, data)
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
     return { kind: 'v2', request: Request.decode(data) }

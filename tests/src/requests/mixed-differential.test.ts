@@ -1,7 +1,7 @@
 // Random requests through every member of a cluster of ours and etcd 3.7, compared with a model of the store.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import { etcdserverpb } from '@etcd-ts/api'
+import { type authpb, etcdserverpb } from '@etcd-ts/api'
 import {
   type ClusterMember,
   ClusterProcess,
@@ -14,21 +14,28 @@ import {
   SeededRandom,
   type TxnCall,
   type TxnOperation,
+  type UnaryMethod,
   count,
   eventually,
   freeAfter,
   ourServer,
+  reservePort,
   seeds,
   show,
   underSeed,
   withoutOpenChoices,
 } from '@etcd-ts/testkit'
+import { QUICK_PASSWORDS, addUser, enableAuth, signIn, signInAtAll } from '../auth/users.ts'
 import { fitForRealEtcd, flatten } from '../common/differences.ts'
 import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 
-const { AlarmAction, AlarmType, AuthService, LeaseService, MaintenanceService } = etcdserverpb
+const { AlarmAction, AlarmType, AuthService, ClusterService, KVService, LeaseService, MaintenanceService } =
+  etcdserverpb
 
 const callsPerPhase = count({ ci: 120, local: 120 })
+const MIB = 1024 * 1024
+/** etcd's `--max-txn-ops`, which also limits the nesting of transactions. */
+const NESTING_MAX = 500
 const LEASE_IDS = [11n, 12n]
 const NO_SPACE: KvAnswer = { kind: 'error', code: 8, message: 'etcdserver: mvcc: database space exceeded' }
 
@@ -60,6 +67,21 @@ function withoutLeasesOfKeys<Answer extends KvAnswer>(call: KvCall | TxnOperatio
   }
 }
 
+/** What a member has applied, as far as clients can see it. */
+async function stateOf({ grpc }: ClusterMember) {
+  const { header } = await grpc.call(KVService.Range, { key: Buffer.from('a') })
+  const { members } = await grpc.call(ClusterService.MemberList, {})
+  const { leases } = await grpc.call(LeaseService.LeaseLeases, {})
+  return {
+    revision: header!.revision,
+    members: new Set(members.map(({ ID }) => ID)),
+    leases: new Set(leases.map(({ ID }) => ID)),
+    authRevision: (await grpc.call(AuthService.AuthStatus, {})).authRevision,
+    users: (await grpc.call(AuthService.UserList, {})).users,
+    roles: (await grpc.call(AuthService.RoleList, {})).roles,
+  }
+}
+
 void describe('a cluster of etcd-ts and etcd 3.7', { skip: skipWithoutOracle }, () => {
   const scope = new ManualScope()
   const model = new KvModel()
@@ -72,7 +94,12 @@ void describe('a cluster of etcd-ts and etcd 3.7', { skip: skipWithoutOracle }, 
   before(async () => {
     cluster = await ClusterProcess.start(scope, {
       programs: [ourServer(), oracle, ourServer()],
-      flags: (program) => (program === oracle ? [] : ['--cluster-version-max=3.7']),
+      flags: (program) => [
+        QUICK_PASSWORDS,
+        ...(program === oracle
+          ? [`--max-request-bytes=${3 * MIB}`, '--strict-reconfig-check=false']
+          : ['--cluster-version-max=3.7']),
+      ],
     })
     ;[ours, theirs] = cluster.members as [ClusterMember, ClusterMember]
     for (const member of cluster.members) {
@@ -174,5 +201,121 @@ void describe('a cluster of etcd-ts and etcd 3.7', { skip: skipWithoutOracle }, 
       }),
     )
     assert.deepEqual(actual, expected)
+  })
+
+  /** Sends a request through etcd. Whatever it responds, all members must then be in the same state. */
+  async function throughEtcd<Request, RequestInit, Response extends object, ResponseInit>(
+    method: UnaryMethod<Request, RequestInit, Response, ResponseInit>,
+    request: RequestInit,
+  ): Promise<'accepted' | 'rejected'> {
+    const outcome = await theirs.grpc.call(method, request).then(
+      () => 'accepted' as const,
+      () => 'rejected' as const,
+    )
+    const [actual, expected] = await Promise.all([ours, theirs].map(stateOf))
+    assert.deepEqual(actual, expected, `after ${method.path} was ${outcome}`)
+    return outcome
+  }
+
+  void test('transactions beyond our limits and number ranges apply alike', async () => {
+    await cluster.moveLeader(ours)
+    await theirs.kill()
+    theirs.server.flags = [...theirs.server.flags, `--max-txn-ops=${NESTING_MAX}`]
+    await theirs.start()
+    const key = Buffer.from('limits')
+    const put = { request: { case: 'requestPut', value: { key } } } as const
+    for (const depth of [49, 50, NESTING_MAX]) {
+      let nested: etcdserverpb.TxnRequestInit = { success: [put] }
+      for (let i = 1; i < depth; i++)
+        nested = { success: [{ request: { case: 'requestTxn', value: nested } }] }
+      const before = (await stateOf(ours)).revision
+      // The outcome says nothing, because the response can be too deep for the test's client.
+      await throughEtcd(KVService.Txn, nested)
+      assert.equal((await stateOf(ours)).revision, before + 1)
+    }
+    const puts = Array.from(
+      { length: 500 },
+      (_, i) => ({ request: { case: 'requestPut', value: { key: Buffer.from(`limits ${i}`) } } }) as const,
+    )
+    assert.equal(await throughEtcd(KVService.Txn, { success: puts }), 'accepted')
+    assert.equal(await throughEtcd(KVService.Put, { key, value: new Uint8Array(2 * MIB) }), 'accepted')
+    assert.equal(await throughEtcd(KVService.Put, { key: Buffer.alloc(40_000, 'k') }), 'accepted')
+    for (const number of [2n ** 53n - 1n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 63n)]) {
+      const { MOD } = etcdserverpb.CompareTarget
+      const { LESS } = etcdserverpb.CompareResult
+      const condition = {
+        key,
+        target: MOD,
+        result: LESS,
+        targetUnion: { case: 'modRevision', value: number },
+      } as const
+      await throughEtcd(KVService.Txn, { compare: [condition], success: [put] })
+      for (const range of [{ revision: number }, { limit: number, minModRevision: number }])
+        await throughEtcd(KVService.Txn, {
+          success: [put, { request: { case: 'requestRange', value: { key, ...range } } }],
+        })
+      await throughEtcd(KVService.Compact, { revision: number })
+      await throughEtcd(LeaseService.LeaseGrant, { ID: number, TTL: number > 0 ? number : 9_000_000_000n })
+    }
+    await throughEtcd(LeaseService.LeaseGrant, { ID: 1n, TTL: 9_000_000_001n })
+    await cluster.assertEqualHashes()
+  })
+
+  void test('alarms and learners beyond our limits apply alike', async () => {
+    const alarms = Array.from({ length: 1001 }, (_, i) => ({
+      memberID: BigInt(i + 1),
+      alarm: AlarmType.NOSPACE,
+    }))
+    for (const action of [AlarmAction.ACTIVATE, AlarmAction.DEACTIVATE]) {
+      await Promise.all(
+        alarms.map((alarm) => theirs.grpc.call(MaintenanceService.Alarm, { action, ...alarm })),
+      )
+      const listed = await ours.grpc.call(MaintenanceService.Alarm, { action: AlarmAction.GET })
+      assert.equal(listed.alarms.length, action === AlarmAction.ACTIVATE ? alarms.length : 0)
+    }
+    const addLearner = async (): Promise<string> =>
+      throughEtcd(ClusterService.MemberAdd, {
+        peerURLs: [`http://127.0.0.1:${await reservePort(scope)}`],
+        isLearner: true,
+      })
+    assert.deepEqual([await addLearner(), await addLearner()], ['accepted', 'rejected'])
+  })
+
+  void test('names, passwords and permissions beyond our limits apply alike', async () => {
+    const noPassword = { options: { noPassword: true } }
+    for (const name of [1024, 1025, 32_768].map((length) => 'n'.repeat(length))) {
+      assert.equal(await throughEtcd(AuthService.RoleAdd, { name }), 'accepted')
+      assert.equal(await throughEtcd(AuthService.UserAdd, { name, ...noPassword }), 'accepted')
+      assert.equal(await throughEtcd(AuthService.UserGrantRole, { user: name, role: name }), 'accepted')
+    }
+    await throughEtcd(AuthService.RoleDelete, { role: 'n'.repeat(1025) })
+    await assert.rejects(
+      ours.grpc.call(AuthService.RoleAdd, { name: 'o'.repeat(1025) }),
+      /request is too large/,
+    )
+    await throughEtcd(AuthService.RoleAdd, { name: 'not UTF-8 \udcff' })
+    for (const length of [72, 73])
+      await throughEtcd(AuthService.UserAdd, { name: `p${length}`, password: 'p'.repeat(length) })
+    for (const name of ['p72', 'n'.repeat(1025)])
+      for (const hashedPassword of ['not base64', 'YQ', 'YR==', 'YQ\n==', ''])
+        await throughEtcd(AuthService.UserChangePassword, { name, hashedPassword })
+
+    const key = Buffer.from('limits')
+    await addUser(theirs.grpc, 'odd', 'n'.repeat(1024))
+    const perm = { permType: 7 as authpb.PermissionType, key }
+    await throughEtcd(AuthService.RoleGrantPermission, { name: 'n'.repeat(1024), perm })
+    const before = await stateOf(ours)
+    await ours.kill()
+    await ours.start()
+    assert.deepEqual(await stateOf(ours), before)
+
+    await enableAuth(theirs.grpc)
+    await signInAtAll(cluster.members)
+    await ours.grpc.call(KVService.Put, { key })
+    const root = ours.grpc.token
+    ours.grpc.token = await signIn(ours.grpc, 'odd')
+    await assert.rejects(ours.grpc.call(KVService.Put, { key }), /permission denied/)
+    ours.grpc.token = root
+    assert.deepEqual(await stateOf(ours), await stateOf(theirs))
   })
 })

@@ -1,4 +1,12 @@
-import { ApiError, type Codec, decodeProposal, etcdserverpb, hexId, raftpb } from '@etcd-ts/api'
+import {
+  ApiError,
+  type Codec,
+  decodeCommitted,
+  decodeProposal,
+  etcdserverpb,
+  hexId,
+  raftpb,
+} from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { Backend, ConsistentIndex } from '@etcd-ts/backend'
 import type { Lease } from '@etcd-ts/lease'
@@ -120,7 +128,7 @@ export class Applier implements EntryApplier {
    *
    * @throws if an entry is inconsistent with the state, which is fatal to the member
    */
-  *apply(entries: readonly Entry[]): Task<void> {
+  *apply(entries: Iterable<Entry>): Task<void> {
     const { slowApplies } = this.#parts
     let startMs = slowApplies.begin()
     for (const entry of entries) {
@@ -205,7 +213,7 @@ export class Applier implements EntryApplier {
     codec: Codec<Message, Init>,
   ): Message {
     const kept = this.#parts.proposals.requestOf(requestId)
-    return (kept as Message | undefined) ?? codec.decode(data, messageAt, messageEnd)
+    return (kept as Message | undefined) ?? decodeCommitted(codec, data, messageAt, messageEnd)
   }
 
   #applyTxn(requestId: number, data: Uint8Array, envelope: EntryEnvelope): Task<void> {
@@ -351,7 +359,7 @@ export class Applier implements EntryApplier {
     const data = entry.data ?? new Uint8Array()
     const confChange = raftpb.ConfChange.decode(data)
     const requestId = this.#pendingIdOf(confChange.id, data)
-    const rejected = this.#membership.validate(confChange, this.confState)
+    const rejected = this.#membership.validate(confChange, this.confState, isNew)
     if (rejected !== undefined) {
       this.confState = node.applyConfChange({ ...confChange, nodeId: 0n })
       proposals.reject(requestId, rejected)

@@ -1,4 +1,4 @@
-import { DecodeError, etcdserverpb } from '@etcd-ts/api'
+import { DecodeError, decodeCommitted, etcdserverpb } from '@etcd-ts/api'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Entry, Message } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
@@ -85,7 +85,7 @@ export class ForwardedTxns implements ProposalReviewer {
 function requestIn({ data }: Entry, field: number): etcdserverpb.InternalRaftRequest | undefined {
   if (data?.[0] !== ((field << 3) | 2)) return undefined
   try {
-    return InternalRaftRequest.decode(data)
+    return decodeCommitted(InternalRaftRequest, data)
   } catch (error) {
     if (error instanceof DecodeError) return undefined
     throw error

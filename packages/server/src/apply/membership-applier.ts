@@ -12,7 +12,13 @@ import {
 } from '@etcd-ts/data-dir'
 import type { ConfState } from '@etcd-ts/raft'
 import type { Logger } from '../log/index.ts'
-import type { Cluster, DowngradeInfo, MembershipChange, RejectedChange } from '../membership/cluster.ts'
+import {
+  type Cluster,
+  type DowngradeInfo,
+  type MembershipChange,
+  rejectionErrors,
+} from '../membership/cluster.ts'
+import { isAdmitted } from '../membership/learner-limit.ts'
 import type { Removal } from '../membership/removal.ts'
 import type { ClusterVersionMonitor, VersionGate } from '../membership/cluster-version.ts'
 import type { StorageVersion } from '../membership/storage-version.ts'
@@ -25,6 +31,8 @@ export interface MembershipApplierParts {
   readonly backend: Backend
   /** This server's version, `X.Y.Z`. */
   readonly serverVersion: string
+  /** The limit that members of etcd are assumed to have. See `learner-limit.ts`. */
+  readonly etcdLearnersMax: number
   readonly versionGate: Pick<VersionGate, 'set'>
   readonly versionMonitor: Pick<ClusterVersionMonitor, 'checkNow'>
   readonly storageVersion: Pick<StorageVersion, 'update' | 'updateAfterSnapshot'>
@@ -67,13 +75,16 @@ export class MembershipApplier {
   }
 
   /** Validates a committed change against the current configuration. @returns the error if it must not take effect */
-  validate(confChange: raftpb.ConfChange, { voters }: ConfState): ApiError | undefined {
+  validate(confChange: raftpb.ConfChange, { voters }: ConfState, isNew: boolean): ApiError | undefined {
     const { cluster, logger } = this.#parts
     const change = membershipChangeOf(confChange)
     // Concurrent removals can each pass the check before they are proposed. Raft cannot apply a change that leaves no
     // voter, and would fail on the same entry after every restart.
     const removesLastVoter = change.kind === 'remove' && voters.length === 1 && voters[0] === change.id
-    const rejected = cluster.validate(change) ?? (removesLastVoter ? 'lastVoter' : undefined)
+    let rejected: keyof typeof confChangeError | undefined = cluster.validate(change)
+    if (removesLastVoter) rejected ??= 'lastVoter'
+    if (change.kind === 'add' && change.member.isLearner && !this.#acceptsLearner(confChange, isNew))
+      rejected ??= 'tooManyLearners'
     if (rejected === undefined) return undefined
     logger.warn('rejected a committed membership change', {
       'cluster-id': hexId(cluster.id),
@@ -81,6 +92,15 @@ export class MembershipApplier {
       reason: rejected,
     })
     return new ApiError(confChangeError[rejected])
+  }
+
+  #acceptsLearner(confChange: raftpb.ConfChange, isNew: boolean): boolean {
+    const { cluster, backend, etcdLearnersMax } = this.#parts
+    if (isAdmitted(confChange)) return true
+    if (isNew) return cluster.learnerCount() < etcdLearnersMax
+    // The limit may have been different when the entry was first applied, and the backend has the outcome.
+    const key = Buffer.from(hexId(confChange.nodeId))
+    return (backend.get('members', key) ?? backend.get('members_removed', key)) !== undefined
   }
 
   /** Applies a change that has passed `validate`. */
@@ -220,14 +240,10 @@ export class MembershipApplier {
 }
 
 const confChangeError = {
-  idRemoved: 'memberNotFound',
-  idExists: 'memberExist',
-  idNotFound: 'memberNotFound',
-  peerUrlExists: 'peerUrlExist',
+  ...rejectionErrors,
   tooManyLearners: 'tooManyLearners',
-  notLearner: 'memberNotLearner',
   lastVoter: 'memberNotEnoughStarted',
-} as const satisfies Record<RejectedChange | 'lastVoter', string>
+} as const
 
 /** @throws Error if the change is not one that etcd would write */
 export function membershipChangeOf(confChange: raftpb.ConfChange): MembershipChange {

@@ -2,14 +2,13 @@ import { decodeProposal, type etcdserverpb, formatDuration, nanoseconds } from '
 import { type OperationResult, type Pairs, type RangeResult, hasFilter } from '@etcd-ts/mvcc'
 import type { Clock } from '@etcd-ts/platform'
 import { type Entry, EntryType } from '@etcd-ts/raft'
-import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 import { proposalText, rangeText } from './request-text.ts'
 
 export interface SlowAppliesParts {
   readonly clock: Clock
-  readonly config: Pick<ServerConfig, 'warningApplyDurationMs'>
+  readonly config: { readonly warningApplyDurationMs: number }
   readonly logger: Logger
   readonly metrics: Counters
   sizeOf(result: OperationResult): number

@@ -178,10 +178,7 @@ async function openLocked(
       await createLog(disk, paths.wal, { memberId, clusterId, members }, walOptions)
     }
     const stored = takeover?.openLog(walOptions) ?? openLog(disk, paths, walOptions)
-    const opened = restore(stored, log, {
-      learnersMax: config.maxLearners,
-      nowNs: () => wallNs(clock),
-    })
+    const opened = restore(stored, log, { nowNs: () => wallNs(clock) })
     if (takeover === undefined) {
       await useReceivedState(backend, opened.snapshotIndex, paths, disk, logger)
       checkMatch(backend, stored, paths)

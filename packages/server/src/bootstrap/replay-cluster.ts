@@ -21,7 +21,7 @@ export function replayCluster(
   { clusterId, snapshot, entries }: StoredLog,
   stored: ClusterState,
 ): ReplayedCluster {
-  const cluster = new Cluster(clusterId, { learnersMax: Infinity })
+  const cluster = new Cluster(clusterId)
   if (snapshot?.data !== undefined) restoreV2Snapshot(cluster, snapshot.data)
   let hasSkipped = false
   const membership = {

@@ -143,7 +143,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const alarmOrigins = new AlarmOrigins({ ...member, alarms })
   const duties = { leaseExpiry, versionMonitor, versionGate, storageVersion, spaceAlarm, alarmOrigins }
   const slowApplies = new SlowApplies({ ...member, sizeOf: responseSize })
-  const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies })
+  const etcdLearnersMax = config.maxLearners
+  const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies, etcdLearnersMax })
   const watches = new WatchHub({ ...member, onFailed: (error) => tasks.fail(error) })
   const state = { ...member, versionGate, alarms, alarmOrigins, applier, watches }
   const v2Barrier = new V2Barrier(state)

@@ -33,9 +33,9 @@ const cases: { name: string; change: MembershipChange; rejected: RejectedChange 
     rejected: 'peerUrlExists',
   },
   {
-    name: 'there is room for one learner',
+    name: 'the number of learners is not limited here',
     change: { kind: 'add', member: member(4n, { isLearner: true }) },
-    rejected: 'tooManyLearners',
+    rejected: undefined,
   },
   { name: 'a learner is promoted', change: { kind: 'promote', id: 3n }, rejected: undefined },
   { name: 'a voter is not promoted', change: { kind: 'promote', id: 1n }, rejected: 'notLearner' },

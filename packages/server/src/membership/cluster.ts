@@ -1,4 +1,4 @@
-import { hexId } from '@etcd-ts/api'
+import { type ErrorReason, hexId } from '@etcd-ts/api'
 import {
   type Member,
   type MemberAttributes,
@@ -9,8 +9,15 @@ import {
 } from '@etcd-ts/data-dir'
 import { type ParsedSnapshot, V2Code, V2Error, type V2Event, type V2Node, V2Store } from '@etcd-ts/v2store'
 
-export type RejectedChange =
-  'idRemoved' | 'idExists' | 'idNotFound' | 'peerUrlExists' | 'tooManyLearners' | 'notLearner'
+export type RejectedChange = 'idRemoved' | 'idExists' | 'idNotFound' | 'peerUrlExists' | 'notLearner'
+
+export const rejectionErrors = {
+  idRemoved: 'memberNotFound',
+  idExists: 'memberExist',
+  idNotFound: 'memberNotFound',
+  peerUrlExists: 'peerUrlExist',
+  notLearner: 'memberNotLearner',
+} as const satisfies Record<RejectedChange, ErrorReason>
 
 export type MembershipChange =
   | { readonly kind: 'add'; readonly member: Member }
@@ -28,11 +35,7 @@ const MEMBERS = '/0/members'
 const REMOVED = '/0/removed_members'
 const VERSION = '/0/version'
 
-const LEARNERS_MAX = 1
-
 export interface ClusterOptions {
-  /** Must be the same on all members, or apply diverges. */
-  readonly learnersMax?: number
   /** Wall-clock time, from which the v2 store computes the remaining TTL of keys. */
   readonly nowNs?: () => bigint
 }
@@ -49,15 +52,13 @@ export class Cluster {
   readonly v2: V2Store
   readonly #members = new Map<bigint, Member>()
   readonly #removed = new Set<bigint>()
-  readonly #learnersMax: number
   #version: string | undefined
   /** Stored only in the backend, not in the v2 store. */
   downgrade: DowngradeInfo = { enabled: false, targetVersion: '' }
 
-  constructor(id: bigint, { learnersMax = LEARNERS_MAX, nowNs = () => 0n }: ClusterOptions = {}) {
+  constructor(id: bigint, { nowNs = () => 0n }: ClusterOptions = {}) {
     this.id = id
     this.v2 = new V2Store({ nowNs })
-    this.#learnersMax = learnersMax
   }
 
   /** The cluster version, `X.Y.0`. Undefined until the first one is committed. */
@@ -78,6 +79,10 @@ export class Cluster {
   /** The voting members, sorted by id. */
   voters(): Member[] {
     return this.members().filter((member) => !member.isLearner)
+  }
+
+  learnerCount(): number {
+    return this.#members.size - this.voters().length
   }
 
   member(id: bigint): Member | undefined {
@@ -145,10 +150,7 @@ export class Cluster {
     switch (change.kind) {
       case 'add':
         if (this.#members.has(id)) return 'idExists'
-        if (this.#usesAny(change.member.peerUrls, id)) return 'peerUrlExists'
-        return change.member.isLearner && this.#learners() >= this.#learnersMax
-          ? 'tooManyLearners'
-          : undefined
+        return this.#usesAny(change.member.peerUrls, id) ? 'peerUrlExists' : undefined
       case 'promote': {
         const member = this.#members.get(id)
         if (member === undefined) return 'idNotFound'
@@ -212,12 +214,6 @@ export class Cluster {
     const member = this.#members.get(id)
     if (member === undefined) throw new Error(`log entry refers to unknown member ${hexId(id)}`)
     return member
-  }
-
-  #learners(): number {
-    let count = 0
-    for (const { isLearner } of this.#members.values()) if (isLearner) count++
-    return count
   }
 
   #usesAny(peerUrls: readonly string[], exceptId: bigint): boolean {

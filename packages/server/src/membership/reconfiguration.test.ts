@@ -28,6 +28,7 @@ interface WorldOptions {
   readonly memberId?: bigint
   readonly isStrict?: boolean
   readonly hasAuth?: boolean
+  readonly hasEtcd?: boolean
   readonly loop?: Loop
   readonly activeSinceMs?: (id: bigint) => number | undefined
   readonly peerHttp?: ReconfigurationParts['peerHttp']
@@ -48,7 +49,8 @@ function world(cluster: Cluster, options: WorldOptions = {}): World {
     logger: silentLogger,
     metrics,
     peerHttp: options.peerHttp ?? { request: () => assert.fail('nobody is to be asked') },
-    config: { strictReconfigCheck: options.isStrict ?? true },
+    config: { strictReconfigCheck: options.isStrict ?? true, maxLearners: 2 },
+    peerReleases: { releaseOf: () => ({ version: '3.7.4', isEtcdTs: options.hasEtcd !== true }) },
     requestTimeoutMs: 7000,
     loop: options.loop ?? leading(cluster),
     transport: { activeSinceMs: options.activeSinceMs ?? (() => 0) },
@@ -70,6 +72,7 @@ function leading(cluster: Cluster): Loop {
     isLeader: true,
     committedIndex: 10,
     appliedIndex: 10,
+    catchUp: () => Promise.resolve(),
     matchOf: (id) => (cluster.member(id) === undefined ? undefined : 100),
   }
 }
@@ -174,7 +177,7 @@ void test('the removal of the last voter is not proposed, even without the stric
 })
 
 void test('an added member has the id of its URLs and the second, and is proposed as etcd proposes it', async () => {
-  const { reconfiguration, proposed, clock } = world(sampleCluster(...three()))
+  const { reconfiguration, proposed, clock } = world(sampleCluster(...three()), { hasEtcd: true })
   clock.nowMs = 1_795_402_748_999
   const { member } = await reconfiguration.add([' http://b:1', 'http://a:1 '], true)
   assert.equal(member.id, addedMemberId(['http://a:1', 'http://b:1'], 1_795_402_748))

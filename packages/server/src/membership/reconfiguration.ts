@@ -16,22 +16,28 @@ import type { Counters } from '../metrics/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PeerTransport } from '../raft/transport.ts'
-import type { Cluster } from './cluster.ts'
+import { type Cluster, rejectionErrors } from './cluster.ts'
+import { admittedLearnerJson } from './learner-limit.ts'
 import type { PeerHttp, PeerResponse } from './peer-http.ts'
+import type { PeerReleases } from './peer-releases.ts'
 
 export interface ReconfigurationParts {
   readonly memberId: bigint
   readonly authStore: Pick<AuthStore, 'isEnabled'>
   readonly cluster: Cluster
-  readonly loop: Pick<RaftLoop, 'leader' | 'isLeader' | 'committedIndex' | 'appliedIndex' | 'matchOf'>
+  readonly loop: Pick<
+    RaftLoop,
+    'leader' | 'isLeader' | 'committedIndex' | 'appliedIndex' | 'matchOf' | 'catchUp'
+  >
   readonly proposer: Pick<Proposer, 'confChange'>
   readonly transport: Pick<PeerTransport, 'activeSinceMs'>
   readonly peerHttp: PeerHttp
+  readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: Counters
   /** With the strict check, a change that would cause a loss of quorum is rejected. */
-  readonly config: Pick<ServerConfig, 'strictReconfigCheck'>
+  readonly config: Pick<ServerConfig, 'strictReconfigCheck' | 'maxLearners'>
   readonly requestTimeoutMs: number
 }
 
@@ -53,23 +59,30 @@ export interface Addition {
 /** Adds, removes, updates and promotes members. Changes that would endanger the cluster are never proposed. */
 export class Reconfiguration {
   readonly #parts: ReconfigurationParts
+  /** The ids of the learners that this member has proposed and is waiting for. */
+  readonly #proposedLearners = new Set<bigint>()
 
   constructor(parts: ReconfigurationParts) {
     this.#parts = parts
   }
 
-  /** @throws ApiError `memberBadUrls`, `memberNotEnoughStarted`, `unhealthy`, or an error from applying the change */
+  /**
+   * @throws ApiError `memberBadUrls`, `memberNotEnoughStarted`, `unhealthy`, `tooManyLearners`, or an error from
+   *   applying the change
+   */
   async add(urls: readonly string[], isLearner: boolean): Promise<Addition> {
     const { clock, cluster, logger } = this.#parts
     const peerUrls = checkedUrls(urls)
     const id = addedMemberId(peerUrls, Math.floor(clock.wallMs() / 1000))
     const member: Member = { id, peerUrls, isLearner, name: '', clientUrls: [] }
     this.#checkAddition(member)
-    const members = await this.#propose({
-      type: isLearner ? ConfChangeType.ConfChangeAddLearnerNode : ConfChangeType.ConfChangeAddNode,
-      nodeId: id,
-      context: Buffer.from(memberJson(member)),
-    })
+    const members = await (isLearner
+      ? this.#addLearner(member)
+      : this.#propose({
+          type: ConfChangeType.ConfChangeAddNode,
+          nodeId: id,
+          context: Buffer.from(memberJson(member)),
+        }))
     this.#logApplied('add', id)
     if (holdsV2Data(cluster.v2)) {
       logger.warn('the cluster has v2 data, so the new member must not run etcd 3.6 or later', {
@@ -77,6 +90,31 @@ export class Reconfiguration {
       })
     }
     return { member, members }
+  }
+
+  /** See `learner-limit.ts` for who enforces the limit. */
+  async #addLearner(learner: Member): Promise<readonly Member[]> {
+    const { cluster, config, loop, peerReleases } = this.#parts
+    const propose = (context: string): Promise<readonly Member[]> =>
+      this.#propose({
+        type: ConfChangeType.ConfChangeAddLearnerNode,
+        nodeId: learner.id,
+        context: Buffer.from(context),
+      })
+    await loop.catchUp()
+    const hasEtcd = cluster.members().some(({ id }) => peerReleases.releaseOf(id)?.isEtcdTs === false)
+    if (hasEtcd) return propose(memberJson(learner))
+    if (cluster.learnerCount() + this.#proposedLearners.size >= config.maxLearners) {
+      // As in etcd, a conflict with an existing member is reported in preference to the limit.
+      const rejected = cluster.validate({ kind: 'add', member: learner })
+      throw new ApiError(rejected === undefined ? 'tooManyLearners' : rejectionErrors[rejected])
+    }
+    this.#proposedLearners.add(learner.id)
+    try {
+      return await propose(admittedLearnerJson(learner))
+    } finally {
+      this.#proposedLearners.delete(learner.id)
+    }
   }
 
   /** @throws ApiError `memberNotEnoughStarted`, `unhealthy`, or an error from applying the change */

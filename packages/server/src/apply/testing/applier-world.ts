@@ -72,6 +72,7 @@ export class World {
       memberId: 1n,
       cluster,
       serverVersion: '3.7.4',
+      etcdLearnersMax: 1,
       store,
       lessor,
       backend,
