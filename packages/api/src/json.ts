@@ -32,6 +32,12 @@ const NOT_PLAIN = /[\\\u0000-\u001f]/
 
 const DEPTH_MAX = 1000
 
+/** The letters that may follow a backslash, other than `u`. */
+const ESCAPE_LETTERS = 'bfnrt\\/"'
+
+/** An object without a prototype takes about 200 bytes, for two of text. */
+const EMPTY_OBJECT: JsonValue = Object.freeze(Object.create(null) as Record<string, JsonValue>)
+
 /**
  * Reads a sequence of JSON values, optionally separated by white space.
  *
@@ -41,6 +47,7 @@ export class JsonReader {
   readonly #text: string
   readonly #endsEarly: string
   #at = 0
+  #valuesLeft = 0
 
   constructor(text: string, endsEarly = 'unexpected EOF') {
     this.#text = text
@@ -48,10 +55,12 @@ export class JsonReader {
   }
 
   /**
+   * @param valuesMax limits the values that it consists of, each of which takes far more memory than its text
    * @returns the next value, or undefined when nothing but white space is left
    * @throws JsonError when it is not JSON, or ends early ("unexpected EOF")
    */
-  next(): JsonValue | undefined {
+  next(valuesMax = Infinity): JsonValue | undefined {
+    this.#valuesLeft = valuesMax
     this.#skipSpace()
     if (this.#at === this.#text.length) return undefined
     return this.#value(0, 'looking for beginning of value')
@@ -80,6 +89,7 @@ export class JsonReader {
 
   #value(depth: number, where: string): JsonValue {
     if (depth > DEPTH_MAX) throw new JsonError('exceeded max depth')
+    if (--this.#valuesLeft < 0) throw new JsonError('too many values in one JSON request')
     switch (this.#text[this.#at]) {
       case '{':
         return this.#object(depth)
@@ -99,13 +109,13 @@ export class JsonReader {
   }
 
   #object(depth: number): JsonValue {
-    const object: Record<string, JsonValue> = Object.create(null)
     this.#at++
     this.#skipSpace()
     if (this.#text[this.#at] === '}') {
       this.#at++
-      return object
+      return EMPTY_OBJECT
     }
+    const object: Record<string, JsonValue> = Object.create(null)
     for (;;) {
       if (this.#text[this.#at] !== '"') throw this.#invalid('looking for beginning of object key string')
       const name = this.#string()
@@ -211,7 +221,7 @@ export class JsonReader {
           throw this.#invalid(String.raw`in \u hexadecimal character escape`)
         }
       }
-    } else if (letter !== undefined && String.raw`bfnrt\/"`.includes(letter)) {
+    } else if (letter !== undefined && ESCAPE_LETTERS.includes(letter)) {
       this.#at++
     } else {
       throw this.#invalid('in string escape code')

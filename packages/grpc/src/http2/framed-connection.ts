@@ -129,6 +129,11 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     writeWindowUpdate(output, 0, this.limits.connectionWindowBytes - DEFAULT_WINDOW)
   }
 
+  /** Counts a frame, or a message of a stream, against this connection's turn. */
+  spendTurn(): void {
+    if (this.#framesLeft > 0) this.#framesLeft--
+  }
+
   get isYielding(): boolean {
     return this.#framesLeft <= 0 && this.account?.budget.contention.isContended === true
   }
@@ -200,7 +205,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   }
 
   onFrame(buffer: Buffer, start: number, end: number, type: number, flags: number, streamId: number): void {
-    if (this.#framesLeft > 0) this.#framesLeft--
+    this.spendTurn()
     if (this.#headers.streamId !== 0) {
       if (type === FrameType.Continuation && streamId === this.#headers.streamId)
         this.#onContinuation(buffer, start, end, flags)

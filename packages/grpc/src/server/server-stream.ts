@@ -40,6 +40,7 @@ interface CallConnection extends Connection {
   readonly holdsRequests: boolean
   holdRequest(stream: ServerStream): void
   countWaiting(bytes: number): void
+  spendTurn(): void
   onResponseComplete(stream: ServerStream): void
 }
 
@@ -160,6 +161,7 @@ export class ServerStream
     entry.messagesReceived++
     this.connection.host.receivedBytes += message.length
     if (method.kind === 'stream') {
+      this.connection.spendTurn()
       try {
         this.onMessage?.(message)
       } catch (error) {

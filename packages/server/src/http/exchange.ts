@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { RequestMemory } from '@etcd-ts/grpc'
-import type { ValueSink } from './json-body.ts'
+import type { BodyLimits, ValueSink } from './json-body.ts'
 
 /** The parts of a request from which gRPC metadata is derived. */
 export interface CallHead extends Pick<IncomingMessage, 'headers' | 'rawHeaders'> {
@@ -25,9 +25,7 @@ export interface Ending {
   readonly isLast?: boolean
 }
 
-export interface ExchangeLimits {
-  /** Maximum size of one request in JSON. A stream may carry any number of requests. */
-  readonly requestBytesMax: number
+export interface ExchangeLimits extends BodyLimits {
   /** A client that reads none of its pending output for this long is disconnected. */
   readonly stallTimeoutMs: number
 }

@@ -41,7 +41,7 @@ export class HttpExchange implements Exchange {
   }
 
   readAll(sink: ValueSink): void {
-    this.#values = new BodyValues(this.head, this.#limits.requestBytesMax, sink)
+    this.#values = new BodyValues(this.head, this.#limits, sink)
   }
 
   resume(): void {

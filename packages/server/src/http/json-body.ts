@@ -3,8 +3,15 @@ import { JsonSplitter } from './json-splitter.ts'
 import type { StreamedRequest } from './messages.ts'
 
 /** The first JSON value of a body, or null if it is empty. Anything after that value is ignored. */
-export function firstValue(body: string): JsonValue {
-  return new JsonReader(body).next() ?? null
+export function firstValue(body: string, valuesMax: number): JsonValue {
+  return new JsonReader(body).next(valuesMax) ?? null
+}
+
+export interface BodyLimits {
+  /** Maximum size of one request in JSON. A stream may carry any number of requests. */
+  readonly requestBytesMax: number
+  /** Maximum number of JSON values in one request. */
+  readonly valuesMax: number
 }
 
 export interface ValueSink {
@@ -23,15 +30,15 @@ export interface ValueSink {
 export class BodyValues {
   readonly #request: StreamedRequest
   readonly #sink: ValueSink
-  readonly #valueLengthMax: number
+  readonly #limits: BodyLimits
   readonly #splitter = new JsonSplitter()
   readonly #utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
   #bodyEnded = false
   #stopped = false
 
-  constructor(request: StreamedRequest, valueLengthMax: number, sink: ValueSink) {
+  constructor(request: StreamedRequest, limits: BodyLimits, sink: ValueSink) {
     this.#request = request
-    this.#valueLengthMax = valueLengthMax
+    this.#limits = limits
     this.#sink = sink
     request.on('data', (chunk: Buffer) => {
       if (this.#stopped) return
@@ -64,7 +71,7 @@ export class BodyValues {
           this.#sink.onEnd()
         } else {
           if (this.#splitter.pendingLength === 0) this.#request.memory?.consumed()
-          else if (this.#splitter.pendingLength > this.#valueLengthMax) this.#fail(undefined)
+          else if (this.#splitter.pendingLength > this.#limits.requestBytesMax) this.#fail(undefined)
           return
         }
       }
@@ -74,7 +81,7 @@ export class BodyValues {
   #take(text: string): void {
     this.#request.memory?.consumed()
     try {
-      this.#sink.onValue(firstValue(text))
+      this.#sink.onValue(firstValue(text, this.#limits.valuesMax))
     } catch (error) {
       if (!(error instanceof JsonError)) throw error
       this.#fail(error)

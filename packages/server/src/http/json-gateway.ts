@@ -45,8 +45,13 @@ export interface GatewayOptions {
 const REQUEST_MESSAGE_BYTES_MAX_DEFAULT = 2 * 1024 * 1024
 /** Allowed expansion from protobuf to JSON, for base64, field names and whitespace. */
 const JSON_BYTES_PER_BYTE = 4
+/** The values of a JSON request are limited to one per this many bytes of the protobuf limit. Real ones take more. */
+const BYTES_PER_VALUE = 4
 /** Calls beyond this queue length are rejected with "too many requests". */
 const CALLS_WAITING_MAX = 10_000
+
+/** A stream lets the event loop continue after this many requests. One read can hold tens of thousands. */
+const REQUESTS_PER_TURN = 256
 
 const STALL_TIMEOUT_MS_DEFAULT = 60_000
 
@@ -74,6 +79,7 @@ export class JsonGateway {
     this.#messageBytesMax = options.maxRequestMessageBytes ?? REQUEST_MESSAGE_BYTES_MAX_DEFAULT
     this.#limits = {
       requestBytesMax: this.#messageBytesMax * JSON_BYTES_PER_BYTE,
+      valuesMax: this.#messageBytesMax / BYTES_PER_VALUE,
       stallTimeoutMs: options.stallTimeoutMs ?? STALL_TIMEOUT_MS_DEFAULT,
     }
     this.#slots = new CallSlots(options.maxConcurrentCalls, CALLS_WAITING_MAX)
@@ -152,7 +158,7 @@ export class JsonGateway {
       }
       if (gatewayCall.call.ended) return
       try {
-        gatewayCall.request = encode(method, firstValue(text))
+        gatewayCall.request = encode(method, firstValue(text, this.#limits.valuesMax))
       } catch (error) {
         if (!(error instanceof JsonError)) throw error
         gatewayCall.reject({ code: Code.InvalidArgument, message: error.message })
@@ -168,6 +174,14 @@ export class JsonGateway {
   #streamRequests(method: ServiceMethod, exchange: Exchange, gatewayCall: GatewayCall): void {
     const { call } = gatewayCall
     let started = false
+    let turnLeft = REQUESTS_PER_TURN
+    const nextTurn = (): void => {
+      turnLeft = REQUESTS_PER_TURN
+      this.#barrier.run(
+        () => exchange.resume(),
+        () => gatewayCall.onBroken(),
+      )
+    }
     const begin = (): void => {
       if (started) return
       started = true
@@ -175,12 +189,13 @@ export class JsonGateway {
     }
     exchange.readAll({
       get paused() {
-        return started && call.paused
+        return turnLeft === 0 || (started && call.paused)
       },
       get ended() {
         return call.ended
       },
       onValue: (value) => {
+        if (--turnLeft === 0) this.#clock.soon(nextTurn)
         const message = encode(method, value)
         const fits = message.length <= this.#messageBytesMax
         // Deliver before starting: the service may read the next message synchronously when it starts.

@@ -27,21 +27,25 @@ export interface BadEscape {
   readonly badEscape: string
 }
 
-/** Decodes `%xx` escapes, and converts the resulting bytes to a string with `textOf`. */
-export function unescape(text: string): string | BadEscape {
+/** Decodes `%xx` escapes, and converts the resulting bytes to a string with `textOf`. @param isQuery also decodes `+` */
+export function unescape(text: string, isQuery = false): string | BadEscape {
   const bad = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(text)
   if (bad !== null) return { badEscape: bad[0] }
   // Decode in place: `replace` would hold about 100 bytes per escape, and a form can contain millions.
   const bytes = Buffer.from(text, 'latin1')
   let length = 0
   for (let at = 0; at < bytes.length; at++) {
-    if (text[at] !== '%') bytes[length++] = bytes[at]!
-    else {
-      bytes[length++] = parseInt(text.slice(at + 1, at + 3), 16)
-      at += 2
-    }
+    const byte = bytes[at]!
+    if (byte === PERCENT) bytes[length++] = hexDigit(bytes[++at]!) * 16 + hexDigit(bytes[++at]!)
+    else bytes[length++] = isQuery && byte === PLUS ? SPACE : byte
   }
   return textOf(bytes.subarray(0, length))
+}
+
+const [SPACE, PERCENT, PLUS] = [0x20, 0x25, 0x2b]
+
+function hexDigit(byte: number): number {
+  return byte <= 0x39 ? byte - 0x30 : (byte | 0x20) - 0x57
 }
 
 /** Resolves empty, `.` and `..` segments. A trailing slash is kept. */

@@ -24,9 +24,14 @@ export class WebSocketExchange implements Exchange {
 
   readonly #webSocket: WebSocket
   readonly #socket: Socket
+  readonly #valuesMax: number
   #hasRequest = false
+  /** The rest of a message with several requests, while the service is paused. */
+  readonly #unread: JsonReader[] = []
+  #sink: ValueSink | undefined
 
-  constructor(webSocket: WebSocket, request: IncomingMessage, { stallTimeoutMs }: ExchangeLimits) {
+  constructor(webSocket: WebSocket, request: IncomingMessage, { stallTimeoutMs, valuesMax }: ExchangeLimits) {
+    this.#valuesMax = valuesMax
     const { socket } = request
     this.#webSocket = webSocket
     this.#socket = socket
@@ -53,34 +58,47 @@ export class WebSocketExchange implements Exchange {
   }
 
   readAll(sink: ValueSink): void {
-    let failed = false
+    this.#sink = sink
     this.#onText((text) => {
       this.#hasRequest = true
-      if (failed) return
-      try {
-        const values = new JsonReader(text)
-        for (let value = values.next(); value !== undefined && !sink.ended; value = values.next())
-          sink.onValue(value)
-      } catch (error) {
-        if (!(error instanceof JsonError)) throw error
-        failed = true
-        sink.onError(error)
-      }
-      if (sink.paused) this.#webSocket.pause()
+      if (this.#sink === undefined) return
+      this.#unread.push(new JsonReader(text))
+      this.#pump()
     })
+  }
+
+  /** Passes requests to the sink until it pauses. One message can hold a million of them. */
+  #pump(): void {
+    const sink = this.#sink
+    if (sink === undefined) return
+    try {
+      while (this.#unread.length > 0 && !sink.paused) {
+        const value = sink.ended ? undefined : this.#unread[0]!.next(this.#valuesMax)
+        if (value === undefined) this.#unread.shift()
+        else sink.onValue(value)
+      }
+    } catch (error) {
+      if (!(error instanceof JsonError)) throw error
+      this.#sink = undefined
+      this.#unread.length = 0
+      sink.onError(error)
+    }
+    if (sink.paused) this.#webSocket.pause()
+    else this.head.memory?.consumed()
   }
 
   /** Skips blank messages, which some clients send as keepalives. */
   #onText(take: (text: string) => void): void {
     this.#webSocket.on('message', (data: RawData) => {
-      this.head.memory?.consumed()
       const text = (data as Buffer).toString()
       if (text.trim() !== '') take(text)
+      else if (this.#unread.length === 0) this.head.memory?.consumed()
     })
   }
 
   resume(): void {
     this.#webSocket.resume()
+    this.#pump()
   }
 
   get bufferedBytes(): number {

@@ -11,6 +11,9 @@ export class FormError extends Error {
 
 export const FORM_BYTES_MAX = 10 * 1024 * 1024
 
+/** The limit of Go's `net/url`. Each pair takes far more memory than its text. */
+const PAIRS_MAX = 10_000
+
 /** Characters that require decoding or validation. Text without them takes the fast path. */
 const NOT_PLAIN = /[%+;\x80-\uffff]/
 
@@ -32,7 +35,9 @@ function addPairs(form: Map<string, string>, text: string): string | undefined {
   if (text === '') return undefined
   const isPlain = !NOT_PLAIN.test(text)
   let problem: string | undefined
-  for (const pair of text.split('&')) {
+  const pairs = text.split('&', PAIRS_MAX + 1)
+  if (pairs.length > PAIRS_MAX) return 'number of URL query parameters exceeded limit'
+  for (const pair of pairs) {
     if (pair === '') continue
     if (pair.includes(';')) return 'invalid semicolon separator in query'
     const sign = pair.indexOf('=')
@@ -49,7 +54,7 @@ function addPairs(form: Map<string, string>, text: string): string | undefined {
 }
 
 function decode(text: string, isPlain: boolean): ReturnType<typeof unescape> {
-  return isPlain ? text : unescape(text.replaceAll('+', ' '))
+  return isPlain ? text : unescape(text, true)
 }
 
 /** @param contentType empty if the header is missing @throws FormError if it is malformed */
