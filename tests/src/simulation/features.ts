@@ -104,11 +104,10 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
   }
 }
 
-/** Flags on which members need not agree. None is so low that it rejects a key-value request of the simulation. */
+/** Flags on which members need not agree. None changes the response to a key-value request of the simulation. */
 function localFlags(random: SeededRandom): string[] {
   return [
     `--max-learners=${random.between(0, 3)}`,
-    `--max-txn-ops=${random.pick([128, 1000])}`,
     `--max-request-bytes=${random.pick([1_572_864, 8_000_000])}`,
     `--bcrypt-cost=${random.between(4, 5)}`,
     `--backend-batch-interval=${random.pick([1, 20, 100])}ms`,
