@@ -43,7 +43,8 @@ const DRAIN_PING = Buffer.from('drain\0\0\0', 'latin1')
 
 /** The memory of an open call, apart from its metadata and messages. */
 const UNARY_CALL_BYTES = 768
-const OTHER_CALL_BYTES = 4096
+const STREAMING_CALL_BYTES = 2048
+const HTTP_REQUEST_BYTES = 8192
 /** A place in the queue of held requests, which outlasts a call that is cancelled while it waits. */
 const HELD_CALL_BYTES = 512
 
@@ -150,7 +151,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     if (http !== undefined && host.onRequest !== undefined) {
       const stream = new HttpStream(this, streamId, http)
       stream.contentLeft = head.contentLength
-      this.#begin(stream, head, endStream, OTHER_CALL_BYTES)
+      this.#begin(stream, head, endStream, HTTP_REQUEST_BYTES)
       stream.open(host.onRequest)
       if (endStream) stream.onRemoteEnd()
       return
@@ -161,7 +162,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     }
     entry.started++
     const stream = new ServerStream(this, streamId, head, entry)
-    this.#begin(stream, head, endStream, entry.kind === 'unary' ? UNARY_CALL_BYTES : OTHER_CALL_BYTES)
+    this.#begin(stream, head, endStream, entry.kind === 'unary' ? UNARY_CALL_BYTES : STREAMING_CALL_BYTES)
     if (head.timeoutMs >= 0) host.deadlines.add(stream)
     stream.open()
     if (endStream) stream.onRemoteEnd()

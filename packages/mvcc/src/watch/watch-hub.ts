@@ -77,8 +77,6 @@ export class WatchHub {
   /** The number of watchers, and of unsynced ones. */
   watchers = 0
   behind = 0
-  /** The total size of all watchers' keys and range ends, counting duplicates. */
-  keyBytes = 0
   sent = 0
 
   constructor(options: WatchHubOptions) {
@@ -108,7 +106,6 @@ export class WatchHub {
     }
     const group = this.#index.join(key, rangeEnd)
     watcher.group = group
-    this.keyBytes += bytesOf(group)
     if (
       watcher.start === 0 ||
       watcher.start > revision ||
@@ -139,7 +136,6 @@ export class WatchHub {
     watcher.state = 'gone'
     watcher.group = undefined
     this.#index.leave(group)
-    this.keyBytes -= bytesOf(group)
     if (--this.watchers > 0) return
     this.#store.setChangeListener(undefined)
     this.#changes = []
@@ -581,8 +577,4 @@ function hasMemoryFor(receiver: WatchReceiver, sizeBytes: number): boolean {
   if (sizeBytes <= UNASKED_BYTES_MAX || receiver.hasMemoryFor?.(sizeBytes) !== false) return true
   receiver.isFull = true
   return false
-}
-
-function bytesOf({ key, end }: WatchGroup): number {
-  return key.length + end.length
 }

@@ -20,9 +20,13 @@ const OWN_LEASE_SECONDS = 60n
 /** Per watcher. Kept small, because thousands of callers may have stopped reading. */
 const WATCH_BUFFER_BYTES = 4 * 1024
 
+/** The memory of an in-process client that waits with a watcher. */
+const CLIENT_BYTES = 20 * 1024
+
 /** In-process clients do not retry: errors go to the caller, which can fail over to another member. */
 export function clientsOf(services: () => ServiceTable, parts: LocalParts): ClientFor {
   return (call) => {
+    call.hold(CLIENT_BYTES)
     // The transport sends the caller's token. The client needs it only to decide whether a retry can succeed after a
     // permission change.
     const token = call.metadata.get('token') ?? call.metadata.get('authorization')

@@ -8,6 +8,7 @@ import { failingBarrier } from '../log/testing/failing-barrier.ts'
 class Read {
   readonly deadlineMs: number
   outcome = 'waiting'
+  ended = false
 
   constructor(deadlineMs = 7000) {
     this.deadlineMs = deadlineMs
@@ -107,4 +108,16 @@ void test('a round in flight is retried immediately after a leader change', () =
   const second = startRound(reads, 1)
   reads.confirm(second, 9, 9)
   assert.deepEqual([asked.outcome, queued.outcome], ['ready', 'waiting'])
+})
+
+void test('a cancelled read is dropped before its deadline', () => {
+  const reads = newReads()
+  const [cancelled, kept] = [new Read(), new Read()]
+  reads.add(cancelled)
+  reads.add(kept)
+  const context = startRound(reads, 0)
+  cancelled.ended = true
+  reads.expire(1, () => new ApiError('timeout'))
+  reads.confirm(context, 1, 1)
+  assert.deepEqual([cancelled.outcome, kept.outcome], [new ApiError('canceled').message, 'ready'])
 })

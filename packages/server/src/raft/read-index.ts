@@ -1,4 +1,4 @@
-import type { ApiError } from '@etcd-ts/api'
+import { ApiError } from '@etcd-ts/api'
 import type { Barrier } from '@etcd-ts/platform'
 import { failWaiter } from './failed-waiter.ts'
 import type { RequestIds } from './request-id.ts'
@@ -7,6 +7,8 @@ import type { RequestIds } from './request-id.ts'
 export interface PendingRead {
   /** Monotonic time after which `failed` is called with a timeout error. */
   readonly deadlineMs: number
+  /** True once the client has cancelled. The read is then dropped, because no account pays for its request any more. */
+  readonly ended?: boolean
   ready(): void
   /**
    * Called while a large entry is being applied, so that a read which does not depend on the entries up to `index`
@@ -35,6 +37,8 @@ export interface RoundCounts {
 
 /** A round without a response (no leader, or a lost message) is retried after this long. */
 const RETRY_MS = 500
+
+const CANCELED = new ApiError('canceled')
 
 /**
  * Batches linearizable reads into ReadIndex rounds (Raft dissertation, section 6.4). At most one round is in flight.
@@ -115,7 +119,7 @@ export class ReadIndex {
     }
   }
 
-  /** Fails the reads whose deadline has passed. @param error creates the error for a given deadline */
+  /** Fails the reads that are cancelled or past their deadline. @param error creates the error for a given deadline */
   expire(nowMs: number, error: (deadlineMs: number) => ApiError): void {
     const expired = this.#take((read) => read.deadlineMs <= nowMs)
     if (this.#round?.reads.length === 0) {
@@ -123,6 +127,8 @@ export class ReadIndex {
       this.#counts.slow++
     }
     for (const read of expired) this.#fail(read, error(read.deadlineMs))
+    for (const read of this.#take(({ ended }) => ended === true)) this.#fail(read, CANCELED)
+    if (this.#round?.reads.length === 0) this.#round = undefined
   }
 
   /** The old leader will not respond, so the round is retried immediately with the new one. */

@@ -1,5 +1,4 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import { statusText } from '@etcd-ts/client'
 import { Code, type Metadata, type Status, type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { metadataOf, statusOfError } from '../forward.ts'
 import type { Batch } from './batch.ts'
@@ -9,16 +8,10 @@ import { type Receiver, Subscriber } from './subscriber.ts'
 type ResponseHeader = etcdserverpb.ResponseHeader
 type WatchResponse = etcdserverpb.WatchResponse
 
-/** The totals of all streams of the proxy. */
-export interface Usage {
-  watchers: number
-  keyBytes: number
-}
-
 const { WatchRequest, WatchResponse, ResponseHeader } = etcdserverpb
 
-const WATCHERS_MAX = 1_000_000
-const KEY_BYTES_MAX = 256 * 1024 * 1024
+/** The memory of a subscriber beyond its keys. */
+const SUBSCRIBER_BYTES = 1024
 /** Further requests stay unread until these have been handled. */
 const REQUESTS_PENDING_MAX = 1024
 /** A subscriber leaves its feed rather than add to this much unread data, and resumes when the client has read it. */
@@ -32,7 +25,6 @@ export class ClientStream implements Receiver {
   readonly identity: string
   readonly #call: StreamCall
   readonly #feeds: FeedRegistry
-  readonly #usage: Usage
   /** Unhandled requests. A subscriber stands for its create request, and holds back the rest until it has a response. */
   readonly #requests: (Subscriber | (() => void))[] = []
   /** Includes those that the member has cancelled: their ids stay taken until the client cancels them too. */
@@ -48,10 +40,9 @@ export class ClientStream implements Receiver {
   #isProgressRequestedAgain = false
   #isFull = false
 
-  constructor(call: StreamCall, feeds: FeedRegistry, usage: Usage) {
+  constructor(call: StreamCall, feeds: FeedRegistry) {
     this.#call = call
     this.#feeds = feeds
-    this.#usage = usage
     this.metadata = metadataOf(call)
     this.identity = JSON.stringify([...this.metadata.entries()])
     call.onMessage = (bytes) => {
@@ -107,15 +98,9 @@ export class ClientStream implements Receiver {
     else if (this.#requests.length === 0) this.#call.pause(false)
   }
 
-  #subscribe(request: etcdserverpb.WatchCreateRequest): Subscriber | (() => void) {
-    const usage = this.#usage
+  #subscribe(request: etcdserverpb.WatchCreateRequest): Subscriber {
     const subscriber = new Subscriber(this, request)
-    if (usage.watchers >= WATCHERS_MAX || usage.keyBytes + keyBytesOf(subscriber) > KEY_BYTES_MAX) {
-      const what = `this proxy allows ${WATCHERS_MAX} watchers with ${KEY_BYTES_MAX} bytes of keys`
-      return () => this.#reject(statusText(Code.ResourceExhausted, `etcdserver: too many watchers: ${what}`))
-    }
-    usage.watchers++
-    usage.keyBytes += keyBytesOf(subscriber)
+    this.#call.hold(bytesOf(subscriber))
     this.#feeds.attach(subscriber)
     return subscriber
   }
@@ -124,8 +109,7 @@ export class ClientStream implements Receiver {
     subscriber.detach()
     this.#held.delete(subscriber)
     this.#canceled.delete(subscriber)
-    this.#usage.watchers--
-    this.#usage.keyBytes -= keyBytesOf(subscriber)
+    this.#call.hold(-bytesOf(subscriber))
   }
 
   #confirm(subscriber: Subscriber, creation: WatchResponse): void {
@@ -283,6 +267,6 @@ export class ClientStream implements Receiver {
   }
 }
 
-function keyBytesOf({ request }: Subscriber): number {
-  return request.key.length + request.rangeEnd.length
+function bytesOf({ request }: Subscriber): number {
+  return SUBSCRIBER_BYTES + request.key.length + request.rangeEnd.length
 }

@@ -1,5 +1,5 @@
 import type { Method } from '@etcd-ts/grpc'
-import { ClientStream, type Usage } from './client-stream.ts'
+import { ClientStream } from './client-stream.ts'
 import type { FeedParts } from './feed.ts'
 import { Feeds } from './feeds.ts'
 
@@ -9,6 +9,5 @@ import { Feeds } from './feeds.ts'
  */
 export function watchMethod(parts: FeedParts): Method {
   const feeds = new Feeds(parts)
-  const usage: Usage = { watchers: 0, keyBytes: 0 }
-  return { kind: 'stream', handle: (call) => void new ClientStream(call, feeds, usage) }
+  return { kind: 'stream', handle: (call) => void new ClientStream(call, feeds) }
 }
