@@ -196,6 +196,19 @@ tests:
         eval_time: 1m
         exp_samples: [{ labels: '{alertname="EtcdDataCorruption"}', value: 1 }]
 
+  - name: EtcdInternalErrors
+    interval: 1m
+    input_series:
+      - series: etcd_ts_internal_errors_total{job="etcd", instance="m1"}
+        values: '0x5 1x30'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{ labels: '{alertname="EtcdInternalErrors"}', value: 1 }]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: []
+
   - name: EtcdCertificateExpiring
     interval: 1m
     input_series:

@@ -114,6 +114,13 @@ groups:
         annotations:
           summary: 'The CORRUPT alarm is active for member {{ $labels.server_id }}, and the cluster rejects writes.'
 
+      - alert: EtcdInternalErrors
+        expr: increase(etcd_ts_internal_errors_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Requests to {{ $labels.instance }} have failed with an unexpected exception.'
+
       - alert: EtcdCertificateExpiring
         expr: etcd_ts_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels:

@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
 import {
   GrpcClient,
   HttpClient,
   ManualScope,
   ServerProcess,
+  eventually,
   freeAfter,
   repositoryRoot,
 } from '@etcd-ts/testkit'
@@ -39,6 +40,24 @@ void describe('an outdated JWT', () => {
     await addUser(root, 'alice', 'role')
     await enableAuth(root)
   })
+
+  for (const method of [v3lockpb.LockService.Lock, v3electionpb.ElectionService.Campaign])
+    void test(`leaves no key behind when it fails ${method.path}`, async () => {
+      const name = Buffer.from(`k${method.path}`)
+      const queue = { key: name, rangeEnd: Buffer.from(`k${method.path}0`) }
+      const keys = async (): Promise<number> => (await root.call(KVService.Range, queue)).count
+      const owner = Buffer.from(`k${method.path}/owner`)
+      await root.call(KVService.Put, { key: owner })
+      const { ID: lease } = await root.call(LeaseService.LeaseGrant, { TTL: 60n })
+      const options = { metadata: { token: await signIn(root, 'alice') } }
+      const waiting = root.bytes(method.path, method.request.encode({ name, lease }), options)
+      const failed = assert.rejects(waiting, /revision of auth store is old/)
+      await eventually('the waiter', 5000, async () => ((await keys()) === 2 ? true : undefined))
+      await outdateTokens()
+      await root.call(KVService.DeleteRange, { key: owner })
+      await failed
+      assert.equal(await keys(), 0)
+    })
 
   void test('renews and reads leases with keys only for the root role', async () => {
     const { ID } = await root.call(LeaseService.LeaseGrant, { TTL: 60n })

@@ -1,42 +1,11 @@
 import type { Socket } from 'node:net'
 import type { CallContext } from '@etcd-ts/grpc'
-import type { Clock } from '@etcd-ts/platform'
 import { commonNameOf } from '../auth/common-name.ts'
 import { type Requesters, addressOf } from '../auth/requesters.ts'
-import type { LogRotation } from '../config/log-settings.ts'
-import { RotatingFileSink } from '../log/rotating-file-sink.ts'
+import type { AuditFile } from './audit-file.ts'
 
-/** At most 1 GiB in total. */
-const rotation: LogRotation = {
-  sizeMegabytesMax: 64,
-  ageDaysMax: 0,
-  backupsMax: 15,
-  localTime: false,
-  compress: false,
-}
-
-/** The file named by `--audit-file`: one JSON object per line. */
-export class AuditFile {
-  readonly #sink: RotatingFileSink
-  readonly #clock: Clock
-
-  /** @throws ConfigError if the file cannot be opened */
-  constructor(path: string, clock: Clock) {
-    this.#sink = new RotatingFileSink(path, rotation, clock)
-    this.#clock = clock
-  }
-
-  /** Appends a timestamped record. `fields` must not contain values, passwords or tokens. */
-  write(fields: object): void {
-    // oxlint-disable-next-line no-restricted-globals -- formats a time from the injected clock
-    const time = new Date(this.#clock.wallMs()).toISOString()
-    this.#sink.write(`${JSON.stringify({ time, ...fields })}\n`)
-  }
-
-  close(): void {
-    this.#sink.close()
-  }
-}
+/** The error for a write that is rejected while `Audit.isBlocked`. */
+export const AUDIT_BLOCKED = 'etcdserver: the audit log cannot be written; the request was not applied'
 
 export interface Origin {
   /** Common name of the client certificate. */
@@ -61,6 +30,11 @@ export interface AuditedEnd {
   readonly result: string
 }
 
+/** A stream that can delay its output until a record has been written. */
+export interface HeldStream {
+  holdUntil(written: Promise<unknown>): void
+}
+
 /** Writes the user, origin and outcome of requests to the audit file. */
 export class Audit {
   readonly #file: AuditFile
@@ -72,6 +46,16 @@ export class Audit {
     this.#requesters = requesters
   }
 
+  /** See `AuditFile.isBlocked`. */
+  get isBlocked(): boolean {
+    return this.#file.isBlocked
+  }
+
+  /** See `AuditFile.written`. A write must not be acknowledged unless this has resolved to true. */
+  written(): Promise<boolean> {
+    return this.#file.written()
+  }
+
   /**
    * Resolves the user before the call runs, because the call may invalidate its own token or disable authentication.
    */
@@ -81,12 +65,23 @@ export class Audit {
   }
 
   /** @param origin must be captured while the client is still connected */
-  writeCall(call: CallContext, end: AuditedEnd, origin = originOfCall(call)): void {
-    this.write(this.#users.get(call) ?? this.#userOf(call), origin, end)
+  writeCall(
+    call: CallContext & Partial<HeldStream>,
+    end: AuditedEnd,
+    origin = originOfCall(call),
+    isChange = false,
+  ): void {
+    this.write(this.#users.get(call) ?? this.#userOf(call), origin, end, isChange)
+    call.holdUntil?.(this.written())
   }
 
-  write(user: string | undefined, { certificate, address }: Origin, end: AuditedEnd): void {
-    this.#file.write({ user, certificate, address, ...end })
+  write(
+    user: string | undefined,
+    { certificate, address }: Origin,
+    end: AuditedEnd,
+    isChange: boolean,
+  ): void {
+    this.#file.write({ user, certificate, address, ...end }, isChange)
   }
 
   #userOf(call: CallContext): string | undefined {

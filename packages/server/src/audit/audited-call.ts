@@ -1,13 +1,14 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import {
   type CallContext,
+  InternalStatus,
   type Metadata,
   type Status,
   type StreamCall,
   type UnaryCall,
   writeChunked,
 } from '@etcd-ts/grpc'
-import type { AuditedEnd } from './audit.ts'
+import type { AuditedEnd, HeldStream } from './audit.ts'
 
 /** Base of the unary and stream wrappers: delegates the `CallContext` members. */
 abstract class AuditedContext<Call extends CallContext> implements CallContext {
@@ -54,48 +55,64 @@ type Outcome = Pick<AuditedEnd, 'revision' | 'succeeded' | 'changed'>
 /** Tag of `TxnResponse.succeeded`. The field is omitted when false. */
 const SUCCEEDED_TAG = 0x10
 
+/** Records the end of a call, if it is audited. @returns `Audit.written` if so */
+type Recorder = (result: string, outcome?: Outcome) => Promise<boolean> | undefined
+
+/** The status of a write that has been applied, but may not be acknowledged because its record is still unwritten. */
+const UNACKNOWLEDGED: Status = new ApiError('timeout')
+
 /** Wraps a unary call so that its outcome is recorded before the client receives it. */
 export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall {
   readonly #isChange: boolean
-  readonly #onEnd: (result: string, outcome?: Outcome) => void
-  #isRecorded = false
+  readonly #onEnd: Recorder
+  #hasOutcome = false
 
   /** @param isChange whether the call is a write, whose outcome is recorded even if the client has disconnected */
-  constructor(call: UnaryCall, isChange: boolean, onEnd: (result: string, outcome?: Outcome) => void) {
+  constructor(call: UnaryCall, isChange: boolean, onEnd: Recorder) {
     super(call)
     this.#isChange = isChange
     this.#onEnd = onEnd
   }
 
   respond(bytes: Uint8Array, start = 0, end = bytes.length): void {
-    const encoded = bytes.subarray(start, end)
-    this.#succeeded(() => outcomeOf(this.path, encoded))
-    this.call.respond(bytes, start, end)
+    if (!this.#isChange) this.call.respond(bytes, start, end)
+    else if (!this.ended) {
+      const kept = Buffer.from(bytes.subarray(start, end))
+      this.#failOnRejection(this.#acknowledge(outcomeOf(this.path, kept), () => this.call.respond(kept)))
+    }
   }
 
-  respondChunks(chunks: readonly Uint8Array[]): Promise<void> {
-    this.#succeeded(() => outcomeOfChunks(this.path, chunks))
-    return this.call.respondChunks(chunks)
+  async respondChunks(chunks: readonly Uint8Array[]): Promise<void> {
+    if (!this.#isChange) await this.call.respondChunks(chunks)
+    else if (!this.ended)
+      await this.#acknowledge(outcomeOfChunks(this.path, chunks), () => this.call.respondChunks(chunks))
   }
 
-  #succeeded(outcomeOf: () => Outcome): void {
-    if (this.#isChange) this.#record('ok', outcomeOf())
+  async #acknowledge(outcome: Outcome, respond: () => unknown): Promise<void> {
+    if ((await this.#record('ok', outcome)) === true) await respond()
+    else this.call.fail(UNACKNOWLEDGED)
   }
 
   fail(status: Status): void {
-    this.#record(status.message)
-    this.call.fail(status)
+    // The transport must see an exception even after the end, to report it.
+    if (this.ended && !(status instanceof InternalStatus)) return
+    const written = this.ended ? undefined : this.#record(status.message)
+    if (written === undefined) this.call.fail(status)
+    else this.#failOnRejection(written.then(() => this.call.fail(status)))
   }
 
-  #record(result: string, outcome?: Outcome): void {
-    if (this.ended) return
-    this.#isRecorded = true
-    this.#onEnd(result, outcome)
+  #failOnRejection(ending: Promise<void>): void {
+    ending.catch((exception: unknown) => this.call.fail(new InternalStatus(exception)))
+  }
+
+  #record(result: string, outcome?: Outcome): Promise<boolean> | undefined {
+    this.#hasOutcome = true
+    return this.#onEnd(result, outcome)
   }
 
   /** A write stays active after a disconnect, until its outcome is known. */
   override get ended(): boolean {
-    return this.#isChange ? this.#isRecorded : super.ended
+    return this.#hasOutcome || (!this.#isChange && super.ended)
   }
 
   get reader(): UnaryCall['reader'] {
@@ -151,9 +168,13 @@ function revisionOf(encoded: Uint8Array): number | undefined {
   return etcdserverpb.AuthEnableResponse.decode(encoded).header?.revision
 }
 
-/** Wraps a stream to report the status with which the service ends it. */
-export class AuditedStream extends AuditedContext<StreamCall> implements StreamCall {
+/** Wraps a stream to report the status with which the service ends it. A denial is recorded before the client receives it. */
+export class AuditedStream extends AuditedContext<StreamCall> implements StreamCall, HeldStream {
   readonly #onEnd: (result: string, request: Uint8Array | undefined) => void
+  /** The output that waits for `#awaited`. Each function returns whether the stream accepts more. */
+  readonly #held: (() => boolean)[] = []
+  #awaited: Promise<unknown> | undefined
+  #isEnding = false
   #requests = 0
   #request: Uint8Array | undefined
   /** The listener that the service set. A service may read it back, so the getter must not return the wrapper. */
@@ -180,7 +201,38 @@ export class AuditedStream extends AuditedContext<StreamCall> implements StreamC
 
   end(status?: Status): void {
     if (!this.ended) this.#onEnd(status?.message ?? 'ok', this.#request)
-    this.call.end(status)
+    this.#isEnding = true
+    if (this.#awaited === undefined) this.call.end(status)
+    else {
+      this.call.pause(true)
+      this.#defer(() => {
+        this.call.end(status)
+        return false
+      })
+    }
+  }
+
+  override get ended(): boolean {
+    return this.#isEnding || super.ended
+  }
+
+  holdUntil(written: Promise<unknown>): void {
+    this.#awaited = written
+    written
+      .then(() => this.#awaited === written && this.#release())
+      .catch((exception: unknown) => this.call.end(new InternalStatus(exception)))
+  }
+
+  #defer(send: () => boolean): false {
+    this.#held.push(send)
+    return false
+  }
+
+  #release(): void {
+    this.#awaited = undefined
+    let isWritable = false
+    for (const send of this.#held.splice(0)) isWritable = send()
+    if (isWritable && !this.ended) this.onDrain?.()
   }
 
   get onHalfClose(): StreamCall['onHalfClose'] {
@@ -199,12 +251,15 @@ export class AuditedStream extends AuditedContext<StreamCall> implements StreamC
     return this.call.bufferedBytes
   }
   pause(paused: boolean): void {
-    this.call.pause(paused)
+    if (!this.#isEnding) this.call.pause(paused)
   }
   write(bytes: Uint8Array, start?: number, end?: number): boolean {
-    return this.call.write(bytes, start, end)
+    if (this.#awaited === undefined) return this.call.write(bytes, start, end)
+    const kept = Buffer.from(bytes.subarray(start, end))
+    return this.#defer(() => this.call.write(kept))
   }
   writeChunks(chunks: readonly Uint8Array[]): boolean {
-    return writeChunked(this.call, chunks)
+    if (this.#awaited === undefined) return writeChunked(this.call, chunks)
+    return this.#defer(() => writeChunked(this.call, chunks))
   }
 }

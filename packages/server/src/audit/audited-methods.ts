@@ -6,9 +6,9 @@ import {
   etcdts,
   services,
 } from '@etcd-ts/api'
-import type { Method, StreamMethod, UnaryMethod } from '@etcd-ts/grpc'
+import { Code, type Method, type StreamMethod, type UnaryMethod } from '@etcd-ts/grpc'
 import { isReadOnlyTxn } from '@etcd-ts/mvcc'
-import { type Audit, originOfCall } from './audit.ts'
+import { AUDIT_BLOCKED, type Audit, originOfCall } from './audit.ts'
 import { AuditedCall, AuditedStream } from './audited-call.ts'
 import { auditedRequest } from './audited-request.ts'
 
@@ -60,8 +60,7 @@ export function audited(
   if (audit === undefined) return methods
   return methods.map(([path, method]) => {
     const known = methodsByPath.get(path)
-    // A watch stream survives a denied request, so it writes its own audit records.
-    if (known === undefined || path === WatchService.Watch.path) return [path, method]
+    if (known === undefined) return [path, method]
     return [
       path,
       method.kind === 'stream' ? auditedStream(known, method, audit) : auditedMethod(known, method, audit),
@@ -69,17 +68,23 @@ export function audited(
   })
 }
 
-function auditedStream({ name, request: codec }: NamedMethod, method: StreamMethod, audit: Audit): Method {
+function auditedStream(
+  { name, path, request: codec }: NamedMethod,
+  method: StreamMethod,
+  audit: Audit,
+): Method {
   return {
     kind: 'stream',
     handle(call) {
       const origin = originOfCall(call)
       const onEnd = (result: string, bytes: Uint8Array | undefined): void => {
-        if (!denials.has(errorReason(result))) return
+        // A watch stream survives a denied request, so it writes its own audit records.
+        if (path === WatchService.Watch.path || !denials.has(errorReason(result))) return
         const request = bytes === undefined ? {} : auditedRequest(codec, codec.decode(bytes))
-        audit.writeCall(call, { method: name, request, result }, origin)
+        audit.writeCall(stream, { method: name, request, result }, origin)
       }
-      method.handle(new AuditedStream(call, onEnd))
+      const stream = new AuditedStream(call, onEnd)
+      method.handle(stream)
     },
   }
 }
@@ -101,10 +106,16 @@ function auditedMethod(
       }
       const request = auditedRequest(codec, message)
       const isChange = !readers.has(path) && !changesNothing(path, message)
+      if (isChange && audit.isBlocked) {
+        call.fail({ code: Code.Unavailable, message: AUDIT_BLOCKED })
+        return
+      }
       const origin = originOfCall(call)
       const auditedCall = new AuditedCall(call, isChange, (result, outcome) => {
-        if (!isChange && !denials.has(errorReason(result))) return
-        audit.writeCall(auditedCall, { method: name, request, ...outcome, result }, origin)
+        const isDenied = denials.has(errorReason(result))
+        if (!isChange && !isDenied) return undefined
+        audit.writeCall(auditedCall, { method: name, request, ...outcome, result }, origin, !isDenied)
+        return audit.written()
       })
       method.handle(auditedCall, bytes)
     },

@@ -11,7 +11,7 @@ import {
   type UnaryCall,
 } from '@etcd-ts/grpc'
 import { type LocalParts, LocalTransport } from '../rpc/local-transport.ts'
-import { callerGone, failOnRejection, statusOf, unary } from '../rpc/respond.ts'
+import { failOnRejection, statusOf, unary } from '../rpc/respond.ts'
 
 export type ClientFor = (call: CallContext) => TransportClient
 
@@ -53,11 +53,11 @@ export function unaryFor<Request, RequestInit, Response, ResponseInit>(
     readonly request: Codec<Request, RequestInit>
     readonly response: Codec<Response, ResponseInit>
   },
-  handle: (client: TransportClient, request: Request, gone: AbortSignal) => Promise<ResponseInit>,
+  handle: (client: TransportClient, request: Request, call: CallContext) => Promise<ResponseInit>,
 ): [path: string, method: Method] {
   const run = async (call: UnaryCall, request: Request): Promise<void> => {
     try {
-      call.respond(method.response.encode(await handle(clientFor(call), request, callerGone(call))))
+      call.respond(method.response.encode(await handle(clientFor(call), request, call)))
     } catch (error) {
       call.fail(unknown(error))
     }

@@ -61,6 +61,7 @@ class World {
     ])
     const methods = electionService(
       clientsOf(() => services, { clock: systemClock, barrier: failingBarrier }),
+      { proposer: { proposeAndWait: () => assert.fail('observing proposes nothing') } },
     )
     const observe = new Map(methods).get(ElectionService.Observe.path)
     assert.ok(observe?.kind === 'stream')

@@ -1,17 +1,20 @@
 /** The Election service. Each candidate is a key attached to a lease, and the oldest key is the leader. */
 import { ApiError, v3electionpb } from '@etcd-ts/api'
 import { Contender, leaderOf, observeLeaders, proclaim, resign, type TransportClient } from '@etcd-ts/client'
-import { Code, type Method, type StreamCall } from '@etcd-ts/grpc'
+import { type CallContext, Code, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { callerGone } from '../rpc/respond.ts'
 import { type ClientFor, leaseOf, unaryFor, unknown } from './caller.ts'
+import { type QueueParts, leaveQueue } from './leave-queue.ts'
 
 const { ElectionService } = v3electionpb
 /** The status that grpc-go returns when a client half-closes without sending a request. */
 const NO_REQUEST = { code: Code.Unknown, message: 'EOF' }
 
-export function electionService(clientFor: ClientFor): [path: string, method: Method][] {
+export function electionService(clientFor: ClientFor, parts: QueueParts): [path: string, method: Method][] {
   return [
-    unaryFor(clientFor, ElectionService.Campaign, campaign),
+    unaryFor(clientFor, ElectionService.Campaign, (client, request, call) =>
+      campaign(client, request, call, parts),
+    ),
     unaryFor(clientFor, ElectionService.Proclaim, async (client, { leader, value }) => {
       const { key, rev, lease } = given(leader)
       return { header: await proclaim(client, { key, rev, lease: await leaseOf(client, lease) }, value) }
@@ -32,12 +35,14 @@ function given(leader: v3electionpb.LeaderKey | undefined): v3electionpb.LeaderK
   return leader
 }
 
-/** A cancelled campaign deletes the candidate's key. After any other failure the key remains. */
+/** A campaign that is cancelled or fails deletes the candidate's key, but a leader that fails to change its value stays. */
 async function campaign(
   client: TransportClient,
   request: v3electionpb.CampaignRequest,
-  gone: AbortSignal,
+  call: CallContext,
+  parts: QueueParts,
 ): Promise<v3electionpb.CampaignResponseInit> {
+  const gone = callerGone(call)
   const { name, value } = request
   const lease = await leaseOf(client, request.lease)
   const contender = new Contender(client, name, lease)
@@ -49,9 +54,10 @@ async function campaign(
     if (!place.isFirst) await contender.waitForTurn(place, gone)
     if (gone.aborted) throw new ApiError('contextCanceled')
   } catch (error) {
-    if (gone.aborted) return contender.giveUp(error)
-    const isKeyGone = error instanceof ApiError && error.reason === 'sessionExpired'
-    throw isKeyGone ? new ApiError('electionNotLeader') : error
+    if (error instanceof ApiError && error.reason === 'sessionExpired')
+      throw new ApiError('electionNotLeader')
+    if (gone.aborted || !place.isFirst) await leaveQueue(call, contender, place.createRevision, parts)
+    throw error
   }
   return { header: place.header, leader }
 }

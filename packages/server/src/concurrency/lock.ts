@@ -1,15 +1,17 @@
 /** The Lock service. Each waiter is a key attached to a lease, and the oldest key holds the lock. */
 import { ApiError, v3lockpb } from '@etcd-ts/api'
 import { Contender, type TransportClient } from '@etcd-ts/client'
-import type { Method } from '@etcd-ts/grpc'
+import type { CallContext, Method } from '@etcd-ts/grpc'
+import { callerGone } from '../rpc/respond.ts'
 import { type ClientFor, leaseOf, unaryFor } from './caller.ts'
+import { type QueueParts, leaveQueue } from './leave-queue.ts'
 
 const { LockService } = v3lockpb
 const NOTHING = new Uint8Array()
 
-export function lockService(clientFor: ClientFor): [path: string, method: Method][] {
+export function lockService(clientFor: ClientFor, parts: QueueParts): [path: string, method: Method][] {
   return [
-    unaryFor(clientFor, LockService.Lock, lock),
+    unaryFor(clientFor, LockService.Lock, (client, request, call) => lock(client, request, call, parts)),
     unaryFor(clientFor, LockService.Unlock, async (client, { key }) => {
       const { header } = await client.kv.deleteRange({ key })
       return { header }
@@ -21,8 +23,10 @@ export function lockService(clientFor: ClientFor): [path: string, method: Method
 async function lock(
   client: TransportClient,
   { name, lease }: v3lockpb.LockRequest,
-  gone: AbortSignal,
+  call: CallContext,
+  parts: QueueParts,
 ): Promise<v3lockpb.LockResponseInit> {
+  const gone = callerGone(call)
   const contender = new Contender(client, name, await leaseOf(client, lease))
   const { key } = contender
   // Not cancellable: the key must exist before the cleanup below can delete it.
@@ -32,6 +36,7 @@ async function lock(
     if (gone.aborted) throw new ApiError('contextCanceled')
     return { key, header }
   } catch (error) {
-    return contender.giveUp(error)
+    await leaveQueue(call, contender, place.createRevision, parts)
+    throw error
   }
 }

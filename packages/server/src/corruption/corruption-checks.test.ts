@@ -18,6 +18,7 @@ import { SteppingClock } from '../membership/testing/stepping-clock.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
 import { type PeerEndpointsParts, peerEndpoints } from '../peer/endpoints.ts'
 import { CorruptionChecks, type CorruptionParts } from './corruption-checks.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const rethrow = (error: unknown): never => {
   throw error
@@ -51,6 +52,7 @@ class Node {
       rmSync(folder, { recursive: true })
     })
     const handle = peerEndpoints({
+      barrier: failingBarrier,
       cluster,
       store,
       reconfiguration: undefined as unknown as PeerEndpointsParts['reconfiguration'],

@@ -1,6 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { hexId, parseHexId } from '@etcd-ts/api'
-import { messageOf } from '@etcd-ts/platform'
+import { ApiError, hexId, parseHexId } from '@etcd-ts/api'
 import { peerRoutes, routeOf } from '../auth/access-table.ts'
 import { httpRequester } from '../auth/http-requester.ts'
 import { sendError, sendNotFound, targetOf } from '../http/responses.ts'
@@ -18,8 +17,9 @@ export function peerHttpHandler(
     try {
       parts.authStore.checkRoot(await httpRequester(parts, { authorization: headers.authorization, socket }))
     } catch (error) {
+      if (!(error instanceof ApiError)) throw error
       // As in etcd. A member that forwarded a promotion interprets 500 as "the client must send it to the leader".
-      sendError(response, 500, messageOf(error))
+      sendError(response, 500, error.message)
       return
     }
     serve(request, response)
@@ -31,7 +31,7 @@ export function peerHttpHandler(
       sendError(response, 403, 'browser requests are not allowed on a peer URL')
     else if (route.needs === 'peerPort' || !parts.authStore.isEnabled || namesMember(member, request))
       serve(request, response)
-    else void serveRoot(request, response)
+    else parts.barrier.watch(serveRoot(request, response), () => response.destroy())
   }
 }
 

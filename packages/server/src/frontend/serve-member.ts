@@ -16,7 +16,7 @@ import {
   isSecure,
   platformName,
 } from '../config/index.ts'
-import { AuditFile } from '../audit/audit.ts'
+import { AuditFile } from '../audit/audit-file.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { Frontend } from './frontend.ts'
 import { closeListeners, openListeners, withBoundPorts } from './listeners.ts'
@@ -130,7 +130,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   let auditFile: AuditFile | undefined
   let member: Member
   try {
-    if (config.auditFile !== '') auditFile = during('audit', () => new AuditFile(config.auditFile, clock))
+    if (config.auditFile !== '') auditFile = during('audit', () => new AuditFile(config.auditFile, system))
     const bound = withBoundPorts(config, listeners)
     const complete = (await network?.complete(bound)) ?? bound
     member = await Member.open(complete, {
@@ -160,7 +160,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   } catch (error) {
     closeListeners(listeners)
     await processes?.close()
-    auditFile?.close()
+    await auditFile?.close()
     await disk.close()
     throw error
   }
@@ -208,7 +208,7 @@ function serve(member: Member, frontend: Frontend, { disk, source, processes }: 
       await member.stop()
     } finally {
       await frontend.closePeers()
-      member.parts.auditFile?.close()
+      await member.parts.auditFile?.close()
       await disk.close()
     }
     logger.info('closed etcd server', { name: config.name })

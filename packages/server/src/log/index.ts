@@ -1,4 +1,5 @@
 export { createBarrier } from './barrier.ts'
+export { guardedClock } from './guarded-clock.ts'
 export {
   createLogger,
   silentLogger,

@@ -3,6 +3,7 @@ import { isLogFile, type LogSettings } from '../config/log-settings.ts'
 import { openFileSink } from './file-sink.ts'
 import { RotatingFileSink } from './rotating-file-sink.ts'
 import { fanOut, type Sink } from './sink.ts'
+import { SpecialFile } from './special-file.ts'
 import { StreamSink } from './stream-sink.ts'
 import { readableLines, terminalOf } from './terminal.ts'
 
@@ -16,6 +17,8 @@ export function openSink(settings: LogSettings, clock: Clock, onDropped: (lines:
   const names = new Set(settings.outputs.map((output) => (output === 'default' ? 'stderr' : output)))
   const open = (name: string): Sink => {
     if (isLogFile(name)) {
+      const special = SpecialFile.at(name)
+      if (special !== undefined) return new StreamSink(special, clock, onDropped)
       return settings.rotation === null
         ? openFileSink(name)
         : new RotatingFileSink(name, settings.rotation, clock)

@@ -8,18 +8,22 @@ import {
   mkdirSync,
   openSync,
   renameSync,
+  write,
   writeSync,
 } from 'node:fs'
 // oxlint-disable-next-line no-restricted-imports -- as above
 import { readdir, rename, stat, unlink } from 'node:fs/promises'
 import { basename, dirname, extname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { promisify } from 'node:util'
 import { createGzip } from 'node:zlib'
 import type { Clock } from '@etcd-ts/platform'
 import type { LogRotation } from '../config/log-settings.ts'
 import { cannotOpen } from './file-sink.ts'
 import type { Sink } from './sink.ts'
 import { fileTime, parseFileTime } from './zap-time.ts'
+
+const writeAsync = promisify(write)
 
 const MEGABYTE = 1024 * 1024
 const DAY_MS = 86_400_000
@@ -59,12 +63,25 @@ export class RotatingFileSink implements Sink {
   write(line: string): void {
     const bytes = Buffer.from(line)
     if (this.#closed) return
-    if (this.#bytes > 0 && this.#bytes + bytes.length > this.#bytesMax) this.#rotate()
+    this.#makeRoom(bytes)
     try {
       this.#bytes += writeSync(this.#fd, bytes)
     } catch {
       // The line is dropped: a logging failure cannot itself be logged.
     }
+  }
+
+  /**
+   * Like `write`, on the thread pool. No other method may be called until it has finished.
+   *
+   * @returns the number of bytes written
+   * @throws a system error (as a rejection)
+   */
+  async append(bytes: Uint8Array): Promise<number> {
+    this.#makeRoom(bytes)
+    const { bytesWritten } = await writeAsync(this.#fd, bytes)
+    this.#bytes += bytesWritten
+    return bytesWritten
   }
 
   flush(): void {
@@ -80,6 +97,10 @@ export class RotatingFileSink implements Sink {
   /** Resolves when pending compression and deletion have finished. */
   cleaned(): Promise<void> {
     return this.#cleaning
+  }
+
+  #makeRoom({ length }: Uint8Array): void {
+    if (this.#bytes > 0 && this.#bytes + length > this.#bytesMax) this.#rotate()
   }
 
   #rotate(): void {

@@ -189,3 +189,21 @@ void test(
     assert.equal(bytes, (3000 - missed) * 1000)
   },
 )
+
+void test(
+  'a FIFO among the outputs blocks neither before it has a reader nor when it is full',
+  { skip: withoutMkfifo },
+  () => {
+    const path = join(freshFolder(), 'pipe')
+    execFileSync('mkfifo', [path])
+    const logger = createLogger(settingsFor({ outputs: [path] }), systemClock, 'test')
+    logger.info('early')
+    const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
+    for (let line = 0; line < 100; line++) logger.info('x'.repeat(1000))
+    logger.close()
+    const chunk = Buffer.alloc(1000)
+    readSync(reader, chunk)
+    closeSync(reader)
+    assert.match(chunk.toString(), /"msg":"early"/)
+  },
+)

@@ -1,7 +1,11 @@
 // oxlint-disable-next-line no-restricted-imports -- streams of the process, not files of the member
-import { closeSync, constants, fstatSync, openSync, writeSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, writeSync } from 'node:fs'
+import { isatty } from 'node:tty'
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { Sink } from './sink.ts'
+import { type SpecialFile, WITHOUT_WAITING, awaitsReader } from './special-file.ts'
+
+type Output = Pick<SpecialFile, 'write' | 'close'>
 
 /** Limit on output queued for a slow reader. Further lines are dropped and counted. */
 const QUEUED_BYTES_MAX = 1024 * 1024
@@ -11,12 +15,11 @@ const FLUSH_ATTEMPTS_MAX = 200
 const FLUSH_PAUSE_MS = 5
 
 /**
- * Logs to stdout or stderr. Lines are written synchronously, so none is lost when the process exits. If the reader is
+ * Logs to stdout, stderr or a pipe. Lines are written synchronously, so none is lost when the process exits. If the reader is
  * slow, lines are queued instead of blocking the event loop.
  */
 export class StreamSink implements Sink {
-  readonly #fd: number
-  readonly #ownsFd: boolean
+  readonly #output: Output
   readonly #clock: Clock
   readonly #onDropped: (lines: number) => void
   #queue: Buffer[] = []
@@ -27,10 +30,8 @@ export class StreamSink implements Sink {
   #closed = false
 
   /** @param onDropped receives the number of dropped lines once the reader has caught up */
-  constructor(fd: number, clock: Clock, onDropped: (lines: number) => void) {
-    const reopened = reopenWithoutWaiting(fd)
-    this.#fd = reopened ?? fd
-    this.#ownsFd = reopened !== undefined
+  constructor(target: number | SpecialFile, clock: Clock, onDropped: (lines: number) => void) {
+    this.#output = typeof target === 'number' ? withoutWaiting(target) : target
     this.#clock = clock
     this.#onDropped = onDropped
   }
@@ -39,7 +40,7 @@ export class StreamSink implements Sink {
     if (this.#closed) return
     const bytes = Buffer.from(line)
     if (this.#queue.length === 0) {
-      const rest = writeSome(this.#fd, bytes)
+      const rest = writeSome(this.#output, bytes)
       if (rest.length === 0) return
       // Always queue the rest of a partial write, even over the limit, so that lines are never torn.
       this.#enqueue(rest)
@@ -62,7 +63,7 @@ export class StreamSink implements Sink {
     this.#closed = true
     this.#retry?.cancel()
     this.#queue = []
-    if (this.#ownsFd) closeSync(this.#fd)
+    this.#output.close()
   }
 
   #enqueue(bytes: Buffer): void {
@@ -82,7 +83,7 @@ export class StreamSink implements Sink {
   #drain(): boolean {
     let written = 0
     for (const bytes of this.#queue) {
-      const rest = writeSome(this.#fd, bytes)
+      const rest = writeSome(this.#output, bytes)
       this.#queuedBytes -= bytes.length - rest.length
       if (rest.length > 0) {
         this.#queue = [rest, ...this.#queue.slice(written + 1)]
@@ -99,27 +100,31 @@ export class StreamSink implements Sink {
 }
 
 /**
- * Reopens a pipe in non-blocking mode, so that a write to a full pipe fails instead of blocking. The original
- * descriptor's mode must not change, because other processes may share it.
+ * Makes a write to stdout or stderr fail instead of blocking. A pipe or terminal is reopened for that, because other
+ * processes may share the mode of the original descriptor.
  */
-function reopenWithoutWaiting(fd: number): number | undefined {
+function withoutWaiting(fd: number): Output {
   try {
-    if (!fstatSync(fd).isFIFO()) return undefined
-    return openSync(`/proc/self/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK)
+    if (fstatSync(fd).isFIFO() || isatty(fd)) {
+      const own = openSync(`/proc/self/fd/${fd}`, WITHOUT_WAITING)
+      return { write: (bytes) => writeSync(own, bytes), close: () => closeSync(own) }
+    }
+    // A socket, such as journald's, cannot be reopened. Node makes it non-blocking when it creates the stream.
+    if (fstatSync(fd).isSocket()) void (fd === 1 ? process.stdout : process.stderr)
   } catch {
-    return undefined // there is no /proc, or the descriptor is closed: writes may block or fail
+    // There is no /proc, or the descriptor is closed: writes may block or fail.
   }
+  return { write: (bytes) => writeSync(fd, bytes), close: () => undefined }
 }
 
 /** @returns the part that could not be written yet */
-function writeSome(fd: number, bytes: Buffer): Buffer {
+function writeSome(output: Output, bytes: Buffer): Buffer {
   let rest = bytes
   try {
-    while (rest.length > 0) rest = rest.subarray(writeSync(fd, rest))
+    while (rest.length > 0) rest = rest.subarray(output.write(rest))
   } catch (error) {
-    // Anything but EAGAIN means that the reader is gone, so the line is dropped.
-    if (!(error instanceof Error && 'code' in error && error.code === 'EAGAIN'))
-      return rest.subarray(rest.length)
+    // The reader is gone, so the line is dropped.
+    if (!awaitsReader(error)) return rest.subarray(rest.length)
   }
   return rest
 }

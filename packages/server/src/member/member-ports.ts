@@ -1,6 +1,6 @@
 import type { Backend, BackendImporter, LmdbBackendOptions } from '@etcd-ts/backend'
 import type { Clock, Disk, Scheduler, Random } from '@etcd-ts/platform'
-import type { AuditFile } from '../audit/audit.ts'
+import type { AuditFile } from '../audit/audit-file.ts'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import type { Counters } from '../metrics/index.ts'

@@ -14,6 +14,7 @@ import type { Cluster } from './cluster.ts'
 import { Reconfiguration, type ReconfigurationParts } from './reconfiguration.ts'
 import { sampleCluster, sampleMember } from './testing/sample-cluster.ts'
 import { SteppingClock } from './testing/stepping-clock.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 interface World {
   readonly reconfiguration: Reconfiguration
@@ -381,6 +382,7 @@ async function follower(context: TestContext, refusal?: ApiError, hasAuth = fals
     ...(refusal === undefined ? {} : { refusal }),
   })
   const handle = peerEndpoints({
+    barrier: failingBarrier,
     cluster,
     store: { revision: 1, hashKv: () => assert.fail('no hash was asked for') },
     reconfiguration,

@@ -13,6 +13,7 @@ import { createMetrics } from '../metrics/index.ts'
 import { type PeerEndpointsParts, peerEndpoints } from './endpoints.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 type Ask = (
   path: string,
@@ -56,6 +57,7 @@ async function serve(
     proposer: { confChange: promote as Proposer['confChange'] },
   })
   const handle = peerEndpoints({
+    barrier: failingBarrier,
     cluster,
     store: {
       revision: 7,

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError, JsonNumber, hexId, parseJson } from '@etcd-ts/api'
 import { jsonFields, membersJson } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
+import type { Barrier } from '@etcd-ts/platform'
 import { HASH_KV_PATH } from '../corruption/peer-hashes.ts'
 import { STATE_PATH } from '../corruption/state-request.ts'
 import { sendOk, sendError, rejectsMethod, targetOf } from '../http/responses.ts'
@@ -13,6 +14,8 @@ import { type Reconfiguration, internalText } from '../membership/reconfiguratio
 import { type MemberSpace, SPACE_PATH, spaceJson } from '../quota/peer-space.ts'
 import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
+import { CALLER_GONE } from '../rpc/respond.ts'
+import { Slots } from '../rpc/slots.ts'
 import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
 
 export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
@@ -24,6 +27,7 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly snapshots: Pick<SnapshotKeeper, 'deliver'>
   readonly reconfiguration: Reconfiguration
   readonly ownSpace: () => MemberSpace
+  readonly barrier: Barrier
   readonly logger: Logger
 }
 
@@ -35,10 +39,13 @@ const UINT64_MAX = 2n ** 64n - 1n
 export function peerEndpoints(
   parts: PeerEndpointsParts,
 ): (request: IncomingMessage, response: ServerResponse) => boolean {
-  const { logger } = parts
+  const { barrier, logger } = parts
+  const hashes = new Slots(1)
   const run = (handling: Promise<void>, response: ServerResponse): boolean => {
     handling.catch((error: unknown) => {
-      logger.warn('failed to handle a peer request', { error: internalText(error) })
+      if (error instanceof ApiError)
+        logger.warn('failed to handle a peer request', { error: internalText(error) })
+      else barrier.report(error)
       response.destroy()
     })
     return true
@@ -47,7 +54,7 @@ export function peerEndpoints(
     const { pathname } = targetOf(request)
     if (pathname === '/members') return serveMembers(parts, request, response)
     if (pathname === SPACE_PATH) return serveSpace(parts, request, response)
-    if (pathname === HASH_KV_PATH) return run(serveHash(parts, request, response), response)
+    if (pathname === HASH_KV_PATH) return run(serveHash(parts, hashes, request, response), response)
     if (pathname.startsWith(STATE_PATH)) {
       const id = pathname.slice(STATE_PATH.length)
       return run(serveStateRequest(parts, id, request, response), response)
@@ -89,6 +96,7 @@ async function serveDowngrade(
   try {
     await parts.loop.catchUp()
   } catch (error) {
+    if (!(error instanceof ApiError)) throw error
     sendError(response, 500, `failed linearized read: ${internalText(error)}`)
     return
   }
@@ -111,6 +119,7 @@ async function servePromotion(
     const members = await parts.reconfiguration.promote(BigInt(id))
     sendOk(response, 'application/json', `${membersJson(members)}\n`)
   } catch (error) {
+    if (!(error instanceof ApiError)) throw error
     parts.logger.warn('failed to promote a member', {
       'member-id': hexId(BigInt(id)),
       error: internalText(error),
@@ -119,8 +128,8 @@ async function servePromotion(
   }
 }
 
-function rejectPromotion(response: ServerResponse, error: unknown): void {
-  const reason = error instanceof ApiError ? error.reason : undefined
+function rejectPromotion(response: ServerResponse, error: ApiError): void {
+  const { reason } = error
   if (reason === 'memberNotFound') sendError(response, 404, internalText(error))
   else if (reason === 'memberNotLearner' || reason === 'learnerNotReady')
     sendError(response, 412, internalText(error))
@@ -132,6 +141,7 @@ function rejectPromotion(response: ServerResponse, error: unknown): void {
 
 async function serveHash(
   parts: PeerEndpointsParts,
+  hashes: Slots,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -150,8 +160,10 @@ async function serveHash(
     sendError(response, 400, 'error unmarshalling request')
     return
   }
+  const gone = new AbortController()
+  response.once('close', () => gone.abort(CALLER_GONE))
   try {
-    const result = await store.hashKv(revision)
+    const result = await hashes.run(() => store.hashKv(revision), gone.signal)
     setClusterId(parts, response)
     sendOk(response, 'application/json', hashJson(store.revision, result))
   } catch (error) {

@@ -3,8 +3,9 @@ import { request as httpRequest } from 'node:http'
 import type { Socket } from 'node:net'
 import test, { type TestContext } from 'node:test'
 import { etcdserverpb, raftpb } from '@etcd-ts/api'
-import { systemClock } from '@etcd-ts/platform'
+import { Barrier, systemClock } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
+import { eventually } from '@etcd-ts/testkit'
 import { systemPeerHttp } from './system-peer-http.ts'
 import { TestMember, messageFrom, serveRaw, startPair } from './testing/test-member.ts'
 
@@ -38,6 +39,31 @@ void test('appends go by one stream and everything else by the other, each in or
   assert.ok((a.transport.activeSinceMs(2n) ?? Infinity) <= systemClock.monotonicMs())
   assert.equal(a.transport.activeSinceMs(3n), undefined)
 })
+
+for (const route of ['stream', 'pipeline'] as const)
+  void test(`an exception in the ${route} to a peer is reported, and Raft can go on sending`, async (context) => {
+    const reported: unknown[] = []
+    const a = await TestMember.start(context, 1n, { barrier: new Barrier((error) => reported.push(error)) })
+    const b = await TestMember.start(context, 2n)
+    a.transport.addPeer(2n, [b.url])
+    if (route === 'stream') {
+      b.transport.addPeer(1n, [a.url])
+      await eventually(
+        'a stream',
+        5000,
+        async () => a.transport.activeSinceMs(2n) && b.transport.activeSinceMs(1n),
+      )
+    }
+    const unencodable = messageFrom(1n, 2n, MessageType.MsgHeartbeat)
+    Object.defineProperty(unencodable, 'commit', { get: () => assert.fail('bug') })
+    a.transport.send([unencodable])
+    await eventually('a report', 5000, async () => reported.length || undefined)
+    await eventually('a later message', 5000, async () => {
+      a.transport.send([messageFrom(1n, 2n, MessageType.MsgHeartbeat, 5)])
+      return b.received[0]
+    })
+    assert.equal(reported.length, 1)
+  })
 
 void test('a message to id 0 or an unknown member is dropped', async (context) => {
   const [a, b] = await startPair(context)

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
 import { type Message, MessageType, NONE, isLocalTarget } from '@etcd-ts/raft'
-import type { Logger } from '../log/index.ts'
+import { type Logger, guardedClock } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { PeerTransport, SnapshotBody } from '../raft/transport.ts'
 import { messageSizeBound } from './append-stream.ts'
@@ -48,10 +48,16 @@ export class HttpPeerTransport implements PeerTransport {
     this.#options = options
     const { memberId, cluster, serverVersion, minClusterVersion, advertisePeerUrls } = options
     const local = { memberId, clusterId: cluster.id, serverVersion, minClusterVersion, advertisePeerUrls }
-    const { tls, clock, logger, dialled } = options
+    const { tls, logger, barrier } = options
+    const clock = guardedClock(options.clock, barrier)
+    const dialled: DialLimits['dialled'] = (socket, url) => {
+      barrier.guardEvents(socket, () => socket.destroy())
+      options.dialled?.(socket, url)
+    }
     this.#context = {
       local,
       tls,
+      barrier,
       clock,
       logger,
       limits: {
@@ -88,7 +94,7 @@ export class HttpPeerTransport implements PeerTransport {
   addRemote(id: bigint, peerUrls: readonly string[]): void {
     if (this.#isStopped || !this.#isOther(id) || this.#peers.has(id) || this.#remotes.has(id)) return
     if (this.#options.cluster.isRemoved(id) || this.#remotes.size >= REMOTES_MAX) return
-    const { local, tls, limits, clock } = this.#context
+    const { local, tls, limits, barrier, clock } = this.#context
     const picker = new UrlPicker(peerUrls)
     if (picker.pick() === undefined) return
     const pipeline = new Pipeline({
@@ -96,6 +102,7 @@ export class HttpPeerTransport implements PeerTransport {
       picker,
       tls,
       limits,
+      barrier,
       clock,
       metrics: this.#context.metricsOf(id),
       status: undefined,

@@ -117,7 +117,9 @@ function respondWithError(response: ServerResponse, error: unknown, pathname: st
     sendError(response, pathname === RENEW_PATH ? 400 : 500, error.message)
   } else if (error instanceof ApiError && error.reason === 'timeout') {
     sendError(response, 408, 'waiting for node to catch up its applied index has timed out')
+  } else if (error instanceof ApiError) {
+    sendError(response, 400, error.message)
   } else {
-    sendError(response, 400, error instanceof Error ? error.message : String(error))
+    throw error
   }
 }

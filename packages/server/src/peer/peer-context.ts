@@ -1,4 +1,4 @@
-import type { Clock } from '@etcd-ts/platform'
+import type { Barrier, Clock } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -13,6 +13,8 @@ import type { DialLimits, PeerTls } from './peer-address.ts'
 /** The local member as the transport sees it: its identity, and the receivers of incoming messages. */
 export interface TransportOptions {
   readonly memberId: bigint
+  /** Never hides a failure of Raft: `loop` stops the member itself. */
+  readonly barrier: Barrier
   readonly cluster: Pick<Cluster, 'id' | 'isRemoved'>
   readonly loop: Pick<RaftLoop, 'receive' | 'reportUnreachable' | 'reportGone'>
   readonly snapshotInbox: SnapshotInbox
@@ -30,6 +32,8 @@ export interface PeerContext {
   readonly tls: PeerTls | undefined
   readonly limits: DialLimits
   readonly http: PeerHttp
+  readonly barrier: Barrier
+  /** Its callbacks run behind the barrier, as do the events of every dialled socket. */
   readonly clock: Clock
   readonly logger: Logger
   readonly peerReleases: TransportOptions['peerReleases']

@@ -4,7 +4,7 @@ import { OWN_VERSION, hexId, parseHexId } from '@etcd-ts/api'
 import type { Message } from '@etcd-ts/raft'
 import { sendError, rejectsMethod, targetOf } from '../http/responses.ts'
 import { OWN_VERSION_HEADER, headerOf, incompatibilityOf, releaseOf } from './compatibility.ts'
-import { rejectForbidden, checkMessage, decodeMessage } from './message-check.ts'
+import { rejectForbidden, ProtocolError, checkMessage, decodeMessage } from './message-check.ts'
 import type { StreamType } from './stream-reader.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
 import type { Peer } from './peer.ts'
@@ -63,7 +63,7 @@ export class PeerRequests {
       return true
     }
     if (rejectsMethod(request, response, [isStream ? 'GET' : 'POST'])) return true
-    const { local, logger } = this.#context
+    const { local, logger, barrier } = this.#context
     if (isStream) response.setHeader('X-Server-Version', local.serverVersion)
     response.setHeader('X-Etcd-Cluster-ID', hexId(local.clusterId))
     const incompatibility = incompatibilityOf(request.headers, local)
@@ -89,10 +89,7 @@ export class PeerRequests {
       path === PIPELINE_PATH
         ? this.#servePost(request, response, senderId)
         : this.#snapshots.handle(request, response, senderId)
-    handled.catch((error: unknown) => {
-      logger.warn('failed to handle a Raft request from a peer', { path, error })
-      request.socket.destroy()
-    })
+    barrier.watch(handled, () => request.socket.destroy())
     return true
   }
 
@@ -169,6 +166,7 @@ export class PeerRequests {
     try {
       this.#context.receive(message, senderId ?? message.from)
     } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error
       this.#context.logger.warn('failed to process Raft message', { error })
       response.once('finish', () => request.socket.destroy())
       sendError(response, 500, 'error processing raft message')

@@ -55,6 +55,7 @@ export class Peer {
       status: this.status,
       tls: context.tls,
       limits: context.limits,
+      barrier: context.barrier,
       clock: context.clock,
       logger: context.logger,
       metrics: this.metrics,
@@ -136,6 +137,7 @@ export class Peer {
     }
     const stream: StreamWriter = new StreamWriter(response, socket, {
       encoder: type === 'msgappv2' ? new AppendEncoder() : new MessageEncoder(),
+      barrier: this.#context.barrier,
       clock,
       metrics: this.metrics,
       onClosed: (lostMessages, error) => {
@@ -246,12 +248,13 @@ export class Peer {
   }
 
   #newProber(): Prober {
-    const { http, clock, logger } = this.#context
+    const { http, barrier, clock, logger } = this.#context
     return new Prober({
       id: hexId(this.id),
       picker: this.#picker,
       metrics: this.metrics,
       http,
+      barrier,
       clock,
       logger,
     })

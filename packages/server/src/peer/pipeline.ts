@@ -1,6 +1,6 @@
 import { Agent, type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Clock } from '@etcd-ts/platform'
+import type { Barrier, Clock } from '@etcd-ts/platform'
 import { raftpb } from '@etcd-ts/api'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import type { PeerMetrics } from '../metrics/index.ts'
@@ -29,6 +29,7 @@ export interface PipelineOptions {
   readonly picker: UrlPicker
   readonly tls: PeerTls | undefined
   readonly limits: DialLimits
+  readonly barrier: Barrier
   readonly clock: Clock
   readonly metrics: PeerMetrics
   /** Undefined for a member that is not in the applied membership yet. */
@@ -91,7 +92,11 @@ export class Pipeline {
       this.#queuedBytes -= post.sizeBound
       if (address === undefined) this.#options.onUnreachable()
       else if (this.#backoff.waitMs > 0) this.#reportFailure(post.message)
-      else this.#post(post.message, address)
+      else
+        this.#options.barrier.run(
+          () => this.#post(post.message, address),
+          () => this.#reportFailure(post.message),
+        )
     }
   }
 
@@ -106,7 +111,7 @@ export class Pipeline {
     this.#backoff.attempt()
     const body = raftpb.Message.encode(message)
     const isAppend = message.type === MessageType.MsgApp
-    const { local, clock, metrics, status } = this.#options
+    const { local, barrier, clock, metrics, status } = this.#options
     const startMs = clock.monotonicMs()
     const request = httpRequest({
       method: 'POST',
@@ -141,9 +146,10 @@ export class Pipeline {
       }
       this.#postNext()
     }
+    barrier.guardEvents(request, () => request.destroy())
     request.once('error', done)
     request.once('response', (response) => {
-      readPostResponse(response, local, this.#options.onRemoved).then(done, done)
+      barrier.watch(readPostResponse(response, local, this.#options.onRemoved).then(done, done))
     })
     request.end(body)
   }

@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http'
-import type { Clock, Timer } from '@etcd-ts/platform'
+import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 import { sendOk } from '../http/responses.ts'
@@ -27,6 +27,7 @@ export interface ProberOptions {
   readonly id: string
   readonly picker: UrlPicker
   readonly http: PeerHttp
+  readonly barrier: Barrier
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: PeerMetrics
@@ -52,7 +53,7 @@ export class Prober {
   #arm(): Timer {
     return this.#options.clock.setTimer(PROBE_INTERVAL_MS, () => {
       this.#timer = this.#arm()
-      for (const { url } of this.#options.picker.all) void this.#probe(url)
+      for (const { url } of this.#options.picker.all) this.#options.barrier.watch(this.#probe(url))
     })
   }
 

@@ -28,7 +28,6 @@ export class SnapshotReceiver {
     this.#member = member
   }
 
-  /** @throws Error if the connection breaks */
   async handle(
     request: IncomingMessage,
     response: ServerResponse,

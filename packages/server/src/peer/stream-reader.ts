@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { hexId } from '@etcd-ts/api'
 import { readBorrowed } from '@etcd-ts/grpc'
-import type { Clock, Timer } from '@etcd-ts/platform'
+import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerRelease } from '../membership/peer-releases.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
@@ -16,6 +16,7 @@ import {
 import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, isConnectionRefused, peerErrorText, saysBadCertificate } from './dial-error.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
+import { ProtocolError } from './message-check.ts'
 import { type DialLimits, type PeerAddress, type PeerTls, type UrlPicker, dialPeer } from './peer-address.ts'
 import type { PeerStatus } from './peer-status.ts'
 import { type ResponseHead, ResponseParser } from './response-parser.ts'
@@ -57,6 +58,7 @@ export interface StreamReaderOptions {
   readonly status: PeerStatus
   readonly tls: PeerTls | undefined
   readonly limits: DialLimits
+  readonly barrier: Barrier
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: PeerMetrics
@@ -104,6 +106,17 @@ export class StreamReader {
   }
 
   #dial(): void {
+    this.#options.barrier.run(
+      () => this.#connect(),
+      () => {
+        this.#socket?.destroy()
+        this.#backoff.failed()
+        this.#dialLater()
+      },
+    )
+  }
+
+  #connect(): void {
     const { type, local, remoteId, picker, tls, limits, clock } = this.#options
     this.#timer = undefined
     this.#backoff.attempt()
@@ -162,6 +175,7 @@ export class StreamReader {
       try {
         parser.push(bytes)
       } catch (error) {
+        if (!(error instanceof ProtocolError)) this.#options.barrier.report(error)
         if (attempt.establishedMs !== undefined) metrics.receivedFailures++
         fail(error)
       }

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Clock, Timer } from '@etcd-ts/platform'
+import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import type { PeerMetrics } from '../metrics/index.ts'
 import { FrameBuffer } from './frame-buffer.ts'
@@ -25,6 +25,7 @@ export interface FrameEncoder {
 
 export interface StreamWriterOptions {
   readonly encoder: FrameEncoder
+  readonly barrier: Barrier
   readonly clock: Clock
   readonly metrics: PeerMetrics
   /** @param lostMessages whether messages were still queued or being written, and may have been lost */
@@ -119,7 +120,11 @@ export class StreamWriter {
     this.#isScheduled = true
     when(() => {
       this.#isScheduled = false
-      if (!this.#isClosed) this.#flush()
+      try {
+        if (!this.#isClosed) this.#flush()
+      } catch (error) {
+        this.#options.barrier.fail(error, () => this.#socket.destroy())
+      }
     })
   }
 
@@ -174,6 +179,14 @@ export class StreamWriter {
     this.#isWriting = false
     // After a write error the socket closes, and the close handler ends this stream.
     if ((error !== undefined && error !== null) || this.#isClosed) return
+    try {
+      this.#continue()
+    } catch (exception) {
+      this.#options.barrier.fail(exception, () => this.#socket.destroy())
+    }
+  }
+
+  #continue(): void {
     if (this.#segments.length > 0) {
       this.#writeSome()
       return

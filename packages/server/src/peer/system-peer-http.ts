@@ -114,20 +114,22 @@ function exchange(
     }
     outgoing.once('error', fail)
     outgoing.once('response', (response) => {
-      readBody(response, responseBytesMax).then((responseBody) => {
-        timer.cancel()
-        if (!keepsConnection) outgoing.destroy()
-        // Check the status first, so that the headers of ordinary responses are never parsed.
-        if (response.statusCode === 401 && saysBadCertificate(response.headers)) backoff?.failed()
-        else backoff?.reset()
-        resolve({
-          status: response.statusCode ?? 0,
-          get headers() {
-            return singleHeaders(response.headers)
-          },
-          body: responseBody,
+      readBody(response, responseBytesMax)
+        .then((responseBody) => {
+          timer.cancel()
+          if (!keepsConnection) outgoing.destroy()
+          // Check the status first, so that the headers of ordinary responses are never parsed.
+          if (response.statusCode === 401 && saysBadCertificate(response.headers)) backoff?.failed()
+          else backoff?.reset()
+          resolve({
+            status: response.statusCode ?? 0,
+            get headers() {
+              return singleHeaders(response.headers)
+            },
+            body: responseBody,
+          })
         })
-      }, fail)
+        .catch(fail)
     })
     // etcd expects `Content-Length: 0` for an empty body.
     if (body !== undefined || method !== 'GET') outgoing.setHeader('Content-Length', body?.length ?? 0)

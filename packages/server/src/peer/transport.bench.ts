@@ -13,6 +13,7 @@ import { type Entry, type Message, MessageType, newMessage } from '@etcd-ts/raft
 import { silentLogger } from '../log/index.ts'
 import { createMetrics } from '../metrics/index.ts'
 import { HttpPeerTransport } from './http-peer-transport.ts'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const LEADER = 1n
 const DATA_BYTES = 300
@@ -37,6 +38,7 @@ async function open(
     minClusterVersion: '3.0.0',
     advertisePeerUrls: [url],
     electionTimeoutMs: 1000,
+    barrier: failingBarrier,
     clock: systemClock,
     logger: silentLogger,
     metrics: createMetrics(),

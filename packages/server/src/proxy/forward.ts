@@ -12,7 +12,7 @@ import {
   type TransportStream,
   type UnaryCall,
 } from '@etcd-ts/grpc'
-import { statusOf } from '../rpc/respond.ts'
+import { failOnRejection, statusOf } from '../rpc/respond.ts'
 import { type Rewriting, unchanged } from './namespace.ts'
 
 /** The metadata that members act on. All other metadata is hop-by-hop. */
@@ -39,8 +39,16 @@ export function forwardingServices(
 function forwarding(method: ServiceMethod, transport: Transport, rewriting: Rewriting): Method {
   const { clientStreaming, serverStreaming } = method
   return clientStreaming || serverStreaming
-    ? { kind: 'stream', handle: (call) => void forwardStream(call, transport, rewriting) }
-    : { kind: 'unary', handle: (call, request) => void forwardUnary(call, request, transport, rewriting) }
+    ? {
+        kind: 'stream',
+        handle: (call) => {
+          forwardStream(call, transport, rewriting).catch((error: unknown) => call.end(statusOfError(error)))
+        },
+      }
+    : {
+        kind: 'unary',
+        handle: (call, request) => failOnRejection(call, forwardUnary(call, request, transport, rewriting)),
+      }
 }
 
 export function metadataOf({ metadata }: CallContext): MetadataList {
@@ -91,35 +99,43 @@ async function forwardStream(call: StreamCall, transport: Transport, rewriting: 
     isFull = false
     member?.pause(false)
   }
+  const fail = (error: unknown): void => {
+    call.end(statusOfError(error))
+    gone.abort()
+  }
+  // These run in the socket callbacks of a connection that many calls share.
+  const guarded =
+    <Value>(work: (value: Value) => void) =>
+    (value: Value): void => {
+      try {
+        work(value)
+      } catch (error) {
+        fail(error)
+      }
+    }
   try {
     member = await transport.stream(
       call.path,
       {
-        onMessage: (message) => {
+        onMessage: guarded((message) => {
           if (call.write(rewriting.response(message))) return
           isFull = true
           member?.pause(true)
-        },
-        onDrain: () => call.pause(false),
-        onEnd: (error) => call.end(error),
+        }),
+        onDrain: guarded<void>(() => call.pause(false)),
+        onEnd: guarded((error) => call.end(error)),
       },
       { metadata: metadataOf(call), signal: gone.signal },
     )
   } catch (error) {
-    call.end(statusOfError(error))
+    fail(error)
     return
   }
   const open = member
   if (isFull) open.pause(true)
-  call.onMessage = (message) => {
-    try {
-      if (!open.write(rewriting.request(message))) call.pause(true)
-    } catch (error) {
-      // The message could not be decoded for rewriting.
-      open.cancel()
-      call.end(statusOfError(error))
-    }
-  }
+  call.onMessage = guarded((message) => {
+    if (!open.write(rewriting.request(message))) call.pause(true)
+  })
   call.onHalfClose = () => open.halfClose()
   call.pause(false)
 }

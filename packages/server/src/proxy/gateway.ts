@@ -1,5 +1,5 @@
 import { type Socket, connect, createServer } from 'node:net'
-import { type Clock, systemRandom } from '@etcd-ts/platform'
+import { type Barrier, type Clock, systemRandom } from '@etcd-ts/platform'
 import type { EndpointUrl } from '../config/index.ts'
 import { bind } from '../listen/bind.ts'
 import { KEEPALIVE_MS } from '../listen/listener.ts'
@@ -18,6 +18,7 @@ export interface GatewayOptions {
   readonly endpoints: readonly ProxyEndpoint[]
   /** Interval between attempts to reactivate unreachable members. */
   readonly retryDelayMs: number
+  readonly barrier: Barrier
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -35,8 +36,10 @@ export class Gateway {
 
   /** Listens until the process exits. @throws Error if the address cannot be bound */
   async listen(url: EndpointUrl): Promise<void> {
+    const accept = (client: Socket): void =>
+      this.#options.barrier.watch(this.#serve(client), () => client.destroy())
     // A client may half-close before it has read the response.
-    await bind(url, () => createServer({ allowHalfOpen: true }, (client) => void this.#serve(client)))
+    await bind(url, () => createServer({ allowHalfOpen: true }, accept))
     this.#options.logger.info('ready to proxy client requests', {
       endpoints: this.#targets.map(({ address }) => address),
     })
@@ -44,12 +47,15 @@ export class Gateway {
   }
 
   async #serve(client: Socket): Promise<void> {
+    const { barrier } = this.#options
+    barrier.guardEvents(client, () => client.destroy())
     client.on('error', () => client.destroy())
     for (;;) {
       const target = this.#pick()
       if (target === undefined) break
       try {
         const member = await dial(target, this.#options.clock)
+        barrier.guardEvents(member, () => member.destroy())
         if (client.destroyed) member.destroy()
         else join(client, member)
         return

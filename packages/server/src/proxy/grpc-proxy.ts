@@ -88,7 +88,7 @@ export async function startGrpcProxy(
     pages.serve((socket) => split(pages, socket, http2, (plain) => serveByNode(http, plain)))
   }
   const syncIntervalMs = flags.milliseconds('endpoints-auto-sync-interval')
-  if (syncIntervalMs > 0) void members.staySynced(syncIntervalMs)
+  if (syncIntervalMs > 0) barrier.watch(members.staySynced(syncIntervalMs))
   logger.info('started gRPC proxy', { address })
 }
 
@@ -109,6 +109,7 @@ function servicesOf(
   const watch = watchMethod({
     members: members.watches,
     rewriting,
+    barrier,
     clock: systemClock,
     metrics: metrics.proxy,
   })
@@ -120,7 +121,8 @@ function servicesOf(
   })
   const prefix = flags.text('resolver-prefix')
   const ttlSeconds = flags.number('resolver-ttl')
-  if (prefix !== '' && ttlSeconds > 0) void stayRegistered({ client, prefix, address, ttlSeconds, logger })
+  if (prefix !== '' && ttlSeconds > 0)
+    barrier.watch(stayRegistered({ client, prefix, address, ttlSeconds, logger }))
 
   const listProxies = async (call: UnaryCall): Promise<void> => {
     try {

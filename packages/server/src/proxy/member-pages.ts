@@ -3,15 +3,24 @@ import { get as getSecure } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { isSecure, parseEndpoint } from '@etcd-ts/client'
 import { dialerOf } from '@etcd-ts/platform/tls'
+import { Slots } from '../rpc/slots.ts'
 import type { Members } from './members.ts'
 
 const TIMEOUT_MS = 5000
+/** Each request takes a connection of its own, and so a descriptor. */
+const connections = new Slots(8)
+
+interface Page {
+  readonly contentType: string
+  readonly body: string
+}
 
 /** Fetches `path` from the first endpoint that responds with 200. @throws the last endpoint's error */
-export async function pageOfMember(
-  path: string,
-  { endpoints, tls }: Members,
-): Promise<{ readonly contentType: string; readonly body: string }> {
+export function pageOfMember(path: string, members: Members): Promise<Page> {
+  return connections.run(() => fetchPage(path, members))
+}
+
+async function fetchPage(path: string, { endpoints, tls }: Members): Promise<Page> {
   let lastError: unknown
   for (const { address, hostname, port, url } of endpoints) {
     try {

@@ -52,11 +52,11 @@ export async function registeredProxies(
   })
 }
 
-/** Parses a JSON object. Any other input yields no fields. */
+/** Parses the string fields of a JSON object. Any other input yields no fields. */
 function fieldsOf(json: string): Partial<Record<string, string>> {
   try {
     const value: unknown = JSON.parse(json)
-    return typeof value === 'object' && value !== null ? value : {}
+    return Object.fromEntries(Object.entries(value ?? {}).filter(([, field]) => typeof field === 'string'))
   } catch {
     return {}
   }

@@ -1,6 +1,6 @@
 import { messageOf, systemClock } from '@etcd-ts/platform'
 import { type ProxyArguments, defaultLogSettings, ineffectiveProxyFlags, parseUrl } from '../config/index.ts'
-import { type Logger, createLogger } from '../log/index.ts'
+import { type Logger, createBarrier, createLogger } from '../log/index.ts'
 import { endpointsOf } from './endpoints.ts'
 import { Gateway } from './gateway.ts'
 import { startGrpcProxy } from './grpc-proxy.ts'
@@ -23,7 +23,8 @@ export async function runProxy(
     if (command === 'grpc-proxy') await startGrpcProxy(flags, endpoints, logger)
     else {
       const retryDelayMs = flags.milliseconds('retry-delay') || UNSET_RETRY_DELAY_MS
-      const gateway = new Gateway({ endpoints, retryDelayMs, clock: systemClock, logger })
+      const barrier = createBarrier({ logger, clock: systemClock, metrics: { internalErrors: 0 } })
+      const gateway = new Gateway({ endpoints, retryDelayMs, barrier, clock: systemClock, logger })
       await gateway.listen(parseUrl(`http://${flags.text('listen-addr')}`))
     }
     onListening(logger)

@@ -18,8 +18,9 @@ import type { Defragmenter } from '../quota/defragmenter.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
-import { unaryAsync } from './respond.ts'
-import { serveSnapshot } from './snapshot-stream.ts'
+import { callerGone, unaryAsync } from './respond.ts'
+import { Slots } from './slots.ts'
+import { snapshotMethod } from './snapshot-stream.ts'
 
 export interface MaintenanceParts extends HeaderSource {
   readonly config: Pick<ServerConfig, 'quotaBackendBytes'>
@@ -50,6 +51,10 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
   const { memberId, cluster, loop, proposer, store, alarms, authStore, requesters } = parts
   const { downgrades, leaderTransfer, config, storageVersion } = parts
   const service = etcdserverpb.MaintenanceService
+  // Each of these would gain nothing from running concurrently: they share one thread or one lock.
+  const defragmentations = new Slots(1)
+  const hashes = new Slots(1)
+  const historyHashes = new Slots(1)
   return [
     unaryAsync(service.Alarm, async (request, call) => {
       const requester = requesters.of(call)
@@ -80,25 +85,28 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
       }
     }),
 
-    unaryAsync(service.Defragment, async () => {
-      await parts.defragmenter.defragment()
+    unaryAsync(service.Defragment, async (_, call) => {
+      await defragmentations.run(() => parts.defragmenter.defragment(), callerGone(call))
       return {}
     }),
 
-    unaryAsync(service.Hash, async () => {
+    unaryAsync(service.Hash, (_, call) => {
       // Take the header first: the hash covers the state at its start.
-      const header = fullHeader(parts)
-      return { header, hash: await store.hash() }
+      const hash = async () => ({ header: fullHeader(parts), hash: await store.hash() })
+      return hashes.run(hash, callerGone(call))
     }),
 
-    unaryAsync(service.HashKV, async (request) => {
-      const { hash, revision, compactRevision } = await store.hashKv(request.revision)
+    unaryAsync(service.HashKV, async (request, call) => {
+      const { hash, revision, compactRevision } = await historyHashes.run(
+        () => store.hashKv(request.revision),
+        callerGone(call),
+      )
       // Writes continue during the hash, so for revision 0 the header must report which revision was hashed.
       const header = fullHeader(parts, request.revision === 0n ? revision : store.revision)
       return { header, hash, compactRevision, hashRevision: revision }
     }),
 
-    [service.Snapshot.path, { kind: 'stream', handle: (call) => serveSnapshot(call, parts) }],
+    [service.Snapshot.path, snapshotMethod(parts)],
 
     unaryAsync(service.MoveLeader, async (request, call) => {
       await leaderTransfer.move(request.targetID, call)

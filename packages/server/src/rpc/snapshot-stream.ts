@@ -1,17 +1,22 @@
 import { createHash } from 'node:crypto'
 import { etcdserverpb } from '@etcd-ts/api'
-import { Code, type StreamCall } from '@etcd-ts/grpc'
+import { Code, GrpcError, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { type Scheduler, endLoan } from '@etcd-ts/platform'
 import type { StorageVersion } from '../membership/storage-version.ts'
 import { isAtLeast } from '../membership/version.ts'
 import { type ExportParts, measuredExport } from '../metrics/index.ts'
-import { statusOf } from './respond.ts'
+import { callerGone, statusOf } from './respond.ts'
+import { Slots } from './slots.ts'
 
 /**
  * On a busy member, a backup rests this many times as long as the main thread works on it. The export thread, the kernel and a client
  * on the same host together spend several times as much on each chunk.
  */
 const REST_PER_WORK = 16
+/** Each holds a thread with its buffers, and a read transaction. */
+const SNAPSHOTS_MAX = 4
+/** A client that reads nothing for this long loses its slot to a waiting one. */
+const STALL_MS = 30_000
 
 type Dependencies = ExportParts & {
   readonly scheduler: Scheduler
@@ -20,28 +25,48 @@ type Dependencies = ExportParts & {
 }
 
 /**
- * Serves a Snapshot call: the current state as a bbolt file, in chunks, followed by its SHA-256. Concatenated, the blobs are the
+ * The Snapshot method: the current state as a bbolt file, in chunks, followed by its SHA-256. Concatenated, the blobs are the
  * file that `etcdctl snapshot save` writes. Concurrent writes continue and are not included.
  *
  * The export thread encodes chunks only as they are consumed, so the rests of this loop throttle it as well.
  */
-export function serveSnapshot(call: StreamCall, parts: Dependencies): void {
-  call.onMessage = () => {
-    call.onMessage = undefined
-    send(call, parts).catch((error: unknown) => call.end(statusOf(error)))
+export function snapshotMethod(parts: Dependencies): Method {
+  const slots = new Slots(SNAPSHOTS_MAX)
+  const handle = (call: StreamCall): void => {
+    call.onMessage = () => {
+      call.onMessage = undefined
+      const gone = callerGone(call)
+      slots
+        .run(() => send(call, gone, slots, parts), gone)
+        .catch((error: unknown) => call.end(statusOf(error)))
+    }
+    call.onHalfClose = () => {
+      if (call.onMessage !== undefined) call.end({ code: Code.Unknown, message: 'EOF' })
+    }
   }
-  call.onHalfClose = () => {
-    if (call.onMessage !== undefined) call.end({ code: Code.Unknown, message: 'EOF' })
-  }
+  return { kind: 'stream', handle }
 }
 
-async function send(call: StreamCall, parts: Dependencies): Promise<void> {
+async function send(call: StreamCall, gone: AbortSignal, slots: Slots, parts: Dependencies): Promise<void> {
   const { clock, scheduler, loop, storageVersion } = parts
   // As in etcd, this is the version that the file records. Files of 3.5 record none.
   const version = isAtLeast(storageVersion.current, 6) ? storageVersion.current : ''
-  let wake = (): void => undefined
-  call.onDrain = () => wake()
-  call.onCancel = () => wake()
+  let wake = (_isStalled: boolean): void => undefined
+  call.onDrain = () => wake(false)
+  gone.addEventListener('abort', () => wake(false))
+  const drained = async (): Promise<void> => {
+    while (!call.ended) {
+      const timer = clock.setTimer(STALL_MS, () => wake(true))
+      const isStalled = await new Promise<boolean>((resolve) => (wake = resolve))
+      timer.cancel()
+      if (!isStalled) return
+      if (slots.hasWaiters)
+        throw new GrpcError(
+          Code.ResourceExhausted,
+          'the client does not read its snapshot, and others are waiting',
+        )
+    }
+  }
   const database = await measuredExport(parts, { lendsChunks: true })
   try {
     const digest = createHash('sha256')
@@ -55,7 +80,7 @@ async function send(call: StreamCall, parts: Dependencies): Promise<void> {
       etcdserverpb.SnapshotResponse.write(response, message, 0)
       const hasRoom = call.write(message, 0, size)
       endLoan(message)
-      if (!hasRoom && !call.ended) await new Promise<void>((resolve) => (wake = resolve))
+      if (!hasRoom) await drained()
     }
     let { appliedIndex } = loop
     for await (const chunk of database.chunks()) {

@@ -309,13 +309,14 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#waitsForMemory = true
     const call = this.#call
     const reader = { connection: this, waitingBytes: call.bufferedBytes, isReading: true }
-    void responseBudget
+    responseBudget
       .reserve(reader, sizeBytes, () => !call.ended)
       .then((isReserved) => {
         if (isReserved) responseBudget.release(reader, sizeBytes)
         this.#waitsForMemory = false
         if (!call.ended) this.#guard(() => watches.resume(this))
       })
+      .catch((error: unknown) => this.#end(statusOf(error)))
     return false
   }
 

@@ -33,6 +33,8 @@ export class KeyWatches {
 
   /** @throws V2Error if the history no longer includes the requested index */
   serve(response: HttpResponse, { path, recursive, stream, waitIndex }: KeysRequest): void {
+    // The client may have left during its password check, and `close` would never be emitted again.
+    if (response.destroyed) return
     const { cluster, loop } = this.#parts
     const watcher = cluster.v2.watch(path, { recursive, stream, sinceIndex: waitIndex })
     const watch: KeyWatch = { watcher, response }
@@ -67,7 +69,11 @@ export class KeyWatches {
     let left = WRITE_STEPS_MAX * this.#parts.scheduler.limits.rowsPerStep
     for (const watch of this.#ready) {
       this.#ready.delete(watch)
-      this.#write(watch, lines)
+      try {
+        this.#write(watch, lines)
+      } catch (error) {
+        this.#parts.barrier.fail(error, () => watch.response.destroy())
+      }
       if (--left === 0) return
     }
   }

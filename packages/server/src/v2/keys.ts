@@ -5,6 +5,7 @@ import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { rejectsMethod } from '../http/responses.ts'
 import { collectBody } from '../http/whole-body.ts'
 import { sendKeyError, setStoreHeaders, whenResolved } from './responses.ts'
+import { failing } from './failures.ts'
 import { FORM_BYTES_MAX, type Form, FormError, isForm, parseForm } from './form.ts'
 import type { V2Guard, V2Parts } from './v2-parts.ts'
 import { KeyWatches } from './key-watches.ts'
@@ -39,7 +40,7 @@ export class Keys {
     if (rejectsMethod(request, response, METHODS)) return
     this.#parts.activity.countV2(request, key, isWrite(request))
     response.setHeader('X-Etcd-Cluster-Id', this.#clusterId)
-    const fail = (error: unknown): void => sendKeyError(response, error)
+    const fail = failing(this.#parts.barrier, response, sendKeyError)
     const onForm = (form: Form): void => {
       const parsed = parseKeysRequest(request.method ?? '', key, form)
       const access = { write: isWrite(request), recursive: parsed.recursive }
@@ -57,11 +58,12 @@ export class Keys {
 
   #execute(request: HttpRequest, response: HttpResponse, parsed: KeysRequest): void {
     const { loop, proposer } = this.#parts
-    const fail = (error: unknown): void => sendKeyError(response, error)
+    const fail = failing(this.#parts.barrier, response, sendKeyError)
     if (isWrite(request)) {
       proposer
         .v2<V2Event>(this.#proposal(request.method ?? '', parsed))
-        .then((event) => this.#sendEvent(response, event, parsed.noValueOnSuccess), fail)
+        .then((event) => this.#sendEvent(response, event, parsed.noValueOnSuccess))
+        .catch(fail)
     } else if (request.method === 'GET' && parsed.quorum) {
       // etcd sends a quorum read through the log. ReadIndex gives the same guarantee without an fsync.
       loop
@@ -118,7 +120,10 @@ export class Keys {
 
   /** Streams a large directory as a scheduler task, and pauses under backpressure. */
   #writeListing(response: HttpResponse, text: string, rest: Iterator<string>): void {
-    void this.#parts.scheduler.run(this.#write(response, text, rest), { priority: 'request' })
+    const { scheduler, barrier } = this.#parts
+    scheduler
+      .run(this.#write(response, text, rest), { priority: 'request' })
+      .catch(failing(barrier, response))
   }
 
   *#write(response: HttpResponse, text: string, rest: Iterator<string>): Task<void> {

@@ -15,10 +15,12 @@ import { sendError, rejectsMethod } from '../http/responses.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { type Reconfiguration, internalText } from '../membership/reconfiguration.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
+import { failing } from './failures.ts'
 import { sendJson, sendMessage, collectJson, whenResolved } from './responses.ts'
-import type { V2Guard } from './v2-parts.ts'
+import type { V2Guard, V2Parts } from './v2-parts.ts'
 
 export interface MembersParts {
+  readonly barrier: V2Parts['barrier']
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'leader'>
   readonly reconfiguration: Pick<Reconfiguration, 'add' | 'remove' | 'update'>
@@ -40,7 +42,7 @@ export class Members {
   /** @param name the path after `/v2/members/` */
   handle(request: HttpRequest, response: HttpResponse, name: string): void {
     if (rejectsMethod(request, response, METHODS)) return
-    const fail = (error: unknown): void => sendFailure(response, error)
+    const fail = this.#failing(response)
     whenResolved(
       this.#guard.allowsMembers(request, { write: request.method !== 'GET' }),
       (isAllowed) => {
@@ -58,7 +60,7 @@ export class Members {
         this.#get(response, name)
         return
       case 'POST':
-        collectUrls(request, response, (urls) => this.#add(response, urls))
+        collectUrls(request, response, (urls) => this.#add(response, urls), this.#failing(response))
         return
       default:
         this.#change(request, response, name)
@@ -80,10 +82,10 @@ export class Members {
   }
 
   #add(response: HttpResponse, urls: readonly string[]): void {
-    this.#parts.reconfiguration.add(urls, false).then(
-      ({ member }) => sendJson(response, 201, `${memberJson(member)}\n`),
-      (error: unknown) => sendFailure(response, error),
-    )
+    this.#parts.reconfiguration
+      .add(urls, false)
+      .then(({ member }) => sendJson(response, 201, `${memberJson(member)}\n`))
+      .catch(this.#failing(response))
   }
 
   #change(request: HttpRequest, response: HttpResponse, name: string): void {
@@ -99,26 +101,35 @@ export class Members {
     const { reconfiguration } = this.#parts
     if (request.method === 'DELETE') this.#sendChangeResult(response, id, reconfiguration.remove(id), true)
     else {
-      collectUrls(request, response, (urls) =>
-        this.#sendChangeResult(response, id, reconfiguration.update(id, urls), false),
+      collectUrls(
+        request,
+        response,
+        (urls) => this.#sendChangeResult(response, id, reconfiguration.update(id, urls), false),
+        this.#failing(response),
       )
     }
   }
 
   #sendChangeResult(response: HttpResponse, id: bigint, change: Promise<unknown>, isRemoval: boolean): void {
-    change.then(
-      () => {
-        response.statusCode = 204
-        response.end()
-      },
-      (error: unknown) => {
-        const isRemoved = this.#parts.cluster.isRemoved(id)
-        if (!(error instanceof ApiError) || error.reason !== 'memberNotFound') sendFailure(response, error)
-        else if (!isRemoved) sendMessage(response, 404, `No such member: ${hexId(id)}`)
-        else if (isRemoval) sendMessage(response, 410, `Member permanently removed: ${hexId(id)}`)
-        else sendFailure(response, undefined)
-      },
-    )
+    change
+      .then(
+        () => {
+          response.statusCode = 204
+          response.end()
+        },
+        (error: unknown) => {
+          const isRemoved = this.#parts.cluster.isRemoved(id)
+          if (!(error instanceof ApiError) || error.reason !== 'memberNotFound') throw error
+          if (!isRemoved) sendMessage(response, 404, `No such member: ${hexId(id)}`)
+          else if (isRemoval) sendMessage(response, 410, `Member permanently removed: ${hexId(id)}`)
+          else sendFailure(response, undefined)
+        },
+      )
+      .catch(this.#failing(response))
+  }
+
+  #failing(response: HttpResponse): (error: unknown) => void {
+    return failing(this.#parts.barrier, response, sendFailure)
   }
 }
 
@@ -140,8 +151,9 @@ function collectUrls(
   request: HttpRequest,
   response: HttpResponse,
   onUrls: (urls: readonly string[]) => void,
+  onFailed: (error: unknown) => void,
 ): void {
-  collectJson(request, response, (text) => {
+  const onText = (text: string): void => {
     let urls: readonly string[]
     try {
       urls = parseUrls(text)
@@ -151,7 +163,8 @@ function collectUrls(
       return
     }
     onUrls(urls)
-  })
+  }
+  collectJson(request, response, onText, onFailed)
 }
 
 /** Parses `{"peerURLs":[..]}` (in any case) and sorts the URLs. @throws JsonError, ConfigError with etcd's text */

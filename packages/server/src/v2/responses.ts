@@ -41,11 +41,8 @@ const STATUS: Readonly<Record<number, number>> = {
 }
 
 /** Sends the error of a key request. Anything but a `V2Error` is reported as code 300, as in etcd. */
-export function sendKeyError(response: HttpResponse, error: unknown): void {
-  const shown =
-    error instanceof V2Error
-      ? error
-      : new V2Error(V2Code.raftInternal, error instanceof Error ? error.message : String(error), 0)
+export function sendKeyError(response: HttpResponse, error: Error): void {
+  const shown = error instanceof V2Error ? error : new V2Error(V2Code.raftInternal, error.message, 0)
   response.setHeader('X-Etcd-Index', shown.index)
   const { code, message, cause, index } = shown
   const about = formatJson(cause.startsWith(KEYS_ROOT) ? cause.slice(KEYS_ROOT.length) : cause)
@@ -65,11 +62,15 @@ export function whenResolved<Value>(
 
 const JSON_BYTES_MAX = 1024 * 1024
 
-/** Responds with 415 for a content type other than JSON, and with 400 if the body is too large. */
+/**
+ * Responds with 415 for a content type other than JSON, and with 400 if the body is too large. Exceptions of
+ * `onText` go to `onFailed`.
+ */
 export function collectJson(
   request: HttpRequest,
   response: HttpResponse,
   onText: (text: string) => void,
+  onFailed: (error: unknown) => void,
 ): void {
   const given = request.headers['content-type'] ?? ''
   const semicolon = given.indexOf(';')
@@ -79,7 +80,11 @@ export function collectJson(
     return
   }
   collectBody(request, JSON_BYTES_MAX, (body) => {
-    if (body === undefined) sendMessage(response, 400, 'http: request body too large')
-    else onText(body.toString())
+    try {
+      if (body === undefined) sendMessage(response, 400, 'http: request body too large')
+      else onText(body.toString())
+    } catch (error) {
+      onFailed(error)
+    }
   })
 }

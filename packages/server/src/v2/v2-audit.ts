@@ -1,15 +1,19 @@
 import { STATUS_CODES } from 'node:http'
-import { type Audit, originOf } from '../audit/audit.ts'
+import type { Barrier } from '@etcd-ts/platform'
+import { AUDIT_BLOCKED, type Audit, originOf } from '../audit/audit.ts'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
+import { sendMessage } from './responses.ts'
 
 const UNAUTHORIZED = 401
 
 /** Records v2 requests in the audit log: every write, and every request rejected as unauthorized. */
 export class V2Audit {
-  readonly #audit: Pick<Audit, 'write'>
+  readonly #audit: Audit
+  readonly #barrier: Barrier
   readonly #users = new WeakMap<HttpRequest, string>()
 
-  constructor(audit: Pick<Audit, 'write'>) {
+  constructor(audit: Audit, barrier: Barrier) {
+    this.#barrier = barrier
     this.#audit = audit
   }
 
@@ -17,33 +21,52 @@ export class V2Audit {
     this.#users.set(request, user)
   }
 
+  /** Responds with 503 to a write while the audit log cannot be written. @returns whether it did */
+  rejects(request: HttpRequest, response: HttpResponse): boolean {
+    if (!this.#audit.isBlocked || isRead(request)) return false
+    sendMessage(response, 503, AUDIT_BLOCKED)
+    return true
+  }
+
   /** @returns a wrapper to use in place of `response`. It writes the audit record before the response is sent. */
   follow(request: HttpRequest, response: HttpResponse, path: string): HttpResponse {
     const { method = '', socket } = request
-    const isChange = method !== 'GET' && method !== 'HEAD'
     const origin = originOf(socket)
-    return new AuditedResponse(response, (index) => {
+    return new AuditedResponse(response, (index, end) => {
       const { statusCode } = response
-      if (!isChange && statusCode !== UNAUTHORIZED) return
+      const isDenied = statusCode === UNAUTHORIZED
+      if (isRead(request) && !isDenied) return end()
       const isDone = statusCode < 400
-      this.#audit.write(this.#users.get(request), origin, {
+      const record = {
         method,
         request: { path },
         index: isDone ? index : undefined,
         result: isDone ? 'ok' : `${statusCode} ${STATUS_CODES[statusCode] ?? ''}`,
-      })
+      }
+      this.#audit.write(this.#users.get(request), origin, record, !isDenied)
+      // A closed connection tells the client that the outcome is unknown.
+      const sent = this.#audit
+        .written()
+        .then((isWritten) => (isWritten || !isDone ? end() : response.destroy()))
+      this.#barrier.watch(sent, () => response.destroy())
     })
   }
 }
 
-/** A response that calls a hook just before it ends. */
+function isRead({ method }: HttpRequest): boolean {
+  return method === 'GET' || method === 'HEAD'
+}
+
+/** Receives the X-Etcd-Index header, if it was set, and the function that ends the response. */
+type EndHook = (index: number | undefined, end: () => void) => void
+
+/** A response that leaves its end to a hook. */
 class AuditedResponse implements HttpResponse {
   readonly #response: HttpResponse
-  readonly #onEnd: (index: number | undefined) => void
+  readonly #onEnd: EndHook
   #index: number | undefined
 
-  /** @param onEnd receives the X-Etcd-Index header, if it was set */
-  constructor(response: HttpResponse, onEnd: (index: number | undefined) => void) {
+  constructor(response: HttpResponse, onEnd: EndHook) {
     this.#response = response
     this.#onEnd = onEnd
   }
@@ -54,8 +77,7 @@ class AuditedResponse implements HttpResponse {
   }
 
   end(body?: string): void {
-    this.#onEnd(this.#index)
-    this.#response.end(body)
+    this.#onEnd(this.#index, () => this.#response.end(body))
   }
 
   get statusCode(): number {

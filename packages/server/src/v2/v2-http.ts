@@ -4,11 +4,11 @@ import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { sendOk, sendNotFound, rejectsMethod } from '../http/responses.ts'
 import type { RequestTarget } from '../http/target.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import { sendMessage } from './responses.ts'
 import { V2AuthGuard } from './auth/auth-guard.ts'
 import { V2AuthHttp } from './auth/auth-http.ts'
 import { V2AuthStore } from './auth/auth-store.ts'
 import type { V2Guard, V2Parts } from './v2-parts.ts'
+import { failing } from './failures.ts'
 import { Keys } from './keys.ts'
 import { Members, type MembersParts } from './members.ts'
 import { Stats, type StatsParts } from './stats.ts'
@@ -32,7 +32,7 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
   readonly #members: Members
   readonly #stats: Stats
   readonly #auth: Pick<V2AuthHttp, 'handle'>
-  readonly #cluster: Cluster
+  readonly #parts: V2HttpParts
   readonly #audit: V2Audit | undefined
 
   /**
@@ -52,7 +52,7 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
     this.#members = new Members(parts, guard)
     this.#stats = new Stats(parts)
     this.#auth = auth
-    this.#cluster = parts.cluster
+    this.#parts = parts
     this.#audit = audit
   }
 
@@ -63,21 +63,22 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
   ): V2Http {
     const parts = { ...given, proposer: new V2Quota(given.cluster.v2, given.v2Admission) }
     const store = new V2AuthStore(parts)
-    const audit = parts.audit && new V2Audit(parts.audit)
+    const audit = parts.audit && new V2Audit(parts.audit, parts.barrier)
     const guard = new V2AuthGuard(store, trustsCertificates, audit)
     const gate = new V2Gate(parts, store, audit)
-    return new V2Http(parts, gate, guard, new V2AuthHttp(store, guard, parts.cluster.id), audit)
+    return new V2Http(parts, gate, guard, new V2AuthHttp(store, guard, parts), audit)
   }
 
   /** @param route the access-table row for the request's path */
   handle(request: HttpRequest, given: HttpResponse, target: RequestTarget, route: V2Route): void {
+    if (this.#audit?.rejects(request, given) === true) return
     const response = this.#audit?.follow(request, given, target.path) ?? given
     const isAdmitted = this.gate.admits(request, response, route)
     if (isAdmitted === true) this.#serve(request, response, target)
     else if (isAdmitted !== false) {
       isAdmitted
         .then((is) => is && this.#serve(request, response, target))
-        .catch(() => sendMessage(response, 500, 'Internal Server Error'))
+        .catch(failing(this.#parts.barrier, response))
     }
   }
 
@@ -101,7 +102,7 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
 
   /** Sends the client URLs of all members as comma-separated text. */
   #machines(response: HttpResponse): void {
-    const urls = this.#cluster.members().flatMap(({ clientUrls }) => clientUrls)
+    const urls = this.#parts.cluster.members().flatMap(({ clientUrls }) => clientUrls)
     const text = urls.sort().join(', ')
     response.setHeader('Content-Length', Buffer.byteLength(text))
     sendOk(response, 'text/plain; charset=utf-8', text)

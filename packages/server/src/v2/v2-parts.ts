@@ -1,4 +1,4 @@
-import type { Clock, Scheduler } from '@etcd-ts/platform'
+import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
 import type { HttpRequest } from '../http/messages.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -11,6 +11,7 @@ export interface V2Parts {
   readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
   readonly activity: Pick<Activity, 'countV2'>
+  readonly barrier: Barrier
   readonly clock: Clock
   readonly scheduler: Scheduler
 }

@@ -10,6 +10,7 @@ import { createMetrics } from '../../metrics/index.ts'
 import { Tasks } from '../../raft/tasks.ts'
 import type { SnapshotBody } from '../../raft/transport.ts'
 import { HttpPeerTransport, type HttpPeerTransportOptions } from '../http-peer-transport.ts'
+import { failingBarrier } from '../../log/testing/failing-barrier.ts'
 
 /** Lets a test wait for a condition that another event makes true. */
 export class Signal {
@@ -60,6 +61,7 @@ export class TestMember {
       minClusterVersion: '3.0.0',
       advertisePeerUrls: [url],
       electionTimeoutMs: 1000,
+      barrier: options.barrier ?? failingBarrier,
       clock,
       logger: this.#logger(),
       metrics: this.metrics,

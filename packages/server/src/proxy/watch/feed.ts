@@ -1,9 +1,15 @@
 import { errorReason, etcdserverpb, type mvccpb } from '@etcd-ts/api'
 import type { SocketTransport } from '@etcd-ts/client/sockets'
-import { Code, type Metadata, type Status, type TransportStream } from '@etcd-ts/grpc'
-import type { Clock, Timer } from '@etcd-ts/platform'
+import {
+  Code,
+  GrpcError,
+  InternalStatus,
+  type Metadata,
+  type Status,
+  type TransportStream,
+} from '@etcd-ts/grpc'
+import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
 import type { Counters } from '../../metrics/index.ts'
-import { statusOfError } from '../forward.ts'
 import type { Rewriting } from '../namespace.ts'
 import { Batch } from './batch.ts'
 import { ProgressRequests } from './progress-requests.ts'
@@ -15,6 +21,7 @@ type WatchResponse = etcdserverpb.WatchResponse
 export interface FeedParts {
   readonly members: SocketTransport
   readonly rewriting: Rewriting
+  readonly barrier: Barrier
   readonly clock: Clock
   readonly metrics: Counters['proxy']
 }
@@ -159,8 +166,17 @@ export class Feed implements Source {
 
   // ---- the stream
 
-  /** Serves the subscribers until none is left. Never rejects. */
-  async run(): Promise<void> {
+  /** Serves the subscribers until none is left. An unexpected exception ends their streams. */
+  start(): void {
+    this.#run().catch((exception: unknown) => {
+      const { code, message } = new InternalStatus(exception)
+      this.#parts.barrier.fail(exception, () => {
+        for (const { receiver } of this.#subscribers) receiver.end({ code, message })
+      })
+    })
+  }
+
+  async #run(): Promise<void> {
     const { clock } = this.#parts
     let electionEndMs: number | undefined
     for (let retryMs = RETRY_FIRST_MS; !this.isClosed; retryMs = Math.min(2 * retryMs, RETRY_MAX_MS)) {
@@ -183,7 +199,7 @@ export class Feed implements Source {
   /** Opens a stream, and resolves when it has ended: with its error, unless another member may do better. */
   #serve(): Promise<Status | undefined> {
     const { members, rewriting } = this.#parts
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       let isOver = false
       const onEnd = (status: Status | undefined): void => {
         if (isOver) return
@@ -194,22 +210,23 @@ export class Feed implements Source {
         const isRefused = stream !== undefined && status !== undefined && isRefusal(status)
         resolve(isRefused && members.avoid(stream, AVOID_REFUSING_MS) ? undefined : status)
       }
+      const fail = (error: unknown): void => (error instanceof GrpcError ? onEnd(error) : reject(error))
       const onMessage = (bytes: Uint8Array): void => {
         try {
           // Copied, because fragments outlive the callback.
           this.#receive(WatchResponse.decode(rewriting.response(Buffer.from(bytes))))
         } catch (error) {
-          onEnd(statusOfError(error))
+          fail(error)
         }
       }
       const listener = { onMessage, onEnd, onDrain: () => undefined }
       const options = { metadata: this.#metadata, signal: this.#closed.signal }
-      members.stream(WatchService.Watch.path, listener, options).then(
-        (stream) => {
+      members
+        .stream(WatchService.Watch.path, listener, options)
+        .then((stream) => {
           if (!isOver && !this.isClosed) this.#begin(stream)
-        },
-        (error: unknown) => onEnd(statusOfError(error)),
-      )
+        })
+        .catch(fail)
     })
   }
 

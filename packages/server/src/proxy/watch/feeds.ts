@@ -28,6 +28,6 @@ export class Feeds implements FeedRegistry {
   #open(): void {
     const feeds = [...this.#opening.values()]
     this.#opening.clear()
-    for (const feed of feeds) void feed.run()
+    for (const feed of feeds) feed.start()
   }
 }

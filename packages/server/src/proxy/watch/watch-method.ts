@@ -1,4 +1,5 @@
 import type { Method } from '@etcd-ts/grpc'
+import { guardedClock } from '../../log/index.ts'
 import { ClientStream } from './client-stream.ts'
 import type { FeedParts } from './feed.ts'
 import { Feeds } from './feeds.ts'
@@ -8,6 +9,6 @@ import { Feeds } from './feeds.ts'
  * Feeds of the same topic merge, and subscribers outlive them, so a client does not notice the loss of a member.
  */
 export function watchMethod(parts: FeedParts): Method {
-  const feeds = new Feeds(parts)
+  const feeds = new Feeds({ ...parts, clock: guardedClock(parts.clock, parts.barrier) })
   return { kind: 'stream', handle: (call) => void new ClientStream(call, feeds) }
 }

@@ -3,6 +3,8 @@ import { V2Code, V2Error } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../../http/messages.ts'
 import { rejectsMethod } from '../../http/responses.ts'
 import { collectBody } from '../../http/whole-body.ts'
+import { failing } from '../failures.ts'
+import type { V2Parts } from '../v2-parts.ts'
 import { sendJson, sendMessage, whenResolved } from '../responses.ts'
 import { V2AuthError } from './auth-error.ts'
 import type { V2AuthGuard } from './auth-guard.ts'
@@ -17,12 +19,14 @@ const BODY_BYTES_MAX = 1024 * 1024
 export class V2AuthHttp {
   readonly #store: V2AuthStore
   readonly #guard: V2AuthGuard
+  readonly #barrier: V2Parts['barrier']
   readonly #clusterId: string
 
-  constructor(store: V2AuthStore, guard: V2AuthGuard, clusterId: bigint) {
+  constructor(store: V2AuthStore, guard: V2AuthGuard, { cluster, barrier }: V2Parts) {
+    this.#barrier = barrier
     this.#store = store
     this.#guard = guard
-    this.#clusterId = hexId(clusterId)
+    this.#clusterId = hexId(cluster.id)
   }
 
   /** @returns false for any other path */
@@ -32,8 +36,7 @@ export class V2AuthHttp {
     if (path === `${PREFIX}enable`) {
       const respond = (): Promise<void> => this.#enable(request, response)
       // Reading the authentication status needs no credentials.
-      const isAllowed = request.method === 'GET' || this.#guard.isRoot(request)
-      this.#serve(request, response, ['GET', 'PUT', 'DELETE'], respond, isAllowed)
+      this.#serve(request, response, ['GET', 'PUT', 'DELETE'], respond, request.method === 'GET')
     } else if (resource !== 'users' && resource !== 'roles') {
       return false
     } else if (names.length > 1) {
@@ -58,12 +61,12 @@ export class V2AuthHttp {
     response: HttpResponse,
     methods: readonly string[],
     respond: () => void | Promise<void>,
-    isPermitted = this.#guard.isRoot(request),
+    isPublic = false,
   ): void {
     if (rejectsMethod(request, response, methods)) return
-    const fail = (error: unknown): void => sendFailure(response, error)
+    const fail = failing(this.#barrier, response, sendFailure)
     whenResolved(
-      isPermitted,
+      isPublic || this.#guard.isRoot(request),
       (isAllowed) => {
         if (!isAllowed) {
           sendMessage(response, 401, 'Insufficient credentials')
@@ -200,10 +203,11 @@ function userWithRolesJson({ name }: User, roles: readonly Role[]): string {
 }
 
 /** The fields of a JSON body; undefined if it is invalid or too large. */
-function readFields(request: HttpRequest): Promise<Fields | undefined> {
-  return new Promise((resolve) => {
-    collectBody(request, BODY_BYTES_MAX, (body) => resolve(parsed(body?.toString(), parseFields)))
-  })
+async function readFields(request: HttpRequest): Promise<Fields | undefined> {
+  const body = await new Promise<Buffer | undefined>((resolve) =>
+    collectBody(request, BODY_BYTES_MAX, resolve),
+  )
+  return parsed(body?.toString(), parseFields)
 }
 
 function parsed<Given, Result>(

@@ -27,6 +27,7 @@ export interface Answer {
 }
 
 interface V2WorldOptions {
+  readonly barrier?: V2HttpParts['barrier']
   /** Default: allows every request. */
   readonly guard?: V2Guard
   readonly reconfiguration?: V2HttpParts['reconfiguration']
@@ -64,7 +65,11 @@ export class V2World {
   readonly #proposals = new Proposals(failingBarrier)
   readonly #applier: V2Applier
 
-  private constructor({ guard = openGuard, reconfiguration = unasked }: V2WorldOptions) {
+  private constructor({
+    guard = openGuard,
+    reconfiguration = unasked,
+    barrier = failingBarrier,
+  }: V2WorldOptions) {
     this.#applier = new V2Applier({
       store: this.store,
       membership: undefined as never,
@@ -79,6 +84,7 @@ export class V2World {
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
       activity: { countV2: () => undefined },
+      barrier,
       clock,
       scheduler: this.scheduler,
       metrics,

@@ -1,0 +1,53 @@
+import { ApiError } from '@etcd-ts/api'
+
+const WAITING_MAX = 1024
+
+/**
+ * Limits how many requests use a fixed resource at a time, such as a reader slot of the backend or a worker thread. The
+ * others wait in order. The member's own work takes no slot, so requests cannot keep it from that resource.
+ */
+export class Slots {
+  readonly #waiting = new Set<() => void>()
+  #free: number
+
+  constructor(count: number) {
+    this.#free = count
+  }
+
+  get hasWaiters(): boolean {
+    return this.#waiting.size > 0
+  }
+
+  /**
+   * Runs `work` in a slot.
+   *
+   * @param signal removes the request from the queue; it does not interrupt `work`
+   * @throws ApiError `tooManyRequests` if the queue is full; the reason of `signal`
+   */
+  async run<Result>(work: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+    signal?.throwIfAborted()
+    if (this.#free > 0) this.#free--
+    else await this.#wait(signal)
+    try {
+      return await work()
+    } finally {
+      const [admitNext] = this.#waiting
+      if (admitNext === undefined) this.#free++
+      else admitNext()
+    }
+  }
+
+  #wait(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#waiting.size >= WAITING_MAX) throw new ApiError('tooManyRequests')
+    return new Promise((resolve, reject) => {
+      const leave = (): void => {
+        this.#waiting.delete(leave)
+        signal?.removeEventListener('abort', leave)
+        if (signal?.aborted === true) reject(signal.reason)
+        else resolve()
+      }
+      this.#waiting.add(leave)
+      signal?.addEventListener('abort', leave)
+    })
+  }
+}
