@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { totalmem } from 'node:os'
 
 /** Returns a soft resource limit of this process, in files or bytes. Infinity if there is none, or outside Linux. */
 export function processLimit(name: 'open files' | 'address space'): number {
@@ -8,4 +9,9 @@ export function processLimit(name: 'open files' | 'address space'): number {
   } catch {
     return Infinity // only Linux has this file
   }
+}
+
+/** The memory that this process may use, in bytes: the limit of its cgroup, or else all of the machine's. */
+export function memoryLimitBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity)
 }

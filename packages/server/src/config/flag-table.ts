@@ -297,7 +297,7 @@ const clustering = [
     'max-learners',
     '1',
     'Clustering',
-    'Maximum number of learners in the cluster; must be the same on all members.',
+    'Maximum number of learners in the cluster; must be the same on all members if some run etcd.',
   ),
   flag(
     'bool',

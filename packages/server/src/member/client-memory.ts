@@ -1,7 +1,6 @@
-import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { MemoryBudget } from '@etcd-ts/grpc'
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, memoryLimitBytes } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 
@@ -41,6 +40,5 @@ export function createMemoryBudget(
 
 /** A quarter of the cgroup's limit or of the machine. Calls and watchers live on the heap, so that bounds it too. */
 function defaultLimitBytes(): number {
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity)
-  return Math.floor(Math.min(memoryBytes / 4, getHeapStatistics().heap_size_limit / 2))
+  return Math.floor(Math.min(memoryLimitBytes() / 4, getHeapStatistics().heap_size_limit / 2))
 }

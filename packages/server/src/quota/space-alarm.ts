@@ -2,13 +2,14 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import type { Clock } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
+import { memoryLimitBytes } from '@etcd-ts/platform'
 import type { Proposer } from '../raft/proposer.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { QUOTA_REQUESTER } from './alarm-origins.ts'
 import type { Quota } from './quota.ts'
 
 /** Backpressure: apply waits, and writes are rejected, while uncommitted backend writes take more memory than this. */
-export const BACKEND_PENDING_BYTES_MAX = 256 * 1024 * 1024
+export const BACKEND_PENDING_BYTES_MAX = Math.min(256 * 1024 * 1024, memoryLimitBytes() / 8)
 
 /** A member has room again once this share of its quota is free. */
 export const ROOM_SHARE = 0.05

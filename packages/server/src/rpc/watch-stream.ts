@@ -1,7 +1,7 @@
 import { ApiError, etcdserverpb, type etcdts, isOpenEnd } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { statusText } from '@etcd-ts/client'
-import { type ResponseBudget, Code, type Status, type StreamCall } from '@etcd-ts/grpc'
+import { type ResponseBudget, Code, InternalStatus, type Status, type StreamCall } from '@etcd-ts/grpc'
 import { type WatchBatch, type WatchHub, WatchReceiver, Watcher, Wants } from '@etcd-ts/mvcc'
 import type { Clock, Random, Timer } from '@etcd-ts/platform'
 import type { ActiveWatchStream, Activity } from '../activity/activity.ts'
@@ -205,7 +205,9 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
       authStore.checkRead(requesters.of(this.#call), key, rangeEnd)
       return undefined
     } catch (error) {
-      const { code, message } = statusOf(error)
+      const status = statusOf(error)
+      if (status instanceof InternalStatus) throw error
+      const { code, message } = status
       const request = auditedRequest(etcdserverpb.WatchCreateRequest, { key, rangeEnd })
       audit?.writeCall(this.#call, { method: 'Watch', request, result: message })
       return statusText(code, message)
