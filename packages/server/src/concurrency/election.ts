@@ -2,7 +2,7 @@
 import { ApiError, v3electionpb } from '@etcd-ts/api'
 import { Contender, leaderOf, observeLeaders, proclaim, resign, type TransportClient } from '@etcd-ts/client'
 import { type CallContext, Code, type Method, type StreamCall } from '@etcd-ts/grpc'
-import { callerGone } from '../rpc/respond.ts'
+import { callerGone, statusOf } from '../rpc/respond.ts'
 import { type ClientFor, leaseOf, unaryFor, unknown } from './caller.ts'
 import { type QueueParts, leaveQueue } from './leave-queue.ts'
 
@@ -79,6 +79,10 @@ function observe(call: StreamCall, client: TransportClient): void {
   call.onMessage = (bytes) => {
     call.onMessage = undefined
     call.onHalfClose = undefined
-    send(request.decode(Uint8Array.from(bytes)).name).catch((error: unknown) => call.end(unknown(error)))
+    try {
+      send(request.decode(Uint8Array.from(bytes)).name).catch((error: unknown) => call.end(unknown(error)))
+    } catch (error) {
+      call.end(statusOf(error))
+    }
   }
 }
