@@ -17,6 +17,7 @@ const leftOut = [
   'tests/src/etcd/watch',
   'tests/src/etcd/writes',
   'tests/src/features/',
+  'tests/src/hostile/',
   'tests/src/package/',
   'tests/src/releases/',
   'tests/src/requests/heap-limits',

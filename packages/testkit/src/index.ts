@@ -2,6 +2,7 @@ export { clockStepsEnvironment } from './processes/clock-steps.ts'
 export { cleanEnvironment } from './processes/environment.ts'
 export { checkLoggedErrors, takeInternalErrors } from './base/internal-errors.ts'
 export { type Fault, type FaultCall, FaultInjector } from './processes/fault-injector.ts'
+export { resetConnection } from './processes/reset-connection.ts'
 export { OutputLog } from './processes/output-log.ts'
 export { reservePort, reservePortBlock, reservePorts } from './processes/ports.ts'
 export {

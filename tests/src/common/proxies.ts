@@ -11,12 +11,12 @@ import {
   reservePort,
 } from '@etcd-ts/testkit'
 
-/** Starts `etcd gateway` or `etcd grpc-proxy`, and waits until it accepts clients. @returns its address and log */
+/** Starts `etcd gateway` or `etcd grpc-proxy`, and waits until it accepts clients. */
 export async function startProxy(
   scope: Scope,
   program: ServerProgram,
   args: readonly string[],
-): Promise<{ readonly address: string; readonly log: OutputLog }> {
+): Promise<{ readonly address: string; readonly log: OutputLog; readonly stop: () => Promise<void> }> {
   const address = `127.0.0.1:${await reservePort(scope)}`
   const [command = '', ...words] = program.command
   const all = [...words, ...args, `--listen-addr=${address}`]
@@ -32,15 +32,18 @@ export async function startProxy(
       resolve()
     })
   })
-  freeAfter(scope, async () => {
+  const stop = (): Promise<void> => {
     child.kill()
-    await ended
+    return ended
+  }
+  freeAfter(scope, async () => {
+    await stop()
     checkLoggedErrors('the proxy', log.lines)
   })
   log.follow(child.stdout)
   log.follow(child.stderr)
   await log.waitFor(/ready to proxy client requests|started gRPC proxy/, { timeoutMs: 60_000 })
-  return { address, log }
+  return { address, log, stop }
 }
 
 /** Starts our gRPC proxy in front of `members`. @returns its address */
