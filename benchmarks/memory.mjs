@@ -5,12 +5,13 @@
 // With a limit, each member runs in a new cgroup below DIRECTORY, a memory cgroup (v1 or v2) in which this user may create others.
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, rmSync, rmdirSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs, promisify } from 'node:util'
 import { etcdserverpb } from '@etcd-ts/api'
+import { limited } from './cgroups.mjs'
 import { fill } from './fill.mjs'
 import { Server } from './servers.mjs'
 import { started } from './started.mjs'
@@ -32,30 +33,15 @@ if ((options['limit-mib'] === undefined) !== (options.cgroup === undefined))
 const quotaBytes = Number(options['quota-mib']) * MIB
 const value = randomBytes(Number(options['value-bytes']))
 const bin = (name) => fileURLToPath(new URL(`../bin/${name}`, import.meta.url))
-const cgroups = []
-
-/** @returns the words that run a command in a new cgroup with the limit */
-function limited(name) {
-  if (options.cgroup === undefined) return []
-  const cgroup = join(options.cgroup, `etcd-ts-${process.pid}-${name}`)
-  mkdirSync(cgroup)
-  cgroups.push(cgroup)
-  const file = existsSync(join(cgroup, 'memory.max')) ? 'memory.max' : 'memory.limit_in_bytes'
-  writeFileSync(join(cgroup, file), String(Number(options['limit-mib']) * MIB))
-  return ['sh', '-c', 'echo $$ > "$0" && exec "$@"', join(cgroup, 'cgroup.procs')]
-}
-
-// After the handler that kills the members. A cgroup is busy until its process has gone.
-process.once('exit', () => {
-  for (const cgroup of cgroups) {
-    while (readFileSync(join(cgroup, 'cgroup.procs'), 'utf8') !== '');
-    rmdirSync(cgroup)
-  }
-})
 
 function member(name, ...flags) {
   const common = [`--quota-backend-bytes=${quotaBytes}`, '--max-txn-ops=10000']
-  const server = new Server(name, [...limited(name), bin('etcd'), ...common, ...flags])
+  const server = new Server(name, [
+    ...limited(options.cgroup, name, options['limit-mib'] * MIB),
+    bin('etcd'),
+    ...common,
+    ...flags,
+  ])
   started.push(server)
   return server
 }
