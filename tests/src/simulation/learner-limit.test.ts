@@ -57,19 +57,53 @@ for (const [before, after] of [
     const cluster = await OperatedCluster.start({
       flagsAtStart: ({ starts }) => [`--max-learners=${starts === 1 ? before : after}`],
     })
-    for (const nodeId of [1n, 2n]) {
-      const context = Buffer.from(`{"id":${nodeId},"peerURLs":["http://x:${nodeId}"],"isLearner":true}`)
-      const change = { type: ConfChangeType.ConfChangeAddLearnerNode, nodeId, context }
-      await cluster.settle(
-        'an addition',
-        Promise.allSettled([cluster.leader!.parts.proposer.confChange(change)]),
-      )
-    }
-    const { committedIndex } = cluster.leader!.loop
-    await cluster.until('all members', () =>
-      cluster.founders.every((node) => node.appliedIndex >= committedIndex),
-    )
+    for (const nodeId of [1n, 2n]) await commitAddition(cluster, nodeId, ',"isLearner":true')
     await restartAll(cluster)
     assert.deepEqual(learnerCounts(cluster), [before, before, before])
+  })
+}
+
+/** Commits an addition through the leader, without the checks that precede a proposal. */
+async function commitAddition(cluster: OperatedCluster, nodeId: bigint, fields: string): Promise<void> {
+  const { ConfChangeAddLearnerNode, ConfChangeAddNode } = ConfChangeType
+  const context = Buffer.from(`{"id":${nodeId},"peerURLs":["http://x:${nodeId}"]${fields}}`)
+  const type = fields.includes('isLearner') ? ConfChangeAddLearnerNode : ConfChangeAddNode
+  const added = cluster.leader!.parts.proposer.confChange({ type, nodeId, context })
+  await cluster.settle('an addition', Promise.allSettled([added]))
+  const { committedIndex } = cluster.leader!.loop
+  await cluster.until('all members', () =>
+    cluster.founders.every((node) => node.appliedIndex >= committedIndex),
+  )
+}
+
+void test('an addition that another has overtaken is rejected by the limit of its proposer', async () => {
+  const cluster = await OperatedCluster.start({ flagsAtStart: () => ['--max-learners=2'] })
+  const { proposer } = cluster.leader!.parts
+  const propose = proposer.confChange.bind(proposer)
+  const other = (nodeId: bigint): Promise<unknown> => {
+    const context = Buffer.from(`{"id":${nodeId},"peerURLs":["http://x:${nodeId}"],"isLearner":true}`)
+    return propose({ type: ConfChangeType.ConfChangeAddLearnerNode, nodeId, context })
+  }
+  proposer.confChange = async (change) => {
+    await other(1n)
+    await other(2n)
+    return propose(change)
+  }
+  const late = { peerURLs: ['http://y:1'], isLearner: true }
+  assert.equal(await cluster.ask(MemberAdd, late, cluster.leader), TOO_MANY)
+  await restartAll(cluster)
+  assert.deepEqual(learnerCounts(cluster), [2, 2, 2])
+})
+
+for (const { name, learners, isLearner } of [
+  { name: 'a rejected learner that is then added as a voter', learners: [1n, 2n], isLearner: false },
+  { name: 'a learner that is then rejected as a voter', learners: [2n], isLearner: true },
+]) {
+  void test(`${name} keeps its role after a restart`, async () => {
+    const cluster = await OperatedCluster.start()
+    for (const nodeId of learners) await commitAddition(cluster, nodeId, ',"isLearner":true')
+    await commitAddition(cluster, 2n, '')
+    await restartAll(cluster)
+    for (const { parts } of cluster.founders) assert.equal(parts.cluster.member(2n)?.isLearner, isLearner)
   })
 }

@@ -196,13 +196,14 @@ void test('entries that the backend holds already change the memory alone', asyn
   const world = await World.open(context)
   world.applier.consistentIndex = 100
   // The backend shows that the learner was accepted.
-  world.backend.put('members', Buffer.from('cd'), Buffer.from('unchanged'))
+  const unchanged = memberJson(sampleMember(0xcdn, { isLearner: true, name: 'unchanged' }))
+  world.backend.put('members', Buffer.from('cd'), Buffer.from(unchanged))
   three(world)
   world.put('/0/version', '3.5.0')
   world.propose({ downgradeInfoSet: { enabled: false } })
   assert.equal(world.cluster.members().length, 3)
   assert.equal(world.cluster.version, '3.5.0')
-  assert.deepEqual([world.backend.range('members').length, world.row('members', 'cd')], [1, 'unchanged'])
+  assert.deepEqual([world.backend.range('members').length, world.row('members', 'cd')], [1, unchanged])
   assert.deepEqual(world.backend.range('cluster'), [])
   assert.equal(world.row('meta', 'confState'), undefined)
   assert.deepEqual(world.notifications, ['added 171', 'added 205', 'version 3.5.0'])

@@ -359,7 +359,7 @@ export class Applier implements EntryApplier {
     const data = entry.data ?? new Uint8Array()
     const confChange = raftpb.ConfChange.decode(data)
     const requestId = this.#pendingIdOf(confChange.id, data)
-    const rejected = this.#membership.validate(confChange, this.confState, isNew)
+    const rejected = this.#membership.validate(confChange, this.confState, { index: entry.index, isNew })
     if (rejected !== undefined) {
       this.confState = node.applyConfChange({ ...confChange, nodeId: 0n })
       proposals.reject(requestId, rejected)

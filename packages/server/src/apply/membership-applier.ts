@@ -18,11 +18,12 @@ import {
   type MembershipChange,
   rejectionErrors,
 } from '../membership/cluster.ts'
-import { isAdmitted } from '../membership/learner-limit.ts'
+import { type StoredRole, learnersMaxOf, wasLearnerAccepted } from '../membership/learner-limit.ts'
 import type { Removal } from '../membership/removal.ts'
 import type { ClusterVersionMonitor, VersionGate } from '../membership/cluster-version.ts'
 import type { StorageVersion } from '../membership/storage-version.ts'
 import { compareMinors, isBefore35, knownVersion, parseVersion, shortVersion } from '../membership/version.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
 export interface MembershipApplierParts {
@@ -33,6 +34,7 @@ export interface MembershipApplierParts {
   readonly serverVersion: string
   /** The limit that members of etcd are assumed to have. See `learner-limit.ts`. */
   readonly etcdLearnersMax: number
+  readonly loop: Pick<RaftLoop, 'lastIndex' | 'logEntries'>
   readonly versionGate: Pick<VersionGate, 'set'>
   readonly versionMonitor: Pick<ClusterVersionMonitor, 'checkNow'>
   readonly storageVersion: Pick<StorageVersion, 'update' | 'updateAfterSnapshot'>
@@ -40,6 +42,12 @@ export interface MembershipApplierParts {
   readonly transport: Pick<PeerTransport, 'addPeer' | 'updatePeer' | 'removePeer'>
   readonly removal: Pick<Removal, 'applied'>
   readonly logger: Logger
+}
+
+/** Where an entry is in the log. `isNew` unless the backend has already applied it. */
+interface LogPlace {
+  readonly index: number
+  readonly isNew: boolean
 }
 
 const DOWNGRADE_KEY = Buffer.from('downgrade')
@@ -75,7 +83,7 @@ export class MembershipApplier {
   }
 
   /** Validates a committed change against the current configuration. @returns the error if it must not take effect */
-  validate(confChange: raftpb.ConfChange, { voters }: ConfState, isNew: boolean): ApiError | undefined {
+  validate(confChange: raftpb.ConfChange, { voters }: ConfState, place: LogPlace): ApiError | undefined {
     const { cluster, logger } = this.#parts
     const change = membershipChangeOf(confChange)
     // Concurrent removals can each pass the check before they are proposed. Raft cannot apply a change that leaves no
@@ -83,7 +91,7 @@ export class MembershipApplier {
     const removesLastVoter = change.kind === 'remove' && voters.length === 1 && voters[0] === change.id
     let rejected: keyof typeof confChangeError | undefined = cluster.validate(change)
     if (removesLastVoter) rejected ??= 'lastVoter'
-    if (change.kind === 'add' && change.member.isLearner && !this.#acceptsLearner(confChange, isNew))
+    if (change.kind === 'add' && change.member.isLearner && !this.#acceptsLearner(confChange, place))
       rejected ??= 'tooManyLearners'
     if (rejected === undefined) return undefined
     logger.warn('rejected a committed membership change', {
@@ -94,13 +102,21 @@ export class MembershipApplier {
     return new ApiError(confChangeError[rejected])
   }
 
-  #acceptsLearner(confChange: raftpb.ConfChange, isNew: boolean): boolean {
-    const { cluster, backend, etcdLearnersMax } = this.#parts
-    if (isAdmitted(confChange)) return true
-    if (isNew) return cluster.learnerCount() < etcdLearnersMax
+  #acceptsLearner(confChange: raftpb.ConfChange, { index, isNew }: LogPlace): boolean {
+    const { cluster, loop, etcdLearnersMax } = this.#parts
+    const learnersMax = learnersMaxOf(confChange) ?? (isNew ? etcdLearnersMax : undefined)
+    if (learnersMax !== undefined) return cluster.learnerCount() < learnersMax
     // The limit may have been different when the entry was first applied, and the backend has the outcome.
-    const key = Buffer.from(hexId(confChange.nodeId))
-    return (backend.get('members', key) ?? backend.get('members_removed', key)) !== undefined
+    const id = confChange.nodeId
+    return wasLearnerAccepted(id, this.#storedRole(id), loop.logEntries(index + 1, loop.lastIndex))
+  }
+
+  #storedRole(id: bigint): StoredRole {
+    const { backend } = this.#parts
+    const key = Buffer.from(hexId(id))
+    if (backend.get('members_removed', key) !== undefined) return 'removed'
+    const row = backend.get('members', key)
+    return row && (parseMember(Buffer.from(row).toString()).isLearner ? 'learner' : 'voter')
   }
 
   /** Applies a change that has passed `validate`. */

@@ -9,6 +9,7 @@ import {
 import { membershipChangeOf } from '../apply/membership-applier.ts'
 import { V2Applier, alignV2Index } from '../apply/v2-applier.ts'
 import { Cluster, type MembershipChange } from '../membership/cluster.ts'
+import { type StoredRole, learnersMaxOf, wasLearnerAccepted } from '../membership/learner-limit.ts'
 import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import { changesOnlyBackend } from '../raft/entry-codec.ts'
 
@@ -33,11 +34,18 @@ export function replayCluster(
   }
   const proposals = { resolve: () => undefined, reject: () => undefined }
   const v2 = new V2Applier({ store: cluster.v2, membership, proposals })
-  for (const entry of entries) {
+  for (const [at, entry] of entries.entries()) {
     if (entry.data === undefined) continue
     if (entry.type === raftpb.EntryType.EntryConfChange) {
-      const change = membershipChangeOf(raftpb.ConfChange.decode(entry.data))
-      if (isAccepted(change, cluster, stored)) cluster.apply(change)
+      const confChange = raftpb.ConfChange.decode(entry.data)
+      const change = membershipChangeOf(confChange)
+      const acceptsLearner = (id: bigint): boolean => {
+        const learnersMax = learnersMaxOf(confChange)
+        if (learnersMax !== undefined) return cluster.learnerCount() < learnersMax
+        // The directory does not record `--max-learners`, but the backend shows whether the learner was accepted.
+        return wasLearnerAccepted(id, roleIn(stored, id), entries.slice(at + 1))
+      }
+      if (isAccepted(change, cluster, acceptsLearner)) cluster.apply(change)
       else hasSkipped = true
       continue
     }
@@ -61,11 +69,18 @@ export function replayCluster(
   }
 }
 
-function isAccepted(change: MembershipChange, cluster: Cluster, stored: ClusterState): boolean {
+function isAccepted(
+  change: MembershipChange,
+  cluster: Cluster,
+  acceptsLearner: (id: bigint) => boolean,
+): boolean {
   if (cluster.validate(change) !== undefined) return false
   if (change.kind === 'remove') return cluster.voters().some(({ id }) => id !== change.id)
-  if (change.kind !== 'add' || !change.member.isLearner) return true
-  // The directory does not record `--max-learners`, but the backend shows whether the learner was accepted.
-  const { id } = change.member
-  return stored.removed.includes(id) || stored.members.some((member) => member.id === id)
+  return change.kind !== 'add' || !change.member.isLearner || acceptsLearner(change.member.id)
+}
+
+function roleIn({ members, removed }: ClusterState, id: bigint): StoredRole {
+  if (removed.includes(id)) return 'removed'
+  const member = members.find((other) => other.id === id)
+  return member && (member.isLearner ? 'learner' : 'voter')
 }

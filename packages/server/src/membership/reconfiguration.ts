@@ -17,7 +17,7 @@ import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import { type Cluster, rejectionErrors } from './cluster.ts'
-import { admittedLearnerJson } from './learner-limit.ts'
+import { limitedLearnerJson } from './learner-limit.ts'
 import type { PeerHttp, PeerResponse } from './peer-http.ts'
 import type { PeerReleases } from './peer-releases.ts'
 
@@ -111,7 +111,7 @@ export class Reconfiguration {
     }
     this.#proposedLearners.add(learner.id)
     try {
-      return await propose(admittedLearnerJson(learner))
+      return await propose(limitedLearnerJson(learner, config.maxLearners))
     } finally {
       this.#proposedLearners.delete(learner.id)
     }

@@ -73,6 +73,7 @@ export class World {
       cluster,
       serverVersion: '3.7.4',
       etcdLearnersMax: 1,
+      loop: { lastIndex: 0, logEntries: () => [] },
       store,
       lessor,
       backend,
