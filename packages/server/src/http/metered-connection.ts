@@ -19,6 +19,8 @@ const connections = new WeakMap<Socket, MeteredConnection>()
 export class MeteredConnection implements RequestMemory {
   readonly account: Account
   #inputBytes = 0
+  /** The received bytes among `#inputBytes` that no `consumedFrame` has accounted for. */
+  #payloadBytes = 0
   #openRequests = 0
 
   private constructor(socket: Socket, account: Account) {
@@ -48,6 +50,7 @@ export class MeteredConnection implements RequestMemory {
 
   readonly #onData = ({ length }: Buffer): void => {
     this.#inputBytes += length + CHUNK_BYTES
+    this.#payloadBytes += length
     this.account.charge(length + CHUNK_BYTES)
   }
 
@@ -69,13 +72,20 @@ export class MeteredConnection implements RequestMemory {
     this.account.charge(bytes)
   }
 
-  consumed(): void {
-    if (this.#openRequests <= 1) this.#release(this.#inputBytes)
+  /** @param keptBytes input that is still held, for the requests that follow */
+  consumed(keptBytes = 0): void {
+    if (this.#openRequests > 1) return
+    this.#release(this.#inputBytes - keptBytes)
+    this.#payloadBytes = keptBytes
   }
 
-  /** Reports that one chunk with `bytes` of input is no longer held. */
-  consumedChunk(bytes: number): void {
-    this.#release(Math.min(this.#inputBytes, bytes + CHUNK_BYTES))
+  /**
+   * Reports a WebSocket control frame. Input is released only if all of it consists of such frames, because a fragment
+   * of a message keeps its whole chunk alive.
+   */
+  consumedFrame(bytes: number): void {
+    this.#payloadBytes -= bytes
+    if (this.#payloadBytes <= 0) this.consumed()
   }
 
   #release(bytes: number): void {

@@ -16,6 +16,7 @@ const IDLE_MS = 60_000
 
 interface World {
   readonly plain: PlainServer
+  readonly budget: MemoryBudget
   open(): Promise<Client>
 }
 
@@ -26,6 +27,7 @@ async function openWorld(t: TestContext, handle: Handler, idleTimeoutMs = IDLE_M
     request.on('data', (chunk: Buffer) => chunks.push(chunk))
     request.on('end', () => response.end(`node ${request.url} ${Buffer.concat(chunks).toString()}\n`))
   })
+  const budget = new MemoryBudget(Infinity)
   const plain = new PlainServer({
     prefix: '/plain',
     handle,
@@ -33,7 +35,7 @@ async function openWorld(t: TestContext, handle: Handler, idleTimeoutMs = IDLE_M
     idleTimeoutMs,
     clock: systemClock,
     barrier: failingBarrier,
-    budget: new MemoryBudget(Infinity),
+    budget,
   })
   const server: Server = createServer({ allowHalfOpen: true }, (socket) => plain.serve(socket))
   server.listen(0, '127.0.0.1')
@@ -46,6 +48,7 @@ async function openWorld(t: TestContext, handle: Handler, idleTimeoutMs = IDLE_M
   const { port } = server.address() as AddressInfo
   return {
     plain,
+    budget,
     open: async () => {
       const socket = connect(port, '127.0.0.1')
       t.after(() => socket.destroy())
@@ -252,4 +255,18 @@ void test('at the end, connections that wait are closed at once, others with the
   response.end('answer\n')
   assert.match(await busy.ended(), /answer\n$/)
   assert.equal(asked.count, 1)
+})
+
+void test('pipelined requests are charged, and read no faster than they are served', async (t) => {
+  const asked = new Asked()
+  const world = await openWorld(t, asked.handle)
+  const client = await world.open()
+  client.send(request('/plain/a').repeat(100_000))
+  for (let number = 1; number <= 30; number++) {
+    ;(await asked.response(number)).end('.')
+    await client.until((text) => text.split('HTTP/1.1').length > number)
+  }
+  ;(await asked.response(31)).end('.')
+  const { usedBytes } = world.budget
+  assert.ok(usedBytes > 64 * 1024 && usedBytes < 256 * 1024, `${usedBytes} bytes`)
 })

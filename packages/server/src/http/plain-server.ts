@@ -147,7 +147,7 @@ class PlainConnection {
       const head = this.#heads.read(this.#held)
       if (head === undefined || !head.url.startsWith(this.#options.prefix)) {
         this.#handOff()
-        break
+        return
       }
       const bodyFrom = head.headBytes
       const end = bodyFrom + head.bodyBytes
@@ -166,6 +166,9 @@ class PlainConnection {
       }
     }
     this.#isTaking = false
+    // Resuming after every response would read ahead without limit.
+    if (this.#socket.isPaused() && (this.#isReady || this.#held.length <= HELD_BYTES_MAX))
+      this.#socket.resume()
   }
 
   #onResponseEnd(): void {
@@ -176,14 +179,13 @@ class PlainConnection {
       this.#socket.end()
       return
     }
-    this.#memory.consumed()
+    this.#memory.consumed(this.#held.length)
     this.#continue()
   }
 
   #continue(): void {
     if (!this.#isReady) return
-    if (this.#socket.isPaused()) this.#socket.resume()
-    if (!this.#isTaking && this.#held.length > 0) this.#take()
+    if (!this.#isTaking) this.#take()
   }
 
   #handOff(): void {

@@ -38,7 +38,8 @@ export class WebSocketExchange implements Exchange {
     const memory = MeteredConnection.of(socket)
     this.head = { ...headOf(request), memory }
     memory?.open(request)
-    const onControlFrame = ({ length }: Buffer): void => memory?.consumedChunk(CONTROL_FRAME_BYTES + length)
+    memory?.consumed()
+    const onControlFrame = ({ length }: Buffer): void => memory?.consumedFrame(CONTROL_FRAME_BYTES + length)
     webSocket.on('ping', onControlFrame).on('pong', onControlFrame)
     // Disconnect a client that stops reading, or that never sends a request.
     socket.setTimeout(stallTimeoutMs, () => {
@@ -51,8 +52,11 @@ export class WebSocketExchange implements Exchange {
 
   readOne(onText: (text: string) => void): void {
     this.#onText((text) => {
+      const { memory } = this.head
+      memory?.consumed()
       if (this.#hasRequest) return
       this.#hasRequest = true
+      memory?.hold(text.length)
       onText(text)
     })
   }

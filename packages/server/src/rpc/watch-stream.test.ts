@@ -186,6 +186,18 @@ void describe('what is too much', () => {
     assert.equal(call.heldBytes, 0)
   })
 
+  void test('the id of a compacted watcher is charged until it is cancelled', async () => {
+    const fixture = await Fixture.open()
+    for (const value of ['1', '2']) fixture.put('a', value)
+    await fixture.store.compact(3n)
+    const call = fixture.stream()
+    call.create({ key: bytes('a'), startRevision: 1n })
+    await fixture.clock.advance(1000)
+    assert.ok(call.take().at(-1)!.canceled && call.heldBytes > 0)
+    call.ask({ requestUnion: { case: 'cancelRequest', value: { watchId: 0n } } })
+    assert.equal(call.heldBytes, 0)
+  })
+
   void test('a client that does not read is not listened to, and gets what it missed when it does', async () => {
     const fixture = await Fixture.open()
     const [slow, other] = [fixture.stream(), fixture.stream()]

@@ -36,6 +36,8 @@ const TOO_MANY_WATCHERS = statusText(
 )
 /** The memory of a watcher beyond its keys. */
 const WATCHER_BYTES = 512
+/** The memory of the id of a compacted watcher, which stays taken until the client cancels it. */
+const COMPACTED_BYTES = 64
 /** The id in responses that belong to no watcher. */
 const NO_WATCHER = -1n
 const FROM_ZERO = Uint8Array.of(0)
@@ -236,7 +238,9 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     if (watcher !== undefined) {
       this.#parts.watches.remove(watcher)
       this.#forget(watcher)
-    } else if (!this.#compacted.delete(id)) {
+    } else if (this.#compacted.delete(id)) {
+      this.#call.hold(-COMPACTED_BYTES)
+    } else {
       return
     }
     this.#write({ watchId, canceled: true })
@@ -326,6 +330,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     const { id } = watcher
     this.#forget(watcher)
     this.#compacted.add(id)
+    this.#call.hold(COMPACTED_BYTES)
     this.#guard(() => this.#write({ watchId: BigInt(id), canceled: true, compactRevision: revision }, 0))
   }
 

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { type TestContext, test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { MemoryBudget } from '@etcd-ts/grpc'
+import { failingBarrier } from '../log/testing/failing-barrier.ts'
+import { createHttpServer, serveByNode } from './node-server.ts'
+import { GatewayWebSockets } from './websocket-exchange.ts'
+
+const HANDSHAKE =
+  'GET / HTTP/1.1\r\nHost: h\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
+  'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n'
+const [TEXT, UNFINISHED_TEXT, CONTINUATION, PONG] = [0x81, 0x01, 0x00, 0x8a]
+
+/** A short client frame with a mask of zeros. */
+const frame = (firstByte: number, text = ''): Buffer =>
+  Buffer.concat([Buffer.of(firstByte, 0x80 | text.length, 0, 0, 0, 0), Buffer.from(text)])
+
+/** Opens a WebSocket for one request. `send` waits until the server has read the bytes. */
+async function open(t: TestContext) {
+  const budget = new MemoryBudget(Infinity)
+  const limits = { requestBytesMax: 1000, valuesMax: 1000, stallTimeoutMs: 60_000 }
+  const webSockets = new GatewayWebSockets(limits, failingBarrier)
+  const http = createHttpServer(() => assert.fail(), { barrier: failingBarrier, budget })
+  http.on('upgrade', (request, _socket, head) =>
+    webSockets.accept(request, head, (exchange) => exchange.readOne(() => undefined)),
+  )
+  let unreadBytes = 0
+  const server = createServer((socket) => {
+    serveByNode(http, socket)
+    socket.on('data', ({ length }: Buffer) => (unreadBytes -= length))
+  }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1').setNoDelay()
+  t.after(() => {
+    socket.destroy()
+    webSockets.close()
+    http.close()
+    server.close()
+  })
+  const isRead = (): boolean => unreadBytes === 0
+  const send = async (bytes: Buffer): Promise<void> => {
+    unreadBytes += bytes.length
+    socket.write(bytes)
+    while (!isRead()) await nextTurn()
+  }
+  await send(Buffer.from(HANDSHAKE))
+  return { budget, send }
+}
+
+void test('control frames leave no charge, however they are split', async (t) => {
+  const { budget, send } = await open(t)
+  await send(frame(TEXT, '{}'))
+  const idleBytes = budget.usedBytes
+  for (let i = 0; i < 10; i++) for (const byte of frame(PONG, 'alive')) await send(Buffer.of(byte))
+  assert.equal(budget.usedBytes, idleBytes)
+})
+
+void test('control frames do not release the chunks of an unfinished message', async (t) => {
+  const { budget, send } = await open(t)
+  const idleBytes = budget.usedBytes
+  await send(frame(UNFINISHED_TEXT, '{'))
+  const chunk = Buffer.concat([frame(CONTINUATION, ' '), ...Array.from({ length: 1000 }, () => frame(PONG))])
+  for (let i = 0; i < 10; i++) await send(chunk)
+  assert.ok(budget.usedBytes > idleBytes + 10 * chunk.length)
+})
