@@ -35,5 +35,5 @@ export { ResponseBudget, type ResponseReader } from './budget/response-budget.ts
 export { readBorrowed } from './http2/borrowed-reads.ts'
 export { HpackDecoder } from './http2/hpack/decoder.ts'
 export { isTls } from './http2/is-tls.ts'
-export { defaultLimits, type Limits } from './http2/limits.ts'
+export { defaultLimits, type Limits, windowsWithin } from './http2/limits.ts'
 export { sniff, type SniffHandlers } from './http2/sniff.ts'

@@ -5,6 +5,7 @@ import { MetadataList } from '../call/metadata.ts'
 import type { Method, UnaryCall } from '../call/service.ts'
 import { Code } from '../call/status.ts'
 import { FrameType, Setting } from '../http2/frames.ts'
+import { type Limits, windowsWithin } from '../http2/limits.ts'
 import { RawPeer, data, headers, message } from '../testing/raw-peer.ts'
 import { type TestServer, startServer, testServices } from '../testing/test-server.ts'
 import { EVICTED, MemoryBudget } from './memory-budget.ts'
@@ -21,7 +22,7 @@ interface World {
   readonly writes: { call: UnaryCall; request: string }[]
 }
 
-async function start(t: TestContext, limitBytes: number): Promise<World> {
+async function start(t: TestContext, limitBytes: number, limits: Partial<Limits> = {}): Promise<World> {
   const budget = new MemoryBudget(limitBytes)
   const writes: World['writes'] = []
   const services = new Map<string, Method>([
@@ -43,6 +44,7 @@ async function start(t: TestContext, limitBytes: number): Promise<World> {
     services,
     budget,
     classOf,
+    limits,
     keepalive: { minTimeMs: 0, permitWithoutStream: true },
   })
   t.after(async () => {
@@ -84,6 +86,15 @@ void test('the start of a message does not take a spare buffer of its full size'
     await sendParts(peer, [id], 15)
   }
   assert.ok(budget.usedBytes < 100_000, `${budget.usedBytes} bytes`)
+})
+
+void test('a message that waits for window holds no more than its window', async (t) => {
+  const { server, budget } = await start(t, Infinity, { streamWindowBytes: 65_536, grantBytesMax: 1 })
+  const peer = await RawPeer.connect(server.port)
+  await sendParts(peer, [1], 15)
+  const grantedBytes = budget.usedBytes
+  await sendParts(peer, streamIds(10, 3), 65_536)
+  assert.ok(budget.usedBytes - grantedBytes < 10 * 70_000, `${budget.usedBytes} bytes`)
 })
 
 void test('a call that ends releases all that it was charged', async (t) => {
@@ -158,6 +169,36 @@ void test('too many connections close the idlest, but not one that renews leases
   assert.ok(budget.usedBytes <= budget.limitBytes && server.sockets[1]!.destroyed)
   await renew(holder, 1)
   await server.client().unary(ECHO, EMPTY)
+})
+
+void test('a connection with many renewal streams outlasts idle connections', async (t) => {
+  const { server, budget } = await start(t, 4 * MEBIBYTE)
+  const holder = await RawPeer.connect(server.port)
+  holder.send(...streamIds(70).map((id) => headers(id, RENEW)))
+  await renew(holder, 1)
+  while (budget.evictions === 0) await RawPeer.connect(server.port)
+  assert.ok(!server.sockets[0]!.destroyed && server.sockets[1]!.destroyed)
+})
+
+void test('connections that renew leases keep at most half of the budget from others', async (t) => {
+  const { server, budget } = await start(t, 4 * MEBIBYTE)
+  const idle = await RawPeer.connect(server.port)
+  for (let i = 0; i < 16; i++) {
+    const holder = await RawPeer.connect(server.port)
+    holder.send(...streamIds(90).map((id) => headers(id, RENEW)))
+    await holder.sync()
+  }
+  while (budget.evictions === 0) await RawPeer.connect(server.port)
+  await idle.sync()
+})
+
+void test('many large requests of one connection wait for window instead of being evicted', async (t) => {
+  const { server, budget } = await start(t, 16 * MEBIBYTE, windowsWithin(16 * MEBIBYTE))
+  const client = server.client()
+  await client.unary(ECHO, EMPTY)
+  const request = Buffer.alloc(MEBIBYTE + 1)
+  await Promise.all(Array.from({ length: 100 }, () => client.unary('/test.Test/Sink', request)))
+  assert.equal(budget.evictions, 0)
 })
 
 void test('renewal streams are no way around the budget', async (t) => {

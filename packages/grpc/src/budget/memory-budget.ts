@@ -81,7 +81,8 @@ export class MemoryBudget {
 
   /**
    * Evicts in this order: the calls of large holders, other than lease renewals; large holders that still hold much,
-   * which means that they do not read; small holders that renew no lease. A probe is small and recent, so it is last.
+   * which means that they do not read; spared holders, as far as they take more than half of the budget; small
+   * holders that renew no lease. A probe is small and recent, so it is last.
    */
   #relieve(): void {
     const excess = (): number => this.usedBytes - this.limitBytes * RELIEVED_SHARE
@@ -91,7 +92,7 @@ export class MemoryBudget {
       accounts.filter(({ renewsLeases }) => renewsLeases).slice(0, this.limitBytes / 2 / SMALL_BYTES),
     )
     const isLarge = (account: Account): boolean => account.heldBytes > SMALL_BYTES
-    const large = accounts.filter(isLarge).sort((a, b) => b.heldBytes - a.heldBytes)
+    const large = accounts.filter(isLarge).sort(largestFirst)
     for (const account of large) {
       if (excess() <= 0) return
       this.#report(account)
@@ -99,10 +100,17 @@ export class MemoryBudget {
       const allowedBytes = spared.has(account) ? this.limitBytes * RENEWALS_SHARE : SMALL_BYTES
       if (excess() > 0 && account.heldBytes > allowedBytes) account.disconnect()
     }
+    let sparedBytes = [...spared].reduce((sum, { heldBytes }) => sum + heldBytes, 0)
+    for (const account of large.filter(isLarge).sort(largestFirst)) {
+      if (excess() <= 0 || sparedBytes <= this.limitBytes / 2) break
+      sparedBytes -= account.heldBytes
+      this.#report(account)
+      account.disconnect()
+    }
     const idle = accounts
       .filter((account) => account.heldBytes > 0 && !spared.has(account))
       .sort((a, b) => a.lastCharge - b.lastCharge)
-    for (const account of [...large.filter(isLarge), ...idle]) {
+    for (const account of idle) {
       if (excess() <= 0) return
       this.#report(account)
       account.disconnect()
@@ -113,4 +121,8 @@ export class MemoryBudget {
     this.evictions++
     this.onEvict(account)
   }
+}
+
+function largestFirst(a: Account, b: Account): number {
+  return b.heldBytes - a.heldBytes
 }

@@ -30,12 +30,14 @@ class PartialMessage {
     return readUint32(this.prefix, 1)
   }
 
-  ensureCapacity(bytes: number, pool: BufferPool): Buffer {
+  /** @param window the bytes that may follow. A message that waits for more window holds no room for the rest */
+  ensureCapacity(bytes: number, window: number, pool: BufferPool): Buffer {
     const { body } = this
     const needed = this.bodyBytes + bytes
     if (body !== undefined && body.length >= needed) return body
-    const spare = needed >= this.length * SPARE_SHARE ? pool.takeSpare(this.length) : undefined
-    const grown = spare ?? pool.take(Math.min(this.length, 2 * needed))
+    const reachable = Math.min(this.length, needed + window)
+    const spare = needed >= reachable * SPARE_SHARE ? pool.takeSpare(reachable) : undefined
+    const grown = spare ?? pool.take(Math.min(reachable, 2 * needed))
     if (body !== undefined) {
       body.copy(grown, 0, 0, this.bodyBytes)
       pool.give(body)
@@ -161,7 +163,7 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     const count = Math.min(end - at, partial.length - partial.bodyBytes)
     if (count > 0) {
       const before = partial.body?.length ?? 0
-      const body = partial.ensureCapacity(count, this.connection.buffers)
+      const body = partial.ensureCapacity(count, this.receiveWindow, this.connection.buffers)
       if (body.length !== before) this.hold(body.length - before)
       bytes.copy(body, partial.bodyBytes, at, at + count)
       partial.bodyBytes += count

@@ -1,3 +1,5 @@
+import { DEFAULT_WINDOW } from './frames.ts'
+
 /** Per-connection resource limits, which hold whatever the peer sends or leaves unread (RFC 9113, 10.5). */
 export interface Limits {
   /** Deadline for the peer's connection preface, including its first SETTINGS frame. */
@@ -140,3 +142,17 @@ export const SEND_MESSAGE_BYTES_MAX = 0x7fff_ffff
 
 /** Early pings that are tolerated before GOAWAY "too_many_pings", counted as in grpc-go. */
 export const PING_STRIKES_MAX = 2
+
+/**
+ * The receive windows of a server with a memory budget of `limitBytes`. Whatever a window allows, a client may send, so
+ * with windows that are too large it would be evicted instead of slowed down.
+ */
+export function windowsWithin(limitBytes: number): Partial<Limits> {
+  const share = (parts: number, bytesMax: number): number =>
+    Math.max(DEFAULT_WINDOW + 1, Math.min(bytesMax, Math.floor(limitBytes / parts)))
+  return {
+    streamWindowBytes: share(1024, defaultLimits.streamWindowBytes),
+    connectionWindowBytes: share(16, defaultLimits.connectionWindowBytes),
+    grantBytesMax: share(16, defaultLimits.grantBytesMax),
+  }
+}

@@ -1,6 +1,6 @@
 import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
-import { GrpcServer, type GrpcServerOptions, type ServiceTable, isTls } from '@etcd-ts/grpc'
+import { GrpcServer, type GrpcServerOptions, type ServiceTable, isTls, windowsWithin } from '@etcd-ts/grpc'
 import { isSecure, isUnix } from '../config/index.ts'
 import { sendError, sendInternalError, sendNotFound } from '../http/responses.ts'
 import {
@@ -267,6 +267,7 @@ function grpcServer(
   return new GrpcServer({
     services,
     budget,
+    limits: windowsWithin(budget.limitBytes),
     classOf,
     barrier,
     onRequest,

@@ -1,7 +1,14 @@
 import { hostname } from 'node:os'
 import { errorReason, etcdserverpb } from '@etcd-ts/api'
 import { TransportClient } from '@etcd-ts/client'
-import { GrpcError, GrpcServer, type Method, type ServiceTable, type UnaryCall } from '@etcd-ts/grpc'
+import {
+  GrpcError,
+  GrpcServer,
+  type Method,
+  type ServiceTable,
+  type UnaryCall,
+  windowsWithin,
+} from '@etcd-ts/grpc'
 import { type Barrier, messageOf, systemClock } from '@etcd-ts/platform'
 import { type ProxyValues, parseUrl } from '../config/index.ts'
 import { split } from '../frontend/protocols.ts'
@@ -66,6 +73,7 @@ export async function startGrpcProxy(
     services,
     barrier,
     budget,
+    limits: windowsWithin(budget.limitBytes),
     classOf: (path) => (classOf(path) === 'spared' ? 'spared' : 'other'),
     maxRecvMessageBytes: receiveBytesMax(flags),
     maxConcurrentStreams: flags.number('max-concurrent-streams'),
