@@ -37,8 +37,12 @@ export function rangeStream(parts: RangeStreamParts, writer: ResponseWriter): Me
     call.onMessage = (bytes) => {
       call.onMessage = undefined
       call.onHalfClose = undefined
-      const request = etcdserverpb.RangeRequest.decode(Buffer.from(bytes))
-      respond(call, request, parts, writer).catch((error: unknown) => call.end(statusOf(error)))
+      try {
+        const request = etcdserverpb.RangeRequest.decode(Buffer.from(bytes))
+        respond(call, request, parts, writer).catch((error: unknown) => call.end(statusOf(error)))
+      } catch (error) {
+        call.end(statusOf(error))
+      }
     }
   }
   return { kind: 'stream', handle }
