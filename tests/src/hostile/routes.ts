@@ -11,16 +11,19 @@ export interface Route {
   readonly path: string
   /** A body that is likely to succeed. */
   readonly typical: Buffer
-  /** Bodies with each extreme value of each field. */
+  /** Bodies with each extreme value of each field, and one that cannot be decoded. */
   readonly extremes: readonly Buffer[]
   /** Whether the client may send more after the first message. */
   readonly isStream: boolean
 }
 
+const UNDECODABLE = Buffer.of(0xff)
+
 type Bodies = Pick<Route, 'typical' | 'extremes'>
 
 function bodiesOf(codec: AnyCodec, encode: (message: Message) => Buffer): Bodies {
-  return { typical: encode(typicalMessage(codec)), extremes: extremeMessages(codec).map(encode) }
+  const extremes = extremeMessages(codec).map(encode)
+  return { typical: encode(typicalMessage(codec)), extremes: [...extremes, UNDECODABLE] }
 }
 
 export const grpcRoutes: readonly Route[] = Object.values(services)

@@ -150,8 +150,8 @@ export class Target {
 
   /** Checks that the member has released everything, serves, and stops on SIGTERM. */
   async checkAndStop({ acceptsWrites = true } = {}): Promise<void> {
-    checkLoggedErrors('the member', this.server.log.lines)
     await checkGauges(this.metricsPage, this.#first!).catch((cause: unknown) => {
+      checkLoggedErrors('the member', this.server.log.lines)
       throw new Error(`the member has not recovered; last lines:\n${this.server.log.tail(5)}`, { cause })
     })
     if (acceptsWrites) await this.repair()
