@@ -1,6 +1,14 @@
 /** The Election service. Each candidate is a key attached to a lease, and the oldest key is the leader. */
 import { ApiError, v3electionpb } from '@etcd-ts/api'
-import { Contender, leaderOf, observeLeaders, proclaim, resign, type TransportClient } from '@etcd-ts/client'
+import {
+  Contender,
+  RpcError,
+  leaderOf,
+  observeLeaders,
+  proclaim,
+  resign,
+  type TransportClient,
+} from '@etcd-ts/client'
 import { type CallContext, Code, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { callerGone, statusOf } from '../rpc/respond.ts'
 import { type ClientFor, leaseOf, unaryFor, unknown } from './caller.ts'
@@ -35,7 +43,10 @@ function given(leader: v3electionpb.LeaderKey | undefined): v3electionpb.LeaderK
   return leader
 }
 
-/** A campaign that is cancelled or fails deletes the candidate's key, but a leader that fails to change its value stays. */
+/**
+ * A campaign that is cancelled or fails deletes the candidate's key. A leader that fails to change its value stays. So does
+ * a candidate in an outage, as in etcd: it retries at another member, and a late deletion could depose it unnoticed.
+ */
 async function campaign(
   client: TransportClient,
   request: v3electionpb.CampaignRequest,
@@ -56,7 +67,10 @@ async function campaign(
   } catch (error) {
     if (error instanceof ApiError && error.reason === 'sessionExpired')
       throw new ApiError('electionNotLeader')
-    if (gone.aborted || !place.isFirst) await leaveQueue(call, contender, place.createRevision, parts)
+    const isOutage =
+      (error instanceof ApiError || error instanceof RpcError) && error.code === Code.Unavailable
+    if (gone.aborted || !(place.isFirst || isOutage))
+      await leaveQueue(call, contender, place.createRevision, parts)
     throw error
   }
   return { header: place.header, leader }

@@ -23,6 +23,10 @@ void test('a proxy exports nothing about a store or peers', async () => {
   assert.deepEqual(names, [
     'etcd_server_version',
     'etcd_server_go_version',
+    'etcd_ts_internal_errors_total',
+    'etcd_ts_client_memory_bytes',
+    'etcd_ts_client_memory_limit_bytes',
+    'etcd_ts_client_memory_evictions_total',
     'etcd_grpc_proxy_watchers_coalescing_total',
     'etcd_grpc_proxy_events_coalescing_total',
     'etcd_network_client_grpc_received_bytes_total',
