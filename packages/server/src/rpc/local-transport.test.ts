@@ -66,9 +66,9 @@ for (const { name, handle, code, message } of [
     message: 'no',
   },
   {
-    name: 'Unknown when the service throws',
+    name: 'the status that the service throws',
     handle: () => {
-      throw new Error('oh')
+      throw new GrpcError(Code.Unknown, 'oh')
     },
     code: Code.Unknown,
     message: 'oh',
