@@ -30,7 +30,7 @@ export { GrpcError, type GrpcErrorOptions, InternalStatus } from './call/grpc-er
 export { MetadataList } from './call/metadata.ts'
 export type { MethodClass, MethodStats } from './server/method-table.ts'
 export type { Account, RequestMemory } from './budget/account.ts'
-export { MemoryBudget } from './budget/memory-budget.ts'
+export { EVICTED, MemoryBudget } from './budget/memory-budget.ts'
 export { ResponseBudget, type ResponseReader } from './budget/response-budget.ts'
 export { readBorrowed } from './http2/borrowed-reads.ts'
 export { HpackDecoder } from './http2/hpack/decoder.ts'

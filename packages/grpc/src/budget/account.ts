@@ -2,11 +2,19 @@ import type { Socket } from 'node:net'
 import type { ResponseBudget } from './response-budget.ts'
 import { type Contention, WriteWindow } from './write-window.ts'
 
+/** A response up to this size is always sent. The calls that are open bound their number. */
+const SMALL_RESPONSE_BYTES = 4096
+/** Until the budget can evict, its total may rise to this multiple of the limit. */
+const OVERDRAFT = 9 / 8
+
 /** The `MemoryBudget`, as its accounts see it. */
 interface SharedBudget {
   readonly limitBytes: number
   readonly responses: ResponseBudget
   readonly contention: Contention
+  readonly usedBytes: number
+  /** Counts and logs that a connection is made to give up memory. */
+  reportEviction(account: Account): void
   /** Adds to the total. @returns a number that grows with every call */
   count(bytes: number): number
 }
@@ -53,8 +61,24 @@ export class Account {
     this.lastCharge = this.budget.count(bytes)
   }
 
+  /** Whether a response is so large that it must be charged with `chargeResponses`. */
+  isOversized(bytes: number): boolean {
+    return bytes > this.budget.limitBytes / 4
+  }
+
   /**
-   * Like `charge`, for responses. They count up to half of the budget, because the `ResponseBudget` admits one
+   * Whether a call must be evicted instead of getting this response. The budget evicts only between callbacks, and a
+   * single one can make the responses to thousands of calls.
+   */
+  rejectsResponse(bytes: number): boolean {
+    const { budget } = this
+    if (bytes <= SMALL_RESPONSE_BYTES || budget.usedBytes <= budget.limitBytes * OVERDRAFT) return false
+    budget.reportEviction(this)
+    return true
+  }
+
+  /**
+   * Like `charge`, for single responses. They count up to half of the budget, because the `ResponseBudget` admits one
    * response of any size, and evicting it would make a large range fail every time.
    */
   chargeResponses(bytes: number): void {

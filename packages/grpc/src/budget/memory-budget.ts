@@ -95,7 +95,7 @@ export class MemoryBudget {
     const large = accounts.filter(isLarge).sort(largestFirst)
     for (const account of large) {
       if (excess() <= 0) return
-      this.#report(account)
+      this.reportEviction(account)
       account.evictCalls?.(excess())
       const allowedBytes = spared.has(account) ? this.limitBytes * RENEWALS_SHARE : SMALL_BYTES
       if (excess() > 0 && account.heldBytes > allowedBytes) account.disconnect()
@@ -104,7 +104,7 @@ export class MemoryBudget {
     for (const account of large.filter(isLarge).sort(largestFirst)) {
       if (excess() <= 0 || sparedBytes <= this.limitBytes / 2) break
       sparedBytes -= account.heldBytes
-      this.#report(account)
+      this.reportEviction(account)
       account.disconnect()
     }
     const idle = accounts
@@ -112,12 +112,12 @@ export class MemoryBudget {
       .sort((a, b) => a.lastCharge - b.lastCharge)
     for (const account of idle) {
       if (excess() <= 0) return
-      this.#report(account)
+      this.reportEviction(account)
       account.disconnect()
     }
   }
 
-  #report(account: Account): void {
+  reportEviction(account: Account): void {
     this.evictions++
     this.onEvict(account)
   }

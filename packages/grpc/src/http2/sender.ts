@@ -185,8 +185,10 @@ export class Sender {
    * @returns false if the caller should stop writing until `onSendDrained`
    */
   data(stream: Stream, bytes: Buffer, endStream: boolean): boolean {
-    if (bytes.length > 0) this.#append(stream, bytes, endStream)
-    else if (endStream) this.endStream(stream)
+    if (bytes.length > 0) {
+      this.#expect(stream, bytes.length)
+      this.#append(stream, bytes, endStream)
+    } else if (endStream) this.endStream(stream)
     this.pump()
     return this.#acceptsMore(stream)
   }
@@ -200,6 +202,7 @@ export class Sender {
     sent: number,
     endStream: boolean,
   ): boolean {
+    this.#expect(stream, end - start)
     let from = sent === 0 ? start : start + sent - MESSAGE_PREFIX_BYTES
     let prefixBytes = sent === 0 ? MESSAGE_PREFIX_BYTES : 0
     do {
@@ -220,12 +223,19 @@ export class Sender {
     return this.#acceptsMore(stream)
   }
 
+  /** Prepares the stream to buffer a message. */
+  #expect(stream: Stream, messageBytes: number): void {
+    if (stream.pending !== undefined) return
+    stream.pending = new PendingOutput()
+    stream.pending.isOversized = this.#account?.isOversized(messageBytes) === true
+  }
+
   #append(stream: Stream, bytes: Uint8Array, endStream: boolean): void {
-    const pending = (stream.pending ??= new PendingOutput())
+    const pending = stream.pending!
     pending.chunks.push(bytes)
     pending.bytes += bytes.length
     pending.endStream ||= endStream
-    this.#count(bytes.length, 1)
+    this.#count(pending, bytes.length, 1)
     this.#enqueue(stream)
   }
 
@@ -248,6 +258,7 @@ export class Sender {
    * @returns false if the caller should stop writing until `onSendDrained`
    */
   messageChunks(stream: Stream, chunks: readonly Uint8Array[], messageBytes: number): boolean {
+    this.#expect(stream, messageBytes)
     const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES)
     writeUint32(prefix, 1, messageBytes)
     this.#append(stream, prefix, false)
@@ -284,7 +295,7 @@ export class Sender {
 
   forget(stream: Stream): void {
     if (stream.pending === undefined) return
-    this.#count(-stream.pending.bytes, -stream.pending.chunks.length)
+    this.#count(stream.pending, -stream.pending.bytes, -stream.pending.chunks.length)
     stream.pending = undefined
   }
 
@@ -304,10 +315,11 @@ export class Sender {
   }
 
   /** Adjusts the count of buffered bytes, here and in the shared budget. */
-  #count(bytes: number, chunks: number): void {
+  #count({ isOversized }: PendingOutput, bytes: number, chunks: number): void {
     this.pendingBytes += bytes
     this.#account?.budget.responses.count(bytes)
-    this.#account?.chargeResponses(bytes + chunks * CHUNK_BYTES)
+    if (isOversized) this.#account?.chargeResponses(bytes + chunks * CHUNK_BYTES)
+    else this.#account?.charge(bytes + chunks * CHUNK_BYTES)
   }
 
   /** Applies a WINDOW_UPDATE to the connection. Returns false if the window would exceed 2^31 - 1. */
@@ -399,7 +411,7 @@ export class Sender {
     output.at = at
     pending.bytes -= count
     pending.movedAtMs = performance.now()
-    this.#count(-count, -used)
+    this.#count(pending, -count, -used)
     writeQuota.spend(count)
     this.window -= count
     stream.sendWindow -= count

@@ -13,6 +13,8 @@ export class PendingOutput {
   readonly chunks: Uint8Array[] = []
   /** Those of `chunks` that return to the sender's pool once they are sent. */
   pooled: Buffer[] | undefined
+  /** Whether it began with a response that counts only in part; see `Account.chargeResponses`. */
+  isOversized = false
   offset = 0
   bytes = 0
   /** Header block that is sent with END_STREAM after the last byte. */

@@ -277,16 +277,23 @@ export class ServerStream
     return Promise.resolve()
   }
 
-  /** Counts a unary response. If it exceeds the send limit, fails the call and returns false. */
+  /** Counts a unary response. If it exceeds the send limit or the memory, fails the call and returns false. */
   #mayRespond(messageBytes: number): boolean {
     const { host } = this.connection
     if (messageBytes > host.sendBytesMax) {
       this.#finish(tooLarge('grpc: ', messageBytes, host.sendBytesMax))
       return false
     }
+    if (!this.#hasMemoryFor(messageBytes)) return false
     this.#entry.messagesSent++
     host.sentBytes += messageBytes
     return true
+  }
+
+  #hasMemoryFor(messageBytes: number): boolean {
+    if (!this.account.rejectsResponse(messageBytes)) return true
+    this.evict()
+    return false
   }
 
   fail(status: Status): void {
@@ -324,6 +331,7 @@ export class ServerStream
       this.#abort(tooLarge('', messageBytes, host.sendBytesMax), 'cancelled')
       return false
     }
+    if (!this.#hasMemoryFor(messageBytes)) return false
     this.#sendHeaders()
     this.#entry.messagesSent++
     host.sentBytes += messageBytes

@@ -172,6 +172,7 @@ export class GatewayCall implements LocalCaller {
     } else {
       this.#exchange.end({ status: 200, body: this.#body, metadata: headers, trailers })
     }
+    this.#body = ''
     this.#done()
   }
 

@@ -9,6 +9,8 @@ const REQUEST_BYTES = 6 * 1024
 /** The memory of a header's name or value beyond its characters. */
 const HEADER_BYTES = 48
 
+const LONG_TEXT_CHARS = 64 * 1024
+
 const connections = new WeakMap<Socket, MeteredConnection>()
 
 /**
@@ -27,8 +29,11 @@ export class MeteredConnection implements RequestMemory {
     this.account = account
     const chargeBacklog = (): void => account.setBacklog(socket.writableNeedDrain ? socket.writableLength : 0)
     const write = socket.write.bind(socket) as (...args: unknown[]) => boolean
-    socket.write = (...args: unknown[]) => {
-      const acceptsMore = write(...args)
+    socket.write = (data: string | Uint8Array, encoding?: unknown, done?: unknown) => {
+      // A string would stay on the heap until it is sent, next to the encoded copy that Node makes.
+      const isLong = typeof data === 'string' && data.length > LONG_TEXT_CHARS
+      const named = typeof encoding === 'string' ? (encoding as BufferEncoding) : undefined
+      const acceptsMore = write(isLong ? Buffer.from(data, named) : data, encoding, done)
       if (!acceptsMore) chargeBacklog()
       return acceptsMore
     }

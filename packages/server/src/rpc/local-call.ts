@@ -4,6 +4,7 @@ import {
   type ResponseReader,
   Code,
   type CancelReason,
+  EVICTED,
   InternalStatus,
   type Metadata,
   type Status,
@@ -179,6 +180,12 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   write(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     if (this.#ended) return true
+    if (this.#memory?.account.rejectsResponse(end - start) === true) {
+      // `#started` is set only for streams, whose clients resume.
+      this.#end({ code: this.#started ? Code.Unavailable : Code.Cancelled, message: EVICTED }, false)
+      this.#notify('disconnected')
+      return true
+    }
     this.#observer?.sent(end - start)
     return this.#caller.onMessage(bytes.subarray(start, end))
   }
