@@ -5,7 +5,7 @@ import type { Account } from '../budget/account.ts'
 import type { ResponseReader } from '../budget/response-budget.ts'
 import type { WaitingWrite } from '../budget/write-window.ts'
 import type { DeadlineItem, DeadlineWheel } from '../call/deadline-wheel.ts'
-import { InternalStatus, statusOf } from '../call/grpc-error.ts'
+import { InternalStatus } from '../call/grpc-error.ts'
 import { TRUNCATED_MESSAGE, MessageStream } from '../call/message-stream.ts'
 import type { CancelReason, Metadata, StreamCall, UnaryCall } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
@@ -29,6 +29,7 @@ export interface CallHost {
   readonly sendBytesMax: number
   readonly onCallEnded: ((path: string, tookMs: number) => void) | undefined
   readonly barrier: Barrier
+  readonly statusOf: (error: unknown) => Status
   receivedBytes: number
   sentBytes: number
 }
@@ -220,7 +221,7 @@ export class ServerStream
 
   /** Ends the call because its handler has thrown. */
   #fail(error: unknown): void {
-    const status = statusOf(error)
+    const status = this.connection.host.statusOf(error)
     if (status instanceof InternalStatus) this.#finish(status)
     else this.#abort(status, 'cancelled')
   }

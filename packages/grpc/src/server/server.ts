@@ -3,7 +3,9 @@ import type { Socket } from 'node:net'
 import { Barrier } from '@etcd-ts/platform/barrier'
 import { MemoryBudget } from '../budget/memory-budget.ts'
 import { DeadlineWheel } from '../call/deadline-wheel.ts'
+import { statusOf } from '../call/grpc-error.ts'
 import type { ServiceTable } from '../call/service.ts'
+import type { Status } from '../call/status.ts'
 import {
   defaultLimits,
   type Limits,
@@ -46,6 +48,8 @@ export interface GrpcServerOptions {
   readonly classOf?: (path: string) => MethodClass
   /** Called with the duration of each finished call. If unset, calls are not timed. */
   readonly onCallEnded?: ((path: string, tookMs: number) => void) | undefined
+  /** The status for an error that a handler has thrown. Default: Internal, unless it is a `GrpcError`. */
+  readonly statusOf?: (error: unknown) => Status
   /** Takes the unexpected exceptions of handlers and connections. By default they are printed. */
   readonly barrier?: Barrier
   /** Overrides for `defaultLimits`. */
@@ -74,6 +78,7 @@ class Host implements ServerHost {
   readonly onCallEnded: GrpcServerOptions['onCallEnded']
   readonly budget: MemoryBudget
   readonly barrier: Barrier
+  readonly statusOf: (error: unknown) => Status
   receivedBytes = 0
   sentBytes = 0
   openStreams = 0
@@ -99,6 +104,7 @@ class Host implements ServerHost {
     this.onCallEnded = options.onCallEnded
     this.budget = options.budget ?? new MemoryBudget(Infinity)
     this.barrier = options.barrier ?? new Barrier(console.error)
+    this.statusOf = options.statusOf ?? statusOf
     this.forget = forget
   }
 }

@@ -26,6 +26,7 @@ import type { Member } from '../member/member.ts'
 import type { ServerMetrics } from '../metrics/index.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import { classOf } from '../rpc/method-classes.ts'
+import { statusOf } from '../rpc/respond.ts'
 import type { V2Gate } from '../v2/v2-gate.ts'
 import { V2Http, V2_KEYS } from '../v2/v2-http.ts'
 import type { Listeners } from './listeners.ts'
@@ -269,6 +270,7 @@ function grpcServer(
     budget,
     limits: windowsWithin(budget.limitBytes),
     classOf,
+    statusOf,
     barrier,
     onRequest,
     onCallEnded: metrics.grpc.onCallEnded,

@@ -46,6 +46,8 @@ export interface Exchange {
 
   /** Response bytes that the client has not read yet. */
   readonly bufferedBytes: number
+  /** Whether a write has returned false, and `onDrain` has not followed yet. */
+  readonly needsDrain: boolean
   /** Sends one response of a stream, without line breaks. @returns false if the caller should wait for `onDrain` */
   write(json: string, metadata: Pairs): boolean
   /** Like `write`, for a chunk of a large response. The last chunk goes through `write` or `end`. */

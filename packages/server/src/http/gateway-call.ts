@@ -11,6 +11,9 @@ export interface GatewayCallOptions extends Omit<LocalCallOptions, 'path'> {
   readonly scheduler: Scheduler
 }
 
+/** A larger message is converted in a slice of the scheduler, because one callback may respond to hundreds of calls. */
+const INLINE_BYTES_MAX = 128 * 1024
+
 /** One call through the JSON gateway: converts the service's responses to JSON and writes them to the client. */
 export class GatewayCall implements LocalCaller {
   readonly call: LocalCall
@@ -87,15 +90,19 @@ export class GatewayCall implements LocalCaller {
   }
 
   onMessage(bytes: Uint8Array): boolean {
-    const json = formatJson(this.#method.response.toJson(this.#method.response.decode(bytes)))
-    if (!this.#method.serverStreaming) {
-      this.#body = json
-      return true
-    }
-    const write = (): boolean => this.#exchange.write(`{"result":${json}}`, this.call.headers)
-    if (this.#sending === undefined) return write()
-    this.#sendLater(write)
+    if (bytes.length <= INLINE_BYTES_MAX && this.#sending === undefined) return this.#send(bytes)
+    const kept = Buffer.from(bytes)
+    const send = (): unknown => this.#isGone || this.#send(kept)
+    this.#sendLater(() => this.#scheduler.run(inOneStep(send), { priority: 'request' }), kept.length)
     return false
+  }
+
+  /** @returns false if the service should wait until the client has read more */
+  #send(message: Uint8Array): boolean {
+    const json = formatJson(this.#method.response.toJson(this.#method.response.decode(message)))
+    if (this.#method.serverStreaming) return this.#exchange.write(`{"result":${json}}`, this.call.headers)
+    this.#body = json
+    return true
   }
 
   async onChunks(chunks: readonly Uint8Array[]): Promise<void> {
@@ -111,25 +118,28 @@ export class GatewayCall implements LocalCaller {
 
   onChunkedMessage(chunks: readonly Uint8Array[]): void {
     const bytes = chunks.reduce((sum, { length }) => sum + length, 0)
-    const { memory } = this.#exchange.head
-    memory?.account.chargeResponses(bytes)
     this.#sendLater(async () => {
-      const rest = await this.#sendChunks('{"result":', chunks).finally(() =>
-        memory?.account.chargeResponses(-bytes),
-      )
+      const rest = await this.#sendChunks('{"result":', chunks)
       if (rest !== undefined) this.#exchange.write(`${rest}}`, this.call.headers)
-    })
+    }, bytes)
   }
 
-  /** Queues `send` behind all earlier sends. The service is resumed when the queue is empty. */
-  #sendLater(send: () => unknown): void {
+  /**
+   * Queues `send` behind all earlier sends. The service is resumed when the queue is empty and the client has read it.
+   *
+   * @param heldBytes the memory that `send` holds until it is done
+   */
+  #sendLater(send: () => unknown, heldBytes = 0): void {
+    const account = this.#exchange.head.memory?.account
+    account?.chargeResponses(heldBytes)
     const sending: Promise<unknown> = (this.#sending ?? Promise.resolve())
       .then(send)
       .catch((error: unknown) => this.#barrier.fail(error, () => this.onBroken()))
       .finally(() => {
+        account?.chargeResponses(-heldBytes)
         if (this.#sending !== sending) return
         this.#sending = undefined
-        this.call.drained()
+        if (!this.#exchange.needsDrain) this.call.drained()
       })
     this.#sending = sending
   }
@@ -143,7 +153,10 @@ export class GatewayCall implements LocalCaller {
   async #sendChunks(opening: string, chunks: readonly Uint8Array[]): Promise<string | undefined> {
     const json = new ChunkedJson(this.#method.response)
     for (const chunk of chunks) {
-      const text = await this.#scheduler.run(textOf(chunk, json), { priority: 'request' })
+      const text = await this.#scheduler.run(
+        inOneStep(() => json.add(chunk)),
+        { priority: 'request' },
+      )
       if (this.#isGone) return undefined
       const isTaken = this.#exchange.writePart(opening + text, this.call.headers)
       if (!isTaken) await new Promise<void>((resolve) => (this.#resumeSending = resolve))
@@ -187,6 +200,6 @@ export class GatewayCall implements LocalCaller {
 }
 
 // oxlint-disable-next-line require-yield -- a single step: the client may have to read before the next one
-function* textOf(chunk: Uint8Array, json: ChunkedJson): Task<string> {
-  return json.add(chunk)
+function* inOneStep<Result>(work: () => Result): Task<Result> {
+  return work()
 }

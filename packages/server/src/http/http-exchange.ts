@@ -52,6 +52,10 @@ export class HttpExchange implements Exchange {
     return this.#response.writableLength
   }
 
+  get needsDrain(): boolean {
+    return this.#response.writableNeedDrain
+  }
+
   write(json: string, metadata: Pairs): boolean {
     return this.writePart(`${json}\n`, metadata)
   }

@@ -109,6 +109,10 @@ export class WebSocketExchange implements Exchange {
     return this.#webSocket.bufferedAmount
   }
 
+  get needsDrain(): boolean {
+    return this.#socket.writableNeedDrain
+  }
+
   write(json: string): boolean {
     this.#webSocket.send(json)
     return !this.#socket.writableNeedDrain

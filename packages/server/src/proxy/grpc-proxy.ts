@@ -73,6 +73,7 @@ export async function startGrpcProxy(
     services,
     barrier,
     budget,
+    statusOf,
     limits: windowsWithin(budget.limitBytes),
     classOf: (path) => (classOf(path) === 'spared' ? 'spared' : 'other'),
     maxRecvMessageBytes: receiveBytesMax(flags),

@@ -297,7 +297,10 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     try {
       work()
     } catch (error) {
-      this.fail(statusOf(error))
+      const status = statusOf(error)
+      const wasOpen = !this.#ended
+      this.fail(status)
+      if (wasOpen && !(status instanceof InternalStatus)) this.#notify('cancelled')
     }
   }
 

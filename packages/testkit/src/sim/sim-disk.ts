@@ -17,6 +17,8 @@ const SECTOR_BYTES = 512
 /** The simulated process or machine has crashed, so the call had no effect. */
 export class SimCrashError extends Error {
   override readonly name = 'SimCrashError'
+  /** To the code that made the call, it is a failure of the disk and not a bug. */
+  readonly code = 'EIO'
 }
 
 /** A disk operation, as passed to fault injection. */
