@@ -14,7 +14,7 @@ export {
   makeDurableDirectory,
 } from './disk.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
-export { releaseMemoryPeriodically } from './release-memory.ts'
+export { releaseMemoryPeriodically, releaseMemorySoon } from './release-memory.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
 export { messageOf, systemTexts } from './error-texts.ts'
 export { memoryLimitBytes, processLimit } from './process-limit.ts'

@@ -13,6 +13,9 @@ const INTERVAL_MS_PER_MIB = 200
 const GROWTH_BYTES = 4 * 1024 * 1024
 /** V8 frees the buffers that a collection found on another thread. */
 const SWEEP_MS = 1000
+const URGENT_SWEEP_MS = 100
+
+let isReleasing = false
 
 /**
  * Keeps returning unused memory to the system. It affects the whole process, but does not keep it alive.
@@ -35,6 +38,23 @@ export async function releaseMemoryPeriodically(): Promise<never> {
     }
     hadGrown = hasGrown
     await trimAllocator()
+  }
+}
+
+/**
+ * Returns unused memory to the system now, unless that has just been done. It is for garbage that arises faster than
+ * `releaseMemoryPeriodically` would remove it, and affects the whole process.
+ */
+export async function releaseMemorySoon(): Promise<void> {
+  if (isReleasing) return
+  isReleasing = true
+  try {
+    const startMs = performance.now()
+    await collectGarbage()
+    await sleep(Math.max(URGENT_SWEEP_MS, performance.now() - startMs), undefined, { ref: false })
+    await trimAllocator()
+  } finally {
+    isReleasing = false
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import type { ReadQuota } from './read-quota.ts'
 import type { ResponseBudget } from './response-budget.ts'
 import { type Contention, WriteWindow } from './write-window.ts'
 
@@ -12,6 +13,7 @@ interface SharedBudget {
   readonly limitBytes: number
   readonly responses: ResponseBudget
   readonly contention: Contention
+  readonly reads: ReadQuota
   readonly usedBytes: number
   /** Counts and logs that a connection is made to give up memory. */
   reportEviction(account: Account): void

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { Account } from './account.ts'
+import { ReadQuota } from './read-quota.ts'
 import { ResponseBudget } from './response-budget.ts'
 import { Contention } from './write-window.ts'
 
@@ -27,6 +28,7 @@ export class MemoryBudget {
   /** The part of the budget for unsent responses: at most half. */
   readonly responses: ResponseBudget
   readonly contention = new Contention()
+  readonly reads = new ReadQuota()
   usedBytes = 0
   /** How often a connection was made to give up memory. */
   evictions = 0

@@ -88,7 +88,10 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     this.buffers = isServer ? serverBuffers : clientBuffers
     this.#reader = new FrameReader(this, isServer)
     this.output.onDrain = () => this.#onDrain()
-    const onBytes = (chunk: Buffer): void => this.onBytes(chunk)
+    const onBytes = (chunk: Buffer): void => {
+      account?.budget.reads.spend(socket, chunk.length)
+      this.onBytes(chunk)
+    }
     if (isServer) readBorrowed(socket, onBytes)
     else socket.on('data', onBytes)
     // `sniff` leaves the socket paused.

@@ -56,6 +56,7 @@ export class MeteredConnection implements RequestMemory {
   readonly #onData = ({ length }: Buffer): void => {
     this.#inputBytes += length + CHUNK_BYTES
     this.#payloadBytes += length
+    this.account.budget.reads.spend(this.account.socket, length)
     this.account.charge(length + CHUNK_BYTES)
   }
 

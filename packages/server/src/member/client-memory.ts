@@ -1,12 +1,19 @@
 import { getHeapStatistics } from 'node:v8'
 import { MemoryBudget } from '@etcd-ts/grpc'
-import { type Clock, memoryLimitBytes } from '@etcd-ts/platform'
+import { type Barrier, type Clock, memoryLimitBytes, releaseMemorySoon } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 
 /** The budget has room for at least this many requests of the maximum size. One takes up to four times that in JSON. */
 const REQUESTS_MIN = 8
 const LOG_INTERVAL_MS = 10_000
+
+export interface ClientMemoryParts {
+  readonly logger: Logger
+  readonly clock: Clock
+  readonly metrics: Counters
+  readonly barrier: Barrier
+}
 
 export interface ClientMemoryLimits {
   /** 0 derives the limit from the memory that the process may use. */
@@ -18,13 +25,15 @@ export interface ClientMemoryLimits {
 /** Creates the budget of a member or proxy, which counts its evictions and logs one per interval. */
 export function createMemoryBudget(
   { maxClientMemoryBytes, maxUnreadResponseBytes, messageBytesMax }: ClientMemoryLimits,
-  { logger, clock, metrics }: { readonly logger: Logger; readonly clock: Clock; readonly metrics: Counters },
+  { logger, clock, metrics, barrier }: ClientMemoryParts,
 ): MemoryBudget {
   const limitBytes = Math.max(maxClientMemoryBytes || defaultLimitBytes(), REQUESTS_MIN * messageBytesMax)
   const budget = new MemoryBudget(limitBytes, maxUnreadResponseBytes)
   metrics.clientMemory = budget
   let loggedAtMs = -Infinity
   budget.onEvict = ({ socket, heldBytes }) => {
+    // An eviction only turns memory into garbage, and the evicted clients may come back at once.
+    barrier.watch(releaseMemorySoon())
     const nowMs = clock.monotonicMs()
     if (nowMs - loggedAtMs < LOG_INTERVAL_MS) return
     loggedAtMs = nowMs

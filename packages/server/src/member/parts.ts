@@ -81,7 +81,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const barrier = createBarrier(ports)
   const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions, spaceCheckMs, barrier }
 
-  const budget = createMemoryBudget({ ...config, messageBytesMax: messageBytesMax(config) }, ports)
+  const budget = createMemoryBudget({ ...config, messageBytesMax: messageBytesMax(config) }, base)
 
   // Raft: proposals in, committed entries out.
   const node = newRawNode(base)

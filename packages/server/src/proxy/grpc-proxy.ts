@@ -55,7 +55,7 @@ export async function startGrpcProxy(
   const barrier = createBarrier({ logger, clock: systemClock, metrics })
   const budget = createMemoryBudget(
     { maxClientMemoryBytes: 0, messageBytesMax: 0 },
-    { logger, clock: systemClock, metrics },
+    { logger, clock: systemClock, metrics, barrier },
   )
   const services = servicesOf(flags, members, metrics, logger, barrier)
 
