@@ -1,10 +1,12 @@
-// `npm run test:long`: the seeded searches for rare bugs, with more seeds than CI has time for. They take about ten minutes on two CPUs.
+// `npm run test:long`: the seeded searches for rare bugs, with more seeds than CI has time for, and the migrations with all
+// releases of etcd, which `.ci/run` installs. They take about ten minutes on two CPUs.
 // ETCD_TS_SEED sets the first seed, and ETCD_TS_SCALE multiplies the length.
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
 const SEARCHES = [
-  { scale: 4, patterns: ['tests/src/hostile/'] },
+  { scale: 3, patterns: ['tests/src/hostile/'] },
+  { scale: 1, patterns: ['mixed/mixed-releases'] },
   { scale: 3, patterns: ['cluster', 'member', 'lease', 'lock'].map((name) => `/${name}-simulation.test`) },
 ]
 

@@ -31,6 +31,7 @@ export {
   hasChosenSeed,
   inCi,
   seeds,
+  isScaled,
   skipLong,
   trace,
   underSeed,

@@ -3,7 +3,15 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import { etcdReleases, findEtcd, repositoryRoot, seeds, skipWithout, underSeed } from '@etcd-ts/testkit'
+import {
+  etcdReleases,
+  findEtcd,
+  isScaled,
+  repositoryRoot,
+  seeds,
+  skipWithout,
+  underSeed,
+} from '@etcd-ts/testkit'
 import { ours } from '../common/mixed-programs.ts'
 import { MixedCluster } from './mixed-cluster.ts'
 
@@ -55,7 +63,8 @@ const fromOurs: Steps = {
 void describe('migration', { concurrency: 2 }, () => {
   for (const release of etcdReleases) {
     const etcd = findEtcd(release)?.server
-    const skip = skipWithout(etcd, `etcd ${release}`)
+    const isOuter = release === etcdReleases[0] || release === etcdReleases.at(-1)
+    const skip = isOuter || isScaled ? skipWithout(etcd, `etcd ${release}`) : 'npm run test:long runs it'
     for (const [title, first, steps] of [
       [`a cluster of etcd ${release} moves to etcd-ts and back`, etcd, fromEtcd],
       [`a cluster of etcd-ts moves to etcd ${release}`, ours, fromOurs],

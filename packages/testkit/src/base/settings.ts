@@ -21,6 +21,9 @@ export interface Length {
 const scale = Number(process.env['ETCD_TS_SCALE'] || 1)
 if (!(scale > 0)) throw new Error('ETCD_TS_SCALE must be a positive number')
 
+/** Whether `ETCD_TS_SCALE` is set, as by `npm run test:long`. That adds the cases for which CI has no time. */
+export const isScaled = Boolean(process.env['ETCD_TS_SCALE'])
+
 /** The size of a case in this run: `length` times `ETCD_TS_SCALE`, rounded up. */
 export const count = ({ ci, local }: Length): number => Math.ceil((inCi ? ci : local) * scale)
 
