@@ -235,6 +235,7 @@ if (includes('v2')) {
     ...(await measure(both, v2LoadsOf(options.only), { rounds, seconds })),
     ...(await measure(both, v2WaitsOf(options.only), { rounds, seconds: seconds / 2 })),
   ]
+  endGenerators()
   for (const server of both) await server.stop()
 }
 if (includes('clients')) {
