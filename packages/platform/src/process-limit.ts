@@ -15,3 +15,12 @@ export function processLimit(name: 'open files' | 'address space'): number {
 export function memoryLimitBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity)
 }
+
+/** The memory of this process that the kernel cannot reclaim, in bytes. 0 outside Linux. */
+export function anonymousBytes(): number {
+  try {
+    return Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? 0) * 1024
+  } catch {
+    return 0 // only Linux has this file
+  }
+}

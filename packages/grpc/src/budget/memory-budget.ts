@@ -13,6 +13,8 @@ const RELIEVED_SHARE = 7 / 8
 /** The share of the limit that the lease renewals of one connection may hold. */
 const RENEWALS_SHARE = 1 / 16
 
+const TURNOVER_BYTES = 8 * 1024 * 1024
+
 /** The status message of a call that was ended to release its memory. */
 export const EVICTED = 'etcdserver: clients hold too much memory, and this connection holds the most'
 
@@ -35,9 +37,13 @@ export class MemoryBudget {
   /** Called before a connection is made to give up memory. */
   onEvict: (account: Account) => void = () => undefined
 
+  /** Called whenever clients have released another `TURNOVER_BYTES`, which are garbage now. */
+  onTurnover: () => void = () => undefined
+
   /** By TCP socket, oldest first. */
   readonly #accounts = new Map<Socket, Account>()
   #charges = 0
+  #releasedBytes = 0
   #isRelieving = false
 
   /** @param responseBytesMax lowers the part for unsent responses */
@@ -68,6 +74,10 @@ export class MemoryBudget {
 
   count(bytes: number): number {
     this.usedBytes += bytes
+    if (bytes < 0 && (this.#releasedBytes -= bytes) > TURNOVER_BYTES) {
+      this.#releasedBytes = 0
+      this.onTurnover()
+    }
     if (this.usedBytes > this.limitBytes && !this.#isRelieving) this.#relieveSoon()
     return ++this.#charges
   }

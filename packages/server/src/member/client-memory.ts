@@ -1,11 +1,19 @@
 import { getHeapStatistics } from 'node:v8'
 import { MemoryBudget } from '@etcd-ts/grpc'
-import { type Barrier, type Clock, memoryLimitBytes, releaseMemorySoon } from '@etcd-ts/platform'
+import {
+  type Barrier,
+  type Clock,
+  anonymousBytes,
+  memoryLimitBytes,
+  releaseMemorySoon,
+} from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 
 /** The budget has room for at least this many requests of the maximum size. One takes up to four times that in JSON. */
 const REQUESTS_MIN = 8
+/** Above this share of its memory limit, the process collects the garbage that clients leave without waiting for V8. */
+const TIGHT_SHARE = 2 / 3
 const LOG_INTERVAL_MS = 10_000
 
 export interface ClientMemoryParts {
@@ -30,6 +38,10 @@ export function createMemoryBudget(
   const limitBytes = Math.max(maxClientMemoryBytes || defaultLimitBytes(), REQUESTS_MIN * messageBytesMax)
   const budget = new MemoryBudget(limitBytes, maxUnreadResponseBytes)
   metrics.clientMemory = budget
+  const tightBytes = memoryLimitBytes() * TIGHT_SHARE
+  budget.onTurnover = () => {
+    if (anonymousBytes() > tightBytes) barrier.watch(releaseMemorySoon())
+  }
   let loggedAtMs = -Infinity
   budget.onEvict = ({ socket, heldBytes }) => {
     // An eviction only turns memory into garbage, and the evicted clients may come back at once.
