@@ -10,13 +10,13 @@
  * Calls go to the same service table as gRPC calls, with the HTTP headers as metadata.
  */
 import type { IncomingMessage } from 'node:http'
-import { JsonError, type JsonValue, type ServiceMethod, errorTable, gatewayMethods } from '@etcd-ts/api'
+import { ApiError, JsonError, type JsonValue, type ServiceMethod, gatewayMethods } from '@etcd-ts/api'
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
 import { type Barrier, type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { GrpcMetrics } from '../metrics/index.ts'
 import { classOf } from '../rpc/method-classes.ts'
+import { Slots } from '../rpc/slots.ts'
 import { sendError, targetOf } from './responses.ts'
-import { CallSlots } from './call-slots.ts'
 import type { Exchange, ExchangeLimits } from './exchange.ts'
 import { GatewayCall } from './gateway-call.ts'
 import { firstValue } from './json-body.ts'
@@ -66,7 +66,7 @@ export class JsonGateway {
   readonly #serviceNames: ReadonlySet<string>
   readonly #messageBytesMax: number
   readonly #limits: ExchangeLimits
-  readonly #slots: CallSlots
+  readonly #slots: Slots
   readonly #clock: Clock
   readonly #barrier: Barrier
   readonly #scheduler: Scheduler
@@ -82,7 +82,7 @@ export class JsonGateway {
       valuesMax: this.#messageBytesMax / BYTES_PER_VALUE,
       stallTimeoutMs: options.stallTimeoutMs ?? STALL_TIMEOUT_MS_DEFAULT,
     }
-    this.#slots = new CallSlots(options.maxConcurrentCalls, CALLS_WAITING_MAX)
+    this.#slots = new Slots(options.maxConcurrentCalls, { waitingMax: CALLS_WAITING_MAX })
     this.#barrier = options.barrier
     this.#clock = options.clock ?? systemClock
     this.#scheduler = options.scheduler ?? new Scheduler(this.#clock)
@@ -218,30 +218,36 @@ export class JsonGateway {
 
   /** Hands the call to its service once a slot is free. */
   #start(gatewayCall: GatewayCall): void {
+    const served = this.#slots
+      .run(() => this.#serve(gatewayCall))
+      .catch((error: unknown) => {
+        if (!(error instanceof ApiError)) throw error
+        gatewayCall.reject({ code: Code.ResourceExhausted, message: error.message })
+      })
+    this.#barrier.watch(served, () => gatewayCall.onBroken())
+  }
+
+  /** Resolves when the call is done. */
+  #serve(gatewayCall: GatewayCall): Promise<void> {
     const { call } = gatewayCall
-    const taken = this.#slots.take(() => {
-      if (call.expireIfDue()) {
-        this.#slots.release()
-        return
-      }
-      gatewayCall.whenDone(() => this.#slots.release())
-      gatewayCall.begin()
-      const message = gatewayCall.request
-      gatewayCall.request = undefined
-      const method = this.#services.get(call.path)
-      if (method === undefined)
-        call.fail({ code: Code.Unimplemented, message: this.#explainMissing(call.path) })
-      else if (message === undefined) {
-        if (method.kind === 'stream') call.startStream(method)
-      } else if (message.length > this.#messageBytesMax) call.fail(this.#tooLarge(message.length))
-      else if (method.kind === 'unary') call.startUnary(method, message)
-      else {
-        call.startStream(method)
-        call.deliver(message)
-        call.halfClose()
-      }
-    })
-    if (!taken) gatewayCall.reject({ code: Code.ResourceExhausted, message: errorTable.tooManyRequests.text })
+    if (call.expireIfDue()) return Promise.resolve()
+    const done = new Promise<void>((resolve) => gatewayCall.whenDone(resolve))
+    gatewayCall.begin()
+    const message = gatewayCall.request
+    gatewayCall.request = undefined
+    const method = this.#services.get(call.path)
+    if (method === undefined)
+      call.fail({ code: Code.Unimplemented, message: this.#explainMissing(call.path) })
+    else if (message === undefined) {
+      if (method.kind === 'stream') call.startStream(method)
+    } else if (message.length > this.#messageBytesMax) call.fail(this.#tooLarge(message.length))
+    else if (method.kind === 'unary') call.startUnary(method, message)
+    else {
+      call.startStream(method)
+      call.deliver(message)
+      call.halfClose()
+    }
+    return done
   }
 
   /** Rejects an oversized body, and closes the connection instead of reading the rest. */

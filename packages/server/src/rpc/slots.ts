@@ -1,17 +1,17 @@
 import { ApiError } from '@etcd-ts/api'
 
-const WAITING_MAX = 1024
-
 /**
  * Limits how many requests use a fixed resource at a time, such as a reader slot of the backend or a worker thread. The
  * others wait in order. The member's own work takes no slot, so requests cannot keep it from that resource.
  */
 export class Slots {
   readonly #waiting = new Set<() => void>()
+  readonly #waitingMax: number
   #free: number
 
-  constructor(count: number) {
+  constructor(count: number, { waitingMax = 1024 } = {}) {
     this.#free = count
+    this.#waitingMax = waitingMax
   }
 
   get hasWaiters(): boolean {
@@ -19,7 +19,7 @@ export class Slots {
   }
 
   /**
-   * Runs `work` in a slot.
+   * Runs `work` in a slot, synchronously if one is free.
    *
    * @param signal removes the request from the queue; it does not interrupt `work`
    * @throws ApiError `tooManyRequests` if the queue is full; the reason of `signal`
@@ -38,7 +38,7 @@ export class Slots {
   }
 
   #wait(signal: AbortSignal | undefined): Promise<void> {
-    if (this.#waiting.size >= WAITING_MAX) throw new ApiError('tooManyRequests')
+    if (this.#waiting.size >= this.#waitingMax) throw new ApiError('tooManyRequests')
     return new Promise((resolve, reject) => {
       const leave = (): void => {
         this.#waiting.delete(leave)
