@@ -1,9 +1,8 @@
 import type { Socket } from 'node:net'
-import { Fifo } from '@etcd-ts/platform/fifo'
 
 /** Bulk input that all connections together may read per event-loop iteration. */
 const ITERATION_BYTES_MAX = 4 * 1024 * 1024
-/** A read of this size, which is a full TLS record, suggests that more is waiting. Smaller reads are not counted. */
+/** Consecutive reads of one socket count from this size, which suggests that more is waiting. TLS delivers record by record. */
 const BULK_BYTES = 16 * 1024
 const RESUMED_PER_ITERATION = 16
 
@@ -25,15 +24,21 @@ const handleOf = (socket: Socket): Handle | null | undefined =>
 export class ReadQuota {
   #leftBytes = ITERATION_BYTES_MAX
   #isRefillScheduled = false
-  readonly #stopped = new Fifo<Socket>()
+  /** In the order of their turns. A stopped socket may be stopped again, because its stream can restart it. */
+  readonly #stopped = new Set<Socket>()
+  #lastSocket: Socket | undefined
+  #uncountedBytes = 0
 
   /** Counts a read. Beyond the quota, the socket is not read again until its turn comes. */
   spend(socket: Socket, bytes: number): void {
-    if (bytes < BULK_BYTES) return
-    this.#leftBytes -= bytes
+    this.#uncountedBytes = socket === this.#lastSocket ? this.#uncountedBytes + bytes : bytes
+    this.#lastSocket = socket
+    if (this.#uncountedBytes < BULK_BYTES) return
+    this.#leftBytes -= this.#uncountedBytes
+    this.#uncountedBytes = 0
     if (this.#leftBytes < 0) {
       handleOf(socket)?.readStop()
-      this.#stopped.push(socket)
+      this.#stopped.add(socket)
     }
     if (this.#isRefillScheduled) return
     this.#isRefillScheduled = true
@@ -42,8 +47,11 @@ export class ReadQuota {
 
   readonly #refill = (): void => {
     this.#leftBytes = ITERATION_BYTES_MAX
-    for (let left = RESUMED_PER_ITERATION; left > 0 && this.#stopped.size > 0; left--) {
-      const handle = handleOf(this.#stopped.shift()!)
+    let left = RESUMED_PER_ITERATION
+    for (const socket of this.#stopped) {
+      if (left-- === 0) break
+      this.#stopped.delete(socket)
+      const handle = handleOf(socket)
       if (handle?.reading === true) handle.readStart()
     }
     this.#isRefillScheduled = this.#stopped.size > 0
