@@ -24,6 +24,10 @@ export class MeteredConnection implements RequestMemory {
   /** The received bytes among `#inputBytes` that no `consumedFrame` has accounted for. */
   #payloadBytes = 0
   #openRequests = 0
+  /** The newest request, while it is open. */
+  #newest: IncomingMessage | undefined
+  /** The part of `#inputBytes` that arrived after the newest request: unfinished headers, which outlast that request. */
+  #headBytes = 0
 
   private constructor(socket: Socket, account: Account) {
     this.account = account
@@ -56,21 +60,26 @@ export class MeteredConnection implements RequestMemory {
   readonly #onData = ({ length }: Buffer): void => {
     this.#inputBytes += length + CHUNK_BYTES
     this.#payloadBytes += length
+    if (this.#newest?.complete === true) this.#headBytes += length + CHUNK_BYTES
     this.account.budget.reads.spend(this.account.socket, length)
     this.account.charge(length + CHUNK_BYTES)
   }
 
   /** Charges a request of node:http until its response closes. @param response undefined for a WebSocket */
-  open({ url = '', rawHeaders }: IncomingMessage, response?: ServerResponse): void {
+  open(request: IncomingMessage, response?: ServerResponse): void {
+    const { url = '', rawHeaders } = request
     let bytes = REQUEST_BYTES + url.length
     for (const { length } of rawHeaders) bytes += HEADER_BYTES + length
     this.account.charge(bytes)
     this.#openRequests++
+    this.#newest = response && request
+    this.#headBytes = 0
     response?.on('close', () => {
       this.account.charge(-bytes)
       this.#openRequests--
+      if (this.#newest === request) this.#newest = undefined
       // The input of pipelined requests cannot be told apart, so each is taken to have held an equal part.
-      this.#release(Math.ceil(this.#inputBytes / (this.#openRequests + 1)))
+      this.#release(Math.ceil((this.#inputBytes - this.#headBytes) / (this.#openRequests + 1)))
     })
   }
 
@@ -81,7 +90,7 @@ export class MeteredConnection implements RequestMemory {
   /** @param keptBytes input that is still held, for the requests that follow */
   consumed(keptBytes = 0): void {
     if (this.#openRequests > 1) return
-    this.#release(this.#inputBytes - keptBytes)
+    this.#release(this.#inputBytes - this.#headBytes - keptBytes)
     this.#payloadBytes = keptBytes
   }
 

@@ -96,6 +96,15 @@ void test('a connection that is kept alive holds no more after many requests', a
   assert.equal(budget.usedBytes, idleBytes)
 })
 
+void test('unfinished headers stay charged when the request before them ends', async (t) => {
+  const responses: ServerResponse[] = []
+  const { budget, send } = await start(t, (_, response) => responses.push(response))
+  send(`${get('/')}GET / HTTP/1.1\r\nA: ${'a'.repeat(900_000)}`)
+  await until(() => budget.usedBytes > 900_000)
+  await new Promise((resolve) => responses[0]!.on('close', resolve).end())
+  assert.ok(budget.usedBytes > 700_000, `${budget.usedBytes} bytes`)
+})
+
 for (const [what, text] of Object.entries({
   'unfinished headers': `GET / HTTP/1.1\r\nHost: h\r\nA: ${'a'.repeat(900_000)}`,
   'unfinished bodies': `POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 1000000\r\n\r\n${'a'.repeat(900_000)}`,
