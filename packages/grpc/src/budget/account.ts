@@ -47,6 +47,8 @@ export class Account {
   evictCalls: ((bytes: number) => void) | undefined = undefined
 
   #responseBytes = 0
+  /** The part of `#responseBytes` that the `ResponseBudget` has reserved. */
+  #reservedBytes = 0
   #backlogBytes = 0
   #isClosed = false
 
@@ -63,9 +65,13 @@ export class Account {
     this.lastCharge = this.budget.count(bytes)
   }
 
-  /** Whether a response is so large that it must be charged with `chargeResponses`. */
+  /**
+   * Whether a response is so large that it must be charged with `chargeResponses`. While an earlier one counts only in
+   * part, the next counts in full. A connection could otherwise hold any number of them.
+   */
   isOversized(bytes: number): boolean {
-    return bytes > this.budget.limitBytes / 4
+    const { limitBytes } = this.budget
+    return bytes > limitBytes / 4 && this.#responseBytes - this.#reservedBytes <= limitBytes / 2
   }
 
   /**
@@ -88,6 +94,11 @@ export class Account {
     const before = Math.min(this.#responseBytes, countedMax)
     this.#responseBytes += bytes
     this.charge(Math.min(this.#responseBytes, countedMax) - before)
+  }
+
+  chargeReservation(bytes: number): void {
+    this.#reservedBytes += bytes
+    this.chargeResponses(bytes)
   }
 
   /** Sets the memory of the output that the socket has not passed to the kernel yet. */

@@ -155,14 +155,16 @@ void test('the unread responses of all connections share the budget', async (t) 
   assert.ok(budget.evictions >= 6)
 })
 
-void test('the responses that one callback makes stay near the budget', async (t) => {
-  const { server, budget, writes } = await start(t, 8 * MEBIBYTE)
-  const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
-  for (const id of streamIds(100)) peer.send(headers(id, WRITE), data(id, message(''), true))
-  await until(() => writes.length === 100)
-  for (const { call } of writes) call.respond(Buffer.alloc(MEBIBYTE))
-  assert.ok(budget.responses.usedBytes < 11 * MEBIBYTE)
-})
+for (const mebibytes of [1, 3]) {
+  void test(`the responses of ${mebibytes} MiB that one callback makes stay near a budget of 8 MiB`, async (t) => {
+    const { server, budget, writes } = await start(t, 8 * MEBIBYTE)
+    const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
+    for (const id of streamIds(100)) peer.send(headers(id, WRITE), data(id, message(''), true))
+    await until(() => writes.length === 100)
+    for (const { call } of writes) call.respond(Buffer.alloc(mebibytes * MEBIBYTE))
+    assert.ok(budget.responses.usedBytes < (10 + mebibytes) * MEBIBYTE)
+  })
+}
 
 void test('a single response may be larger than the budget', async (t) => {
   const { server } = await start(t, MEBIBYTE)

@@ -3,7 +3,7 @@ export interface ResponseReader {
   /** Identifies the connection that the call shares with others. Compared by reference only. */
   readonly connection: object
   /** Is charged with the reservations. Undefined for an in-process call. */
-  readonly account?: { chargeResponses(bytes: number): void } | undefined
+  readonly account?: { chargeReservation(bytes: number): void } | undefined
   /** Response bytes that are buffered on that connection. */
   readonly waitingBytes: number
   /** Whether bytes written now would be sent without buffering. */
@@ -79,6 +79,10 @@ export class ResponseBudget {
     })
   }
 
+  hasReservation({ connection }: ResponseReader): boolean {
+    return this.#reservedBytes.has(connection)
+  }
+
   /** Releases a reservation once the response has been buffered or abandoned. */
   release(reader: ResponseReader, bytes: number): void {
     this.#reserve(reader, -bytes)
@@ -92,7 +96,7 @@ export class ResponseBudget {
   }
 
   #reserve({ connection, account }: ResponseReader, bytes: number): void {
-    account?.chargeResponses(bytes)
+    account?.chargeReservation(bytes)
     this.#usedBytes += bytes
     const reserved = (this.#reservedBytes.get(connection) ?? 0) + bytes
     if (reserved === 0) this.#reservedBytes.delete(connection)

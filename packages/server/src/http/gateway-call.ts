@@ -106,22 +106,33 @@ export class GatewayCall implements LocalCaller {
   }
 
   async onChunks(chunks: readonly Uint8Array[]): Promise<void> {
+    const isReserved = this.#exchange.head.memory?.account.budget.responses.hasReservation(this.call) === true
+    const release = this.#charge(isReserved ? 0 : lengthOf(chunks))
     try {
       const body = await this.#sendChunks('', chunks)
       if (body !== undefined) this.#exchange.end({ status: 200, body, trailers: this.call.trailers })
     } catch (error) {
       this.#barrier.fail(error, () => this.onBroken())
     } finally {
+      release()
       this.#done()
     }
   }
 
   onChunkedMessage(chunks: readonly Uint8Array[]): void {
-    const bytes = chunks.reduce((sum, { length }) => sum + length, 0)
     this.#sendLater(async () => {
       const rest = await this.#sendChunks('{"result":', chunks)
       if (rest !== undefined) this.#exchange.write(`${rest}}`, this.call.headers)
-    }, bytes)
+    }, lengthOf(chunks))
+  }
+
+  /** Charges a message that waits for its conversion. @returns a function that releases the charge */
+  #charge(bytes: number): () => void {
+    const { memory } = this.#exchange.head
+    const isOversized = memory?.account.isOversized(bytes) === true
+    const charge = (by: number): void => (isOversized ? memory.account.chargeResponses(by) : memory?.hold(by))
+    charge(bytes)
+    return () => charge(-bytes)
   }
 
   /**
@@ -130,13 +141,12 @@ export class GatewayCall implements LocalCaller {
    * @param heldBytes the memory that `send` holds until it is done
    */
   #sendLater(send: () => unknown, heldBytes = 0): void {
-    const account = this.#exchange.head.memory?.account
-    account?.chargeResponses(heldBytes)
+    const release = this.#charge(heldBytes)
     const sending: Promise<unknown> = (this.#sending ?? Promise.resolve())
       .then(send)
       .catch((error: unknown) => this.#barrier.fail(error, () => this.onBroken()))
       .finally(() => {
-        account?.chargeResponses(-heldBytes)
+        release()
         if (this.#sending !== sending) return
         this.#sending = undefined
         if (!this.#exchange.needsDrain) this.call.drained()
@@ -154,7 +164,7 @@ export class GatewayCall implements LocalCaller {
     const json = new ChunkedJson(this.#method.response)
     for (const chunk of chunks) {
       const text = await this.#scheduler.run(
-        inOneStep(() => json.add(chunk)),
+        inOneStep(() => (this.#isGone ? '' : json.add(chunk))),
         { priority: 'request' },
       )
       if (this.#isGone) return undefined
@@ -197,6 +207,10 @@ export class GatewayCall implements LocalCaller {
   onResume(): void {
     this.#exchange.resume()
   }
+}
+
+function lengthOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((sum, { length }) => sum + length, 0)
 }
 
 // oxlint-disable-next-line require-yield -- a single step: the client may have to read before the next one
