@@ -4,7 +4,16 @@ import { constants, openSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { SeededRandom, freeAfter, inCi, makeTempDir, ourServer, seeds, underSeed } from '@etcd-ts/testkit'
+import {
+  SeededRandom,
+  freeAfter,
+  inCi,
+  isScaled,
+  makeTempDir,
+  ourServer,
+  seeds,
+  underSeed,
+} from '@etcd-ts/testkit'
 import { nameless } from '../common/certificates.ts'
 import { startProxy } from '../common/proxies.ts'
 import { checkGauges, scrape } from './gauges.ts'
@@ -90,6 +99,12 @@ seeded('a member with TLS and JWT outlives hostile clients', async (t, random) =
   const flags = [`--auth-token=jwt,sign-method=HS256,priv-key=${nameless.keyFile},ttl=1h`]
   await visitListeners(await Target.start(t, { hasTls: true, hasAuth: true, flags }), random, 0.1)
 })
+
+if (isScaled) {
+  seeded('a follower outlives hostile clients', async (t, random) => {
+    await visitListeners(await Target.start(t, { isFollower: true }), random, 1)
+  })
+}
 
 seeded('a member outlives many overlapping calls of every method', async (t, random) => {
   // Enough keys that long reads take many time slices.

@@ -5,6 +5,8 @@ import { setTimeout } from 'node:timers/promises'
 import { createSecureContext } from 'node:tls'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import {
+  type ClusterOptions,
+  ClusterProcess,
   GrpcClient,
   GrpcError,
   type Scope,
@@ -29,6 +31,8 @@ const { AuthService, KVService, LeaseService, MaintenanceService, AlarmAction } 
 export interface TargetOptions {
   readonly hasTls?: boolean
   readonly hasAuth?: boolean
+  /** Whether the member is a follower in a cluster of three. Default: it is the only member. */
+  readonly isFollower?: boolean
   readonly flags?: readonly string[]
   /** The number of keys, among which 1 MB is divided. Default: 2,000. */
   readonly keys?: number
@@ -66,14 +70,17 @@ export class Target {
 
   static async start(
     scope: Scope,
-    { hasTls, hasAuth = false, flags = [], keys = 2000 }: TargetOptions,
+    { hasTls, hasAuth = false, isFollower = false, flags = [], keys = 2000 }: TargetOptions,
   ): Promise<Target> {
     const metricsPort = await reservePort(scope)
     const metricsUrls = `--listen-metrics-urls=http://127.0.0.1:${metricsPort}`
-    const server = await ServerProcess.start(scope, {
-      flags: [QUICK_PASSWORDS, '--enable-v2', '--unsafe-no-fsync', metricsUrls, ...flags],
+    const options = {
+      flags: [QUICK_PASSWORDS, '--enable-v2', '--unsafe-no-fsync', ...flags],
       ...(hasTls && { tls: TLS_FILES }),
-    })
+    }
+    const server = await (isFollower ? createFollower(scope, options) : ServerProcess.create(scope, options))
+    server.flags = [...server.flags, metricsUrls]
+    await server.start()
     const target = new Target(server, metricsPort, hasAuth)
     freeAfter(scope, () => target.admin.close())
     await target.#fill(keys)
@@ -160,6 +167,13 @@ export class Target {
     const { code, signal } = await this.server.stop()
     assert.ok(code === 0 || signal === 'SIGTERM', `the member stopped with ${code ?? signal}`)
   }
+}
+
+/** Starts two members of a cluster of three. @returns the third, which will find a leader when it is started */
+async function createFollower(scope: Scope, options: ClusterOptions): Promise<ServerProcess> {
+  const [follower, ...others] = (await ClusterProcess.create(scope, options)).members
+  await Promise.all(others.map((member) => member.start()))
+  return follower!.server
 }
 
 function unless(expected: RegExp): (error: unknown) => void {
