@@ -285,6 +285,8 @@ function flagsOf(release: EtcdRelease, program: ServerProgram): string[] {
       return [
         ...common,
         checkpoint,
+        // The default of later releases. Without it a restarted member may depose the leader that a step has chosen.
+        '--pre-vote',
         ...(program === ours ? [`--${catchUp}`, '--cluster-version-max=3.4'] : []),
       ]
     case '3.5':

@@ -116,3 +116,13 @@ void test('a connected follower that lags across snapshots catches up from the l
   await cluster.until('a snapshot', () => log.snapshot().metadata.index > lastIndex + 5)
   assert.ok(log.firstIndex() <= loop.matchOf(slow.parts.memberId)! + 1)
 })
+
+void test('the only member needs one election, although a sync takes longer than its timeout', async () => {
+  const cluster = await OperatedCluster.start({ members: 1 })
+  const node = cluster.leader!
+  const { term } = node.loop
+  cluster.end(node, 'kill')
+  cluster.start(node, ({ operation }) => (operation === 'datasync' ? { latencyMs: 3000 } : undefined))
+  await cluster.until('an election', () => cluster.leader === node)
+  assert.equal(node.loop.term, term + 1)
+})

@@ -368,7 +368,8 @@ export class RaftLoop {
     if (this.#isLeader && nowMs - this.#lastTickMs > 2 * heartbeatMs)
       metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
     this.#lastTickMs = nowMs
-    this.#node.tick()
+    // A candidate's own vote counts once it is synced. A new election would discard it, for ever on a slow enough disk.
+    if (this.#node.raft.raftState !== 'candidate' || this.syncStalledMs === 0) this.#node.tick()
     if (this.#isLeader) transferIfDiskStalled(this.#node, this.#writer, this.#options)
     // Without this, the WAL of an idle member would not record that its last entries are committed.
     this.saveCommit()
