@@ -33,6 +33,7 @@ export {
   seeds,
   isScaled,
   skipLong,
+  skipUnlessScaled,
   trace,
   underSeed,
 } from './base/settings.ts'

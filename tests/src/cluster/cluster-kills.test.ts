@@ -13,7 +13,7 @@ import {
 import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const kills = count({ ci: 3, local: 1 })
+const kills = count({ ci: 2, local: 1 })
 const periodMs = 2500
 const RESTART_AFTER_MS = 1000
 

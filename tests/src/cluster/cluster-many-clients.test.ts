@@ -19,7 +19,7 @@ import { SOON_MS, startPatientCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
 const clients = count({ ci: 200, local: 40 })
-const phaseMs = count({ ci: 2000, local: 500 })
+const phaseMs = count({ ci: 1000, local: 500 })
 const KILLS = 2
 /** A busy machine may stall a leader for a second. Its exit is detected immediately, regardless of this timeout. */
 const ELECTION_MS = 5000

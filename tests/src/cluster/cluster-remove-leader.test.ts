@@ -5,7 +5,7 @@ import { etcdserverpb } from '@etcd-ts/api'
 import { Workload, checkCluster, count, firstSeed, registerSteps, skipLong } from '@etcd-ts/testkit'
 import { SOON_MS, refusalOfLeader, startCluster } from '../common/cluster-faults.ts'
 
-const removals = count({ ci: 2, local: 1 })
+const removals = count({ ci: 1, local: 1 })
 const { MemberRemove } = etcdserverpb.ClusterService
 
 // The removed leader hands over and exits, and the others continue under a new one.

@@ -14,7 +14,7 @@ import {
 } from '@etcd-ts/testkit'
 import { CATCH_UP_MS, SOON_MS, memberListOf, startCluster } from '../common/cluster-faults.ts'
 
-const replacements = count({ ci: 2, local: 1 })
+const replacements = count({ ci: 1, local: 1 })
 
 void test(
   `${replacements} members are replaced, one after the other, under writes`,

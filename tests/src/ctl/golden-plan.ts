@@ -1,5 +1,5 @@
 // Assigns the recorded cases to combinations of client and server.
-import { inCi } from '@etcd-ts/testkit'
+import { inCi, isScaled } from '@etcd-ts/testkit'
 import {
   type Pair,
   expectedDifferences,
@@ -24,6 +24,8 @@ const MIXED: readonly Pair[] = ['our etcdctl, real etcd', 'real etcdctl, our etc
 
 const asked = process.env['ETCD_TS_GOLDEN']
 const isQuick = asked === undefined && !inCi
+/** CI has time for every third case. The long run replays them all. */
+const isSampled = asked === undefined && inCi && !isScaled
 
 /** The families that this run replays. */
 export const chosenFamilies = isQuick
@@ -40,21 +42,23 @@ function dependsOnPair({ id }: Case): boolean {
 /**
  * The combinations that replay a case without authentication.
  *
- * In CI, each case covers both our etcdctl and our server in as few runs as possible. The two could share a bug, so
- * each also runs against etcd's counterpart: once per family, over TLS, and in every case that runs twice anyway.
+ * With `CI=true`, each case covers both our etcdctl and our server in as few runs as possible. The two could share a bug,
+ * so each also runs against etcd's counterpart: over TLS, in every case that runs twice anyway, and, unless the cases are
+ * sampled, once per family.
  *
  * @param index the case's position in its family
  */
 function pairsOf(family: string, recorded: Case, index: number): readonly Pair[] {
   if (isQuick || familiesWithoutCtl.includes(family)) return [OURS]
   if (!inCi) return [OURS, ...MIXED]
-  if (index === 0 || recorded.server?.tls === true || dependsOnPair(recorded)) return MIXED
+  if ((index === 0 && !isSampled) || recorded.server?.tls === true || dependsOnPair(recorded)) return MIXED
   const runsWithUser = family in signedInFamilies && canHaveUsers(recorded)
   return runsWithUser ? [MIXED[index % MIXED.length]!] : [OURS]
 }
 
-/** @param cases all cases of the family */
-export function repetitionsOf(family: string, cases: readonly Case[]): Repetition[] {
+/** @param all all cases of the family */
+export function repetitionsOf(family: string, all: readonly Case[]): Repetition[] {
+  const cases = isSampled ? all.filter((_, index) => index % 3 === 0) : all
   const repetitions: Repetition[] = [OURS, ...MIXED].map((pair) => ({
     family,
     pair,

@@ -5,7 +5,14 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { test } from 'node:test'
-import { type Scope, eventually, makeTempDir, repositoryRoot, skipLong, skipWithout } from '@etcd-ts/testkit'
+import {
+  type Scope,
+  eventually,
+  makeTempDir,
+  repositoryRoot,
+  skipUnlessScaled,
+  skipWithout,
+} from '@etcd-ts/testkit'
 import { PrivateHost, missingForPrivateHost } from './private-host.ts'
 
 /** The id of the base image's user `node`. */
@@ -13,7 +20,7 @@ const NODE_USER = 1000
 const WAIT_MS = 120_000
 
 const missing = missingForPrivateHost()
-const skip = skipLong || (skipWithout(missing === undefined, missing ?? '') ?? false)
+const skip = skipUnlessScaled || (skipWithout(missing === undefined, missing ?? '') ?? false)
 
 const read = (name: string): string => readFileSync(join(repositoryRoot, name), 'utf8')
 const linesOf = (text: string): string[] => text.split('\n').filter((line) => /^[^#]/.test(line))

@@ -6,9 +6,9 @@ import { describe, test } from 'node:test'
 import {
   etcdReleases,
   findEtcd,
-  isScaled,
   repositoryRoot,
   seeds,
+  skipUnlessScaled,
   skipWithout,
   underSeed,
 } from '@etcd-ts/testkit'
@@ -63,8 +63,7 @@ const fromOurs: Steps = {
 void describe('migration', { concurrency: 2 }, () => {
   for (const release of etcdReleases) {
     const etcd = findEtcd(release)?.server
-    const isOuter = release === etcdReleases[0] || release === etcdReleases.at(-1)
-    const skip = isOuter || isScaled ? skipWithout(etcd, `etcd ${release}`) : 'npm run test:long runs it'
+    const skip = (release !== etcdReleases.at(-1) && skipUnlessScaled) || skipWithout(etcd, `etcd ${release}`)
     for (const [title, first, steps] of [
       [`a cluster of etcd ${release} moves to etcd-ts and back`, etcd, fromEtcd],
       [`a cluster of etcd-ts moves to etcd ${release}`, ours, fromOurs],

@@ -24,6 +24,9 @@ if (!(scale > 0)) throw new Error('ETCD_TS_SCALE must be a positive number')
 /** Whether `ETCD_TS_SCALE` is set, as by `npm run test:long`. That adds the cases for which CI has no time. */
 export const isScaled = Boolean(process.env['ETCD_TS_SCALE'])
 
+/** The `skip` option of a case for which CI has no time. */
+export const skipUnlessScaled = isScaled ? false : 'npm run test:long runs it'
+
 /** The size of a case in this run: `length` times `ETCD_TS_SCALE`, rounded up. */
 export const count = ({ ci, local }: Length): number => Math.ceil((inCi ? ci : local) * scale)
 
