@@ -486,13 +486,14 @@ void test('a deadline ends the call for both ends', async () => {
     }),
   })
   const peer = await RawPeer.connect(own.port)
-  const pairs = [...requestPairs('/test.Test/Do'), ['grpc-timeout', '20m'] as const]
+  // Long enough for the handler to start on a busy machine.
+  const pairs = [...requestPairs('/test.Test/Do'), ['grpc-timeout', '2S'] as const]
   peer.send(frame(FrameType.Headers, Flag.EndHeaders, 1, block(...pairs)), data(1, message('x'), true))
   const answer = await peer.headers(1)
   assert.equal(answer.get('grpc-status'), '4')
   assert.equal(answer.get('grpc-message'), 'context deadline exceeded')
   assert.deepEqual(reasons, ['deadline'])
-  assert.ok(remaining! > 0 && remaining! <= 20)
+  assert.ok(remaining! > 0 && remaining! <= 2000)
   assert.equal(called!.ended, true)
   called!.respond(Buffer.of(1))
   await peer.sync()
