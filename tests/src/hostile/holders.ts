@@ -160,6 +160,11 @@ export const holders: Readonly<Record<string, Holder>> = {
     KVService.Range.path,
     Buffer.from(KVService.Range.request.encode(DATA_RANGE)),
   ),
+  'unread streamed ranges': unreadRanges(
+    'gRPC',
+    KVService.RangeStream.path,
+    Buffer.from(KVService.RangeStream.request.encode(DATA_RANGE)),
+  ),
   'unread JSON responses': unreadRanges(
     'HTTP/1.1',
     '/v3/kv/range',

@@ -1,6 +1,7 @@
 // Ranges of any size: as one response, as a stream, and to clients that do not read.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { type ClientHttp2Session, connect } from 'node:http2'
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
@@ -197,6 +198,26 @@ void describe('a range of 12 MB', { skip: skipLong }, () => {
       if (before !== undefined)
         assert.ok(after! - before < 200 * MEBIBYTE, `${(after! - before) / MEBIBYTE} MiB`)
     })
+})
+
+void test('unread streams of large values stay within the memory budget', async (context) => {
+  const server = await ServerProcess.start(context, { flags: [`--max-client-memory-bytes=${BUDGET_BYTES}`] })
+  const client = await Client.connect({ endpoints: [server.endpoint] })
+  freeAfter(context, () => client.close())
+  for (let i = 0; i < 3; i++) await client.kv.put({ key: Buffer.from(nameOf(i)), value: Buffer.alloc(1e6) })
+  const { path, request } = etcdserverpb.KVService.RangeStream
+  const before = memoryBytes(server.pid, 'anonymous')
+  let peak = 0
+  const sampler = setInterval(() => (peak = Math.max(peak, memoryBytes(server.pid, 'anonymous') ?? 0)), 10)
+  freeAfter(context, () => clearInterval(sampler))
+  const session = askWithoutReading(server.clientUrl, path, request.encode(ALL), 200)
+  freeAfter(context, () => session.destroy())
+  // The response to a ping follows the requests.
+  await once(session, 'remoteSettings')
+  await new Promise((resolve) => session.ping(resolve))
+  for (let i = 0; i < 5; i++) assert.equal((await all(client.kv.rangeStream(ALL))).at(-1)?.count, 3)
+  // The responses would total 600 MB.
+  if (before !== undefined) assert.ok(peak - before < 200 * MEBIBYTE, `${(peak - before) / MEBIBYTE} MiB`)
 })
 
 void test('a deletion of thousands of keys returns them, and so does their lease', async (context) => {

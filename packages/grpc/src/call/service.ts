@@ -37,6 +37,8 @@ export interface CallContext {
    * @param bytes negative to release some earlier
    */
   hold(bytes: number): void
+  /** Identifies the call to the `ResponseBudget`. */
+  readonly reader: ResponseReader
   /** Adds initial metadata. Must precede the first response message. */
   setHeader(name: string, value: string): void
   /** Adds trailing metadata. Must precede the end of the call. */
@@ -55,8 +57,6 @@ export interface UnaryCall extends CallContext {
    */
   respondChunks(chunks: readonly Uint8Array[]): Promise<void>
   fail(status: Status): void
-  /** Identifies the call to the `ResponseBudget`. */
-  readonly reader: ResponseReader
 }
 
 /** A call that streams in at least one direction. */

@@ -27,6 +27,9 @@ abstract class AuditedContext<Call extends CallContext> implements CallContext {
   get socket(): CallContext['socket'] {
     return this.call.socket
   }
+  get reader(): CallContext['reader'] {
+    return this.call.reader
+  }
   get ended(): boolean {
     return this.call.ended
   }
@@ -113,10 +116,6 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
   /** A write stays active after a disconnect, until its outcome is known. */
   override get ended(): boolean {
     return this.#hasOutcome || (!this.#isChange && super.ended)
-  }
-
-  get reader(): UnaryCall['reader'] {
-    return this.call.reader
   }
 }
 

@@ -12,7 +12,7 @@ import { CALLER_GONE, onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 import { SharedWork } from './shared-work.ts'
 
-const NOT_READING: Status = {
+export const NOT_READING: Status = {
   code: Code.ResourceExhausted,
   message: 'the client does not read, and there is no memory for another response that waits for it',
 }

@@ -4,7 +4,7 @@ import { type PackedPairs, type RangeResult, checkRange, hasFilter, isInKeyOrder
 import type { Task } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { type RangeParts, checkPermission } from './range-responder.ts'
+import { NOT_READING, type RangeParts, checkPermission } from './range-responder.ts'
 import { onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 
@@ -26,8 +26,7 @@ export interface RangeStreamParts extends RangeParts {
 
 /**
  * etcd 3.7's RangeStream: a range at one revision, in chunks. Each chunk is read only after the client has consumed
- * the previous one, so a slow client holds one chunk of memory. A compaction does not wait for the stream, but fails
- * it.
+ * the previous one and the `ResponseBudget` has room for it. A compaction does not wait for the stream, but fails it.
  *
  * Chunks follow each other in key order. A sort target without a sort order sorts each of them, as in etcd.
  */
@@ -54,7 +53,7 @@ async function respond(
   parts: RangeStreamParts,
   writer: ResponseWriter,
 ): Promise<void> {
-  const { store, loop, scheduler, config, clock, metrics } = parts
+  const { store, loop, scheduler, responseBudget, config, clock, metrics } = parts
   checkRange(request)
   parts.activity.countKey(request.key, false)
   const rejection = rejectionOf(request)
@@ -85,31 +84,41 @@ async function respond(
   }
   const run = (part: Partial<etcdserverpb.RangeRequest>): Promise<RangeResult<PackedPairs>> =>
     scheduler.run(read(part), onBehalfOf(call))
+  const sendLast = async (last?: RangeResult<PackedPairs>): Promise<void> => {
+    const counted = await run({ countOnly: true })
+    writer.range(
+      { ...counted, revision: revision!, more: last?.more ?? false, kvs: last?.kvs ?? [] },
+      loop.term,
+    )
+    write(call, writer.takeChunks())
+    call.end()
+  }
+  if (request.countOnly) return sendLast()
   let { key } = request
   let left = request.limit > 0n ? Number(request.limit) : Infinity
-  let last: RangeResult<PackedPairs> | undefined
-  for (let keys = FIRST_CHUNK_KEYS; !request.countOnly && last === undefined;) {
-    const limit = Math.min(keys, left)
-    const page = { key, limit: BigInt(limit) }
+  let keys = FIRST_CHUNK_KEYS
+  let draining: Promise<void> | undefined
+  const sendChunk = async (page: { key: Uint8Array; limit: bigint }): Promise<void> => {
     const chunk = await run({ ...page, sortTarget: SortTarget.KEY })
-    left -= limit
-    if (!chunk.more || left === 0) last = isInKeyOrder(request) ? chunk : await run(page)
-    else {
-      const rangeEnd = chunk.kvs.nextKey()
-      const { kvs } = isInKeyOrder(request) ? chunk : await run({ key, rangeEnd, limit: 0n })
-      key = rangeEnd
-      if (kvs.bytes < config.maxRequestBytes / 2) keys = Math.min(keys * 2, CHUNK_KEYS_MAX)
-      else if (kvs.bytes > config.maxRequestBytes * 2) keys = Math.ceil(keys / 2)
-      if (!write(call, kvs.finish())) await drained(call)
-    }
+    left -= Number(page.limit)
+    if (!chunk.more || left === 0) return sendLast(isInKeyOrder(request) ? chunk : await run(page))
+    key = chunk.kvs.nextKey()
+    const { kvs } = isInKeyOrder(request) ? chunk : await run({ key: page.key, rangeEnd: key, limit: 0n })
+    if (kvs.bytes < config.maxRequestBytes / 2) keys = Math.min(keys * 2, CHUNK_KEYS_MAX)
+    else if (kvs.bytes > config.maxRequestBytes * 2) keys = Math.ceil(keys / 2)
+    if (!write(call, kvs.finish())) draining = drained(call)
   }
-  const counted = await run({ countOnly: true })
-  writer.range(
-    { ...counted, revision: revision!, more: last?.more ?? false, kvs: last?.kvs ?? [] },
-    loop.term,
-  )
-  write(call, writer.takeChunks())
-  call.end()
+  while (!call.ended) {
+    const page = { key, limit: BigInt(Math.min(keys, left)) }
+    const bytes = store.rangeBytes({ ...request, ...page, sortTarget: SortTarget.KEY })
+    if (!(await responseBudget.reserve(call.reader, bytes, () => !call.ended))) return call.end(NOT_READING)
+    try {
+      await sendChunk(page)
+    } finally {
+      responseBudget.release(call.reader, bytes)
+    }
+    await draining
+  }
 }
 
 /** Returns etcd's error for options that RangeStream does not support. */

@@ -25,6 +25,7 @@ class TestCall implements StreamCall {
   readonly metadata = MetadataList.empty
   readonly socket = undefined
   readonly bufferedBytes = 0
+  readonly reader = { connection: this, waitingBytes: 0, isReading: true }
   ended = false
   onCancel: StreamCall['onCancel']
   onMessage: StreamCall['onMessage']
