@@ -592,7 +592,7 @@ void test('what happened is counted', async () => {
   const calls = own.client()
   await calls.unary('/test.Test/Echo', Buffer.alloc(10))
   await calls.unary('/test.Test/Echo', Buffer.alloc(20))
-  await failure(calls.unary('/test.Test/Hang', Buffer.alloc(3), { deadlineMs: 15 }))
+  await failure(calls.unary('/test.Test/Hang', Buffer.alloc(3), { deadlineMs: 1000 }))
   await failure(calls.unary('/no.Such/Method', Buffer.alloc(3)))
   const { stats } = own.server
   assert.equal(stats.receivedBytes, 33)
