@@ -3,7 +3,14 @@ import { join } from 'node:path'
 import { DecodeError, raftpb, walpb } from '@etcd-ts/api'
 import { type Borrowed, type Disk, endLoan } from '@etcd-ts/platform'
 import { FrameReader, RecordType } from './frame.ts'
-import { type SegmentName, lastRun, listSegments, segmentsFrom } from './segment.ts'
+import {
+  type Listing,
+  SEGMENT_BYTES,
+  type SegmentName,
+  lastRun,
+  listWritten,
+  segmentsFrom,
+} from './segment.ts'
 import { judgeTail } from './tail.ts'
 import { WalError, type WalErrorReason } from './wal-error.ts'
 
@@ -32,6 +39,8 @@ export interface Replay {
   /** The highest index of any entry that was read, even an overwritten one. */
   readonly highestIndex: number
   readonly tail: ReplayedTail
+  /** The files without content that follow the tail. */
+  readonly blank: readonly SegmentName[]
 }
 
 /**
@@ -41,8 +50,14 @@ export interface Replay {
  */
 export function replay(disk: Disk, dir: string, snapshot: SnapshotPoint): Replay {
   const collector = new Collector(snapshot)
-  const tail = readSegments(disk, dir, segmentsFrom(listSegments(disk, dir), snapshot.index, dir), collector)
-  return { ...collector.finish(dir), tail }
+  const { written, blank } = listWritten(disk, dir)
+  const tail = readSegments(
+    disk,
+    dir,
+    { written: segmentsFrom(written, snapshot.index, dir), blank },
+    collector,
+  )
+  return { ...collector.finish(dir), tail, blank }
 }
 
 export function replayIntactPart(
@@ -50,11 +65,12 @@ export function replayIntactPart(
   dir: string,
   snapshot: SnapshotPoint,
   onCorruption: (error: WalError) => void,
-): Omit<Replay, 'tail'> {
+): Omit<Replay, 'tail' | 'blank'> {
   const collector = new Collector(snapshot)
-  const segments = segmentsFrom(listSegments(disk, dir), snapshot.index, dir)
+  const { written, blank } = listWritten(disk, dir)
+  const segments = segmentsFrom(written, snapshot.index, dir)
   try {
-    readSegments(disk, dir, segments, collector)
+    readSegments(disk, dir, { written: segments, blank }, collector)
   } catch (error) {
     if (!(error instanceof WalError)) throw error
     onCorruption(error)
@@ -63,7 +79,8 @@ export function replayIntactPart(
 }
 
 export function validSnapshots(disk: Disk, dir: string, since: number): SnapshotPoint[] {
-  const run = lastRun(listSegments(disk, dir))
+  const { written, blank } = listWritten(disk, dir)
+  const run = lastRun(written)
   // A snapshot's record is never in a segment that ends before its index.
   const segments = run.slice(
     Math.max(
@@ -74,7 +91,8 @@ export function validSnapshots(disk: Disk, dir: string, since: number): Snapshot
   const found: { point: SnapshotPoint; segment: SegmentName }[] = []
   let commit = 0
   let lastIndex = 0
-  readSegments(disk, dir, segments, {
+  const listing = { written: segments, blank }
+  readSegments(disk, dir, listing, {
     get lastIndex() {
       return lastIndex
     },
@@ -160,7 +178,7 @@ const HEAD = [RecordType.crc, RecordType.metadata] as const
 function readSegments(
   disk: Disk,
   dir: string,
-  segments: readonly SegmentName[],
+  { written: segments, blank }: Listing,
   sink: RecordSink,
 ): ReplayedTail {
   let tail: ReplayedTail | undefined
@@ -169,7 +187,14 @@ function readSegments(
     tail = readSegment(files, dir, segment, tail?.crc, i === segments.length - 1, sink)
   }
   if (tail === undefined) throw new WalError('missing', `wal: file not found: no segment in ${dir}`)
+  // A segment is synced before it gets its name. After a full one, a blank file has therefore lost its records, which
+  // may have included a vote. After any other, the WAL had no reason to continue in it.
+  if (blank[0] !== undefined && tail.offset >= SEGMENT_BYTES) throw lostSegment(dir, blank[0])
   return tail
+}
+
+export function lostSegment(dir: string, { name }: SegmentName): WalError {
+  return new WalError('corrupt', `wal: ${join(dir, name)}: offset 0: corrupt: the segment has no records`)
 }
 
 /** Reads files into one reused buffer, because faulting in fresh memory costs as much as the read itself. */
@@ -338,7 +363,7 @@ class Collector implements RecordSink {
     this.#snapshotFound = true
   }
 
-  finish(dir: string): Omit<Replay, 'tail'> {
+  finish(dir: string): Omit<Replay, 'tail' | 'blank'> {
     const { index, term } = this.#snapshot
     if (this.#metadata === undefined) throw new WalError('corrupt', `wal: no metadata in ${dir}`)
     if (!this.#snapshotFound) {

@@ -12,6 +12,9 @@ export interface SegmentName {
   readonly name: string
 }
 
+/** The size at which etcd and etcd-ts start a new segment. */
+export const SEGMENT_BYTES = 64_000_000
+const ZEROS = new Uint8Array(64 << 10)
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/
 
 export function segmentName(sequence: number, index: number): SegmentName {
@@ -36,6 +39,38 @@ export function listSegments(disk: Disk, dir: string): SegmentName[] {
     segments.push({ sequence, index, name })
   }
   return segments
+}
+
+export interface Listing {
+  /** Oldest first, as are `blank`. */
+  readonly written: SegmentName[]
+  /** The files that continue the sequence, but are empty or have only zeros. */
+  readonly blank: SegmentName[]
+}
+
+/** Lists the segments, and sets apart those at the end that have no content. */
+export function listWritten(disk: Disk, dir: string): Listing {
+  const written = listSegments(disk, dir)
+  const blank: SegmentName[] = []
+  for (let last = written.at(-1); last !== undefined; last = written.at(-1)) {
+    if (written.at(-2)?.sequence !== last.sequence - 1 || !isBlank(disk, join(dir, last.name))) break
+    blank.unshift(last)
+    written.pop()
+  }
+  return { written, blank }
+}
+
+function isBlank(disk: Disk, path: string): boolean {
+  const file = disk.open(path, 'read')
+  try {
+    const chunk = new Uint8Array(ZEROS.length)
+    for (let at = 0; file.readAt(chunk, at) > 0; at += chunk.length) {
+      if (Buffer.compare(chunk, ZEROS) !== 0) return false
+    }
+    return true
+  } finally {
+    file.close()
+  }
 }
 
 /** Returns the longest suffix with consecutive sequence numbers. Older segments may have been purged in any order. */

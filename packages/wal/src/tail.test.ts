@@ -3,6 +3,7 @@ import test from 'node:test'
 import { raftpb } from '@etcd-ts/api'
 import { SeededRandom, SimDisk, count } from '@etcd-ts/testkit'
 import { FrameReader, FrameWriter, RecordType } from './frame.ts'
+import { SEGMENT_BYTES } from './segment.ts'
 import { wal34 } from './testing/etcd-files.ts'
 import { Wal } from './wal.ts'
 import { WalError } from './wal-error.ts'
@@ -247,6 +248,45 @@ void test('damage in a segment that others follow is refused, a missing end as w
     'a copy of another segment does not chain',
   )
 })
+
+const SECOND = `${DIR}/0000000000000001-0000000000000002.wal`
+
+/** A WAL with one entry, and then a segment of zeros. */
+async function withBlankSegment(entryBytes: number, blankBytes: number): Promise<SimDisk> {
+  const disk = new SimDisk()
+  const wal = Wal.create(disk, DIR, { metadata })
+  wal.append(undefined, [{ type: 0, term: 1, index: 1, data: new Uint8Array(entryBytes).fill(1) }])
+  await wal.close()
+  disk.writeFile(SECOND, new Uint8Array(blankBytes))
+  return disk
+}
+
+for (const blankBytes of [0, 100_000]) {
+  void test(`a last segment of ${blankBytes} zeros is ignored by readers, and removed by a writer`, async () => {
+    const disk = await withBlankSegment(10, blankBytes)
+    assert.deepEqual(Wal.snapshotsIn(disk, DIR), [START])
+    assert.equal(Wal.read(disk, DIR, START).entries.length, 1)
+    assert.equal(Wal.salvage(disk, DIR, START, assert.ifError).entries.length, 1)
+    assert.ok(disk.exists(SECOND))
+
+    const { wal } = Wal.open(disk, DIR, START, { appliedIndex: 1, segmentBytes: 100 })
+    assert.ok(!disk.exists(SECOND))
+    wal.append(undefined, [{ type: 0, term: 1, index: 2 }])
+    await wal.close()
+    assert.equal(Wal.read(disk, DIR, START).entries.length, 2)
+  })
+}
+
+for (const { name, entryBytes, appliedIndex } of [
+  { name: 'an entry of it has been applied', entryBytes: 10, appliedIndex: 2 },
+  { name: 'the one before is full', entryBytes: SEGMENT_BYTES, appliedIndex: 1 },
+]) {
+  void test(`an empty last segment is corrupt if ${name}`, async () => {
+    const disk = await withBlankSegment(entryBytes, 0)
+    assert.throws(() => Wal.open(disk, DIR, START, { appliedIndex }), /0002.wal: .* has no records/)
+    assert.ok(disk.exists(SECOND))
+  })
+}
 
 void test('a commit index beyond the last entry is refused: entries are missing', () => {
   const writer = new FrameWriter(0)

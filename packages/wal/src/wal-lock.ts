@@ -46,6 +46,8 @@ export class WalLock {
   add(sequence: number, path: string): void {
     const lock = this.#disk.lockFile(path, { call: 'fcntl', isShared: this.#isShared })
     if (lock === undefined) throw this.#inUse()
+    // A blank file that has been removed may have had this number.
+    this.#held.get(sequence)?.release()
     this.#held.set(sequence, lock)
   }
 

@@ -4,12 +4,11 @@ import { type Clock, type Disk, makeDurableDirectory } from '@etcd-ts/platform'
 import { checkAppend } from './check-append.ts'
 import { type Entry, FrameWriter, type HardState, type SnapshotRecord } from './frame.ts'
 import { OpenSegment, type SegmentContext, TEMPORARY_NAME } from './open-segment.ts'
-import { type SnapshotPoint, replay, replayIntactPart, validSnapshots } from './replay.ts'
-import { type SegmentName, listSegments, segmentName } from './segment.ts'
+import { type SnapshotPoint, lostSegment, replay, replayIntactPart, validSnapshots } from './replay.ts'
+import { SEGMENT_BYTES, type SegmentName, listSegments, segmentName } from './segment.ts'
 import { WalError, diskFailure } from './wal-error.ts'
 import type { WalLock } from './wal-lock.ts'
 
-const SEGMENT_BYTES = 64_000_000
 /** A larger batch is split into several writes. */
 const WRITE_BYTES_MAX = 8 << 20
 
@@ -24,7 +23,7 @@ export interface WalOptions {
    * An index known to have been durable, such as the last applied one. `open` never truncates that entry. Default: 0
    */
   readonly appliedIndex?: number
-  /** Called when `open` has truncated a torn write, with the new end of the segment. */
+  /** Called when `open` has truncated a torn write, with the new end of the segment, or removed a blank file, with 0. */
   readonly onRepaired?: (path: string, offset: number) => void
 }
 
@@ -179,21 +178,27 @@ export class Wal {
    * Replays the WAL from a snapshot and opens it for writing. Blocks until everything it has read is durable.
    *
    * A torn write at the end is truncated, and the original segment is kept as `<name>.broken`. Corruption is not
-   * repaired; tail.ts distinguishes the two.
+   * repaired; tail.ts distinguishes the two. A last segment that was never written is removed.
    *
    * @param snapshot one of `snapshotsIn`, or index 0 and term 0 for the whole WAL
    * @throws WalError `corrupt`, `missing`, `conflict`, or `failed` on an I/O error; DirectoryInUseError
    */
   static open(disk: Disk, dir: string, snapshot: SnapshotPoint, options: WalOptions = {}): OpenedWal {
     options.lock?.addNewest()
-    const { metadata, hardState, entries, lastIndex, highestIndex, tail } = replay(disk, dir, snapshot)
+    const { metadata, hardState, entries, lastIndex, highestIndex, tail, blank } = replay(disk, dir, snapshot)
     const { appliedIndex = 0 } = options
     if (tail.isTorn && lastIndex < appliedIndex) {
       const location = `${join(dir, tail.segment.name)}: offset ${tail.offset}`
       const evidence = `the valid part ends at entry ${lastIndex}, but entry ${appliedIndex} has been applied`
       throw new WalError('corrupt', `wal: ${location}: corrupt: ${evidence}`)
     }
+    if (blank[0] !== undefined && lastIndex < appliedIndex) throw lostSegment(dir, blank[0])
     try {
+      for (const { name } of blank.toReversed()) {
+        disk.unlink(join(dir, name))
+        options.onRepaired?.(join(dir, name), 0)
+      }
+      if (blank.length > 0) options.lock?.addNewest()
       for (const name of disk.list(dir)) if (TEMPORARY_NAME.test(name)) disk.unlink(join(dir, name))
       const context = contextOf(disk, dir, options)
       const last = OpenSegment.last(context, tail)
