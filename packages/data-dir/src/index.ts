@@ -45,9 +45,11 @@ export {
 export { checkDuplicates, verifyExisting, verifyNew } from './initial-cluster/verify-cluster.ts'
 export { type BackupStore, directoryStore } from './continuous-backup/backup-store.ts'
 export { BackupWriter } from './continuous-backup/backup-writer.ts'
-export { Backups, type Position, type RestoreTarget } from './continuous-backup/backups.ts'
+export { Backups, type Position } from './continuous-backup/backups.ts'
+export { type MemberHash, hashSaved } from './continuous-backup/hash-backups.ts'
 export type { PolledCompaction, PolledLease, PolledState } from './continuous-backup/polled-rows.ts'
-export { type MemberHash, hashRestored, replayChanges } from './continuous-backup/replay-changes.ts'
+export { replayChanges } from './continuous-backup/replay-changes.ts'
+export type { RestorePoint, RestoreTarget } from './continuous-backup/restore-point.ts'
 export { type MemberLock, isMemberRunning, lockDataDirectory, lockMember } from './lock-member.ts'
 export {
   type AppliedState,

@@ -2,10 +2,9 @@
  * Determines whether a cluster's history is still that of the backups. A restored cluster can have the same id, a
  * higher revision and even the same last change, so only the hash of the history is conclusive.
  */
-import { rm } from 'node:fs/promises'
 import { ApiError, type mvccpb } from '@etcd-ts/api'
 import { CompactedError } from '@etcd-ts/client'
-import { type Backups, type MemberHash, type Position, checkDigest, hashRestored } from '@etcd-ts/data-dir'
+import { type Backups, type Position, hashSaved } from '@etcd-ts/data-dir'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import { type KeepOptions, isCompacted, newest, watchAfter } from './keeping.ts'
@@ -18,8 +17,8 @@ export type History =
   | 'different'
   /** The revisions needed for the comparison are compacted. */
   | 'compacted'
-  /** The backups cannot be restored, so there is nothing to compare. */
-  | 'unreadable'
+  /** The backups could not be read. That proves neither that they are corrupt nor that they are intact. */
+  | 'unchecked'
 
 /** Whether `now` cannot be a later position of the cluster that was at `saved`. */
 export function contradicts(now: Position, saved: Position): boolean {
@@ -39,7 +38,12 @@ export async function compareHistory(
   const now = await newest(options)
   if (contradicts(now, saved)) return 'different'
   const compareAt = (revision: number, unsaved: readonly mvccpb.Event[]): Promise<History> =>
-    compareMembers(options, backups, { revision, newestRevision: now.revision, unsaved })
+    compareMembers(options, backups, {
+      revision,
+      savedRevision: saved.revision,
+      newestRevision: now.revision,
+      unsaved,
+    })
   const history = await compareAt(saved.revision, [])
   if (history !== 'compacted' || now.revision === saved.revision) return history
   // A compaction at exactly the saved revision hides its hash but no later change, so compare at the next revision.
@@ -50,6 +54,8 @@ export async function compareHistory(
 /** The revision at which to compare. */
 interface Point {
   readonly revision: number
+  /** The end of the backups. */
+  readonly savedRevision: number
   /** The cluster's current revision. */
   readonly newestRevision: number
   /** The changes between the end of the backups and `revision`. */
@@ -94,7 +100,7 @@ async function compareMember(
   options: KeepOptions,
   backups: Backups,
   endpoint: string,
-  { revision, newestRevision, unsaved }: Point,
+  { revision, savedRevision, newestRevision, unsaved }: Point,
 ): Promise<History> {
   // etcd 3.4 serves the hash at the compaction revision only if the request is for the latest revision.
   let member = newestRevision === revision ? await hashOfMember(options, endpoint, 0) : undefined
@@ -105,29 +111,12 @@ async function compareMember(
     if (error instanceof ApiError && error.reason === 'compacted') return 'compacted'
     throw error
   }
-  const hash = await hashOfBackups(options, backups, member, unsaved)
-  if (hash === undefined) return 'unreadable'
-  if (hash === member.hash) return 'same'
+  try {
+    if ((await hashSaved(backups, savedRevision, member, unsaved)) === member.hash) return 'same'
+  } catch (error) {
+    logLine(options.io, 'error', 'failed to check the backups; retrying', { error: fileErrorText(error) })
+    return 'unchecked'
+  }
   // At the compaction revision, members return the hash computed by the compaction, which covers different rows.
   return !isNewest && revision > 1 && (await isCompacted(options, revision - 1)) ? 'compacted' : 'different'
-}
-
-async function hashOfBackups(
-  { io }: KeepOptions,
-  backups: Backups,
-  member: MemberHash,
-  unsaved: readonly mvccpb.Event[],
-): Promise<number | undefined> {
-  const { name } = backups.snapshots.at(-1)!
-  try {
-    const path = await backups.store.fetch(name)
-    checkDigest(path)
-    return (await hashRestored(backups, path, member, unsaved)).hash
-  } catch (error) {
-    const fields = { snapshot: name, error: fileErrorText(error) }
-    logLine(io, 'error', 'the newest backup cannot be restored; a new snapshot follows', fields)
-    return undefined
-  } finally {
-    await rm(backups.store.drafts, { recursive: true, force: true })
-  }
 }

@@ -4,12 +4,14 @@ import type { PolledState } from '@etcd-ts/data-dir'
 import { systemClock } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
+import { fileErrorText } from '../process/file-error.ts'
 import { CompactionPoll } from './compaction-poll.ts'
 import { contradicts } from './compare-history.ts'
-import { type Keeping, newest, retryWhileFull } from './keeping.ts'
+import { type Keeping, isDiskFull, isFileError, newest, retryWhileFull } from './keeping.ts'
 import { LeasePoll } from './lease-poll.ts'
 import { writeMetrics } from './metrics-file.ts'
 import { OtherClusterError, checkCluster } from './one-cluster.ts'
+import { catchUp, recordProgress } from './progress.ts'
 import { saveSnapshots } from './save-snapshots.ts'
 
 const POLL_EVERY_MS = 1000
@@ -29,6 +31,7 @@ export async function followCluster(outer: Keeping, watcher: Watcher): Promise<v
   const tasks = [
     followChanges(keeping, watcher, leases),
     settleChanges(keeping, leases),
+    recordProgress(keeping),
     saveSnapshots(keeping),
   ]
   try {
@@ -53,7 +56,7 @@ async function followChanges(keeping: Keeping, watcher: Watcher, leases: LeasePo
 
 /** Periodically polls for leases and compactions, syncs the changes, and advances the recovery point. */
 async function settleChanges(keeping: Keeping, leases: LeasePoll): Promise<void> {
-  const { clusterId, writer, backups, metricsFile, pollEveryMs = POLL_EVERY_MS, io, signal } = keeping
+  const { clusterId, writer, pollEveryMs = POLL_EVERY_MS, io, signal } = keeping
   const compactions = new CompactionPoll(keeping)
   while (await systemClock.sleep(pollEveryMs, signal)) {
     const polledMs = Date.now()
@@ -65,21 +68,26 @@ async function settleChanges(keeping: Keeping, leases: LeasePoll): Promise<void>
       if (contradicts(before, saved)) return
       polled = { ...(await leases.poll()), compaction: await compactions.poll(before.revision) }
       // The poll's result must be written after every revision that the cluster had reached by then.
-      const after = await newest(keeping)
-      checkCluster(keeping, after)
-      await writer.reached(after.revision)
+      await catchUp(keeping)
     } catch (error) {
       if (signal.aborted) return
-      if (error instanceof OtherClusterError) throw error
+      if (error instanceof OtherClusterError || isFileError(error)) throw error
       logLine(io, 'warn', 'failed to poll the cluster', { error: callErrorText(error) })
       continue
     }
     await retryWhileFull(keeping, () => writer.writePolled(polled))
     leases.saved()
     compactions.saved()
-    await retryWhileFull(keeping, () => writer.settle(polledMs))
-    const { restorableMs } = writer
-    const snapshotMs = backups.snapshots.at(-1)?.timeMs ?? 0
-    if (metricsFile !== '') writeMetrics(metricsFile, { restorableMs, snapshotMs })
+    await writer.settle(polledMs)
+    exportMetrics(keeping)
+  }
+}
+
+function exportMetrics({ writer, metricsFile, io }: Keeping): void {
+  try {
+    if (metricsFile !== '') writeMetrics(metricsFile, writer)
+  } catch (error) {
+    if (!isDiskFull(error)) throw error
+    logLine(io, 'warn', 'no disk space for the metrics', { error: fileErrorText(error) })
   }
 }

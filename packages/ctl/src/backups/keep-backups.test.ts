@@ -22,7 +22,10 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Client } from '@etcd-ts/client'
+import { BackupWriter, Backups, directoryStore } from '@etcd-ts/data-dir'
+import { systemDisk } from '@etcd-ts/platform'
 import { eventually, freeAfter } from '@etcd-ts/testkit'
+import { FillingDisk } from '../testing/backup-disk.ts'
 import { MemoryIo } from '../testing/memory-io.ts'
 import { stateOf } from '../testing/store-model.ts'
 import { type RunningMember, WAIT_MS, Workbench, etcdutl, etcdutlWell } from '../testing/workbench.ts'
@@ -108,11 +111,112 @@ void test('leases in backups of the older form keep their TTL, and one whose TTL
   assert.match(stderr, /"level":"warn".*"leases":\["0adea2b093c86210"\]/)
 })
 
-void test('a restore warns of changes that it cannot reach', async (t) => {
+/** Flips a bit, counting from the end of the file. */
+function flip(path: string, fromEnd: number): void {
+  const bytes = readFileSync(path)
+  bytes[bytes.length - fromEnd]! ^= 1
+  writeFileSync(path, bytes)
+}
+
+function newestIn(folder: string, suffix: string): string {
+  return join(
+    folder,
+    readdirSync(folder)
+      .sort()
+      .findLast((name) => name.endsWith(suffix))!,
+  )
+}
+
+const failedRestore = async (t: TestContext, ...args: readonly string[]): Promise<string> => {
+  const dataDir = new Workbench(t).path('none')
+  const { code, stderr } = await etcdutl('snapshot', 'restore', ...args, `--data-dir=${dataDir}`)
+  assert.deepEqual([code, existsSync(dataDir)], [1, false], stderr)
+  return stderr
+}
+
+for (const { name, damage, revision } of [
+  {
+    name: 'a truncated file in the middle',
+    damage: (folder: string) => truncateSync(join(folder, '20261226T042009.271Z-2.changes'), 30),
+    revision: 2,
+  },
+  {
+    name: 'a flipped bit in the newest file',
+    damage: (folder: string) => flip(newestIn(folder, '.changes'), 100),
+    revision: 4,
+  },
+]) {
+  void test(`after ${name}, a restore needs the revision that its error names`, async (t) => {
+    const folder = copyOfOlder(t)
+    damage(folder)
+    assert.match(await failedRestore(t, folder), new RegExp(`--rev=${revision} restores`))
+    const { code, stdout } = await etcdutl('snapshot', 'status', folder)
+    assert.equal(code, 1)
+    assert.match(stdout, new RegExp(` to ${revision} `))
+    assert.equal((await stateOf((await restore(t, folder, `--rev=${revision}`)).client)).revision, revision)
+  })
+}
+
+void test('status promises nothing if the only snapshot is corrupt', async (t) => {
   const folder = copyOfOlder(t)
-  truncateSync(join(folder, '20261226T042009.271Z-2.changes'), 30)
-  const { stderr } = await restore(t, folder)
-  assert.match(stderr, /"level":"warn".*"first-missing-revision":3,"last-saved-revision":9/)
+  flip(newestIn(folder, '.db'), 100)
+  const { code, stdout, stderr } = await etcdutl('snapshot', 'status', folder)
+  assert.deepEqual([code, stdout], [1, ''])
+  assert.match(stderr, /has no complete backup; .*-2.db is corrupt/)
+  assert.match(await failedRestore(t, folder, '--skip-hash-check'), /-2.db is corrupt/)
+})
+
+void test('a restore to a time warns that backups of the older form may have been behind', async (t) => {
+  const time = '--time=2026-12-26T04:20:09.272Z'
+  const dataDir = `--data-dir=${new Workbench(t).path('restored')}`
+  const { stderr } = await etcdutlWell('snapshot', 'restore', older, time, dataDir)
+  assert.match(stderr, /"found backup","revision":2.*\n.*if it had fallen behind/)
+})
+
+void test('a backup that cannot read its files waits, and skips no revision', async (t) => {
+  const bench = new Workbench(t)
+  const { client } = await bench.start({ dataDir: bench.path('data') })
+  const folder = bench.path('backups')
+  const first = keep(t, client, folder)
+  await first.saved(1)
+  await first.stop()
+  for (const key of ['a', 'b']) await client.kv.put({ key: Buffer.from(key) })
+  // The snapshot is opened at the start, and then for the comparison.
+  const open = systemDisk.open.bind(systemDisk)
+  let opens = 0
+  t.mock.method(systemDisk, 'open', (...args: Parameters<typeof open>) => {
+    if (!args[0].startsWith(folder) || !args[0].endsWith('.db') || ++opens !== 2) return open(...args)
+    throw Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' })
+  })
+  const { io, saved } = keep(t, client, folder)
+  await eventually('an error', WAIT_MS, () => Promise.resolve(io.stderr || undefined))
+  await saved(3)
+  assert.match(io.stderr, /failed to check the backups; retrying/)
+  assert.equal(io.stdout, '')
+})
+
+void test('moving the earlier history continues after a full disk', async (t) => {
+  const folder = copyOfOlder(t)
+  const backups = await Backups.open(directoryStore(folder))
+  const disk = new FillingDisk(t, folder)
+  disk.fill({ paths: /./, code: 'ENOSPC', roomBytes: 0 })
+  await assert.rejects(backups.setAside(), /ENOSPC/)
+  disk.free()
+  assert.deepEqual(readdirSync(await backups.setAside()), readdirSync(older))
+})
+
+void test('a corrupt snapshot does not make the one before it expire', async (t) => {
+  const folder = copyOfOlder(t)
+  const corrupt = join(folder, '20261226T042010.000Z-2.db')
+  cpSync(newestIn(folder, '.db'), corrupt)
+  flip(corrupt, 100)
+  const backups = await Backups.open(directoryStore(folder))
+  const writer = await BackupWriter.begin(backups, { clusterId: 1n, revision: 9 }, true)
+  await writer.thin(-Infinity)
+  await writer.close()
+  const { client, stderr } = await restore(t, folder)
+  assert.match(stderr, /"warn".*a snapshot is corrupt.*010.000Z-2.db/)
+  assert.equal((await stateOf(client)).revision, 9)
 })
 
 void test('a restore starts again if a running backup removes its snapshot', async (t) => {

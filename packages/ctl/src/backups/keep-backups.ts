@@ -4,6 +4,8 @@ import { BackupWriter, Backups, type Position, directoryStore } from '@etcd-ts/d
 import { makeDurableDirectory, systemClock, systemDisk } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
+import { loggerOf } from '../files/logger.ts'
+import { warnOfFaults } from './backup-faults.ts'
 import { type History, compareHistory, contradicts } from './compare-history.ts'
 import { followCluster } from './follow-changes.ts'
 import { type KeepOptions, RETRY_MS, newest, watchAfter, retryWhileFull } from './keeping.ts'
@@ -48,11 +50,18 @@ export async function keepBackups(options: KeepOptions): Promise<void> {
   }
 }
 
-async function keepIn(backups: Backups, options: KeepOptions): Promise<void> {
+async function keepIn(opened: Backups, options: KeepOptions): Promise<void> {
   const { dir, io, signal } = options
-  let start = await firstStart(backups, await newest(options))
+  let backups = opened
+  let start = await startOf(backups, await newest(options), options)
   for (let isFirst = true; !signal.aborted; isFirst = false) {
-    const end = await keepDuringWatch(backups, start, options)
+    let end = await keepDuringWatch(backups, start, options)
+    while ('history' in end && end.history === 'unchecked' && (await systemClock.sleep(RETRY_MS, signal))) {
+      // If files were corrupted or removed in the meantime, reading them again tells how much is left.
+      backups = await Backups.open(backups.store)
+      start = { ...(await startOf(backups, start, options)), clusterId: start.clusterId }
+      end = await keepDuringWatch(backups, start, options)
+    }
     if (signal.aborted) return
     if (!('history' in end)) {
       logLine(io, 'warn', 'the watch has ended; reconnecting', { 'last-saved': end.revision })
@@ -92,13 +101,18 @@ async function keepIn(backups: Backups, options: KeepOptions): Promise<void> {
   }
 }
 
-/** Returns where an earlier run stopped, or `now` if there was none. */
-async function firstStart(backups: Backups, now: Position): Promise<Start> {
-  const last = await backups.lastChange()
-  if (backups.snapshots.length === 0) return { ...(last ?? now), isComplete: false }
-  const { revision } = await backups.find()
-  const isComplete = revision >= (last?.revision ?? 0)
-  return { clusterId: (last ?? now).clusterId, revision: isComplete ? revision : last!.revision, isComplete }
+/**
+ * Returns where the saved changes end, or `now` if there are none. After corruption in the newest change file that is
+ * the last restorable revision, so that the cluster's history replaces what was lost.
+ */
+async function startOf(backups: Backups, now: Position, { io }: KeepOptions): Promise<Start> {
+  const last = (await backups.lastChange()) ?? now
+  const point = await backups.approach()
+  warnOfFaults(backups, point?.faults.filter(({ isCorrupt }) => isCorrupt) ?? [], loggerOf(io))
+  if (point === undefined || point.revision < (backups.changes.at(-1)?.revision ?? 0)) {
+    return { ...last, isComplete: false }
+  }
+  return { clusterId: last.clusterId, revision: point.revision, isComplete: true }
 }
 
 /**

@@ -1,4 +1,5 @@
 /** The state and helpers that the tasks of a continuous backup share. */
+import { constants } from 'node:os'
 import { ApiError } from '@etcd-ts/api'
 import type { CallOptions, Client, Watcher } from '@etcd-ts/client'
 import type { BackupWriter, Backups, Position } from '@etcd-ts/data-dir'
@@ -69,6 +70,17 @@ export async function isCompacted(options: KeepOptions, revision: number): Promi
   }
 }
 
+/** Whether an error is about a file, rather than a connection. */
+export function isFileError(error: unknown): boolean {
+  return error instanceof Error && 'syscall' in error && 'path' in error
+}
+
+/** Whether a write failed for lack of space or of disk quota. Node 20 has no code for the latter, only the number. */
+export function isDiskFull(error: unknown): boolean {
+  const isOverQuota = (error as NodeJS.ErrnoException).errno === -constants.errno.EDQUOT
+  return isOverQuota || errorCode(error) === 'EDQUOT' || errorCode(error) === 'ENOSPC'
+}
+
 /**
  * Retries a write while the disk is full; the cluster's history holds later changes in the meantime. A failed sync is
  * not retried, because it leaves the file in an unknown state.
@@ -84,7 +96,7 @@ export async function retryWhileFull<Result>(
       return await write()
     } catch (error) {
       const isSync = (error as NodeJS.ErrnoException).syscall?.includes('sync') === true
-      if (errorCode(error) !== 'ENOSPC' || isSync) throw error
+      if (!isDiskFull(error) || isSync) throw error
       logLine(io, 'error', 'no disk space for the changes; retrying', { error: fileErrorText(error) })
     }
     await systemClock.sleep(RETRY_MS, signal)

@@ -8,6 +8,7 @@ import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Keeping } from './keeping.ts'
 import { hashOfMember } from './member-hash.ts'
+import { catchUp } from './progress.ts'
 
 /** The longest delay before a retry, after all members have failed. */
 const RETRY_MS_MAX = 60_000
@@ -15,9 +16,9 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** Saves snapshots when they are due, and removes expired ones. After a failure it tries the next member. */
 export async function saveSnapshots(keeping: Keeping): Promise<void> {
-  const { client, backups, writer, everyMs, keepMs, io, signal } = keeping
+  const { client, writer, everyMs, keepMs, io, signal } = keeping
   for (let attempt = 0; !signal.aborted;) {
-    const newestMs = writer.isComplete ? (backups.snapshots.at(-1)?.timeMs ?? 0) : 0
+    const newestMs = writer.isComplete ? writer.snapshotMs : 0
     const waitMs = newestMs + everyMs - Date.now()
     if (waitMs > 0) {
       await systemClock.sleep(Math.min(waitMs, TIMER_MS_MAX), signal)
@@ -25,6 +26,8 @@ export async function saveSnapshots(keeping: Keeping): Promise<void> {
     }
     const endpoint = client.endpoints[attempt++ % client.endpoints.length]!
     try {
+      // Expired files may be what leaves no room for the snapshot.
+      await writer.thin(keepMs)
       const path = await saveSnapshot(keeping, endpoint)
       io.out(`Snapshot saved at ${path}\n`)
       await writer.thin(keepMs)
@@ -53,7 +56,8 @@ async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string>
     const draft = join(store.drafts, 'snapshot.db')
     await writeFileFrom(systemDisk, draft, client.maintenance.snapshot(endpoint, { signal }))
     checkDigest(draft)
-    const { name } = await writer.add(draft, await hashOfMember(keeping, endpoint, 0))
+    const member = await hashOfMember(keeping, endpoint, 0)
+    const { name } = await writer.add(draft, member, await catchUp(keeping))
     return await store.fetch(name)
   } finally {
     await rm(store.drafts, { recursive: true, force: true })

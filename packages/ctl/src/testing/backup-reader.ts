@@ -15,6 +15,8 @@ export interface Restored {
   /** The compaction revision, or 0. */
   readonly compacted: number
   readonly stderr: string
+  /** The name of the snapshot that it was restored from. */
+  readonly snapshot?: string
 }
 
 /**
@@ -37,7 +39,7 @@ export class BackupReader {
   ): Promise<Restored | undefined> {
     const backups = await Backups.open(directoryStore(directory))
     const point = await backups.find(target).catch((error: unknown) => {
-      if (!/the backups (begin at|do not cover)/.test(String(error))) throw error
+      if (!/the backups (begin at|do not cover)|has no complete backup/.test(String(error))) throw error
     })
     if (point === undefined) return undefined
     const io = new MemoryIo()
@@ -59,7 +61,7 @@ export class BackupReader {
         }
         const leases = copy.range('lease').map(([, value]) => leasepb.Lease.decode(value))
         const state = { revision, keys, leases: new Map(leases.map(({ ID, TTL }) => [ID, TTL])) }
-        restored = { state, sizeBytes, compacted, stderr: io.stderr }
+        restored = { state, sizeBytes, compacted, stderr: io.stderr, snapshot: point.snapshot.name }
       },
     })
     return restored

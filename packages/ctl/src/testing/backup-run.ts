@@ -1,33 +1,40 @@
 /**
- * Runs one random history on a member under continuous backup, with backup outages and cluster restores, and then
- * compares states restored from the backup with the model.
+ * Runs one random history on a member under continuous backup, with backup outages, stalls, full disks and cluster
+ * restores. Then compares states restored from the backup with the model, also after corruption.
  *
  * The history consists of epochs. An epoch ends when the backup has caught up and polled, so that it has the complete
  * state.
  */
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { Client } from '@etcd-ts/client'
 import { ClientLink, type Scope, SeededRandom, eventually, freeAfter, trace } from '@etcd-ts/testkit'
 import { keepBackups } from '../backups/keep-backups.ts'
 import { run } from '../main.ts'
+import { FillingDisk, damageFile } from './backup-disk.ts'
 import { BackupReader, type Restored } from './backup-reader.ts'
 import { MemoryIo } from './memory-io.ts'
 import { EMPTY, type State, type Write, Writes, difference, stateOf } from './store-model.ts'
 import { type RunningMember, WAIT_MS, Workbench, etcdutl, etcdutlWell } from './workbench.ts'
 
 /**
- * The epochs of each history, run in random order: whether the backup is stopped or disconnected, and whether the
- * cluster is restored.
+ * The epochs of each history, run in random order: what happens to the backup, and whether the cluster is restored.
  */
 const EPOCHS = [
   { outage: 'none', restoreChance: 0 },
   { outage: 'stop', restoreChance: 0.3 },
   { outage: 'network', restoreChance: 0 },
   { outage: 'network', restoreChance: 1 },
+  { outage: 'stall', restoreChance: 0 },
+  { outage: 'full disk', restoreChance: 0 },
+  { outage: 'restart without scratch space', restoreChance: 0 },
 ] as const
-const REVISIONS_PER_EPOCH = 6
+const REVISIONS_PER_EPOCH = 4
+const DAMAGES = 6
+/** Longer than the error that a restore to a time may have. */
+const STALL_MS = 1100
 const UNKNOWN_TTL = 3600n
 /** How much larger than the cluster's database a new file may be. */
 const SIZE_SLACK_BYTES = 64 * 1024
@@ -47,6 +54,14 @@ interface Epoch {
   isSaved: boolean
   /** A time at which both the cluster and the backup had the epoch's last state. */
   endMs?: number
+  /** A time at which the cluster had the epoch's last state, and the backup was stalled. */
+  stalledMs?: number
+}
+
+interface Status {
+  readonly firstRevision: number
+  readonly revision: number
+  readonly time: string
 }
 
 export async function runBackupHistory(scope: Scope, seed: number): Promise<void> {
@@ -60,6 +75,7 @@ class BackupRun {
   readonly #bench: Workbench
   readonly #writes: Writes
   readonly #reader: BackupReader
+  readonly #disk: FillingDisk
   readonly #beganMs = Date.now()
   readonly #metricsFile: string
   readonly #io = new MemoryIo()
@@ -83,6 +99,7 @@ class BackupRun {
     this.#reader = new BackupReader(this.#bench)
     this.#metricsFile = this.#bench.path('metrics')
     this.#folders = [this.#bench.path('backups')]
+    this.#disk = new FillingDisk(scope, this.#folder.replace(/\d+$/, ''))
   }
 
   get #epoch(): Epoch {
@@ -117,7 +134,13 @@ class BackupRun {
       const { outage, restoreChance } = left.splice(random.below(left.length), 1)[0]!
       const isRestore = random.chance(restoreChance)
       trace?.(`outage: ${outage}`)
-      if (outage === 'stop') await this.#stopKeeper()
+      if (outage === 'stop' || outage === 'restart without scratch space') await this.#stopKeeper()
+      if (outage === 'stall') this.#link.stall()
+      const rejections = this.#disk.rejections
+      const code = random.pick(['ENOSPC', 'EDQUOT'] as const)
+      if (outage === 'full disk') this.#disk.fill({ paths: /./, code, roomBytes: random.below(100) })
+      if (outage === 'restart without scratch space')
+        this.#disk.fill({ paths: /unfinished/, code, roomBytes: 0 })
       if (outage === 'network') {
         this.#link.stall()
         this.#link.cut()
@@ -125,8 +148,12 @@ class BackupRun {
       if (isRestore) await this.#restoreCluster(logFrom)
       else {
         const epoch = this.#epoch
-        await this.#writeSome(outage === 'none' ? 1 : 0.25)
+        // After a gap the backup needs a snapshot, for which there must be space.
+        await this.#writeSome({ none: 1, 'restart without scratch space': 0 }[outage as string] ?? 0.25)
+        if (outage === 'stall') await this.#stayStalled()
+        if (outage === 'full disk') await this.#freeWhenFull(rejections)
         await this.#catchUp()
+        this.#disk.free()
         const log = this.#io.stderr.slice(logFrom)
         assert.ok(
           !NEW_HISTORY.test(log),
@@ -138,6 +165,23 @@ class BackupRun {
       }
     }
     await this.#stopKeeper()
+  }
+
+  /** Meanwhile, the recovery point must not advance. */
+  async #stayStalled(): Promise<void> {
+    const stalledMs = (this.#epoch.stalledMs = Date.now())
+    await eventually('the end of the stall', WAIT_MS, () =>
+      Promise.resolve(Date.now() > stalledMs + STALL_MS || undefined),
+    )
+    const { revision, time } = await statusOf(this.#folder)
+    assert.ok(revision === this.#state.revision || Date.parse(time) <= stalledMs, `status reports ${time}`)
+  }
+
+  /** Frees the disk once a write has failed. What was saved until then must be restorable. */
+  async #freeWhenFull(rejections: number): Promise<void> {
+    while (this.#disk.rejections === rejections) await this.#write(this.#writes.small(this.#state))
+    await this.#checkPromise(await statusOf(this.#folder), 'on a full disk')
+    this.#disk.free()
   }
 
   async #startMember(dataDir: string): Promise<void> {
@@ -378,30 +422,69 @@ class BackupRun {
       const found = await this.#readAll({ timeMs: epoch.endMs! })
       assert.equal(found.length, 1, `${found.length} directories have the end of epoch ${i}`)
       this.#assertAtEnd(found[0]!, epoch, `the backup at the end of epoch ${i}`)
+      if (epoch.stalledMs !== undefined) {
+        const { revision } = epoch.states.at(-1)!
+        for (const { state } of await this.#readAll({ timeMs: epoch.stalledMs })) {
+          assert.equal(
+            state.revision,
+            revision,
+            `a time in a stall gives revision ${state.revision}, not ${revision}`,
+          )
+        }
+      }
       const revisions = Array.from({ length: REVISIONS_PER_EPOCH }, () => random.pick(epoch.states).revision)
       for (const revision of new Set(revisions)) await this.#checkRevision(epoch, revision)
     }
-    await this.#checkCorruption()
+    for (let i = 0; i < DAMAGES; i++) await this.#checkDamage()
+    await this.#checkRestartAfterDamage()
   }
 
-  /**
-   * With a corrupt change file, the latest restorable state must still be the cluster's state at the revision that
-   * `status` reports.
-   */
-  async #checkCorruption(): Promise<void> {
-    const name = this.#random.pick(readdirSync(this.#folder).filter((name) => name.endsWith('.changes')))
-    const bytes = readFileSync(join(this.#folder, name))
-    bytes[this.#random.below(bytes.length)]! ^= 0xff
-    writeFileSync(join(this.#folder, name), bytes)
-    const { state } = (await this.#reader.read(this.#folder, {}))!
-    const { revision } = await statusOf(this.#folder)
-    const isKnown = this.#epochs.some(({ states }) =>
-      states.some((each) => each.revision === revision && difference(state.keys, each.keys) === undefined),
-    )
-    assert.ok(
-      isKnown && state.revision === revision,
-      `after corruption, revision ${revision} is of no history`,
-    )
+  /** With a damaged file, a restore of the latest state is exact or fails, and `status` says which. */
+  async #checkDamage(): Promise<void> {
+    const damage = damageFile(this.#folder, this.#random)
+    const what = `after a ${damage.text}`
+    trace?.(what)
+    const { code, stdout, stderr } = await etcdutl('snapshot', 'status', this.#folder, '-w', 'json')
+    const latest = await this.#reader.read(this.#folder, {})
+    assert.equal(code === 0, latest !== undefined, `${what}, status exits with ${code}: ${stderr}`)
+    if (latest === undefined) assert.ok(stderr.includes(`${damage.name} is corrupt`), `${what}: ${stderr}`)
+    else {
+      assert.notEqual(latest.snapshot, damage.name, `${what}, that snapshot is used`)
+      const { revision, keys, leases } = latest.state
+      assert.equal(revision, this.#state.revision, `${what}, the latest revision is ${revision}`)
+      assert.equal(difference(keys, this.#state.keys), undefined, what)
+      const hasLeases = isDeepStrictEqual(new Set(leases.keys()), new Set(this.#state.leases.keys()))
+      assert.ok(hasLeases || stderr.includes(damage.name), `${what}, leases differ without a warning`)
+    }
+    if (stdout !== '') await this.#checkPromise(JSON.parse(stdout) as Status, what)
+    damage.undo()
+  }
+
+  /** The revisions that `status` reports must be restorable. */
+  async #checkPromise({ firstRevision, revision: last }: Status, what: string): Promise<void> {
+    for (const revision of new Set([this.#random.between(firstRevision, last), last])) {
+      const restored = await this.#reader.read(this.#folder, { revision })
+      assert.ok(
+        restored !== undefined,
+        `${what}, status reports revision ${revision}, which cannot be restored`,
+      )
+      const isKnown = this.#epochs
+        .flatMap(({ states }) => states)
+        .some(
+          (each) => each.revision === revision && difference(restored.state.keys, each.keys) === undefined,
+        )
+      assert.ok(isKnown, `${what}, revision ${revision} is of no history`)
+    }
+  }
+
+  /** A backup that starts on a damaged directory makes the latest state restorable again. */
+  async #checkRestartAfterDamage(): Promise<void> {
+    const what = `the backup that started after a ${damageFile(this.#folder, this.#random).text}`
+    trace?.(what)
+    await this.#writeSome(0)
+    await this.#catchUp()
+    await this.#stopKeeper()
+    this.#assertAtEnd((await this.#reader.read(this.#folder, {}))!, this.#epoch, what)
   }
 
   #assertAtEnd(restored: Restored, epoch: Epoch, what: string): void {
@@ -505,7 +588,7 @@ class BackupRun {
   }
 }
 
-async function statusOf(folder: string): Promise<{ revision: number; firstRevision: number }> {
+async function statusOf(folder: string): Promise<Status> {
   const { stdout } = await etcdutlWell('snapshot', 'status', folder, '-w', 'json')
-  return JSON.parse(stdout) as { revision: number; firstRevision: number }
+  return JSON.parse(stdout) as Status
 }

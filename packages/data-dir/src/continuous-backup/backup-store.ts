@@ -2,8 +2,8 @@ import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type DiskFile, makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 
-/** An append-only file, except that its tail may be overwritten. `datasync` also makes its name durable. */
-export type GrowingFile = Pick<DiskFile, 'writeAt' | 'datasync' | 'close'>
+/** An append-only file, except that records may be overwritten in place. `datasync` also makes its name durable. */
+export type GrowingFile = Pick<DiskFile, 'writeAt' | 'truncate' | 'datasync' | 'close'>
 
 /** Storage for backups: a directory, or anything else that stores files by name. */
 export interface BackupStore {
@@ -38,6 +38,7 @@ export function directoryStore(dir: string): BackupStore {
       let named: Promise<void> | undefined
       return {
         writeAt: (bytes, at) => file.writeAt(bytes, at),
+        truncate: (sizeBytes) => file.truncate(sizeBytes),
         close: () => file.close(),
         async datasync() {
           await (named ??= systemDisk.syncDirectory(dir))

@@ -1,8 +1,10 @@
 import type { mvccpb } from '@etcd-ts/api'
-import { type BackupFile, type Backups, type Position, backupName } from './backups.ts'
+import { type Backups, type Position, backupName } from './backups.ts'
 import { type ChangeRow, ChangeWriter } from './change-file.ts'
+import { type MemberHash, hashRestored } from './hash-backups.ts'
 import { type PolledLease, type PolledState, rowOfLease, rowsOfPoll } from './polled-rows.ts'
-import { type MemberHash, hashRestored, restoredLeases, rowsOfEvents } from './replay-changes.ts'
+import { restoredLeases, rowsOfEvents } from './replay-changes.ts'
+import type { BackupFile } from './restore-point.ts'
 
 interface Awaited {
   readonly revision: number
@@ -22,6 +24,9 @@ export class BackupWriter {
   #isSynced = true
   #isComplete = false
   #restorableMs = 0
+  #snapshotMs = 0
+  /** The time of the last progress record; 0 before the first. */
+  #progressMs = 0
   #leases = new Set<bigint>()
   /** The callers waiting in `reached`; undefined after `stopWaiting`. */
   #awaited: Awaited[] | undefined = []
@@ -40,8 +45,9 @@ export class BackupWriter {
    */
   static async begin(backups: Backups, position: Position, isComplete: boolean): Promise<BackupWriter> {
     const writer = new BackupWriter(backups, position)
-    const point = backups.snapshots.length > 0 ? await backups.find() : undefined
+    const point = await backups.approach()
     writer.#restorableMs = point?.timeMs ?? 0
+    writer.#snapshotMs = point?.snapshot.timeMs ?? 0
     if (point !== undefined && isComplete) await writer.#continueFrom(point.snapshot)
     writer.#beginFile()
     return writer
@@ -72,6 +78,11 @@ export class BackupWriter {
     return this.#restorableMs
   }
 
+  /** The time of the newest intact snapshot; 0 if there is none. */
+  get snapshotMs(): number {
+    return this.#snapshotMs
+  }
+
   #beginFile(): void {
     const { store, changes } = this.#backups
     const timeMs = Date.now()
@@ -79,11 +90,11 @@ export class BackupWriter {
     const name = backupName('changes', timeMs, revision)
     const file = store.create(name)
     try {
-      this.#file = new ChangeWriter(file, this.#clusterId)
+      this.#file = new ChangeWriter(file, this.#clusterId, { timeMs: this.#progressMs, revision })
     } catch (error) {
       // Changes continue in the previous file, so a reader must not find this one.
       file.close()
-      void store.remove(name)
+      store.remove(name).catch(() => undefined) // the caller reports the first error
       throw error
     }
     // A file with the same name had no changes and has just been replaced.
@@ -134,14 +145,23 @@ export class BackupWriter {
     return new Promise((resolve, reject) => awaited.push({ revision, resolve, reject }))
   }
 
-  /** Syncs the changes, and records that they are complete up to `timeMs`. */
+  /**
+   * Records that all changes made up to `timeMs` have been written.
+   *
+   * @throws a file system error, after which the call can be retried
+   */
+  writeProgress(timeMs: number): void {
+    this.#file.write({ timeMs, revision: this.#revision, rows: [] })
+    this.#progressMs = timeMs
+  }
+
+  /** Syncs the changes, and advances the recovery point to `timeMs`, which a progress record must have reached. */
   async settle(timeMs: number): Promise<void> {
     await this.#retired
     if (!this.#isSynced) {
       this.#isSynced = true
       await this.#file.sync()
     }
-    this.#file.write({ timeMs, revision: this.#revision, rows: [] })
     if (this.#isComplete) this.#restorableMs = timeMs
   }
 
@@ -150,11 +170,10 @@ export class BackupWriter {
    * changes, and compares the hash with that of the member it came from.
    *
    * @param snapshot its path in the scratch directory
+   * @param timeMs that of a progress record which was requested after the snapshot and the hash
    * @throws Error if the hashes differ
    */
-  async add(snapshot: string, member: MemberHash): Promise<BackupFile> {
-    // The snapshot's state is no later than this.
-    const timeMs = Date.now()
+  async add(snapshot: string, member: MemberHash, timeMs: number): Promise<BackupFile> {
     await this.reached(member.revision)
     const { store, snapshots } = this.#backups
     const { hash, snapshotRevision: revision } = await hashRestored(this.#backups, snapshot, member)
@@ -167,6 +186,7 @@ export class BackupWriter {
     const file = { name: backupName('db', timeMs, revision), timeMs, revision }
     await store.add(snapshot, file.name)
     snapshots.push(file)
+    this.#snapshotMs = timeMs
     await this.#continueFrom(file)
     return file
   }
@@ -184,7 +204,9 @@ export class BackupWriter {
   async thin(keepMs: number): Promise<void> {
     const { store, snapshots, changes } = this.#backups
     const limitMs = Date.now() - keepMs
-    const first = snapshots.findLastIndex(({ timeMs }) => timeMs <= limitMs)
+    let first = snapshots.findLastIndex(({ timeMs }) => timeMs <= limitMs)
+    // A snapshot replaces the ones before it only if it is known to be intact.
+    while (first > 0 && !(await this.#backups.isIntact(snapshots[first]!).catch(() => false))) first--
     const { revision = 0 } = snapshots[first] ?? {}
     const firstChanges = changes.findLastIndex((file) => file.revision <= revision)
     const old = [...snapshots.splice(0, Math.max(first, 0)), ...changes.splice(0, Math.max(firstChanges, 0))]

@@ -6,41 +6,16 @@
  *     20261220T041500.250Z-1200.changes     the changes after revision 1200
  *     history-until-20261219T220000.000Z/   the backups from before the cluster was restored
  */
-import { systemDisk } from '@etcd-ts/platform'
+import { errorCode, systemDisk } from '@etcd-ts/platform'
+import { checkDigest } from '../snapshot/check-digest.ts'
 import { type BackupStore, SETTING_ASIDE } from './backup-store.ts'
-import { type ChangeRecord, clusterOf, recordsOf } from './change-file.ts'
+import { ChangeChain, type LocalFile } from './change-chain.ts'
+import { ChangeReader } from './change-file.ts'
+import { type BackupFile, type RestorePoint, type RestoreTarget, rollForward } from './restore-point.ts'
 
 const EARLIER_HISTORY = 'history-until-'
 /** Older versions wrote whole seconds. */
 const NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d(?:\.\d{3})?)Z-(\d+)\.(db|changes)$/
-
-/** The longest gap between two change files during which the backup is assumed to have kept running. */
-const PAUSE_MS_MAX = 5000
-
-export interface BackupFile {
-  readonly name: string
-  /** When the snapshot was complete, or the change file was started. */
-  readonly timeMs: number
-  readonly revision: number
-}
-
-/** The point to restore. With neither field, it is the latest state. */
-export interface RestoreTarget {
-  readonly revision?: number | undefined
-  readonly timeMs?: number | undefined
-}
-
-export interface RestorePoint {
-  readonly revision: number
-  /** The cluster had this state until this time. */
-  readonly timeMs: number
-  /** The latest snapshot at or before it. */
-  readonly snapshot: BackupFile
-  /** Whether changes must be replayed on top of the snapshot. */
-  readonly hasChanges: boolean
-  /** Records that arrived after this time are excluded. */
-  readonly untilMs: number
-}
 
 export interface Position {
   readonly clusterId: bigint
@@ -64,6 +39,8 @@ export class Backups {
   readonly isSettingAside: boolean
   /** The names of the archived histories, oldest first. */
   readonly #earlier: string[]
+  /** By name, for the snapshots whose checksum has been read. */
+  readonly #isIntact = new Map<string, boolean>()
 
   private constructor(store: BackupStore, names: readonly string[]) {
     this.store = store
@@ -82,39 +59,80 @@ export class Backups {
     return new Backups(store, await store.list())
   }
 
+  /** The names of the snapshots that have been found corrupt so far. */
+  get corruptSnapshots(): string[] {
+    return [...this.#isIntact].filter(([, isIntact]) => !isIntact).map(([name]) => name)
+  }
+
+  /** Verifies a snapshot's checksum, once. @throws a file system error, which says nothing about the snapshot */
+  async isIntact({ name }: BackupFile): Promise<boolean> {
+    if (!this.#isIntact.has(name)) {
+      const path = await this.store.fetch(name)
+      try {
+        checkDigest(path)
+        this.#isIntact.set(name, true)
+      } catch (error) {
+        if (errorCode(error) !== undefined) throw error
+        this.#isIntact.set(name, false)
+      }
+    }
+    return this.#isIntact.get(name) === true
+  }
+
   /**
    * Resolves a target to a restore point.
    *
-   * @throws Error if the backups do not cover it
+   * @throws Error if the backups cannot restore exactly that target; a file system error
    */
   async find(target: RestoreTarget = {}): Promise<RestorePoint> {
-    const { revision: wanted = Infinity, timeMs: untilMs = Infinity } = target
-    const [first] = this.snapshots
-    if (first === undefined) throw this.#missing(`${this.store.place} has no complete backup`)
-    const snapshot = this.snapshots.findLast((file) => file.revision <= wanted && file.timeMs <= untilMs)
-    if (snapshot === undefined) {
-      throw this.#missing(`the backups begin at revision ${first.revision}, ${timeText(first.timeMs)}`)
+    const point = await this.approach(target)
+    if (point?.isTarget !== true) throw this.shortfall(point)
+    return point
+  }
+
+  /**
+   * Returns the restore point that is closest to a target without being later; undefined if there is none.
+   *
+   * @throws a file system error
+   */
+  async approach(target: RestoreTarget = {}): Promise<RestorePoint | undefined> {
+    const { revision = Infinity, timeMs = Infinity } = target
+    for (const snapshot of this.snapshots.toReversed()) {
+      if (snapshot.revision > revision || snapshot.timeMs > timeMs || !(await this.isIntact(snapshot)))
+        continue
+      return rollForward(snapshot, await this.changesAfter(snapshot.revision), target)
     }
-    let { revision, timeMs } = snapshot
-    let hasChanges = false
-    for await (const record of this.recordsAfter(snapshot.revision)) {
-      if (revision === wanted && record.revision > wanted) break
-      if (record.timeMs > untilMs) {
-        // Changes made while the backup was not running were fetched later, so their times are unknown.
-        const isKnown = record.begins !== true || record.timeMs - timeMs < PAUSE_MS_MAX
-        if (isKnown) timeMs = untilMs
-        break
-      }
-      revision = Math.min(record.revision, wanted)
-      timeMs = Math.max(timeMs, record.timeMs)
-      hasChanges ||= revision > snapshot.revision || record.rows.some(({ bucket }) => bucket !== 'key')
+    return undefined
+  }
+
+  /** Returns the end of each range of restorable revisions, oldest first. Its `snapshot` is where the range begins. */
+  async ranges(): Promise<RestorePoint[]> {
+    const ends: RestorePoint[] = []
+    for (const snapshot of this.snapshots) {
+      if (snapshot.revision <= (ends.at(-1)?.revision ?? 0) || !(await this.isIntact(snapshot))) continue
+      ends.push(rollForward(snapshot, await this.changesAfter(snapshot.revision), {}))
     }
-    if ((target.revision !== undefined && revision < wanted) || timeMs < (target.timeMs ?? 0)) {
-      throw this.#missing(
-        `the backups do not cover the changes after revision ${revision}, ${timeText(timeMs)}`,
-      )
+    return ends
+  }
+
+  /** Explains why `approach` got no further than `point`. */
+  shortfall(point: RestorePoint | undefined): Error {
+    const faults = point?.faults.filter(({ isCorrupt }) => isCorrupt) ?? []
+    const corruption = [
+      ...this.corruptSnapshots.map((name) => `; ${this.store.place}/${name} is corrupt`),
+      ...faults.map(({ path, offset }) => `; ${path} is corrupt at offset ${offset}`),
+    ].join('')
+    if (point !== undefined) {
+      const { revision, timeMs } = point
+      const text = `the backups do not cover the changes after revision ${revision}, ${timeText(timeMs)}`
+      const cause = point.untilMs === Infinity ? '' : ', or do not show when they were made'
+      return this.#missing(`${text}${cause}${corruption}; --rev=${revision} restores the state before them`)
     }
-    return { revision, timeMs, snapshot, hasChanges, untilMs }
+    const first = this.snapshots.find(({ name }) => this.#isIntact.get(name) !== false)
+    if (first === undefined) return this.#missing(`${this.store.place} has no complete backup${corruption}`)
+    return this.#missing(
+      `the backups begin at revision ${first.revision}, ${timeText(first.timeMs)}${corruption}`,
+    )
   }
 
   #missing(text: string): Error {
@@ -125,14 +143,15 @@ export class Backups {
 
   /** Returns the position of the last saved change, even if it cannot be restored; undefined if there is none. */
   async lastChange(): Promise<Position | undefined> {
-    for (const { name, revision: begin } of this.changes.toReversed()) {
+    let revision = this.changes.at(-1)?.revision ?? 0
+    for (const { name } of this.changes.toReversed()) {
       const file = systemDisk.open(await this.store.fetch(name), 'read')
       try {
-        const clusterId = clusterOf(file)
-        if (clusterId === undefined) continue
-        let revision = begin
-        for (const record of recordsOf(file)) revision = record.revision
-        return { clusterId, revision }
+        const reader = new ChangeReader(file)
+        for (const record of reader.records()) {
+          if ('revision' in record) revision = Math.max(revision, record.revision)
+        }
+        if (reader.clusterId !== undefined) return { clusterId: reader.clusterId, revision }
       } finally {
         file.close()
       }
@@ -141,7 +160,7 @@ export class Backups {
   }
 
   /**
-   * Archives all backups, so that those of another history can follow. No writer may be open.
+   * Archives all backups, so that those of another history can follow. No writer may be open. A failed call can be retried.
    *
    * @returns the location of the archive
    */
@@ -149,37 +168,26 @@ export class Backups {
     const target = EARLIER_HISTORY + timeInName(Date.now())
     // Snapshots first, oldest first, so that after an interruption the remainder is either restorable or has no
     // snapshot.
-    const names = [...this.snapshots.splice(0), ...this.changes.splice(0)].map(({ name }) => name)
-    await this.store.setAside(names, target)
+    const names = [...this.snapshots, ...this.changes].map(({ name }) => name)
+    const present = new Set(await this.store.list())
+    await this.store.setAside(
+      names.filter((name) => present.has(name)),
+      target,
+    )
+    this.snapshots.length = this.changes.length = 0
+    this.#isIntact.clear()
     this.#earlier.push(target)
     return `${this.store.place}/${target}`
   }
 
-  /**
-   * Yields the records at or after `revision`, up to the first gap. A synthetic record without rows marks the start
-   * of each file.
-   */
-  async *recordsAfter(revision: number): AsyncGenerator<ChangeRecord & { readonly begins?: true }> {
-    let reached = revision
-    for (const [i, { name, timeMs, revision: begin }] of this.changes.entries()) {
-      const next = this.changes[i + 1]
-      if (next !== undefined && next.revision < reached) continue
-      if (begin > reached) return
-      const path = await this.store.fetch(name)
-      // A running backup may have just removed it.
-      if (!systemDisk.exists(path)) continue
-      yield { timeMs, revision: reached, rows: [], begins: true }
-      const file = systemDisk.open(path, 'read')
-      try {
-        for (const record of recordsOf(file)) {
-          if (record.revision < reached) continue
-          reached = record.revision
-          yield record
-        }
-      } finally {
-        file.close()
-      }
+  /** Fetches the change files that may have records at or after `revision`. */
+  async changesAfter(revision: number): Promise<ChangeChain> {
+    const first = this.changes.findLastIndex((file) => file.revision < revision)
+    const files: LocalFile[] = []
+    for (const file of this.changes.slice(Math.max(first, 0))) {
+      files.push({ ...file, path: await this.store.fetch(file.name) })
     }
+    return new ChangeChain(files, revision)
   }
 }
 

@@ -1,63 +1,85 @@
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { test } from 'node:test'
-import { systemDisk } from '@etcd-ts/platform'
-import { type Scope, makeTempDir } from '@etcd-ts/testkit'
-import { type ChangeRecord, ChangeWriter, clusterOf, recordsOf } from './change-file.ts'
+import { SimDisk } from '@etcd-ts/testkit'
+import { type ChangeRecord, ChangeReader, ChangeWriter } from './change-file.ts'
 
 const row = (text: string) =>
   ({ bucket: 'key', key: Buffer.from(text), value: Buffer.alloc(50, text) }) as const
-const first: ChangeRecord = { timeMs: 1000, revision: 7, rows: [row('a'), row('b')] }
-const second: ChangeRecord = { timeMs: 2000, revision: 8, rows: [row('c')] }
-const idle = (timeMs: number): ChangeRecord => ({ timeMs, revision: 8, rows: [] })
+const EPOCH_MS = Date.UTC(2026, 0)
+const first: ChangeRecord = { timeMs: EPOCH_MS + 1000, revision: 7, rows: [row('a'), row('b')] }
+const second: ChangeRecord = { timeMs: EPOCH_MS + 2000, revision: 8, rows: [row('c')] }
+const idle = (ms: number): ChangeRecord => ({ timeMs: EPOCH_MS + ms, revision: 6, rows: [] })
+const HEADER_BYTES = 16
+const PROGRESS_BYTES = 24
 
-function written(t: Scope, records: readonly ChangeRecord[]): string {
-  const path = join(makeTempDir(t, 'changes'), 'file')
-  const writer = new ChangeWriter(systemDisk.open(path, 'replace'), 5n)
+async function written(records: readonly ChangeRecord[], { isSynced = false } = {}): Promise<Buffer> {
+  const disk = new SimDisk()
+  const writer = new ChangeWriter(disk.open('/file', 'replace'), 5n, idle(0))
   for (const record of records) writer.write(record)
-  writer.close()
-  return path
+  if (isSynced) await writer.sync()
+  return Buffer.from(disk.readFile('/file'))
 }
 
-/** The times of the records, which tell them apart. */
-function timesIn(path: string): number[] {
-  const file = systemDisk.open(path, 'read')
-  try {
-    return [...recordsOf(file)].map(({ timeMs }) => timeMs)
-  } finally {
-    file.close()
-  }
+function readerOf(bytes: Uint8Array): ChangeReader {
+  const disk = new SimDisk()
+  disk.writeFile('/file', bytes)
+  return new ChangeReader(disk.open('/file', 'read'))
 }
 
-void test('records come back as they were written', (t) => {
-  const file = systemDisk.open(written(t, [first, second]), 'read')
-  assert.equal(clusterOf(file), 5n)
-  assert.deepEqual([...recordsOf(file)], [first, second])
-  file.close()
+/** The times of the records, which tell them apart, and what is found in place of others. */
+function contentOf(bytes: Uint8Array): (number | string)[] {
+  return [...readerOf(bytes).records()].map((record) => {
+    if ('timeMs' in record) return record.timeMs - EPOCH_MS
+    return record.isCorrupt ? 'corrupt' : 'torn'
+  })
+}
+
+void test('records come back as they were written', async () => {
+  const reader = readerOf(await written([first, second], { isSynced: true }))
+  assert.deepEqual([reader.clusterId, reader.isOlder], [5n, false])
+  assert.deepEqual([...reader.records()], [idle(0), first, second])
 })
 
-void test('a record without rows is replaced by the next one', (t) => {
-  assert.deepEqual(
-    timesIn(written(t, [first, idle(1500), idle(1600), second, idle(2500)])),
-    [1000, 2000, 2500],
-  )
+void test('a progress record replaces only a progress record', async () => {
+  const bytes = await written([idle(500), first, idle(1500), idle(1600), second, idle(2500)])
+  assert.deepEqual(contentOf(bytes), [500, 1000, 1600, 2000, 2500])
 })
 
-void test('a file that is cut off anywhere has the records before', (t) => {
-  const path = written(t, [first, second])
-  const whole = systemDisk.readFile(path)
-  const secondAt = systemDisk.readFile(written(t, [first])).length
-  for (let length = 0; length <= whole.length; length++) {
-    systemDisk.writeFile(path, whole.subarray(0, length))
-    const expected = length === whole.length ? [1000, 2000] : length >= secondAt ? [1000] : []
-    assert.deepEqual(timesIn(path), expected, `${length} bytes`)
+void test('a file that ends early is torn if it was not synced, and otherwise corrupt', async () => {
+  const secondAt = (await written([first])).length
+  for (const isSynced of [false, true]) {
+    const whole = await written([first, second], { isSynced })
+    for (let length = secondAt; length < whole.length; length++) {
+      const end = isSynced ? ['corrupt'] : length > secondAt ? ['torn'] : []
+      assert.deepEqual(contentOf(whole.subarray(0, length)), [0, 1000, ...end], `${length} bytes`)
+    }
   }
 })
 
-void test('a file with a flipped bit has the records before', (t) => {
-  const path = written(t, [first, second])
-  const bytes = systemDisk.readFile(path)
-  bytes[bytes.length - 10]! ^= 1
-  systemDisk.writeFile(path, bytes)
-  assert.deepEqual(timesIn(path), [1000])
+void test('zeros in place of the end of an unsynced record are a torn write', async () => {
+  const bytes = await written([first, second])
+  assert.deepEqual(contentOf(bytes.fill(0, bytes.length - 30)), [0, 1000, 'torn'])
+})
+
+void test('a flipped bit in any record is corruption, even before a sync', async () => {
+  for (const isSynced of [false, true]) {
+    const bytes = await written([first, second], { isSynced })
+    for (let at = HEADER_BYTES; at < bytes.length; at++) {
+      const flipped = Buffer.from(bytes)
+      flipped[at]! ^= 1 << (at % 7)
+      assert.ok(contentOf(flipped).includes('corrupt'), `offset ${at}`)
+    }
+  }
+})
+
+void test('the records after corruption are found', async () => {
+  const bytes = await written([first, second], { isSynced: true })
+  const firstAt = HEADER_BYTES + 2 * PROGRESS_BYTES
+  assert.deepEqual(contentOf(bytes.fill(0xff, firstAt, firstAt + 40)), [0, 'corrupt', 2000])
+})
+
+void test('a record in the value of a torn write is not taken for a change', async () => {
+  const value = Buffer.concat([await written([second]), Buffer.alloc(10, 1)])
+  const bytes = await written([{ ...first, rows: [{ ...row('a'), value }] }])
+  assert.ok(!contentOf(bytes.subarray(0, -1)).includes(2000))
 })

@@ -11,7 +11,7 @@
  *       4   4 bytes   CRC-32C of those bytes
  *       8   8 bytes   time at which the changes arrived, in milliseconds since 1970
  *      16   8 bytes   revision through which the file is complete after this record
- *      24             rows; none in a progress record, which only advances the time
+ *      24             rows
  *
  *     row
  *       0   1 byte    bucket: 0 `key`, 1 `lease`, 2 `compaction` (see polled-rows.ts for the last two)
@@ -19,8 +19,13 @@
  *       5   4 bytes   length of the value
  *       9             key, value
  *
- * The next record overwrites a progress record, so an idle file does not grow. No record is shorter, so none of it is left
- * over. The file ends at the first record that is incomplete or fails its checksum.
+ * A record without rows is a progress record: at its time, the cluster had no later revision. It overwrites a progress
+ * record that directly precedes it, so an idle file does not grow. Its time is 0 if it is unknown.
+ *
+ * The first record is the length record, which has revision 0 and no rows. In place of a time it has the offset up to
+ * which the rows are durable, which tells corruption and truncation from a torn write. It is rewritten after each sync.
+ *
+ * Older files have no length record, and a progress record only at their end. Older readers skip both.
  */
 import { type DiskFile, crc32c } from '@etcd-ts/platform'
 import type { GrowingFile } from './backup-store.ts'
@@ -32,6 +37,8 @@ const HEAD_BYTES = 24
 const SUMMED_FROM = 8
 const ROW_HEAD_BYTES = 9
 const READ_BYTES = 1024 * 1024
+/** The years 2004 to 2248. The search for a record computes a checksum only where it finds such a time. */
+const PLAUSIBLE_MS = { min: 2 ** 40, max: 2 ** 43 }
 
 /** A database row. Its bytes are views that are valid until the next record is read. */
 export interface ChangeRow {
@@ -47,33 +54,63 @@ export interface ChangeRecord {
   readonly rows: readonly ChangeRow[]
 }
 
+/** A place where a record should be. */
+export interface Unreadable {
+  readonly offset: number
+  /** False if an interrupted write explains it. Nothing follows it then. */
+  readonly isCorrupt: boolean
+}
+
 export class ChangeWriter {
   readonly #file: GrowingFile
-  #end = FILE_HEAD_BYTES
+  #sizeBytes: number
+  /** The end of the last record with rows. At most one progress record follows. */
+  #rowsEnd = FILE_HEAD_BYTES + HEAD_BYTES
 
-  constructor(file: GrowingFile, clusterId: bigint) {
+  /** @param progress the file's first progress record */
+  constructor(file: GrowingFile, clusterId: bigint, progress: Omit<ChangeRecord, 'rows'>) {
     this.#file = file
     const head = Buffer.alloc(FILE_HEAD_BYTES)
     head.set(MAGIC)
     head.writeBigUInt64LE(clusterId, MAGIC.length)
-    file.writeAt(head, 0)
+    const bytes = Buffer.concat([head, lengthRecord(0), encode({ ...progress, rows: [] })])
+    file.writeAt(bytes, 0)
+    this.#sizeBytes = bytes.length
   }
 
-  /** A failed write can be retried, and the retry overwrites the partial record. */
+  /** A failed write leaves no part of the record behind, and can be retried. */
   write(record: ChangeRecord): void {
     const bytes = encode(record)
-    this.#file.writeAt(bytes, this.#end)
-    if (record.rows.length > 0) this.#end += bytes.length
+    const hasRows = record.rows.length > 0
+    const at = hasRows ? this.#sizeBytes : this.#rowsEnd
+    try {
+      this.#file.writeAt(bytes, at)
+    } catch (error) {
+      this.#file.truncate(this.#sizeBytes)
+      throw error
+    }
+    this.#sizeBytes = at + bytes.length
+    if (hasRows) this.#rowsEnd = this.#sizeBytes
   }
 
   /** Resolves when all records are durable. */
-  sync(): Promise<void> {
-    return this.#file.datasync()
+  async sync(): Promise<void> {
+    const durableBytes = this.#rowsEnd
+    await this.#file.datasync()
+    try {
+      this.#file.writeAt(lengthRecord(durableBytes), FILE_HEAD_BYTES)
+    } catch {
+      // A full copy-on-write file system rejects even this. The previous length is still true.
+    }
   }
 
   close(): void {
     this.#file.close()
   }
+}
+
+function lengthRecord(durableBytes: number): Buffer {
+  return encode({ timeMs: durableBytes, revision: 0, rows: [] })
 }
 
 function encode({ timeMs, revision, rows }: ChangeRecord): Buffer {
@@ -96,41 +133,100 @@ function encode({ timeMs, revision, rows }: ChangeRecord): Buffer {
   return bytes
 }
 
-/** Returns the cluster id of a change file, or undefined if it has no valid header. */
-export function clusterOf(file: DiskFile): bigint | undefined {
-  const head = Buffer.alloc(FILE_HEAD_BYTES)
-  const isIntact = file.readAt(head, 0) === head.length && head.subarray(0, MAGIC.length).equals(MAGIC)
-  return isIntact ? head.readBigUInt64LE(MAGIC.length) : undefined
-}
+/** Reads a change file, which may be corrupt, or growing. */
+export class ChangeReader {
+  /** Undefined if the file has no valid header. */
+  readonly clusterId: bigint | undefined
+  /** Whether the file is of the older form, which does not show whether the backup had fallen behind. */
+  readonly isOlder: boolean
+  readonly #file: DiskFile
+  readonly #durableBytes: number
+  #sizeBytes: number
+  #held = Buffer.alloc(0)
+  #heldFrom = 0
 
-/** Yields the records of a file, up to the first that is incomplete or corrupt. */
-export function* recordsOf(file: DiskFile): Generator<ChangeRecord, void> {
-  const sizeBytes = file.size()
-  let held = Buffer.alloc(0)
-  let heldFrom = 0
-  const read = (at: number, length: number): Buffer => {
-    if (at + length > heldFrom + held.length) {
+  constructor(file: DiskFile) {
+    this.#file = file
+    this.#sizeBytes = file.size()
+    const head = this.#read(0, FILE_HEAD_BYTES)
+    const isValid = head.length === FILE_HEAD_BYTES && head.subarray(0, MAGIC.length).equals(MAGIC)
+    this.clusterId = isValid ? head.readBigUInt64LE(MAGIC.length) : undefined
+    const bytes = this.#intactAt(FILE_HEAD_BYTES)
+    const first = bytes && decode(bytes)
+    this.isOlder = first !== undefined && first.revision > 0
+    this.#durableBytes = first?.revision === 0 ? first.timeMs : 0
+    // It may have grown and been synced just now.
+    if (this.#durableBytes > this.#sizeBytes) this.#sizeBytes = file.size()
+  }
+
+  /** Yields the records in order. After corruption it continues with the next intact one. */
+  *records(): Generator<ChangeRecord | Unreadable, void> {
+    if (this.#sizeBytes < FILE_HEAD_BYTES) yield { offset: 0, isCorrupt: false }
+    for (let at = FILE_HEAD_BYTES; at < Math.max(this.#sizeBytes, this.#durableBytes);) {
+      const bytes = this.#intactAt(at)
+      if (bytes !== undefined) {
+        const record = decode(bytes)
+        if (record.revision > 0) yield record
+        at += bytes.length
+        continue
+      }
+      const next = this.#intactAfter(at)
+      const isDurable = at < this.#durableBytes
+      yield { offset: at, isCorrupt: isDurable || next !== undefined || this.#wasWrittenWhole(at) }
+      // What looks like a record inside a torn write may be a client's value.
+      if (next === undefined || (!isDurable && this.#endOf(at) > this.#sizeBytes)) return
+      at = next
+    }
+  }
+
+  /** Where the record at `at` claims to end. */
+  #endOf(at: number): number {
+    const head = this.#read(at, HEAD_BYTES)
+    return head.length < HEAD_BYTES ? Infinity : at + SUMMED_FROM + head.readUInt32LE(0)
+  }
+
+  /** Returns the bytes from `at` to `end` if they are a record with a matching checksum. */
+  #intactAt(at: number, end = this.#endOf(at)): Buffer | undefined {
+    if (end < at + HEAD_BYTES || end > this.#sizeBytes) return undefined
+    const bytes = this.#read(at, end - at)
+    const isIntact = bytes.length === end - at && crc32c(bytes, SUMMED_FROM) === bytes.readUInt32LE(4)
+    return isIntact ? bytes : undefined
+  }
+
+  /** Returns the offset of the first intact record after the unreadable one at `from`. */
+  #intactAfter(from: number): number | undefined {
+    const end = this.#endOf(from)
+    if (end < this.#sizeBytes && this.#intactAt(end) !== undefined) return end
+    for (let at = from + HEAD_BYTES; ; at++) {
+      const head = this.#read(at, HEAD_BYTES)
+      if (head.length < HEAD_BYTES || at >= this.#sizeBytes) return undefined
+      const timeMs = head.readUInt32LE(12) * 2 ** 32
+      if (timeMs >= PLAUSIBLE_MS.min && timeMs < PLAUSIBLE_MS.max && this.#intactAt(at)) return at
+    }
+  }
+
+  /** Whether the last record has rows and lacks no bytes. A power failure can leave zeros in their place. */
+  #wasWrittenWhole(at: number): boolean {
+    if (this.#sizeBytes - at <= HEAD_BYTES) return false
+    const end = this.#endOf(at)
+    const hasEnd = end > at + HEAD_BYTES && end <= this.#sizeBytes
+    if (hasEnd && this.#read(end - ROW_HEAD_BYTES, ROW_HEAD_BYTES).some((byte) => byte !== 0)) return true
+    // Only its length may be wrong.
+    return this.#intactAt(at, this.#sizeBytes) !== undefined
+  }
+
+  /** @returns fewer bytes at the end of the file */
+  #read(at: number, length: number): Buffer {
+    if (at < this.#heldFrom || at + length > this.#heldFrom + this.#held.length) {
       const chunk = Buffer.allocUnsafe(Math.max(length, READ_BYTES))
-      held = chunk.subarray(0, file.readAt(chunk, at))
-      heldFrom = at
+      this.#held = chunk.subarray(0, this.#file.readAt(chunk, at))
+      this.#heldFrom = at
     }
-    return held.subarray(at - heldFrom, at - heldFrom + length)
-  }
-  for (let at = FILE_HEAD_BYTES; at + HEAD_BYTES <= sizeBytes;) {
-    const length = SUMMED_FROM + read(at, HEAD_BYTES).readUInt32LE(0)
-    if (length < HEAD_BYTES || at + length > sizeBytes) return
-    const bytes = read(at, length)
-    if (bytes.length < length || crc32c(bytes, SUMMED_FROM) !== bytes.readUInt32LE(4)) return
-    yield {
-      timeMs: Number(bytes.readBigUInt64LE(8)),
-      revision: Number(bytes.readBigUInt64LE(16)),
-      rows: rowsIn(bytes),
-    }
-    at += length
+    return this.#held.subarray(at - this.#heldFrom, at - this.#heldFrom + length)
   }
 }
 
-function rowsIn(bytes: Buffer): ChangeRow[] {
+function decode(bytes: Buffer): ChangeRecord {
   const rows: ChangeRow[] = []
   for (let at = HEAD_BYTES; at < bytes.length;) {
     const bucket = BUCKETS[bytes.readUInt8(at)]!
@@ -139,5 +235,5 @@ function rowsIn(bytes: Buffer): ChangeRow[] {
     at = valueAt + bytes.readUInt32LE(at + 5)
     rows.push({ bucket, key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, at) })
   }
-  return rows
+  return { timeMs: Number(bytes.readBigUInt64LE(8)), revision: Number(bytes.readBigUInt64LE(16)), rows }
 }

@@ -1,22 +1,19 @@
-import { rm } from 'node:fs/promises'
-import { join } from 'node:path'
 import { leasepb, type mvccpb } from '@etcd-ts/api'
-import { type Backend, BboltReader } from '@etcd-ts/backend'
-import { type HashKvResult, hashStoredHistory, revisionOf, rowOfChange, storeRevision } from '@etcd-ts/mvcc'
-import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
+import type { Backend } from '@etcd-ts/backend'
+import { rowOfChange, storeRevision } from '@etcd-ts/mvcc'
 import { compactRows, removeAlarms } from '../database/compact-rows.ts'
-import { copyDatabase } from '../database/copy-database.ts'
+import { snapshotRows } from '../database/streamed-rows.ts'
 import type { Reporter } from '../reporter.ts'
-import type { BackupFile, Backups, RestorePoint } from './backups.ts'
+import type { Backups } from './backups.ts'
+import { keyRowsIn } from './change-chain.ts'
 import type { ChangeRow } from './change-file.ts'
 import { LEASE_ENDED, compactionOfRow, int64, leaseOfRow } from './polled-rows.ts'
+import type { BackupFile, RestorePoint } from './restore-point.ts'
 
 /** Polls lag behind the state that they report, so records are read this far beyond the restore point. */
 const LOOK_AHEAD_MS = 60_000
 /** For a lease whose TTL was never saved: long enough for an operator to rescue its keys or revoke it. */
 const UNKNOWN_TTL_SECONDS = 3600n
-
-export type MemberHash = HashKvResult
 
 /**
  * Rolls a copy of `point.snapshot` forward to `point`: keys, leases and compaction.
@@ -33,10 +30,12 @@ export async function replayChanges(
   const from = storeRevision(copy)
   const polls = new Polls(point.revision)
   let pastMs: number | undefined
-  for await (const { revision, timeMs, rows } of backups.recordsAfter(from)) {
+  for (const { revision, timeMs, rows } of (await backups.changesAfter(from)).records()) {
+    if (rows.length === 0) continue
     if (revision > point.revision || timeMs > point.untilMs) pastMs ??= timeMs
     if (pastMs !== undefined && timeMs > pastMs + LOOK_AHEAD_MS) break
-    await addKeys(copy, rows, from, point.revision)
+    for (const { key, value } of keyRowsIn(rows, from, point.revision)) copy.put('key', key, value)
+    await copy.drained()
     for (const row of rows) polls.add(row, pastMs !== undefined)
   }
   if (storeRevision(copy) !== point.revision) {
@@ -69,16 +68,6 @@ export function rowsOfEvents(events: readonly mvccpb.Event[]): ChangeRow[] {
     rows.push({ bucket: 'key', key, value })
   }
   return rows
-}
-
-/** Adds the key changes with revisions in `(from, to]`. */
-async function addKeys(copy: Backend, rows: readonly ChangeRow[], from: number, to: number): Promise<void> {
-  for (const { bucket, key, value } of rows) {
-    if (bucket !== 'key') continue
-    const revision = revisionOf(key)
-    if (revision > from && revision <= to) copy.put(bucket, key, value)
-  }
-  await copy.drained()
 }
 
 /** Reconstructs the leases and the compaction at a revision from the polls. */
@@ -142,17 +131,9 @@ class Polls {
 /** Returns the lease ids of a snapshot, updated by all later polls. */
 export async function restoredLeases(backups: Backups, snapshot: BackupFile): Promise<Set<bigint>> {
   const ids = new Set<bigint>()
-  const file = systemDisk.open(await backups.store.fetch(snapshot.name), 'read')
-  try {
-    const reader = new BboltReader(file)
-    for (const bucket of reader.buckets()) {
-      if (bucket.name !== 'lease') continue
-      for (const { value } of reader.rows(bucket)) ids.add(leasepb.Lease.decode(value).ID)
-    }
-  } finally {
-    file.close()
-  }
-  for await (const { rows } of backups.recordsAfter(snapshot.revision)) {
+  const path = await backups.store.fetch(snapshot.name)
+  for (const { value } of snapshotRows(path, 'lease')) ids.add(leasepb.Lease.decode(value).ID)
+  for (const { rows } of (await backups.changesAfter(snapshot.revision)).records()) {
     for (const row of rows) {
       const lease = row.bucket === 'lease' ? leaseOfRow(row) : undefined
       if (lease?.ttl === LEASE_ENDED) ids.delete(lease.id)
@@ -160,37 +141,4 @@ export async function restoredLeases(backups: Backups, snapshot: BackupFile): Pr
     }
   }
   return ids
-}
-
-/**
- * Restores a snapshot and the later changes to a scratch file, and computes the hash that `member` must have if its
- * history is the same.
- *
- * @param snapshot its path
- * @param unsaved complete revisions that follow those in the backups
- * @throws ApiError `futureRevision`, `compacted`; BackendError, DamagedRowsError, a file system error
- */
-export async function hashRestored(
-  backups: Backups,
-  snapshot: string,
-  member: MemberHash,
-  unsaved: readonly mvccpb.Event[] = [],
-): Promise<{ readonly hash: number; readonly snapshotRevision: number }> {
-  const target = join(backups.store.drafts, 'restored')
-  const result = { hash: 0, snapshotRevision: 0 }
-  const prepare = async (copy: Backend): Promise<void> => {
-    const from = (result.snapshotRevision = storeRevision(copy))
-    for await (const { revision, rows } of backups.recordsAfter(from)) {
-      await addKeys(copy, rows, from, member.revision)
-      if (revision >= member.revision) break
-    }
-    await addKeys(copy, rowsOfEvents(unsaved), from, member.revision)
-    await copy.commit()
-    const ports = { clock: systemClock, random: systemRandom }
-    result.hash = (await hashStoredHistory(copy, BigInt(member.revision), ports, member.compactRevision)).hash
-  }
-  systemDisk.makeDirectory(backups.store.drafts)
-  await copyDatabase({ source: snapshot, target, format: 'etcd-ts', prepare })
-  await rm(target)
-  return result
 }
