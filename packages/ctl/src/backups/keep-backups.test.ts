@@ -159,11 +159,12 @@ for (const { name, damage, revision } of [
 
 void test('status promises nothing if the only snapshot is corrupt', async (t) => {
   const folder = copyOfOlder(t)
-  flip(newestIn(folder, '.db'), 100)
+  flip(newestIn(folder, '.db'), 1)
   const { code, stdout, stderr } = await etcdutl('snapshot', 'status', folder)
   assert.deepEqual([code, stdout], [1, ''])
   assert.match(stderr, /has no complete backup; .*-2.db is corrupt/)
   assert.match(await failedRestore(t, folder, '--skip-hash-check'), /-2.db is corrupt/)
+  assert.match((await etcdutl('snapshot', 'status', newestIn(folder, '.db'))).stderr, /a restore will fail/)
 })
 
 void test('a restore to a time warns that backups of the older form may have been behind', async (t) => {

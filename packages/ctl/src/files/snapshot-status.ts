@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises'
-import { type DatabaseFacts, inspectDatabase } from '@etcd-ts/data-dir'
+import { type DatabaseFacts, checkDigest, inspectDatabase } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { printBackupStatus } from '../backups/backup-directory.ts'
 import type { Invocation } from '../cli/command.ts'
@@ -14,6 +14,8 @@ import type { Io } from '../process/io.ts'
 import { warnOfLaterEntries } from './later-entries.ts'
 
 const REPORT_EVERY_MS = 1000
+/** A database consists of whole sectors. A saved snapshot has a checksum after them. */
+const SECTOR_BYTES = 512
 
 /** Implements `snapshot status` for both etcdctl and etcdutl. @throws ExitError */
 export async function printSnapshotStatus({ args, flags, io }: Invocation): Promise<void> {
@@ -27,6 +29,7 @@ export async function printSnapshotStatus({ args, flags, io }: Invocation): Prom
   const format = formatOf(flags)
   if (found.isDirectory()) return printBackupStatus(path, format, io)
   const { hash, revision, rows, sizeBytes, version } = await factsOf(path, io)
+  if (found.size % SECTOR_BYTES !== 0) warnOfChecksum(path, io)
   await warnOfLaterEntries(path, io)
   const headings = ['hash', 'revision', 'total keys', 'total size']
   const cells = [hash.toString(16), String(revision), String(rows), humanSize(sizeBytes)]
@@ -45,6 +48,18 @@ export async function printSnapshotStatus({ args, flags, io }: Invocation): Prom
       fieldLine('Size', sizeBytes) +
       (version === undefined ? '' : `"Version" : ${version}\n`),
   })
+}
+
+/** etcd's `snapshot status` ignores the checksum, so the output and the exit code do not depend on it. */
+function warnOfChecksum(path: string, io: Io): void {
+  try {
+    checkDigest(path)
+  } catch (error) {
+    logLine(io, 'warn', 'the checksum cannot be verified, so a restore will fail', {
+      path,
+      error: fileErrorText(error),
+    })
+  }
 }
 
 async function factsOf(path: string, io: Io): Promise<DatabaseFacts> {

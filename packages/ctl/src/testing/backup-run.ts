@@ -173,14 +173,14 @@ class BackupRun {
     await eventually('the end of the stall', WAIT_MS, () =>
       Promise.resolve(Date.now() > stalledMs + STALL_MS || undefined),
     )
-    const { revision, time } = await statusOf(this.#folder)
+    const { revision, time } = await rangeOf(this.#folder)
     assert.ok(revision === this.#state.revision || Date.parse(time) <= stalledMs, `status reports ${time}`)
   }
 
   /** Frees the disk once a write has failed. What was saved until then must be restorable. */
   async #freeWhenFull(rejections: number): Promise<void> {
     while (this.#disk.rejections === rejections) await this.#write(this.#writes.small(this.#state))
-    await this.#checkPromise(await statusOf(this.#folder), 'on a full disk')
+    await this.#checkPromise(await rangeOf(this.#folder), 'on a full disk')
     this.#disk.free()
   }
 
@@ -586,6 +586,11 @@ class BackupRun {
     const { compactRevision } = await client.maintenance.hashKv(endpoint, 0n)
     return { state: await stateOf(client), sizeBytes: dbSize, compacted: Math.max(compactRevision, 0) }
   }
+}
+
+/** What `status` prints even while a gap is waiting for its snapshot. */
+async function rangeOf(folder: string): Promise<Status> {
+  return JSON.parse((await etcdutl('snapshot', 'status', folder, '-w', 'json')).stdout) as Status
 }
 
 async function statusOf(folder: string): Promise<Status> {

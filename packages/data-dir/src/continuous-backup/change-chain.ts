@@ -25,7 +25,7 @@ export interface ChangeFault extends Unreadable {
 export class ChangeChain {
   /** The corruption that the last iteration met, and a torn write at the end of the newest file. */
   faults: ChangeFault[] = []
-  /** Whether the last iteration ended at a gap or at corruption, beyond which the backup had saved more. */
+  /** Whether the last iteration met a gap, or corruption that no later file makes up for. */
   isBroken = false
   readonly #files: readonly LocalFile[]
   readonly #begin: number
@@ -50,14 +50,17 @@ export class ChangeChain {
       try {
         const reader = new ChangeReader(file)
         const olderFileMs = reader.isOlder ? timeMs : undefined
+        let isAfterCorruption = false
         for (const record of reader.records()) {
           if ('offset' in record) {
             if (record.isCorrupt || path === this.#files.at(-1)?.path) this.faults.push({ ...record, path })
-            this.isBroken = record.isCorrupt
+            isAfterCorruption = record.isCorrupt
+            this.isBroken ||= record.isCorrupt
             continue
           }
-          if (this.isBroken && revisionBefore(record) > reached) break
-          this.isBroken = false
+          // What was lost may have had no key changes, or only ones that are not needed.
+          if (isAfterCorruption && revisionBefore(record) > reached) break
+          isAfterCorruption = false
           if (record.revision < reached && record.rows.length > 0) continue
           reached = Math.max(reached, record.revision)
           yield { ...record, revision: reached, olderFileMs }
