@@ -200,7 +200,7 @@ void test('moving the earlier history continues after a full disk', async (t) =>
   const folder = copyOfOlder(t)
   const backups = await Backups.open(directoryStore(folder))
   const disk = new FillingDisk(t, folder)
-  disk.fill({ paths: /./, code: 'ENOSPC', roomBytes: 0 })
+  disk.limit({ paths: /./, code: 'ENOSPC', roomBytes: 0 })
   await assert.rejects(backups.setAside(), /ENOSPC/)
   disk.free()
   assert.deepEqual(readdirSync(await backups.setAside()), readdirSync(older))

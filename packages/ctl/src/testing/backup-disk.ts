@@ -85,7 +85,7 @@ export class FillingDisk {
     freeAfter(scope, () => mocks.forEach((each) => each.mock.restore()))
   }
 
-  fill(shortage: Shortage): void {
+  limit(shortage: Shortage): void {
     this.#shortage = shortage
   }
 

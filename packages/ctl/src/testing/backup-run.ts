@@ -138,9 +138,9 @@ class BackupRun {
       if (outage === 'stall') this.#link.stall()
       const rejections = this.#disk.rejections
       const code = random.pick(['ENOSPC', 'EDQUOT'] as const)
-      if (outage === 'full disk') this.#disk.fill({ paths: /./, code, roomBytes: random.below(100) })
+      if (outage === 'full disk') this.#disk.limit({ paths: /./, code, roomBytes: random.below(100) })
       if (outage === 'restart without scratch space')
-        this.#disk.fill({ paths: /unfinished/, code, roomBytes: 0 })
+        this.#disk.limit({ paths: /unfinished/, code, roomBytes: 0 })
       if (outage === 'network') {
         this.#link.stall()
         this.#link.cut()
