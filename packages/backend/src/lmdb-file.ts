@@ -30,7 +30,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { errorCode, systemDisk } from '@etcd-ts/platform'
+import { isDiskFull, systemDisk } from '@etcd-ts/platform'
 import { BackendError } from './error.ts'
 
 const BBOLT_MAGIC = 0xed0cdaed
@@ -65,7 +65,7 @@ export function reserveLockFile(path: string): void {
   try {
     writeFileSync(lockFile, new Uint8Array(LOCK_BYTES), { flag: 'wx', mode: FILE_MODE })
   } catch (error) {
-    if (errorCode(error) !== 'ENOSPC') return // it exists, or LMDB will report the error
+    if (!isDiskFull(error)) return // it exists, or LMDB will report the error
     rmSync(lockFile, { force: true })
     throw error
   }
@@ -77,7 +77,7 @@ export function reserveLockFile(path: string): void {
  * @throws an error with the code `ENOSPC`
  */
 export function checkRoom(path: string, bytes: number): void {
-  if (systemDisk.freeBytes(dirname(path)) >= bytes) return
+  if (systemDisk.space(dirname(path)).freeBytes >= bytes) return
   const message = `ENOSPC: no space left on device for ${path}; a copy of the database needs room beside the original`
   throw Object.assign(new Error(message), { code: 'ENOSPC' })
 }

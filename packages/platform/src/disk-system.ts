@@ -16,7 +16,6 @@ import {
   renameSync,
   rmdirSync,
   statSync,
-  statfsSync,
   unlinkSync,
   writeFileSync,
   writeSync,
@@ -25,11 +24,13 @@ import {
 import { dirname } from 'node:path'
 import { lockFile } from './disk-kernel-lock.ts'
 import { lockDirectory } from './disk-lock.ts'
+import { measureSpace } from './disk-space.ts'
 import { SyncThread } from './disk-sync-thread.ts'
 import {
   type DirectoryLock,
   type Disk,
   type DiskFile,
+  type DiskSpace,
   type FileLockKind,
   type FileStat,
   type OpenMode,
@@ -67,7 +68,12 @@ export class SystemDisk implements Disk {
   }
 
   open(path: string, mode: OpenMode, permissions = 0o600): DiskFile {
-    const file = new SystemFile(path, openSync(path, OPEN_FLAGS[mode], permissions), this.#syncs)
+    let file: DiskFile
+    try {
+      file = new SystemFile(path, openSync(path, OPEN_FLAGS[mode], permissions), this.#syncs)
+    } catch (error) {
+      throw withPath(error, path)
+    }
     if (mode !== 'read') this.#syncs?.start()
     return file
   }
@@ -102,11 +108,8 @@ export class SystemDisk implements Disk {
     return existsSync(path)
   }
 
-  freeBytes(path: string): number {
-    const { blocks, bfree, bavail, bsize } = statfsSync(path)
-    // Some file systems report no size.
-    if (blocks === 0) return Infinity
-    return (process.getuid?.() === 0 ? bfree : bavail) * bsize
+  space(path: string): DiskSpace {
+    return measureSpace(path)
   }
 
   list(path: string): string[] {

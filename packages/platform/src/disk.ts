@@ -1,3 +1,4 @@
+import { constants } from 'node:os'
 import { dirname } from 'node:path'
 
 /**
@@ -28,8 +29,8 @@ export interface Disk {
   /** Returns undefined if `path` does not exist. */
   stat(path: string): FileStat | undefined
   exists(path: string): boolean
-  /** Returns how much this process can still write to the file system that holds `path`; Infinity if unknown. */
-  freeBytes(path: string): number
+  /** Measures the file system that holds `path`. Never throws. */
+  space(path: string): DiskSpace
   /** Returns the names in a directory, sorted. */
   list(path: string): string[]
   /** Creates a directory and any missing parents, all with `permissions` (default: 0o700). */
@@ -57,6 +58,13 @@ export interface Disk {
    * @returns undefined if any process, including this one, holds a conflicting lock
    */
   lockFile(path: string, kind: FileLockKind): DirectoryLock | undefined
+}
+
+/** The figures of `df`. Both are Infinity if the file system does not report them. */
+export interface DiskSpace {
+  /** Excludes the blocks that are reserved for root. A user's disk quota may leave less. */
+  readonly freeBytes: number
+  readonly totalBytes: number
 }
 
 export interface FileLockKind {
@@ -122,13 +130,33 @@ export class DirectoryInUseError extends Error {
 export function errorCode(error: unknown): string | undefined {
   // Avoid `instanceof Error`: under Jest, file system errors come from another realm.
   if (typeof error !== 'object' || error === null || !('code' in error)) return undefined
+  if (error.code === UNNAMED_EDQUOT) return 'EDQUOT'
   return typeof error.code === 'string' ? error.code : undefined
 }
 
-/** Adds the path to the error of a descriptor-based call, in Node's format: `EIO: i/o error, fsync '/a/b'`. */
+/** libuv has no name for EDQUOT, so Node uses this as both its code and its description. */
+const UNNAMED_EDQUOT = `Unknown system error -${constants.errno.EDQUOT}`
+
+/**
+ * Whether an error, or one of its causes, reports a full disk or an exhausted disk quota, so that the call can succeed
+ * later. Never true of a sync, whatever its code: the kernel may have dropped the pages that it could not write.
+ */
+export function isDiskFull(error: unknown): boolean {
+  if (typeof error !== 'object' || error === null) return false
+  if ('syscall' in error && (error.syscall === 'fsync' || error.syscall === 'fdatasync')) return false
+  const code = errorCode(error)
+  return code === 'ENOSPC' || code === 'EDQUOT' || ('cause' in error && isDiskFull(error.cause))
+}
+
+/**
+ * Adds the path to the error of a descriptor-based call, in Node's format: `EIO: i/o error, fsync '/a/b'`. Also names
+ * EDQUOT.
+ */
 export function withPath(error: unknown, path: string): unknown {
-  if (!(error instanceof Error) || errorCode(error) === undefined || 'path' in error) return error
-  return Object.assign(error, { path, message: `${error.message} '${path}'` })
+  if (!(error instanceof Error) || errorCode(error) === undefined) return error
+  const message = error.message.replace(`${UNNAMED_EDQUOT}: ${UNNAMED_EDQUOT}`, 'EDQUOT: disk quota exceeded')
+  const named = Object.assign(error, { code: errorCode(error), message })
+  return 'path' in error ? named : Object.assign(named, { path, message: `${message} '${path}'` })
 }
 
 /**

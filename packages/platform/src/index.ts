@@ -7,10 +7,12 @@ export {
   type DirectoryLock,
   type Disk,
   type DiskFile,
+  type DiskSpace,
   type FileLockKind,
   type FileStat,
   type OpenMode,
   errorCode,
+  isDiskFull,
   makeDurableDirectory,
 } from './disk.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { type Disk, type DiskFile, errorCode } from '@etcd-ts/platform'
+import { type Disk, type DiskFile, isDiskFull } from '@etcd-ts/platform'
 import type { ReplayedTail } from './replay.ts'
 import type { SegmentName } from './segment.ts'
 import type { WalLock } from './wal-lock.ts'
@@ -154,7 +154,7 @@ function keepCopy(disk: Disk, from: string, to: string): void {
   try {
     disk.writeFile(to, disk.readFile(from))
   } catch (error) {
-    if (errorCode(error) !== 'ENOSPC') throw error
+    if (!isDiskFull(error)) throw error
     // The copy is only for diagnosis, so a full disk must not prevent the member from starting.
     if (disk.exists(to)) disk.unlink(to)
   }

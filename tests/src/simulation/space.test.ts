@@ -289,13 +289,13 @@ void test('members defragment one at a time, beside a manual run and a change of
 void test('no member defragments while another is unreachable, or without room on its disk', async () => {
   const { cluster, runs, isShrunk } = await fragmented()
   const [first, second, third] = cluster.nodes as [Node, Node, Node]
-  first.parts.disk.freeBytes = () => 1_000_000
+  first.parts.disk.space = () => ({ freeBytes: 100_000, totalBytes: 1_000_000 })
   cluster.network.partition([third.address], [first.address, second.address])
   await cluster.pass(3 * LONG_MS)
   assert.equal(runs.started, 0)
   assert.equal(cluster.lines(/m1 postponed automatic defragmentation.*disk has no room/).length, 1)
   assert.equal(cluster.lines(/m2 postponed automatic defragmentation.*unreachable/).length, 1)
-  first.parts.disk.freeBytes = () => Infinity
+  first.parts.disk.space = () => ({ freeBytes: Infinity, totalBytes: Infinity })
   cluster.network.heal()
   await cluster.until('small files', isShrunk)
 })

@@ -17,7 +17,7 @@ export interface AutoDefragParts {
   readonly quota: Sizes
   readonly defragmenter: Defragmenter
   readonly memberDirectory: string
-  readonly disk: Pick<Disk, 'freeBytes'>
+  readonly disk: Pick<Disk, 'space'>
   readonly spaceCheckMs: number
   readonly clock: Clock
   readonly random: Random
@@ -58,7 +58,7 @@ export class AutoDefrag {
     }
     try {
       const neededBytes = fileBytes - reclaimableBytes + SPARE_DISK_BYTES
-      if (disk.freeBytes(memberDirectory) < neededBytes)
+      if (disk.space(memberDirectory).freeBytes < neededBytes)
         return postpone('the disk has no room for a copy', { 'needed-disk-bytes': neededBytes })
       const turn = await defragmenter.inTurn(async () => {
         if (signal.aborted) return

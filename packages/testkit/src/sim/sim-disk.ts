@@ -5,6 +5,7 @@ import {
   type DirectoryLock,
   type Disk,
   type DiskFile,
+  type DiskSpace,
   type FileLockKind,
   type FileStat,
   type OpenMode,
@@ -42,9 +43,12 @@ export type SimDiskOperation =
   | 'unlink'
   | 'chmod'
 
+/** The `syscall` of an error tells a failed sync from a full disk. */
+const SYNC_CALLS: Partial<Record<SimDiskOperation, string>> = { datasync: 'fdatasync', syncDirectory: 'fsync' }
+
 export type SimDiskFault =
   /** The operation fails. A write has written `doneBytes`; other operations have no effect. */
-  | { readonly code: 'EIO' | 'ENOSPC' | 'EACCES' | 'EMFILE' | 'EROFS'; readonly doneBytes?: number }
+  | { readonly code: 'EIO' | 'ENOSPC' | 'EDQUOT' | 'EACCES' | 'EMFILE' | 'EROFS'; readonly doneBytes?: number }
   /** The sync takes this long. */
   | { readonly latencyMs: number }
   /** The sync reports success without making anything durable. */
@@ -250,9 +254,10 @@ export class SimDisk implements Disk {
     return this.#find(path) !== undefined
   }
 
-  freeBytes(): number {
+  space(): DiskSpace {
     this.#checkAlive()
-    return (this.#options.capacityBytes ?? Infinity) - this.#machine.usedBytes
+    const { capacityBytes = Infinity } = this.#options
+    return { freeBytes: capacityBytes - this.#machine.usedBytes, totalBytes: capacityBytes }
   }
 
   list(path: string): string[] {
@@ -427,7 +432,7 @@ export class SimDisk implements Disk {
     const fault = this.#faultFor?.({ number, operation, path })
     if (fault !== undefined && 'code' in fault) {
       runPartly?.(fault.doneBytes ?? 0)
-      throw failure(fault.code, path)
+      throw Object.assign(failure(fault.code, path), { syscall: SYNC_CALLS[operation] ?? operation })
     }
     if (number < this.#crashAtCall) return { value: run(), fault }
     try {

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { constants } from 'node:os'
+import test from 'node:test'
+import { fragmentBytes, measureSpace } from './disk-space.ts'
+import { errorCode, isDiskFull, withPath } from './disk.ts'
+
+void test('the unit and the size are those that stat reports', { skip: process.platform !== 'linux' }, () => {
+  const [unit, blocks] = execFileSync('stat', ['-f', '-c', '%S %b', '/dev'], { encoding: 'utf8' }).split(' ')
+  assert.equal(fragmentBytes('/dev'), Number(unit))
+  assert.equal(measureSpace('/dev').totalBytes, Number(unit) * Number(blocks) || Infinity)
+})
+
+void test('space is unlimited where statfs fails or reports no size', () => {
+  for (const path of ['/proc', '/no/such/directory'])
+    assert.deepEqual(measureSpace(path), { freeBytes: Infinity, totalBytes: Infinity })
+})
+
+const failure = (code: string, syscall = 'write'): Error =>
+  Object.assign(new Error(`${code}: ${code}, ${syscall}`), { code, syscall })
+const UNNAMED = `Unknown system error -${constants.errno.EDQUOT}`
+
+void test('EDQUOT gets its name, which Node does not know', () => {
+  assert.equal(errorCode(failure(UNNAMED)), 'EDQUOT')
+  assert.equal(String(withPath(failure(UNNAMED), '/a')), "Error: EDQUOT: disk quota exceeded, write '/a'")
+})
+
+for (const { name, error, isFull } of [
+  { name: 'ENOSPC is a full disk', error: failure('ENOSPC'), isFull: true },
+  { name: 'an exhausted quota is a full disk', error: failure(UNNAMED), isFull: true },
+  { name: 'a cause can be a full disk', error: new Error('a', { cause: failure('EDQUOT') }), isFull: true },
+  { name: 'EIO is not a full disk', error: failure('EIO'), isFull: false },
+  { name: 'a failed sync is never a full disk', error: failure('ENOSPC', 'fdatasync'), isFull: false },
+])
+  void test(name, () => assert.equal(isDiskFull(error), isFull))
