@@ -174,6 +174,28 @@ tests:
         eval_time: 1m
         exp_samples: [{ labels: '{alertname="EtcdOutOfSpace"}', value: 1 }]
 
+  - name: EtcdDiskFillingUp
+    interval: 1m
+    input_series:
+      - series: etcd_ts_disk_free_bytes{job="etcd", instance="m1", directory="data"}
+        values: '10000-100x30'
+      - series: etcd_ts_disk_reserve_bytes{job="etcd", instance="m1", directory="data"}
+        values: '100x30'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="EtcdDiskFillingUp"}', value: 1 }]
+
+  - name: EtcdDiskFull
+    interval: 1m
+    input_series:
+      - series: etcd_ts_disk_full{job="etcd", instance="m1", directory="wal"}
+        values: '1x30'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{ labels: '{alertname="EtcdDiskFull"}', value: 1 }]
+
   - name: EtcdFileDescriptorsLow
     interval: 1m
     input_series:

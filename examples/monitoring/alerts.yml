@@ -97,6 +97,23 @@ groups:
         annotations:
           summary: 'Member {{ $labels.server_id }} raised the NOSPACE alarm, and the cluster rejects writes.'
 
+      - alert: EtcdDiskFillingUp
+        expr: |
+          predict_linear(etcd_ts_disk_free_bytes[1h], 4 * 3600) < etcd_ts_disk_reserve_bytes
+          or etcd_ts_disk_free_bytes < 2 * etcd_ts_disk_reserve_bytes
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.directory }} disk of {{ $labels.instance }} is nearly full, or will be within 4 hours.'
+
+      - alert: EtcdDiskFull
+        expr: etcd_ts_disk_full == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The {{ $labels.directory }} disk of {{ $labels.instance }} is full, and the member rejects writes.'
+
       - alert: EtcdFileDescriptorsLow
         expr: process_open_fds{job=~"etcd.*"} / process_max_fds{job=~"etcd.*"} > 0.8
         for: 10m

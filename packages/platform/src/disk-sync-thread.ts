@@ -89,7 +89,10 @@ export class SyncThread {
     if (next === undefined) this.#worker?.unref()
     else this.#send(next.request)
     if (message === undefined) waiter?.resolve()
-    else waiter?.reject(Object.assign(new Error(message), { code, syscall: waiter.request < 0 ? 'fsync' : 'fdatasync' }))
+    else
+      waiter?.reject(
+        Object.assign(new Error(message), { code, syscall: waiter.request < 0 ? 'fsync' : 'fdatasync' }),
+      )
   }
 
   /** The outcome of the interrupted sync is unknown, so the failure is permanent and the thread is not restarted. */

@@ -289,7 +289,7 @@ void test('members defragment one at a time, beside a manual run and a change of
 void test('no member defragments while another is unreachable, or without room on its disk', async () => {
   const { cluster, runs, isShrunk } = await fragmented()
   const [first, second, third] = cluster.nodes as [Node, Node, Node]
-  first.parts.disk.space = () => ({ freeBytes: 100_000, totalBytes: 1_000_000 })
+  first.parts.disk.space = () => ({ freeBytes: 10_000, totalBytes: 1_000_000 })
   cluster.network.partition([third.address], [first.address, second.address])
   await cluster.pass(3 * LONG_MS)
   assert.equal(runs.started, 0)

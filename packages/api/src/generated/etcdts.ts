@@ -2388,6 +2388,8 @@ export interface ReportResponse {
   certificates: ReportedCertificate[]
   /** `closed`, `unprotected` or `protected`. Empty if v3 authentication or the v2 API is disabled. */
   v2State: string
+  /** The data directory, then the WAL. Empty for an earlier release. */
+  disks: ReportedDisk[]
 }
 /** `ReportResponse` with every field optional. */
 export interface ReportResponseInit {
@@ -2410,6 +2412,7 @@ export interface ReportResponseInit {
   alarms?: readonly ReportedAlarmInit[] | undefined
   certificates?: readonly ReportedCertificateInit[] | undefined
   v2State?: string | undefined
+  disks?: readonly ReportedDiskInit[] | undefined
 }
 
 function newReportResponse(): ReportResponse {
@@ -2433,6 +2436,7 @@ function newReportResponse(): ReportResponse {
     alarms: [],
     certificates: [],
     v2State: '',
+    disks: [],
   }
 }
 
@@ -2551,10 +2555,18 @@ function mergeReportResponse(
         message.v2State = readString(bytes, at, end)
         at = next
         break
+      case 162: {
+        const stop = readLength(bytes, at, end)
+        const value = newReportedDisk()
+        mergeReportedDisk(value, bytes, next, stop, depth + 1)
+        message.disks.push(value)
+        at = stop
+        break
+      }
       default:
         at = skipField(
           'etcdts.ReportResponse',
-          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19],
+          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20],
           tag,
           bytes,
           at,
@@ -2650,6 +2662,12 @@ function sizeOfReportResponse(message: ReportResponseInit): number {
   const v2State = message.v2State
   if (v2State !== undefined && v2State !== '') {
     size += 2 + sizeOfPayload(utf8Length(v2State))
+  }
+  const disks = message.disks
+  if (disks !== undefined) {
+    for (let i = 0; i < disks.length; i++) {
+      size += 2 + sizeOfPayload(sizeOfReportedDisk(disks[i]!))
+    }
   }
   return size
 }
@@ -2769,6 +2787,16 @@ function writeReportResponse(message: ReportResponseInit, out: Uint8Array, at: n
     out[at++] = 154
     out[at++] = 1
     at = writeString(out, at, v2State)
+  }
+  const disks = message.disks
+  if (disks !== undefined) {
+    for (let i = 0; i < disks.length; i++) {
+      const item = disks[i]!
+      out[at++] = 162
+      out[at++] = 1
+      at = writeVarint(out, at, sizeOfReportedDisk(item))
+      at = writeReportedDisk(item, out, at)
+    }
   }
   return at
 }
@@ -2930,6 +2958,15 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
         kind: 'string',
         label: 'singular',
       },
+      {
+        number: 20,
+        name: 'disks',
+        property: 'disks',
+        type: 'etcdts.ReportedDisk',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => ReportedDisk,
+      },
     ])
   },
   create(init) {
@@ -2954,6 +2991,7 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
       alarms: init.alarms?.map((value) => ReportedAlarm.create(value)) ?? [],
       certificates: init.certificates?.map((value) => ReportedCertificate.create(value)) ?? [],
       v2State: init.v2State ?? '',
+      disks: init.disks?.map((value) => ReportedDisk.create(value)) ?? [],
     }
   },
   decode(bytes, start = 0, end = bytes.length) {
@@ -2974,6 +3012,167 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
   },
   fromJson(value) {
     return fromJson(ReportResponse, value)
+  },
+}
+
+/** The file system that holds one of the member's directories. */
+export interface ReportedDisk {
+  path: string
+  /** 2^53 - 1 if the file system does not report it. */
+  freeBytes: number
+  /** The free space below which the member rejects writes that add data. */
+  reserveBytes: number
+  /** Whether the member rejects writes because of it. */
+  isFull: boolean
+}
+/** `ReportedDisk` with every field optional. */
+export interface ReportedDiskInit {
+  path?: string | undefined
+  freeBytes?: number | undefined
+  reserveBytes?: number | undefined
+  isFull?: boolean | undefined
+}
+
+function newReportedDisk(): ReportedDisk {
+  return { path: '', freeBytes: 0, reserveBytes: 0, isFull: false }
+}
+
+function mergeReportedDisk(
+  message: ReportedDisk,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10:
+        message.path = readString(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.freeBytes = readUint(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.reserveBytes = readUint(bytes, at, end)
+        at = next
+        break
+      case 32:
+        message.isFull = readBool(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.ReportedDisk', [1, 2, 3, 4], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.ReportedDisk')
+}
+
+function sizeOfReportedDisk(message: ReportedDiskInit): number {
+  let size = 0
+  const path = message.path
+  if (path !== undefined && path !== '') {
+    size += 1 + sizeOfPayload(utf8Length(path))
+  }
+  const freeBytes = message.freeBytes
+  if (freeBytes !== undefined && freeBytes !== 0) {
+    size += 1 + sizeOfVarint(freeBytes)
+  }
+  const reserveBytes = message.reserveBytes
+  if (reserveBytes !== undefined && reserveBytes !== 0) {
+    size += 1 + sizeOfVarint(reserveBytes)
+  }
+  const isFull = message.isFull
+  if (isFull !== undefined && isFull) {
+    size += 1 + 1
+  }
+  return size
+}
+function writeReportedDisk(message: ReportedDiskInit, out: Uint8Array, at: number): number {
+  const path = message.path
+  if (path !== undefined && path !== '') {
+    out[at++] = 10
+    at = writeString(out, at, path)
+  }
+  const freeBytes = message.freeBytes
+  if (freeBytes !== undefined && freeBytes !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, freeBytes)
+  }
+  const reserveBytes = message.reserveBytes
+  if (reserveBytes !== undefined && reserveBytes !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, reserveBytes)
+  }
+  const isFull = message.isFull
+  if (isFull !== undefined && isFull) {
+    out[at++] = 32
+    out[at++] = 1
+  }
+  return at
+}
+
+let fieldsOfReportedDisk: readonly Field[] | undefined
+/** The file system that holds one of the member's directories. */
+export const ReportedDisk: Codec<ReportedDisk, ReportedDiskInit> = {
+  name: 'etcdts.ReportedDisk',
+  get fields() {
+    return (fieldsOfReportedDisk ??= [
+      { number: 1, name: 'path', property: 'path', type: 'string', kind: 'string', label: 'singular' },
+      {
+        number: 2,
+        name: 'free_bytes',
+        property: 'freeBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 3,
+        name: 'reserve_bytes',
+        property: 'reserveBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      { number: 4, name: 'is_full', property: 'isFull', type: 'bool', kind: 'bool', label: 'singular' },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newReportedDisk()
+    return {
+      path: init.path ?? '',
+      freeBytes: init.freeBytes ?? 0,
+      reserveBytes: init.reserveBytes ?? 0,
+      isFull: init.isFull ?? false,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newReportedDisk()
+    mergeReportedDisk(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeReportedDisk,
+  encode(message) {
+    const bytes = allocate(sizeOfReportedDisk(message))
+    writeReportedDisk(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfReportedDisk,
+  write: writeReportedDisk,
+  toJson(message) {
+    return toJson(ReportedDisk, message)
+  },
+  fromJson(value) {
+    return fromJson(ReportedDisk, value)
   },
 }
 

@@ -82,6 +82,11 @@ export type Problem =
   | { readonly kind: 'frequentElections'; readonly leaderChanges: number }
   /** Those with a slow disk; the figure is the worst one's. */
   | { readonly kind: 'slowDisk'; readonly syncMs: number }
+  /**
+   * Those with little free disk space; the figures are the worst one's. The finding is critical if that member rejects
+   * writes.
+   */
+  | { readonly kind: 'diskSpace'; readonly path: string; readonly freeBytes: number }
   /** Those whose clocks differ from the others'. The figure is the worst one's, and negative if it is behind. */
   | { readonly kind: 'clockSkew'; readonly aheadMs: number }
   /** Those that lag; the figure is the worst one's. */

@@ -2,6 +2,7 @@
 import { ClusterView, highest, type RespondingMember } from './cluster-view.ts'
 import type { ClusterFacts, ExaminedMember, ExpiringCertificate, Finding } from './finding-types.ts'
 import type { Remedy, SkippedCheck } from './finding-types.ts'
+import { diskSpace } from './findings-disk.ts'
 import { storeFindings } from './findings-space.ts'
 
 const SLOW_SYNC_MS = 100
@@ -15,13 +16,17 @@ const CERTIFICATE_CRITICAL_MS = 7 * DAY_MS
 export function findingsOf(facts: ClusterFacts): Finding[] {
   const view = new ClusterView(facts)
   const absences = absentMembers(view)
-  const slow = view.responding.filter(({ facts }) => (facts.syncMs ?? 0) >= SLOW_SYNC_MS)
+  const full = view.responding.filter(({ facts }) => facts.report?.disks.some(({ isFull }) => isFull))
+  const slow = view.responding.filter(
+    (member) => (member.facts.syncMs ?? 0) >= SLOW_SYNC_MS && !full.includes(member),
+  )
   const findings = [
     ...absences,
+    ...diskSpace(view),
     ...storeFindings(view),
     ...slowDisk(view, slow),
     ...(slow.length === 0 && view.working.length > 0 ? frequentElections(view) : []),
-    ...lagging(view, slow),
+    ...lagging(view, [...slow, ...full]),
     ...clockSkew(view),
     ...certificateExpiry(view),
     ...(absences.length === 0 ? evenVoters(view) : []),
@@ -78,10 +83,12 @@ function frequentElections(view: ClusterView): Finding[] {
 }
 
 /** A member lags if it has not applied what was committed when the check began. That holds at any write rate. */
-function lagging(view: ClusterView, slow: readonly RespondingMember[]): Finding[] {
+function lagging(view: ClusterView, explained: readonly RespondingMember[]): Finding[] {
   const { working } = view
   const begunIndex = Math.max(...working.map(({ facts, earlier = facts }) => earlier.committedIndex))
-  const members = working.filter((member) => member.facts.appliedIndex < begunIndex && !slow.includes(member))
+  const members = working.filter(
+    (member) => member.facts.appliedIndex < begunIndex && !explained.includes(member),
+  )
   if (members.length === 0) return []
   const entries =
     Math.max(...working.map(({ facts }) => facts.committedIndex)) -

@@ -26,6 +26,11 @@ export function findingText(finding: Finding): FindingText {
       return texts.frequentElections(finding.leaderChanges)
     case 'slowDisk':
       return texts.slowDisk(names, duration(finding.syncMs))
+    case 'diskSpace':
+      return {
+        title: finding.severity === 'critical' ? texts.diskFull(names) : texts.diskLow(names),
+        advice: texts.diskAdvice(finding.path, size(finding.freeBytes)),
+      }
     case 'clockSkew':
       return texts.clockSkew(names, duration(Math.abs(finding.aheadMs)))
     case 'lagging':

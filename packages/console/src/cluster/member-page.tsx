@@ -124,6 +124,7 @@ function Storage({ member, members, findings }: MemberProps): VNode | null {
   const own = known.find(({ id }) => id === member.id)
   if (own === undefined) return null
   const { report, countedBytes } = own.facts
+  const { freeBytes = Infinity } = report?.disks[0] ?? {}
   return (
     <section class="panel" aria-labelledby="space">
       <h3 id="space">{words.storage}</h3>
@@ -131,6 +132,7 @@ function Storage({ member, members, findings }: MemberProps): VNode | null {
       <SpaceLegend known={[own]} data={data} />
       <dl class="rows">
         <Row name={words.fileSize} value={size(report?.fileBytes ?? countedBytes)} />
+        {freeBytes < Number.MAX_SAFE_INTEGER && <Row name={words.diskFree} value={size(freeBytes)} />}
       </dl>
       {live.value?.access.isRoot === true && (
         <div class="toolbar">

@@ -86,6 +86,14 @@ export function findingText(finding: Finding, nowMs: number): FindingText {
         `${names} ${has} a slow disk: a WAL sync takes ${finding.syncMs} ms.`,
         'It should take less than 10 ms. Stop other work on that disk, or move the WAL to a faster one (--wal-dir).',
       )
+    case 'diskSpace':
+      return text(
+        finding.severity === 'critical'
+          ? `${names} ${has} a full disk, and writes through ${it} are rejected: ${finding.path} has ${humanSize(finding.freeBytes)} free.`
+          : `${names} ${is} running out of disk space: ${finding.path} has ${humanSize(finding.freeBytes)} free.`,
+        'Free space on that disk or enlarge it, but delete nothing in the data directory. No restart is needed.',
+        "If the database fills it, delete keys, compact, and run 'etcdctl defrag'.",
+      )
     case 'lagging':
       return text(
         `${names} ${is} lagging by more than two seconds and up to ${finding.entries} log ${finding.entries === 1 ? 'entry' : 'entries'}.`,

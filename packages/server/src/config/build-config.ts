@@ -64,6 +64,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     forceNewCluster: values.get('force-new-cluster'),
     discovery: discoveryOf(values),
     quotaBackendBytes: quota === 0 ? QUOTA_BYTES_DEFAULT : quota,
+    diskReserveBytes: values.get('disk-reserve-bytes'),
     quotaWarnings: values.get('quota-warnings'),
     autoDisarmNospace: values.get('auto-disarm-nospace'),
     autoDefrag: values.get('auto-defrag'),

@@ -75,6 +75,13 @@ const member = [
     'Size of the data, history included, at which the NOSPACE alarm is raised and writes are rejected, in bytes; 0 means 2 GiB, negative means no limit.',
   ),
   flag(
+    'int64',
+    'disk-reserve-bytes',
+    '0',
+    'Member',
+    'Free disk space below which this member rejects writes that add data, in bytes; 0 means 5% of the file system, within 16 to 256 MiB, negative means none.',
+  ),
+  flag(
     'bool',
     'quota-warnings',
     'true',
@@ -1011,6 +1018,7 @@ export const ownFlags: readonly FlagName[] = [
   'auto-disarm-nospace',
   'become-voter',
   'cluster-version-max',
+  'disk-reserve-bytes',
   'enable-console',
   'max-client-memory-bytes',
   'max-unread-answer-bytes',

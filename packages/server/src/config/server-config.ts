@@ -109,6 +109,8 @@ export interface ServerConfig {
 
   /** Negative means no quota. */
   readonly quotaBackendBytes: number
+  /** 0 means a share of the file system, and negative means no reserve. */
+  readonly diskReserveBytes: number
   readonly quotaWarnings: boolean
   readonly autoDisarmNospace: boolean
   readonly autoDefrag: boolean

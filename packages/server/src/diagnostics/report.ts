@@ -7,6 +7,7 @@ import type { ServerConfig } from '../config/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { AutoDisarm } from '../quota/auto-disarm.ts'
+import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Quota } from '../quota/quota.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { memberMessage } from '../rpc/cluster.ts'
@@ -19,6 +20,7 @@ export interface ReportParts extends HeaderSource {
   readonly loop: Pick<RaftLoop, 'term' | 'leader' | 'committedIndex' | 'appliedIndex' | 'syncStalledMs'>
   readonly store: MvccStore
   readonly quota: Quota
+  readonly diskGuard: Pick<DiskGuard, 'data' | 'wal'>
   readonly alarms: Pick<Alarms, 'list'>
   readonly autoDisarm: Pick<AutoDisarm, 'willDisarm'>
   readonly metrics: Counters
@@ -35,7 +37,7 @@ export function reportMethod(parts: ReportParts): [path: string, method: Method]
 }
 
 function report(parts: ReportParts): etcdts.ReportResponse {
-  const { config, cluster, loop, store, quota, alarms, autoDisarm, metrics, clock } = parts
+  const { config, cluster, loop, store, quota, diskGuard, alarms, autoDisarm, metrics, clock } = parts
   // Only the frontend knows the certificates and the state of the v2 API.
   metrics.beforeRender()
   const { certificates, v2State, recentLeaderTerms } = metrics.server
@@ -74,6 +76,11 @@ function report(parts: ReportParts): etcdts.ReportResponse {
       expiryMs: expirySeconds * 1000,
     })),
     v2State,
+    disks: [diskGuard.data, diskGuard.wal].map((disk) => ({
+      ...disk,
+      freeBytes: Math.min(disk.freeBytes, Number.MAX_SAFE_INTEGER),
+      reserveBytes: Math.min(disk.reserveBytes, Number.MAX_SAFE_INTEGER),
+    })),
   }
 }
 

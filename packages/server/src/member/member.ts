@@ -11,6 +11,7 @@ import { openLessor } from '../lease/open-lessor.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { peerEndpoints } from '../peer/endpoints.ts'
+import { transferWhileFull } from '../quota/full-leader.ts'
 import { ownSpace } from '../quota/own-space.ts'
 import { advanceFirstElection } from '../raft/first-election.ts'
 import { Tasks } from '../raft/tasks.ts'
@@ -115,6 +116,8 @@ export class Member {
     for (const { id, peerUrls } of storage.remotes) transport.addRemote(id, peerUrls)
     for (const { id, peerUrls } of cluster.othersThan(this.id)) transport.addPeer(id, peerUrls)
     loop.start(parts)
+    tasks.every(parts.spaceCheckMs, () => parts.diskGuard.measure())
+    tasks.track(transferWhileFull(parts, signal))
     startPurge(parts)
     parts.history.start()
     parts.leaseExpiry.start()

@@ -35,6 +35,7 @@ export function fillFromMember(parts: MemberParts): void {
   mvcc.dbBytesInUse = quota.inUseBytes
   mvcc.dbFileBytes = quota.fileBytes
   disk.walBytes = wal.bytesWritten
+  disk.watched = [parts.diskGuard.data, parts.diskGuard.wal]
 }
 
 export function debugVars(loop: Pick<RaftLoop, 'status'>): Readonly<Record<string, unknown>> {

@@ -32,6 +32,7 @@ import { AlarmOrigins } from '../quota/alarm-origins.ts'
 import { AutoDefrag } from '../quota/auto-defrag.ts'
 import { AutoDisarm } from '../quota/auto-disarm.ts'
 import { Defragmenter } from '../quota/defragmenter.ts'
+import { DiskGuard } from '../quota/disk-guard.ts'
 import { SPACE_CHECK_MS } from '../quota/peer-space.ts'
 import { Quota } from '../quota/quota.ts'
 import { SpaceAlarm } from '../quota/space-alarm.ts'
@@ -82,6 +83,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions, spaceCheckMs, barrier }
 
   const budget = createMemoryBudget({ ...config, messageBytesMax: messageBytesMax(config) }, base)
+  const diskGuard = new DiskGuard(base)
 
   // Raft: proposals in, committed entries out.
   const node = newRawNode(base)
@@ -110,6 +112,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const member = {
     ...base,
     ...auth,
+    diskGuard,
     node,
     requestIds,
     proposals,

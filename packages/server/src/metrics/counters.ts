@@ -122,6 +122,11 @@ class DiskMetrics {
   /** Exposed only in `Diagnostics.Report`. */
   readonly recentWalFsyncMs = new Recent(5)
   walBytes = 0
+  /** The file systems of the data directory and of the WAL. */
+  watched: readonly { directory: string; freeBytes: number; reserveBytes: number; isFull: boolean }[] = [
+    'data',
+    'wal',
+  ].map((directory) => ({ directory, freeBytes: 0, reserveBytes: 0, isFull: false }))
   readonly backendCommitSeconds = fastSeconds()
   readonly backendDefragSeconds = new Histogram(exponentialBounds(0.1, 2, 13))
   readonly backendSnapshotSeconds = new Histogram(exponentialBounds(0.01, 2, 17))

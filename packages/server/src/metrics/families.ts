@@ -6,6 +6,16 @@ import { counter, gauge, histogram, histograms, info, labelled, type Family, typ
 import type { Labels } from './labelled-values.ts'
 import type { PeerMetrics, Counters } from './counters.ts'
 
+function perDisk(
+  name: string,
+  help: string,
+  read: (disk: Counters['disk']['watched'][number]) => number,
+): Family {
+  return labelled('gauge', name, help, (m) =>
+    m.disk.watched.map((disk) => ({ labels: { directory: disk.directory }, value: read(disk) })),
+  )
+}
+
 const program: readonly Family[] = [
   info(
     'etcd_server_version',
@@ -339,6 +349,21 @@ const disk: readonly Family[] = [
     'etcd_disk_backend_snapshot_duration_seconds',
     'Time to stream a database snapshot.',
     (m) => m.disk.backendSnapshotSeconds,
+  ),
+  perDisk(
+    'etcd_ts_disk_free_bytes',
+    'Free space on the file system of the `data` or `wal` directory; +Inf if it reports none.',
+    (disk) => disk.freeBytes,
+  ),
+  perDisk(
+    'etcd_ts_disk_reserve_bytes',
+    'Free space below which the member rejects writes that add data.',
+    (disk) => disk.reserveBytes,
+  ),
+  perDisk(
+    'etcd_ts_disk_full',
+    '1 while the member rejects writes for lack of disk space, otherwise 0.',
+    (disk) => Number(disk.isFull),
   ),
   gauge(
     'etcd_disk_defrag_inflight',

@@ -91,7 +91,6 @@ export class AlarmOrigins {
     const { disk, logger } = this.#parts
     const wantedIndex = this.#byQuota.size > 0 ? index : undefined
     if (wantedIndex === this.#savedIndex) return
-    this.#savedIndex = wantedIndex
     try {
       if (wantedIndex === undefined) disk.unlink(this.#path)
       else {
@@ -99,7 +98,9 @@ export class AlarmOrigins {
         disk.writeFile(`${this.#path}.tmp`, Buffer.from(text))
         disk.rename(`${this.#path}.tmp`, this.#path)
       }
+      this.#savedIndex = wantedIndex
     } catch (error) {
+      // The next commit tries again. Without the file, a restart would leave the alarm to an operator.
       if (this.#hasFailedToSave) return
       this.#hasFailedToSave = true
       logger.warn('failed to save the origin of the alarms', { path: this.#path, error: messageOf(error) })

@@ -1,11 +1,10 @@
-import { type Clock, type Disk, type Random, messageOf } from '@etcd-ts/platform'
+import { type Clock, type Random, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import { DefragPolicy, type Sizes } from './defrag-policy.ts'
 import type { Defragmenter } from './defragmenter.ts'
+import type { DiskGuard } from './disk-guard.ts'
 
-/** The disk must have this much room besides the copy: a new WAL segment, and the writes that wait for the copy. */
-const SPARE_DISK_BYTES = 128 * 1024 * 1024
 /** The pause after a run, in checks. It doubles with each run in a row that fails or gains little. */
 const PAUSE_CHECKS = 60
 const PAUSE_CHECKS_MAX = 6 * 3600
@@ -16,8 +15,7 @@ export interface AutoDefragParts {
   readonly config: Pick<ServerConfig, 'autoDefrag'>
   readonly quota: Sizes
   readonly defragmenter: Defragmenter
-  readonly memberDirectory: string
-  readonly disk: Pick<Disk, 'space'>
+  readonly diskGuard: Pick<DiskGuard, 'data'>
   readonly spaceCheckMs: number
   readonly clock: Clock
   readonly random: Random
@@ -47,7 +45,7 @@ export class AutoDefrag {
 
   /** @returns the number of checks to wait */
   async #attempt(signal: AbortSignal): Promise<number> {
-    const { quota, defragmenter, disk, memberDirectory, random, logger } = this.#parts
+    const { quota, defragmenter, diskGuard, random, logger } = this.#parts
     const { fileBytes, reclaimableBytes } = quota
     const sizes = { 'file-size-bytes': fileBytes, 'reclaimable-bytes': reclaimableBytes }
     const postpone = (reason: string, fields: object = {}): number => {
@@ -57,8 +55,10 @@ export class AutoDefrag {
       return 1 + random.below(RETRY_CHECKS_MAX)
     }
     try {
-      const neededBytes = fileBytes - reclaimableBytes + SPARE_DISK_BYTES
-      if (disk.space(memberDirectory).freeBytes < neededBytes)
+      const { freeBytes, reserveBytes, isFull } = diskGuard.data
+      // The copy must not cause writes to be rejected. If they already are, it is the way out, and may use the reserve.
+      const neededBytes = fileBytes - reclaimableBytes + (isFull ? reserveBytes / 4 : reserveBytes)
+      if (freeBytes < neededBytes)
         return postpone('the disk has no room for a copy', { 'needed-disk-bytes': neededBytes })
       const turn = await defragmenter.inTurn(async () => {
         if (signal.aborted) return

@@ -1,4 +1,4 @@
-/** The peer endpoint through which members coordinate the disarming of NOSPACE and their defragmentations. */
+/** The peer endpoint through which members coordinate the disarming of NOSPACE, defragmentations and full disks. */
 import { hexId, parseJson } from '@etcd-ts/api'
 import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import type { Cluster } from '../membership/cluster.ts'
@@ -20,6 +20,8 @@ export interface MemberSpace {
   readonly origins: KnownOrigins
   /** Whether it is defragmenting, is about to, or has just finished. */
   readonly isDefragmenting: boolean
+  /** Whether it rejects writes for lack of disk space. */
+  readonly isDiskFull: boolean
 }
 
 export interface PeerSpace {
@@ -60,6 +62,7 @@ async function spaceOf(peer: Member, { cluster, peerHttp }: PeerSpaceParts): Pro
         hasRoom: fields['hasRoom'] === true,
         origins: originsFromJson(fields['origins']),
         isDefragmenting: fields['isDefragmenting'] !== false,
+        isDiskFull: fields['isDiskFull'] === true,
       }
     } catch {
       // The caller logs what it does without this peer, and the transport logs why a peer is unreachable.

@@ -6,6 +6,7 @@ import { memoryLimitBytes } from '@etcd-ts/platform'
 import type { Proposer } from '../raft/proposer.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { QUOTA_REQUESTER } from './alarm-origins.ts'
+import type { DiskGuard } from './disk-guard.ts'
 import type { Quota } from './quota.ts'
 
 /** Backpressure: apply waits, and writes are rejected, while uncommitted backend writes take more memory than this. */
@@ -21,6 +22,7 @@ const RETRY_CHECKS = 15
 export interface SpaceAlarmParts {
   readonly memberId: bigint
   readonly quota: Quota
+  readonly diskGuard: Pick<DiskGuard, 'checkRoom'>
   readonly backend: Pick<Backend, 'isBacklogged' | 'capacity'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly alarms: { isOutOfSpace(memberId: bigint): boolean }
@@ -43,13 +45,17 @@ export class SpaceAlarm {
     parts.quota.warnIfUnreachable(parts.logger)
   }
 
-  /** @throws ApiError `noSpace` beyond the quota, `tooManyRequests` if the backend has fallen behind */
+  /**
+   * @throws ApiError `noSpace` beyond the quota, `tooManyRequests` if the backend has fallen behind; GrpcError if a disk
+   *   is full
+   */
   checkRoom(cost: number): void {
-    const { quota, backend } = this.#parts
+    const { quota, diskGuard, backend } = this.#parts
     if (!quota.allows(cost)) {
       this.raise(cost)
       throw new ApiError('noSpace')
     }
+    diskGuard.checkRoom(cost)
     if (backend.isBacklogged()) throw new ApiError('tooManyRequests')
   }
 

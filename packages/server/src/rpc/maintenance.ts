@@ -15,6 +15,7 @@ import type { StorageVersion } from '../membership/storage-version.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Quota } from '../quota/quota.ts'
 import type { Defragmenter } from '../quota/defragmenter.ts'
+import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
@@ -30,6 +31,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly store: MvccStore
   readonly backend: Backend
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
+  readonly diskGuard: Pick<DiskGuard, 'problem'>
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly alarms: Alarms
@@ -67,6 +69,8 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     unaryAsync(service.Status, () => {
       const errors = alarms.list().map(alarmText)
       if (loop.leader === 0n) errors.unshift('etcdserver: no leader')
+      const { problem } = parts.diskGuard
+      if (problem !== undefined) errors.push(problem)
       return {
         header: fullHeader(parts),
         version: COMPAT_VERSION,

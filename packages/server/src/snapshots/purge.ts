@@ -1,23 +1,35 @@
 import type { SnapshotStore, Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
+import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Tasks } from '../raft/tasks.ts'
 
 const INTERVAL_MS = 30_000
+/** With less than two segments of room above its reserve, a disk keeps only the segments that a restart needs. */
+const TIGHT_BYTES = 128_000_000
 
 export interface PurgeParts {
   readonly snapshotStore: SnapshotStore
   readonly wal: Wal
   readonly tasks: Tasks
+  readonly diskGuard: Pick<DiskGuard, 'wal'>
+  readonly spaceCheckMs: number
   /** How many files of each kind to keep; 0 keeps all. */
   readonly config: Pick<ServerConfig, 'maxSnapshots' | 'maxWals'>
 }
 
 /** Purges old snapshot files and WAL segments periodically, until the member stops. */
-export function startPurge({ snapshotStore, wal, tasks, config }: PurgeParts): void {
+export function startPurge({ snapshotStore, wal, tasks, diskGuard, spaceCheckMs, config }: PurgeParts): void {
   const { maxSnapshots, maxWals } = config
   const purge = async (): Promise<void> => {
     if (maxSnapshots > 0) await snapshotStore.purge({ keep: maxSnapshots })
     if (maxWals > 0) await wal.purge({ keep: maxWals })
   }
-  tasks.every(INTERVAL_MS, () => tasks.track(purge().catch((error: unknown) => tasks.fail(error))))
+  const purgeIfTight = async (): Promise<void> => {
+    const { freeBytes, reserveBytes } = diskGuard.wal
+    if (maxWals > 0 && freeBytes < reserveBytes + TIGHT_BYTES) await wal.purge({ keep: 1 })
+  }
+  const run = (work: () => Promise<void>): void =>
+    tasks.track(work().catch((error: unknown) => tasks.fail(error)))
+  tasks.every(INTERVAL_MS, () => run(purge))
+  tasks.every(spaceCheckMs, () => run(purgeIfTight))
 }

@@ -4,6 +4,7 @@ import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { sendOk, sendNotFound, rejectsMethod } from '../http/responses.ts'
 import type { RequestTarget } from '../http/target.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import type { DiskGuard } from '../quota/disk-guard.ts'
 import { V2AuthGuard } from './auth/auth-guard.ts'
 import { V2AuthHttp } from './auth/auth-http.ts'
 import { V2AuthStore } from './auth/auth-store.ts'
@@ -58,10 +59,11 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
 
   /** Assembles the v2 API of a member. @param trustsCertificates the value of `--client-cert-auth` */
   static of(
-    given: Omit<V2HttpParts, 'proposer'> & V2GateParts & { readonly v2Admission: V2Admission },
+    given: Omit<V2HttpParts, 'proposer'> &
+      V2GateParts & { readonly v2Admission: V2Admission; readonly diskGuard: DiskGuard },
     trustsCertificates: boolean,
   ): V2Http {
-    const parts = { ...given, proposer: new V2Quota(given.cluster.v2, given.v2Admission) }
+    const parts = { ...given, proposer: new V2Quota(given.cluster.v2, given.v2Admission, given.diskGuard) }
     const store = new V2AuthStore(parts)
     const audit = parts.audit && new V2Audit(parts.audit, parts.barrier)
     const guard = new V2AuthGuard(store, trustsCertificates, audit)

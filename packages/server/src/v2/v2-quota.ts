@@ -1,6 +1,7 @@
 import { getHeapStatistics } from 'node:v8'
 import { ApiError, type etcdserverpb, formatJson } from '@etcd-ts/api'
 import { V2Code, V2Error, type V2Store } from '@etcd-ts/v2store'
+import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Proposer } from '../raft/proposer.ts'
 
 const MIB = 1024 * 1024
@@ -8,7 +9,7 @@ const MIB = 1024 * 1024
 const HEAP_SHARE = 1 / 4
 
 /**
- * Rejects v2 writes that would not fit in memory. The v2 store lives on the JavaScript heap, and a member whose store
+ * Rejects v2 writes that would not fit in memory, or on the disk. The v2 store lives on the JavaScript heap, and a member whose store
  * outgrows the heap can neither keep running nor restart.
  *
  * The check happens before proposing, never at apply time: heap size is local to a member, and etcd members apply
@@ -17,6 +18,7 @@ const HEAP_SHARE = 1 / 4
 export class V2Quota implements Pick<Proposer, 'v2'> {
   readonly #store: V2Store
   readonly #proposer: Pick<Proposer, 'v2'>
+  readonly #diskGuard: Pick<DiskGuard, 'problemFor'>
   readonly #limitBytes: number
   /** The bytes that in-flight proposals will add to the store, and the bytes that they hold until applied. */
   #growthBytes = 0
@@ -25,10 +27,12 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
   constructor(
     store: V2Store,
     proposer: Pick<Proposer, 'v2'>,
+    diskGuard: Pick<DiskGuard, 'problemFor'>,
     limitBytes = HEAP_SHARE * getHeapStatistics().heap_size_limit,
   ) {
     this.#store = store
     this.#proposer = proposer
+    this.#diskGuard = diskGuard
     this.#limitBytes = limitBytes
   }
 
@@ -44,6 +48,9 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
     const growthBytes = this.#growthOf(request)
     if (growthBytes > 0 && this.#store.sizeBytes + this.#growthBytes + growthBytes > this.#limitBytes)
       return Promise.reject(this.#full())
+    const problem = this.#diskGuard.problemFor(addsData(request) ? path.length + value.length : 0)
+    if (problem !== undefined)
+      return Promise.reject(new V2Error(V2Code.storeFull, problem, this.#store.index))
     if (isLongerInJson(value, this.#limitBytes / 4)) return Promise.reject(new ApiError('requestTooLarge'))
     const waitingBytes = path.length + value.length + prevValue.length
     if (this.#waitingBytes > 0 && this.#waitingBytes + waitingBytes > this.#limitBytes / 2)
@@ -59,8 +66,9 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
     return result
   }
 
-  #growthOf({ Method, Path = '', Val = '', Dir = false }: etcdserverpb.RequestInit): number {
-    if (Method !== 'PUT' && Method !== 'POST') return 0
+  #growthOf(request: etcdserverpb.RequestInit): number {
+    if (!addsData(request)) return 0
+    const { Method, Path = '', Val = '', Dir = false } = request
     return Math.max(0, this.#store.growth(Path, { value: Val, dir: Dir, unique: Method === 'POST' }))
   }
 
@@ -70,6 +78,11 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
       'delete v2 keys, or raise the heap limit of all members with NODE_OPTIONS=--max-old-space-size=MIB'
     return new V2Error(V2Code.storeFull, cause, this.#store.index)
   }
+}
+
+/** A refresh only renews a TTL. */
+function addsData({ Method, Refresh }: etcdserverpb.RequestInit): boolean {
+  return (Method === 'PUT' || Method === 'POST') && Refresh !== true
 }
 
 /** Whether `text` exceeds `bytes` once escaped, when one character can expand to six (`\u003c`). */

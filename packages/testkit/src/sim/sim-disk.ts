@@ -44,11 +44,17 @@ export type SimDiskOperation =
   | 'chmod'
 
 /** The `syscall` of an error tells a failed sync from a full disk. */
-const SYNC_CALLS: Partial<Record<SimDiskOperation, string>> = { datasync: 'fdatasync', syncDirectory: 'fsync' }
+const SYNC_CALLS: Partial<Record<SimDiskOperation, string>> = {
+  datasync: 'fdatasync',
+  syncDirectory: 'fsync',
+}
 
 export type SimDiskFault =
   /** The operation fails. A write has written `doneBytes`; other operations have no effect. */
-  | { readonly code: 'EIO' | 'ENOSPC' | 'EDQUOT' | 'EACCES' | 'EMFILE' | 'EROFS'; readonly doneBytes?: number }
+  | {
+      readonly code: 'EIO' | 'ENOSPC' | 'EDQUOT' | 'EACCES' | 'EMFILE' | 'EROFS'
+      readonly doneBytes?: number
+    }
   /** The sync takes this long. */
   | { readonly latencyMs: number }
   /** The sync reports success without making anything durable. */
@@ -255,7 +261,6 @@ export class SimDisk implements Disk {
   }
 
   space(): DiskSpace {
-    this.#checkAlive()
     const { capacityBytes = Infinity } = this.#options
     return { freeBytes: capacityBytes - this.#machine.usedBytes, totalBytes: capacityBytes }
   }

@@ -49,6 +49,10 @@ export const cluster: typeof english = {
       title: `Leader 在十分钟内切换了 ${changes} 次。`,
       advice: '每次切换都会使写入暂停。请检查成员或网络是否过载，或调大 --election-timeout。',
     }),
+    diskLow: (names) => `${members(names)} 的磁盘空间即将用尽。`,
+    diskFull: (names) => `${members(names)} 的磁盘已满，发往该处的写入会被拒绝。`,
+    diskAdvice: (path, free) =>
+      `${path} 剩余 ${free}。请释放该磁盘的空间或为其扩容，但不要删除数据目录中的任何文件。无需重启。`,
     slowDisk: (names, time) => ({
       title: `${members(names)} 的磁盘过慢。`,
       advice: `日志每次同步需要 ${time}，写入必须等待同步完成。请为数据目录使用更快的磁盘或独立的磁盘。`,
@@ -102,6 +106,7 @@ export const cluster: typeof english = {
   },
   member: '成员',
   storageOfFullest: '存储（使用率最高的成员）',
+  diskFree: '磁盘剩余空间',
   fileSize: '磁盘文件',
   members: '成员',
   memberStates: {

@@ -62,6 +62,11 @@ export const cluster = {
       advice:
         'Writes pause at each change. Look for an overloaded member or network, or raise --election-timeout.',
     }),
+    diskLow: (names: readonly string[]) => `Disk space is running out on ${members(names)}.`,
+    diskFull: (names: readonly string[]) =>
+      `The disk is full on ${members(names)}, and writes there are rejected.`,
+    diskAdvice: (path: string, free: string) =>
+      `${path} has ${free} free. Free space on that disk or enlarge it, but delete nothing in the data directory. No restart is needed.`,
     slowDisk: (names: readonly string[], time: string) => ({
       title: `The disk is slow on ${members(names)}.`,
       advice: `A sync of the log takes ${time}, and writes wait for it. Give the data directory a faster disk, or one of its own.`,
@@ -118,6 +123,7 @@ export const cluster = {
   },
   member: 'Member',
   storageOfFullest: 'Storage, fullest member',
+  diskFree: 'Free on disk',
   fileSize: 'File on disk',
   members: 'Members',
   memberStates: {

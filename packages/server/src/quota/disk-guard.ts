@@ -1,0 +1,120 @@
+import { hexId } from '@etcd-ts/api'
+import type { Backend } from '@etcd-ts/backend'
+import { dataPaths } from '@etcd-ts/data-dir'
+import { Code, GrpcError } from '@etcd-ts/grpc'
+import type { Disk, DiskSpace } from '@etcd-ts/platform'
+import type { ServerConfig } from '../config/index.ts'
+import type { Logger } from '../log/index.ts'
+
+const MIB = 1024 * 1024
+/** The default reserve is this share of the file system, within these bounds. It never exceeds a quarter. */
+const RESERVE = { share: 0.05, bytesMin: 16 * MIB, bytesMax: 256 * MIB, shareMax: 0.25 }
+/** Writes resume at this multiple of the reserve, so that the state does not flap. */
+const RESUME_FACTOR = 1.25
+/** The most disk space that a byte of a write takes: once in the WAL, and up to three times in the database. */
+const DISK_BYTES_PER_BYTE = 4
+
+/** The latest measurement of the file system that holds one of the member's directories. */
+export interface WatchedDisk extends DiskSpace {
+  readonly directory: 'data' | 'wal'
+  readonly path: string
+  readonly reserveBytes: number
+  /** Whether the member rejects writes because of it. */
+  readonly isFull: boolean
+}
+
+export interface DiskGuardParts {
+  readonly memberId: bigint
+  readonly config: Pick<ServerConfig, 'dataDir' | 'walDir' | 'diskReserveBytes'>
+  readonly disk: Pick<Disk, 'space'>
+  readonly backend: Pick<Backend, 'pendingBytes'>
+  readonly logger: Logger
+}
+
+/**
+ * Keeps a reserve on the disks of the data directory and the WAL, by rejecting the writes of this member's clients that
+ * add data. The reserve is for deletes, compactions, elections and the entries of other members.
+ *
+ * It raises no alarm and has no say in apply, so a full disk affects no other member.
+ *
+ * @see docs/internals/decisions/0028-full-disks.md
+ */
+export class DiskGuard {
+  readonly #parts: DiskGuardParts
+  #data: WatchedDisk
+  #wal: WatchedDisk
+  /** The cost of the writes that are certain to fit. Once it is used up, the disks are measured ahead of time. */
+  #allowanceBytes = 0
+
+  constructor(parts: DiskGuardParts) {
+    this.#parts = parts
+    const { snap, wal } = dataPaths(parts.config.dataDir, parts.config.walDir)
+    const unknown = { freeBytes: Infinity, totalBytes: Infinity, reserveBytes: 0, isFull: false }
+    this.#data = { ...unknown, directory: 'data', path: snap }
+    this.#wal = { ...unknown, directory: 'wal', path: wal }
+    this.measure()
+  }
+
+  get data(): WatchedDisk {
+    return this.#data
+  }
+
+  get wal(): WatchedDisk {
+    return this.#wal
+  }
+
+  /** Why writes are rejected, in the words for a client; undefined if they are not. */
+  get problem(): string | undefined {
+    const full = this.#data.isFull ? this.#data : this.#wal.isFull ? this.#wal : undefined
+    if (full === undefined) return undefined
+    const free = `${Math.floor(full.freeBytes / MIB)} MiB free`
+    const needed = `${Math.ceil((RESUME_FACTOR * full.reserveBytes) / MIB)} MiB needed`
+    return `etcdserver: the disk of member ${hexId(this.#parts.memberId)} is full: ${full.path}: ${free}, ${needed}`
+  }
+
+  /** Decides on a write that adds `cost` bytes. @returns why it must be rejected, if it must */
+  problemFor(cost: number): string | undefined {
+    if (cost <= 0 || (this.#allowanceBytes -= cost) >= 0) return undefined
+    if (this.problem === undefined) this.measure()
+    return this.problem
+  }
+
+  /** @throws GrpcError ResourceExhausted if the write adds data and a disk is down to its reserve */
+  checkRoom(cost: number): void {
+    const problem = this.problemFor(cost)
+    if (problem !== undefined) throw new GrpcError(Code.ResourceExhausted, problem)
+  }
+
+  /** Call it periodically: other processes use the disks too. */
+  measure(): void {
+    const pendingBytes = this.#parts.backend.pendingBytes()
+    const data = (this.#data = this.#measured(this.#data, pendingBytes))
+    const wal = (this.#wal = this.#measured(this.#wal, 0))
+    const roomBytes = Math.min(data.freeBytes - data.reserveBytes, wal.freeBytes - wal.reserveBytes)
+    this.#allowanceBytes = data.isFull || wal.isFull ? 0 : roomBytes / DISK_BYTES_PER_BYTE
+  }
+
+  /** @param pendingBytes accepted, but not written yet */
+  #measured(before: WatchedDisk, pendingBytes: number): WatchedDisk {
+    const { disk, config, logger } = this.#parts
+    const { path } = before
+    const space = disk.space(path)
+    const freeBytes = Math.max(0, space.freeBytes - pendingBytes)
+    const reserveBytes = reserveOf(space, config.diskReserveBytes)
+    const isFull = freeBytes < (before.isFull ? RESUME_FACTOR : 1) * reserveBytes
+    const fields = { path, 'free-bytes': freeBytes, 'reserve-bytes': reserveBytes }
+    if (isFull && !before.isFull)
+      logger.warn('the disk is nearly full; rejecting writes that add data', { ...fields, advice: ADVICE })
+    if (!isFull && before.isFull) logger.info('the disk has room again', fields)
+    return { ...before, freeBytes, totalBytes: space.totalBytes, reserveBytes, isFull }
+  }
+}
+
+const ADVICE = "free space on this disk, or delete keys, compact and run 'etcdctl defrag'; writes then resume"
+
+/** @param configuredBytes `--disk-reserve-bytes` */
+function reserveOf({ totalBytes }: DiskSpace, configuredBytes: number): number {
+  if (configuredBytes !== 0) return Math.max(0, configuredBytes)
+  const { share, bytesMin, bytesMax, shareMax } = RESERVE
+  return Math.floor(Math.min(Math.max(share * totalBytes, bytesMin), bytesMax, shareMax * totalBytes))
+}

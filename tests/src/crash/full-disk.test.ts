@@ -1,0 +1,72 @@
+// A member on a real file system that fills up. It names the disk, keeps serving, and resumes without a restart.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { Client } from '@etcd-ts/client'
+import { ServerProcess, eventually, freeAfter, isScaled, makeTempDir, ourCtlCommand } from '@etcd-ts/testkit'
+import { runTool, runWell } from '../ctl/run-tool.ts'
+import { Scrape } from '../metrics/scrape.ts'
+import { MIB, SmallDisk } from './small-disk.ts'
+import { skipUnlessOurs } from './written-server.ts'
+
+const WAIT_MS = 60_000
+const FULL = /etcdserver: the disk of member \w+ is full: .*member/
+const ALL_KEYS = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
+
+async function start(t: TestContext, disk: SmallDisk) {
+  const server = await ServerProcess.start(t, { dataDir: join(disk.path, 'data') })
+  const client = Client.create({ endpoints: [server.endpoint] })
+  freeAfter(t, () => client.close())
+  const ctl = [
+    ...ourCtlCommand(),
+    `--endpoints=${server.endpoint}`,
+    '--dial-timeout=60s',
+    '--command-timeout=60s',
+  ]
+  const put = (key: string, bytes: number): Promise<unknown> =>
+    client.kv.put({ key: Buffer.from(key), value: Buffer.alloc(bytes, key) })
+  const resumes = (): Promise<unknown> =>
+    eventually('a put', WAIT_MS, () =>
+      put('resumed', 1).then(
+        () => true as const,
+        () => undefined,
+      ),
+    )
+  return { server, client, ctl, put, resumes }
+}
+
+for (const type of ['tmpfs', 'ext4'] as const) {
+  const skip = skipUnlessOurs || (type === 'ext4' && !isScaled && 'takes long; npm run test:long runs it')
+
+  void test(`a member that fills ${type} keeps a reserve, and can make room itself`, { skip }, async (t) => {
+    const disk = SmallDisk.mount(t, type, 64 * MIB)
+    if (disk === undefined) return
+    const { server, client, ctl, put, resumes } = await start(t, disk)
+    const { ID } = await client.lease.grant({ TTL: 600n })
+    let written = 0
+    await assert.rejects(async () => {
+      for (; written < 1000; written++) await put(`key ${written}`, 200_000)
+    }, FULL)
+
+    // What is pending counts as written, so the disk may seem to recover a little after a commit.
+    disk.fill(12 * MIB)
+    await assert.rejects(client.lease.grant({ TTL: 600n }), FULL)
+    const v2 = await fetch(`${server.clientUrl}/v2/keys/a?value=b`, { method: 'PUT' })
+    assert.match(await v2.text(), FULL)
+    assert.match((await client.maintenance.status(server.endpoint)).errors.join(), FULL)
+    const { values } = await Scrape.of(`${server.clientUrl}/metrics`)
+    assert.equal(values.get('etcd_ts_disk_full{directory="data"}'), 1)
+    assert.equal(values.get('etcd_ts_disk_reserve_bytes{directory="wal"}')! <= 16 * MIB, true)
+    assert.match((await runTool(ctl, 'doctor')).stdout, /m1 has a full disk/)
+    assert.equal((await client.kv.range({ ...ALL_KEYS, countOnly: true })).count, written)
+    await runWell(ctl, 'lease', 'keep-alive', '--once', ID.toString(16))
+    await runWell(ctl, 'snapshot', 'save', join(makeTempDir(t, 'snapshot'), 'saved.db'))
+    await assert.rejects(client.maintenance.defragment(server.endpoint), /needs room beside the original/)
+
+    const { header } = await client.kv.deleteRange(ALL_KEYS)
+    await client.kv.compact({ revision: BigInt(header!.revision), physical: true })
+    await client.maintenance.defragment(server.endpoint)
+    await resumes()
+    assert.deepEqual((await client.maintenance.alarms()).alarms, [])
+  })
+}

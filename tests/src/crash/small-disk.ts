@@ -1,0 +1,61 @@
+// Real file systems that are small enough to fill.
+import { execFileSync } from 'node:child_process'
+import { appendFileSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { isDiskFull } from '@etcd-ts/platform'
+import { freeAfter, makeTempDir } from '@etcd-ts/testkit'
+
+export const MIB = 1024 * 1024
+
+export class SmallDisk {
+  readonly path: string
+  readonly #filler: string
+
+  private constructor(path: string) {
+    this.path = path
+    this.#filler = join(path, 'filler')
+  }
+
+  /** Mounts a file system until the end of the test. @returns undefined, and skips the test, if that is not allowed */
+  static mount(t: TestContext, type: 'tmpfs' | 'ext4', sizeBytes: number): SmallDisk | undefined {
+    const directory = makeTempDir(t, 'small-disk')
+    const [path, image] = [join(directory, 'mount'), join(directory, 'image')]
+    const run = (command: string, ...args: string[]): void =>
+      void execFileSync(command, args, { stdio: 'pipe' })
+    mkdirSync(path)
+    try {
+      if (type === 'tmpfs') run('mount', '-t', 'tmpfs', '-o', `size=${sizeBytes}`, 'tmpfs', path)
+      else {
+        writeFileSync(image, '')
+        truncateSync(image, sizeBytes)
+        run('mkfs.ext4', '-q', '-b', '4096', image)
+        run('mount', '-o', 'loop,noinit_itable', image, path)
+      }
+    } catch {
+      t.skip(`${type} cannot be mounted here`)
+      return undefined
+    }
+    freeAfter(t, () => run('umount', '--lazy', path))
+    return new SmallDisk(path)
+  }
+
+  /** Takes all space but `freeBytes`, as another process might. */
+  fill(freeBytes = 0): void {
+    const { bavail, bsize } = statfsSync(this.path)
+    let leftBytes = freeBytes === 0 ? Infinity : bavail * bsize - freeBytes
+    for (let chunkBytes = MIB; chunkBytes >= 4096; chunkBytes /= 16) {
+      try {
+        for (; leftBytes >= chunkBytes; leftBytes -= chunkBytes)
+          appendFileSync(this.#filler, Buffer.alloc(chunkBytes))
+      } catch (error) {
+        // Smaller writes may still fit.
+        if (!isDiskFull(error)) throw error
+      }
+    }
+  }
+
+  free(): void {
+    rmSync(this.#filler)
+  }
+}
