@@ -1,4 +1,11 @@
-import { type Clock, Scheduler, type Timer, messageOf, runToCompletion } from '@etcd-ts/platform'
+import {
+  type Clock,
+  type RetryWhileFull,
+  Scheduler,
+  type Timer,
+  messageOf,
+  runToCompletion,
+} from '@etcd-ts/platform'
 import {
   type Backend,
   type BackendReplacement,
@@ -35,6 +42,8 @@ export interface BufferedBackendOptions {
   readonly batchLimit?: number
   /** `drained` waits while writes that are not durable take more memory than this. Default: 64 MiB. */
   readonly pendingBytesMax?: number
+  /** If set, a commit that finds the disk full waits instead of failing. Writes are buffered meanwhile. */
+  readonly retryWhileFull?: RetryWhileFull
   onCommitted?(durationMs: number): void
   /** Called once, on the first failed commit. No later write will become durable. */
   onWriteFailed(error: BackendError): void
@@ -440,13 +449,19 @@ export class BufferedBackend implements Backend {
       return
     }
     if (this.#waiting.length === 0 || this.#failure !== undefined || this.#isResting) return
-    const startedMs = this.#options.clock.monotonicMs()
+    const { clock, retryWhileFull } = this.#options
     const batch = this.#oldest()
     this.#busy = true
     this.#committing = batch
-    this.#commitToStore(batch).then(
+    let startedMs = 0
+    const commit = (): Promise<void> => {
+      startedMs = clock.monotonicMs()
+      return this.#commitToStore(batch)
+    }
+    const committed = retryWhileFull?.(commit) ?? commit()
+    committed.then(
       () => {
-        const tookMs = this.#options.clock.monotonicMs() - startedMs
+        const tookMs = clock.monotonicMs() - startedMs
         this.#options.onCommitted?.(tookMs)
         if (this.#waiting[1]?.deferred !== undefined) void this.#rest(tookMs)
         this.#committed(batch)

@@ -1,13 +1,14 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { messageOf } from '@etcd-ts/platform'
+import { isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
 import type { Backend, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
 import type { Bucket } from './buckets.ts'
 import { BufferedBackend, type BufferedBackendOptions } from './buffered-backend.ts'
 import { type Closer, openCloser } from './closer-thread.ts'
 import { ExportThread } from './bbolt/export-thread.ts'
 import { BackendError } from './error.ts'
+import { commitFailure, probeRoom, transactionEnd, trueCause } from './lmdb-failures.ts'
 import { capacityOf, chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { RowWriter } from './lmdb-writing.ts'
@@ -80,6 +81,8 @@ export class LmdbStore implements RowStore {
    * iteration that reads, and wakes the thread a millisecond later to end it.
    */
   #latest: StoreSnapshot | undefined
+  /** Whether the last commit found the disk full. */
+  #wasFull = false
 
   readonly #exports = new Set<ExportThread>()
 
@@ -102,8 +105,9 @@ export class LmdbStore implements RowStore {
       const file = this.#map(path)
       if (file.seedFreeList() && this.#isSynced) syncPathNow(path)
       return file
-    } catch (cause) {
-      if (cause instanceof BackendError) throw cause
+    } catch (error) {
+      if (error instanceof BackendError) throw error
+      const cause = trueCause(path, error)
       const reason = isCorruption(cause) ? 'corruptFile' : 'openFailed'
       throw new BackendError(reason, `cannot open ${path}: ${String(cause)}`, { cause })
     }
@@ -136,22 +140,29 @@ export class LmdbStore implements RowStore {
   }
 
   async commit(batch: RowBatch): Promise<void> {
-    this.#file.checkFits(sizeAfter(batch, this.size()))
-    const { tables } = this.#file
-    // lmdb-js groups all writes of an event-loop iteration into one transaction, and returns the same promise for
-    // each.
-    let done: Promise<boolean> | undefined
+    const sizeBytes = sizeAfter(batch, this.size())
+    this.#file.checkFits(sizeBytes)
+    // Each failed attempt costs as much as a commit, and LMDB prints it.
+    if (this.#wasFull) probeRoom(this.#path)
+    const isTight = systemDisk.space(this.#path).freeBytes < sizeBytes - this.size()
+    const { root, tables } = this.#file
+    // lmdb-js groups all writes of an event-loop iteration into one transaction.
+    let first: Promise<boolean> | undefined
     const writer = new RowWriter()
     tables.forEach((table, bucket) => {
       batch.forEach(bucket, (row) => {
-        done = writer.write(table, row)
+        const written = writer.write(table, row)
+        first ??= written
       })
     })
     try {
-      await done
+      if (first !== undefined) await transactionEnd(root, first)
     } catch (error) {
-      throw await commitFailure(this.#path, error)
+      const failure = await commitFailure(this.#path, error, isTight)
+      this.#wasFull = isDiskFull(failure)
+      throw failure
     }
+    this.#wasFull = false
     this.#forgetLatest()
   }
 
@@ -321,14 +332,4 @@ function sizeAfter({ count, bytes }: RowBatch, sizeBytes: number): number {
 function isCorruption(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? Number(error.code) : 0
   return (code <= -30793 && code >= -30797) || String(error).includes('MDB_')
-}
-
-/** Builds an error that names the file and the cause. The error of lmdb-js holds only a promise of the cause. */
-async function commitFailure(path: string, error: unknown): Promise<Error> {
-  const { commitError } = error as { commitError?: Promise<unknown> }
-  const cause = await commitError?.then(
-    () => error,
-    (reason: unknown) => reason,
-  )
-  return new Error(`${path}: ${messageOf(cause ?? error)}`, { cause: cause ?? error })
 }

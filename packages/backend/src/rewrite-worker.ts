@@ -10,6 +10,7 @@ import { toSent } from './bbolt/messages.ts'
 import type { BboltRow } from './bbolt/reader.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { BackendError } from './error.ts'
+import { trueCause } from './lmdb-failures.ts'
 import { checkRoom } from './lmdb-file.ts'
 import { chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
@@ -125,5 +126,5 @@ async function run(): Promise<Imported | undefined> {
 
 run()
   .then((imported) => send({ kind: 'done', imported }))
-  .catch((error: unknown) => send({ kind: 'error', error: toSent(error) }))
+  .catch((error: unknown) => send({ kind: 'error', error: toSent(trueCause(target, error)) }))
   .finally(() => port.close())

@@ -40,7 +40,7 @@ export const PAGE_OVERHEAD_MAX = 3
 export interface RowStore extends StoreReader {
   /**
    * Commits a batch atomically and durably. Readers may see it before the promise resolves. The caller must not
-   * modify the batch until then.
+   * modify the batch until then. A commit that fails with a full disk (`isDiskFull`) has no effect.
    */
   commit(batch: RowBatch): Promise<void>
   snapshot(): StoreSnapshot

@@ -149,6 +149,12 @@ export function isDiskFull(error: unknown): boolean {
 }
 
 /**
+ * Calls `write`, first synchronously, and again for as long as it fails with a full disk (`isDiskFull`). It must be safe
+ * to repeat. Rejects with any other error, or with the last one if the owner gives up.
+ */
+export type RetryWhileFull = <T>(write: () => T | Promise<T>) => Promise<T>
+
+/**
  * Adds the path to the error of a descriptor-based call, in Node's format: `EIO: i/o error, fsync '/a/b'`. Also names
  * EDQUOT.
  */

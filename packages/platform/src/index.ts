@@ -11,6 +11,7 @@ export {
   type FileLockKind,
   type FileStat,
   type OpenMode,
+  type RetryWhileFull,
   errorCode,
   isDiskFull,
   makeDurableDirectory,

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { type Disk, type DiskFile, isDiskFull } from '@etcd-ts/platform'
+import { type Disk, type DiskFile, type RetryWhileFull, isDiskFull } from '@etcd-ts/platform'
 import type { ReplayedTail } from './replay.ts'
 import type { SegmentName } from './segment.ts'
 import type { WalLock } from './wal-lock.ts'
@@ -20,6 +20,7 @@ export interface SegmentContext {
   readonly dir: string
   readonly bytesMax: number
   readonly lock: WalLock | undefined
+  readonly retryWhileFull: RetryWhileFull | undefined
 }
 
 /**
@@ -112,7 +113,10 @@ export class OpenSegment {
   }
 
   async makeNameDurable(): Promise<void> {
-    this.#giveName()
+    const { retryWhileFull } = this.#context
+    if (this.#nameState === 'temporary' && retryWhileFull !== undefined)
+      await retryWhileFull(() => this.#giveName())
+    else this.#giveName()
     if (this.#nameState !== 'given') return
     await this.#context.disk.syncDirectory(this.#context.dir)
     this.#nameState = 'durable'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { raftpb } from '@etcd-ts/api'
-import { type Random, errorCode } from '@etcd-ts/platform'
+import { type Random, type RetryWhileFull, errorCode, isDiskFull } from '@etcd-ts/platform'
 import { SeededRandom, SimDisk, seeds, underSeed } from '@etcd-ts/testkit'
 import type { Entry, HardState, SnapshotRecord } from './frame.ts'
 import type { SnapshotPoint } from './replay.ts'
@@ -60,6 +60,7 @@ interface MemberOptions {
   /** Whether entries may be committed before they are durable here, as in a cluster. */
   readonly isFollower: boolean
   readonly operations: number
+  readonly retryWhileFull?: RetryWhileFull
 }
 
 /** Drives a log as a member would, remembers what it was promised, and checks it after each crash. */
@@ -85,9 +86,10 @@ class Member {
   }
 
   /** Runs until all operations are done or the process ends. @returns whether it ended */
-  async run(): Promise<boolean> {
+  async run(onOpen?: () => void): Promise<boolean> {
     try {
       this.#start()
+      onOpen?.()
       for (let i = 0; i < this.#options.operations; i++) await this.#operate()
       await this.#wal?.sync()
       return false
@@ -112,7 +114,7 @@ class Member {
   }
 
   #start(): void {
-    const { segmentBytes } = this.#options
+    const options = this.#options
     if (!Wal.exists(this.disk, DIR)) {
       assert.equal(this.#acknowledged, 0, 'the log is gone')
       this.#records = []
@@ -120,13 +122,13 @@ class Member {
       this.#log = []
       this.#state = { term: 1, vote: 1n, commit: 0 }
       this.#syncedIndex = 0
-      this.#wal = Wal.create(this.disk, DIR, { metadata, segmentBytes })
+      this.#wal = Wal.create(this.disk, DIR, { ...options, metadata })
       return
     }
     const valid = Wal.snapshotsIn(this.disk, DIR)
     const snapshot = valid.at(-1)
     assert.ok(snapshot !== undefined, 'a log without any snapshot point')
-    const opened = Wal.open(this.disk, DIR, snapshot, { segmentBytes })
+    const opened = Wal.open(this.disk, DIR, snapshot, options)
     this.#check(opened.entries, opened.hardState, snapshot)
     this.#wal = opened.wal
     this.#snapshots = valid
@@ -345,6 +347,40 @@ void test('after a failed sync nothing more is acknowledged, and a restart finds
         (error) => error instanceof WalError && errorCode(error.cause) === 'EIO',
       )
       member.crash()
+      await member.run()
+    })
+  }
+})
+
+/** Lets the caller append more before each attempt. */
+const retryWhileFull: RetryWhileFull = async (write) => {
+  for (;;) {
+    try {
+      return await write()
+    } catch (error) {
+      if (!isDiskFull(error)) throw error
+      for (let i = 0; i < 5; i++) await Promise.resolve()
+    }
+  }
+}
+
+void test('a disk that is full at any write only delays the sync, and a crash meanwhile loses nothing', async () => {
+  for (const seed of tried) {
+    await underSeed(seed, async () => {
+      const random = new SeededRandom(seed)
+      const member = new Member(random, { ...optionsFor(random), retryWhileFull })
+      for (let crash = 0; crash < 3; crash++) {
+        let isOpen = false
+        member.disk.injectFaults(({ operation, path }) => {
+          const takesRoom =
+            operation === 'open' ? path.endsWith('.tmp') : /write|rename|truncate/.test(operation)
+          if (!isOpen || !takesRoom || random.chance(0.4)) return undefined
+          return { code: random.pick(['ENOSPC', 'EDQUOT'] as const), doneBytes: random.below(700) }
+        })
+        if (crash > 0) member.disk.crashAtCall(random.between(1, 300))
+        await member.run(() => (isOpen = true))
+        member.crash()
+      }
       await member.run()
     })
   }

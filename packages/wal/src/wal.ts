@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { raftpb } from '@etcd-ts/api'
-import { type Clock, type Disk, makeDurableDirectory } from '@etcd-ts/platform'
+import { type Clock, type Disk, type RetryWhileFull, makeDurableDirectory } from '@etcd-ts/platform'
 import { checkAppend } from './check-append.ts'
 import { type Entry, FrameWriter, type HardState, type SnapshotRecord } from './frame.ts'
 import { OpenSegment, type SegmentContext, TEMPORARY_NAME } from './open-segment.ts'
@@ -8,6 +8,7 @@ import { type SnapshotPoint, replay, replayIntactPart, validSnapshots } from './
 import { type SegmentName, listSegments, segmentName } from './segment.ts'
 import { WalError, diskFailure } from './wal-error.ts'
 import type { WalLock } from './wal-lock.ts'
+import { WriteQueue } from './write-queue.ts'
 
 const SEGMENT_BYTES = 64_000_000
 /** A larger batch is split into several writes. */
@@ -26,6 +27,11 @@ export interface WalOptions {
   readonly appliedIndex?: number
   /** Called when `open` has truncated a torn write, with the new end of the segment. */
   readonly onRepaired?: (path: string, offset: number) => void
+  /**
+   * If set, a full disk does not fail an open WAL: appends wait in memory, and `sync` waits for them. The caller must
+   * limit what it appends meanwhile.
+   */
+  readonly retryWhileFull?: RetryWhileFull
 }
 
 export interface NewWalOptions extends WalOptions {
@@ -65,6 +71,7 @@ export class Wal {
   readonly #metadata: Uint8Array
   readonly #syncs: WalOptions['syncs']
   readonly #writer: FrameWriter
+  readonly #queue: WriteQueue
   /** All segments on disk, oldest first. Appends go to the last. */
   readonly #segments: SegmentName[]
   /** Full segments that are not durable yet, oldest first. */
@@ -117,6 +124,7 @@ export class Wal {
     this.#segments = found.segments
     this.#tail = found.tail
     this.#writer = found.writer
+    this.#queue = new WriteQueue(context.retryWhileFull)
   }
 
   /**
@@ -281,8 +289,8 @@ export class Wal {
    * Invariant: a commit index is written only when the entries up to it are durable. Until then a lower one is
    * written, and the given one follows in a later write, at the latest before `sync` resolves.
    *
-   * A snapshot beyond the last entry comes from the leader, and the call blocks until its record is durable. The
-   * `.snap` file of any snapshot must be durable before the call.
+   * A snapshot beyond the last entry comes from the leader, and the call blocks until its record is durable, unless
+   * the disk is full. The `.snap` file of any snapshot must be durable before the call.
    *
    * @param hardState undefined if unchanged
    * @param entries consecutive; they overwrite any existing entries from their first index on
@@ -368,6 +376,14 @@ export class Wal {
     }
   }
 
+  #run(what: string, operation: () => void): void {
+    try {
+      this.#queue.run(operation)
+    } catch (error) {
+      throw this.#fail(what, error)
+    }
+  }
+
   #fail(what: string, cause: unknown): WalError {
     this.#failure ??= diskFailure(`wal: ${what}`, cause)
     return this.#failure
@@ -427,17 +443,15 @@ export class Wal {
   #appendState(): void {
     this.#encodeState()
     this.#flush()
-    if (this.#tail.isFull) this.#cut()
+    if (this.#tail.isFull && this.#queue.isEmpty) this.#cut()
   }
 
   #flush(): void {
-    const { encoded } = this.#writer
+    let { encoded } = this.#writer
     if (encoded.length === 0) return
-    try {
-      this.#tail.write(encoded)
-    } catch (error) {
-      throw this.#fail('cannot write', error)
-    }
+    this.#run('cannot write', () => this.#tail.write(encoded))
+    // The writer reuses its buffer.
+    if (!this.#queue.isEmpty) encoded = new Uint8Array(encoded)
     this.#bytesWritten += encoded.length
     this.#appends++
     this.#writer.clear()
@@ -445,16 +459,14 @@ export class Wal {
 
   /** Ends the current segment and starts the next under a temporary name. */
   #cut(index = this.#appendedIndex + 1): void {
-    const next = segmentName(this.#tail.name.sequence + 1, index)
-    try {
+    this.#run('cannot begin a segment', () => {
+      const next = segmentName(this.#tail.name.sequence + 1, index)
       this.#tail.end()
       const tail = OpenSegment.next(this.#context, next)
       this.#full.push(this.#tail)
       this.#tail = tail
-    } catch (error) {
-      throw this.#fail(`cannot begin segment ${next.name}`, error)
-    }
-    this.#segments.push(next)
+      this.#segments.push(next)
+    })
     const { term, vote, commit } = this.#writtenState
     this.#writer.clear()
     this.#writer.crcRecord()
@@ -485,6 +497,11 @@ export class Wal {
   }
 
   async #syncOnce(): Promise<void> {
+    while (!this.#queue.isEmpty) {
+      await this.#queue.drained.catch((error: unknown) => {
+        throw this.#fail('cannot write', error)
+      })
+    }
     this.#syncingAppends = this.#appends
     this.#syncingIndex = this.#appendedIndex
     const tail = this.#tail
@@ -501,13 +518,16 @@ export class Wal {
 
   /** The blocking form of `#syncOnce`. A sync in flight will find its work done. */
   #syncNow(): void {
-    try {
+    this.#run('cannot sync', () => {
       for (const segment of [...this.#full, this.#tail]) {
         segment.syncNow()
         if (segment !== this.#tail) this.#closeFull(segment)
       }
-    } catch (error) {
-      throw this.#fail('cannot sync', error)
+    })
+    if (!this.#queue.isEmpty) {
+      // No later frame reaches the file before this sync is done, so those frames may already rely on it.
+      this.#durableIndex = this.#appendedIndex
+      return
     }
     this.#syncingAppends = this.#appends
     this.#syncingIndex = this.#appendedIndex
@@ -536,7 +556,7 @@ export class Wal {
 function contextOf(
   disk: Disk,
   dir: string,
-  { segmentBytes = SEGMENT_BYTES, lock }: WalOptions,
+  { segmentBytes = SEGMENT_BYTES, lock, retryWhileFull }: WalOptions,
 ): SegmentContext {
-  return { disk, dir, bytesMax: segmentBytes, lock }
+  return { disk, dir, bytesMax: segmentBytes, lock, retryWhileFull }
 }

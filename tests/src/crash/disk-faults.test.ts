@@ -1,8 +1,7 @@
-// Disks that fail, are full or are slow. Acknowledged writes stay, and nothing is acknowledged before it is
+// Disks that fail or are slow. Acknowledged writes stay, and nothing is acknowledged before it is
 // safe.
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import {
@@ -10,7 +9,6 @@ import {
   FaultInjector,
   ServerProcess,
   count,
-  freeAfter,
   makeTempDir,
   show,
   skipLong,
@@ -31,9 +29,9 @@ for (const { name, fault, cause } of [
     cause: /wal: cannot write: EIO: .*, write '\/.*\.wal'/,
   },
   {
-    name: 'a full disk under the log',
-    fault: { calls: ['write', 'ftruncate', 'open'], error: 'ENOSPC', path: '/wal/' },
-    cause: /wal: cannot write: ENOSPC: .*, write '\/.*\.wal'/,
+    name: 'an fdatasync of the log that reports a full disk',
+    fault: { calls: ['fdatasync'], error: 'ENOSPC', path: '\\.wal', times: 1 },
+    cause: /wal: cannot sync: ENOSPC: .*, fdatasync '\/.*\.wal'/,
   },
 ] satisfies { name: string; fault: Fault; cause: RegExp }[]) {
   void test(
@@ -139,48 +137,3 @@ void test(
     }
   },
 )
-
-void test(
-  'a file system without room stops the member, and it starts again once there is room',
-  { skip: skipUnlessOurs },
-  async (t) => {
-    const dataDir = makeTempDir(t, 'small-disk')
-    try {
-      execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=192m', 'tmpfs', dataDir], { stdio: 'pipe' })
-    } catch {
-      t.skip('a small file system cannot be mounted here')
-      return
-    }
-    freeAfter(t, () => void execFileSync('umount', ['--lazy', dataDir]))
-    const server = await ServerProcess.start(t, { dataDir })
-    const kv = await clientOf(t, server)
-    await putMany(kv, 10)
-    const filler = join(dataDir, 'filler')
-    fillUp(filler)
-    assert.ok(statSync(filler).size > 0)
-    let written = 10
-    for (; written < 3000; written++) {
-      const value = `value ${written} ${'x'.repeat(60_000)}`
-      const { answer } = await kv.call({ kind: 'put', key: `key ${written}`, value })
-      if (answer.kind === 'error') break
-    }
-    assert.ok(written < 3000, 'the disk became full')
-    // The member may have exited, or be read-only.
-    await (server.running ? server.kill() : server.exit())
-    rmSync(filler)
-    await server.start()
-    await checkMany(kv, written)
-    await putMany(kv, 3)
-  },
-)
-
-/** Fills a file system with one file. */
-function fillUp(path: string): void {
-  for (let size = 8 * 1024 * 1024; size >= 4096; size /= 2) {
-    try {
-      for (;;) writeFileSync(path, Buffer.alloc(size, 1), { flag: 'a' })
-    } catch {
-      // Smaller writes may still fit.
-    }
-  }
-}

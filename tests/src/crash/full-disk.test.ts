@@ -13,8 +13,8 @@ const WAIT_MS = 60_000
 const FULL = /etcdserver: the disk of member \w+ is full: .*member/
 const ALL_KEYS = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
 
-async function start(t: TestContext, disk: SmallDisk) {
-  const server = await ServerProcess.start(t, { dataDir: join(disk.path, 'data') })
+async function start(t: TestContext, disk: SmallDisk, flags: readonly string[] = []) {
+  const server = await ServerProcess.start(t, { dataDir: join(disk.path, 'data'), flags })
   const client = Client.create({ endpoints: [server.endpoint] })
   freeAfter(t, () => client.close())
   const ctl = [
@@ -69,4 +69,62 @@ for (const type of ['tmpfs', 'ext4'] as const) {
     await resumes()
     assert.deepEqual((await client.maintenance.alarms()).alarms, [])
   })
+
+  void test(
+    `a member waits while another process has filled ${type}, and loses nothing`,
+    { skip },
+    async (t) => {
+      const disk = SmallDisk.mount(t, type, 64 * MIB)
+      if (disk === undefined) return
+      // Without a reserve, the member notices only when a write fails, as under a user's quota.
+      const { server, client, ctl, put, resumes } = await start(t, disk, ['--disk-reserve-bytes=-1'])
+      const acknowledged: string[] = []
+      const writers: Promise<void>[] = []
+      let isStopped = false
+      const writeUntilFull = async (): Promise<void> => {
+        const from = server.log.lines.length
+        const waiting = server.log.waitFor(/the disk is full; waiting for room.*ENOSPC/, {
+          from,
+          timeoutMs: WAIT_MS,
+        })
+        const writing = (async () => {
+          while (!isStopped) {
+            const key = `key ${from} ${acknowledged.length}`
+            await put(key, 100_000)
+            acknowledged.push(key)
+          }
+        })().catch(() => undefined)
+        await waiting
+        await assert.rejects(put('rejected', 1), /is full: ENOSPC: no space left on device/)
+        writers.push(writing)
+      }
+      const checkKeys = async (): Promise<void> => {
+        for (const key of acknowledged) {
+          const { kvs } = await client.kv.range({ key: Buffer.from(key), serializable: true })
+          assert.ok(Buffer.alloc(100_000, key).equals(kvs[0]!.value), key)
+        }
+      }
+
+      // The WAL takes this room, so the database finds none.
+      disk.fill(2 * MIB)
+      await writeUntilFull()
+      await checkKeys()
+      assert.match((await runTool(ctl, 'doctor')).stdout, /m1 has a full disk/)
+      isStopped = true
+      disk.free()
+      await resumes()
+      await Promise.all(writers)
+      await runWell(ctl, 'defrag')
+
+      isStopped = false
+      disk.fill()
+      await writeUntilFull()
+      assert.equal((await server.stop()).signal, 'SIGTERM')
+      assert.doesNotMatch(server.log.lines.join('\n'), /Input\/output error|"fatal"/)
+      disk.free()
+      await server.start()
+      await resumes()
+      await checkKeys()
+    },
+  )
 }

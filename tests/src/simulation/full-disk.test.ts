@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Codec, etcdserverpb } from '@etcd-ts/api'
-import { toBytes } from '@etcd-ts/testkit'
+import { type SimFaults, seeds, toBytes, underSeed } from '@etcd-ts/testkit'
 import { SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
 
@@ -94,4 +94,34 @@ void test('the default reserve leaves healthy disks alone, and a negative one tu
   const unguarded = await startCluster(1, ['--disk-reserve-bytes=-1'])
   setSpace(unguarded.leader!, 0)
   assert.equal(await put(unguarded, unguarded.leader!), '')
+})
+
+void test('a disk that fills at once stops neither the cluster nor its member, which catches up later', async () => {
+  for (const seed of seeds({ ci: 4, local: 2 })) {
+    await underSeed(seed, async () => {
+      const cluster = new SimCluster(seed, { members: 3 })
+      let full: Node | undefined
+      // With an odd seed, the WAL has a disk of its own.
+      const faultsOf =
+        (node: Node): SimFaults =>
+        ({ operation, path }) =>
+          node === full &&
+          /write|commit|rename/.test(operation) &&
+          (seed % 2 === 0 || !path.includes('/wal/'))
+            ? { code: 'ENOSPC', doneBytes: 10 }
+            : undefined
+      for (const node of cluster.nodes) cluster.start(node, faultsOf(node))
+      await cluster.rejoin()
+      const first = (full = cluster.leader!)
+      const other = cluster.nodes.find((node) => node !== first)!
+      await put(cluster, other)
+      await cluster.until('another leader', () => cluster.leader !== first && other.loop.leader !== 0n)
+      for (let i = 0; i < 60; i++) assert.equal(await put(cluster, other, `key ${i}`), '')
+      assert.match(await put(cluster, first), /is full: .*ENOSPC/)
+      full = undefined
+      await cluster.until('one state', () => cluster.isOne() && first.parts.diskGuard.problem === undefined)
+      assert.equal(await put(cluster, first), '')
+      assert.equal(first.starts, 1)
+    })
+  }
 })

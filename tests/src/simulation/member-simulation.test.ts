@@ -115,9 +115,9 @@ for (const { name, matches, fault } of [
     fault: { code: 'EIO', doneBytes: 100 },
   },
   {
-    name: 'write to a full disk',
-    matches: (call) => isOf(call, 'write', /\.wal$/),
-    fault: { code: 'ENOSPC', doneBytes: 700 },
+    name: 'fdatasync of the log on a full disk',
+    matches: (call) => isOf(call, 'datasync', /\.wal$/),
+    fault: { code: 'ENOSPC' },
   },
   {
     name: 'rename of a segment',
@@ -132,7 +132,7 @@ for (const { name, matches, fault } of [
   {
     name: 'write of a snapshot',
     matches: (call) => isOf(call, 'write', /\.snap$/),
-    fault: { code: 'ENOSPC', doneBytes: 100 },
+    fault: { code: 'EIO', doneBytes: 100 },
   },
   {
     name: 'fdatasync of a snapshot',
@@ -170,5 +170,36 @@ for (const { name, matches, fault } of [
       })
     }
     assert.ok(failures > 0 || hasChosenSeed, 'no seed had the fault')
+  })
+}
+
+for (const { name, matches } of [
+  { name: 'write to the log', matches: (call) => isOf(call, 'write', /\.wal$|\d\.tmp$/) },
+  { name: 'creation of a segment', matches: (call) => isOf(call, 'open', /\d\.tmp$/) },
+  { name: 'rename of a segment', matches: (call) => isOf(call, 'rename', /\d\.tmp$/) },
+  { name: 'creation of a snapshot', matches: (call) => isOf(call, 'open', /tmp.*\.snap$/) },
+  { name: 'write of a snapshot', matches: (call) => isOf(call, 'write', /\.snap$/) },
+  { name: 'rename of a snapshot', matches: (call) => isOf(call, 'rename', /\.snap$/) },
+  { name: 'commit of the backend', matches: (call) => call.operation === 'commit' },
+] satisfies { name: string; matches: (call: SimIoCall) => boolean }[]) {
+  void test(`a full disk at a ${name} is waited out`, async () => {
+    for (const seed of seeds({ ci: 1, local: 1 })) {
+      await underSeed(seed, async () => {
+        const simulation = new Simulation(seed, busyDisk)
+        // The first call creates the data directory.
+        let passing = 1
+        let failing = simulation.random.between(2, 40)
+        const faults: SimFaults = (call) =>
+          matches(call) && passing-- <= 0 && failing-- > 0
+            ? { code: failing % 2 === 0 ? 'EDQUOT' : 'ENOSPC', doneBytes: 30 }
+            : undefined
+        const running = await simulation.live({ calls: 120, restMs: 15_000, faults })
+        simulation.mustNotHaveGivenUp()
+        assert.ok(failing <= 0)
+        assert.equal(running?.member.parts.diskGuard.problem, undefined)
+        simulation.host.end('powerLoss')
+        await simulation.live({ calls: 0 })
+      })
+    }
   })
 }

@@ -39,6 +39,7 @@ import type { Counters } from '../metrics/index.ts'
 import { Cluster, type ClusterOptions } from '../membership/cluster.ts'
 import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
+import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../v2/wall-time.ts'
 import { decideStart } from './decide-start.ts'
@@ -83,6 +84,8 @@ export interface StoragePorts {
   readonly peerHttp: PeerHttp
   /** Cancels the wait for a locked data directory. */
   readonly lockSignal?: AbortSignal | undefined
+  readonly dataWrites: Pick<WaitingWrites, 'retry'>
+  readonly walWrites: Pick<WaitingWrites, 'retry'>
   /** Called after a failed backend write. The member must stop. */
   writeFailed(error: Error): void
 }
@@ -169,6 +172,7 @@ async function openLocked(
       onRepaired: (path, offset) =>
         logger.warn('repaired WAL; removed a write that was cut off', { path, offset }),
       syncs: { clock, observe },
+      retryWhileFull: ports.walWrites.retry,
       ...(ports.walSegmentBytes === undefined ? {} : { segmentBytes: ports.walSegmentBytes }),
     }
     if (start !== undefined) {
@@ -233,6 +237,7 @@ function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): 
     batchIntervalMs: config.backendCommitIntervalMs,
     batchLimit: config.backendBatchLimit,
     pendingBytesMax: BACKEND_PENDING_BYTES_MAX,
+    retryWhileFull: ports.dataWrites.retry,
     onCommitted: (durationMs) => ports.metrics.disk.backendCommitSeconds.observe(durationMs / 1000),
     onWriteFailed: (error) => ports.writeFailed(error),
   })

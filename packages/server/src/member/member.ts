@@ -3,6 +3,7 @@ import { ApiError } from '@etcd-ts/api'
 import { writeConsistentIndex } from '@etcd-ts/backend'
 import type { ServiceTable } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
+import { isDiskFull, messageOf } from '@etcd-ts/platform'
 import { openStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { runAutoCompaction } from '../compactor/auto-compaction.ts'
@@ -15,6 +16,7 @@ import { transferWhileFull } from '../quota/full-leader.ts'
 import { ownSpace } from '../quota/own-space.ts'
 import { advanceFirstElection } from '../raft/first-election.ts'
 import { Tasks } from '../raft/tasks.ts'
+import { WaitingWrites } from '../raft/waiting-writes.ts'
 import { startPurge } from '../snapshots/purge.ts'
 import { debugVars, fillFromMember } from './monitoring.ts'
 import type { MemberPorts } from './member-ports.ts'
@@ -79,15 +81,19 @@ export class Member {
    */
   static async open(config: ServerConfig, ports: MemberPorts): Promise<Member> {
     const tasks = new Tasks(ports.clock, (error) => ports.fatal(error))
+    const waits = {
+      dataWrites: new WaitingWrites(ports, tasks.signal),
+      walWrites: new WaitingWrites(ports, tasks.signal),
+    }
     const storage = await during('storage', () =>
-      openStorage(config, { ...ports, writeFailed: (error) => tasks.fail(error) }),
+      openStorage(config, { ...ports, ...waits, writeFailed: (error) => tasks.fail(error) }),
     )
     try {
       const lessor = during('storage', () => openLessor(config, { ...ports, backend: storage.backend }))
       const store = await during('storage', () =>
         openStore(config, { ...ports, backend: storage.backend, lessor, tasks }),
       )
-      return new Member(assembleParts(ports, { config, storage, store, lessor, tasks }))
+      return new Member(assembleParts(ports, { config, storage, store, lessor, tasks, ...waits }))
     } catch (error) {
       await storage.close()
       throw error
@@ -175,7 +181,7 @@ export class Member {
 
   /** Stops serving, flushes buffered writes and closes the files. */
   async stop(): Promise<void> {
-    const { tasks, loop, streams, watches, lessor, tokens, transport, snapshots, store, storage } = this.parts
+    const { tasks, loop, streams, watches, lessor, transport, snapshots, logger } = this.parts
     tasks.stop()
     loop.stop()
     streams.end()
@@ -184,6 +190,17 @@ export class Member {
     await transport.stop()
     loop.rejectAll(new ApiError('stopped'))
     await Promise.allSettled([tasks.settled(), loop.idle(), snapshots.idle()])
+    try {
+      await this.#closeFiles()
+    } catch (error) {
+      if (!isDiskFull(error)) throw error
+      // Every acknowledged write is in the synced part of the WAL, which the next start replays.
+      logger.warn('the disk is full; stopped without flushing', { error: messageOf(error) })
+    }
+  }
+
+  async #closeFiles(): Promise<void> {
+    const { loop, tokens, store, storage } = this.parts
     try {
       loop.saveCommit()
       tokens.save()

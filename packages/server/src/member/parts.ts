@@ -44,6 +44,7 @@ import { RaftLoop } from '../raft/raft-loop.ts'
 import { FIRST_COUNTER_LIMIT, RequestIds } from '../raft/request-id.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { timingOf } from '../raft/timeouts.ts'
+import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import { OpenStreams } from '../rpc/open-streams.ts'
 import { responseSize } from '../rpc/response-writer.ts'
@@ -63,6 +64,8 @@ export interface RestoredState {
   readonly store: MvccStore
   readonly lessor: Lessor
   readonly tasks: Tasks
+  readonly dataWrites: WaitingWrites
+  readonly walWrites: WaitingWrites
 }
 
 export type MemberParts = ReturnType<typeof assembleParts>
@@ -93,7 +96,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   )
   const proposals = new Proposals(barrier, proposalObserver({ ...base, budget }), budget.limitBytes / 2)
   const loop = new RaftLoop({ ...base, node, requestIds, proposals })
-  const proposer = new Proposer({ ...base, loop, requestIds, proposals })
+  const proposer = new Proposer({ ...base, diskGuard, loop, requestIds, proposals })
 
   // Peer transport.
   const removal = new Removal(base)

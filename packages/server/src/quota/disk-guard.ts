@@ -5,6 +5,7 @@ import { Code, GrpcError } from '@etcd-ts/grpc'
 import type { Disk, DiskSpace } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
+import type { WaitingWrites } from '../raft/waiting-writes.ts'
 
 const MIB = 1024 * 1024
 /** The default reserve is this share of the file system, within these bounds. It never exceeds a quarter. */
@@ -28,6 +29,8 @@ export interface DiskGuardParts {
   readonly config: Pick<ServerConfig, 'dataDir' | 'walDir' | 'diskReserveBytes'>
   readonly disk: Pick<Disk, 'space'>
   readonly backend: Pick<Backend, 'pendingBytes'>
+  readonly dataWrites: Pick<WaitingWrites, 'error'>
+  readonly walWrites: Pick<WaitingWrites, 'error'>
   readonly logger: Logger
 }
 
@@ -56,24 +59,32 @@ export class DiskGuard {
   }
 
   get data(): WatchedDisk {
-    return this.#data
+    return this.#parts.dataWrites.error === undefined ? this.#data : { ...this.#data, isFull: true }
   }
 
   get wal(): WatchedDisk {
-    return this.#wal
+    return this.#parts.walWrites.error === undefined ? this.#wal : { ...this.#wal, isFull: true }
   }
 
   /** Why writes are rejected, in the words for a client; undefined if they are not. */
   get problem(): string | undefined {
+    const error = this.#parts.walWrites.error ?? this.#parts.dataWrites.error
+    if (error !== undefined) return this.#describe(error)
     const full = this.#data.isFull ? this.#data : this.#wal.isFull ? this.#wal : undefined
     if (full === undefined) return undefined
     const free = `${Math.floor(full.freeBytes / MIB)} MiB free`
     const needed = `${Math.ceil((RESUME_FACTOR * full.reserveBytes) / MIB)} MiB needed`
-    return `etcdserver: the disk of member ${hexId(this.#parts.memberId)} is full: ${full.path}: ${free}, ${needed}`
+    return this.#describe(`${full.path}: ${free}, ${needed}`)
+  }
+
+  #describe(detail: string): string {
+    return `etcdserver: the disk of member ${hexId(this.#parts.memberId)} is full: ${detail}`
   }
 
   /** Decides on a write that adds `cost` bytes. @returns why it must be rejected, if it must */
   problemFor(cost: number): string | undefined {
+    const { walWrites, dataWrites } = this.#parts
+    if (walWrites.error !== undefined || (cost > 0 && dataWrites.error !== undefined)) return this.problem
     if (cost <= 0 || (this.#allowanceBytes -= cost) >= 0) return undefined
     if (this.problem === undefined) this.measure()
     return this.problem
@@ -83,6 +94,12 @@ export class DiskGuard {
   checkRoom(cost: number): void {
     const problem = this.problemFor(cost)
     if (problem !== undefined) throw new GrpcError(Code.ResourceExhausted, problem)
+  }
+
+  /** For a request that would have to wait until there is room. @throws GrpcError ResourceExhausted */
+  checkWritable(directory: WatchedDisk['directory']): void {
+    const { error } = directory === 'wal' ? this.#parts.walWrites : this.#parts.dataWrites
+    if (error !== undefined) throw new GrpcError(Code.ResourceExhausted, this.#describe(error))
   }
 
   /** Call it periodically: other processes use the disks too. */

@@ -29,6 +29,8 @@ export interface ProposerParts {
   readonly proposals: Proposals
   readonly requestIds: RequestIds
   readonly tasks: Tasks
+  /** Rejects a client's request while the WAL waits for room: this member could not apply it. */
+  readonly diskGuard: { checkWritable(directory: 'wal'): void }
   readonly config: Pick<ServerConfig, 'maxRequestBytes'>
 }
 
@@ -55,14 +57,16 @@ export class Proposer {
    *
    * @param waiter carries `kept` as its `request`, so that apply need not decode the entry
    * @param requester the authenticated user; permissions are checked when the entry is applied
-   * @throws ApiError `requestTooLarge`, `tooManyRequests`, `stopped`: the request was not proposed
+   * @throws ApiError `requestTooLarge`, `tooManyRequests`, `stopped`, or GrpcError if the disk is full: the request
+   *   was not proposed
    */
   propose<Message extends Init, Init>(
     { field, codec, requestId, entry, request, kept }: SentRequest<Message, Init>,
     waiter: Waiter,
     requester?: Requester,
   ): void {
-    const { requestIds, config } = this.#parts
+    const { requestIds, config, diskGuard } = this.#parts
+    diskGuard.checkWritable('wal')
     const isReady = kept !== undefined && requester === undefined
     const data = isReady ? entry : encodeProposal(requestIds, requestId, field, codec, request, requester)
     if (data.length > config.maxRequestBytes) throw new ApiError('requestTooLarge')
@@ -76,8 +80,9 @@ export class Proposer {
    * @throws ApiError (as a rejection) if the proposal is rejected, times out or fails in apply
    */
   proposeAndWait<Result>(request: ProposedRequest, requester?: Requester): Promise<Applied<Result>> {
-    const { requestIds, store, config } = this.#parts
+    const { requestIds, store, config, diskGuard } = this.#parts
     return new Promise((resolve, reject) => {
+      diskGuard.checkWritable('wal')
       // Read the revision now: the rest of the batch is applied before the promise settles.
       const waiter = this.#waiter((result: Result) => resolve({ result, revision: store.revision }), reject)
       const requestId = requestIds.next()

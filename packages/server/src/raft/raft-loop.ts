@@ -27,12 +27,14 @@ import type { RequestIds } from './request-id.ts'
 import { transferIfDiskStalled } from './stalled-disk.ts'
 import type { Tasks } from './tasks.ts'
 import { type Timing, timeoutError } from './timeouts.ts'
+import type { WaitingWrites } from './waiting-writes.ts'
 
 export interface RaftLoopOptions extends Timing {
   readonly memberId: bigint
   readonly node: RawNode
   readonly log: MemoryStorage
   readonly wal: Wal
+  readonly walWrites: Pick<WaitingWrites, 'error'>
   readonly backend: Pick<Backend, 'isBacklogged' | 'drained'>
   /** Index of the latest snapshot. Later entries are replayed. */
   readonly snapshotIndex: number
@@ -279,6 +281,8 @@ export class RaftLoop {
       return
     }
     if (this.#isStarted && this.isApplying && this.#exceedsBacklog(message)) return
+    // They would pile up in memory. The leader sends them again.
+    if (message.type === MessageType.MsgApp && this.#options.walWrites.error !== undefined) return
     if (message.type === MessageType.MsgProp && this.#isStarted) {
       for (const reviewer of this.#driven.proposalReviewers)
         if (reviewer.intercept(message, this.#step)) return

@@ -31,7 +31,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly store: MvccStore
   readonly backend: Backend
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
-  readonly diskGuard: Pick<DiskGuard, 'problem'>
+  readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable'>
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly alarms: Alarms
@@ -90,6 +90,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     }),
 
     unaryAsync(service.Defragment, async (_, call) => {
+      parts.diskGuard.checkWritable('data')
       await defragmentations.run(() => parts.defragmenter.defragment(), callerGone(call))
       return {}
     }),

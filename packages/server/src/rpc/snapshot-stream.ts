@@ -5,6 +5,7 @@ import { type Scheduler, endLoan } from '@etcd-ts/platform'
 import type { StorageVersion } from '../membership/storage-version.ts'
 import { isAtLeast } from '../membership/version.ts'
 import { type ExportParts, measuredExport } from '../metrics/index.ts'
+import type { DiskGuard } from '../quota/disk-guard.ts'
 import { callerGone, statusOf } from './respond.ts'
 import { Slots } from './slots.ts'
 
@@ -20,6 +21,7 @@ const STALL_MS = 30_000
 
 type Dependencies = ExportParts & {
   readonly scheduler: Scheduler
+  readonly diskGuard: Pick<DiskGuard, 'checkWritable'>
   readonly storageVersion: Pick<StorageVersion, 'current'>
   readonly loop: { readonly appliedIndex: number }
 }
@@ -67,6 +69,8 @@ async function send(call: StreamCall, gone: AbortSignal, slots: Slots, parts: De
         )
     }
   }
+  // An export begins with a commit.
+  parts.diskGuard.checkWritable('data')
   const database = await measuredExport(parts, { lendsChunks: true })
   try {
     const digest = createHash('sha256')

@@ -1,14 +1,20 @@
 import { join } from 'node:path'
 import type { BackendImporter } from '@etcd-ts/backend'
 import { readClusterState, receivedDatabaseName, withDatabase, writeFileFrom } from '@etcd-ts/data-dir'
-import type { Clock, Disk } from '@etcd-ts/platform'
+import { type Clock, type Disk, isDiskFull } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import { v2SnapshotOf } from '../membership/v2-snapshot.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { SnapshotInbox } from '../peer/peer-context.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { Tasks } from '../raft/tasks.ts'
+import type { WaitingWrites } from '../raft/waiting-writes.ts'
+
+/** A sender that is rejected exports its database again immediately, so a full disk delays the rejection. */
+const FULL_DISK_DELAY_MS = 5000
 
 export interface ReceivedSnapshotsParts {
+  readonly tasks: Pick<Tasks, 'signal'>
   readonly snapshotDirectory: string
   readonly disk: Disk
   readonly clock: Clock
@@ -16,6 +22,8 @@ export interface ReceivedSnapshotsParts {
   /** Converts a snapshot's bbolt file into a backend data file. */
   readonly importBackend: BackendImporter
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'holdsSnapshot' | 'receive'>
+  readonly dataWrites: Pick<WaitingWrites, 'error'>
+  readonly walWrites: Pick<WaitingWrites, 'error'>
 }
 
 /** Another member's database, stored next to the live one. */
@@ -60,7 +68,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
    *   then removed
    */
   async receive(message: Message, database: AsyncIterable<Uint8Array>): Promise<void> {
-    const { snapshotDirectory: dir, disk, loop } = this.#parts
+    const { snapshotDirectory: dir, disk, loop, dataWrites, walWrites, clock, tasks } = this.#parts
     const { index = 0, term = 0 } = message.snapshot?.metadata ?? {}
     const asked = this.#asked?.id === message.from ? this.#asked : undefined
     if (this.#isReceiving) throw new Error('another snapshot is being received')
@@ -69,6 +77,8 @@ export class ReceivedSnapshots implements SnapshotInbox {
     if (asked === undefined && loop.holdsSnapshot) return
     this.#isReceiving = true
     try {
+      const diskError = dataWrites.error ?? walWrites.error
+      if (diskError !== undefined) throw Object.assign(new Error(diskError), { code: 'ENOSPC' })
       const path = join(dir, receivedDatabaseName(index))
       // A file left by a failed attempt may have come from a different member.
       if (asked !== undefined && disk.exists(path)) disk.unlink(path)
@@ -76,6 +86,9 @@ export class ReceivedSnapshots implements SnapshotInbox {
       if (isNeeded && !disk.exists(path)) await this.#store(index, database)
       if (asked === undefined) loop.receive(isNeeded ? await withMembership(message, path) : message)
       else asked.take({ path, last: { index, term } })
+    } catch (error) {
+      if (isDiskFull(error)) await clock.sleep(FULL_DISK_DELAY_MS, tasks.signal)
+      throw error
     } finally {
       this.#isReceiving = false
     }

@@ -12,6 +12,7 @@ import { type Counters, measuredExport } from '../metrics/index.ts'
 import type { OutgoingFilter, SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { type DiscardedV2DataParts, saveDiscardedV2Data } from './discarded-v2-data.ts'
 import { RecentLog } from './recent-log.ts'
 import { type StateParts, installState } from './install-state.ts'
@@ -33,6 +34,7 @@ export interface SnapshotsParts extends StateParts, DiscardedV2DataParts {
   readonly disk: Disk
   readonly snapshotStore: SnapshotStore
   readonly wal: Wal
+  readonly dataWrites: Pick<WaitingWrites, 'retry'>
   readonly log: MemoryStorage
   readonly backend: Backend
   readonly loop: RaftLoop
@@ -146,9 +148,9 @@ export class Snapshots implements SnapshotKeeper {
   }
 
   async #saveFile(snapshot: raftpb.SnapshotInit, encodingMs: number): Promise<void> {
-    const { snapshotStore, clock, metrics } = this.#parts
+    const { snapshotStore, dataWrites, clock, metrics } = this.#parts
     const startMs = clock.monotonicMs()
-    await snapshotStore.save(snapshot)
+    await dataWrites.retry(() => snapshotStore.save(snapshot))
     const writingMs = clock.monotonicMs() - startMs
     metrics.snap.saveMarshallingSeconds.observe(encodingMs / 1000)
     metrics.snap.fsyncSeconds.observe(writingMs / 1000)
@@ -212,7 +214,7 @@ export class Snapshots implements SnapshotKeeper {
 
   /** Replaces the member's state with a received snapshot, which the WAL already records. */
   async install(snapshot: Snapshot): Promise<void> {
-    const { snapshotDirectory, disk, logger, wal, memberId, loop, metrics, cluster } = this.#parts
+    const { snapshotDirectory, disk, logger, wal, memberId, loop, metrics, cluster, dataWrites } = this.#parts
     const { index } = snapshot.metadata
     logger.info('applying snapshot', {
       'current-applied-index': loop.appliedIndex,
@@ -220,8 +222,11 @@ export class Snapshots implements SnapshotKeeper {
     })
     metrics.server.snapshotApplyInProgress = true
     const v2Data = holdsV2Data(cluster.v2) ? cluster.v2.image() : undefined
-    await installState(this.#parts, join(snapshotDirectory, receivedDatabaseName(index)), snapshot)
-    if (v2Data !== undefined && !holdsV2Data(cluster.v2)) await saveDiscardedV2Data(this.#parts, v2Data)
+    const path = join(snapshotDirectory, receivedDatabaseName(index))
+    // Only opening and renaming the file take room, and both precede the swap.
+    await dataWrites.retry(() => installState(this.#parts, path, snapshot))
+    if (v2Data !== undefined && !holdsV2Data(cluster.v2))
+      await dataWrites.retry(() => saveDiscardedV2Data(this.#parts, v2Data))
     metrics.server.snapshotApplyInProgress = false
     this.#index = index
     wal.releaseTo(index)

@@ -68,6 +68,7 @@ const TURNED_AWAY: readonly (ErrorReason | undefined)[] = [
   'proposalDropped',
   'tooManyRequests',
 ]
+const DISK_FULL = /^etcdserver: the disk of member \w+ is full/
 
 /**
  * Checks the requests and responses of a cluster's clients against the log that its members apply.
@@ -204,7 +205,7 @@ export class LogHistory {
     if (answer.kind === 'error') {
       const reason = errorReason(answer.message)
       const isFull = reason === 'noSpace' && this.#options.hasQuota === true && costsSpace(call)
-      const isTurnedAway = isFull || TURNED_AWAY.includes(reason)
+      const isTurnedAway = isFull || DISK_FULL.test(answer.message) || TURNED_AWAY.includes(reason)
       if (!isTurnedAway && UNKNOWN_OUTCOMES.includes(answer.code)) return
       if (text !== undefined) this.#errors.set(text, answer)
       if (isTurnedAway) {

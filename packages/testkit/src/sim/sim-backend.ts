@@ -32,7 +32,7 @@ export type SimBackendOperation = 'open' | 'commit' | 'defragment' | 'install' |
 
 export type SimBackendFault =
   /** The operation fails without effect. */
-  | { readonly code: 'EIO' | 'ENOSPC' }
+  | { readonly code: 'EIO' | 'ENOSPC' | 'EDQUOT' }
   /** The commit takes this long. */
   | { readonly latencyMs: number }
   /** The commit reports success, but is not durable until the next one. */

@@ -1,0 +1,92 @@
+/** Finds out why LMDB could not write, and keeps lmdb-js from turning a failed commit into a crash. */
+import { constants } from 'node:os'
+import { setImmediate } from 'node:timers'
+import type { RootDatabase } from 'lmdb'
+import { isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
+
+const { EDQUOT, EIO, ENOSPC } = constants.errno
+/** Small enough that `unlink` frees it immediately. */
+const PROBE_BYTES = 512 * 1024
+
+/** Writes a file next to `path`, and removes it. Unlike statfs, this sees a user's quota. @throws if that fails */
+export function probeRoom(path: string): void {
+  const probe = `${path}.tmp.probe`
+  try {
+    systemDisk.writeFile(probe, new Uint8Array(PROBE_BYTES))
+  } finally {
+    if (systemDisk.exists(probe)) systemDisk.unlink(probe)
+  }
+}
+
+/**
+ * Translates an error of LMDB about the file at `path` into one that `isDiskFull` recognizes, if the disk is full.
+ * Returns any other error unchanged.
+ *
+ * @param wasTight whether the disk may have had too little room for the write, even if it has more by now
+ */
+export function trueCause(path: string, error: unknown, wasTight = false): unknown {
+  const errno = typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined
+  // Without this detail, it is the sync that has failed.
+  const isWrite = messageOf(error).includes('Attempting to write page')
+  const full = (code: string, text: string): Error =>
+    Object.assign(new Error(`${code}: ${text}, write '${path}'`), { code })
+  if (isWrite && errno === EDQUOT) return full('EDQUOT', 'disk quota exceeded')
+  // LMDB reports a write that fitted only in part as EIO.
+  if (isWrite ? errno === ENOSPC : errno === EIO && wasTight) return full('ENOSPC', 'no space left on device')
+  try {
+    if (errno === EIO && !isWrite) probeRoom(path)
+  } catch (probed) {
+    if (isDiskFull(probed)) return probed
+  }
+  return error
+}
+
+/** Builds an error that names the file and the cause. The error of lmdb-js holds only a promise of the cause. */
+export async function commitFailure(path: string, error: unknown, wasTight: boolean): Promise<unknown> {
+  const { commitError } = error as { commitError?: Promise<unknown> }
+  const reported = await commitError?.then(
+    () => error,
+    (reason: unknown) => reason,
+  )
+  const cause = trueCause(path, reported ?? error, wasTight)
+  return isDiskFull(cause) ? cause : new Error(`${path}: ${messageOf(cause)}`, { cause })
+}
+
+/**
+ * Resolves when the writes of this event-loop iteration are committed.
+ *
+ * lmdb-js makes two promises for their transaction, and returns the second only if many writes follow. Both must be
+ * awaited, or a failure would end the process as an unhandled rejection.
+ *
+ * @param first the promise that the first write returned
+ */
+export async function transactionEnd(
+  root: Pick<RootDatabase, 'committed'>,
+  first: Promise<unknown>,
+): Promise<void> {
+  // lmdb-js closes the transaction in an immediate that it has queued before this one.
+  const second = new Promise((resolve, reject) =>
+    setImmediate(() => void root.committed.then(resolve, reject)),
+  )
+  await Promise.all([first, second])
+}
+
+type StartWriting = (address: number, onStatus: (status: number) => unknown) => void
+
+/** lmdb-js prints the error of a failed commit. "Input/output error" would mislead, since the disk may only be full. */
+export function silenceEio(root: object): void {
+  const { env } = root as { env: { startWriting: StartWriting } }
+  const start = env.startWriting.bind(env)
+  const value: StartWriting = (address, onStatus) =>
+    start(address, (status) => {
+      if (status !== EIO) return onStatus(status)
+      const { error } = console
+      console.error = () => undefined
+      try {
+        return onStatus(status)
+      } finally {
+        console.error = error
+      }
+    })
+  Object.defineProperty(env, 'startWriting', { value })
+}
