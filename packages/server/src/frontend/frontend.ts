@@ -26,6 +26,7 @@ import type { Member } from '../member/member.ts'
 import type { ServerMetrics } from '../metrics/index.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import { classOf } from '../rpc/method-classes.ts'
+import { NOT_READY } from '../rpc/readiness.ts'
 import { statusOf } from '../rpc/respond.ts'
 import type { V2Gate } from '../v2/v2-gate.ts'
 import { V2Http, V2_KEYS } from '../v2/v2-http.ts'
@@ -49,7 +50,7 @@ function textOfAddress({ remoteAddress = '', remotePort = 0 }: Address): string 
   return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`
 }
 
-/** Serves the connections of a member: peers from startup, and clients once the member is ready. */
+/** Serves the connections of a member: peers from startup, and clients once the member is ready or stranded. */
 export class Frontend {
   readonly #listeners: Listeners
   readonly #member: Member
@@ -117,7 +118,9 @@ export class Frontend {
       )
   }
 
+  /** Idempotent. */
   serveClients(): void {
+    if (this.#clientServers.length > 0) return
     const member = this.#member
     const { config, scheduler, barrier } = member.parts
     if (config.enableGrpcGateway) {
@@ -132,8 +135,9 @@ export class Frontend {
     const render = (): ReturnType<ServerMetrics['render']> => this.#metrics.render(scheduler)
     const v2 = config.enableV2 ? V2Http.of(member.parts, config.clientTls.clientCertAuth) : undefined
     if (v2 !== undefined) this.#watchV2(v2.gate)
+    const probed = withReadiness(member.parts)
     const parts: ClientHttpParts = {
-      member: member.parts,
+      member: probed,
       metrics: render,
       gateway: this.#gateway,
       console: this.consoleUrl !== undefined,
@@ -152,7 +156,7 @@ export class Frontend {
       ),
     )
     const handleMetricsAlone: HttpHandler = (request, response) => {
-      barrier.watch(serveMetricsListener(member, render, request, response), () =>
+      barrier.watch(serveMetricsListener(probed, render, request, response), () =>
         sendInternalError(response),
       )
     }
@@ -184,7 +188,6 @@ export class Frontend {
       listener.serve((socket) =>
         split(listener, socket, metricsPages, (connection) => serveByNode(metricsHttp, connection)),
       )
-    this.#logReady()
   }
 
   /** Handles the non-HTTP/2 connections to a gRPC-only address. */
@@ -222,7 +225,7 @@ export class Frontend {
     return (socket) => plain.serve(socket)
   }
 
-  #logReady(): void {
+  logReady(): void {
     const { client, clientHttp } = this.#listeners
     const { logger } = this.#member.parts
     logger.info('ready to serve client requests')
@@ -285,13 +288,28 @@ function grpcServer(
   })
 }
 
+/** Makes the linearizable read of `/readyz` and `/health` fail immediately until the member is ready. */
+function withReadiness(parts: Member['parts']): ClientHttpParts['member'] {
+  const { loop, readiness } = parts
+  return {
+    ...parts,
+    loop: {
+      get leader() {
+        return loop.leader
+      },
+      status: () => loop.status(),
+      catchUp: () => (readiness.isReady ? loop.catchUp() : Promise.reject(new Error(NOT_READY))),
+    },
+  }
+}
+
 async function serveMetricsListener(
-  member: Member,
+  member: ClientHttpParts['member'],
   metrics: ServerMetrics['render'],
   request: HttpRequest,
   response: StreamedResponse,
 ): Promise<void> {
   if (await handleMetrics(metrics, request, response)) return
-  if (await handleHealth(member.parts, request, response)) return
+  if (await handleHealth(member, request, response)) return
   sendNotFound(response)
 }

@@ -67,7 +67,7 @@ export interface MemberHost {
 
 export interface ServedMember {
   readonly member: Member
-  /** Resolves to true once the member serves clients, or to false if it is closed first. */
+  /** Resolves to true once the member has joined its cluster and serves clients, or to false if it is closed first. */
   readonly ready: Promise<boolean>
   /** The bound client addresses, as `HOST:PORT` or a socket path. */
   readonly addresses: readonly string[]
@@ -190,9 +190,14 @@ function serve(member: Member, frontend: Frontend, { disk, source, processes }: 
   let closing: Promise<void> | undefined
   const run = async (): Promise<boolean> => {
     frontend.servePeers()
-    await member.run()
+    await member.run(() => {
+      if (closing !== undefined) return
+      frontend.serveClients()
+      logger.warn('serving clients before this member is ready; its data may be stale')
+    })
     if (closing !== undefined) return false
     frontend.serveClients()
+    frontend.logReady()
     return true
   }
   const close = async (isSudden: boolean): Promise<void> => {

@@ -32,7 +32,7 @@ export function memberServices(parts: MemberParts): ServiceTable {
     ...lockService(clientFor, parts),
     ...electionService(clientFor, parts),
     ...authService(parts),
-    ...healthService(),
+    ...healthService(parts.readiness),
     usageMethod(parts),
     activityMethod(parts),
     historyMethod(parts),

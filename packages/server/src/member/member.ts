@@ -24,6 +24,7 @@ import { memberServices } from './member-services.ts'
 import { openStore } from './open-store.ts'
 import { type MemberParts, assembleParts } from './parts.ts'
 import { publish } from './publication.ts'
+import { untilStranded } from './stranded.ts'
 
 /** Interval at which auth tokens are saved. A crash loses at most the tokens issued during one interval. */
 const SAVE_TOKENS_MS = 10_000
@@ -100,8 +101,12 @@ export class Member {
     }
   }
 
-  /** Joins the cluster. Resolves once this member has published its attributes and the cluster version is known. */
-  async run(): Promise<void> {
+  /**
+   * Joins the cluster. Resolves once this member has published its attributes and the cluster version is known.
+   *
+   * @param onStranded called before that if the member can serve its own state, but cannot join for now
+   */
+  async run(onStranded?: () => void): Promise<void> {
     const { parts } = this
     const { config, cluster, storage, tasks, loop, transport, versionGate } = parts
     const { signal } = tasks
@@ -134,6 +139,7 @@ export class Member {
     tasks.track(parts.downgrades.run(signal))
     tasks.track(parts.corruptionChecks.run(signal))
     tasks.track(parts.resync.run(signal))
+    if (onStranded !== undefined) tasks.track(this.#reportStranded(onStranded))
     await publish(parts, signal)
     if (config.becomeVoter) tasks.track(becomeVoter(parts, signal))
     await parts.storageVersion.start(parts.snapshots)
@@ -145,6 +151,16 @@ export class Member {
     tasks.track(parts.autoDisarm.run(signal))
     tasks.track(parts.autoDefrag.run(signal))
     if (config.quotaWarnings) tasks.every(parts.spaceCheckMs, () => parts.spaceWarnings.check())
+    parts.readiness.set()
+  }
+
+  async #reportStranded(onStranded: () => void): Promise<void> {
+    const { tasks, readiness } = this.parts
+    try {
+      if (await untilStranded(this.parts, AbortSignal.any([tasks.signal, readiness.signal]))) onStranded()
+    } catch (error) {
+      tasks.fail(error)
+    }
   }
 
   /** Serves a request to a peer URL: Raft traffic or another peer endpoint. @returns false for an unknown path */

@@ -47,6 +47,7 @@ import { timingOf } from '../raft/timeouts.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import { OpenStreams } from '../rpc/open-streams.ts'
+import { Readiness } from '../rpc/readiness.ts'
 import { responseSize } from '../rpc/response-writer.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
 import { Snapshots } from '../snapshots/snapshots.ts'
@@ -193,6 +194,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     budget,
     responseBudget: budget.responses,
     streams,
+    readiness: new Readiness(),
     activity,
     history,
   }

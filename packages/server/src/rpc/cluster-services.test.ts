@@ -79,6 +79,7 @@ function services(cluster: Cluster): Map<string, Method> {
     store: { revision: 7 } as MvccStore,
     backend: notAsked as Backend,
     quota: { sizeBytes: 0, inUseBytes: 0 },
+    readiness: { isReady: true },
     diskGuard: { problem: undefined, checkWritable: () => undefined },
     storageVersion: { current: '3.5.0' },
     alarms: notAsked as Alarms,

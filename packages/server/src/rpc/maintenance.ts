@@ -19,6 +19,7 @@ import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
+import { NOT_READY, type Readiness } from './readiness.ts'
 import { callerGone, unaryAsync } from './respond.ts'
 import { Slots } from './slots.ts'
 import { snapshotMethod } from './snapshot-stream.ts'
@@ -32,6 +33,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly backend: Backend
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
   readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable'>
+  readonly readiness: Pick<Readiness, 'isReady'>
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly alarms: Alarms
@@ -69,6 +71,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     unaryAsync(service.Status, () => {
       const errors = alarms.list().map(alarmText)
       if (loop.leader === 0n) errors.unshift('etcdserver: no leader')
+      if (!parts.readiness.isReady) errors.push(NOT_READY)
       const { problem } = parts.diskGuard
       if (problem !== undefined) errors.push(problem)
       return {

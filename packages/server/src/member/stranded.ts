@@ -1,0 +1,33 @@
+import type { Clock } from '@etcd-ts/platform'
+import type { Cluster } from '../membership/cluster.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { WaitingWrites } from '../raft/waiting-writes.ts'
+
+export interface StrandedParts {
+  readonly isRestart: boolean
+  readonly cluster: Pick<Cluster, 'version'>
+  readonly loop: Pick<RaftLoop, 'leader' | 'committedIndex' | 'appliedIndex'>
+  readonly dataWrites: Pick<WaitingWrites, 'error'>
+  readonly walWrites: Pick<WaitingWrites, 'error'>
+  readonly electionTimeoutMs: number
+  readonly clock: Clock
+}
+
+/**
+ * Waits until a restarted member has replayed its log, but cannot become ready for lack of a leader or of disk space.
+ * Call it when the Raft loop starts.
+ *
+ * A member that is only catching up does not count: its clients are better off waiting, or with another member.
+ *
+ * @returns false if `signal` aborts first
+ */
+export async function untilStranded(parts: StrandedParts, signal: AbortSignal): Promise<boolean> {
+  const { isRestart, cluster, loop, dataWrites, walWrites, electionTimeoutMs, clock } = parts
+  if (!isRestart) return false
+  const replayIndex = loop.committedIndex
+  while (await clock.sleep(electionTimeoutMs, signal)) {
+    if (loop.appliedIndex < replayIndex || cluster.version === undefined) continue
+    if (loop.leader === 0n || (walWrites.error ?? dataWrites.error) !== undefined) return true
+  }
+  return false
+}

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { etcdserverpb, healthpb } from '@etcd-ts/api'
+import { ClusterProcess, makeTempDir, ourCtlCommand } from '@etcd-ts/testkit'
+import { skipUnlessOurs } from '../crash/written-server.ts'
+import { runWell } from '../ctl/run-tool.ts'
+
+const { Put, Range } = etcdserverpb.KVService
+const { HealthService, ServingStatus } = healthpb
+
+void test(
+  'a member that restarts without a quorum serves its own state, and is not ready until it has one',
+  { skip: skipUnlessOurs },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 2 })
+    const [{ server, grpc }, other] = [cluster.members[0]!, cluster.members[1]!]
+    const key = Buffer.from('key')
+    await grpc.call(Put, { key, value: key })
+    await server.stop()
+    await other.kill()
+
+    const from = server.log.lines.length
+    server.spawn()
+    await server.log.waitFor(/serving clients before this member is ready/, { from, timeoutMs: 60_000 })
+    const probe = async (path: string): Promise<string> => (await fetch(server.clientUrl + path)).text()
+    assert.equal(await probe('/livez'), 'ok\n')
+    assert.match(await probe('/readyz'), /linearizable_read failed: etcdserver: not ready/)
+    assert.match(await probe('/health'), /"health":"false"/)
+    await grpc.connected()
+    assert.equal((await grpc.call(HealthService.Check, {})).status, ServingStatus.NOT_SERVING)
+    assert.match((await grpc.call(etcdserverpb.MaintenanceService.Status, {})).errors.join(), /not ready/)
+    assert.equal((await grpc.call(Range, { key, serializable: true })).count, 1)
+    const ctl = [...ourCtlCommand(), `--endpoints=${server.endpoint}`, '--dial-timeout=60s']
+    await runWell(ctl, 'snapshot', 'save', join(makeTempDir(t, 'snapshot'), 'saved.db'))
+    assert.equal(server.log.find(server.program.readyLine, from), undefined)
+
+    await other.start()
+    await server.log.waitFor(server.program.readyLine, { from, timeoutMs: 60_000 })
+    assert.equal((await grpc.call(HealthService.Check, {})).status, ServingStatus.SERVING)
+    assert.doesNotMatch(
+      (await grpc.call(etcdserverpb.MaintenanceService.Status, {})).errors.join(),
+      /not ready/,
+    )
+  },
+)
