@@ -3,6 +3,7 @@ import { ApiError } from '@etcd-ts/api'
 import { writeConsistentIndex } from '@etcd-ts/backend'
 import type { ServiceTable } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
+import { isDiskFull, messageOf } from '@etcd-ts/platform'
 import { openStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { runAutoCompaction } from '../compactor/auto-compaction.ts'
@@ -11,9 +12,11 @@ import { openLessor } from '../lease/open-lessor.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { peerEndpoints } from '../peer/endpoints.ts'
+import { transferWhileFull } from '../quota/full-leader.ts'
 import { ownSpace } from '../quota/own-space.ts'
 import { advanceFirstElection } from '../raft/first-election.ts'
 import { Tasks } from '../raft/tasks.ts'
+import { WaitingWrites } from '../raft/waiting-writes.ts'
 import { startPurge } from '../snapshots/purge.ts'
 import { debugVars, fillFromMember } from './monitoring.ts'
 import type { MemberPorts } from './member-ports.ts'
@@ -21,6 +24,7 @@ import { memberServices } from './member-services.ts'
 import { openStore } from './open-store.ts'
 import { type MemberParts, assembleParts } from './parts.ts'
 import { publish } from './publication.ts'
+import { untilStranded } from './stranded.ts'
 
 /** Interval at which auth tokens are saved. A crash loses at most the tokens issued during one interval. */
 const SAVE_TOKENS_MS = 10_000
@@ -78,23 +82,31 @@ export class Member {
    */
   static async open(config: ServerConfig, ports: MemberPorts): Promise<Member> {
     const tasks = new Tasks(ports.clock, (error) => ports.fatal(error))
+    const waits = {
+      dataWrites: new WaitingWrites(ports, tasks.signal),
+      walWrites: new WaitingWrites(ports, tasks.signal),
+    }
     const storage = await during('storage', () =>
-      openStorage(config, { ...ports, writeFailed: (error) => tasks.fail(error) }),
+      openStorage(config, { ...ports, ...waits, writeFailed: (error) => tasks.fail(error) }),
     )
     try {
       const lessor = during('storage', () => openLessor(config, { ...ports, backend: storage.backend }))
       const store = await during('storage', () =>
         openStore(config, { ...ports, backend: storage.backend, lessor, tasks }),
       )
-      return new Member(assembleParts(ports, { config, storage, store, lessor, tasks }))
+      return new Member(assembleParts(ports, { config, storage, store, lessor, tasks, ...waits }))
     } catch (error) {
       await storage.close()
       throw error
     }
   }
 
-  /** Joins the cluster. Resolves once this member has published its attributes and the cluster version is known. */
-  async run(): Promise<void> {
+  /**
+   * Joins the cluster. Resolves once this member has published its attributes and the cluster version is known.
+   *
+   * @param onStranded called before that if the member can serve its own state, but cannot join for now
+   */
+  async run(onStranded?: () => void): Promise<void> {
     const { parts } = this
     const { config, cluster, storage, tasks, loop, transport, versionGate } = parts
     const { signal } = tasks
@@ -115,6 +127,8 @@ export class Member {
     for (const { id, peerUrls } of storage.remotes) transport.addRemote(id, peerUrls)
     for (const { id, peerUrls } of cluster.othersThan(this.id)) transport.addPeer(id, peerUrls)
     loop.start(parts)
+    tasks.every(parts.spaceCheckMs, () => parts.diskGuard.measure())
+    tasks.track(transferWhileFull(parts, signal))
     startPurge(parts)
     parts.history.start()
     parts.leaseExpiry.start()
@@ -125,6 +139,7 @@ export class Member {
     tasks.track(parts.downgrades.run(signal))
     tasks.track(parts.corruptionChecks.run(signal))
     tasks.track(parts.resync.run(signal))
+    if (onStranded !== undefined) tasks.track(this.#reportStranded(onStranded))
     await publish(parts, signal)
     if (config.becomeVoter) tasks.track(becomeVoter(parts, signal))
     await parts.storageVersion.start(parts.snapshots)
@@ -136,6 +151,16 @@ export class Member {
     tasks.track(parts.autoDisarm.run(signal))
     tasks.track(parts.autoDefrag.run(signal))
     if (config.quotaWarnings) tasks.every(parts.spaceCheckMs, () => parts.spaceWarnings.check())
+    parts.readiness.set()
+  }
+
+  async #reportStranded(onStranded: () => void): Promise<void> {
+    const { tasks, readiness } = this.parts
+    try {
+      if (await untilStranded(this.parts, AbortSignal.any([tasks.signal, readiness.signal]))) onStranded()
+    } catch (error) {
+      tasks.fail(error)
+    }
   }
 
   /** Serves a request to a peer URL: Raft traffic or another peer endpoint. @returns false for an unknown path */
@@ -172,7 +197,7 @@ export class Member {
 
   /** Stops serving, flushes buffered writes and closes the files. */
   async stop(): Promise<void> {
-    const { tasks, loop, streams, watches, lessor, tokens, transport, snapshots, store, storage } = this.parts
+    const { tasks, loop, streams, watches, lessor, transport, snapshots, logger } = this.parts
     tasks.stop()
     loop.stop()
     streams.end()
@@ -181,6 +206,17 @@ export class Member {
     await transport.stop()
     loop.rejectAll(new ApiError('stopped'))
     await Promise.allSettled([tasks.settled(), loop.idle(), snapshots.idle()])
+    try {
+      await this.#closeFiles()
+    } catch (error) {
+      if (!isDiskFull(error)) throw error
+      // Every acknowledged write is in the synced part of the WAL, which the next start replays.
+      logger.warn('the disk is full; stopped without flushing', { error: messageOf(error) })
+    }
+  }
+
+  async #closeFiles(): Promise<void> {
+    const { loop, tokens, store, storage } = this.parts
     try {
       loop.saveCommit()
       tokens.save()

@@ -32,6 +32,7 @@ import { AlarmOrigins } from '../quota/alarm-origins.ts'
 import { AutoDefrag } from '../quota/auto-defrag.ts'
 import { AutoDisarm } from '../quota/auto-disarm.ts'
 import { Defragmenter } from '../quota/defragmenter.ts'
+import { DiskGuard } from '../quota/disk-guard.ts'
 import { SPACE_CHECK_MS } from '../quota/peer-space.ts'
 import { Quota } from '../quota/quota.ts'
 import { SpaceAlarm } from '../quota/space-alarm.ts'
@@ -43,8 +44,10 @@ import { RaftLoop } from '../raft/raft-loop.ts'
 import { FIRST_COUNTER_LIMIT, RequestIds } from '../raft/request-id.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { timingOf } from '../raft/timeouts.ts'
+import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import { OpenStreams } from '../rpc/open-streams.ts'
+import { Readiness } from '../rpc/readiness.ts'
 import { responseSize } from '../rpc/response-writer.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
 import { Snapshots } from '../snapshots/snapshots.ts'
@@ -62,6 +65,8 @@ export interface RestoredState {
   readonly store: MvccStore
   readonly lessor: Lessor
   readonly tasks: Tasks
+  readonly dataWrites: WaitingWrites
+  readonly walWrites: WaitingWrites
 }
 
 export type MemberParts = ReturnType<typeof assembleParts>
@@ -82,6 +87,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions, spaceCheckMs, barrier }
 
   const budget = createMemoryBudget({ ...config, messageBytesMax: messageBytesMax(config) }, base)
+  const diskGuard = new DiskGuard(base)
 
   // Raft: proposals in, committed entries out.
   const node = newRawNode(base)
@@ -91,7 +97,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   )
   const proposals = new Proposals(barrier, proposalObserver({ ...base, budget }), budget.limitBytes / 2)
   const loop = new RaftLoop({ ...base, node, requestIds, proposals })
-  const proposer = new Proposer({ ...base, loop, requestIds, proposals })
+  const proposer = new Proposer({ ...base, diskGuard, loop, requestIds, proposals })
 
   // Peer transport.
   const removal = new Removal(base)
@@ -110,6 +116,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const member = {
     ...base,
     ...auth,
+    diskGuard,
     node,
     requestIds,
     proposals,
@@ -187,6 +194,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     budget,
     responseBudget: budget.responses,
     streams,
+    readiness: new Readiness(),
     activity,
     history,
   }

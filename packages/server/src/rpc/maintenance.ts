@@ -15,9 +15,11 @@ import type { StorageVersion } from '../membership/storage-version.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Quota } from '../quota/quota.ts'
 import type { Defragmenter } from '../quota/defragmenter.ts'
+import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
+import { NOT_READY, type Readiness } from './readiness.ts'
 import { callerGone, unaryAsync } from './respond.ts'
 import { Slots } from './slots.ts'
 import { snapshotMethod } from './snapshot-stream.ts'
@@ -30,6 +32,8 @@ export interface MaintenanceParts extends HeaderSource {
   readonly store: MvccStore
   readonly backend: Backend
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
+  readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable'>
+  readonly readiness: Pick<Readiness, 'isReady'>
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly alarms: Alarms
@@ -67,6 +71,9 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     unaryAsync(service.Status, () => {
       const errors = alarms.list().map(alarmText)
       if (loop.leader === 0n) errors.unshift('etcdserver: no leader')
+      if (!parts.readiness.isReady) errors.push(NOT_READY)
+      const { problem } = parts.diskGuard
+      if (problem !== undefined) errors.push(problem)
       return {
         header: fullHeader(parts),
         version: COMPAT_VERSION,
@@ -86,6 +93,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     }),
 
     unaryAsync(service.Defragment, async (_, call) => {
+      parts.diskGuard.checkWritable('data')
       await defragmentations.run(() => parts.defragmenter.defragment(), callerGone(call))
       return {}
     }),

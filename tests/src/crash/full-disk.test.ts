@@ -1,0 +1,130 @@
+// A member on a real file system that fills up. It names the disk, keeps serving, and resumes without a restart.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { Client } from '@etcd-ts/client'
+import { ServerProcess, eventually, freeAfter, isScaled, makeTempDir, ourCtlCommand } from '@etcd-ts/testkit'
+import { runTool, runWell } from '../ctl/run-tool.ts'
+import { Scrape } from '../metrics/scrape.ts'
+import { MIB, SmallDisk } from './small-disk.ts'
+import { skipUnlessOurs } from './written-server.ts'
+
+const WAIT_MS = 60_000
+const FULL = /etcdserver: the disk of member \w+ is full: .*member/
+const ALL_KEYS = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
+
+async function start(t: TestContext, disk: SmallDisk, flags: readonly string[] = []) {
+  const server = await ServerProcess.start(t, { dataDir: join(disk.path, 'data'), flags })
+  const client = Client.create({ endpoints: [server.endpoint] })
+  freeAfter(t, () => client.close())
+  const ctl = [
+    ...ourCtlCommand(),
+    `--endpoints=${server.endpoint}`,
+    '--dial-timeout=60s',
+    '--command-timeout=60s',
+  ]
+  const put = (key: string, bytes: number): Promise<unknown> =>
+    client.kv.put({ key: Buffer.from(key), value: Buffer.alloc(bytes, key) })
+  const resumes = (): Promise<unknown> =>
+    eventually('a put', WAIT_MS, () =>
+      put('resumed', 1).then(
+        () => true as const,
+        () => undefined,
+      ),
+    )
+  return { server, client, ctl, put, resumes }
+}
+
+for (const type of ['tmpfs', 'ext4'] as const) {
+  const skip = skipUnlessOurs || (type === 'ext4' && !isScaled && 'takes long; npm run test:long runs it')
+
+  void test(`a member that fills ${type} keeps a reserve, and can make room itself`, { skip }, async (t) => {
+    const disk = SmallDisk.mount(t, type, 64 * MIB)
+    if (disk === undefined) return
+    const { server, client, ctl, put, resumes } = await start(t, disk)
+    const { ID } = await client.lease.grant({ TTL: 600n })
+    let written = 0
+    await assert.rejects(async () => {
+      for (; written < 1000; written++) await put(`key ${written}`, 200_000)
+    }, FULL)
+
+    // What is pending counts as written, so the disk may seem to recover a little after a commit.
+    disk.fill(12 * MIB)
+    await assert.rejects(client.lease.grant({ TTL: 600n }), FULL)
+    const v2 = await fetch(`${server.clientUrl}/v2/keys/a?value=b`, { method: 'PUT' })
+    assert.match(await v2.text(), FULL)
+    assert.match((await client.maintenance.status(server.endpoint)).errors.join(), FULL)
+    const { values } = await Scrape.of(`${server.clientUrl}/metrics`)
+    assert.equal(values.get('etcd_ts_disk_full{directory="data"}'), 1)
+    assert.equal(values.get('etcd_ts_disk_reserve_bytes{directory="wal"}')! <= 16 * MIB, true)
+    assert.match((await runTool(ctl, 'doctor')).stdout, /m1 has a full disk/)
+    assert.equal((await client.kv.range({ ...ALL_KEYS, countOnly: true })).count, written)
+    await runWell(ctl, 'lease', 'keep-alive', '--once', ID.toString(16))
+    await runWell(ctl, 'snapshot', 'save', join(makeTempDir(t, 'snapshot'), 'saved.db'))
+    await assert.rejects(client.maintenance.defragment(server.endpoint), /needs room beside the original/)
+
+    const { header } = await client.kv.deleteRange(ALL_KEYS)
+    await client.kv.compact({ revision: BigInt(header!.revision), physical: true })
+    await client.maintenance.defragment(server.endpoint)
+    await resumes()
+    assert.deepEqual((await client.maintenance.alarms()).alarms, [])
+  })
+
+  void test(
+    `a member waits while another process has filled ${type}, and loses nothing`,
+    { skip },
+    async (t) => {
+      const disk = SmallDisk.mount(t, type, 64 * MIB)
+      if (disk === undefined) return
+      // Without a reserve, the member notices only when a write fails, as under a user's quota.
+      const { server, client, ctl, put, resumes } = await start(t, disk, ['--disk-reserve-bytes=-1'])
+      const acknowledged: string[] = []
+      const writers: Promise<void>[] = []
+      let isStopped = false
+      const writeUntilFull = async (): Promise<void> => {
+        const from = server.log.lines.length
+        const waiting = server.log.waitFor(/the disk is full; waiting for room.*ENOSPC/, {
+          from,
+          timeoutMs: WAIT_MS,
+        })
+        const writing = (async () => {
+          while (!isStopped) {
+            const key = `key ${from} ${acknowledged.length}`
+            await put(key, 100_000)
+            acknowledged.push(key)
+          }
+        })().catch(() => undefined)
+        await waiting
+        await assert.rejects(put('rejected', 1), /is full: ENOSPC: no space left on device/)
+        writers.push(writing)
+      }
+      const checkKeys = async (): Promise<void> => {
+        for (const key of acknowledged) {
+          const { kvs } = await client.kv.range({ key: Buffer.from(key), serializable: true })
+          assert.ok(Buffer.alloc(100_000, key).equals(kvs[0]!.value), key)
+        }
+      }
+
+      // The WAL takes this room, so the database finds none.
+      disk.fill(2 * MIB)
+      await writeUntilFull()
+      await checkKeys()
+      assert.match((await runTool(ctl, 'doctor')).stdout, /m1 has a full disk/)
+      isStopped = true
+      disk.free()
+      await resumes()
+      await Promise.all(writers)
+      await runWell(ctl, 'defrag')
+
+      isStopped = false
+      disk.fill()
+      await writeUntilFull()
+      assert.equal((await server.stop()).signal, 'SIGTERM')
+      assert.doesNotMatch(server.log.lines.join('\n'), /Input\/output error|"fatal"/)
+      disk.free()
+      await server.start()
+      await resumes()
+      await checkKeys()
+    },
+  )
+}
