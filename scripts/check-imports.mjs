@@ -42,6 +42,7 @@ const layers = {
     'embedded',
     'proxy',
     'frontend',
+    'repair',
     'member',
     'bootstrap',
     'snapshots',

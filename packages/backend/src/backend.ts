@@ -1,5 +1,6 @@
 import type { Borrowed } from '@etcd-ts/platform'
 import type { Bucket } from './buckets.ts'
+import type { BackendError } from './error.ts'
 
 /** The maximum key length: about half of LMDB's own limit with 4 KiB pages, the smallest page size in use. */
 export const KEY_BYTES_MAX = 1024
@@ -34,7 +35,12 @@ export interface RowCursor {
   close(): void
 }
 
-/** Keys are ordered by unsigned byte value, and a prefix sorts before its extensions. */
+/**
+ * Keys are ordered by unsigned byte value, and a prefix sorts before its extensions.
+ *
+ * A corrupt row is never returned: the read throws BackendError `corruptFile`. So does a read of a whole bucket that
+ * lacks rows. Only the caller can tell whether a row that it looks up, or a part of a bucket, is missing.
+ */
 export interface RowReader {
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
   /**
@@ -72,6 +78,8 @@ export interface ExportOptions {
    * enough garbage to stall the consumer. Default: false
    */
   readonly lendsChunks?: boolean
+  /** Limits the rate of the first pass, which verifies all rows and computes the size. Default: no limit */
+  readonly measuredBytesPerSecond?: number
 }
 
 /** A point-in-time copy of a backend as a bbolt file, the format in which etcd's members and tools exchange state. */
@@ -151,6 +159,11 @@ export interface Backend extends RowReader {
   commit(): Promise<void>
   /** Returns a view that includes all earlier writes. */
   snapshot(): Promise<BackendSnapshot>
+
+  /** False for a data file of an earlier release, until it is defragmented. */
+  hasChecksums(): boolean
+  /** Reports that rows which the caller has written are missing. @returns the error to throw */
+  corrupt(what: string): BackendError
 
   /** Returns the size of the data file in bytes, up to its high-water mark. */
   size(): number

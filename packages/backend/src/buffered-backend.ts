@@ -22,6 +22,7 @@ import {
 } from './backend.ts'
 import { exportSnapshot } from './bbolt/encode.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
+import { CHECKSUM_BYTES } from './checksums.ts'
 import { BackendError } from './error.ts'
 import { isLongKey, storedKey, storedRow } from './long-keys.ts'
 import { scanMerged } from './merged-scan.ts'
@@ -157,7 +158,10 @@ export class BufferedBackend implements Backend {
   }
 
   #add(batch: OpenBatch, bucket: Bucket, keyLength: number, valueLength: number): PendingRow {
-    const keyAt = this.#arena.take(keyLength + Math.max(0, valueLength), batch.chunks)
+    const keyAt = this.#arena.take(
+      keyLength + (valueLength === REMOVED ? 0 : valueLength + CHECKSUM_BYTES),
+      batch.chunks,
+    )
     const row: PendingRow = {
       bytes: this.#arena.bytes,
       keyAt,
@@ -322,6 +326,14 @@ export class BufferedBackend implements Backend {
     const waiters = [...forgotten.flatMap((batch) => batch.waiters), ...this.#drainWaiters]
     this.#drainWaiters = []
     return waiters
+  }
+
+  hasChecksums(): boolean {
+    return this.#store.hasChecksums?.() ?? true
+  }
+
+  corrupt(what: string): BackendError {
+    return this.#store.corrupt(what)
   }
 
   size(): number {

@@ -1,3 +1,5 @@
+import type { Bucket } from './buckets.ts'
+
 /**
  * - `bboltFile`: the data file was written by etcd and must be imported
  * - `foreignFile`: the file has an unknown format or version
@@ -26,9 +28,40 @@ export type BackendErrorReason =
 export class BackendError extends Error {
   override readonly name = 'BackendError'
   readonly reason: BackendErrorReason
+  /** Set if the cause is a row with a wrong checksum. */
+  readonly row: CorruptRow | undefined
 
-  constructor(reason: BackendErrorReason, message: string, options?: ErrorOptions) {
+  constructor(
+    reason: BackendErrorReason,
+    message: string,
+    options?: ErrorOptions & { readonly row?: CorruptRow | undefined },
+  ) {
     super(message, options)
     this.reason = reason
+    this.row = options?.row
   }
+}
+
+/** A row with a wrong checksum. Any of its bytes may be the wrong ones. */
+export interface CorruptRow {
+  readonly bucket: Bucket
+  readonly key: Uint8Array
+  /** The first bytes of the value. */
+  readonly start: Uint8Array
+}
+
+const CORRUPT_BYTES_MAX = 1024
+
+/** Copies what identifies a row. */
+export function corruptRow(bucket: Bucket, key: Uint8Array, value: Uint8Array): CorruptRow {
+  return { bucket, key: new Uint8Array(key), start: new Uint8Array(value.subarray(0, CORRUPT_BYTES_MAX)) }
+}
+
+export function corruptFile(path: string, what: string, row?: CorruptRow): BackendError {
+  return new BackendError('corruptFile', `${path} is corrupt: ${what}`, { row })
+}
+
+/** Whether `error` says that a file is not, or is no longer, a valid data file. */
+export function isCorruptFile(error: unknown): error is BackendError {
+  return error instanceof BackendError && (error.reason === 'corruptFile' || error.reason === 'foreignFile')
 }

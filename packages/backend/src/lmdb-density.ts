@@ -3,8 +3,8 @@
  * quarter full, so after a compaction most of the reclaimable space can be inside pages that are still in use.
  */
 import type { Bucket } from './buckets.ts'
-import { Flag, HEADER_BYTES, NODE_HEADER_BYTES } from './lmdb-pages.ts'
-import { OFFSETS_END_AT, PageFile, uint16 } from './lmdb-rows.ts'
+import { Flag, HEADER_BYTES, NODE_HEADER_BYTES, OFFSETS_END_AT, nodeAt, uint16 } from './lmdb-pages.ts'
+import { openBuckets } from './lmdb-rows.ts'
 
 /** Approximate sample size, independent of the size of the table. */
 const SAMPLED_LEAVES = 128
@@ -20,13 +20,14 @@ const LONG_VALUE_BYTES = 24
  * @throws BackendError `corruptFile`, or a file system error
  */
 export function leafDensity(path: string, bucket: Bucket): number {
-  const pages = new PageFile(path)
+  const buckets = openBuckets(path)
+  const { pages } = buckets
   try {
     const capacity = pages.pageSize - HEADER_BYTES
     let free = capacity
     let leaves = 0
     let packedBytes = 0
-    for (const { page, weight } of pages.sampleOf(pages.tableOf(bucket), SAMPLED_LEAVES)) {
+    for (const { page, weight } of pages.sampleOf(buckets.tableOf(bucket), SAMPLED_LEAVES)) {
       let bytes = 0
       for (const size of nodeSizes(pages.read(page, 1))) {
         if (size > free) {
@@ -48,8 +49,8 @@ export function leafDensity(path: string, bucket: Bucket): number {
 /** Returns the space that each row occupies in a leaf, in key order. */
 function nodeSizes(leaf: Uint8Array): number[] {
   const sizes: number[] = []
-  for (let at = 0; at < uint16(leaf, OFFSETS_END_AT); at += OFFSET_BYTES) {
-    const node = HEADER_BYTES + uint16(leaf, HEADER_BYTES + at)
+  for (let i = 0; i < uint16(leaf, OFFSETS_END_AT) / OFFSET_BYTES; i++) {
+    const node = nodeAt(leaf, 0, i)
     const isLong = (leaf[node + 4]! & Flag.long) !== 0
     const size = NODE_HEADER_BYTES + uint16(leaf, node + 6) + (isLong ? LONG_VALUE_BYTES : uint16(leaf, node))
     sizes.push(OFFSET_BYTES + size + (size % 2)) // nodes start at even offsets

@@ -3,6 +3,7 @@ import { constants } from 'node:os'
 import { setImmediate } from 'node:timers'
 import type { RootDatabase } from 'lmdb'
 import { isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
+import { corruptFile } from './error.ts'
 
 const { EDQUOT, EIO, ENOSPC } = constants.errno
 /** Small enough that `unlink` frees it immediately. */
@@ -41,6 +42,14 @@ export function trueCause(path: string, error: unknown, wasTight = false): unkno
   return error
 }
 
+/** MDB_PAGE_NOTFOUND, CORRUPTED, PANIC, VERSION_MISMATCH, INVALID, CURSOR_FULL, INCOMPATIBLE, BAD_TXN and PROBLEM. */
+const CORRUPTION_CODES = new Set([-30797, -30796, -30795, -30794, -30793, -30787, -30784, -30782, -30779])
+
+/** Whether LMDB has found the file inconsistent. */
+export function isCorruption(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && CORRUPTION_CODES.has(Number(error.code))
+}
+
 /** Builds an error that names the file and the cause. The error of lmdb-js holds only a promise of the cause. */
 export async function commitFailure(path: string, error: unknown, wasTight: boolean): Promise<unknown> {
   const { commitError } = error as { commitError?: Promise<unknown> }
@@ -49,6 +58,7 @@ export async function commitFailure(path: string, error: unknown, wasTight: bool
     (reason: unknown) => reason,
   )
   const cause = trueCause(path, reported ?? error, wasTight)
+  if (isCorruption(cause)) return corruptFile(path, messageOf(cause))
   return isDiskFull(cause) ? cause : new Error(`${path}: ${messageOf(cause)}`, { cause })
 }
 

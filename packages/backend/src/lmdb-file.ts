@@ -6,10 +6,8 @@
  *      0   24 bytes   page header: its number at 0, its kind at 18
  *     24    4 bytes   magic 0xBEEFC0DE
  *     28    4 bytes   version, 2 in the low 16 bits
- *     48    4 bytes   page size
- *     52    2 bytes   flags
- *     88    8 bytes   root page of the free list, all ones if empty
- *    136    8 bytes   root page of the main table, all ones if empty
+ *     48   48 bytes   the table of free pages, whose unused field is the page size; its flags are also the file's
+ *     96   48 bytes   the main table, which lists the others
  *    144    8 bytes   last page ever used
  *    152    8 bytes   transaction id; the page with the higher one is current
  *
@@ -18,7 +16,6 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import {
   closeSync,
-  existsSync,
   fstatSync,
   fsync,
   fsyncSync,
@@ -30,17 +27,26 @@ import {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { isDiskFull, systemDisk } from '@etcd-ts/platform'
-import { BackendError } from './error.ts'
+import { errorCode, isDiskFull, systemDisk } from '@etcd-ts/platform'
+import type { Bucket } from './buckets.ts'
+import { BackendError, corruptFile } from './error.ts'
 
 const BBOLT_MAGIC = 0xed0cdaed
 const BBOLT_MAGIC_AT = 16
 const LMDB_MAGIC = 0xbeefc0de
 const LMDB_VERSION = 2
+const KIND_AT = 18
+const META_KIND = 8
 const MAGIC_AT = 24
 const VERSION_AT = 28
 const PAGE_SIZE_AT = 48
+const FREE_TABLE_AT = 48
+const FLAGS_AT = 52
+/** MDB_FIXEDMAP and MDB_ENCRYPT. */
+const FOREIGN_FLAGS = 0x2001
+const MAIN_TABLE_AT = 96
 const ROOT_AT = 136
+const LAST_PAGE_AT = 144
 const TRANSACTION_AT = 152
 const HEAD_BYTES = 160
 const NO_PAGE = 0xffff_ffff_ffff_ffffn
@@ -49,6 +55,22 @@ const PAGE_BYTES_MAX = 65_536
 /** Slightly larger than the lock file that LMDB would create. */
 const LOCK_BYTES = 16_384
 export const FILE_MODE = 0o600
+
+/**
+ * The page size of new files, on every host. With larger pages, LMDB's page split can fail with MDB_PAGE_FULL
+ * (OpenLDAP ITS#9806).
+ */
+export const PAGE_BYTES = 4096
+
+/**
+ * The row of the main table that holds the digests. Releases without checksums open their first table under this name,
+ * so they refuse the file before they write to it.
+ */
+export const DIGESTS_KEY = Buffer.from('alarm\0')
+
+export function tableName(bucket: Bucket, hasChecksums: boolean): string {
+  return hasChecksums ? `${bucket}.3` : bucket
+}
 
 export function lockFileOf(path: string): string {
   return `${path}-lock`
@@ -107,61 +129,62 @@ export function removeStrayLocks(path: string): void {
   }
 }
 
-interface Head {
+/** The fields of a meta page. */
+export interface Head {
   readonly pageSize: number
-  readonly rootPage: bigint
-  readonly transaction: bigint
+  /** Table records. */
+  readonly freeTable: Buffer
+  readonly mainTable: Buffer
+  readonly lastPage: number
+  readonly transaction: number
 }
 
-function readHead(file: number, at: number): Head | 'bbolt' | undefined {
+function readMeta(file: number, at: number, path: string): Buffer {
   const bytes = Buffer.alloc(HEAD_BYTES)
-  if (readSync(file, bytes, 0, HEAD_BYTES, at) < HEAD_BYTES) return undefined
-  if (bytes.readUInt32LE(BBOLT_MAGIC_AT) === BBOLT_MAGIC) return 'bbolt'
-  if (bytes.readUInt32LE(MAGIC_AT) !== LMDB_MAGIC || bytes.readUInt16LE(VERSION_AT) !== LMDB_VERSION) {
-    return undefined
+  try {
+    readSync(file, bytes, 0, HEAD_BYTES, at)
+  } catch (error) {
+    throw errorCode(error) === 'EIO' ? corruptFile(path, 'its meta pages cannot be read') : error
   }
-  return {
-    pageSize: bytes.readUInt32LE(PAGE_SIZE_AT),
-    rootPage: bytes.readBigUInt64LE(ROOT_AT),
-    transaction: bytes.readBigUInt64LE(TRANSACTION_AT),
-  }
+  return bytes
 }
 
-/**
- * Checks that LMDB can open the data file at `path`. A missing or empty file is fine.
- *
- * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile`
- */
-export function checkDataFile(path: string): void {
-  if (!existsSync(path)) return
-  const file = openSync(path, 'r')
-  try {
-    const sizeBytes = fstatSync(file).size
-    if (sizeBytes === 0) return
-    const first = readHead(file, 0)
-    if (first === 'bbolt') {
-      throw new BackendError('bboltFile', `${path} is a database of etcd (bbolt), not of etcd-ts`)
-    }
-    if (first === undefined)
-      throw new BackendError('foreignFile', `${path} is not a database of etcd-ts or etcd`)
-    const { pageSize } = first
-    const isPageSize =
-      pageSize >= PAGE_BYTES_MIN && pageSize <= PAGE_BYTES_MAX && (pageSize & (pageSize - 1)) === 0
-    const second = isPageSize ? readHead(file, pageSize) : undefined
-    if (second === undefined || second === 'bbolt' || second.pageSize !== pageSize) {
-      throw new BackendError('corruptFile', `${path} is corrupt: its meta pages are inconsistent`)
-    }
-    const newest = second.transaction > first.transaction ? second : first
-    const pages = BigInt(Math.floor(sizeBytes / pageSize))
-    const isCutOff = newest.rootPage !== NO_PAGE && newest.rootPage >= pages
-    if (isCutOff || newest.rootPage === 0n) {
-      throw new BackendError(
-        'corruptFile',
-        `${path} is corrupt: the file ends at byte ${sizeBytes}, before its root page`,
-      )
-    }
-  } finally {
-    closeSync(file)
+function isMeta(bytes: Buffer): boolean {
+  return bytes.readUInt32LE(MAGIC_AT) === LMDB_MAGIC && bytes.readUInt16LE(VERSION_AT) === LMDB_VERSION
+}
+
+/** Validates both meta pages. @returns the newer @throws BackendError `bboltFile`, `foreignFile`, `corruptFile` */
+export function newestHead(file: number, path: string): Head {
+  const first = readMeta(file, 0, path)
+  if (first.readUInt32LE(BBOLT_MAGIC_AT) === BBOLT_MAGIC)
+    throw new BackendError('bboltFile', `${path} is a database of etcd (bbolt), not of etcd-ts`)
+  if (!isMeta(first)) throw new BackendError('foreignFile', `${path} is not a database of etcd-ts or etcd`)
+  const inconsistent = corruptFile.bind(undefined, path, 'its meta pages are inconsistent')
+  const pageSize = first.readUInt32LE(PAGE_SIZE_AT)
+  if (pageSize < PAGE_BYTES_MIN || pageSize > PAGE_BYTES_MAX || (pageSize & (pageSize - 1)) !== 0)
+    throw inconsistent()
+  const metas = [first, readMeta(file, pageSize, path)]
+  const isValid = (meta: Buffer): boolean =>
+    isMeta(meta) &&
+    meta.readUInt16LE(KIND_AT) === META_KIND &&
+    meta.readUInt32LE(PAGE_SIZE_AT) === pageSize &&
+    (meta.readUInt16LE(FLAGS_AT) & FOREIGN_FLAGS) === 0
+  const ids = metas.map((meta) => Number(meta.readBigUInt64LE(TRANSACTION_AT)))
+  const transaction = Math.max(...ids)
+  // LMDB writes and reads a transaction in the meta page that has its parity.
+  if (!metas.every(isValid) || ids[transaction % 2] !== transaction || !Number.isSafeInteger(transaction))
+    throw inconsistent()
+  const newest = metas[transaction % 2]!
+  const root = newest.readBigUInt64LE(ROOT_AT)
+  const sizeBytes = fstatSync(file).size
+  if (root === 0n || (root !== NO_PAGE && root >= Math.floor(sizeBytes / pageSize)))
+    throw corruptFile(path, `the file ends at byte ${sizeBytes}, before its root page`)
+  return {
+    pageSize,
+    freeTable: newest.subarray(FREE_TABLE_AT, MAIN_TABLE_AT),
+    mainTable: newest.subarray(MAIN_TABLE_AT, LAST_PAGE_AT),
+    lastPage: Number(newest.readBigUInt64LE(LAST_PAGE_AT)),
+    transaction,
   }
 }
 

@@ -1,31 +1,20 @@
-import { type RangeOptions, type RootDatabase, type Transaction, open } from 'lmdb'
-import { type Borrowed, endLoan } from '@etcd-ts/platform'
+import { type RootDatabase, open } from 'lmdb'
 import type { RowCursor, RowVisitor } from './backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { type Digest, emptyDigests, encodeDigests } from './checksums.ts'
+import type { BackendError } from './error.ts'
 import { leafDensity } from './lmdb-density.ts'
 import { silenceEio } from './lmdb-failures.ts'
-import { FILE_MODE, reserveLockFile } from './lmdb-file.ts'
+import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, reserveLockFile, tableName } from './lmdb-file.ts'
 import { noAddressSpace } from './lmdb-map.ts'
-import { PagedRows } from './lmdb-rows.ts'
+import { TABLE_BYTES } from './lmdb-pages.ts'
+import { openBuckets } from './lmdb-rows.ts'
+import { LmdbView } from './lmdb-view.ts'
 import { type Table, keyEncoder } from './lmdb-writing.ts'
 import type { StoreReader, StoreSnapshot } from './row-store.ts'
 
 const META_PAGES = 2
-
-interface ReadOptions {
-  readonly transaction: Transaction
-}
-
-interface ValueBuffer extends Buffer {
-  /** Marks the buffer that lmdb-js reuses. Any other may be a view of the read-only map. */
-  readonly isGlobal?: boolean
-}
-
-/** lmdb-js accepts the options of `get` here, although its type declarations omit them. */
-interface ReadableTable extends Table {
-  getBinaryFast(key: Uint8Array, options?: ReadOptions): ValueBuffer | undefined
-}
 
 const encoder = {
   encode: (value: Uint8Array): Uint8Array => value,
@@ -41,7 +30,9 @@ const rootOptions = {
   // commit.
   overlappingSync: false,
   permissionsMode: FILE_MODE,
+  pageSize: PAGE_BYTES,
   encoding: 'binary' as const,
+  keyEncoder,
   compression: false,
   cache: false,
 }
@@ -87,8 +78,14 @@ export class LmdbFile implements StoreReader {
   readonly root: RootDatabase<Uint8Array, Uint8Array>
   readonly tables: readonly Table[]
   readonly mapBytes: number
+  /** False for a file that an earlier release created. */
+  readonly hasChecksums: boolean
   /** Must be updated when the file is renamed. */
   path: string
+  /** Called when a read through the map finds corruption, before it throws. */
+  onCorrupt: (error: BackendError) => void = () => undefined
+  /** Reads the latest commit. */
+  readonly view = new LmdbView(this)
   #snapshots = 0
   /** Set once the file has been replaced. It is then closed with its last snapshot. */
   #closer: Closer | undefined
@@ -100,7 +97,25 @@ export class LmdbFile implements StoreReader {
     reserveLockFile(path)
     this.root = open<Uint8Array, Uint8Array>(path, { ...rootOptions, ...options, mapSize: mapBytes })
     silenceEio(this.root)
-    this.tables = bucketNames.map((name) => this.root.openDB<Uint8Array, Uint8Array>(name, tableOptions))
+    if (options.readOnly !== true && (this.root.getStats() as FileStats).root.entryCount === 0)
+      this.#commitUnsynced(() => this.putDigests(emptyDigests()))
+    // In an earlier format, the row under this key is the record of a table.
+    const length = this.root.getBinary(DIGESTS_KEY)?.length
+    this.hasChecksums = length !== undefined && length !== TABLE_BYTES
+    this.tables = bucketNames.map((bucket) =>
+      this.root.openDB<Uint8Array, Uint8Array>(tableName(bucket, this.hasChecksums), tableOptions),
+    )
+  }
+
+  /** Adds the digests to the current transaction, or to that of this event-loop iteration. */
+  putDigests(digests: readonly Digest[]): Promise<boolean> {
+    return this.root.put(DIGESTS_KEY, encodeDigests(digests))
+  }
+
+  #commitUnsynced(write: () => unknown): void {
+    // lmdb-js accepts commit flags here, although its type declarations omit them.
+    const root = this.root as unknown as { transactionSync(write: () => void, flags: number): void }
+    root.transactionSync(() => void write(), COMMIT_UNSYNCED)
   }
 
   /**
@@ -114,36 +129,43 @@ export class LmdbFile implements StoreReader {
     const { free } = this.root.getStats() as FileStats
     if (free.entryCount > 0) return false
     const table = this.tables[bucketIndex.meta]!
-    // lmdb-js accepts commit flags here, although its type declarations omit them.
-    const root = this.root as unknown as { transactionSync(write: () => void, flags: number): void }
-    root.transactionSync(() => {
+    this.#commitUnsynced(() => {
       table.putSync(SCRATCH_KEY, SCRATCH_KEY)
       table.removeSync(SCRATCH_KEY)
-    }, COMMIT_UNSYNCED)
+    })
     return true
   }
 
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    return peekIn(this.tables[bucketIndex[bucket]]!, key, undefined)
+    return this.view.peek(bucket, key)
   }
 
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
-    scanTable(this.tables[bucketIndex[bucket]]!, from, to, undefined, visit)
+    this.view.scan(bucket, from, to, visit)
   }
 
   allRows(bucket: Bucket): RowCursor {
     const pinned = this.root.useReadTransaction()
-    return PagedRows.of(this.path, bucket, () => pinned.done())
+    try {
+      const buckets = openBuckets(this.path)
+      const onClose = (): void => {
+        buckets.pages.close()
+        pinned.done()
+      }
+      return buckets.rowsOf(bucket, { onClose })
+    } catch (error) {
+      pinned.done()
+      throw error
+    }
   }
 
   snapshot(): StoreSnapshot {
     const transaction = this.root.useReadTransaction()
-    const options = { transaction }
+    const view = new LmdbView(this, transaction)
     this.#snapshots++
     return {
-      peek: (bucket, key) => peekIn(this.tables[bucketIndex[bucket]]!, key, options),
-      scan: (bucket, from, to, visit) =>
-        scanTable(this.tables[bucketIndex[bucket]]!, from, to, transaction, visit),
+      peek: (bucket, key) => view.peek(bucket, key),
+      scan: (bucket, from, to, visit) => view.scan(bucket, from, to, visit),
       close: () => {
         transaction.done()
         this.#snapshots--
@@ -205,31 +227,5 @@ export class LmdbFile implements StoreReader {
     if (closer === undefined || this.#snapshots > 0) return
     // The file has not been written since it was replaced, so closing cannot fail.
     void this.root.close().then(() => closer.close())
-  }
-}
-
-/** The buffer into which lmdb-js copies a value, and its memory. Asking a buffer for that is a call into C++. */
-let lent: { readonly bytes: ValueBuffer; readonly memory: ArrayBufferLike; readonly at: number } | undefined
-
-function peekIn(table: Table, key: Uint8Array, options: ReadOptions | undefined): Borrowed | undefined {
-  if (lent?.bytes.isGlobal === true) endLoan(lent.bytes, 0, lent.bytes.length)
-  const bytes = (table as ReadableTable).getBinaryFast(key, options)
-  if (bytes === undefined) return undefined
-  if (lent?.bytes !== bytes) lent = { bytes, memory: bytes.buffer, at: bytes.byteOffset }
-  return new Uint8Array(lent.memory, lent.at, bytes.length)
-}
-
-function scanTable(
-  table: Table,
-  from: Uint8Array,
-  to: Uint8Array | undefined,
-  transaction: Transaction | undefined,
-  visit: RowVisitor,
-): void {
-  const options: RangeOptions = { start: from }
-  if (to !== undefined) options.end = to
-  if (transaction !== undefined) options.transaction = transaction
-  for (const { key, value } of table.getRange(options)) {
-    if (!visit(key, value)) break
   }
 }

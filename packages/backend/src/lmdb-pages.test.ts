@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
 import { BackendError } from './error.ts'
 import { openLmdbBackend } from './lmdb-store.ts'
-import { checkPages } from './lmdb-pages.ts'
+import { checkPages } from './lmdb-check.ts'
 
 const PAGE_BYTES = 4096
 

@@ -1,158 +1,278 @@
 /**
- * Verifies the pages of a data file without using LMDB, which trusts them and would crash on an inconsistent one.
- * Pages have no checksums, so corruption inside a value is not detected. All numbers are little-endian.
+ * Reads and verifies the pages of a data file without LMDB, which trusts them and would crash on an inconsistent one.
+ * All numbers are little-endian.
  *
  *     page     header, node offsets (2 bytes each, relative to the end of the header), free space, nodes
  *     header   page number (8), transaction (8), unused (2), kind (2), end of the offsets (2), start of the nodes (2)
  *     branch   a node is: child (6), length of the key (2), key
  *     leaf     a node is: length of the value (4), flags (2), length of the key (2), key, value
  *     value    with flag 1: its first page (8), transaction (8), number of pages (8); with flag 2: a table
- *     table    ends with its root page (at 40), all ones if it is empty
+ *     table    unused (4), flags (2), depth (2), three page counts (8 each), rows (8), root page (8; all ones if empty)
  */
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { BackendError } from './error.ts'
-import { compareBytes } from './key-order.ts'
+import { type Borrowed, errorCode } from '@etcd-ts/platform'
+import { type BackendError, type CorruptRow, corruptFile } from './error.ts'
+import { type Head, newestHead } from './lmdb-file.ts'
 
 export const HEADER_BYTES = 24
 export const NODE_HEADER_BYTES = 8
 export const TABLE_BYTES = 48
-export const ROOT_AT = 40
-export const NO_PAGE = 0xffff_ffff_ffff_ffffn
-const DEPTH_MAX = 32
+/** Offsets in a page header. */
+const TRANSACTION_AT = 8
+const KIND_AT = 18
+export const OFFSETS_END_AT = 20
+const NODES_START_AT = 22
+/** In the first page of a long value, instead of the two above. */
+const PAGE_COUNT_AT = 20
 
-export const Kind = { branch: 1, leaf: 2, long: 4 } as const
-export const KINDS = 7
+const Kind = { branch: 1, leaf: 2, long: 4 } as const
 export const Flag = { long: 1, table: 2 } as const
 
-/** Offsets in a meta page. */
-const PAGE_SIZE_AT = 48
-const FREE_TABLE_AT = 48
-export const MAIN_TABLE_AT = 96
-const TRANSACTION_AT = 152
-const HEAD_BYTES = 160
+const META_PAGES = 2
+const DEPTH_MAX = 32
+/** The maximum number of contiguous leaves in one read. */
+const LEAVES_PER_READ = 64
 
-/** Reads the start of the newer of the two meta pages. */
-export function newestHead(file: number): { readonly head: Buffer; readonly pageSize: number } {
-  const first = readPart(file, 0, HEAD_BYTES)
-  const pageSize = first.readUInt32LE(PAGE_SIZE_AT)
-  const second = readPart(file, pageSize, HEAD_BYTES)
-  const isSecondNewer = second.readBigUInt64LE(TRANSACTION_AT) > first.readBigUInt64LE(TRANSACTION_AT)
-  return { head: isSecondNewer ? second : first, pageSize }
+/** A B-tree of rows. */
+export interface PagedTable {
+  /** 0 if the table is empty. */
+  readonly depth: number
+  readonly root: number
+  readonly rows: number
+  readonly compare: (a: Uint8Array, b: Uint8Array) => number
 }
 
-function readPart(file: number, position: number, length: number): Buffer {
-  const bytes = Buffer.alloc(length)
-  readSync(file, bytes, 0, length, position)
-  return bytes
+/** A page, and the range `[low, high)` of the keys that a lookup expects in it. */
+export interface Subtree {
+  readonly page: number
+  readonly low: Uint8Array | undefined
+  readonly high: Uint8Array | undefined
+}
+
+/** A sampled leaf, which represents `weight` leaves of its table. */
+interface SampledLeaf {
+  readonly page: number
+  readonly weight: number
 }
 
 /**
- * Verifies every reachable page of a file that has passed `checkDataFile`.
- *
- * @throws BackendError `corruptFile`, naming the page and its offset
+ * Page-level access to a data file, as of the latest commit at the time it is opened. If the file is in use, an LMDB
+ * read transaction must pin that commit. Every method throws BackendError `corruptFile`, naming the page.
  */
-export function checkPages(path: string): void {
-  const file = openSync(path, 'r')
-  try {
-    if (fstatSync(file).size > 0) new PageCheck(file, path).run()
-  } finally {
-    closeSync(file)
+export class PageFile {
+  readonly #path: string
+  readonly #file: number
+  readonly head: Head
+  readonly pageSize: number
+  /** The number of whole pages in the file. Free pages at the end may never have been written. */
+  readonly filePages: number
+  /** Reused for every read, because faulting in fresh memory costs as much as the read itself. */
+  readonly memory: Buffer
+  readonly view: DataView
+  /** Called with each run of pages that is reached. */
+  onReached: ((first: number, count: number) => void) | undefined
+
+  constructor(path: string) {
+    this.#path = path
+    this.#file = openSync(path, 'r')
+    try {
+      this.head = newestHead(this.#file, path)
+    } catch (error) {
+      this.close()
+      throw error
+    }
+    this.pageSize = this.head.pageSize
+    this.filePages = Math.floor(fstatSync(this.#file).size / this.pageSize)
+    this.memory = Buffer.allocUnsafeSlow(LEAVES_PER_READ * this.pageSize)
+    this.view = new DataView(this.memory.buffer)
+  }
+
+  /** Decodes a table record. @param flags what LMDB's flags for the order of keys must be */
+  tableOf(record: Buffer, flags = 0, compare: PagedTable['compare'] = Buffer.compare): PagedTable {
+    const depth = record.readUInt16LE(6)
+    const isEmpty = record.readBigInt64LE(40) === -1n
+    if ((record[4]! & 0x7f) !== flags || depth > DEPTH_MAX || isEmpty !== (depth === 0))
+      throw this.corrupt('the record of a table is invalid')
+    const root = Number(record.readBigUInt64LE(40))
+    return { depth, root, rows: Number(record.readBigUInt64LE(32)), compare }
+  }
+
+  /** Yields the leaves of a table in key order, in runs that are contiguous in the file. It does not read them. */
+  *runsOf(table: PagedTable): Generator<readonly Subtree[], void> {
+    if (table.depth === 0) return
+    this.#reach(table.root, 1)
+    const root = { page: table.root, low: undefined, high: undefined }
+    if (table.depth === 1) yield [root]
+    else yield* this.#runsBelow(table, root, table.depth - 1)
+  }
+
+  /** @param levels the height of `branch` above the leaves */
+  *#runsBelow(table: PagedTable, branch: Subtree, levels: number): Generator<readonly Subtree[], void> {
+    const children = this.#childrenOf(table, branch)
+    if (levels > 1) {
+      for (const child of children) yield* this.#runsBelow(table, child, levels - 1)
+      return
+    }
+    for (let i = 0; i < children.length;) {
+      const first = children[i]!.page
+      let count = 1
+      while (count < LEAVES_PER_READ && children[i + count]?.page === first + count) count++
+      yield children.slice(i, (i += count))
+    }
+  }
+
+  /** Yields about `count` evenly spaced leaves of a table. */
+  *sampleOf(table: PagedTable, count: number): Generator<SampledLeaf, void> {
+    if (table.depth > 0)
+      yield* this.#sampleBelow(table, { page: table.root, weight: 1 }, table.depth - 1, count)
+  }
+
+  *#sampleBelow(table: PagedTable, top: SampledLeaf, levels: number, count: number): Generator<SampledLeaf> {
+    if (levels === 0) {
+      yield top
+      return
+    }
+    const children = this.#childrenOf(table, { page: top.page, low: undefined, high: undefined })
+    const taken = Math.min(children.length, count)
+    const step = children.length / taken
+    for (let i = 0; i < taken; i++) {
+      const child = { page: children[Math.floor((i + 0.5) * step)]!.page, weight: top.weight * step }
+      yield* this.#sampleBelow(table, child, levels - 1, Math.ceil(count / taken))
+    }
+  }
+
+  #childrenOf({ compare }: PagedTable, { page, low, high }: Subtree): Subtree[] {
+    const bytes = Buffer.from(this.read(page, 1))
+    const count = this.#checkNodes(page, 0, Kind.branch)
+    const nodes = Array.from({ length: count }, (_, i) => nodeAt(bytes, 0, i))
+    // The first key of a branch is not used: that child covers everything below the second key.
+    const bounds = [...nodes.map((node, i) => (i === 0 ? low : keyOf(bytes, node))), high]
+    return nodes.map((node, i) => {
+      const child = { page: bytes.readUIntLE(node, 6), low: bounds[i], high: bounds[i + 1] }
+      if (child.low !== undefined && child.high !== undefined && compare(child.low, child.high) >= 0)
+        throw this.corruptPage(page, 'has keys that do not ascend')
+      this.#reach(child.page, 1)
+      return child
+    })
+  }
+
+  /** Verifies the leaf that has been read to `memory[at]`. @returns its number of rows */
+  checkLeaf({ compare }: PagedTable, { page, low, high }: Subtree, at: number): number {
+    const { memory } = this
+    const count = this.#checkNodes(page, at, Kind.leaf)
+    const isBelow = low !== undefined && compare(keyOf(memory, nodeAt(memory, at, 0)), low) < 0
+    if (isBelow || (high !== undefined && compare(keyOf(memory, nodeAt(memory, at, count - 1)), high) >= 0))
+      throw this.corruptPage(page, 'has keys that belong elsewhere')
+    return count
+  }
+
+  /** Verifies that the nodes of the page at `memory[at]` exactly fill its end. @returns their number */
+  #checkNodes(page: number, at: number, kind: number): number {
+    const { view } = this
+    this.#checkHeader(view, page, at, kind)
+    const offsetsEnd = view.getUint16(at + OFFSETS_END_AT, true)
+    const nodesStart = view.getUint16(at + NODES_START_AT, true)
+    const body = at + HEADER_BYTES
+    const bodyBytes = this.pageSize - HEADER_BYTES
+    if (offsetsEnd === 0 || offsetsEnd % 2 === 1 || offsetsEnd > nodesStart || nodesStart > bodyBytes)
+      throw this.corruptPage(page, 'has no room for its nodes')
+    let usedBytes = 0
+    for (let i = 0; i < offsetsEnd; i += 2) {
+      const offset = view.getUint16(body + i, true)
+      if (offset < nodesStart || offset + NODE_HEADER_BYTES > bodyBytes)
+        throw this.corruptPage(page, 'has a node outside of it')
+      const node = body + offset
+      let size = NODE_HEADER_BYTES + view.getUint16(node + 6, true)
+      if (kind === Kind.leaf)
+        size += view.getUint16(node + 4, true) === Flag.long ? HEADER_BYTES : view.getUint32(node, true)
+      if (offset + size > bodyBytes) throw this.corruptPage(page, 'has a node that is cut off')
+      usedBytes += size + (size & 1)
+    }
+    if (usedBytes !== bodyBytes - nodesStart) throw this.corruptPage(page, 'is not filled by its nodes')
+    return offsetsEnd / 2
+  }
+
+  #checkHeader(view: DataView, page: number, at: number, kind: number): void {
+    if (uint64(view, at) !== page) throw this.corruptPage(page, 'has the number of another page')
+    // LMDB would take such a page for one that it has already copied, and write to its read-only map.
+    if (uint64(view, at + TRANSACTION_AT) > this.head.transaction)
+      throw this.corruptPage(page, 'is newer than the last commit')
+    const actual = view.getUint16(at + KIND_AT, true)
+    if (actual !== kind) throw this.corruptPage(page, `is of kind ${actual} instead of ${kind}`)
+  }
+
+  /**
+   * Verifies the reference at `memory[at]` to a value of `length` bytes.
+   *
+   * @returns the first page of the value
+   */
+  longValueAt(leaf: number, at: number, length: number): number {
+    const first = uint64(this.view, at)
+    const count = uint64(this.view, at + 16)
+    if (uint64(this.view, at + 8) > this.head.transaction || count * this.pageSize < HEADER_BYTES + length)
+      throw this.corruptPage(leaf, 'has an invalid reference to a value')
+    this.#reach(first, count)
+    return first
+  }
+
+  /** Fills `view[at, end)` with the pages of the value that `memory[referenceAt]` refers to, from their header on. */
+  readLong(first: number, referenceAt: number, view: DataView, at: number, end: number): void {
+    this.#readAt(first, view, at, end - at)
+    this.#checkHeader(view, first, at, Kind.long)
+    if (view.getUint32(at + PAGE_COUNT_AT, true) !== uint64(this.view, referenceAt + 16))
+      throw this.corruptPage(first, 'does not hold the value that it should')
+  }
+
+  /** Reads pages into `memory`. @returns a view that is valid until the next call */
+  read(first: number, count: number): Borrowed {
+    this.#readAt(first, this.view, 0, count * this.pageSize)
+    return this.memory.subarray(0, count * this.pageSize)
+  }
+
+  #readAt(page: number, view: DataView, at: number, length: number): void {
+    try {
+      if (readSync(this.#file, view, at, length, page * this.pageSize) === length) return
+    } catch (error) {
+      throw errorCode(error) === 'EIO' ? this.corruptPage(page, 'cannot be read: input/output error') : error
+    }
+    throw this.corruptPage(page, 'is cut off')
+  }
+
+  #reach(first: number, count: number): void {
+    const pages = Math.min(this.filePages, this.head.lastPage + 1)
+    if (first < META_PAGES || first + count > pages)
+      throw this.corruptPage(first, `is not among the ${pages} pages of the file`)
+    this.onReached?.(first, count)
+  }
+
+  corruptPage(page: number, what: string, row?: CorruptRow): BackendError {
+    return this.corrupt(`page ${page}, at offset ${page * this.pageSize}, ${what}`, row)
+  }
+
+  corrupt(what: string, row?: CorruptRow): BackendError {
+    return corruptFile(this.#path, what, row)
+  }
+
+  close(): void {
+    closeSync(this.#file)
   }
 }
 
-class PageCheck {
-  readonly #file: number
-  readonly #path: string
-  readonly #head: Buffer
-  readonly #pageSize: number
-  readonly #pageCount: number
-  /** A bitmap of the pages visited. */
-  readonly #visited: Uint8Array
+/** Returns the offset of the `i`th node of the page at `bytes[at]`. */
+export function nodeAt(bytes: Uint8Array, at: number, i: number): number {
+  return at + HEADER_BYTES + uint16(bytes, at + HEADER_BYTES + 2 * i)
+}
 
-  constructor(file: number, path: string) {
-    this.#file = file
-    this.#path = path
-    const { head, pageSize } = newestHead(file)
-    this.#head = head
-    this.#pageSize = pageSize
-    this.#pageCount = Math.floor(fstatSync(file).size / this.#pageSize)
-    this.#visited = new Uint8Array(Math.ceil(this.#pageCount / 8))
-  }
+function keyOf(bytes: Uint8Array, node: number): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset + node + NODE_HEADER_BYTES, uint16(bytes, node + 6))
+}
 
-  run(): void {
-    this.#checkTable(this.#head.subarray(FREE_TABLE_AT, FREE_TABLE_AT + TABLE_BYTES), false)
-    this.#checkTable(this.#head.subarray(MAIN_TABLE_AT, MAIN_TABLE_AT + TABLE_BYTES), false)
-  }
+export function uint16(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8)
+}
 
-  /** @param isSorted whether the keys must be in byte order, as they are in the table of a bucket */
-  #checkTable(table: Buffer, isSorted: boolean): void {
-    const root = table.readBigUInt64LE(ROOT_AT)
-    if (root !== NO_PAGE) this.#checkTree(Number(root), isSorted, 0)
-  }
-
-  #checkTree(number: number, isSorted: boolean, depth: number): void {
-    if (depth === DEPTH_MAX) throw this.#corrupt(number, `is ${DEPTH_MAX} levels deep`)
-    const page = this.#take(number, 1)
-    const kind = page.readUInt16LE(18) & KINDS
-    if (kind !== Kind.branch && kind !== Kind.leaf) throw this.#corrupt(number, `is of kind ${kind}`)
-    const offsetsEnd = page.readUInt16LE(20)
-    const nodesStart = page.readUInt16LE(22)
-    if (offsetsEnd > nodesStart || nodesStart > this.#pageSize - HEADER_BYTES)
-      throw this.#corrupt(number, 'has no room for its nodes')
-    let before: Buffer | undefined
-    for (let at = HEADER_BYTES; at < HEADER_BYTES + offsetsEnd; at += 2) {
-      const node = HEADER_BYTES + page.readUInt16LE(at)
-      const keyAt = node + NODE_HEADER_BYTES
-      if (node < HEADER_BYTES + nodesStart || keyAt > page.length)
-        throw this.#corrupt(number, 'has a node outside of it')
-      const valueAt = keyAt + page.readUInt16LE(node + 6)
-      if (valueAt > page.length) throw this.#corrupt(number, 'has a key that is cut off')
-      const key = page.subarray(keyAt, valueAt)
-      // The first key of a branch is empty: it covers everything below the second key.
-      const isCompared = isSorted && before !== undefined && !(kind === Kind.branch && before.length === 0)
-      if (isCompared && compareBytes(before!, 0, before!.length, key, 0, key.length) >= 0)
-        throw this.#corrupt(number, 'has keys that do not ascend')
-      before = key
-      if (kind === Kind.branch) this.#checkTree(page.readUIntLE(node, 6), isSorted, depth + 1)
-      else this.#checkValue(number, page, node, valueAt)
-    }
-  }
-
-  #checkValue(number: number, page: Buffer, node: number, valueAt: number): void {
-    const length = page.readUInt32LE(node)
-    const flags = page.readUInt16LE(node + 4)
-    const isLong = (flags & Flag.long) !== 0
-    if (valueAt + (isLong ? HEADER_BYTES : length) > page.length)
-      throw this.#corrupt(number, 'has a value that is cut off')
-    if (isLong) {
-      const first = Number(page.readBigUInt64LE(valueAt))
-      const pages = Math.ceil((HEADER_BYTES + length) / this.#pageSize)
-      if ((this.#take(first, pages).readUInt16LE(18) & KINDS) !== Kind.long)
-        throw this.#corrupt(first, 'does not hold the value that it should')
-    } else if ((flags & Flag.table) !== 0) {
-      if (length !== TABLE_BYTES) throw this.#corrupt(number, 'has a table of the wrong size')
-      this.#checkTable(page.subarray(valueAt, valueAt + length), true)
-    }
-  }
-
-  /** Marks a run of `pages` pages as visited and reads the first. No page may be reached twice. */
-  #take(number: number, pages: number): Buffer {
-    if (!(number > 1 && number + pages <= this.#pageCount))
-      throw this.#corrupt(number, `is not among the ${this.#pageCount} pages of the file`)
-    for (let each = number; each < number + pages; each++) {
-      const bit = 1 << (each & 7)
-      if ((this.#visited[each >>> 3]! & bit) !== 0) throw this.#corrupt(each, 'is used twice')
-      this.#visited[each >>> 3]! |= bit
-    }
-    const page = readPart(this.#file, number * this.#pageSize, this.#pageSize)
-    if (page.readBigUInt64LE(0) !== BigInt(number))
-      throw this.#corrupt(number, 'has the number of another page')
-    return page
-  }
-
-  #corrupt(number: number, what: string): BackendError {
-    const place = `page ${number}, at offset ${number * this.#pageSize},`
-    return new BackendError('corruptFile', `${this.#path} is corrupt: ${place} ${what}`)
-  }
+/** Exact below 2^53. */
+function uint64(view: DataView, at: number): number {
+  return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32
 }

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { RowReader } from './backend.ts'
 import { BackendError } from './error.ts'
-import { checkDataFile, lockFileOf } from './lmdb-file.ts'
+import { checkPages } from './lmdb-check.ts'
+import { lockFileOf } from './lmdb-file.ts'
 import { chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { readerOf } from './reading.ts'
@@ -24,12 +25,12 @@ export interface DataFileOptions {
 }
 
 /**
- * Opens a data file without modifying it or its directory.
+ * Verifies and opens a data file without modifying it or its directory.
  *
  * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile`, `noAddressSpace`, `openFailed`
  */
 export function openDataFile(path: string, { isUnused = false }: DataFileOptions = {}): DataFile {
-  checkDataFile(path)
+  checkPages(path)
   const fileBytes = statSync(path).size
   // LMDB would crash when it tries to initialize the meta pages of a read-only file.
   if (fileBytes === 0) throw new BackendError('corruptFile', `${path} is empty`)

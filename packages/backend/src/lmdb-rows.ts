@@ -1,257 +1,212 @@
 /**
- * Reads a table directly from the pages of a data file; lmdb-pages.ts has their layout. The cursor of lmdb-js costs a
- * native call and several allocations per row, which dominate the time to read a million rows.
+ * Reads a table directly from the pages of a data file, and verifies everything on the way. The cursor of lmdb-js
+ * verifies nothing, and costs a native call and several allocations per row.
  */
-// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import { closeSync, openSync, readSync } from 'node:fs'
 import { type Borrowed, endLoan } from '@etcd-ts/platform'
 import type { RowCursor } from './backend.ts'
-import type { Bucket } from './buckets.ts'
-import { BackendError } from './error.ts'
+import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from './checksums.ts'
+import { type BackendError, corruptRow } from './error.ts'
+import { DIGESTS_KEY, tableName } from './lmdb-file.ts'
 import {
   Flag,
   HEADER_BYTES,
-  KINDS,
-  Kind,
-  MAIN_TABLE_AT,
   NODE_HEADER_BYTES,
-  NO_PAGE,
-  ROOT_AT,
+  PageFile,
+  type PagedTable,
+  type Subtree,
   TABLE_BYTES,
-  newestHead,
+  nodeAt,
 } from './lmdb-pages.ts'
 
-/** Offset in a table record. */
-const DEPTH_AT = 6
-/** Offsets in a page header. */
-const KIND_AT = 18
-export const OFFSETS_END_AT = 20
-/** The maximum number of contiguous leaves in one read. */
-const LEAVES_PER_READ = 64
+const NO_TABLE: PagedTable = { depth: 0, root: 0, rows: 0, compare: Buffer.compare }
 
-/** Leaves that are contiguous in the file. */
-interface Run {
-  readonly first: number
-  readonly count: number
+export interface PagedRowsOptions {
+  /** The table's bucket, and the digest that its rows must add up to. Omitted if the rows have no checksums. */
+  readonly checksums?: { readonly bucket: number; readonly digest: Digest } | undefined
+  /** Receives the error for a row with a wrong checksum, which is then skipped. Default: it is thrown. */
+  readonly onCorruptRow?: ((error: BackendError) => void) | undefined
+  /** Called by `close`. */
+  readonly onClose?: () => void
 }
 
-/** A sampled leaf, which represents `weight` leaves of its table. */
-interface SampledLeaf {
-  readonly page: number
-  readonly weight: number
-}
-
-/** A cursor over a table. An LMDB read transaction must pin its pages until `close`. */
+/** A cursor over a table. `next` throws BackendError `corruptFile`; at the end, if rows are missing or stale. */
 export class PagedRows implements RowCursor {
   readonly #pages: PageFile
-  readonly #runs: Iterator<Run, void>
-  readonly #release: () => void
-  /** The current run of leaves, the offset of the current leaf in it, and the number of leaves after that one. */
-  #leaves: Uint8Array = new Uint8Array(0)
+  readonly #table: PagedTable
+  readonly #options: PagedRowsOptions
+  readonly #runs: Iterator<readonly Subtree[], void>
+  /** The current run of leaves, the position of the current leaf in it, and its offset in the memory of `#pages`. */
+  #run: readonly Subtree[] = []
+  #leaf = 0
   #leafAt = 0
-  #leavesLeft = 0
-  /** The position of the next row's entry in the leaf's offset array, and the end of that array. */
-  #offsetAt = 0
-  #offsetsEnd = 0
+  /** The position of the next row in the leaf, and the leaf's number of rows. */
+  #row = 0
+  #rows = 0
+  #hasSkipped = false
+  readonly #seen = new Digest()
   /** Reused for every row whose value is on overflow pages. */
   #longRow = new Uint8Array(0)
-  bytes = this.#leaves
+  #longView = new DataView(this.#longRow.buffer)
+  bytes: Borrowed = this.#longRow
   keyAt = 0
   valueAt = 0
   end = 0
+  /** LMDB's flags of the current row. */
+  flags = 0
 
-  constructor(pages: PageFile, table: Buffer, release: () => void) {
+  constructor(pages: PageFile, table: PagedTable, options: PagedRowsOptions = {}) {
     this.#pages = pages
+    this.#table = table
+    this.#options = options
     this.#runs = pages.runsOf(table)
-    this.#release = release
   }
 
-  /** @param release called by `close`, to unpin the pages */
-  static of(path: string, bucket: Bucket, release: () => void): PagedRows {
-    const pages = new PageFile(path)
+  next(): boolean {
+    do {
+      endLoan(this.bytes, this.keyAt, this.end)
+      if (this.#row === this.#rows && !this.#nextLeaf()) return this.#finish()
+    } while (!this.#readRow())
+    return true
+  }
+
+  /** @returns false if the row is skipped */
+  #readRow(): boolean {
+    const pages = this.#pages
+    let { view } = pages
+    const node = nodeAt(pages.memory, this.#leafAt, this.#row++)
+    const length = view.getUint32(node, true)
+    this.flags = view.getUint16(node + 4, true)
+    this.bytes = pages.memory
+    this.keyAt = node + NODE_HEADER_BYTES
+    this.valueAt = this.keyAt + view.getUint16(node + 6, true)
+    this.end = this.valueAt + length
+    if (this.flags === Flag.long) view = this.#readLong(length)
+    const { checksums } = this.#options
+    if (checksums === undefined) {
+      this.#seen.add(0)
+      return true
+    }
+    this.end -= CHECKSUM_BYTES
+    if (length < CHECKSUM_BYTES || this.flags > Flag.long) return this.#skip(checksums.bucket)
+    const checksum = checksumAt(checksums.bucket, view, this.keyAt, this.end)
+    if (checksum !== view.getUint32(this.end, true)) return this.#skip(checksums.bucket)
+    this.#seen.add(checksum)
+    return true
+  }
+
+  #skip(bucket: number): false {
+    const { bytes, keyAt, valueAt, end } = this
+    const row = corruptRow(bucketNames[bucket]!, bytes.subarray(keyAt, valueAt), bytes.subarray(valueAt, end))
+    const error = this.#pages.corruptPage(this.#run[this.#leaf]!.page, 'has a row with a wrong checksum', row)
+    if (this.#options.onCorruptRow === undefined) throw error
+    this.#options.onCorruptRow(error)
+    this.#hasSkipped = true
+    return false
+  }
+
+  #nextLeaf(): boolean {
+    const pages = this.#pages
+    if (++this.#leaf >= this.#run.length) {
+      const { done, value: run } = this.#runs.next()
+      if (done === true) return false
+      pages.read(run[0]!.page, run.length)
+      this.#run = run
+      this.#leaf = 0
+    }
+    this.#leafAt = this.#leaf * pages.pageSize
+    this.#row = 0
+    this.#rows = pages.checkLeaf(this.#table, this.#run[this.#leaf]!, this.#leafAt)
+    return true
+  }
+
+  /** Copies the current row, whose value is on overflow pages, to `#longRow`. */
+  #readLong(length: number): DataView {
+    const pages = this.#pages
+    const first = pages.longValueAt(this.#run[this.#leaf]!.page, this.valueAt, length)
+    const key = pages.memory.subarray(this.keyAt, this.valueAt)
+    // The page header is read in front of the value, and then overwritten by the key.
+    const valueAt = Math.max(key.length, HEADER_BYTES)
+    const end = valueAt + length
+    if (this.#longRow.length < end) {
+      this.#longRow = new Uint8Array(2 * end)
+      this.#longView = new DataView(this.#longRow.buffer)
+    }
+    pages.readLong(first, this.valueAt, this.#longView, valueAt - HEADER_BYTES, end)
+    this.bytes = this.#longRow
+    this.keyAt = valueAt - key.length
+    this.valueAt = valueAt
+    this.end = end
+    this.bytes.set(key, this.keyAt)
+    return this.#longView
+  }
+
+  #finish(): false {
+    this.keyAt = this.end
+    if (this.#hasSkipped) return false
+    const { checksums } = this.#options
+    if (checksums !== undefined && !this.#seen.equals(checksums.digest))
+      throw this.#pages.corrupt(`rows of the bucket ${bucketNames[checksums.bucket]} are missing or stale`)
+    if (this.#seen.count !== this.#table.rows)
+      throw this.#pages.corrupt(`a table has ${this.#seen.count} rows instead of ${this.#table.rows}`)
+    return false
+  }
+
+  close(): void {
+    this.#options.onClose?.()
+  }
+}
+
+/** The buckets of a data file, read from its pages. */
+export class PagedBuckets {
+  readonly pages: PageFile
+  /** By bucket index. Undefined if the file is in a format without checksums. */
+  readonly digests: readonly Digest[] | undefined
+  readonly #tables = new Map<string, PagedTable>()
+
+  /** @throws BackendError `corruptFile`, `foreignFile`. `pages` is then closed */
+  constructor(pages: PageFile) {
+    this.pages = pages
     try {
-      return pages.rowsOf(bucket, () => {
-        pages.close()
-        release()
-      })
+      this.digests = this.#readMainTable()
     } catch (error) {
       pages.close()
       throw error
     }
   }
 
-  next(): boolean {
-    endLoan(this.bytes, this.keyAt, this.end)
-    if (this.#offsetAt === this.#offsetsEnd && !this.#nextLeaf()) return false
-    const leaves = this.#leaves
-    const node = this.#leafAt + HEADER_BYTES + uint16(leaves, this.#offsetAt)
-    this.#offsetAt += 2
-    const keyAt = node + NODE_HEADER_BYTES
-    const valueAt = keyAt + uint16(leaves, node + 6)
-    const length = uint16(leaves, node) + uint16(leaves, node + 2) * 0x1_0000
-    if ((leaves[node + 4]! & Flag.long) !== 0) {
-      this.#readLong(keyAt, valueAt, length)
-      return true
+  #readMainTable(): Digest[] | undefined {
+    const { pages } = this
+    let digests: Digest[] | undefined
+    const row = new PagedRows(pages, pages.tableOf(pages.head.mainTable))
+    while (row.next()) {
+      const key = Buffer.from(row.bytes.subarray(row.keyAt, row.valueAt))
+      const value = Buffer.from(row.bytes.subarray(row.valueAt, row.end))
+      if (row.flags === 0 && key.equals(DIGESTS_KEY) && (digests = decodeDigests(value))) continue
+      if (row.flags !== Flag.table || value.length !== TABLE_BYTES)
+        throw pages.corrupt('its list of tables is invalid, or is from a later release')
+      this.#tables.set(key.toString('latin1'), pages.tableOf(value))
     }
-    this.bytes = leaves
-    this.keyAt = keyAt
-    this.valueAt = valueAt
-    this.end = valueAt + length
-    if (this.end > this.#leafAt + this.#pages.pageSize) throw this.#pages.corrupt('a row is cut off')
-    return true
+    // lmdb-js NUL-terminates table names. A crash can leave a new file with only some of its tables.
+    const names = bucketNames.map((bucket) => `${tableName(bucket, digests !== undefined)}\0`)
+    if ([...this.#tables.keys()].some((name) => !names.includes(name)))
+      throw pages.corrupt('it has a table with an unknown name')
+    return digests
   }
 
-  #nextLeaf(): boolean {
-    do {
-      if (this.#leavesLeft > 0) this.#leafAt += this.#pages.pageSize
-      else {
-        const { done, value: run } = this.#runs.next()
-        if (done === true) return false
-        this.#leaves = this.#pages.read(run.first, run.count)
-        this.#leafAt = 0
-        this.#leavesLeft = run.count
-      }
-      this.#leavesLeft--
-      if ((this.#leaves[this.#leafAt + KIND_AT]! & KINDS) !== Kind.leaf)
-        throw this.#pages.corrupt('a page is not the leaf that it should be')
-      this.#offsetAt = this.#leafAt + HEADER_BYTES
-      this.#offsetsEnd = this.#offsetAt + uint16(this.#leaves, this.#leafAt + OFFSETS_END_AT)
-    } while (this.#offsetAt === this.#offsetsEnd)
-    return true
-  }
-
-  /** Reads a row whose value is on overflow pages. */
-  #readLong(keyAt: number, valueAt: number, length: number): void {
-    const first = Buffer.from(this.#leaves.buffer, this.#leaves.byteOffset + valueAt, 8).readBigUInt64LE()
-    const keyLength = valueAt - keyAt
-    if (this.#longRow.length < keyLength + length) this.#longRow = new Uint8Array(2 * (keyLength + length))
-    const row = this.#longRow.subarray(0, keyLength + length)
-    row.set(this.#leaves.subarray(keyAt, valueAt))
-    this.#pages.readAt(Number(first) * this.#pages.pageSize + HEADER_BYTES, row, keyLength)
-    this.bytes = row
-    this.keyAt = 0
-    this.valueAt = keyLength
-    this.end = row.length
-  }
-
-  close(): void {
-    this.#release()
-  }
-}
-
-/** Page-level access to a data file, as of the latest commit at the time it is opened. */
-export class PageFile {
-  readonly #path: string
-  readonly #file: number
-  readonly pageSize: number
-  /** The record of the main table, which lists the other tables. */
-  readonly #mainTable: Buffer
-  /** Reused for every read, because faulting in fresh memory costs as much as the read itself. */
-  readonly #memory: Uint8Array
-
-  constructor(path: string) {
-    this.#path = path
-    this.#file = openSync(path, 'r')
-    const { head, pageSize } = newestHead(this.#file)
-    this.pageSize = pageSize
-    this.#memory = new Uint8Array(LEAVES_PER_READ * pageSize)
-    this.#mainTable = head.subarray(MAIN_TABLE_AT, MAIN_TABLE_AT + TABLE_BYTES)
+  tableOf(bucket: Bucket): PagedTable {
+    return this.#tables.get(`${tableName(bucket, this.digests !== undefined)}\0`) ?? NO_TABLE
   }
 
   /** Returns a cursor over a bucket. The cursors of a file share one buffer, so only one may be in use at a time. */
-  rowsOf(bucket: Bucket, onClose: () => void = () => undefined): PagedRows {
-    return new PagedRows(this, this.tableOf(bucket), onClose)
-  }
-
-  tableOf(bucket: Bucket): Buffer {
-    // lmdb-js NUL-terminates table names.
-    const name = Buffer.from(`${bucket}\0`)
-    const tables = new PagedRows(this, this.#mainTable, () => undefined)
-    while (tables.next()) {
-      if (Buffer.compare(tables.bytes.subarray(tables.keyAt, tables.valueAt), name) === 0)
-        return Buffer.from(tables.bytes.subarray(tables.valueAt, tables.end))
-    }
-    throw this.corrupt(`it has no table for the bucket ${bucket}`)
-  }
-
-  readAt(position: number, out: Uint8Array, from: number): void {
-    const length = out.length - from
-    if (readSync(this.#file, out, from, length, position) < length) throw this.corrupt('it is cut off')
-  }
-
-  /** @returns a view that is valid until the next call */
-  read(first: number, count: number): Borrowed {
-    const pages = this.#memory.subarray(0, count * this.pageSize)
-    this.readAt(first * this.pageSize, pages, 0)
-    return pages
-  }
-
-  /** Yields the leaves of a table in key order. */
-  *runsOf(table: Buffer): Generator<Run, void> {
-    const root = table.readBigUInt64LE(ROOT_AT)
-    if (root !== NO_PAGE) yield* this.#runsBelow(Number(root), table.readUInt16LE(DEPTH_AT) - 1)
-  }
-
-  /** @param levels the height of this page above the leaves; 0 for a leaf */
-  *#runsBelow(number: number, levels: number): Generator<Run, void> {
-    if (levels === 0) {
-      yield { first: number, count: 1 }
-      return
-    }
-    const children = this.#childrenOf(number)
-    if (levels > 1) {
-      for (const child of children) yield* this.#runsBelow(child, levels - 1)
-      return
-    }
-    for (let i = 0; i < children.length;) {
-      const first = children[i]!
-      let count = 1
-      while (count < LEAVES_PER_READ && children[i + count] === first + count) count++
-      yield { first, count }
-      i += count
-    }
-  }
-
-  /** Yields about `count` evenly spaced leaves of a table. */
-  *sampleOf(table: Buffer, count: number): Generator<SampledLeaf, void> {
-    const root = table.readBigUInt64LE(ROOT_AT)
-    if (root === NO_PAGE) return
-    yield* this.#sampleBelow({ page: Number(root), weight: 1 }, table.readUInt16LE(DEPTH_AT) - 1, count)
-  }
-
-  *#sampleBelow(top: SampledLeaf, levels: number, count: number): Generator<SampledLeaf, void> {
-    if (levels === 0) {
-      yield top
-      return
-    }
-    const children = this.#childrenOf(top.page)
-    const taken = Math.min(children.length, count)
-    const step = children.length / taken
-    for (let i = 0; i < taken; i++) {
-      const child = { page: children[Math.floor((i + 0.5) * step)]!, weight: top.weight * step }
-      yield* this.#sampleBelow(child, levels - 1, Math.ceil(count / taken))
-    }
-  }
-
-  #childrenOf(number: number): number[] {
-    const page = Buffer.from(this.read(number, 1).buffer, 0, this.pageSize)
-    if ((page[KIND_AT]! & KINDS) !== Kind.branch)
-      throw this.corrupt(`page ${number} is not the branch that it should be`)
-    const places = page.readUInt16LE(OFFSETS_END_AT) / 2
-    return Array.from({ length: places }, (_, i) =>
-      page.readUIntLE(HEADER_BYTES + page.readUInt16LE(HEADER_BYTES + 2 * i), 6),
-    )
-  }
-
-  corrupt(what: string): BackendError {
-    return new BackendError('corruptFile', `${this.#path} is corrupt: ${what}`)
-  }
-
-  close(): void {
-    closeSync(this.#file)
+  rowsOf(bucket: Bucket, options: Omit<PagedRowsOptions, 'checksums'> = {}): PagedRows {
+    const index = bucketIndex[bucket]
+    const checksums = this.digests && { bucket: index, digest: this.digests[index]! }
+    return new PagedRows(this.pages, this.tableOf(bucket), { ...options, checksums })
   }
 }
 
-export function uint16(bytes: Uint8Array, at: number): number {
-  return bytes[at]! | (bytes[at + 1]! << 8)
+/** Opens the file at `path` for reading its pages. The caller closes `pages`. */
+export function openBuckets(path: string): PagedBuckets {
+  return new PagedBuckets(new PageFile(path))
 }

@@ -3,17 +3,18 @@ import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
 import type { Backend, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
-import type { Bucket } from './buckets.ts'
+import { type Bucket, bucketNames } from './buckets.ts'
 import { BufferedBackend, type BufferedBackendOptions } from './buffered-backend.ts'
 import { type Closer, openCloser } from './closer-thread.ts'
 import { ExportThread } from './bbolt/export-thread.ts'
-import { BackendError } from './error.ts'
-import { commitFailure, probeRoom, transactionEnd, trueCause } from './lmdb-failures.ts'
+import { type Digest, encodeDigests } from './checksums.ts'
+import { BackendError, isCorruptFile } from './error.ts'
+import { checkPages } from './lmdb-check.ts'
+import { commitFailure, isCorruption, probeRoom, transactionEnd, trueCause } from './lmdb-failures.ts'
 import { capacityOf, chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { RowWriter } from './lmdb-writing.ts'
 import {
-  checkDataFile,
   lockFileOf,
   removeStrayLocks,
   removeTemporaryFiles,
@@ -22,7 +23,7 @@ import {
   temporaryFileOf,
 } from './lmdb-file.ts'
 import { rewriteRows } from './rewrite-thread.ts'
-import type { RowBatch } from './row-batch.ts'
+import { type PendingRow, REMOVED, type RowBatch } from './row-batch.ts'
 import {
   PAGE_OVERHEAD_MAX,
   type PinnedExport,
@@ -41,6 +42,10 @@ export interface LmdbStoreOptions {
   readonly isSynced?: boolean
   /** The bytes of rows that the file should be able to hold if address space is short. Default: as many as possible */
   readonly quotaBytes?: number
+  /** @see CheckOptions.defersKeys */
+  readonly defersKeys?: boolean
+  /** Called whenever a read, commit, export or defragmentation finds the live file corrupt, before it fails. */
+  onCorrupt?(this: void, error: BackendError): void
 }
 
 export interface LmdbBackendOptions extends BufferedBackendOptions, LmdbStoreOptions {
@@ -49,7 +54,7 @@ export interface LmdbBackendOptions extends BufferedBackendOptions, LmdbStoreOpt
 }
 
 /**
- * Opens a backend on an LMDB file, and removes the leftovers of an interrupted defragmentation.
+ * Verifies an LMDB file, opens a backend on it, and removes the leftovers of an interrupted defragmentation.
  *
  * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile` or `noAddressSpace`
  * @see docs/internals/formats/backend.md
@@ -72,7 +77,11 @@ export class LmdbStore implements RowStore {
    * first file got.
    */
   readonly #wantedBytes: number
+  readonly #defersKeys: boolean
+  readonly #onCorrupt: (error: BackendError) => void
   #file: LmdbFile
+  /** Those of the latest commit, or undefined without checksums. A stale meta page would roll the stored ones back. */
+  #digests: Digest[] | undefined
   /** Computed on demand and cached until the next commit. */
   #size: number | undefined
   #reclaimableBytes: number | undefined
@@ -83,11 +92,20 @@ export class LmdbStore implements RowStore {
   #latest: StoreSnapshot | undefined
   /** Whether the last commit found the disk full. */
   #wasFull = false
+  #isClosed = false
 
   readonly #exports = new Set<ExportThread>()
 
   /** @throws BackendError when there is a file at `path` that cannot be opened */
-  constructor(path: string, { isSynced = true, quotaBytes = Infinity }: LmdbStoreOptions = {}) {
+  constructor(path: string, options: LmdbStoreOptions = {}) {
+    const {
+      isSynced = true,
+      quotaBytes = Infinity,
+      defersKeys = false,
+      onCorrupt = () => undefined,
+    } = options
+    this.#defersKeys = defersKeys
+    this.#onCorrupt = onCorrupt
     this.#path = path
     this.#isSynced = isSynced
     this.#wantedBytes = PAGE_OVERHEAD_MAX * quotaBytes
@@ -95,20 +113,51 @@ export class LmdbStore implements RowStore {
       removeTemporaryFiles(path)
       removeStrayLocks(path)
     })
+    this.#adopt()
     this.#wantedBytes = Math.min(this.#wantedBytes, this.sizeMax())
+  }
+
+  /** Called when `#file` has become the live file. */
+  #adopt(): void {
+    this.#file.onCorrupt = this.#onCorrupt
+    this.#digests = this.#file.hasChecksums ? this.#file.view.digests() : undefined
+  }
+
+  hasChecksums(): boolean {
+    return this.#file.hasChecksums
+  }
+
+  corrupt(what: string): BackendError {
+    return this.#file.view.corrupt(what)
+  }
+
+  /** Passes on an error of work that does not read through the map. */
+  #reported(error: unknown): unknown {
+    if (isCorruptFile(error)) this.#onCorrupt(error)
+    return error
+  }
+
+  /** Verifies that the file is as the last commit left it. @returns a copy of its digests */
+  #checkLatest(): Digest[] | undefined {
+    if (this.#digests === undefined) return undefined
+    this.#file.root.resetReadTxn()
+    const stored = this.#file.view.digests()
+    if (!encodeDigests(stored).equals(encodeDigests(this.#digests)))
+      throw this.corrupt('its last commit is lost')
+    return stored
   }
 
   #open(path: string, prepare: () => void = () => undefined): LmdbFile {
     try {
       prepare()
-      checkDataFile(path)
+      checkPages(path, { defersKeys: this.#defersKeys })
       const file = this.#map(path)
       if (file.seedFreeList() && this.#isSynced) syncPathNow(path)
       return file
     } catch (error) {
       if (error instanceof BackendError) throw error
       const cause = trueCause(path, error)
-      const reason = isCorruption(cause) ? 'corruptFile' : 'openFailed'
+      const reason = isCorruption(cause) || String(cause).includes('MDB_') ? 'corruptFile' : 'openFailed'
       throw new BackendError(reason, `cannot open ${path}: ${String(cause)}`, { cause })
     }
   }
@@ -124,19 +173,25 @@ export class LmdbStore implements RowStore {
   }
 
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    return (this.#latest ??= this.#file.snapshot()).peek(bucket, key)
+    return (this.#latest ??= this.#live().snapshot()).peek(bucket, key)
   }
 
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
-    this.#file.scan(bucket, from, to, visit)
+    this.#live().scan(bucket, from, to, visit)
   }
 
   allRows(bucket: Bucket): RowCursor {
-    return this.#file.allRows(bucket)
+    return this.#live().allRows(bucket)
   }
 
   snapshot(): StoreSnapshot {
-    return this.#file.snapshot()
+    return this.#live().snapshot()
+  }
+
+  /** Requests are still served for a moment after a failure has closed the backend. */
+  #live(): LmdbFile {
+    if (this.#isClosed) throw new BackendError('closed', 'the backend is closed')
+    return this.#file
   }
 
   async commit(batch: RowBatch): Promise<void> {
@@ -145,13 +200,16 @@ export class LmdbStore implements RowStore {
     // Each failed attempt costs as much as a commit, and LMDB prints it.
     if (this.#wasFull) probeRoom(this.#path)
     const isTight = systemDisk.space(this.#path).freeBytes < sizeBytes - this.size()
-    const { root, tables } = this.#file
-    // lmdb-js groups all writes of an event-loop iteration into one transaction.
-    let first: Promise<boolean> | undefined
+    const { root, tables, hasChecksums } = this.#file
     const writer = new RowWriter()
+    // This may throw, so it comes before the first write: lmdb-js would commit a part of the batch.
+    const digests = this.#checkLatest()
+    digests?.forEach((digest, bucket) => this.#seal(batch, bucket, digest, writer))
+    // lmdb-js groups all writes of an event-loop iteration into one transaction.
+    let first = digests && this.#file.putDigests(digests)
     tables.forEach((table, bucket) => {
       batch.forEach(bucket, (row) => {
-        const written = writer.write(table, row)
+        const written = writer.write(table, row, hasChecksums)
         first ??= written
       })
     })
@@ -160,10 +218,29 @@ export class LmdbStore implements RowStore {
     } catch (error) {
       const failure = await commitFailure(this.#path, error, isTight)
       this.#wasFull = isDiskFull(failure)
-      throw failure
+      throw this.#reported(failure)
     }
     this.#wasFull = false
+    this.#digests = digests
     this.#forgetLatest()
+  }
+
+  /** Computes the checksums of a bucket's rows in `batch`, and applies them to `digest`. */
+  #seal(batch: RowBatch, bucket: number, digest: Digest, writer: RowWriter): void {
+    const { view } = this.#file
+    const keyOf = ({ bytes, keyAt, valueAt }: PendingRow): Uint8Array => bytes.subarray(keyAt, valueAt)
+    // New revisions come after all stored rows, and need no lookup.
+    let isPastEnd: boolean | undefined
+    batch.forEach(bucket, (row) => {
+      const isPut = row.valueLength !== REMOVED
+      if (isPut && isPastEnd === undefined) {
+        isPastEnd = true
+        view.scan(bucketNames[bucket]!, keyOf(row), undefined, () => (isPastEnd = false))
+      }
+      const old = isPastEnd === true ? undefined : view.storedChecksum(bucket, keyOf(row))
+      if (old !== undefined) digest.remove(old)
+      if (isPut) digest.add(writer.seal(bucket, row))
+    })
   }
 
   size(): number {
@@ -196,13 +273,17 @@ export class LmdbStore implements RowStore {
     let closer: Closer | undefined
     try {
       removeTemporaryFiles(this.#path)
-      await rewriteRows({ source: this.#path, format: 'lmdb', target: temporary }, { signal })
+      this.#checkLatest()
+      await rewriteRows({ source: this.#path, format: 'lmdb', target: temporary }, { signal }).catch(
+        (error: unknown) => {
+          throw this.#reported(error)
+        },
+      )
       onStep('copied')
       await syncPath(temporary)
       onStep('synced')
       next = this.#map(temporary)
-      if (next.rowCount() !== this.#file.rowCount())
-        throw new BackendError('corruptFile', `${this.#path} is corrupt: its pages do not hold all its rows`)
+      if (next.rowCount() !== this.#file.rowCount()) throw this.corrupt('its pages do not hold all its rows')
       onStep('opened')
       closer = await openCloser(this.#path, this.size())
       renameSync(temporary, this.#path)
@@ -218,7 +299,8 @@ export class LmdbStore implements RowStore {
   }
 
   async pinExport(options: ExportOptions): Promise<PinnedExport> {
-    const thread = new ExportThread(this.#path, options)
+    this.#checkLatest()
+    const thread = new ExportThread(this.#path, options, (error) => this.#reported(error))
     this.#exports.add(thread)
     void thread.ended.then(() => this.#exports.delete(thread))
     await thread.pinned
@@ -257,6 +339,7 @@ export class LmdbStore implements RowStore {
     this.#file.retire(closer)
     this.#file = next
     next.path = this.#path
+    this.#adopt()
     this.#forgetLatest()
   }
 
@@ -277,6 +360,7 @@ export class LmdbStore implements RowStore {
     const closed = new BackendError('closed', 'the backend is closed')
     for (const thread of this.#exports) thread.close(closed)
     await Promise.all([...this.#exports].map((thread) => thread.ended))
+    this.#isClosed = true
     this.#forgetLatest()
     await this.#file.root.close()
   }
@@ -326,10 +410,4 @@ function sizeAfter({ count, bytes }: RowBatch, sizeBytes: number): number {
   const pageBytes = count * PAGE_BYTES_PER_ROW
   const addedBytes = Math.min(PAGE_OVERHEAD_MAX * bytes, bytes + pageBytes)
   return sizeBytes + addedBytes + Math.min(pageBytes, sizeBytes) + COMMIT_BYTES
-}
-
-/** Whether the error is one of LMDB's corruption codes, MDB_PAGE_NOTFOUND to MDB_INVALID. */
-function isCorruption(error: unknown): boolean {
-  const code = error instanceof Error && 'code' in error ? Number(error.code) : 0
-  return (code <= -30793 && code >= -30797) || String(error).includes('MDB_')
 }

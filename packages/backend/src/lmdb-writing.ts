@@ -1,4 +1,5 @@
 import type { Database } from 'lmdb'
+import { CHECKSUM_BYTES, checksumAt } from './checksums.ts'
 import { type PendingRow, REMOVED } from './row-batch.ts'
 
 /** Keys and values are raw bytes, read without decoding or copying. */
@@ -17,6 +18,7 @@ class KeySlice {
  */
 class ValueSlice {
   readonly buffer: ArrayBufferLike
+  readonly view: DataView
   /** The buffer's native address, cached here by lmdb-js. */
   address = 0
   start = 0
@@ -24,6 +26,7 @@ class ValueSlice {
 
   constructor(buffer: ArrayBufferLike) {
     this.buffer = buffer
+    this.view = new DataView(buffer)
   }
 }
 
@@ -48,17 +51,31 @@ export class RowWriter {
   readonly #key = new KeySlice()
   #value = new ValueSlice(new ArrayBuffer(0))
 
+  /** Writes the checksum of a put into the room after its value. @returns the checksum */
+  seal(bucket: number, row: PendingRow): number {
+    const { view, start, end } = this.#valueOf(row)
+    const checksum = checksumAt(bucket, view, start - row.keyLength, end)
+    view.setUint32(end, checksum, true)
+    return checksum
+  }
+
   /** The row's bytes must not change until the promise settles. */
-  write(table: Table, { bytes, keyAt, valueAt, valueLength }: PendingRow): Promise<boolean> {
+  write(table: Table, row: PendingRow, isSealed: boolean): Promise<boolean> {
     const key = this.#key
-    key.bytes = bytes
-    key.start = keyAt
-    key.end = valueAt
-    if (valueLength === REMOVED) return table.remove(key as unknown as Uint8Array)
+    key.bytes = row.bytes
+    key.start = row.keyAt
+    key.end = row.valueAt
+    if (row.valueLength === REMOVED) return table.remove(key as unknown as Uint8Array)
+    const value = this.#valueOf(row)
+    if (isSealed) value.end += CHECKSUM_BYTES
+    return table.put(key as unknown as Uint8Array, value as unknown as Uint8Array)
+  }
+
+  #valueOf({ bytes, valueAt, valueLength }: PendingRow): ValueSlice {
     if (this.#value.buffer !== bytes.buffer) this.#value = new ValueSlice(bytes.buffer)
     const value = this.#value
     value.start = bytes.byteOffset + valueAt
     value.end = value.start + valueLength
-    return table.put(key as unknown as Uint8Array, value as unknown as Uint8Array)
+    return value
   }
 }

@@ -4,8 +4,9 @@ import { basename, dirname, join } from 'node:path'
 import { messageOf } from '@etcd-ts/platform'
 import type { ImportOptions, ImportProgress, Imported } from './bbolt/import.ts'
 import { type SentError, fromSent } from './bbolt/messages.ts'
-import { BackendError } from './error.ts'
-import { lockFileOf, syncPath } from './lmdb-file.ts'
+import { BackendError, isCorruptFile } from './error.ts'
+import { lockFileOf, syncPath, temporaryFileOf } from './lmdb-file.ts'
+import { openBuckets } from './lmdb-rows.ts'
 import { startLmdbThread } from './lmdb-thread.ts'
 
 export interface RewriteTask {
@@ -78,6 +79,33 @@ export async function importBbolt(options: ImportOptions): Promise<Imported> {
     removeFile(temporary)
     if (cause instanceof BackendError) throw cause
     throw new BackendError('transferFailed', `cannot import ${source}: ${messageOf(cause)}`, { cause })
+  }
+}
+
+/**
+ * Replaces a data file that is not open by a copy of its rows. That repairs pages which hold no rows, such as the free
+ * list.
+ *
+ * @returns false, having changed nothing, unless checksums prove that the rows are intact
+ * @throws BackendError `transferFailed`, or `closed` if the signal aborts
+ */
+export async function rebuildDataFile(path: string, signal?: AbortSignal): Promise<boolean> {
+  const target = temporaryFileOf(path)
+  removeFile(target)
+  try {
+    const { pages, digests } = openBuckets(path)
+    pages.close()
+    if (digests === undefined) return false
+    await rewriteRows({ source: path, format: 'lmdb', target }, { signal })
+    renameSync(target, path)
+    rmSync(lockFileOf(path), { force: true })
+    await syncPath(dirname(path))
+    return true
+  } catch (error) {
+    if (isCorruptFile(error)) return false
+    throw error
+  } finally {
+    removeFile(target)
   }
 }
 

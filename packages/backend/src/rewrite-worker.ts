@@ -9,12 +9,13 @@ import { BboltRows, type Imported } from './bbolt/import.ts'
 import { toSent } from './bbolt/messages.ts'
 import type { BboltRow } from './bbolt/reader.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { CHECKSUM_BYTES, checksumOf, emptyDigests } from './checksums.ts'
 import { BackendError } from './error.ts'
 import { trueCause } from './lmdb-failures.ts'
 import { checkRoom } from './lmdb-file.ts'
 import { chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
-import { PagedRows } from './lmdb-rows.ts'
+import { openBuckets } from './lmdb-rows.ts'
 import { lmdbTask, outsideLmdb } from './lmdb-thread.ts'
 import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
 import { PAGE_OVERHEAD_MAX } from './row-store.ts'
@@ -52,17 +53,32 @@ function syncTarget(): void {
 
 /** Reads the source with pread. Reading through LMDB's map would add the whole file to the process's resident set. */
 function* dataFileRows(): Rows {
-  for (const bucket of bucketNames) {
-    const row = PagedRows.of(source, bucket, () => undefined)
-    try {
-      while (row.next()) {
+  const buckets = openBuckets(source)
+  try {
+    for (const bucket of bucketNames) {
+      for (const row = buckets.rowsOf(bucket); row.next();) {
         const { bytes, keyAt, valueAt, end } = row
         yield [bucket, { key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, end) }]
       }
-    } finally {
-      row.close()
     }
+  } finally {
+    buckets.pages.close()
   }
+}
+
+const digests = emptyDigests()
+let sealed = new DataView(new ArrayBuffer(0))
+
+/** Adds a row to `digests`. @returns its value and checksum, valid until the next call */
+function seal(bucket: number, { key, value }: BboltRow): Uint8Array {
+  const length = value.length + CHECKSUM_BYTES
+  if (sealed.byteLength < length) sealed = new DataView(new ArrayBuffer(2 * length))
+  const bytes = new Uint8Array(sealed.buffer, 0, length)
+  bytes.set(value)
+  const checksum = checksumOf(bucket, key, sealed, 0, value.length)
+  sealed.setUint32(value.length, checksum, true)
+  digests[bucket]!.add(checksum)
+  return bytes
 }
 
 async function write(all: Rows, sourceBytes: number): Promise<void> {
@@ -83,12 +99,14 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
         hasMore = false
         break
       }
-      const [bucket, { key, value }] = next.value
+      const [bucket, row] = next.value
+      const index = bucketIndex[bucket]
       rows++
-      bytes += key.length + value.length
+      bytes += row.key.length + row.value.length
       file.checkFits(sizeBytes + PAGE_OVERHEAD_MAX * bytes + SPARE_BYTES)
-      file.tables[bucketIndex[bucket]]!.putSync(key, value, { append: true })
+      file.tables[index]!.putSync(row.key, seal(index, row), { append: true })
     }
+    void file.putDigests(digests)
     checkRoom(target, PAGE_OVERHEAD_MAX * bytes + SPARE_BYTES)
     progress.rows += rows
     progress.bytes += bytes

@@ -5,7 +5,7 @@ import { compareBytes } from './key-order.ts'
 export const REMOVED = -1
 const PAGE_BYTES = 4096
 
-/** A buffered put, or a deletion if `valueLength` is REMOVED. */
+/** A buffered put, followed by room for its checksum, or a deletion if `valueLength` is REMOVED. */
 export interface PendingRow extends RowSlot {
   /** The sequence number of the write. For each key, the highest wins. */
   readonly order: number

@@ -1,5 +1,6 @@
 import type { Bucket } from './buckets.ts'
 import type { BboltExport, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
+import type { BackendError } from './error.ts'
 import type { RowBatch } from './row-batch.ts'
 
 export interface StoreReader {
@@ -44,6 +45,10 @@ export interface RowStore extends StoreReader {
    */
   commit(batch: RowBatch): Promise<void>
   snapshot(): StoreSnapshot
+  /** True if not implemented. @see Backend.hasChecksums */
+  hasChecksums?(): boolean
+  /** @see Backend.corrupt */
+  corrupt(what: string): BackendError
   /** @see Backend.size */
   size(): number
   /** Returns the `size` beyond which the store should not be given new data. Unlimited if not implemented. */

@@ -9,7 +9,7 @@ import type { Backend } from './backend.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import type { StoreReader } from './row-store.ts'
 
-const UNFINISHED = Buffer.from('unfinished')
+export const UNFINISHED = Buffer.from('unfinished')
 
 interface Beginning {
   readonly bucket: Bucket

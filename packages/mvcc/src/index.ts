@@ -18,6 +18,7 @@ export { DamagedRowsError } from './maintenance/restore.ts'
 export { MvccStore } from './store.ts'
 export type { Compacted, MvccStoreOptions } from './store-options.ts'
 export {
+  describeRow,
   hashStoredHistory,
   newestRevision,
   revisionOf,

@@ -165,6 +165,7 @@ export class MvccStore {
   #adopt(index: KeyIndex, restored: Restored): void {
     this.#rows = new Rows(this.#backend, index, {
       bytes: restored.bytes,
+      sizes: restored.sizes,
       cache: new RowCache(this.#options.cacheBytes ?? CACHE_BYTES, this.#options.clock),
     })
     this.#txn = new WriteTxn(this.#rows, this.#leases, this.#scheduler, this.#counts, {
@@ -435,6 +436,7 @@ export class MvccStore {
   readonly #end = (txn: WriteTxn): void => {
     if (txn.changed === 0) return
     this.#revision = txn.revision
+    this.#rows.sizes.add(txn.revision, txn.changed)
     if (txn.changes !== undefined) this.#listener?.(this.#revision, txn.changes)
     else this.#manyChanges?.made()
   }

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import { corruptionIn } from '@etcd-ts/data-dir'
 import {
   type SchedulerOptions,
   collectShortLivedBuffers,
@@ -92,24 +93,47 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
     return fail(message, advice === undefined ? { error } : { error: messageOf(error), advice })
   }
   let member: ServedMember
+  let isOpen = false
   let isShuttingDown = false
   const shutDown = async (exitProcess: () => void): Promise<void> => {
     if (isShuttingDown) return
     isShuttingDown = true
-    await member.close()
+    if (isOpen) await member.close()
     logger.close()
     exitProcess()
   }
-  try {
+  const repairs: unknown[] = []
+  const open = async (): Promise<void> => {
     member = await serveMember(config, {
       logger,
+      repairs,
       scheduler: options.scheduler,
       removed: () => void shutDown(() => process.exit(0)),
-      fatal: (error) => fail('the member cannot continue', { error }),
-    })
-  } catch (error) {
-    return failToStart(error)
+      fatal: (error) => void reopen(error),
+    }).catch(failToStart)
+    isOpen = true
   }
+  /** A member that has stopped because its database is corrupt is repaired as it opens again. */
+  const reopen = async (error: unknown): Promise<void> => {
+    if (!isOpen || isShuttingDown || corruptionIn(error) === undefined)
+      fail('the member cannot continue', { error })
+    isOpen = false
+    repairs.push(error)
+    await member.close(true).catch(() => undefined) // the backend can no longer be written
+    await open()
+    await untilReady()
+  }
+  let hasBeenReady = false
+  const untilReady = async (): Promise<void> => {
+    const served = member
+    const isReady = await served.ready.catch(
+      (error: unknown) => isOpen && member === served && failToStart(error),
+    )
+    if (!isReady || hasBeenReady) return
+    hasBeenReady = true
+    options.onReady?.(served.addresses, served.consoleUrl)
+  }
+  await open()
   collectShortLivedBuffers()
   releaseMemoryPeriodically().catch((error: unknown) =>
     logger.warn('failed to release unused memory', { error: messageOf(error) }),
@@ -125,11 +149,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
     member.refreshCertificates()
   }
   onHangup(refresh, stop)
-  try {
-    if (await member.ready) options.onReady?.(member.addresses, member.consoleUrl)
-  } catch (error) {
-    failToStart(error)
-  }
+  await untilReady()
 }
 
 /** SIGHUP reloads the certificates, or stops the member if it means that the controlling terminal has closed. */

@@ -77,10 +77,13 @@ function addRows(tree: PageTree, rows: RowCursor, isHeld: () => boolean): boolea
   return true
 }
 
-/** Computes the layout of a bbolt file with the rows of `reader`. Yields every few thousand rows. */
-export function* measureBbolt(reader: StoreReader): Generator<void, BboltLayout> {
+/** Computes the layout of a bbolt file with the rows of `reader`. Yields every few thousand rows, and while `isHeld`. */
+export function* measureBbolt(
+  reader: StoreReader,
+  isHeld = (): boolean => false,
+): Generator<void, BboltLayout> {
   const pages = new PageCounter()
-  const rootPage = yield* writeTrees(reader, pages, () => false)
+  const rootPage = yield* writeTrees(reader, pages, isHeld)
   return { rootPage, pageCount: pages.nextPage }
 }
 

@@ -3,7 +3,7 @@ import type { BboltExport, ExportOptions } from '../backend.ts'
 import { BackendError } from '../error.ts'
 import { startLmdbThread } from '../lmdb-thread.ts'
 import type { PinnedExport } from '../row-store.ts'
-import { type ExportMessage, type ExportRequest, fromSent } from './messages.ts'
+import { type ExportMessage, type ExportRequest, type ExportTask, fromSent } from './messages.ts'
 
 /** How many chunks the worker may encode ahead of the consumer. */
 const CHUNKS_AHEAD = 16
@@ -28,6 +28,7 @@ function pending<T>(): Pending<T> {
 export class ExportThread implements PinnedExport {
   readonly #worker: Worker
   readonly #lendsChunks: boolean
+  readonly #onError: (error: BackendError) => void
   readonly #pinned = pending<void>()
   readonly #measured = pending<BboltExport>()
   readonly #ended = pending<void>()
@@ -37,9 +38,13 @@ export class ExportThread implements PinnedExport {
   #isRead = false
   #wake: () => void = () => undefined
 
-  constructor(path: string, { lendsChunks = false }: ExportOptions) {
+  /** @param onError receives an error of the worker before the consumer does */
+  constructor(path: string, options: ExportOptions, onError: (error: BackendError) => void) {
+    const { lendsChunks = false, measuredBytesPerSecond = Infinity } = options
+    const task: ExportTask = { path, measuredBytesPerSecond }
+    this.#onError = onError
     this.#lendsChunks = lendsChunks
-    this.#worker = startLmdbThread(new URL('./export-worker.js', import.meta.url), 'bbolt-export', path)
+    this.#worker = startLmdbThread(new URL('./export-worker.js', import.meta.url), 'bbolt-export', task)
     this.#worker.on('message', (message: ExportMessage) => this.#received(message))
     this.#worker.on('error', (cause) => {
       this.#fail(new BackendError('transferFailed', `the export failed: ${cause.message}`, { cause }))
@@ -93,9 +98,13 @@ export class ExportThread implements PinnedExport {
       case 'end':
         if (this.#state === 'running') this.#state = 'complete'
         break
-      case 'error':
-        this.#fail(fromSent(message.error))
+      case 'error': {
+        const error = fromSent(message.error)
+        // An export that has been closed may be of a file that has been replaced.
+        if (this.#state === 'running') this.#onError(error)
+        this.#fail(error)
         break
+      }
     }
     this.#wake()
   }

@@ -2,17 +2,20 @@
  * The worker of `ExportThread`, which encodes an LMDB file as a bbolt file. Its own read transaction pins the pages,
  * so later commits do not affect the export.
  */
-import { setImmediate } from 'node:timers/promises'
+import { setImmediate, setTimeout } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
 import type { Bucket } from '../buckets.ts'
 import { LmdbFile, SHARED_MAP } from '../lmdb-open.ts'
-import { PageFile } from '../lmdb-rows.ts'
+import { type PagedBuckets, openBuckets } from '../lmdb-rows.ts'
 import { lmdbTask, outsideLmdb } from '../lmdb-thread.ts'
 import { encodeBbolt, measureBbolt, sizeOf } from './encode.ts'
-import { type ExportMessage, type ExportRequest, toSent } from './messages.ts'
+import { type ExportMessage, type ExportRequest, type ExportTask, toSent } from './messages.ts'
+
+/** Bounds the rests of a pass at a limited rate, and so the time until it notices `close`. */
+const STEP_BYTES = 4 * 1024 * 1024
 
 const port = parentPort!
-const path = lmdbTask<string>()
+const { path, measuredBytesPerSecond } = lmdbTask<ExportTask>()
 
 function send(message: ExportMessage, transfer: ArrayBuffer[] = []): void {
   port.postMessage(message, transfer)
@@ -21,7 +24,7 @@ function send(message: ExportMessage, transfer: ArrayBuffer[] = []): void {
 async function run(): Promise<void> {
   const file = new LmdbFile(path, { readOnly: true, mapBytes: SHARED_MAP })
   const pinned = file.snapshot()
-  let pages: PageFile | undefined
+  let buckets: PagedBuckets | undefined
   let isClosed = false
   let wanted = 0
   const spare: ArrayBuffer[] = []
@@ -36,13 +39,18 @@ async function run(): Promise<void> {
   })
   try {
     // Commits wait for `pinned`, so the newest root in the file is still that of the read transaction.
-    pages = new PageFile(path)
-    const view = { ...pinned, allRows: (bucket: Bucket) => pages!.rowsOf(bucket) }
+    buckets = openBuckets(path)
+    const { pages } = buckets
+    let readBytes = 0
+    pages.onReached = (_, count) => (readBytes += count * pages.pageSize)
+    const view = { ...pinned, allRows: (bucket: Bucket) => buckets!.rowsOf(bucket) }
     send({ kind: 'pinned' })
-    const measuring = measureBbolt(view)
+    const measuring = measureBbolt(view, () => readBytes >= STEP_BYTES)
     let measured = measuring.next()
     while (measured.done !== true) {
-      await outsideLmdb(setImmediate())
+      const restMs = (1000 * readBytes) / measuredBytesPerSecond
+      readBytes = 0
+      await outsideLmdb(restMs > 0 ? setTimeout(restMs) : setImmediate())
       if (isClosed) return
       measured = measuring.next()
     }
@@ -64,7 +72,7 @@ async function run(): Promise<void> {
       await outsideLmdb(setImmediate())
     }
   } finally {
-    pages?.close()
+    buckets?.pages.close()
     pinned.close()
     await file.root.close()
   }

@@ -1,11 +1,18 @@
 /** The messages of the export worker, and the form in which any worker sends an error. */
-import { BackendError, type BackendErrorReason } from '../error.ts'
+import { BackendError, type BackendErrorReason, type CorruptRow } from '../error.ts'
 
 /** Structured cloning would drop an error's `reason` and `code`. */
 export interface SentError {
   readonly reason: BackendErrorReason
   readonly message: string
   readonly code?: string
+  readonly row: CorruptRow | undefined
+}
+
+export interface ExportTask {
+  readonly path: string
+  /** @see ExportOptions.measuredBytesPerSecond */
+  readonly measuredBytesPerSecond: number
 }
 
 /** Sent by the worker, in this order; an error may come at any time. It sends only as many chunks as were requested. */
@@ -29,10 +36,10 @@ export function toSent(error: unknown): SentError {
   const message = error instanceof Error ? error.message : String(error)
   const reason = error instanceof BackendError ? error.reason : 'transferFailed'
   const code = error instanceof Error && 'code' in error ? { code: String(error.code) } : {}
-  return { reason, message, ...code }
+  return { reason, message, ...code, row: error instanceof BackendError ? error.row : undefined }
 }
 
-export function fromSent({ reason, message, code }: SentError): BackendError {
+export function fromSent({ reason, message, code, row }: SentError): BackendError {
   const cause = code === undefined ? undefined : Object.assign(new Error(message), { code })
-  return new BackendError(reason, message, { cause })
+  return new BackendError(reason, message, { cause, row })
 }

@@ -6,7 +6,7 @@ import {
   BboltEditor,
   type ImportProgress,
   type RowEditor,
-  checkDataFile,
+  checkPages,
   importBbolt,
   isBbolt,
   openLmdbBackend,
@@ -144,7 +144,7 @@ async function copyRows(
   const { source, target, prepare, change } = options
   if (source !== undefined && sourceFormat === 'etcd') await importBbolt({ ...options, source })
   else if (source !== undefined) {
-    checkDataFile(source)
+    checkPages(source)
     await copyPrivately(source, target)
   }
   const backend = openLmdbBackend({

@@ -1,11 +1,4 @@
-import {
-  BackendError,
-  BboltReader,
-  bucketNames,
-  checkDataFile,
-  checkPages,
-  openDataFile,
-} from '@etcd-ts/backend'
+import { BackendError, BboltReader, bucketNames, openDataFile } from '@etcd-ts/backend'
 import { crc32c, systemDisk } from '@etcd-ts/platform'
 import { formatOf } from './copy-database.ts'
 import { VERSION_ROW } from '../storage-version.ts'
@@ -89,8 +82,6 @@ function sumBbolt(path: string, sum: RowSum): number {
 }
 
 async function sumDataFile(path: string, sum: RowSum): Promise<number> {
-  checkDataFile(path)
-  checkPages(path)
   const file = openDataFile(path)
   try {
     for (const bucket of bucketNames) {

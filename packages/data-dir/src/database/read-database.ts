@@ -1,4 +1,4 @@
-import { BboltEditor, type DataFile, checkDataFile, checkPages, openDataFile } from '@etcd-ts/backend'
+import { BboltEditor, type DataFile, openDataFile } from '@etcd-ts/backend'
 import { systemDisk } from '@etcd-ts/platform'
 import type { Rows } from '../members/cluster-state.ts'
 import { formatOf } from './copy-database.ts'
@@ -18,13 +18,11 @@ export function withBboltFile<Result>(path: string, read: (rows: BboltEditor) =>
   }
 }
 
-/** Verifies all pages first, because LMDB crashes on corrupt ones. @throws BackendError, a file system error */
+/** @throws BackendError, a file system error */
 export async function withDataFile<Result>(
   path: string,
   read: (rows: DataFile) => Result | Promise<Result>,
 ): Promise<Result> {
-  checkDataFile(path)
-  checkPages(path)
   const file = openDataFile(path, { isUnused: true })
   try {
     return await read(file)

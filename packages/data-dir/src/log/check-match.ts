@@ -1,5 +1,5 @@
 import { hexId, raftpb } from '@etcd-ts/api'
-import { readConsistentIndex } from '@etcd-ts/backend'
+import { BackendError, readConsistentIndex } from '@etcd-ts/backend'
 import type { Rows } from '../members/cluster-state.ts'
 import type { DataPaths } from '../paths.ts'
 import { type StoredLog, lastEntryOf } from './stored-log.ts'
@@ -8,7 +8,8 @@ import { type StoredLog, lastEntryOf } from './stored-log.ts'
 export function checkMatch(rows: Rows, log: StoredLog, paths: DataPaths): void {
   const { index } = readConsistentIndex(rows)
   if (index < log.snapshotIndex) {
-    throw new Error(
+    throw new BackendError(
+      'corruptFile',
       `the backend (${paths.db}) ends at entry ${index}, before the snapshot at ${log.snapshotIndex}: it does not belong to this log`,
     )
   }

@@ -119,6 +119,7 @@ export class Compactions {
       // Compactions that have queued up run as one, so that they cannot fall further and further behind.
       const revision = remember || this.#pins.hasAnyBelow(this.#scheduled) ? requested : this.#scheduled
       await this.#waitForReaders(revision, overdueMs, signal)
+      rows.sizes.forgetBefore(revision + 1)
       const startedMs = clock.monotonicMs()
       await rows.index.deletions.written(revision, signal)
       const kept = await this.#run(leftBy(rows.index, revision), signal)

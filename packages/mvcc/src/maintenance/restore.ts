@@ -4,6 +4,7 @@ import type { KeyIndex } from '../index/key-index.ts'
 import type { LeaseIndex } from '../lease-index.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import { TOMBSTONE_BYTES, checkRevisionKey, readMain, readSub } from '../rows/revision-key.ts'
+import { RevisionSizes } from '../rows/revision-sizes.ts'
 
 /** Keys in the bucket `meta`: the revisions of the latest requested and the latest finished compaction. */
 export const SCHEDULED = Buffer.from('scheduledCompactRev')
@@ -19,6 +20,7 @@ export interface Restored {
   readonly bytes: number
   /** The part of `bytes` that is tombstones of the revision `finished`. */
   readonly keptBytes: number
+  readonly sizes: RevisionSizes
 }
 
 /** The rows of a backend are inconsistent or unreadable, so the store cannot be opened. */
@@ -38,9 +40,11 @@ export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits)
   try {
     const scheduled = compactionRevision(reader, SCHEDULED)
     const finished = compactionRevision(reader, FINISHED)
-    const { newest, ...sizes } = yield* restoreIndex(reader, index, finished, limits)
+    const sizes = new RevisionSizes()
+    sizes.forgetBefore(Math.max(1, scheduled, finished) + 1)
+    const { newest, ...bytes } = yield* restoreIndex(reader, index, sizes, finished, limits)
     // A compaction may have removed the newest row if it was a tombstone, so the compaction revisions count too.
-    return { revision: Math.max(1, newest, scheduled, finished), scheduled, finished, ...sizes }
+    return { revision: Math.max(1, newest, scheduled, finished), scheduled, finished, sizes, ...bytes }
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause)
     throw new DamagedRowsError(`cannot read the stored keys: ${reason}`, { cause })
@@ -50,18 +54,27 @@ export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits)
 function* restoreIndex(
   rows: RowReader,
   index: KeyIndex,
+  sizes: RevisionSizes,
   finished: number,
   { rowsPerStep }: Limits,
 ): Task<{ newest: number; bytes: number; keptBytes: number }> {
   const reader = new KeyValueReader()
   const row = rows.allRows('key')
   let newest = 0
+  let newestRows = 0
   let bytes = 0
   let keptBytes = 0
   try {
     // A large row counts as several rows: it takes longer to read.
     for (let work = 0; row.next();) {
-      newest = restoreRow(row, reader, index)
+      const main = restoreRow(row, reader, index)
+      if (main !== newest) {
+        if (newest >= sizes.knownFrom) sizes.add(newest, newestRows)
+        if (main !== newest + 1) sizes.forgetBefore(main)
+        newest = main
+        newestRows = 0
+      }
+      if (readSub(row.bytes, row.keyAt) !== newestRows++) sizes.forgetBefore(main + 1)
       const keyLength = row.valueAt - row.keyAt
       const size = rowBytes(keyLength, row.end - row.valueAt)
       bytes += size
@@ -71,6 +84,7 @@ function* restoreIndex(
       work = 0
       yield
     }
+    if (newest >= sizes.knownFrom) sizes.add(newest, newestRows)
     return { newest, bytes, keptBytes }
   } finally {
     row.close()

@@ -4,7 +4,13 @@ import type { Row, RowReader } from '@etcd-ts/backend'
 import { type Clock, type Random, Scheduler } from '@etcd-ts/platform'
 import { KeyIndex } from '../index/key-index.ts'
 import type { HashKvResult } from '../results.ts'
-import { keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from '../rows/key-value.ts'
+import {
+  KeyValueReader,
+  keyValueSize,
+  tombstoneSize,
+  writeKeyValue,
+  writeTombstone,
+} from '../rows/key-value.ts'
 import {
   TOMBSTONE_BYTES,
   checkRevisionKey,
@@ -94,4 +100,17 @@ export function rowOfChange(type: mvccpb.EventType, kv: mvccpb.KeyValue, place: 
   const bytes = new Uint8Array(size)
   writeKeyValue(bytes, 0, key, createRevision, modRevision, version, value, lease)
   return [revisionKey(modRevision, place), bytes]
+}
+
+/** Names a corrupt row of the bucket `key`, as far as its bytes allow. @param start the first bytes of its value */
+export function describeRow(rowKey: Uint8Array, start: Uint8Array): string {
+  const revision = `revision ${readMain(rowKey)}`
+  const reader = new KeyValueReader()
+  try {
+    reader.readKey(start)
+  } catch {
+    return revision
+  }
+  const key = Buffer.from(start.subarray(reader.keyAt, reader.keyAt + reader.keyLength))
+  return `${revision} of the key ${JSON.stringify(key.toString())}`
 }

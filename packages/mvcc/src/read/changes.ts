@@ -1,7 +1,7 @@
 import type { Task } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
 import { KeyValueReader, deletedKeyValue, latin1 } from '../rows/key-value.ts'
-import { isTombstoneKey, readMain, revisionKey } from '../rows/revision-key.ts'
+import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
 
 export interface ChangeLimits {
@@ -48,6 +48,9 @@ export class ChangeReading {
   #isFull = false
   /** Whether that revision is delivered in chunks. */
   #isLarge = false
+  /** The position of the row that must come next. */
+  #nextMain = 0
+  #nextSub = 0
   #seen = 0
   #count = 0
   #bytes = 0
@@ -62,6 +65,7 @@ export class ChangeReading {
   /** Reads the revisions `from` to `to` in order. @returns the revision to continue from */
   *read(from: number, to: number, rowsPerStep: number): Task<number> {
     const end = revisionKey(to + 1)
+    this.#nextMain = from
     for (let start: Uint8Array | undefined = revisionKey(from); start !== undefined;) {
       const first: Uint8Array = start
       let rows = 0
@@ -70,6 +74,7 @@ export class ChangeReading {
         if (rows++ >= rowsPerStep) start = new Uint8Array(key)
         return start === undefined && this.#add(key, value)
       })
+      if (start === undefined && !this.#isFull && from <= to) this.#checkNext(to + 1, 0)
       const last = this.found.at(-1)
       const parts = this.#parts
       if (last !== undefined && parts !== undefined) {
@@ -86,10 +91,26 @@ export class ChangeReading {
     return to + 1
   }
 
+  /** Verifies that the scan has skipped no row. A lost or misdirected write leaves only valid checksums behind. */
+  #checkNext(main: number, sub: number): void {
+    const { sizes, backend } = this.#rows
+    if (this.#nextMain < sizes.knownFrom) {
+      if (main < sizes.knownFrom) return
+      this.#nextMain = sizes.knownFrom
+      this.#nextSub = 0
+    }
+    if (main !== this.#nextMain || sub !== this.#nextSub)
+      throw backend.corrupt(`changes of revision ${this.#nextMain} are missing`)
+    if (++this.#nextSub < sizes.rowsOf(main)) return
+    this.#nextMain++
+    this.#nextSub = 0
+  }
+
   /** @returns false if the row starts a new revision and a limit has been reached */
   #add(key: Uint8Array, value: Uint8Array): boolean {
-    if (value.length === 0) return true // a revision that a restored backup skipped
     const revision = readMain(key)
+    this.#checkNext(revision, readSub(key))
+    if (value.length === 0) return true // a revision that a restored backup skipped
     if (revision !== this.#main) {
       const { rowsMax, changesMax, bytesMax } = this.#limits
       this.#main = revision

@@ -5,6 +5,7 @@ import { ROW, ROW_LENGTH } from '../index/key-table.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
 import type { PackedPairs } from './packed-pairs.ts'
 import { REVISION_BYTES, TOMBSTONE_BYTES, writeRevisionKey, writeTombstoneKey } from './revision-key.ts'
+import type { RevisionSizes } from './revision-sizes.ts'
 import type { RowCache } from './row-cache.ts'
 
 const BUCKET = 'key'
@@ -17,12 +18,18 @@ const reader = new KeyValueReader()
 export class Rows {
   readonly backend: Backend
   readonly index: KeyIndex
+  readonly sizes: RevisionSizes
   readonly #cache: RowCache
   readonly #key = new Uint8Array(REVISION_BYTES)
   /** The `rowBytes` of all rows, committed or not. */
   bytes: number
 
-  constructor(backend: Backend, index: KeyIndex, { bytes, cache }: { bytes: number; cache: RowCache }) {
+  constructor(
+    backend: Backend,
+    index: KeyIndex,
+    { bytes, sizes, cache }: { bytes: number; sizes: RevisionSizes; cache: RowCache },
+  ) {
+    this.sizes = sizes
     this.bytes = bytes
     this.backend = backend
     this.index = index
@@ -40,7 +47,7 @@ export class Rows {
   }
 
   #missed(id: number, main: number, sub: number, keep: boolean): Uint8Array {
-    const row = this.#stored(main, sub)
+    const row = this.#stored(id, main, sub)
     if (keep && this.#isNewest(id, main, sub)) {
       const { table } = this.index
       table.setFloat(id, ROW, this.#cache.missed(table.float(id, ROW), row))
@@ -85,11 +92,12 @@ export class Rows {
     return this.#cache.view(table.float(id, ROW), table.word(id, ROW_LENGTH))
   }
 
-  #stored(main: number, sub: number): Uint8Array {
+  #stored(id: number, main: number, sub: number): Uint8Array {
     writeRevisionKey(this.#key, 0, main, sub)
     const row = this.backend.peek(BUCKET, this.#key)
-    if (row === undefined) throw new Error(`the row of revision ${main}/${sub} is missing`)
-    return row
+    if (row !== undefined) return row
+    const key = JSON.stringify(Buffer.from(this.index.keyOf(id)).toString())
+    throw this.backend.corrupt(`revision ${main} of the key ${key} is missing`)
   }
 
   /** Returns the encoded pair of a live key. */

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { hexId } from '@etcd-ts/api'
 import {
   type Backend,
+  type BackendError,
   type BackendImporter,
   type ConsistentIndex,
   type LmdbBackendOptions,
@@ -88,6 +89,8 @@ export interface StoragePorts {
   readonly walWrites: Pick<WaitingWrites, 'retry'>
   /** Called after a failed backend write. The member must stop. */
   writeFailed(error: Error): void
+  /** Called when the open backend finds corruption. */
+  foundCorrupt(this: void, error: BackendError): void
 }
 
 const LOCK_RETRY_MS = 100
@@ -239,6 +242,9 @@ function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): 
     pendingBytesMax: BACKEND_PENDING_BYTES_MAX,
     retryWhileFull: ports.dataWrites.retry,
     onCommitted: (durationMs) => ports.metrics.disk.backendCommitSeconds.observe(durationMs / 1000),
+    // The store builds its index from all keys next.
+    defersKeys: true,
+    onCorrupt: ports.foundCorrupt,
     onWriteFailed: (error) => ports.writeFailed(error),
   })
 }

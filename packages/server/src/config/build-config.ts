@@ -113,6 +113,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     enablePprof: values.get('enable-pprof'),
     extensiveMetrics: values.get('metrics') === 'extensive',
     features: readFeatures(values),
+    scrubIntervalMs: values.get('scrub-interval'),
     corruptCheckIntervalMs: values.get('corrupt-check-time'),
     compactHashCheckIntervalMs: values.get('compact-hash-check-time'),
     downgradeCheckIntervalMs: values.get('downgrade-check-time'),

@@ -768,6 +768,13 @@ const tuning = [
   ),
   flag(
     'duration',
+    'scrub-interval',
+    '1h',
+    'Tuning',
+    'Pause between two verifications of the checksums of the database and the WAL, which read 32 MiB per second; 0 disables them.',
+  ),
+  flag(
+    'duration',
     'compact-hash-check-time',
     '1m',
     'Tuning',
@@ -1024,6 +1031,7 @@ export const ownFlags: readonly FlagName[] = [
   'max-unread-answer-bytes',
   'max-unread-response-bytes',
   'quota-warnings',
+  'scrub-interval',
   'tls-processes',
 ]
 

@@ -174,6 +174,8 @@ export interface ServerConfig {
   readonly features: Features
   /** 0 disables the periodic check. */
   readonly corruptCheckIntervalMs: number
+  /** 0 disables scrubs. */
+  readonly scrubIntervalMs: number
   readonly compactHashCheckIntervalMs: number
   readonly downgradeCheckIntervalMs: number
   readonly tracing: {

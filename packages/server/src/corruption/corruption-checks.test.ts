@@ -58,7 +58,7 @@ class Node {
       reconfiguration: undefined as unknown as PeerEndpointsParts['reconfiguration'],
       logger: silentLogger,
       ...unusedParts,
-      loop: { catchUp: () => Promise.resolve() },
+      loop: { appliedIndex: 0, catchUp: () => Promise.resolve() },
     })
     const server = createServer((request, response) => {
       if (!handle(request, response)) response.writeHead(404).end()

@@ -16,18 +16,21 @@ const TRANSFER_MS = 10 * 60_000
 /**
  * Requests a snapshot from a peer and waits until it has been sent.
  *
+ * @param indexMin the entry that the snapshot must include. Default: all that are committed, which takes a quorum
  * @returns false if the peer does not have this endpoint, because it runs etcd
  * @throws Error if the peer does not respond or the transfer fails
  */
 export async function requestState(
   { peerUrls }: Member,
   { memberId, cluster, peerHttp }: StateRequestParts,
+  indexMin?: number,
 ): Promise<boolean> {
+  const query = indexMin === undefined ? '' : `?index=${indexMin}`
   let failure: unknown
   for (const peerUrl of peerUrls) {
     try {
       const { status, body } = await peerHttp.request({
-        url: `${peerUrl}${STATE_PATH}${hexId(memberId)}`,
+        url: `${peerUrl}${STATE_PATH}${hexId(memberId)}${query}`,
         method: 'POST',
         headers: { 'x-etcd-cluster-id': hexId(cluster.id) },
         timeoutMs: TRANSFER_MS,

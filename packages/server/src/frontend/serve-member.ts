@@ -20,13 +20,15 @@ import { AuditFile } from '../audit/audit-file.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { Frontend } from './frontend.ts'
 import { closeListeners, openListeners, withBoundPorts } from './listeners.ts'
+import { openRepaired } from './open-repaired.ts'
 import { watchCertificates } from '../listen/certificate-expiry.ts'
 import type { Listener } from '../listen/listener.ts'
 import { withSelfSignedCertificates } from '../listen/self-signed.ts'
 import { peerTlsOf } from '../listen/tls.ts'
 import { TlsSource } from '../listen/tls-source.ts'
 import type { Logger } from '../log/index.ts'
-import { Member } from '../member/member.ts'
+import type { Member } from '../member/member.ts'
+import type { MemberPorts } from '../member/member-ports.ts'
 import { createMetrics } from '../metrics/index.ts'
 import { HttpPeerTransport } from '../peer/http-peer-transport.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
@@ -57,7 +59,9 @@ export interface MemberHost {
   readonly scheduler?: SchedulerOptions | undefined
   /** Called for each incoming and outgoing connection of the member. */
   readonly connected?: ((socket: Socket) => void) | undefined
-  /** Aborts the wait for a data directory that another process has locked. */
+  /** The corruption that stopped each earlier run of the member in this process. The last is yet to be repaired. */
+  readonly repairs?: readonly unknown[]
+  /** Aborts the wait for a data directory that another process has locked, or for a repair. */
   readonly lockSignal?: AbortSignal | undefined
   /** Called when the member has been removed from the cluster. The host must close it and never restart it. */
   removed(): void
@@ -108,6 +112,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   const disk = host.disk ?? new SystemDisk({ isSynced: !config.unsafeNoFsync })
   const system = { disk, clock, random: systemRandom, logger }
   const metrics = createMetrics({ extensive: config.extensiveMetrics })
+  metrics.disk.corruptions.database = Math.max(0, (host.repairs?.length ?? 0) - 1)
   const secured = during('tls', () => withSelfSignedCertificates(config, system))
   const source = new TlsSource(disk, logger)
   const tls = during('tls', () => peerTlsOf(secured, source, config.discovery.srvDomain || undefined))
@@ -133,7 +138,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     if (config.auditFile !== '') auditFile = during('audit', () => new AuditFile(config.auditFile, system))
     const bound = withBoundPorts(config, listeners)
     const complete = (await network?.complete(bound)) ?? bound
-    member = await Member.open(complete, {
+    const ports: MemberPorts = {
       ...system,
       scheduler,
       metrics,
@@ -156,7 +161,8 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
       lockSignal: host.lockSignal,
       removed: () => host.removed(),
       fatal: (error) => host.fatal(error),
-    })
+    }
+    member = await openRepaired(complete, ports, listeners, host.repairs?.at(-1))
   } catch (error) {
     closeListeners(listeners)
     await processes?.close()

@@ -122,6 +122,11 @@ export class Listener {
     this.#waiting = []
   }
 
+  /** Queues new connections again, until the next `serve`. */
+  pause(): void {
+    this.#serve = undefined
+  }
+
   /** Stops accepting and drops queued connections. Connections already passed to the handler stay open. */
   close(): void {
     for (const server of this.#servers) server.close()

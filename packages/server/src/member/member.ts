@@ -1,13 +1,15 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError } from '@etcd-ts/api'
-import { writeConsistentIndex } from '@etcd-ts/backend'
+import { type BackendError, writeConsistentIndex } from '@etcd-ts/backend'
 import type { ServiceTable } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import { isDiskFull, messageOf } from '@etcd-ts/platform'
+import { addChecksums } from '../bootstrap/add-checksums.ts'
 import { openStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { runAutoCompaction } from '../compactor/auto-compaction.ts'
 import type { ServerConfig } from '../config/index.ts'
+import { runScrubs } from '../corruption/scrub.ts'
 import { openLessor } from '../lease/open-lessor.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -86,15 +88,21 @@ export class Member {
       dataWrites: new WaitingWrites(ports, tasks.signal),
       walWrites: new WaitingWrites(ports, tasks.signal),
     }
-    const storage = await during('storage', () =>
-      openStorage(config, { ...ports, ...waits, writeFailed: (error) => tasks.fail(error) }),
-    )
+    let member: Member | undefined
+    const failures = {
+      writeFailed: (error: Error) => tasks.fail(error),
+      // Until the member exists, the error that is thrown ends the start.
+      foundCorrupt: (error: BackendError) => member?.parts.corruptionReports.found(error),
+    }
+    const storage = await during('storage', () => openStorage(config, { ...ports, ...waits, ...failures }))
     try {
       const lessor = during('storage', () => openLessor(config, { ...ports, backend: storage.backend }))
       const store = await during('storage', () =>
         openStore(config, { ...ports, backend: storage.backend, lessor, tasks }),
       )
-      return new Member(assembleParts(ports, { config, storage, store, lessor, tasks, ...waits }))
+      await during('storage', () => addChecksums({ ...ports, ...storage }))
+      member = new Member(assembleParts(ports, { config, storage, store, lessor, tasks, ...waits }))
+      return member
     } catch (error) {
       await storage.close()
       throw error
@@ -139,6 +147,7 @@ export class Member {
     tasks.track(parts.downgrades.run(signal))
     tasks.track(parts.corruptionChecks.run(signal))
     tasks.track(parts.resync.run(signal))
+    void runScrubs(parts, signal)
     if (onStranded !== undefined) tasks.track(this.#reportStranded(onStranded))
     await publish(parts, signal)
     if (config.becomeVoter) tasks.track(becomeVoter(parts, signal))

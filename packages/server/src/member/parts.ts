@@ -15,6 +15,7 @@ import type { OpenStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { CorruptionChecks } from '../corruption/corruption-checks.ts'
+import { CorruptionReports } from '../corruption/corruption-reports.ts'
 import { History } from '../diagnostics/history.ts'
 import { LeaderLeases } from '../lease/leader-leases.ts'
 import { LeaseExpiry } from '../lease/lease-expiry.ts'
@@ -187,6 +188,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     watches,
     snapshots,
     resync,
+    corruptionReports: new CorruptionReports(state),
     defragmenter,
     autoDefrag,
     autoDisarm,

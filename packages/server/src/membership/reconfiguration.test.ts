@@ -388,7 +388,7 @@ async function follower(context: TestContext, refusal?: ApiError, hasAuth = fals
     reconfiguration,
     logger: silentLogger,
     ...unusedParts,
-    loop: { catchUp: () => Promise.resolve() },
+    loop: { appliedIndex: 0, catchUp: () => Promise.resolve() },
   })
   server.on('request', (request, response) => assert.ok(handle(request, response)))
   return world(cluster, {

@@ -122,6 +122,8 @@ class DiskMetrics {
   /** Exposed only in `Diagnostics.Report`. */
   readonly recentWalFsyncMs = new Recent(5)
   walBytes = 0
+  readonly corruptions = { database: 0, wal: 0 }
+  scrubs = 0
   /** The file systems of the data directory and of the WAL. */
   watched: readonly { directory: string; freeBytes: number; reserveBytes: number; isFull: boolean }[] = [
     'data',

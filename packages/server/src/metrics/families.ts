@@ -350,6 +350,17 @@ const disk: readonly Family[] = [
     'Time to stream a database snapshot.',
     (m) => m.disk.backendSnapshotSeconds,
   ),
+  labelled(
+    'counter',
+    'etcd_ts_disk_corruptions_total',
+    'Times that the `database` or the `wal` was found corrupt since the process started.',
+    (m) => Object.entries(m.disk.corruptions).map(([file, value]) => ({ labels: { file }, value })),
+  ),
+  counter(
+    'etcd_ts_disk_scrubs_total',
+    'Completed verifications of the database and the WAL.',
+    (m) => m.disk.scrubs,
+  ),
   perDisk(
     'etcd_ts_disk_free_bytes',
     'Free space on the file system of the `data` or `wal` directory; +Inf if it reports none.',

@@ -67,7 +67,7 @@ async function serve(
     reconfiguration,
     logger: silentLogger,
     ...unusedParts,
-    loop: { catchUp: () => Promise.resolve() },
+    loop: { appliedIndex: 0, catchUp: () => Promise.resolve() },
     ...overrides,
   })
   const server = createServer((request, response) => {
@@ -186,7 +186,7 @@ void test('/downgrade/enabled responds after a linearizable read', async (contex
     body: 'false',
   })
   const late = await serve(context, {
-    loop: { catchUp: () => Promise.reject(new ApiError('timeout')) },
+    loop: { appliedIndex: 0, catchUp: () => Promise.reject(new ApiError('timeout')) },
   })
   const { status, body } = await late('/downgrade/enabled')
   assert.deepEqual([status, body], [500, 'failed linearized read: etcdserver: request timed out\n'])

@@ -23,7 +23,7 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly cluster: Cluster
   readonly store: Pick<MvccStore, 'revision' | 'hashKv'>
   readonly memberId: bigint
-  readonly loop: Pick<RaftLoop, 'catchUp'>
+  readonly loop: Pick<RaftLoop, 'catchUp' | 'appliedIndex'>
   readonly snapshots: Pick<SnapshotKeeper, 'deliver'>
   readonly reconfiguration: Reconfiguration
   readonly ownSpace: () => MemberSpace
@@ -203,8 +203,9 @@ async function serveStateRequest(
     sendError(response, 412, `${id} is not a peer of this member`)
     return
   }
-  // The snapshot must include every entry that the recipient has applied.
-  await loop.catchUp()
+  // Unless the recipient needs less, the snapshot must include every entry that it has applied.
+  const indexMin = Number(targetOf(request).searchParams.get('index') ?? Infinity)
+  if (!(loop.appliedIndex >= indexMin)) await loop.catchUp()
   if (await snapshots.deliver(to)) response.writeHead(204).end()
   else sendError(response, 503, 'failed to send the snapshot')
 }

@@ -1,5 +1,5 @@
 import { ApiError, type Codec, DecodeError } from '@etcd-ts/api'
-import { BackendError } from '@etcd-ts/backend'
+import { BackendError, isCorruptFile } from '@etcd-ts/backend'
 import { RpcError } from '@etcd-ts/client'
 import {
   type CallContext,
@@ -11,6 +11,7 @@ import {
   type UnaryCall,
 } from '@etcd-ts/grpc'
 import type { RunOptions, Scheduler, Task } from '@etcd-ts/platform'
+import { statusOfCorruption } from '../corruption/corruption-reports.ts'
 
 /**
  * The status that a client gets for `error`. Operating errors without a code of their own are Unknown, as in etcd. Any
@@ -22,6 +23,8 @@ export function statusOf(error: unknown): Status {
   if (error instanceof DecodeError) {
     return { code: Code.Internal, message: `grpc: error unmarshalling request: ${error.message}` }
   }
+  if (isCorruptFile(error)) return statusOfCorruption(error)
+  if (error instanceof BackendError && error.reason === 'closed') return statusOf(new ApiError('stopped'))
   return isOperatingError(error) ? { code: Code.Unknown, message: error.message } : new InternalStatus(error)
 }
 

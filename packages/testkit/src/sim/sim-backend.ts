@@ -159,6 +159,7 @@ export class SimBackendFile {
         const pinned = tables
         return { ...reader(() => pinned), close: () => undefined }
       },
+      corrupt: (what) => new BackendError('corruptFile', what),
       size: () => file.sizeBytes,
       reclaimableBytes: () => Math.max(0, file.sizeBytes - sizeOf(tables)),
       defragment: async (onStep) => {

@@ -1,0 +1,110 @@
+/** Verifies a data file before LMDB may map it. */
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
+import { statSync } from 'node:fs'
+import { type Bucket, bucketNames } from './buckets.ts'
+import type { BackendError } from './error.ts'
+import { Flag, PageFile } from './lmdb-pages.ts'
+import { PagedBuckets, PagedRows } from './lmdb-rows.ts'
+import { UNFINISHED } from './unfinished-change.ts'
+
+/** LMDB's flag for keys that are little-endian integers. */
+const INTEGER_KEYS = 8
+const ID_BYTES = 8
+/** How many pages at the end may be neither in the file nor on the free list. */
+const LEAKED_PAGES_MAX = 4096
+
+export interface CheckOptions {
+  /**
+   * Skips the leaves of the bucket `key`, which are nearly all of the file. The caller must then read that bucket with
+   * `allRows`, which verifies them, before any other access to it. Default: false
+   */
+  readonly defersKeys?: boolean | undefined
+  /** Receives the error for each row with a wrong checksum. Default: the first is thrown. */
+  readonly onCorruptRow?: (error: BackendError) => void
+}
+
+/**
+ * Verifies every page and row of a data file, and that no page is used twice. A missing or empty file is fine.
+ *
+ * @throws BackendError `bboltFile`, `foreignFile`, or `corruptFile` with the place of the first corruption
+ */
+export function checkPages(path: string, { defersKeys = false, onCorruptRow }: CheckOptions = {}): void {
+  if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0) return
+  const pages = new PageFile(path)
+  const reach = pageAccounts(pages)
+  pages.onReached = reach
+  const buckets = new PagedBuckets(pages)
+  try {
+    for (const bucket of bucketNames) if (bucket !== 'key') checkRows(buckets, bucket, onCorruptRow)
+    pages.onReached = undefined
+    // Opening the file rolls an unfinished change back, before the caller can read any key.
+    const skipsLeaves = defersKeys && !hasUnfinishedChange(buckets)
+    pages.onReached = reach
+    if (skipsLeaves) Array.from(pages.runsOf(buckets.tableOf('key')), () => undefined)
+    else checkRows(buckets, 'key', onCorruptRow)
+    // A file without checksums is about to be rewritten, which discards its free list.
+    if (buckets.digests !== undefined) checkFreeList(pages, reach)
+  } finally {
+    pages.close()
+  }
+}
+
+/** Returns a function that must be called at most once for each page. */
+function pageAccounts(pages: PageFile): (first: number, count: number) => void {
+  const seen = new Uint8Array(Math.ceil(pages.filePages / 8))
+  return (first, count) => {
+    for (let page = first; page < Math.min(first + count, pages.filePages); page++) {
+      const bit = 1 << (page & 7)
+      if ((seen[page >>> 3]! & bit) !== 0) throw pages.corruptPage(page, 'is used twice')
+      seen[page >>> 3]! |= bit
+    }
+  }
+}
+
+function checkRows(buckets: PagedBuckets, bucket: Bucket, onCorruptRow: CheckOptions['onCorruptRow']): void {
+  const row = buckets.rowsOf(bucket, { onCorruptRow })
+  let previous: Uint8Array | undefined
+  while (row.next()) {
+    if (buckets.digests !== undefined) continue
+    const key = Buffer.from(row.bytes.subarray(row.keyAt, row.valueAt))
+    if (previous !== undefined && key.compare(previous) <= 0)
+      throw buckets.pages.corrupt(`the keys of the bucket ${bucket} do not ascend`)
+    previous = key
+  }
+}
+
+function hasUnfinishedChange(buckets: PagedBuckets): boolean {
+  const row = buckets.rowsOf('meta')
+  while (row.next()) if (UNFINISHED.equals(row.bytes.subarray(row.keyAt, row.valueAt))) return true
+  return false
+}
+
+/**
+ * A row of the free list has a transaction id as its key. Its value is a number of entries, and then those entries of
+ * 8 bytes each: a free page, 0 for none, or the negated length of a run that starts at the page in the next entry.
+ */
+function checkFreeList(pages: PageFile, reach: (first: number, count: number) => void): void {
+  const { freeTable, lastPage, transaction } = pages.head
+  const invalid = (): BackendError => pages.corrupt('its list of free pages is invalid')
+  const compare = (a: Uint8Array, b: Uint8Array): number => Buffer.compare(a.toReversed(), b.toReversed())
+  const row = new PagedRows(pages, pages.tableOf(freeTable, INTEGER_KEYS, compare))
+  let freePages = 0
+  for (let previousId = 0; row.next();) {
+    const view = new DataView(row.bytes.buffer, row.bytes.byteOffset)
+    const entry = (i: number): number => Number(view.getBigInt64(row.valueAt + i * ID_BYTES, true))
+    const room = (row.end - row.valueAt) / ID_BYTES - 1
+    if (row.valueAt - row.keyAt !== ID_BYTES || row.flags > Flag.long || room < 0) throw invalid()
+    const id = entry(-1)
+    const entries = entry(0)
+    if (id <= previousId || id > transaction || entries < 0 || entries > room) throw invalid()
+    previousId = id
+    for (let i = 1; i <= entries; i++) {
+      if (entry(i) === 0) continue
+      const count = entry(i) < 0 ? -entry(i++) : 1
+      if (i > room || entry(i) < 2 || entry(i) + count > lastPage + 1) throw invalid()
+      reach(entry(i), count)
+      freePages += count
+    }
+  }
+  if (lastPage > pages.filePages + freePages + LEAKED_PAGES_MAX) throw pages.corrupt('its end is invalid')
+}

@@ -1,0 +1,85 @@
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import type { BackendError } from '@etcd-ts/backend'
+import { describeCorruption } from '@etcd-ts/data-dir'
+import { Code, type Status } from '@etcd-ts/grpc'
+import { type Clock, messageOf } from '@etcd-ts/platform'
+import type { Alarms } from '../apply/alarms.ts'
+import type { Logger } from '../log/index.ts'
+import type { Cluster } from '../membership/cluster.ts'
+import type { Counters } from '../metrics/index.ts'
+import type { Proposer } from '../raft/proposer.ts'
+import type { Tasks } from '../raft/tasks.ts'
+
+const { ACTIVATE } = etcdserverpb.AlarmAction
+const { CORRUPT } = etcdserverpb.AlarmType
+const LOGGED_PLACES_MAX = 100
+
+export const RESTORE_ADVICE =
+  'no other member has a copy: keep the data directory, and restore a backup (docs/operations/recovery.md)'
+
+export interface CorruptionReportsParts {
+  readonly memberId: bigint
+  readonly cluster: Pick<Cluster, 'othersThan'>
+  readonly proposer: Pick<Proposer, 'alarm'>
+  readonly alarms: Pick<Alarms, 'list'>
+  readonly tasks: Tasks
+  readonly clock: Clock
+  readonly metrics: Counters
+  readonly logger: Logger
+}
+
+/** The corruption that no other member can repair. */
+const permanent = new WeakSet<BackendError>()
+
+/** What a client is told. The error itself may name a key that the client has no permission for. */
+export function statusOfCorruption(error: BackendError): Status {
+  if (!permanent.has(error))
+    return { code: Code.Unavailable, message: 'etcdserver: the database of this member is corrupt' }
+  const { code, message } = new ApiError('corrupt')
+  return { code, message }
+}
+
+/**
+ * Acts on corruption that the backend finds while the member runs. A member with peers stops, so that its host can
+ * repair the database. A single member raises the CORRUPT alarm, and goes on serving the rows that are intact: its key
+ * index is in memory, so it knows which those are.
+ */
+export class CorruptionReports {
+  readonly #parts: CorruptionReportsParts
+  readonly #logged = new Set<string>()
+  #isRaising = false
+
+  constructor(parts: CorruptionReportsParts) {
+    this.#parts = parts
+  }
+
+  found(error: BackendError): void {
+    const { memberId, cluster, tasks, clock, metrics, logger } = this.#parts
+    if (tasks.isStopped) return
+    if (cluster.othersThan(memberId).length > 0) {
+      // Stopping closes the file, which the caller is still reading.
+      clock.soon(() => tasks.fail(error))
+      return
+    }
+    permanent.add(error)
+    clock.soon(() => void this.#raiseAlarm())
+    const place = describeCorruption(error)
+    if (this.#logged.has(place) || this.#logged.size === LOGGED_PLACES_MAX) return
+    this.#logged.add(place)
+    metrics.disk.corruptions.database++
+    logger.error('the database is corrupt', { error: place, advice: RESTORE_ADVICE })
+  }
+
+  async #raiseAlarm(): Promise<void> {
+    const { memberId, alarms, proposer, logger } = this.#parts
+    if (this.#isRaising || alarms.list(CORRUPT).length > 0) return
+    this.#isRaising = true
+    try {
+      await proposer.alarm({ action: ACTIVATE, memberID: memberId, alarm: CORRUPT })
+    } catch (error) {
+      logger.warn('failed to raise alarm', { alarm: 'CORRUPT', error: messageOf(error) })
+    } finally {
+      this.#isRaising = false
+    }
+  }
+}

@@ -1,0 +1,138 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { hexId } from '@etcd-ts/api'
+import type { Member, StoredLog } from '@etcd-ts/data-dir'
+import { messageOf } from '@etcd-ts/platform'
+import type { Snapshot } from '@etcd-ts/raft'
+import { requestState } from '../corruption/state-request.ts'
+import { createBarrier } from '../log/index.ts'
+import type { MemberPorts } from '../member/member-ports.ts'
+import type { PeerTransport } from '../raft/transport.ts'
+import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
+import { EmptyFollower } from './empty-follower.ts'
+
+const RETRY_MS = 1000
+/** While nothing changes, one round in this many is logged. */
+const ROUNDS_PER_WARNING = 30
+
+export interface FetchPorts extends MemberPorts {
+  /** Serves the peer URLs with `handle`, which returns false for an unknown path, until the result is called. */
+  servePeers(handle: (request: IncomingMessage, response: ServerResponse) => boolean): () => void
+}
+
+export interface FetchOptions {
+  readonly log: StoredLog
+  readonly peers: readonly Member[]
+  readonly snapshotDirectory: string
+  /** Whether the WAL still has every entry. */
+  hasWholeLog(): boolean
+}
+
+/**
+ * Gets a snapshot from a peer, without taking part in Raft, and stores its database next to the corrupt one. It tries
+ * until it has one that is no older than the snapshot of `log`.
+ *
+ * @returns undefined if the leader would build a new member from the log alone, which this member can do itself
+ * @throws the reason of `ports.lockSignal`; Error if the member has been removed from its cluster
+ */
+export async function fetchSnapshot(options: FetchOptions, ports: FetchPorts): Promise<Snapshot | undefined> {
+  const { log, peers, snapshotDirectory } = options
+  const { memberId } = log
+  const cluster = { id: log.clusterId, isRemoved: () => false }
+  const ended = new AbortController()
+  const signal = AbortSignal.any([
+    ended.signal,
+    ...(ports.lockSignal === undefined ? [] : [ports.lockSignal]),
+  ])
+  let outcome: { readonly snapshot: Snapshot | undefined } | Error | undefined
+  const end = (result: typeof outcome): void => {
+    outcome ??= result
+    ended.abort()
+  }
+  const indexMin = Math.max(1, log.snapshotIndex)
+  const snapshotInbox = new ReceivedSnapshots({
+    ...ports,
+    snapshotDirectory,
+    tasks: { signal },
+    dataWrites: { error: undefined },
+    walWrites: { error: undefined },
+    loop: {
+      appliedIndex: indexMin - 1,
+      holdsSnapshot: false,
+      receive({ snapshot }) {
+        if (snapshot !== undefined && snapshot.metadata.index >= indexMin) end({ snapshot })
+      },
+    },
+  })
+  /** Set once no member of etcd-ts has sent a snapshot and one of etcd has responded, since it costs an election. */
+  let follower: EmptyFollower | undefined
+  let hasWholeLog: boolean | undefined
+  const transport: PeerTransport = ports.openTransport({
+    memberId,
+    cluster,
+    snapshotInbox,
+    barrier: createBarrier(ports),
+    loop: { receive: (message) => follower?.receive(message), reportUnreachable() {}, reportGone() {} },
+    removal: { reportedBy: () => end(new Error('the member has been permanently removed from the cluster')) },
+    peerReleases: { connected() {} },
+  })
+  const follow = (): void => {
+    follower ??= new EmptyFollower({
+      memberId,
+      term: log.hardState?.term ?? 0,
+      voters: () =>
+        peers.flatMap(({ id, isLearner }) =>
+          isLearner || transport.activeSinceMs(id) === undefined ? [] : id,
+        ),
+      send: (message) => transport.send([message]),
+      onWholeLog() {
+        if ((hasWholeLog ??= options.hasWholeLog())) end({ snapshot: undefined })
+      },
+    })
+  }
+  const stopServing = ports.servePeers((request, response) => transport.handle(request, response))
+  try {
+    for (const { id, peerUrls } of peers) transport.addPeer(id, peerUrls)
+    const ask = (peer: Member): Promise<boolean> =>
+      requestState(peer, { ...ports, memberId, cluster }, indexMin)
+    void askInTurn(peers, { ...ports, ask, onEtcd: follow }, signal)
+    await new Promise((resolve) =>
+      signal.aborted ? resolve(undefined) : signal.addEventListener('abort', resolve),
+    )
+  } finally {
+    ended.abort()
+    await transport.stop()
+    stopServing()
+  }
+  if (outcome === undefined || outcome instanceof Error) throw outcome ?? signal.reason
+  return outcome.snapshot
+}
+
+interface AskParts extends Pick<MemberPorts, 'clock' | 'logger'> {
+  /** @returns false if the peer runs etcd */
+  ask(this: void, peer: Member): Promise<boolean>
+  onEtcd(this: void): void
+}
+
+/** Asks one peer after the other for a snapshot, until `signal` aborts. */
+async function askInTurn(peers: readonly Member[], parts: AskParts, signal: AbortSignal): Promise<void> {
+  const { ask, onEtcd, clock, logger } = parts
+  for (let round = 0; round === 0 || (await clock.sleep(RETRY_MS, signal)); round++) {
+    const errors: Record<string, string> = {}
+    let hasEtcd = false
+    for (const peer of peers) {
+      try {
+        if (!(await ask(peer))) hasEtcd = true
+      } catch (error) {
+        errors[hexId(peer.id)] = messageOf(error)
+      }
+      if (signal.aborted) return
+    }
+    if (hasEtcd) onEtcd()
+    if (round % ROUNDS_PER_WARNING !== 1) continue
+    logger.warn('waiting for a snapshot from another member', {
+      errors,
+      advice:
+        'start the other members; if that does not help, replace this one (docs/operations/recovery.md)',
+    })
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Replaces the corrupt database of a member that is not running. The WAL is kept, and with it the member's identity, its
+ * vote and the entries that it has acknowledged. The corrupt file stays until a good one takes its name.
+ *
+ * @see docs/internals/decisions/0029-checksums.md
+ */
+import { join } from 'node:path'
+import { BackendError, readConsistentIndex, rebuildDataFile } from '@etcd-ts/backend'
+import {
+  type DataPaths,
+  type MemberLock,
+  type StoredLog,
+  corruptionIn,
+  dataPaths,
+  describeCorruption,
+  findCorruption,
+  isBboltFile,
+  lockDataDirectory,
+  openLog,
+  readLog,
+  receivedDatabaseName,
+  withDatabase,
+} from '@etcd-ts/data-dir'
+import { type Disk, messageOf } from '@etcd-ts/platform'
+import type { Snapshot } from '@etcd-ts/raft'
+import { SnapshotStore, Wal, WalError } from '@etcd-ts/wal'
+import { replayCluster } from '../bootstrap/replay-cluster.ts'
+import type { ServerConfig } from '../config/index.ts'
+import { removeReceivedDatabases } from '../snapshots/received-database.ts'
+import { type FetchPorts, fetchSnapshot } from './fetch-snapshot.ts'
+
+/** Whether `error`, which ended a start or a run, is about a database that `repairDatabase` may replace. */
+export function isRepairable(error: unknown, config: ServerConfig, disk: Disk): boolean {
+  const paths = dataPaths(config.dataDir, config.walDir)
+  return corruptionIn(error) !== undefined && Wal.exists(disk, paths.wal) && !isBboltFile(disk, paths.db)
+}
+
+/**
+ * @param cause an error that `isRepairable` accepts
+ * @param mayRebuild whether to try a copy of the member's own rows first
+ * @throws BackendError `corruptFile` that names the corrupt rows, if no other member has a copy; as `fetchSnapshot`
+ */
+export async function repairDatabase(
+  config: ServerConfig,
+  ports: FetchPorts,
+  cause: unknown,
+  mayRebuild: boolean,
+): Promise<void> {
+  const { disk, logger, metrics } = ports
+  const paths = dataPaths(config.dataDir, config.walDir)
+  const corruption = corruptionIn(cause)!
+  metrics.disk.corruptions.database++
+  logger.error('the database is corrupt', { error: describeCorruption(corruption) })
+  const lock = lockDataDirectory(disk, paths)
+  try {
+    lock.releaseDatabase()
+    const log = readLog(disk, paths)
+    const mayBeIntact = mayRebuild && corruption instanceof BackendError && corruption.row === undefined
+    if (mayBeIntact && (await rebuild(paths, log, ports))) {
+      logger.info('repaired the database; all its rows were intact')
+      return
+    }
+    const { members } = replayCluster(log, { members: [], removed: [], version: undefined }).cluster
+    const peers = config.forceNewCluster ? [] : members.filter(({ id }) => id !== log.memberId)
+    if (peers.length === 0) throw withAllPlaces(corruption, paths)
+    logger.info('repairing the database from another member')
+    removeReceivedDatabases(disk, paths.snap, () => false)
+    const options = { log, peers, snapshotDirectory: paths.snap, hasWholeLog: () => hasWholeLog(disk, paths) }
+    const snapshot = await fetchSnapshot(options, ports)
+    if (snapshot === undefined) await forgetState(disk, paths)
+    else await install(snapshot, disk, paths, lock)
+    logger.info('repaired the database', { 'snapshot-index': snapshot?.metadata.index ?? 0 })
+  } finally {
+    lock.release()
+  }
+}
+
+async function rebuild(
+  paths: DataPaths,
+  log: StoredLog,
+  { lockSignal, logger }: FetchPorts,
+): Promise<boolean> {
+  try {
+    if (!(await rebuildDataFile(paths.db, lockSignal))) return false
+    return (await withDatabase(paths.db, readConsistentIndex)).index >= log.snapshotIndex
+  } catch (error) {
+    lockSignal?.throwIfAborted()
+    logger.warn('failed to copy the rows of the database', { error: messageOf(error) })
+    return false
+  }
+}
+
+function withAllPlaces(corruption: Error, { db }: DataPaths): Error {
+  const places = findCorruption(db)
+  return places.length === 0 ? corruption : new BackendError('corruptFile', places.join('; '))
+}
+
+/** The steps are those of a running member. After a crash between them, the next start repairs the database again. */
+async function install(snapshot: Snapshot, disk: Disk, paths: DataPaths, lock: MemberLock): Promise<void> {
+  const { index, term } = snapshot.metadata
+  const { wal, snapshotIndex, hardState } = openLog(disk, paths, { lock: lock.log })
+  try {
+    if (index > snapshotIndex) {
+      await new SnapshotStore(disk, paths.snap).save({ ...snapshot, data: snapshot.data ?? new Uint8Array() })
+      const voted = hardState !== undefined && hardState.term >= term ? hardState : { term, vote: 0n }
+      wal.append({ ...voted, commit: Math.max(index, hardState?.commit ?? 0) }, [], snapshot.metadata)
+      await wal.sync()
+    }
+    disk.rename(join(paths.snap, receivedDatabaseName(index)), paths.db)
+    await disk.syncDirectory(paths.snap)
+  } finally {
+    await wal.close()
+  }
+}
+
+function hasWholeLog(disk: Disk, paths: DataPaths): boolean {
+  try {
+    return Wal.read(disk, paths.wal, { index: 0, term: 0 }).entries[0]?.index === 1
+  } catch (error) {
+    if (error instanceof WalError) return false
+    throw error
+  }
+}
+
+/** Removes the snapshots and then the database, so that the next start applies the log from its first entry. */
+async function forgetState(disk: Disk, paths: DataPaths): Promise<void> {
+  await new SnapshotStore(disk, paths.snap).purge({ keep: 0 })
+  await disk.syncDirectory(paths.snap)
+  if (disk.exists(paths.db)) disk.unlink(paths.db)
+}
