@@ -174,6 +174,16 @@ tests:
         eval_time: 1m
         exp_samples: [{ labels: '{alertname="EtcdOutOfSpace"}', value: 1 }]
 
+  - name: EtcdDiskCorruption
+    interval: 1m
+    input_series:
+      - series: etcd_ts_disk_corruptions_total{job="etcd", instance="m1", file="database"}
+        values: '0x5 1x30'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{ labels: '{alertname="EtcdDiskCorruption"}', value: 1 }]
+
   - name: EtcdDiskFillingUp
     interval: 1m
     input_series:

@@ -97,6 +97,13 @@ groups:
         annotations:
           summary: 'Member {{ $labels.server_id }} raised the NOSPACE alarm, and the cluster rejects writes.'
 
+      - alert: EtcdDiskCorruption
+        expr: etcd_ts_disk_corruptions_total > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has found its {{ $labels.file }} corrupt.'
+
       - alert: EtcdDiskFillingUp
         expr: |
           predict_linear(etcd_ts_disk_free_bytes[1h], 4 * 3600) < etcd_ts_disk_reserve_bytes

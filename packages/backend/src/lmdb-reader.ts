@@ -13,6 +13,8 @@ import { withoutUnfinished } from './unfinished-change.ts'
 
 export interface DataFile extends RowReader {
   readonly sizeBytes: number
+  /** @see Backend.hasChecksums */
+  readonly hasChecksums: boolean
   close(): Promise<void>
 }
 
@@ -54,6 +56,7 @@ export function openDataFile(path: string, { isUnused = false }: DataFileOptions
   return {
     ...readerOf(withoutUnfinished(file)),
     sizeBytes: file.size(),
+    hasChecksums: file.hasChecksums,
     async close() {
       await file.root.close()
       removeTraces()

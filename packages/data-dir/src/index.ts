@@ -1,4 +1,5 @@
 export { backUpMember, type BackupOptions } from './backup/back-up-member.ts'
+export { checkData } from './check-data.ts'
 export {
   adoptDatabase,
   type AdoptionPorts,

@@ -35,7 +35,7 @@ const MAY_REST = anyOf(
   /^etcd_ts_(certificate_expiry_timestamp_seconds|v2_api_state)$/,
   // They need a bug, or clients that hold too much: see hostile/, and http/node-server.test.ts of the server.
   /^etcd_ts_(internal_errors_total|client_memory_(limit_bytes|evictions_total))$/,
-  // They need a small disk: see crash/full-disk.test.ts.
+  // They need a small or corrupt disk: see crash/full-disk.test.ts and corruption/.
   /^etcd_ts_disk_/,
   // It needs periodic progress notifications: see rpc/watch-stream.test.ts of the server.
   /^etcd_debugging_server_watch_send_loop_progress_/,

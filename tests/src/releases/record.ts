@@ -1,5 +1,6 @@
 // Records a member of an etcd release for releases.test.ts: `node record.js 3.6 PATH-OF-ETCD`. The script
-// tests/releases/record builds the releases, and runs this for each.
+// tests/releases/record builds the releases, and runs this for each. `format-2-4k` and its like are etcd-ts at 34dad2f2,
+// on a host with pages of that size.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -81,7 +82,7 @@ async function addUsers({ auth }: Client): Promise<void> {
 
 async function record(scope: Scope, release: string, path: string): Promise<void> {
   const folder = makeTempDir(scope, 'record')
-  const hasV2 = Number(release.split('.')[1]) <= LAST_MINOR_WITH_V2
+  const hasV2 = Number(release.split('.')[1]) <= LAST_MINOR_WITH_V2 || release.startsWith('format')
   const server = await ServerProcess.start(scope, {
     program: {
       title: `etcd ${release}`,

@@ -1,36 +1,21 @@
 // Members and snapshots of all releases of etcd since 3.3 are brought in. tests/releases/record has recorded them.
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite, test } from 'node:test'
 import {
-  type Scope,
   ServerProcess,
   findProgram,
   makeTempDir,
   ourUtlCommand,
-  repositoryRoot,
   skipLong,
   skipWithout,
 } from '@etcd-ts/testkit'
 import { runTool, runWell } from '../ctl/run-tool.ts'
-import { type Facts, factsOf, v2KeysOf } from './facts.ts'
+import { factsOf, v2KeysOf } from './facts.ts'
+import { unpack } from './unpack.ts'
 
 const utl = ourUtlCommand()
-
-interface Recorded extends Facts {
-  readonly v2?: unknown
-}
-
-/** Unpacks what was recorded of a release. */
-function unpack(scope: Scope, release: string): { facts: Recorded; dataDir: string; snapshot: string } {
-  const folder = makeTempDir(scope, `etcd-${release}`)
-  const source = join(repositoryRoot, 'tests', 'releases', release)
-  execFileSync('tar', ['-xzf', `${source}.tar.gz`, '-C', folder])
-  const facts = JSON.parse(readFileSync(`${source}.json`, 'utf8')) as Recorded
-  return { facts, dataDir: join(folder, 'data'), snapshot: join(folder, 'snapshot.db') }
-}
 
 const skip = skipWithout(findProgram('tar'), 'tar') ?? false
 

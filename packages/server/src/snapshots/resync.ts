@@ -49,9 +49,8 @@ export class Resync {
   async run(signal: AbortSignal): Promise<void> {
     const { clock, backend, logger } = this.#parts
     while (await clock.sleep(POLL_INTERVAL_MS, signal)) {
-      if (!isSuspect(backend)) continue
       try {
-        await this.#renew(signal)
+        if (isSuspect(backend)) await this.#renew(signal)
       } catch (error) {
         if (!signal.aborted) logger.warn('failed to resync the database', { error: messageOf(error) })
       }

@@ -1,0 +1,187 @@
+// What the operator and the clients see when one value in a member's database is corrupt.
+import assert from 'node:assert/strict'
+import { closeSync, openSync, readFileSync, readdirSync, rmSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite, test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
+import {
+  type ClusterMember,
+  ClusterProcess,
+  type Scope,
+  type ServerProgram,
+  eventually,
+  findEtcd,
+  ourServer,
+  ourUtlCommand,
+  skipLong,
+  skipWithout,
+} from '@etcd-ts/testkit'
+import { SOON_MS, refusal } from '../common/cluster-faults.ts'
+import { skipUnlessOurs } from '../crash/written-server.ts'
+import { runTool } from '../ctl/run-tool.ts'
+import { metricOf } from './campaign.ts'
+
+const { KVService, MaintenanceService } = etcdserverpb
+const DATA_LOSS = 15
+const key = Buffer.from('precious')
+const other = Buffer.from('other')
+const value = Buffer.from('a value that occurs nowhere else')
+
+const last = Buffer.from('the last value')
+
+const databaseOf = ({ server }: ClusterMember): string => join(server.dataDir, 'member', 'snap', 'db')
+
+/** Flips a bit in every copy of `value`. It waits for the last write of `fill`, after which that page is not copied. */
+async function corrupt(path: string): Promise<void> {
+  const bytes = await eventually('a commit', SOON_MS, () => {
+    const content = readFileSync(path)
+    return Promise.resolve(content.includes(last) ? content : undefined)
+  })
+  const file = openSync(path, 'r+')
+  for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1))
+    writeSync(file, Uint8Array.of(bytes[at]! ^ 1), 0, 1, at)
+  closeSync(file)
+}
+
+/** Writes `value` and overwrites it, so that no cache holds it. @returns its revision */
+async function fill(cluster: ClusterProcess): Promise<bigint> {
+  const { header } = await cluster.call(KVService.Put, { key, value })
+  await cluster.call(KVService.Put, { key, value: Buffer.from('new') })
+  await cluster.call(KVService.Put, { key: other, value: last })
+  await cluster.settled()
+  return BigInt(header!.revision)
+}
+
+async function assertRepaired(
+  cluster: ClusterProcess,
+  member: ClusterMember,
+  revision: bigint,
+): Promise<void> {
+  const { kvs } = await eventually('the value', SOON_MS, () =>
+    member.grpc.call(KVService.Range, { key, revision }),
+  )
+  assert.deepEqual(Buffer.from(kvs[0]!.value), value)
+  assert.equal(await metricOf(member, 'etcd_ts_disk_corruptions_total{file="database"}'), 1)
+  await cluster.call(KVService.Put, { key: other })
+  await cluster.assertEqualHashes()
+}
+
+void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
+  void test('on the leader is Unavailable, and is repaired without a new process', async (t) => {
+    const cluster = await ClusterProcess.start(t)
+    const revision = await fill(cluster)
+    const leader = await cluster.leader()
+    await corrupt(databaseOf(leader))
+    const error = await refusal(leader, KVService.Range, { key, revision })
+    assert.deepEqual([error.code, error.text], [14, 'etcdserver: the database of this member is corrupt'])
+    await assertRepaired(cluster, leader, revision)
+    assert.match(leader.server.log.find(/the database is corrupt/)!, /revision \d+ of the key \\"precious\\"/)
+  })
+
+  void test(
+    'is found by the scrub, and repaired by a peer that has no quorum',
+    { skip: skipLong },
+    async (t) => {
+      const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--scrub-interval=200ms'] })
+      const revision = await fill(cluster)
+      const member = cluster.members[0]!
+      await corrupt(databaseOf(member))
+      await member.server.log.waitFor(/repaired the database/, { timeoutMs: SOON_MS })
+      await assertRepaired(cluster, member, revision)
+    },
+  )
+
+  void test('waits for a peer, and passes liveness probes meanwhile', { skip: skipLong }, async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--snapshot-count=2'] })
+    const revision = await fill(cluster)
+    const [member, peer] = [cluster.members[0]!, cluster.members[1]!]
+    await member.server.log.waitFor(/saved snapshot/, { timeoutMs: SOON_MS })
+    await cluster.kill()
+    rmSync(databaseOf(member))
+    member.server.spawn()
+    await member.server.log.waitFor(/repairing the database/, { timeoutMs: SOON_MS })
+    assert.equal((await fetch(`${member.server.clientUrl}/livez`)).status, 200)
+    assert.equal((await fetch(`${member.server.clientUrl}/readyz`)).status, 503)
+    assert.equal((await refusal(member, KVService.Range, { key })).code, 14)
+    await peer.start()
+    await assertRepaired(cluster, member, revision)
+  })
+
+  for (const [release, isLogShort] of [
+    ['3.7', true],
+    ['3.7', false],
+    ['3.4', false],
+  ] as const) {
+    const etcd = findEtcd(release)?.server
+    const skip = skipLong || skipWithout(etcd, `etcd ${release}`)
+    void test(
+      `is repaired beside etcd ${release} with ${isLogShort ? 'a short' : 'its whole'} log`,
+      { skip },
+      (t) => repairBesideEtcd(t, etcd!, isLogShort),
+    )
+  }
+
+  void test('on a single member is named, while the other keys are served', async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 1 })
+    const revision = await fill(cluster)
+    const member = cluster.members[0]!
+    const { server, grpc } = member
+    await corrupt(databaseOf(member))
+    assert.equal((await refusal(member, KVService.Range, { key, revision })).code, DATA_LOSS)
+    assert.equal((await grpc.call(KVService.Range, { key: other })).count, 1)
+    assert.match(await server.log.waitFor(/the database is corrupt/), /precious.*restore a backup/)
+    await eventually(
+      'the alarm',
+      SOON_MS,
+      async () => (await grpc.call(MaintenanceService.Alarm, {})).alarms[0],
+    )
+    assert.equal((await refusal(member, KVService.Put, { key })).code, DATA_LOSS)
+    const ended = await grpc.stream(MaintenanceService.Snapshot.path, new Uint8Array(), SOON_MS)
+    assert.deepEqual(ended, { code: DATA_LOSS, messages: [] })
+    assert.equal((await refusal(member, MaintenanceService.Defragment, {})).code, DATA_LOSS)
+    await member.stop()
+
+    const checked = await runTool(ourUtlCommand(), 'check', 'data', `--data-dir=${server.dataDir}`)
+    assert.equal(checked.code, 1)
+    assert.match(checked.stdout, /page \d+, at offset \d+, has a row .*: revision \d+ of the key "precious"/)
+    const before = readFileSync(databaseOf(member))
+    server.spawn()
+    assert.equal((await server.exit()).code, 1)
+    assert.match(server.log.tail(1), /precious.*"advice"/)
+    assert.deepEqual(readFileSync(databaseOf(member)), before)
+  })
+
+  void test('in the WAL is found by the scrub and by etcdutl', { skip: skipLong }, async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 1, flags: ['--scrub-interval=200ms'] })
+    await fill(cluster)
+    const member = cluster.members[0]!
+    const wal = join(member.server.dataDir, 'member', 'wal')
+    await corrupt(
+      join(
+        wal,
+        readdirSync(wal).find((name) => name.endsWith('.wal'))!,
+      ),
+    )
+    assert.match(await member.server.log.waitFor(/the WAL is corrupt/, { timeoutMs: SOON_MS }), /\.wal/)
+    await member.stop()
+    const checked = await runTool(ourUtlCommand(), 'check', 'data', `--data-dir=${member.server.dataDir}`)
+    assert.deepEqual([checked.code, /\.wal/.test(checked.stdout)], [1, true])
+  })
+})
+
+async function repairBesideEtcd(scope: Scope, etcd: ServerProgram, isLogShort: boolean): Promise<void> {
+  const short = ['--snapshot-count=5', '--snapshot-catchup-entries=2']
+  const flags = (program: ServerProgram): string[] =>
+    program === etcd ? ['--pre-vote=true', ...(isLogShort ? short : [])] : ['--snapshot-count=5']
+  const cluster = await ClusterProcess.start(scope, { programs: [ourServer(), etcd, etcd], flags })
+  const revision = await fill(cluster)
+  // etcd truncates its log every hundred entries.
+  for (let i = 0; i < 120; i++) await cluster.call(KVService.Put, { key: other })
+  await cluster.settled()
+  const member = cluster.members[0]!
+  await member.stop()
+  await corrupt(databaseOf(member))
+  await member.start(SOON_MS)
+  assert.equal(member.server.log.find(/"repaired the database","snapshot-index":0/) === undefined, isLogShort)
+  await assertRepaired(cluster, member, revision)
+}

@@ -1,0 +1,63 @@
+// Data directories that etcd-ts wrote before it had checksums, on hosts with three page sizes.
+import assert from 'node:assert/strict'
+import { cpSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite, test } from 'node:test'
+import {
+  SeededRandom,
+  ServerProcess,
+  count,
+  findProgram,
+  firstSeed,
+  makeTempDir,
+  ourUtlCommand,
+  skipLong,
+  skipWithout,
+} from '@etcd-ts/testkit'
+import { arbitraryMoment } from '../common/moments.ts'
+import { runWell } from '../ctl/run-tool.ts'
+import { factsOf, v2KeysOf } from './facts.ts'
+import { unpack } from './unpack.ts'
+
+const PAGE_SIZE_AT = 48
+const databaseOf = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db')
+const check = (dataDir: string): Promise<string> =>
+  runWell(ourUtlCommand(), 'check', 'data', `--data-dir=${dataDir}`)
+
+void suite('format 2', { skip: skipWithout(findProgram('tar'), 'tar') ?? false }, () => {
+  for (const kib of [4, 16, 64])
+    void test(
+      `with pages of ${kib} KiB gets checksums at the first start`,
+      { skip: kib > 4 && skipLong },
+      async (t) => {
+        const { facts, dataDir } = unpack(t, `format-2-${kib}k`)
+        const { v2, ...expected } = facts
+        assert.equal(readFileSync(databaseOf(dataDir)).readUInt32LE(PAGE_SIZE_AT), kib * 1024)
+        assert.match(await check(dataDir), /has no checksums/)
+        const server = await ServerProcess.start(t, { dataDir, flags: ['--enable-v2'] })
+        assert.deepEqual(await factsOf(t, server), expected)
+        assert.deepEqual(await v2KeysOf(server), v2)
+        await server.stop()
+        assert.equal(readFileSync(databaseOf(dataDir)).readUInt32LE(PAGE_SIZE_AT), 4096)
+        assert.doesNotMatch(await check(dataDir), /has no checksums/)
+      },
+    )
+
+  void test('loses nothing if the member is killed during the migration', { skip: skipLong }, async (t) => {
+    const random = new SeededRandom(firstSeed)
+    const { facts, dataDir: recorded } = unpack(t, 'format-2-4k')
+    const { v2: _, ...expected } = facts
+    for (let i = 0; i < count({ ci: 2, local: 1 }); i++) {
+      const dataDir = join(makeTempDir(t), 'data')
+      cpSync(recorded, dataDir, { recursive: true })
+      const server = await ServerProcess.create(t, { dataDir })
+      server.spawn()
+      await server.log.waitFor(/adding checksums/, { timeoutMs: 60_000 })
+      await arbitraryMoment(random.below(100))
+      await server.kill()
+      await server.start()
+      assert.deepEqual(await factsOf(t, server), expected)
+      await server.stop()
+    }
+  })
+})
