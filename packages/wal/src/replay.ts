@@ -184,12 +184,16 @@ function readSegments(
   let tail: ReplayedTail | undefined
   const files = new FileReader(disk)
   for (const [i, segment] of segments.entries()) {
-    tail = readSegment(files, dir, segment, tail?.crc, i === segments.length - 1, sink)
+    tail = readSegment(files, dir, segment, tail?.crc, i === segments.length - 1 && blank.length === 0, sink)
   }
   if (tail === undefined) throw new WalError('missing', `wal: file not found: no segment in ${dir}`)
-  // A segment is synced before it gets its name. After a full one, a blank file has therefore lost its records, which
-  // may have included a vote. After any other, the WAL had no reason to continue in it.
-  if (blank[0] !== undefined && tail.offset >= SEGMENT_BYTES) throw lostSegment(dir, blank[0])
+  if (blank[0] === undefined) return tail
+  // A segment is synced before it gets its name. If the WAL may have continued in the blank file, that has therefore
+  // lost its records, which may have included a vote. The WAL continues after a full segment, and after a snapshot of
+  // its last entry, when it drops the preallocated zeros and names the next segment after that entry.
+  const isCutEarly =
+    blank[0].index === sink.lastIndex && disk.stat(join(dir, tail.segment.name))?.sizeBytes === tail.offset
+  if (isCutEarly || tail.offset >= SEGMENT_BYTES) throw lostSegment(dir, blank[0])
   return tail
 }
 

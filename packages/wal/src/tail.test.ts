@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { raftpb } from '@etcd-ts/api'
 import { SeededRandom, SimDisk, count } from '@etcd-ts/testkit'
-import { FrameReader, FrameWriter, RecordType } from './frame.ts'
+import { type Entry, FrameReader, FrameWriter, RecordType } from './frame.ts'
 import { SEGMENT_BYTES } from './segment.ts'
 import { wal34 } from './testing/etcd-files.ts'
 import { Wal } from './wal.ts'
@@ -287,6 +287,28 @@ for (const { name, entryBytes, appliedIndex } of [
     assert.ok(disk.exists(SECOND))
   })
 }
+
+void test('an empty last segment is corrupt if a snapshot has cut the one before', async () => {
+  const disk = new SimDisk()
+  const wal = Wal.create(disk, DIR, { metadata })
+  const entry = (index: number, term: number): Entry => ({ type: 0, term, index })
+  wal.append({ term: 1, vote: 0n, commit: 0 }, [entry(1, 1), entry(2, 1), entry(3, 1)])
+  wal.append({ term: 2, vote: 0n, commit: 2 }, [entry(2, 2)])
+  await wal.sync()
+  wal.append({ term: 3, vote: 7n, commit: 2 }, [], { index: 2, term: 2, confState: { voters: [1n] } })
+  await wal.close()
+  assert.ok(disk.exists(SECOND))
+  disk.writeFile(SECOND, new Uint8Array(0))
+  assert.throws(() => Wal.snapshotsIn(disk, DIR), /0002.wal: .* has no records/)
+  assert.throws(() => Wal.open(disk, DIR, START, { appliedIndex: 2 }), /0002.wal: .* has no records/)
+})
+
+void test('an empty last segment does not make a truncated one before it a torn write', async () => {
+  const disk = await withBlankSegment(10_000, 0)
+  const first = `${DIR}/${disk.list(DIR).sort()[0]}`
+  disk.writeFile(first, disk.readFile(first).subarray(0, 4096))
+  assert.throws(() => Wal.open(disk, DIR, START), /and segments follow/)
+})
 
 void test('a commit index beyond the last entry is refused: entries are missing', () => {
   const writer = new FrameWriter(0)

@@ -66,7 +66,7 @@ export async function withSource(
     if (revision === undefined && timeMs === undefined) return restore({ snapshot: path })
     throw badArguments('--rev and --time require a directory written by `snapshot save --every`')
   }
-  await withBackups(path, logger, async (backups) =>
+  await withBackups(path, { logger, skipHashCheck: flags.bool('skip-hash-check') }, async (backups) =>
     restore(await findSource(backups, { revision, timeMs }, logger)),
   )
 }
@@ -74,11 +74,11 @@ export async function withSource(
 /** Calls `use`, and again if it fails because a running backup has removed files. */
 async function withBackups<Result>(
   path: string,
-  logger: RestoreOptions['logger'],
+  { logger, skipHashCheck }: Pick<RestoreOptions, 'logger' | 'skipHashCheck'>,
   use: (backups: Backups) => Promise<Result>,
 ): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
-    const backups = await Backups.open(directoryStore(path))
+    const backups = await Backups.open(directoryStore(path), { skipHashCheck })
     try {
       return await use(backups)
     } catch (error) {
@@ -106,7 +106,7 @@ async function findSource(
   }
   return {
     snapshot: await backups.store.fetch(point.snapshot.name),
-    // `find` has checked it.
+    // `find` has checked it, unless the flag says not to.
     skipHashCheck: true,
     prepare: point.hasChanges ? (copy) => replayChanges(copy, backups, point, logger) : undefined,
   }
@@ -127,11 +127,15 @@ function parseTime(text: string): number {
  */
 export async function printBackupStatus(path: string, format: Format, io: Io): Promise<void> {
   const logger = loggerOf(io)
-  const { backups, latest, ranges } = await withBackups(path, logger, async (backups) => ({
-    backups,
-    ranges: await backups.ranges(),
-    latest: await backups.approach(),
-  }))
+  const { backups, latest, ranges } = await withBackups(
+    path,
+    { logger, skipHashCheck: false },
+    async (backups) => ({
+      backups,
+      ranges: await backups.ranges(),
+      latest: await backups.approach(),
+    }),
+  )
   if (latest === undefined) throw backups.shortfall(latest)
   const faults = new Map(ranges.flatMap((range) => range.faults).map((fault) => [fault.path, fault]))
   warnOfFaults(backups, [...faults.values()], logger)

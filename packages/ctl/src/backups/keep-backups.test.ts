@@ -15,12 +15,14 @@ import {
   readFileSync,
   readdirSync,
   renameSync,
+  rmSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { mvccpb } from '@etcd-ts/api'
 import { Client } from '@etcd-ts/client'
 import { BackupWriter, Backups, directoryStore } from '@etcd-ts/data-dir'
 import { systemDisk } from '@etcd-ts/platform'
@@ -145,6 +147,18 @@ for (const { name, damage, revision } of [
     damage: (folder: string) => flip(newestIn(folder, '.changes'), 100),
     revision: 4,
   },
+  {
+    name: 'a later file in place of an earlier one',
+    damage: (folder: string) =>
+      cpSync(newestIn(folder, '.changes'), join(folder, '20261226T042009.271Z-2.changes')),
+    revision: 2,
+  },
+  {
+    name: 'an earlier file in place of the newest one',
+    damage: (folder: string) =>
+      cpSync(join(folder, '20261226T042009.271Z-2.changes'), newestIn(folder, '.changes')),
+    revision: 4,
+  },
 ]) {
   void test(`after ${name}, a restore needs the revision that its error names`, async (t) => {
     const folder = copyOfOlder(t)
@@ -157,13 +171,62 @@ for (const { name, damage, revision } of [
   })
 }
 
+void test('a snapshot under the name of another revision is corrupt', async (t) => {
+  const folder = copyOfOlder(t)
+  cpSync(newestIn(folder, '.db'), join(folder, '20261226T042020.000Z-9.db'))
+  const backups = await Backups.open(directoryStore(folder))
+  assert.equal((await backups.find()).snapshot.revision, 2)
+  assert.deepEqual(backups.corruptSnapshots, ['20261226T042020.000Z-9.db'])
+})
+
+/** Adds a change file with one revision to a backup of the older form. @returns its path */
+async function addRevision(folder: string, clusterId: bigint, revision: number): Promise<string> {
+  const backups = await Backups.open(directoryStore(folder))
+  const writer = await BackupWriter.begin(backups, { clusterId, revision: revision - 1 }, true)
+  const kv = mvccpb.KeyValue.decode(
+    mvccpb.KeyValue.encode({ key: Buffer.from('key'), modRevision: revision }),
+  )
+  writer.write([{ type: 0, kv, prevKv: undefined }], [])
+  await writer.close()
+  return join(folder, backups.changes.at(-1)!.name)
+}
+
+void test('the loss of the newest change file does not pass for a backup that stopped earlier', async (t) => {
+  const folder = copyOfOlder(t)
+  const path = await addRevision(folder, 1n, 10)
+  const whole = readFileSync(path)
+  assert.match((await etcdutlWell('snapshot', 'status', folder)).stdout, / to 10 /)
+  for (const bytes of [Buffer.alloc(whole.length), ...[0, 16, 30].map((end) => whole.subarray(0, end))]) {
+    writeFileSync(path, bytes)
+    assert.match(await failedRestore(t, folder), /-9.changes is corrupt.*--rev=9 /)
+  }
+  rmSync(path)
+  assert.match(await failedRestore(t, folder), /-9.changes is missing; --rev=9 /)
+  writeFileSync(path, readFileSync(await addRevision(copyOfOlder(t), 1n, 10)))
+  assert.match(await failedRestore(t, folder), /-9.changes is corrupt.*--rev=9 /)
+})
+
+void test('the changes of another cluster do not continue a backup', async (t) => {
+  const folder = copyOfOlder(t)
+  await addRevision(folder, 1n, 10)
+  await addRevision(folder, 2n, 11)
+  assert.match(await failedRestore(t, folder), /-10.changes is corrupt.*--rev=10 /)
+})
+
 void test('status promises nothing if the only snapshot is corrupt', async (t) => {
   const folder = copyOfOlder(t)
   flip(newestIn(folder, '.db'), 1)
   const { code, stdout, stderr } = await etcdutl('snapshot', 'status', folder)
   assert.deepEqual([code, stdout], [1, ''])
   assert.match(stderr, /has no complete backup; .*-2.db is corrupt/)
-  assert.match(await failedRestore(t, folder, '--skip-hash-check'), /-2.db is corrupt/)
+  assert.match(await failedRestore(t, folder), /-2.db is corrupt/)
+  await etcdutlWell(
+    'snapshot',
+    'restore',
+    folder,
+    '--skip-hash-check',
+    `--data-dir=${new Workbench(t).path('restored')}`,
+  )
   assert.match((await etcdutl('snapshot', 'status', newestIn(folder, '.db'))).stderr, /a restore will fail/)
 })
 
@@ -182,11 +245,14 @@ void test('a backup that cannot read its files waits, and skips no revision', as
   await first.saved(1)
   await first.stop()
   for (const key of ['a', 'b']) await client.kv.put({ key: Buffer.from(key) })
-  // The snapshot is opened at the start, and then for the comparison.
+  // The comparison of the histories follows the first watch.
   const open = systemDisk.open.bind(systemDisk)
-  let opens = 0
+  let hasFailed = false
+  const watch = t.mock.method(client, 'watch')
   t.mock.method(systemDisk, 'open', (...args: Parameters<typeof open>) => {
-    if (!args[0].startsWith(folder) || !args[0].endsWith('.db') || ++opens !== 2) return open(...args)
+    if (!args[0].startsWith(folder) || !args[0].endsWith('.db') || watch.mock.callCount() === 0 || hasFailed)
+      return open(...args)
+    hasFailed = true
     throw Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' })
   })
   const { io, saved } = keep(t, client, folder)
@@ -210,9 +276,10 @@ void test('a corrupt snapshot does not make the one before it expire', async (t)
   const folder = copyOfOlder(t)
   const corrupt = join(folder, '20261226T042010.000Z-2.db')
   cpSync(newestIn(folder, '.db'), corrupt)
-  flip(corrupt, 100)
   const backups = await Backups.open(directoryStore(folder))
   const writer = await BackupWriter.begin(backups, { clusterId: 1n, revision: 9 }, true)
+  // After the start has verified it.
+  flip(corrupt, 100)
   await writer.thin(-Infinity)
   await writer.close()
   const { client, stderr } = await restore(t, folder)

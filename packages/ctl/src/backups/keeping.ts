@@ -1,9 +1,8 @@
 /** The state and helpers that the tasks of a continuous backup share. */
-import { constants } from 'node:os'
 import { ApiError } from '@etcd-ts/api'
 import type { CallOptions, Client, Watcher } from '@etcd-ts/client'
 import type { BackupWriter, Backups, Position } from '@etcd-ts/data-dir'
-import { errorCode, systemClock } from '@etcd-ts/platform'
+import { isDiskFull, systemClock } from '@etcd-ts/platform'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
@@ -75,12 +74,6 @@ export function isFileError(error: unknown): boolean {
   return error instanceof Error && 'syscall' in error && 'path' in error
 }
 
-/** Whether a write failed for lack of space or of disk quota. Node 20 has no code for the latter, only the number. */
-export function isDiskFull(error: unknown): boolean {
-  const isOverQuota = (error as NodeJS.ErrnoException).errno === -constants.errno.EDQUOT
-  return isOverQuota || errorCode(error) === 'EDQUOT' || errorCode(error) === 'ENOSPC'
-}
-
 /**
  * Retries a write while the disk is full; the cluster's history holds later changes in the meantime. A failed sync is
  * not retried, because it leaves the file in an unknown state.
@@ -95,8 +88,7 @@ export async function retryWhileFull<Result>(
     try {
       return await write()
     } catch (error) {
-      const isSync = (error as NodeJS.ErrnoException).syscall?.includes('sync') === true
-      if (!isDiskFull(error) || isSync) throw error
+      if (!isDiskFull(error)) throw error
       logLine(io, 'error', 'no disk space for the changes; retrying', { error: fileErrorText(error) })
     }
     await systemClock.sleep(RETRY_MS, signal)

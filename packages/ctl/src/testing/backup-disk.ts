@@ -1,15 +1,13 @@
 /** Disk faults for a backup directory: corrupt files, and a disk that fills up under a backup in this process. */
-import { readFileSync, readdirSync, writeFileSync } from 'node:fs'
+import { readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
 import { mock } from 'node:test'
 import { systemDisk } from '@etcd-ts/platform'
 import { type Scope, type SeededRandom, freeAfter } from '@etcd-ts/testkit'
 
-/** The header of a change file, which has no checksum. */
-const HEADER_BYTES = 16
-/** With its length record. A change file that is cut any shorter looks like one that was never written. */
-const HEAD_BYTES = 40
+/** Unless it is the newest, a change file without its header and length record looks like one that was never written. */
+const HEAD_BYTES = 65
 
 export interface Damage {
   readonly name: string
@@ -18,16 +16,33 @@ export interface Damage {
   undo(): void
 }
 
-/** Flips a bit in one of the files of a backup, zeroes a sector of it, or truncates it. */
+/** Flips a bit in one of the files of a backup, zeroes a sector of it, truncates, replaces or deletes it. */
 export function damageFile(folder: string, random: SeededRandom): Damage {
   const suffix = random.chance(0.3) ? '.db' : '.changes'
-  const names = readdirSync(folder).filter((name) => name.endsWith(suffix))
-  const name = random.chance(0.5) ? names.sort().at(-1)! : random.pick(names)
+  const names = readdirSync(folder)
+    .filter((name) => name.endsWith(suffix))
+    .sort()
+  const name = random.chance(0.5) ? names.at(-1)! : random.pick(names)
   const path = join(folder, name)
   const whole = readFileSync(path)
-  const kind = random.pick(['flip', 'zero', 'truncate'] as const)
+  const undo = (): void => writeFileSync(path, whole)
+  const isNewestChanges = suffix === '.changes' && name === names.at(-1)
+  const kind = random.pick(['flip', 'zero', 'truncate', 'replace', 'delete'] as const)
+  if (kind === 'delete') {
+    if (!isNewestChanges) return damageFile(folder, random)
+    rmSync(path)
+    return { name, text: `deletion of ${name}`, undo }
+  }
+  if (kind === 'replace') {
+    const other = random.pick(names)
+    // Snapshots of one revision are interchangeable.
+    if (other === name || (suffix === '.db' && other.endsWith(name.slice(name.indexOf('-')))))
+      return damageFile(folder, random)
+    writeFileSync(path, readFileSync(join(folder, other)))
+    return { name, text: `copy of ${other} over ${name}`, undo }
+  }
   // Large records would otherwise take nearly all hits.
-  const from = kind === 'flip' ? HEADER_BYTES : HEAD_BYTES
+  const from = kind === 'flip' || isNewestChanges ? 0 : HEAD_BYTES
   const near = Math.min(random.pick([200, 2000, Infinity]), whole.length - from)
   const at = random.chance(0.5) ? from + random.below(near) : whole.length - 1 - random.below(near)
   const bytes = Buffer.from(kind === 'truncate' ? whole.subarray(0, at) : whole)
@@ -35,11 +50,7 @@ export function damageFile(folder: string, random: SeededRandom): Damage {
   if (kind === 'zero') bytes.fill(0, at, Math.min(at + 512, bytes.length))
   if (bytes.equals(whole)) return damageFile(folder, random)
   writeFileSync(path, bytes)
-  return {
-    name,
-    text: `${kind} at ${at} of ${whole.length} in ${name}`,
-    undo: () => writeFileSync(path, whole),
-  }
+  return { name, text: `${kind} at ${at} of ${whole.length} in ${name}`, undo }
 }
 
 interface Shortage {
@@ -100,7 +111,7 @@ export class FillingDisk {
   #reject({ code }: Shortage, syscall: string, path: string): Error {
     this.rejections++
     // As in Node 20, which has no name for EDQUOT.
-    const name = code === 'EDQUOT' ? 'UNKNOWN' : code
+    const name = code === 'EDQUOT' ? `Unknown system error -${constants.errno.EDQUOT}` : code
     const fields = { code: name, errno: -constants.errno[code], syscall, path }
     return Object.assign(new Error(`${name}: injected fault, ${syscall}`), fields)
   }

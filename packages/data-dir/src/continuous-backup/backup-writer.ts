@@ -90,13 +90,18 @@ export class BackupWriter {
     const name = backupName('changes', timeMs, revision)
     const file = store.create(name)
     try {
-      this.#file = new ChangeWriter(file, this.#clusterId, { timeMs: this.#progressMs, revision })
+      this.#file = new ChangeWriter(
+        file,
+        { clusterId: this.#clusterId, timeMs },
+        { timeMs: this.#progressMs, revision },
+      )
     } catch (error) {
       // Changes continue in the previous file, so a reader must not find this one.
       file.close()
       store.remove(name).catch(() => undefined) // the caller reports the first error
       throw error
     }
+    this.#isSynced = false
     // A file with the same name had no changes and has just been replaced.
     if (changes.at(-1)?.name !== name) changes.push({ name, timeMs, revision })
   }
@@ -157,12 +162,19 @@ export class BackupWriter {
 
   /** Syncs the changes, and advances the recovery point to `timeMs`, which a progress record must have reached. */
   async settle(timeMs: number): Promise<void> {
+    await this.#sync()
+    if (this.#isComplete) this.#restorableMs = timeMs
+  }
+
+  async #sync(): Promise<void> {
     await this.#retired
+    const current = this.#backups.changes.at(-1)!
     if (!this.#isSynced) {
       this.#isSynced = true
       await this.#file.sync()
     }
-    if (this.#isComplete) this.#restorableMs = timeMs
+    // The changes are safe without a mark, and the next call tries again.
+    await this.#backups.mark(current).catch(() => undefined)
   }
 
   /**
@@ -205,8 +217,8 @@ export class BackupWriter {
     const { store, snapshots, changes } = this.#backups
     const limitMs = Date.now() - keepMs
     let first = snapshots.findLastIndex(({ timeMs }) => timeMs <= limitMs)
-    // A snapshot replaces the ones before it only if it is known to be intact.
-    while (first > 0 && !(await this.#backups.isIntact(snapshots[first]!).catch(() => false))) first--
+    // A snapshot replaces the ones before it only if it is still intact.
+    while (first > 0 && !(await this.#backups.verify(snapshots[first]!).catch(() => false))) first--
     const { revision = 0 } = snapshots[first] ?? {}
     const firstChanges = changes.findLastIndex((file) => file.revision <= revision)
     const old = [...snapshots.splice(0, Math.max(first, 0)), ...changes.splice(0, Math.max(firstChanges, 0))]
@@ -222,8 +234,7 @@ export class BackupWriter {
   /** Syncs and closes the change file. The writer must not be used afterwards. */
   async close(): Promise<void> {
     try {
-      await this.#retired
-      if (!this.#isSynced) await this.#file.sync()
+      await this.#sync()
     } finally {
       this.#file.close()
     }

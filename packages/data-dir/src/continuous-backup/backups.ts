@@ -4,9 +4,11 @@
  *
  *     20261220T041500.250Z-1200.db
  *     20261220T041500.250Z-1200.changes     the changes after revision 1200
+ *     20261220T041500.250Z-1200.newest      empty; marks the newest change file, whose loss would otherwise go unnoticed
  *     history-until-20261219T220000.000Z/   the backups from before the cluster was restored
  */
 import { errorCode, systemDisk } from '@etcd-ts/platform'
+import { snapshotRevision } from '../database/streamed-rows.ts'
 import { checkDigest } from '../snapshot/check-digest.ts'
 import { type BackupStore, SETTING_ASIDE } from './backup-store.ts'
 import { ChangeChain, type LocalFile } from './change-chain.ts'
@@ -15,14 +17,14 @@ import { type BackupFile, type RestorePoint, type RestoreTarget, rollForward } f
 
 const EARLIER_HISTORY = 'history-until-'
 /** Older versions wrote whole seconds. */
-const NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d(?:\.\d{3})?)Z-(\d+)\.(db|changes)$/
+const NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d(?:\.\d{3})?)Z-(\d+)\.(db|changes|newest)$/
 
 export interface Position {
   readonly clusterId: bigint
   readonly revision: number
 }
 
-export function backupName(kind: 'db' | 'changes', timeMs: number, revision: number): string {
+export function backupName(kind: 'db' | 'changes' | 'newest', timeMs: number, revision: number): string {
   return `${timeInName(timeMs)}-${revision}.${kind}`
 }
 
@@ -37,26 +39,31 @@ export class Backups {
   readonly changes: BackupFile[] = []
   /** Whether `setAside` was interrupted. The remaining files then belong to the earlier history. */
   readonly isSettingAside: boolean
+  /** Oldest first. Only the last one counts. */
+  readonly #marks: BackupFile[] = []
+  readonly #skipHashCheck: boolean
   /** The names of the archived histories, oldest first. */
   readonly #earlier: string[]
-  /** By name, for the snapshots whose checksum has been read. */
+  /** By name, for the snapshots that have been verified. */
   readonly #isIntact = new Map<string, boolean>()
 
-  private constructor(store: BackupStore, names: readonly string[]) {
+  private constructor(store: BackupStore, names: readonly string[], skipHashCheck: boolean) {
     this.store = store
+    this.#skipHashCheck = skipHashCheck
     this.isSettingAside = names.includes(SETTING_ASIDE)
     this.#earlier = names.filter((name) => name.startsWith(EARLIER_HISTORY)).sort()
     for (const name of names.toSorted()) {
       const [, year, month, day, hour, minute, second, revision, kind] = NAME.exec(name) ?? []
       if (kind === undefined) continue
       const timeMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`)
-      const list = kind === 'db' ? this.snapshots : this.changes
+      const list = kind === 'db' ? this.snapshots : kind === 'changes' ? this.changes : this.#marks
       list.push({ name, timeMs, revision: Number(revision) })
     }
   }
 
-  static async open(store: BackupStore): Promise<Backups> {
-    return new Backups(store, await store.list())
+  /** @param options `skipHashCheck` accepts snapshots that do not match their checksums. Default: false */
+  static async open(store: BackupStore, { skipHashCheck = false } = {}): Promise<Backups> {
+    return new Backups(store, await store.list(), skipHashCheck)
   }
 
   /** The names of the snapshots that have been found corrupt so far. */
@@ -64,19 +71,26 @@ export class Backups {
     return [...this.#isIntact].filter(([, isIntact]) => !isIntact).map(([name]) => name)
   }
 
-  /** Verifies a snapshot's checksum, once. @throws a file system error, which says nothing about the snapshot */
-  async isIntact({ name }: BackupFile): Promise<boolean> {
-    if (!this.#isIntact.has(name)) {
-      const path = await this.store.fetch(name)
-      try {
-        checkDigest(path)
-        this.#isIntact.set(name, true)
-      } catch (error) {
-        if (errorCode(error) !== undefined) throw error
-        this.#isIntact.set(name, false)
-      }
+  /**
+   * Returns whether a snapshot matches its checksum and has the revision in its name.
+   *
+   * @throws a file system error, which says nothing about the snapshot
+   */
+  async verify({ name, revision }: BackupFile): Promise<boolean> {
+    const path = await this.store.fetch(name)
+    let isIntact = false
+    try {
+      if (!this.#skipHashCheck) checkDigest(path)
+      isIntact = snapshotRevision(path) === revision
+    } catch (error) {
+      if (errorCode(error) !== undefined) throw error
     }
-    return this.#isIntact.get(name) === true
+    this.#isIntact.set(name, isIntact)
+    return isIntact
+  }
+
+  async #verifyOnce(snapshot: BackupFile): Promise<boolean> {
+    return this.#isIntact.get(snapshot.name) ?? (await this.verify(snapshot))
   }
 
   /**
@@ -98,7 +112,7 @@ export class Backups {
   async approach(target: RestoreTarget = {}): Promise<RestorePoint | undefined> {
     const { revision = Infinity, timeMs = Infinity } = target
     for (const snapshot of this.snapshots.toReversed()) {
-      if (snapshot.revision > revision || snapshot.timeMs > timeMs || !(await this.isIntact(snapshot)))
+      if (snapshot.revision > revision || snapshot.timeMs > timeMs || !(await this.#verifyOnce(snapshot)))
         continue
       return rollForward(snapshot, await this.changesAfter(snapshot.revision), target)
     }
@@ -109,7 +123,7 @@ export class Backups {
   async ranges(): Promise<RestorePoint[]> {
     const ends: RestorePoint[] = []
     for (const snapshot of this.snapshots) {
-      if (snapshot.revision <= (ends.at(-1)?.revision ?? 0) || !(await this.isIntact(snapshot))) continue
+      if (snapshot.revision <= (ends.at(-1)?.revision ?? 0) || !(await this.#verifyOnce(snapshot))) continue
       ends.push(rollForward(snapshot, await this.changesAfter(snapshot.revision), {}))
     }
     return ends
@@ -120,7 +134,10 @@ export class Backups {
     const faults = point?.faults.filter(({ isCorrupt }) => isCorrupt) ?? []
     const corruption = [
       ...this.corruptSnapshots.map((name) => `; ${this.store.place}/${name} is corrupt`),
-      ...faults.map(({ path, offset }) => `; ${path} is corrupt at offset ${offset}`),
+      ...faults.map(
+        ({ path, offset }) =>
+          `; ${path} is ${offset === undefined ? 'missing' : `corrupt at offset ${offset}`}`,
+      ),
     ].join('')
     if (point !== undefined) {
       const { revision, timeMs } = point
@@ -168,24 +185,39 @@ export class Backups {
     const target = EARLIER_HISTORY + timeInName(Date.now())
     // Snapshots first, oldest first, so that after an interruption the remainder is either restorable or has no
     // snapshot.
-    const names = [...this.snapshots, ...this.changes].map(({ name }) => name)
+    const names = [...this.snapshots, ...this.changes, ...this.#marks].map(({ name }) => name)
     const present = new Set(await this.store.list())
     await this.store.setAside(
       names.filter((name) => present.has(name)),
       target,
     )
-    this.snapshots.length = this.changes.length = 0
+    this.snapshots.length = this.changes.length = this.#marks.length = 0
     this.#isIntact.clear()
     this.#earlier.push(target)
     return `${this.store.place}/${target}`
   }
 
+  /** Marks a change file, which must be durable, as the newest. @throws a file system error */
+  async mark({ timeMs, revision }: BackupFile): Promise<void> {
+    const name = backupName('newest', timeMs, revision)
+    if (this.#marks.at(-1)?.name === name) return
+    this.store.create(name).close()
+    const earlier = this.#marks.splice(0, Infinity, { name, timeMs, revision })
+    for (const mark of earlier) await this.store.remove(mark.name)
+  }
+
   /** Fetches the change files that may have records at or after `revision`. */
   async changesAfter(revision: number): Promise<ChangeChain> {
     const first = this.changes.findLastIndex((file) => file.revision < revision)
+    const needed = this.changes.slice(Math.max(first, 0))
+    const mark = this.#marks.at(-1)
+    const marked = mark && { ...mark, name: mark.name.replace(/newest$/, 'changes') }
+    // The mark is out of date if a later file has not been synced yet, or was written by an older version.
+    if (marked !== undefined && marked.name > (needed.at(-1)?.name ?? '')) needed.push(marked)
     const files: LocalFile[] = []
-    for (const file of this.changes.slice(Math.max(first, 0))) {
-      files.push({ ...file, path: await this.store.fetch(file.name) })
+    for (const file of needed) {
+      const isMarked = file === needed.at(-1) && file.name === marked?.name
+      files.push({ ...file, path: await this.store.fetch(file.name), isMarked })
     }
     return new ChangeChain(files, revision)
   }

@@ -9,6 +9,8 @@ export interface LocalFile {
   readonly timeMs: number
   /** It has the changes after this revision. */
   readonly revision: number
+  /** Whether it is marked as the newest one, and must therefore exist. */
+  readonly isMarked: boolean
 }
 
 export interface ChainRecord extends ChangeRecord {
@@ -17,9 +19,14 @@ export interface ChainRecord extends ChangeRecord {
 }
 
 /** A place in a change file that could not be read. */
-export interface ChangeFault extends Unreadable {
+export interface ChangeFault extends Pick<Unreadable, 'isCorrupt'> {
   readonly path: string
+  /** Undefined if the file is missing. */
+  readonly offset: number | undefined
 }
+
+/** Intact records that do not belong in their file. */
+const MISPLACED: Unreadable = { offset: 0, isCorrupt: true }
 
 /** The records that follow a revision without a gap, across change files. */
 export class ChangeChain {
@@ -29,6 +36,8 @@ export class ChangeChain {
   isBroken = false
   readonly #files: readonly LocalFile[]
   readonly #begin: number
+  #reached = 0
+  #clusterId: bigint | undefined
 
   /** @param files oldest first */
   constructor(files: readonly LocalFile[], revision: number) {
@@ -39,36 +48,56 @@ export class ChangeChain {
   /** Yields the records at or after the revision. Earlier progress records hold for it too, and are included. */
   *records(): Generator<ChainRecord, void> {
     this.faults = []
-    let reached = this.#begin
-    for (const { path, timeMs, revision } of this.#files) {
+    this.#reached = this.#begin
+    this.#clusterId = undefined
+    for (const local of this.#files) {
       // A file that starts early enough replaces what was corrupt in the one before.
-      this.isBroken = revision > reached
+      this.isBroken = local.revision > this.#reached
       if (this.isBroken) return
-      // A running backup may have just removed it.
-      if (!systemDisk.exists(path)) continue
-      const file = systemDisk.open(path, 'read')
+      if (!systemDisk.exists(local.path)) {
+        // A running backup may have just removed any other.
+        if (local.isMarked) this.#note(local, { offset: undefined, isCorrupt: true })
+        continue
+      }
+      const file = systemDisk.open(local.path, 'read')
       try {
-        const reader = new ChangeReader(file)
-        const olderFileMs = reader.isOlder ? timeMs : undefined
-        let isAfterCorruption = false
-        for (const record of reader.records()) {
-          if ('offset' in record) {
-            if (record.isCorrupt || path === this.#files.at(-1)?.path) this.faults.push({ ...record, path })
-            isAfterCorruption = record.isCorrupt
-            this.isBroken ||= record.isCorrupt
-            continue
-          }
-          // What was lost may have had no key changes, or only ones that are not needed.
-          if (isAfterCorruption && revisionBefore(record) > reached) break
-          isAfterCorruption = false
-          if (record.revision < reached && record.rows.length > 0) continue
-          reached = Math.max(reached, record.revision)
-          yield { ...record, revision: reached, olderFileMs }
-        }
+        yield* this.#recordsOf(local, new ChangeReader(file, { wasSynced: local.isMarked }))
       } finally {
         file.close()
       }
     }
+  }
+
+  *#recordsOf(local: LocalFile, reader: ChangeReader): Generator<ChainRecord, void> {
+    if (reader.identity !== undefined) {
+      const { clusterId, timeMs } = reader.identity
+      // A name may have whole seconds.
+      const hasItsName = local.timeMs === timeMs || local.timeMs === timeMs - (timeMs % 1000)
+      if (!hasItsName || clusterId !== (this.#clusterId ??= clusterId)) return this.#note(local, MISPLACED)
+    }
+    const olderFileMs = reader.isOlder ? local.timeMs : undefined
+    let isAfterCorruption = false
+    for (const record of reader.records()) {
+      if ('offset' in record) {
+        this.#note(local, record)
+        isAfterCorruption = record.isCorrupt
+        continue
+      }
+      // Every revision changes a key, so this passes only if what was lost had no key changes that are needed.
+      if (revisionBefore(record) > this.#reached || record.revision < local.revision) {
+        if (!isAfterCorruption) this.#note(local, MISPLACED)
+        return
+      }
+      isAfterCorruption = false
+      if (record.revision < this.#reached && record.rows.length > 0) continue
+      this.#reached = Math.max(this.#reached, record.revision)
+      yield { ...record, revision: this.#reached, olderFileMs }
+    }
+  }
+
+  #note(local: LocalFile, { offset, isCorrupt }: Omit<ChangeFault, 'path'>): void {
+    if (isCorrupt || local === this.#files.at(-1)) this.faults.push({ path: local.path, offset, isCorrupt })
+    this.isBroken ||= isCorrupt
   }
 
   /** Yields the rows of the `key` bucket through revision `to`. @throws Error if the chain ends before it */

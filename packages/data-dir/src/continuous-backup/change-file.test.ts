@@ -10,11 +10,10 @@ const first: ChangeRecord = { timeMs: EPOCH_MS + 1000, revision: 7, rows: [row('
 const second: ChangeRecord = { timeMs: EPOCH_MS + 2000, revision: 8, rows: [row('c')] }
 const idle = (ms: number): ChangeRecord => ({ timeMs: EPOCH_MS + ms, revision: 6, rows: [] })
 const HEADER_BYTES = 16
-const PROGRESS_BYTES = 24
 
 async function written(records: readonly ChangeRecord[], { isSynced = false } = {}): Promise<Buffer> {
   const disk = new SimDisk()
-  const writer = new ChangeWriter(disk.open('/file', 'replace'), 5n, idle(0))
+  const writer = new ChangeWriter(disk.open('/file', 'replace'), { clusterId: 5n, timeMs: EPOCH_MS }, idle(0))
   for (const record of records) writer.write(record)
   if (isSynced) await writer.sync()
   return Buffer.from(disk.readFile('/file'))
@@ -38,6 +37,12 @@ void test('records come back as they were written', async () => {
   const reader = readerOf(await written([first, second], { isSynced: true }))
   assert.deepEqual([reader.clusterId, reader.isOlder], [5n, false])
   assert.deepEqual([...reader.records()], [idle(0), first, second])
+})
+
+void test('the id of the cluster survives a flipped bit in the header', async () => {
+  const bytes = await written([])
+  bytes[HEADER_BYTES - 1]! ^= 1
+  assert.equal(readerOf(bytes).clusterId, 5n)
 })
 
 void test('a progress record replaces only a progress record', async () => {
@@ -74,7 +79,7 @@ void test('a flipped bit in any record is corruption, even before a sync', async
 
 void test('the records after corruption are found', async () => {
   const bytes = await written([first, second], { isSynced: true })
-  const firstAt = HEADER_BYTES + 2 * PROGRESS_BYTES
+  const firstAt = (await written([])).length
   assert.deepEqual(contentOf(bytes.fill(0xff, firstAt, firstAt + 40)), [0, 'corrupt', 2000])
 })
 

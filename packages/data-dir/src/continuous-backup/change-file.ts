@@ -22,8 +22,9 @@
  * A record without rows is a progress record: at its time, the cluster had no later revision. It overwrites a progress
  * record that directly precedes it, so an idle file does not grow. Its time is 0 if it is unknown.
  *
- * The first record is the length record, which has revision 0 and no rows. In place of a time it has the offset up to
- * which the rows are durable, which tells corruption and truncation from a torn write. It is rewritten after each sync.
+ * The first record is the length record, which has revision 0. In place of a time it has the offset up to which the
+ * rows are durable, which tells corruption and truncation from a torn write. It is rewritten after each sync. Its one
+ * row identifies the file: the key is the time in the file's name, and the value is the id of the cluster, 8 bytes each.
  *
  * Older files have no length record, and a progress record only at their end. Older readers skip both.
  */
@@ -36,6 +37,8 @@ const FILE_HEAD_BYTES = 16
 const HEAD_BYTES = 24
 const SUMMED_FROM = 8
 const ROW_HEAD_BYTES = 9
+/** The end of the length record. */
+const RECORDS_FROM = FILE_HEAD_BYTES + HEAD_BYTES + ROW_HEAD_BYTES + 16
 const READ_BYTES = 1024 * 1024
 /** The years 2004 to 2248. The search for a record computes a checksum only where it finds such a time. */
 const PLAUSIBLE_MS = { min: 2 ** 40, max: 2 ** 43 }
@@ -61,19 +64,28 @@ export interface Unreadable {
   readonly isCorrupt: boolean
 }
 
+/** What tells a change file from one that has taken its place. */
+export interface FileIdentity {
+  readonly clusterId: bigint
+  /** When it was started. */
+  readonly timeMs: number
+}
+
 export class ChangeWriter {
   readonly #file: GrowingFile
+  readonly #identity: FileIdentity
   #sizeBytes: number
   /** The end of the last record with rows. At most one progress record follows. */
-  #rowsEnd = FILE_HEAD_BYTES + HEAD_BYTES
+  #rowsEnd = RECORDS_FROM
 
   /** @param progress the file's first progress record */
-  constructor(file: GrowingFile, clusterId: bigint, progress: Omit<ChangeRecord, 'rows'>) {
+  constructor(file: GrowingFile, identity: FileIdentity, progress: Omit<ChangeRecord, 'rows'>) {
     this.#file = file
+    this.#identity = identity
     const head = Buffer.alloc(FILE_HEAD_BYTES)
     head.set(MAGIC)
-    head.writeBigUInt64LE(clusterId, MAGIC.length)
-    const bytes = Buffer.concat([head, lengthRecord(0), encode({ ...progress, rows: [] })])
+    head.writeBigUInt64LE(identity.clusterId, MAGIC.length)
+    const bytes = Buffer.concat([head, lengthRecord(identity, 0), encode({ ...progress, rows: [] })])
     file.writeAt(bytes, 0)
     this.#sizeBytes = bytes.length
   }
@@ -98,7 +110,7 @@ export class ChangeWriter {
     const durableBytes = this.#rowsEnd
     await this.#file.datasync()
     try {
-      this.#file.writeAt(lengthRecord(durableBytes), FILE_HEAD_BYTES)
+      this.#file.writeAt(lengthRecord(this.#identity, durableBytes), FILE_HEAD_BYTES)
     } catch {
       // A full copy-on-write file system rejects even this. The previous length is still true.
     }
@@ -109,8 +121,18 @@ export class ChangeWriter {
   }
 }
 
-function lengthRecord(durableBytes: number): Buffer {
-  return encode({ timeMs: durableBytes, revision: 0, rows: [] })
+function lengthRecord({ clusterId, timeMs }: FileIdentity, durableBytes: number): Buffer {
+  const [key, value] = [Buffer.alloc(8), Buffer.alloc(8)]
+  key.writeBigUInt64LE(BigInt(timeMs))
+  value.writeBigUInt64LE(clusterId)
+  return encode({ timeMs: durableBytes, revision: 0, rows: [{ bucket: 'key', key, value }] })
+}
+
+function identityOf({ key, value }: ChangeRow): FileIdentity {
+  return {
+    timeMs: Number(Buffer.from(key).readBigUInt64LE()),
+    clusterId: Buffer.from(value).readBigUInt64LE(),
+  }
 }
 
 function encode({ timeMs, revision, rows }: ChangeRecord): Buffer {
@@ -135,7 +157,9 @@ function encode({ timeMs, revision, rows }: ChangeRecord): Buffer {
 
 /** Reads a change file, which may be corrupt, or growing. */
 export class ChangeReader {
-  /** Undefined if the file has no valid header. */
+  /** Undefined if the file has no intact length record. */
+  readonly identity: FileIdentity | undefined
+  /** Without `identity` it comes from the header, which has no checksum. Undefined if that is not valid either. */
   readonly clusterId: bigint | undefined
   /** Whether the file is of the older form, which does not show whether the backup had fallen behind. */
   readonly isOlder: boolean
@@ -145,23 +169,26 @@ export class ChangeReader {
   #held = Buffer.alloc(0)
   #heldFrom = 0
 
-  constructor(file: DiskFile) {
+  /** @param options `wasSynced` if the length record is known to have been durable. Default: false */
+  constructor(file: DiskFile, { wasSynced = false } = {}) {
     this.#file = file
     this.#sizeBytes = file.size()
     const head = this.#read(0, FILE_HEAD_BYTES)
     const isValid = head.length === FILE_HEAD_BYTES && head.subarray(0, MAGIC.length).equals(MAGIC)
-    this.clusterId = isValid ? head.readBigUInt64LE(MAGIC.length) : undefined
     const bytes = this.#intactAt(FILE_HEAD_BYTES)
     const first = bytes && decode(bytes)
     this.isOlder = first !== undefined && first.revision > 0
-    this.#durableBytes = first?.revision === 0 ? first.timeMs : 0
+    const length = first?.revision === 0 ? first : undefined
+    this.identity = length?.rows[0] && identityOf(length.rows[0])
+    this.clusterId = this.identity?.clusterId ?? (isValid ? head.readBigUInt64LE(MAGIC.length) : undefined)
+    this.#durableBytes = Math.max(length?.timeMs ?? 0, wasSynced ? RECORDS_FROM : 0)
     // It may have grown and been synced just now.
     if (this.#durableBytes > this.#sizeBytes) this.#sizeBytes = file.size()
   }
 
   /** Yields the records in order. After corruption it continues with the next intact one. */
   *records(): Generator<ChangeRecord | Unreadable, void> {
-    if (this.#sizeBytes < FILE_HEAD_BYTES) yield { offset: 0, isCorrupt: false }
+    if (this.#sizeBytes < FILE_HEAD_BYTES) return yield { offset: 0, isCorrupt: this.#durableBytes > 0 }
     for (let at = FILE_HEAD_BYTES; at < Math.max(this.#sizeBytes, this.#durableBytes);) {
       const bytes = this.#intactAt(at)
       if (bytes !== undefined) {

@@ -7,7 +7,6 @@ import { type HashKvResult, hashStoredHistory, storeRevision } from '@etcd-ts/mv
 import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
 import { copyDatabase } from '../database/copy-database.ts'
 import { type StreamedRow, StreamedRows, snapshotRows } from '../database/streamed-rows.ts'
-import { checkDigest } from '../snapshot/check-digest.ts'
 import type { Backups } from './backups.ts'
 import { keyRowsIn } from './change-chain.ts'
 import { rowsOfEvents } from './replay-changes.ts'
@@ -30,7 +29,7 @@ export async function hashSaved(
   const { snapshot } = await backups.find({ revision: saved })
   const path = await backups.store.fetch(snapshot.name)
   // `find` may have verified it long ago, and corruption must not pass for another history.
-  checkDigest(path)
+  if (!(await backups.verify(snapshot))) throw new Error(`${path} is corrupt`)
   const chain = await backups.changesAfter(snapshot.revision)
   const rows = new StreamedRows(function* (bucket: Bucket): Generator<StreamedRow, void> {
     yield* snapshotRows(path, bucket)

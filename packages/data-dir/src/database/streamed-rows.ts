@@ -7,6 +7,7 @@ import {
   type RowReader,
   type RowVisitor,
 } from '@etcd-ts/backend'
+import { storeRevision } from '@etcd-ts/mvcc'
 import { systemDisk } from '@etcd-ts/platform'
 
 /** The key and value are views that are valid until the next row is read. */
@@ -25,6 +26,21 @@ export function* snapshotRows(path: string, name: Bucket): RowStream {
     for (const bucket of reader.buckets()) if (bucket.name === name) yield* reader.rows(bucket)
   } finally {
     file.close()
+  }
+}
+
+/** Returns the revision of a snapshot file, reading it once. @throws BackendError, a file system error */
+export function snapshotRevision(path: string): number {
+  let last: StreamedRow | undefined
+  for (const row of snapshotRows(path, 'key')) last = row
+  const rows = new StreamedRows(function* (bucket): RowStream {
+    if (bucket !== 'key') yield* snapshotRows(path, bucket)
+    else if (last !== undefined) yield last
+  })
+  try {
+    return storeRevision(rows)
+  } finally {
+    rows.close()
   }
 }
 
