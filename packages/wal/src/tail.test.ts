@@ -290,11 +290,12 @@ for (const { name, entryBytes, appliedIndex } of [
 
 void test('an empty last segment is corrupt if a snapshot has cut the one before', async () => {
   const disk = new SimDisk()
-  const wal = Wal.create(disk, DIR, { metadata })
+  const first = Wal.create(disk, DIR, { metadata })
   const entry = (index: number, term: number): Entry => ({ type: 0, term, index })
-  wal.append({ term: 1, vote: 0n, commit: 0 }, [entry(1, 1), entry(2, 1), entry(3, 1)])
-  wal.append({ term: 2, vote: 0n, commit: 2 }, [entry(2, 2)])
-  await wal.sync()
+  first.append({ term: 1, vote: 0n, commit: 0 }, [entry(1, 1), entry(2, 1), entry(3, 1)])
+  first.append({ term: 2, vote: 0n, commit: 2 }, [entry(2, 2)])
+  await first.close()
+  const { wal } = Wal.open(disk, DIR, START)
   wal.append({ term: 3, vote: 7n, commit: 2 }, [], { index: 2, term: 2, confState: { voters: [1n] } })
   await wal.close()
   assert.ok(disk.exists(SECOND))

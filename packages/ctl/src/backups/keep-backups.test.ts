@@ -213,6 +213,15 @@ void test('the changes of another cluster do not continue a backup', async (t) =
   assert.match(await failedRestore(t, folder), /-10.changes is corrupt.*--rev=10 /)
 })
 
+void test('a late progress record does not move the recovery point back', async (t) => {
+  const backups = await Backups.open(directoryStore(copyOfOlder(t)))
+  const writer = await BackupWriter.begin(backups, { clusterId: 1n, revision: 9 }, true)
+  const nowMs = Date.now()
+  for (const timeMs of [nowMs, nowMs - 1000]) writer.writeProgress(timeMs)
+  await writer.close()
+  assert.equal((await backups.find()).timeMs, nowMs)
+})
+
 void test('status promises nothing if the only snapshot is corrupt', async (t) => {
   const folder = copyOfOlder(t)
   flip(newestIn(folder, '.db'), 1)

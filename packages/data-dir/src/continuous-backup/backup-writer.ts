@@ -156,6 +156,8 @@ export class BackupWriter {
    * @throws a file system error, after which the call can be retried
    */
   writeProgress(timeMs: number): void {
+    // A call that had to wait for disk space must not take back what a later one has recorded.
+    if (timeMs < this.#progressMs) return
     this.#file.write({ timeMs, revision: this.#revision, rows: [] })
     this.#progressMs = timeMs
   }
