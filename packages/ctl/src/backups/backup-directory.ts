@@ -13,7 +13,7 @@ import {
   replayChanges,
 } from '@etcd-ts/data-dir'
 import type { FlagSet, FlagSpec } from '../cli/flags.ts'
-import { loggerOf } from '../files/logger.ts'
+import { loggerOf } from '../connection/logger.ts'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
 import { table } from '../output/table.ts'

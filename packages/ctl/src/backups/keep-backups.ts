@@ -4,7 +4,7 @@ import { BackupWriter, Backups, type Position, directoryStore } from '@etcd-ts/d
 import { makeDurableDirectory, systemClock, systemDisk } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
-import { loggerOf } from '../files/logger.ts'
+import { loggerOf } from '../connection/logger.ts'
 import { warnOfFaults } from './backup-faults.ts'
 import { type History, compareHistory, contradicts } from './compare-history.ts'
 import { followCluster } from './follow-changes.ts'

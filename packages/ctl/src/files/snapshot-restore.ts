@@ -17,7 +17,7 @@ import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
 import { warnOfLaterEntries } from './later-entries.ts'
-import { loggerOf } from './logger.ts'
+import { loggerOf } from '../connection/logger.ts'
 
 /** The flags of `snapshot restore` in both etcdctl and etcdutl. */
 export const restoreFlags: readonly FlagSpec[] = [

@@ -1,6 +1,6 @@
 import { leasepb, mvccpb } from '@etcd-ts/api'
 import { Backups, directoryStore, replayChanges, rewriteDatabase } from '@etcd-ts/data-dir'
-import { loggerOf } from '../files/logger.ts'
+import { loggerOf } from '../connection/logger.ts'
 import { MemoryIo } from './memory-io.ts'
 import { type Pair, type State, pairOf } from './store-model.ts'
 import type { Workbench } from './workbench.ts'

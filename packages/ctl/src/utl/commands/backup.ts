@@ -1,6 +1,6 @@
 import { backUpMember, dataPaths } from '@etcd-ts/data-dir'
 import type { Command } from '../../cli/command.ts'
-import { loggerOf } from '../../files/logger.ts'
+import { loggerOf } from '../../connection/logger.ts'
 import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 
 export const backup: Command = {

@@ -1,7 +1,7 @@
 import { quote } from '@etcd-ts/api'
 import { dataPaths, migrateDatabase } from '@etcd-ts/data-dir'
 import type { Command, Invocation } from '../../cli/command.ts'
-import { loggerOf } from '../../files/logger.ts'
+import { loggerOf } from '../../connection/logger.ts'
 import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 import { badArguments } from '../../process/exit.ts'
 

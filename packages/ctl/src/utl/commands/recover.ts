@@ -9,7 +9,7 @@ import {
   surveyDirectory,
 } from '@etcd-ts/data-dir'
 import type { Command, Invocation } from '../../cli/command.ts'
-import { loggerOf } from '../../files/logger.ts'
+import { loggerOf } from '../../connection/logger.ts'
 import { type NewCluster, displayRecovery } from '../../files/recovery-report.ts'
 import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 import { formatOf } from '../../output/display.ts'

@@ -1,5 +1,5 @@
 import type { Reporter } from '@etcd-ts/data-dir'
-import { logLine } from '../connection/environment.ts'
+import { logLine } from './environment.ts'
 import type { Io } from '../process/io.ts'
 
 export function loggerOf(io: Io): Reporter {
