@@ -78,12 +78,15 @@ export class Target {
       flags: [QUICK_PASSWORDS, '--enable-v2', '--unsafe-no-fsync', ...flags],
       ...(hasTls && { tls: TLS_FILES }),
     }
-    const server = await (isFollower ? createFollower(scope, options) : ServerProcess.create(scope, options))
+    const [server, ...peers] = isFollower
+      ? await createFollower(scope, options)
+      : [await ServerProcess.create(scope, options)]
     server.flags = [...server.flags, metricsUrls]
     await server.start()
     const target = new Target(server, metricsPort, hasAuth)
     freeAfter(scope, () => target.admin.close())
     await target.#fill(keys)
+    if (isFollower) await waitForProbes([server, ...peers])
     return target
   }
 
@@ -169,11 +172,28 @@ export class Target {
   }
 }
 
-/** Starts two members of a cluster of three. @returns the third, which will find a leader when it is started */
-async function createFollower(scope: Scope, options: ClusterOptions): Promise<ServerProcess> {
+/** Starts two members of a cluster of three. @returns the third, which will find a leader when it is started, and those two */
+async function createFollower(
+  scope: Scope,
+  options: ClusterOptions,
+): Promise<[ServerProcess, ...ServerProcess[]]> {
   const [follower, ...others] = (await ClusterProcess.create(scope, options)).members
   await Promise.all(others.map((member) => member.start()))
-  return follower!.server
+  return [follower!.server, ...others.map(({ server }) => server)]
+}
+
+/** A member keeps a connection for probing each peer, which it opens a few seconds after its start. */
+async function waitForProbes(members: readonly ServerProcess[]): Promise<void> {
+  for (const { clientPort } of members) {
+    await eventually('a member to probe its peers', WAIT_MS, async () => {
+      const { values } = await scrape({ port: clientPort, path: '/metrics' })
+      const probed = [...values].filter(
+        ([series, count]) =>
+          series.startsWith('etcd_network_peer_round_trip_time_seconds_count') && count > 0,
+      )
+      return probed.length === members.length - 1 || undefined
+    })
+  }
 }
 
 function unless(expected: RegExp): (error: unknown) => void {
