@@ -279,6 +279,13 @@ export class FrameReader {
     return undefined
   }
 
+  /** The size of the frame at `end` according to its length field, or that of the field if it is of no use. */
+  nextFrameBytes(): number {
+    if (this.end + FRAME_ALIGN > this.bytes.length || this.isLengthImpossible()) return FRAME_ALIGN
+    const length = this.#view.getUint32(this.end, true)
+    return FRAME_ALIGN + length + (-length & 7)
+  }
+
   /** Whether the length field at `end` is complete but cannot be that of any record. */
   isLengthImpossible(): boolean {
     if (this.end + FRAME_ALIGN > this.bytes.length) return false

@@ -1,6 +1,7 @@
 export type { Entry, HardState, SnapshotRecord } from './frame.ts'
 export type { SnapshotPoint } from './replay.ts'
 export { type OpenedWal, Wal, type WalOptions } from './wal.ts'
+export { verifyWal } from './verify-wal.ts'
 export { WalLock } from './wal-lock.ts'
 export { SnapshotStore } from './snap/snapshot-store.ts'
 export { WalError, type WalErrorReason } from './wal-error.ts'

@@ -12,7 +12,7 @@ import {
   segmentsFrom,
 } from './segment.ts'
 import { judgeTail } from './tail.ts'
-import { WalError, type WalErrorReason } from './wal-error.ts'
+import { WalError, type WalErrorReason, corruptAt } from './wal-error.ts'
 
 /** Identifies a snapshot by the last entry that it includes. */
 export interface SnapshotPoint {
@@ -165,6 +165,14 @@ function decodeSnapshot({ bytes, dataStart, dataEnd }: FrameReader): walpb.Snaps
   return walpb.Snapshot.decode(bytes, dataStart, dataEnd)
 }
 
+/** Decodes the reader's record. @returns the index of the last entry or snapshot, which was `lastIndex` before it */
+export function lastIndexAfter(reader: FrameReader, lastIndex: number): number {
+  if (reader.type === RecordType.entry) return decodeEntry(reader).index
+  if (reader.type === RecordType.snapshot) return Math.max(lastIndex, decodeSnapshot(reader).index)
+  if (reader.type === RecordType.state) decodeState(reader)
+  return lastIndex
+}
+
 interface RecordSink {
   /** The index of the last entry or snapshot consumed. */
   readonly lastIndex: number
@@ -174,6 +182,29 @@ interface RecordSink {
 
 /** The record types with which every segment starts. */
 const HEAD = [RecordType.crc, RecordType.metadata] as const
+
+/**
+ * Checks that the reader's record may follow `count` others in its segment, and calls `take` to decode it.
+ *
+ * @param origin the offset of the reader's bytes in the file
+ * @throws WalError with the record's location
+ */
+export function takeRecord(
+  reader: FrameReader,
+  { path, origin, count }: { readonly path: string; readonly origin: number; readonly count: number },
+  take: () => void,
+): void {
+  const offset = origin + reader.start
+  if (count < HEAD.length ? reader.type !== HEAD[count] : reader.type === RecordType.metadata)
+    throw corruptAt(path, offset, 'a segment begins with a crc and the metadata, and has no other metadata')
+  try {
+    take()
+  } catch (error) {
+    if (error instanceof DecodeError) throw corruptAt(path, offset, error.message)
+    if (!(error instanceof BadRecordError)) throw error
+    throw new WalError(error.reason, `wal: ${path}: offset ${offset}: ${error.reason}: ${error.message}`)
+  }
+}
 
 function readSegments(
   disk: Disk,
@@ -198,7 +229,7 @@ function readSegments(
 }
 
 export function lostSegment(dir: string, { name }: SegmentName): WalError {
-  return new WalError('corrupt', `wal: ${join(dir, name)}: offset 0: corrupt: the segment has no records`)
+  return corruptAt(join(dir, name), 0, 'the segment has no records')
 }
 
 /** Reads files into one reused buffer, because faulting in fresh memory costs as much as the read itself. */
@@ -235,24 +266,10 @@ function readSegment(
   const path = join(dir, segment.name)
   const bytes = files.read(path)
   const reader = new FrameReader(bytes, crcBefore)
-  const corrupt = (offset: number, what: string): WalError =>
-    new WalError('corrupt', `wal: ${path}: offset ${offset}: corrupt: ${what}`)
+  const take = (): void => sink.take(reader, segment)
   let problem = reader.next()
   for (let count = 0; problem === undefined; count++) {
-    const isMisplaced =
-      count < HEAD.length ? reader.type !== HEAD[count] : reader.type === RecordType.metadata
-    if (isMisplaced)
-      throw corrupt(reader.start, 'a segment begins with a crc and the metadata, and has no other metadata')
-    try {
-      sink.take(reader, segment)
-    } catch (error) {
-      if (error instanceof DecodeError) throw corrupt(reader.start, error.message)
-      if (!(error instanceof BadRecordError)) throw error
-      throw new WalError(
-        error.reason,
-        `wal: ${path}: offset ${reader.start}: ${error.reason}: ${error.message}`,
-      )
-    }
+    takeRecord(reader, { path, origin: 0, count }, take)
     problem = reader.next()
   }
   const verdict = judgeTail({
@@ -262,10 +279,10 @@ function readSegment(
     problem,
     lastIndex: sink.lastIndex,
   })
-  if (verdict.kind === 'corrupt') throw corrupt(reader.end, verdict.evidence)
+  if (verdict.kind === 'corrupt') throw corruptAt(path, reader.end, verdict.evidence)
   // A segment is synced before its successor is renamed, so only the last one can be torn.
-  if (verdict.kind === 'torn' && !isLast) throw corrupt(reader.end, `${problem}, and segments follow`)
-  if (reader.end === 0 || reader.crc === undefined) throw corrupt(0, 'the segment has no records')
+  if (verdict.kind === 'torn' && !isLast) throw corruptAt(path, reader.end, `${problem}, and segments follow`)
+  if (reader.end === 0 || reader.crc === undefined) throw corruptAt(path, 0, 'the segment has no records')
   return { segment, offset: reader.end, crc: reader.crc, isTorn: verdict.kind === 'torn' }
 }
 

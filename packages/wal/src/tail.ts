@@ -14,12 +14,14 @@
 import { raftpb } from '@etcd-ts/api'
 import { FRAME_ALIGN, type FrameProblem, FrameReader, RecordType } from './frame.ts'
 
-const SECTOR_BYTES = 512
+export const SECTOR_BYTES = 512
 
 export interface Tail {
   /** The content of the last segment. */
   readonly bytes: Uint8Array
-  /** The offset of the first invalid frame. */
+  /** If `bytes` is only a part of the segment, its offset in the file: a multiple of the sector size. */
+  readonly origin?: number
+  /** The offset of the first invalid frame in `bytes`. */
   readonly offset: number
   readonly crc: number | undefined
   readonly problem: FrameProblem
@@ -95,7 +97,7 @@ function isZeroToSectorEnd(bytes: Uint8Array, start: number): boolean {
 const ZEROS = new Uint8Array(4096)
 
 /** Returns the offset after the last non-zero byte, but at least `from`. */
-function endOfContent(bytes: Uint8Array, from: number): number {
+export function endOfContent(bytes: Uint8Array, from: number): number {
   let end = bytes.length
   while (end - ZEROS.length >= from && Buffer.compare(bytes.subarray(end - ZEROS.length, end), ZEROS) === 0)
     end -= ZEROS.length
@@ -114,7 +116,7 @@ interface FrameAfter {
 }
 
 /** Finds well-formed frames at any aligned offset after the invalid one. */
-function framesAfter({ bytes, offset }: Tail, contentEnd: number): FrameAfter[] {
+function framesAfter({ bytes, origin = 0, offset }: Tail, contentEnd: number): FrameAfter[] {
   const found: FrameAfter[] = []
   const reader = new FrameReader(bytes, undefined)
   for (let at = offset + FRAME_ALIGN; at < contentEnd;) {
@@ -122,7 +124,7 @@ function framesAfter({ bytes, offset }: Tail, contentEnd: number): FrameAfter[] 
     reader.crc = undefined
     let before: FrameAfter | undefined
     while (reader.next() === undefined) {
-      const frame = describe(reader)
+      const frame = describe(reader, origin)
       if (before !== undefined) before.isFollowed = true
       found.push(frame)
       before = frame
@@ -132,7 +134,7 @@ function framesAfter({ bytes, offset }: Tail, contentEnd: number): FrameAfter[] 
   return found
 }
 
-function describe(reader: FrameReader): FrameAfter {
+function describe(reader: FrameReader, origin: number): FrameAfter {
   let entryIndex: number | undefined
   let committed: number | undefined
   try {
@@ -142,5 +144,5 @@ function describe(reader: FrameReader): FrameAfter {
   } catch {
     // A well-formed frame with undecodable content still proves that something was written.
   }
-  return { offset: reader.start, isFollowed: false, entryIndex, committed }
+  return { offset: origin + reader.start, isFollowed: false, entryIndex, committed }
 }

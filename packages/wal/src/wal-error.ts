@@ -25,3 +25,7 @@ export class WalError extends Error {
 export function diskFailure(what: string, cause: unknown): WalError {
   return new WalError('failed', `${what}: ${messageOf(cause)}`, { cause })
 }
+
+export function corruptAt(path: string, offset: number, evidence: string): WalError {
+  return new WalError('corrupt', `wal: ${path}: offset ${offset}: corrupt: ${evidence}`)
+}
