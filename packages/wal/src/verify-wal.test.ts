@@ -15,7 +15,7 @@ function append(wal: Wal, sizeBytes: number): void {
   const index = wal.appendedIndex + 1
   const data = new Uint8Array(sizeBytes).fill(0x55)
   const entry: Entry = { type: raftpb.EntryType.EntryNormal, term: 1, index, data }
-  wal.append({ term: 1, vote: 1n, commit: index }, [entry])
+  wal.append({ term: 1, vote: 0x8e9e05c52164694dn, commit: index }, [entry])
 }
 
 /** Writes one synced entry of each size. @returns the paths of the segments too */
