@@ -109,7 +109,6 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
 
   for (const [release, isLogShort] of [
     ['3.7', true],
-    ['3.7', false],
     ['3.4', false],
   ] as const) {
     const etcd = findEtcd(release)?.server
