@@ -5,7 +5,10 @@ import { fileURLToPath } from 'node:url'
 
 /** Each run multiplies CI's seeds and operations by its `scale`, and adds the cases that CI skips. */
 const RUNS = [
-  { scale: 1, patterns: ['ctl/golden', 'mixed/mixed-releases', 'deployment/docker', 'deployment/other-systems'] },
+  {
+    scale: 1,
+    patterns: ['ctl/golden', 'mixed/mixed-releases', 'deployment/docker', 'deployment/other-systems'],
+  },
   { scale: 10, patterns: ['corruption/campaign'] },
   {
     scale: 2,

@@ -3,6 +3,7 @@
 import { statSync } from 'node:fs'
 import { type Bucket, bucketNames } from './buckets.ts'
 import type { BackendError } from './error.ts'
+import type { compareBytes } from './key-order.ts'
 import { Flag, PageFile } from './lmdb-pages.ts'
 import { PagedBuckets, PagedRows } from './lmdb-rows.ts'
 import { UNFINISHED } from './unfinished-change.ts'
@@ -79,6 +80,9 @@ function hasUnfinishedChange(buckets: PagedBuckets): boolean {
   return false
 }
 
+const compareIds: typeof compareBytes = (a, aAt, aLength, b, bAt, bLength) =>
+  Buffer.compare(a.subarray(aAt, aAt + aLength).toReversed(), b.subarray(bAt, bAt + bLength).toReversed())
+
 /**
  * A row of the free list has a transaction id as its key. Its value is a number of entries, and then those entries of
  * 8 bytes each: a free page, 0 for none, or the negated length of a run that starts at the page in the next entry.
@@ -86,8 +90,7 @@ function hasUnfinishedChange(buckets: PagedBuckets): boolean {
 function checkFreeList(pages: PageFile, reach: (first: number, count: number) => void): void {
   const { freeTable, lastPage, transaction } = pages.head
   const invalid = (): BackendError => pages.corrupt('its list of free pages is invalid')
-  const compare = (a: Uint8Array, b: Uint8Array): number => Buffer.compare(a.toReversed(), b.toReversed())
-  const row = new PagedRows(pages, pages.tableOf(freeTable, INTEGER_KEYS, compare))
+  const row = new PagedRows(pages, pages.tableOf(freeTable, INTEGER_KEYS, compareIds))
   let freePages = 0
   for (let previousId = 0; row.next();) {
     const view = new DataView(row.bytes.buffer, row.bytes.byteOffset)

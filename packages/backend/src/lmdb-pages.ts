@@ -14,6 +14,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { type Borrowed, errorCode } from '@etcd-ts/platform'
 import { type BackendError, type CorruptRow, corruptFile } from './error.ts'
 import { type Head, newestHead } from './lmdb-file.ts'
+import { compareBytes } from './key-order.ts'
 
 export const HEADER_BYTES = 24
 export const NODE_HEADER_BYTES = 8
@@ -40,7 +41,7 @@ export interface PagedTable {
   readonly depth: number
   readonly root: number
   readonly rows: number
-  readonly compare: (a: Uint8Array, b: Uint8Array) => number
+  readonly compare: typeof compareBytes
 }
 
 /** A page, and the range `[low, high)` of the keys that a lookup expects in it. */
@@ -89,7 +90,7 @@ export class PageFile {
   }
 
   /** Decodes a table record. @param flags what LMDB's flags for the order of keys must be */
-  tableOf(record: Buffer, flags = 0, compare: PagedTable['compare'] = Buffer.compare): PagedTable {
+  tableOf(record: Buffer, flags = 0, compare = compareBytes): PagedTable {
     const depth = record.readUInt16LE(6)
     const isEmpty = record.readBigInt64LE(40) === -1n
     if ((record[4]! & 0x7f) !== flags || depth > DEPTH_MAX || isEmpty !== (depth === 0))
@@ -143,14 +144,15 @@ export class PageFile {
   }
 
   #childrenOf({ compare }: PagedTable, { page, low, high }: Subtree): Subtree[] {
-    const bytes = Buffer.from(this.read(page, 1))
+    const bytes = new Uint8Array(this.read(page, 1))
     const count = this.#checkNodes(page, 0, Kind.branch)
     const nodes = Array.from({ length: count }, (_, i) => nodeAt(bytes, 0, i))
     // The first key of a branch is not used: that child covers everything below the second key.
     const bounds = [...nodes.map((node, i) => (i === 0 ? low : keyOf(bytes, node))), high]
     return nodes.map((node, i) => {
-      const child = { page: bytes.readUIntLE(node, 6), low: bounds[i], high: bounds[i + 1] }
-      if (child.low !== undefined && child.high !== undefined && compare(child.low, child.high) >= 0)
+      const child = { page: this.memory.readUIntLE(node, 6), low: bounds[i], high: bounds[i + 1] }
+      const { low: from, high: to } = child
+      if (from !== undefined && to !== undefined && compare(from, 0, from.length, to, 0, to.length) >= 0)
         throw this.corruptPage(page, 'has keys that do not ascend')
       this.#reach(child.page, 1)
       return child
@@ -158,11 +160,13 @@ export class PageFile {
   }
 
   /** Verifies the leaf that has been read to `memory[at]`. @returns its number of rows */
-  checkLeaf({ compare }: PagedTable, { page, low, high }: Subtree, at: number): number {
+  checkLeaf(table: PagedTable, { page, low, high }: Subtree, at: number): number {
     const { memory } = this
     const count = this.#checkNodes(page, at, Kind.leaf)
-    const isBelow = low !== undefined && compare(keyOf(memory, nodeAt(memory, at, 0)), low) < 0
-    if (isBelow || (high !== undefined && compare(keyOf(memory, nodeAt(memory, at, count - 1)), high) >= 0))
+    const compare = (node: number, key: Uint8Array): number =>
+      table.compare(memory, node + NODE_HEADER_BYTES, uint16(memory, node + 6), key, 0, key.length)
+    const isBelow = low !== undefined && compare(nodeAt(memory, at, 0), low) < 0
+    if (isBelow || (high !== undefined && compare(nodeAt(memory, at, count - 1), high) >= 0))
       throw this.corruptPage(page, 'has keys that belong elsewhere')
     return count
   }
@@ -265,7 +269,8 @@ export function nodeAt(bytes: Uint8Array, at: number, i: number): number {
 }
 
 function keyOf(bytes: Uint8Array, node: number): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset + node + NODE_HEADER_BYTES, uint16(bytes, node + 6))
+  const keyAt = node + NODE_HEADER_BYTES
+  return bytes.subarray(keyAt, keyAt + uint16(bytes, node + 6))
 }
 
 export function uint16(bytes: Uint8Array, at: number): number {

@@ -7,6 +7,7 @@ import type { RowCursor } from './backend.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from './checksums.ts'
 import { type BackendError, corruptRow } from './error.ts'
+import { compareBytes } from './key-order.ts'
 import { DIGESTS_KEY, tableName } from './lmdb-file.ts'
 import {
   Flag,
@@ -19,7 +20,7 @@ import {
   nodeAt,
 } from './lmdb-pages.ts'
 
-const NO_TABLE: PagedTable = { depth: 0, root: 0, rows: 0, compare: Buffer.compare }
+const NO_TABLE: PagedTable = { depth: 0, root: 0, rows: 0, compare: compareBytes }
 
 export interface PagedRowsOptions {
   /** The table's bucket, and the digest that its rows must add up to. Omitted if the rows have no checksums. */

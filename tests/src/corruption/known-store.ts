@@ -153,7 +153,7 @@ export class KnownStore {
 }
 
 function changeOf({ key, value, modRevision }: mvccpb.KeyValue): Change {
-  return { revision: Number(modRevision), key: text(key), value: text(value, 'base64') }
+  return { revision: modRevision, key: text(key), value: text(value, 'base64') }
 }
 
 function isSame(actual: unknown, expected: unknown): boolean {
