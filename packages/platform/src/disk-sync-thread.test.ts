@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import { setEnvironmentData } from 'node:worker_threads'
+import threads, { type WorkerOptions, setEnvironmentData } from 'node:worker_threads'
 import { SyncThread } from './disk-sync-thread.ts'
 import type { SyncThreadProbe } from './testing/sync-thread-preload.ts'
 
@@ -14,12 +15,18 @@ const LATE_MS = 5
 /** A sync thread that preloads `testing/sync-thread-preload.ts`. */
 function probedSyncThread(probe: SyncThreadProbe): SyncThread {
   setEnvironmentData('syncThreadProbe', probe)
-  // A worker ignores our command-line options, but reads NODE_OPTIONS when it starts.
   const preload = new URL('./testing/sync-thread-preload.js', import.meta.url)
-  process.env['NODE_OPTIONS'] = `--import ${preload.href}`
+  const { Worker } = threads
+  threads.Worker = class extends Worker {
+    constructor(program: string | URL, options?: WorkerOptions) {
+      super(program, { ...options, execArgv: ['--import', preload.href] })
+    }
+  }
+  syncBuiltinESMExports()
   const syncs = new SyncThread()
   syncs.start()
-  delete process.env['NODE_OPTIONS']
+  threads.Worker = Worker
+  syncBuiltinESMExports()
   return syncs
 }
 

@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads'
+import { workerWithoutPreloads } from './preloads.ts'
 
 /** The worker's reply: the request's sequence number, plus the error message and code if the sync failed. */
 type Reply = number | [number: number, message: string, code: string | undefined]
@@ -32,8 +33,8 @@ export class SyncThread {
     const worker = new Worker(new URL('./disk-sync-worker.js', import.meta.url), {
       name: 'disk-sync',
       workerData: this.#shared.buffer,
-      // The thread needs no loaders or inspector, and opens no files.
-      execArgv: [],
+      ...workerWithoutPreloads(),
+      // The thread opens no files.
       trackUnmanagedFds: false,
       resourceLimits: { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
     })

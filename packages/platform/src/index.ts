@@ -1,6 +1,7 @@
 export { Barrier } from './barrier.ts'
 export { type Borrowed, endLoan } from './borrowed.ts'
 export { type Clock, type Timer, systemClock } from './clock.ts'
+export { openCloseOnExec } from './close-on-exec.ts'
 export { crc32c, crc32cOfView } from './crc32c.ts'
 export {
   DirectoryInUseError,
@@ -20,6 +21,7 @@ export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { releaseMemoryPeriodically, releaseMemorySoon } from './release-memory.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
 export { messageOf, systemTexts } from './error-texts.ts'
+export { environmentWithoutPreloads, workerWithoutPreloads } from './preloads.ts'
 export { anonymousBytes, memoryLimitBytes, processLimit } from './process-limit.ts'
 export { type Random, systemRandom } from './random.ts'
 export { Condition } from './scheduler/condition.ts'

@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
+import { environmentWithoutPreloads } from '@etcd-ts/platform'
 import type { CurrentTls, RejectedClient, TlsGate, TlsHelpers, TlsOutcome } from '../listen/tls-gate.ts'
 import type { ListenerTls } from '../listen/tls.ts'
 import type { Logger } from '../log/index.ts'
@@ -83,6 +84,7 @@ class TlsProcess {
     this.#gates = gates
     const child = fork(new URL('./tls-process.js', import.meta.url), {
       execArgv: [],
+      env: environmentWithoutPreloads(process.env),
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'inherit', 'pipe', 'ipc'],
     })

@@ -1,10 +1,11 @@
-// Loaded with `node --import` into a process under test, before the program and in each worker thread. It wraps the
+// Loaded with `node --import` into a process under test, before the program. In every thread, it wraps the
 // functions of node:fs, and checks the directory TESTKIT_FAULTS before every call (see fault-injector.ts).
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Fault, FaultCall } from './fault-injector.ts'
+import { preloadInWorkers } from './preload-in-workers.ts'
 
 const folder = process.env['TESTKIT_FAULTS']
 if (folder !== undefined) await install(folder)
@@ -21,6 +22,7 @@ type Callback = (error: Error) => void
 type AnyFunction = (...args: unknown[]) => unknown
 
 async function install(root: string): Promise<void> {
+  preloadInWorkers(import.meta.url)
   const active = join(root, 'active')
   const journal = join(root, 'journal')
   const original = { ...fs }
