@@ -1,9 +1,10 @@
-import { type RangeOptions, type RootDatabase, type Transaction, open } from 'lmdb'
+import type { RangeOptions, RootDatabase, Transaction } from 'lmdb'
 import { type Borrowed, endLoan } from '@etcd-ts/platform'
 import type { RowCursor, RowVisitor } from './backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { leafDensity } from './lmdb-density.ts'
+import { openEnvironment } from './lmdb-environment.ts'
 import { silenceEio } from './lmdb-failures.ts'
 import { FILE_MODE, reserveLockFile } from './lmdb-file.ts'
 import { noAddressSpace } from './lmdb-map.ts'
@@ -98,7 +99,7 @@ export class LmdbFile implements StoreReader {
     this.path = path
     this.mapBytes = mapBytes
     reserveLockFile(path)
-    this.root = open<Uint8Array, Uint8Array>(path, { ...rootOptions, ...options, mapSize: mapBytes })
+    this.root = openEnvironment(path, { ...rootOptions, ...options, mapSize: mapBytes })
     silenceEio(this.root)
     this.tables = bucketNames.map((name) => this.root.openDB<Uint8Array, Uint8Array>(name, tableOptions))
   }

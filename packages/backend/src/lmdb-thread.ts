@@ -1,4 +1,5 @@
 import { Worker, workerData } from 'node:worker_threads'
+import { workerWithoutPreloads } from '@etcd-ts/platform'
 import { freeAddressSpace, noAddressSpace } from './lmdb-map.ts'
 
 interface Start {
@@ -33,7 +34,8 @@ export function startLmdbThread(program: URL, name: string, task: unknown): Work
   if (missingBytes > 0) throw noAddressSpace('to start a thread', missingBytes)
   const state = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
   const start: Start = { task, state }
-  const worker = new Worker(program, { name, workerData: start, execArgv: [], resourceLimits })
+  const options = workerWithoutPreloads({ loadsPackages: true })
+  const worker = new Worker(program, { ...options, name, workerData: start, resourceLimits })
   const leave = (): void => {
     Atomics.store(state, IS_EXITING, 1)
     // One wait suffices: the worker has left native code when it notifies, and does not re-enter once IS_EXITING is
