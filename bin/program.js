@@ -50,6 +50,8 @@ exports.lowerHelperPriority = function lowerHelperPriority() {
   if (process.platform !== 'linux') return
   const { constants, getPriority, setPriority } = require('node:os')
   try {
+    // A seccomp filter may kill the process for calling setpriority, and a process cannot read its filter.
+    if (/^Seccomp:\s+[^0\s]/m.test(readFileSync('/proc/self/status', 'latin1'))) return
     const priority = Math.min(getPriority() + HELPER_NICENESS, constants.priority.PRIORITY_LOW)
     for (const thread of readdirSync('/proc/self/task').map(Number))
       if (thread !== process.pid) setPriority(thread, priority)

@@ -30,11 +30,22 @@ exports.loadAddon = function loadAddon(name, requirePackage) {
         describeSystem() +
         ': ' +
         cause.message.split('\n')[0],
-      'It needs Linux with glibc ' + GLIBC_MIN + ' or later or with musl, or macOS, on x64 or arm64.',
-      'On such a system, install etcd-ts again on this machine, with its optional dependencies.',
-    ]
+    ].concat(adviceFor(cause))
     throw Object.assign(new Error(lines.join('\n'), { cause }), { code: 'ERR_UNSUPPORTED_SYSTEM' })
   }
+}
+
+function adviceFor(cause) {
+  // The messages of glibc and musl when a library may not be mapped for execution.
+  if (
+    cause.code === 'ERR_DLOPEN_FAILED' &&
+    /failed to map segment|Operation not permitted/.test(cause.message)
+  )
+    return ['It must be installed on a file system that allows execution, not one that is mounted noexec.']
+  return [
+    'It needs Linux with glibc ' + GLIBC_MIN + ' or later or with musl, or macOS, on x64 or arm64.',
+    'On such a system, install etcd-ts again on this machine, with its optional dependencies.',
+  ]
 }
 
 function describeSystem() {

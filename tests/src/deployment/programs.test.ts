@@ -29,9 +29,11 @@ void test('a program survives damaged compiled code, replaces it, and can be sta
   }
 })
 
+const hasSeccompFilter = (): boolean => /^Seccomp:\s+2/m.test(readFileSync('/proc/self/status', 'latin1'))
+
 void test(
   'only the helper threads of V8 have a lower priority, and not one that could starve them',
-  { skip: process.platform !== 'linux' },
+  { skip: process.platform !== 'linux' || (hasSeccompFilter() && 'a seccomp filter is installed') },
   async (t) => {
     const { pid } = await ServerProcess.start(t)
     const priorities = readdirSync(`/proc/${pid}/task`).map((thread) => getPriority(Number(thread)))

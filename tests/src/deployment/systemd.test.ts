@@ -1,44 +1,99 @@
-// The member reports to systemd that it is ready.
+// The unit in examples/. systemd does not run here, so the test applies the unit's filters itself.
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { promisify } from 'node:util'
-import { findProgram, makeTempDir, repositoryRoot, reservePorts, skipWithout } from '@etcd-ts/testkit'
+import {
+  OutputLog,
+  type Scope,
+  ServerProcess,
+  freeAfter,
+  makeTempDir,
+  ourServer,
+  repositoryRoot,
+} from '@etcd-ts/testkit'
+import { exercise, tls } from './exercise.ts'
+import { ALLOW, KILL, type Rule, filtered, skipWithoutSeccomp as skip } from './seccomp.ts'
 
-/** Starts a program like systemd starts a unit with Type=notify, and prints the notifications. */
-const SUPERVISOR = `
-import os, socket, subprocess, sys
+const ETCD = join(repositoryRoot, 'bin', 'etcd')
+const unit = readFileSync(join(repositoryRoot, 'examples', 'etcd.service'), 'utf8')
+const FAMILIES: Readonly<Record<string, number>> = { AF_UNIX: 1, AF_INET: 2, AF_INET6: 10, AF_NETLINK: 16 }
+
+/** The values of a setting, which may be repeated. */
+function valuesOf(setting: string): string[] {
+  return [...unit.matchAll(new RegExp(`^${setting}=(.*)`, 'gm'))].map(([, value]) => value!)
+}
+
+/** Expands a name in `SystemCallFilter` to system calls, by the groups of the installed systemd. */
+function callsOf(name: string, groups: readonly string[]): string[] {
+  if (!name.startsWith('@')) return [name]
+  const group = groups.find((text) => text.startsWith(`${name}\n`))!
+  return group.match(/(?<=^ +)[@\w-]+$/gm)!.flatMap((member) => callsOf(member, groups))
+}
+
+/** What `SystemCallFilter` and `RestrictAddressFamilies` allow. */
+function unitRules(): Rule[] {
+  const groups = execFileSync('systemd-analyze', ['syscall-filter'], {
+    encoding: 'utf8',
+    stdio: 'pipe',
+  }).split('\n\n')
+  const allowed = new Set<string>()
+  for (const value of valuesOf('SystemCallFilter'))
+    for (const call of value.match(/[@\w-]+/g)!.flatMap((name) => callsOf(name, groups)))
+      if (value.startsWith('~')) allowed.delete(call)
+      else allowed.add(call)
+  allowed.delete('socket')
+  const families = valuesOf('RestrictAddressFamilies').flatMap((value) => value.split(' '))
+  return [
+    ...[...allowed].map((call) => ({ call, action: ALLOW })),
+    ...families.map((name): Rule => ({ call: 'socket', action: ALLOW, when: [0, 0xffff, FAMILIES[name]!] })),
+  ]
+}
+
+/** Node cannot open Unix datagram sockets. */
+const LISTENER = `
+import socket, sys
 with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as heard:
-    heard.bind('notify')
-    heard.settimeout(30)
-    server = subprocess.Popen(sys.argv[1:], env={**os.environ, 'NOTIFY_SOCKET': os.path.abspath('notify')})
-    try:
-        print(heard.recv(100).decode())
-    finally:
-        server.terminate()
-        server.wait()
+    heard.bind(sys.argv[1])
+    print('listening', flush=True)
+    while True: print(heard.recv(100).decode(), flush=True)
 `
 
-const python = findProgram('python3')
-const skip =
-  skipWithout(python, 'python3') ?? skipWithout(findProgram('systemd-notify'), 'systemd-notify') ?? false
+/** Receives notifications at `path`, as systemd does for a unit with Type=notify. */
+async function listenAt(scope: Scope, path: string): Promise<OutputLog> {
+  const listener = spawn('python3', ['-c', LISTENER, path])
+  freeAfter(scope, () => void listener.kill())
+  const heard = new OutputLog()
+  heard.follow(listener.stdout)
+  await heard.waitFor(/^listening$/)
+  return heard
+}
 
-void test('a supervisor learns that the member serves clients', { skip }, async (t) => {
-  const [client, peer] = (await reservePorts(t, 2)).map((port) => `http://127.0.0.1:${port}`)
-  const flags = {
-    'listen-client-urls': client,
-    'advertise-client-urls': client,
-    'listen-peer-urls': peer,
-    'initial-advertise-peer-urls': peer,
-    'initial-cluster': `default=${peer}`,
-  }
-  const command = [
-    join(repositoryRoot, 'bin', 'etcd'),
-    ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
-  ]
-  const { stdout } = await promisify(execFile)(python ?? '', ['-c', SUPERVISOR, ...command], {
-    cwd: makeTempDir(t, 'systemd'),
-  })
-  assert.match(stdout, /^READY=1$/m)
+void test('systemd accepts the unit', { skip }, (t) => {
+  const path = join(makeTempDir(t), 'etcd-ts-test.service')
+  writeFileSync(path, unit.replace('/opt/etcd/bin/etcd', ETCD))
+  const { status, stderr } = spawnSync('systemd-analyze', ['verify', path], { encoding: 'utf8' })
+  assert.doesNotMatch(stderr, /etcd-ts-test/)
+  assert.equal(status, 0, stderr)
 })
+
+void test(
+  "under the unit's filters, a member reports that it is ready, works and stops",
+  { skip },
+  async (t) => {
+    const socket = join(makeTempDir(t), 'notify')
+    const notifications = await listenAt(t, socket)
+    const server = await ServerProcess.start(t, {
+      // The unit makes a forbidden call fail with EPERM, which could go unnoticed.
+      program: { ...ourServer(), command: filtered([ETCD], unitRules(), KILL) },
+      env: { NOTIFY_SOCKET: socket, INVOCATION_ID: 'unit' },
+      tls,
+      flags: ['--tls-processes=1'],
+    })
+    await notifications.waitFor(/^READY=1$/, { timeoutMs: 120_000 })
+    await exercise(t, server)
+    assert.equal((await server.stop()).signal, 'SIGTERM')
+    assert.doesNotMatch(server.log.lines.join('\n'), /failed to notify|a TLS process has exited/)
+  },
+)
