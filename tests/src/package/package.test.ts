@@ -20,6 +20,7 @@ import {
   repositoryRoot,
   skipWithout,
   skipLong,
+  skipUnlessScaled,
 } from '@etcd-ts/testkit'
 
 const consoleFolder = join(repositoryRoot, 'dist', 'console')
@@ -226,6 +227,34 @@ void test("a member defragments and hashes a password where a FileHandle cannot 
     client.close()
     await member.close()`
   assert.equal(run('defragment.mjs', body), '')
+})
+
+void test("a member's threads find their addons under Yarn's Plug'n'Play", { skip: skipUnlessScaled }, () => {
+  const cwd = makeTempDir(scope, 'yarn')
+  writeFileSync(join(cwd, 'package.json'), '{ "private": true }')
+  const env = {
+    ...process.env,
+    YARN_GLOBAL_FOLDER: join(cwd, 'global'),
+    YARN_ENABLE_TELEMETRY: '0',
+    YARN_NPM_REGISTRY_SERVER: npm(['config', 'get', 'registry']).trim(),
+    NODE_EXTRA_CA_CERTS: process.env['npm_config_cafile'] ?? process.env['NODE_EXTRA_CA_CERTS'],
+  }
+  const yarn = (...args: string[]): string =>
+    execFileSync('npx', ['--yes', '--package=@yarnpkg/cli-dist@4.18.1', 'yarn', ...args], {
+      cwd,
+      env,
+      encoding: 'utf8',
+    })
+  yarn('add', `etcd-ts@file:${join(packed, whole.filename)}`)
+  const program = `
+    require('etcd-ts/server').startMember().then(async (member) => {
+      const client = await require('etcd-ts').Client.connect({ endpoints: member.endpoints })
+      await client.maintenance.defragment(member.endpoints[0])
+      client.close()
+      await member.close()
+      console.log(typeof process.versions.pnp)
+    })`
+  assert.equal(yarn('node', '--eval', program), 'string\n')
 })
 
 void test('npm has nothing to correct in a package that it publishes', () => {
