@@ -1,10 +1,11 @@
-import { type RootDatabase, open } from 'lmdb'
+import type { RootDatabase } from 'lmdb'
 import type { RowCursor, RowVisitor } from './backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { type Digest, emptyDigests, encodeDigests } from './checksums.ts'
 import type { BackendError } from './error.ts'
 import { leafDensity } from './lmdb-density.ts'
+import { openEnvironment } from './lmdb-environment.ts'
 import { silenceEio } from './lmdb-failures.ts'
 import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, reserveLockFile, tableName } from './lmdb-file.ts'
 import { noAddressSpace } from './lmdb-map.ts'
@@ -95,7 +96,7 @@ export class LmdbFile implements StoreReader {
     this.path = path
     this.mapBytes = mapBytes
     reserveLockFile(path)
-    this.root = open<Uint8Array, Uint8Array>(path, { ...rootOptions, ...options, mapSize: mapBytes })
+    this.root = openEnvironment(path, { ...rootOptions, ...options, mapSize: mapBytes })
     silenceEio(this.root)
     if (options.readOnly !== true && (this.root.getStats() as FileStats).root.entryCount === 0)
       this.#commitUnsynced(() => this.putDigests(emptyDigests()))
