@@ -73,14 +73,19 @@ export async function transactionEnd(
 
 type StartWriting = (address: number, onStatus: (status: number) => unknown) => void
 
-/** lmdb-js prints the error of a failed commit. "Input/output error" would mislead, since the disk may only be full. */
+/**
+ * lmdb-js prints the stack trace of a failed commit into the log, though a full disk is handled, and its "Input/output
+ * error" may only mean a full disk.
+ */
 export function silenceEio(root: object): void {
   const { env } = root as { env: { startWriting: StartWriting } }
   const start = env.startWriting.bind(env)
   const value: StartWriting = (address, onStatus) =>
     start(address, (status) => {
-      if (status !== EIO) return onStatus(status)
+      if (status !== EIO && status !== ENOSPC && status !== EDQUOT) return onStatus(status)
       const { error } = console
+      // LMDB has printed the failed write without a newline, which would corrupt the next line of the log.
+      if (status !== EIO) error('')
       console.error = () => undefined
       try {
         return onStatus(status)
