@@ -78,8 +78,9 @@ export class OpenSegment {
     return new OpenSegment(context, segment, file, 'durable', offset)
   }
 
-  get isFull(): boolean {
-    return this.#offset >= this.#context.bytesMax
+  /** The size of the frames, without the zeros after them. */
+  get sizeBytes(): number {
+    return this.#offset
   }
 
   /** A closed segment is durable and is not written again. */

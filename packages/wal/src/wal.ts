@@ -76,6 +76,7 @@ export class Wal {
   /** Full segments that are not durable yet, oldest first. */
   readonly #full: OpenSegment[] = []
   #tail: OpenSegment
+  #segmentBytes: number
 
   #appendedIndex: number
   #durableIndex: number
@@ -122,6 +123,7 @@ export class Wal {
     this.#durableIndex = found.lastIndex
     this.#segments = found.segments
     this.#tail = found.tail
+    this.#segmentBytes = context.bytesMax
     this.#writer = found.writer
     this.#queue = new WriteQueue(context.retryWhileFull)
   }
@@ -333,6 +335,11 @@ export class Wal {
     return this.#syncedAppends === this.#appends ? Promise.resolve() : this.#startRound()
   }
 
+  /** Ends segments at this size if it is below `segmentBytes`, from the next append on. `purge` then frees more. */
+  limitSegments(sizeBytes: number): void {
+    this.#segmentBytes = Math.min(sizeBytes, this.#context.bytesMax)
+  }
+
   /** Allows `purge` to delete the segments that end before entry `index`. */
   releaseTo(index: number): void {
     this.#releasedIndex = Math.max(this.#releasedIndex, index)
@@ -448,7 +455,7 @@ export class Wal {
   #appendState(): void {
     this.#encodeState()
     this.#flush()
-    if (this.#tail.isFull && this.#queue.isEmpty) this.#cut()
+    if (this.#tail.sizeBytes >= this.#segmentBytes && this.#queue.isEmpty) this.#cut()
   }
 
   #flush(): void {

@@ -1,5 +1,6 @@
 // A member on a real file system that fills up. It names the disk, keeps serving, and resumes without a restart.
 import assert from 'node:assert/strict'
+import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client } from '@etcd-ts/client'
@@ -48,8 +49,20 @@ for (const type of ['tmpfs', 'ext4'] as const) {
       for (; written < 1000; written++) await put(`key ${written}`, 200_000)
     }, FULL)
 
-    // What is pending counts as written, so the disk may seem to recover a little after a commit.
-    disk.fill(12 * MIB)
+    // The WAL must give its space back, though it is smaller than a usual segment. It takes entries to do so.
+    const wal = join(disk.path, 'data/member/wal')
+    const sizeOf = (name: string): number => statSync(join(wal, name), { throwIfNoEntry: false })?.size ?? 0
+    await eventually('a purge of the WAL', WAIT_MS, async () => {
+      await client.kv.deleteRange({ key: Buffer.from('absent') })
+      return readdirSync(wal).reduce((sum, name) => sum + sizeOf(name), 0) < 5 * MIB || undefined
+    })
+    // Nothing may be pending, or the member would use up the rest.
+    await client.kv.compact({ revision: 1n, physical: true })
+    disk.fill(10 * MIB)
+    await eventually('a measurement', WAIT_MS, async () => {
+      const { values } = await Scrape.of(`${server.clientUrl}/metrics`)
+      return values.get('etcd_ts_disk_free_bytes{directory="data"}')! <= 11 * MIB || undefined
+    })
     await assert.rejects(client.lease.grant({ TTL: 600n }), FULL)
     const v2 = await fetch(`${server.clientUrl}/v2/keys/a?value=b`, { method: 'PUT' })
     assert.match(await v2.text(), FULL)
@@ -120,11 +133,55 @@ for (const type of ['tmpfs', 'ext4'] as const) {
       disk.fill()
       await writeUntilFull()
       assert.equal((await server.stop()).signal, 'SIGTERM')
-      assert.doesNotMatch(server.log.lines.join('\n'), /Input\/output error|"fatal"/)
+      assert.doesNotMatch(server.log.lines.join('\n'), /Input\/output error|"fatal"|^ +at |.\{"level"/m)
       disk.free()
       await server.start()
       await resumes()
       await checkKeys()
     },
   )
+
+  void test(`a takeover without room on ${type} changes nothing, and succeeds later`, { skip }, async (t) => {
+    const disk = SmallDisk.mount(t, type, 64 * MIB)
+    if (disk === undefined) return
+    const { server, client, ctl, put } = await start(t, disk)
+    for (let i = 0; i < 4; i++) await put(`key ${i}`, MIB)
+    const [saved, dataDir] = [join(makeTempDir(t, 'snapshot'), 'saved.db'), join(disk.path, 'data')]
+    await runWell(ctl, 'snapshot', 'save', saved)
+    await server.stop()
+    rmSync(dataDir, { recursive: true })
+    // A restored directory is etcd's.
+    await runWell(ctl, 'snapshot', 'restore', saved, `--data-dir=${dataDir}`)
+    const files = readdirSync(dataDir, { recursive: true })
+
+    disk.fill(3 * MIB)
+    server.spawn()
+    assert.equal((await server.exit(WAIT_MS)).code, 1)
+    assert.match(server.log.lines.at(-1)!, /ENOSPC.*free some space/)
+    assert.deepEqual(readdirSync(dataDir, { recursive: true }), files)
+    disk.free()
+    await server.start()
+    assert.equal((await client.kv.range({ ...ALL_KEYS, countOnly: true })).count, 4)
+  })
 }
+
+void test(
+  'a member that restarts on a full disk serves reads, and stops cleanly',
+  { skip: skipUnlessOurs },
+  async (t) => {
+    const disk = SmallDisk.mount(t, 'tmpfs', 64 * MIB)
+    if (disk === undefined) return
+    const { server, client, put } = await start(t, disk, ['--backend-batch-interval=1h'])
+    // Only the WAL has this key, so the next start has to extend the database.
+    await put('key', MIB)
+    await put('small', 1)
+    await server.kill()
+    disk.fill()
+    const from = server.log.lines.length
+    server.spawn()
+    await server.log.waitFor(/serving clients before this member is ready/, { from, timeoutMs: WAIT_MS })
+    assert.equal((await client.kv.range({ key: Buffer.from('key'), serializable: true })).count, 1)
+    assert.equal((await server.stop()).signal, 'SIGTERM')
+    assert.doesNotMatch(server.log.lines.join('\n'), /"fatal"|^ +at |.\{"level"/m)
+  },
+)

@@ -3,10 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Codec, etcdserverpb } from '@etcd-ts/api'
 import { type SimFaults, seeds, toBytes, underSeed } from '@etcd-ts/testkit'
+import { ClusterSimulation } from './cluster-simulation-run.ts'
 import { SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
 
-const { DeleteRange, Put } = etcdserverpb.KVService
+const { DeleteRange, Put, Range } = etcdserverpb.KVService
+const { Defragment, Snapshot } = etcdserverpb.MaintenanceService
 const GIB = 1024 ** 3
 const FULL = /the disk of member \w+ is full/
 
@@ -96,6 +98,62 @@ void test('the default reserve leaves healthy disks alone, and a negative one tu
   assert.equal(await put(unguarded, unguarded.leader!), '')
 })
 
+void test('a disk that was nearly full at the start has a smaller reserve, until it has had more room', async () => {
+  const cluster = new SimCluster(1, {
+    members: 1,
+    ports: (_, { disk }) => ({
+      disk: Object.assign(disk, { space: () => ({ freeBytes: GIB / 10, totalBytes: 100 * GIB }) }),
+    }),
+  })
+  cluster.found()
+  await cluster.rejoin()
+  const node = cluster.leader!
+  assert.equal(await put(cluster, node), '')
+  setSpace(node, GIB / 50)
+  assert.match(await put(cluster, node), FULL)
+  setSpace(node, 10 * GIB)
+  setSpace(node, GIB / 10)
+  assert.match(await put(cluster, node), FULL)
+})
+
+/** @returns the error message, which is empty on success */
+function saveSnapshot(cluster: SimCluster, node: Node): Promise<string | undefined> {
+  const ended = new Promise<string | undefined>((resolve) => {
+    const stream = node.running!.open(
+      Snapshot.path,
+      () => undefined,
+      (status) => resolve(status?.message),
+    )
+    stream.send(new Uint8Array())
+  })
+  return cluster.settle('a snapshot', ended)
+}
+
+for (const { name, request } of [
+  { name: 'a snapshot', request: saveSnapshot },
+  {
+    name: 'a defragmentation',
+    request: (cluster: SimCluster, node: Node) => call(cluster, node, Defragment, {}),
+  },
+]) {
+  void test(`${name} fails if its own commit is the first to find the disk full`, async () => {
+    const cluster = new SimCluster(1, { members: 1 })
+    let isFull = false
+    const node = cluster.nodes[0]!
+    cluster.start(node, ({ operation }) =>
+      isFull && operation === 'commit' ? { code: 'ENOSPC' } : undefined,
+    )
+    await cluster.rejoin()
+    await cluster.pass(1000)
+    isFull = true
+    assert.match((await request(cluster, node)) ?? '', /is full: ENOSPC/)
+    isFull = false
+    await cluster.until('room', () => node.parts.diskGuard.problem === undefined)
+    await cluster.until('the end of the export', () => node.parts.metrics.mvcc.dbOpenReadTransactions === 0)
+    assert.equal(await put(cluster, node), '')
+  })
+}
+
 void test('a disk that fills at once stops neither the cluster nor its member, which catches up later', async () => {
   for (const seed of seeds({ ci: 4, local: 2 })) {
     await underSeed(seed, async () => {
@@ -118,10 +176,40 @@ void test('a disk that fills at once stops neither the cluster nor its member, w
       await cluster.until('another leader', () => cluster.leader !== first && other.loop.leader !== 0n)
       for (let i = 0; i < 60; i++) assert.equal(await put(cluster, other, `key ${i}`), '')
       assert.match(await put(cluster, first), /is full: .*ENOSPC/)
+      if (seed % 2 === 0)
+        assert.match(
+          await call(cluster, first, Range, { key: toBytes('key') }),
+          /is full: it has fallen behind/,
+        )
       full = undefined
       await cluster.until('one state', () => cluster.isOne() && first.parts.diskGuard.problem === undefined)
       assert.equal(await put(cluster, first), '')
       assert.equal(first.starts, 1)
+    })
+  }
+})
+
+void test('clusters whose disks fill up during other faults give the responses of the model', async () => {
+  for (const seed of seeds({ ci: 4, local: 2 })) {
+    await underSeed(seed, async () => {
+      const simulation = new ClusterSimulation(seed)
+      const { cluster } = simulation
+      const { random, clock } = cluster
+      const start = cluster.start.bind(cluster)
+      let episodes = 12
+      cluster.start = (node) => {
+        let fullUntilMs = 0
+        start(node, ({ operation }) => {
+          // A start that finds no room fails, as it should.
+          if (node.running === undefined || !/write|commit|rename|install/.test(operation)) return undefined
+          const nowMs = clock.monotonicMs()
+          if (nowMs >= fullUntilMs && simulation.counts.size > 0 && random.chance(0.02) && episodes-- > 0)
+            fullUntilMs = nowMs + random.pick([1, 300, 1500])
+          if (nowMs >= fullUntilMs || random.chance(0.2)) return undefined
+          return { code: random.pick(['ENOSPC', 'EDQUOT'] as const), doneBytes: random.below(100) }
+        })
+      }
+      await simulation.survive()
     })
   }
 })

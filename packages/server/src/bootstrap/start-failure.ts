@@ -1,4 +1,5 @@
 /** Maps a start-up failure to a log message and advice for the operator. */
+import { getSystemErrorName } from 'node:util'
 import { BackendError } from '@etcd-ts/backend'
 import { DamagedRowsError } from '@etcd-ts/mvcc'
 import { errorCode } from '@etcd-ts/platform'
@@ -95,7 +96,13 @@ function adviceFor(error: unknown): string | undefined {
   if (error instanceof BackendError && error.reason === 'noAddressSpace')
     return 'raise the limit on virtual memory (ulimit -v, LimitAS)'
   if (isCorruption(error)) return CORRUPTION_ADVICE
-  return systemAdvice[errorCode(error) ?? ''] ?? adviceFor(error.cause)
+  return systemAdvice[errorCode(error) ?? lmdbCode(error) ?? ''] ?? adviceFor(error.cause)
+}
+
+/** LMDB reports a system error by its number. Its own codes are negative. */
+function lmdbCode(error: Error): string | undefined {
+  if (!('code' in error) || typeof error.code !== 'number' || error.code <= 0) return undefined
+  return errorCode({ code: getSystemErrorName(-error.code) })
 }
 
 function isCorruption(error: Error): boolean {

@@ -79,7 +79,7 @@ const member = [
     'disk-reserve-bytes',
     '0',
     'Member',
-    'Free disk space below which this member rejects writes that add data, in bytes; 0 means 5% of the file system, within 16 to 256 MiB, negative means none.',
+    'Free disk space below which this member rejects writes that add data, in bytes; 0 means up to 5% of the file system, within 16 to 256 MiB, negative means none.',
   ),
   flag(
     'bool',

@@ -6,6 +6,7 @@ import {
   Scheduler,
   type SchedulerOptions,
   SystemDisk,
+  isDiskFull,
   systemClock,
   systemRandom,
 } from '@etcd-ts/platform'
@@ -188,13 +189,19 @@ function serve(member: Member, frontend: Frontend, { disk, source, processes }: 
   const watching = new AbortController()
   void watchCertificates(source, clock, logger, watching.signal)
   let closing: Promise<void> | undefined
+  const serveStranded = (): void => {
+    if (closing !== undefined) return
+    frontend.serveClients()
+    logger.warn('serving clients before this member is ready; its data may be stale')
+  }
   const run = async (): Promise<boolean> => {
     frontend.servePeers()
-    await member.run(() => {
-      if (closing !== undefined) return
-      frontend.serveClients()
-      logger.warn('serving clients before this member is ready; its data may be stale')
-    })
+    try {
+      await member.run(serveStranded)
+    } catch (error) {
+      // Closing ends the wait for room with the disk's error.
+      if (closing === undefined || !isDiskFull(error)) throw error
+    }
     if (closing !== undefined) return false
     frontend.serveClients()
     frontend.logReady()

@@ -96,7 +96,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     ports.firstRequestCounter ?? ports.random.below(FIRST_COUNTER_LIMIT),
   )
   const proposals = new Proposals(barrier, proposalObserver({ ...base, budget }), budget.limitBytes / 2)
-  const loop = new RaftLoop({ ...base, node, requestIds, proposals })
+  const loop = new RaftLoop({ ...base, diskGuard, node, requestIds, proposals })
   const proposer = new Proposer({ ...base, diskGuard, loop, requestIds, proposals })
 
   // Peer transport.

@@ -1,14 +1,13 @@
 import type { Clock } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
+import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import type { WaitingWrites } from '../raft/waiting-writes.ts'
 
 export interface StrandedParts {
   readonly isRestart: boolean
   readonly cluster: Pick<Cluster, 'version'>
   readonly loop: Pick<RaftLoop, 'leader' | 'committedIndex' | 'appliedIndex'>
-  readonly dataWrites: Pick<WaitingWrites, 'error'>
-  readonly walWrites: Pick<WaitingWrites, 'error'>
+  readonly diskGuard: Pick<DiskGuard, 'problem'>
   readonly electionTimeoutMs: number
   readonly clock: Clock
 }
@@ -22,12 +21,12 @@ export interface StrandedParts {
  * @returns false if `signal` aborts first
  */
 export async function untilStranded(parts: StrandedParts, signal: AbortSignal): Promise<boolean> {
-  const { isRestart, cluster, loop, dataWrites, walWrites, electionTimeoutMs, clock } = parts
+  const { isRestart, cluster, loop, diskGuard, electionTimeoutMs, clock } = parts
   if (!isRestart) return false
   const replayIndex = loop.committedIndex
   while (await clock.sleep(electionTimeoutMs, signal)) {
     if (loop.appliedIndex < replayIndex || cluster.version === undefined) continue
-    if (loop.leader === 0n || (walWrites.error ?? dataWrites.error) !== undefined) return true
+    if (loop.leader === 0n || diskGuard.problem !== undefined) return true
   }
   return false
 }

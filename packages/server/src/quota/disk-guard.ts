@@ -8,7 +8,7 @@ import type { Logger } from '../log/index.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 
 const MIB = 1024 * 1024
-/** The default reserve is this share of the file system, within these bounds. It never exceeds a quarter. */
+/** The default reserve is this share of the file system, within these bounds. @see reserveOf */
 const RESERVE = { share: 0.05, bytesMin: 16 * MIB, bytesMax: 256 * MIB, shareMax: 0.25 }
 /** Writes resume at this multiple of the reserve, so that the state does not flap. */
 const RESUME_FACTOR = 1.25
@@ -28,8 +28,8 @@ export interface DiskGuardParts {
   readonly memberId: bigint
   readonly config: Pick<ServerConfig, 'dataDir' | 'walDir' | 'diskReserveBytes'>
   readonly disk: Pick<Disk, 'space'>
-  readonly backend: Pick<Backend, 'pendingBytes'>
-  readonly dataWrites: Pick<WaitingWrites, 'error'>
+  readonly backend: Pick<Backend, 'pendingBytes' | 'size'>
+  readonly dataWrites: Pick<WaitingWrites, 'error' | 'onWait'>
   readonly walWrites: Pick<WaitingWrites, 'error'>
   readonly logger: Logger
 }
@@ -48,6 +48,8 @@ export class DiskGuard {
   #wal: WatchedDisk
   /** The cost of the writes that are certain to fit. Once it is used up, the disks are measured ahead of time. */
   #allowanceBytes = 0
+  /** The most space that the member has had at its disposal since it started: its database, and what is free. */
+  readonly #roomBytes = { data: 0, wal: 0 }
 
   constructor(parts: DiskGuardParts) {
     this.#parts = parts
@@ -99,7 +101,23 @@ export class DiskGuard {
   /** For a request that would have to wait until there is room. @throws GrpcError ResourceExhausted */
   checkWritable(directory: WatchedDisk['directory']): void {
     const { error } = directory === 'wal' ? this.#parts.walWrites : this.#parts.dataWrites
-    if (error !== undefined) throw new GrpcError(Code.ResourceExhausted, this.#describe(error))
+    if (error !== undefined) throw this.#rejection(error)
+  }
+
+  /**
+   * For a request that needs a commit of the backend. The caller has to dispose of `work` after a rejection.
+   *
+   * @throws GrpcError ResourceExhausted as soon as a write to the data directory begins to wait for room
+   */
+  unlessWaiting<T>(work: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const unsubscribe = this.#parts.dataWrites.onWait((error) => reject(this.#rejection(error)))
+      void work.then(resolve, reject).finally(unsubscribe)
+    })
+  }
+
+  #rejection(detail: string): GrpcError {
+    return new GrpcError(Code.ResourceExhausted, this.#describe(detail))
   }
 
   /** Call it periodically: other processes use the disks too. */
@@ -113,11 +131,13 @@ export class DiskGuard {
 
   /** @param pendingBytes accepted, but not written yet */
   #measured(before: WatchedDisk, pendingBytes: number): WatchedDisk {
-    const { disk, config, logger } = this.#parts
-    const { path } = before
+    const { disk, backend, config, logger } = this.#parts
+    const { directory, path } = before
     const space = disk.space(path)
     const freeBytes = Math.max(0, space.freeBytes - pendingBytes)
-    const reserveBytes = reserveOf(space, config.diskReserveBytes)
+    const roomBytes = Math.max(this.#roomBytes[directory], space.freeBytes + backend.size())
+    this.#roomBytes[directory] = roomBytes
+    const reserveBytes = reserveOf(space, roomBytes, config.diskReserveBytes)
     const isFull = freeBytes < (before.isFull ? RESUME_FACTOR : 1) * reserveBytes
     const fields = { path, 'free-bytes': freeBytes, 'reserve-bytes': reserveBytes }
     if (isFull && !before.isFull)
@@ -129,9 +149,14 @@ export class DiskGuard {
 
 const ADVICE = "free space on this disk, or delete keys, compact and run 'etcdctl defrag'; writes then resume"
 
-/** @param configuredBytes `--disk-reserve-bytes` */
-function reserveOf({ totalBytes }: DiskSpace, configuredBytes: number): number {
+/**
+ * The default leaves three quarters of a small disk to the data, and likewise of one that others had nearly filled before.
+ *
+ * @param configuredBytes `--disk-reserve-bytes`
+ */
+function reserveOf({ totalBytes }: DiskSpace, roomBytes: number, configuredBytes: number): number {
   if (configuredBytes !== 0) return Math.max(0, configuredBytes)
   const { share, bytesMin, bytesMax, shareMax } = RESERVE
-  return Math.floor(Math.min(Math.max(share * totalBytes, bytesMin), bytesMax, shareMax * totalBytes))
+  const wantedBytes = Math.min(share * totalBytes, shareMax * roomBytes, bytesMax)
+  return Math.floor(Math.min(Math.max(wantedBytes, bytesMin), shareMax * totalBytes))
 }

@@ -26,7 +26,7 @@ import { type PendingRead, ReadIndex } from './read-index.ts'
 import type { RequestIds } from './request-id.ts'
 import { transferIfDiskStalled } from './stalled-disk.ts'
 import type { Tasks } from './tasks.ts'
-import { type Timing, timeoutError } from './timeouts.ts'
+import { type Timing, diskFullTimeout, timeoutError } from './timeouts.ts'
 import type { WaitingWrites } from './waiting-writes.ts'
 
 export interface RaftLoopOptions extends Timing {
@@ -35,6 +35,8 @@ export interface RaftLoopOptions extends Timing {
   readonly log: MemoryStorage
   readonly wal: Wal
   readonly walWrites: Pick<WaitingWrites, 'error'>
+  readonly dataWrites: Pick<WaitingWrites, 'error'>
+  readonly diskGuard: { readonly problem: string | undefined }
   readonly backend: Pick<Backend, 'isBacklogged' | 'drained'>
   /** Index of the latest snapshot. Later entries are replayed. */
   readonly snapshotIndex: number
@@ -396,7 +398,16 @@ export class RaftLoop {
     this.#options.proposals.expire(nowMs, errorOf)
     this.#queue.dropAbandoned()
     this.#reads.expire(nowMs, errorOf)
+    this.#expireIfDiskFull(nowMs)
     if (this.#leader === 0n || this.#reads.hasUnconfirmed || !this.#queue.isEmpty) this.wake()
+  }
+
+  /** Fails the reads that a full disk holds up, while their clients still have time to try another member. */
+  #expireIfDiskFull(nowMs: number): void {
+    const { memberId, diskGuard, dataWrites, electionTimeoutMs } = this.#options
+    const isProgressing = this.isApplying && dataWrites.error === undefined
+    if (diskGuard.problem === undefined || isProgressing) return
+    this.#reads.rejectUnapplied(nowMs - electionTimeoutMs, () => diskFullTimeout(memberId))
   }
 
   #timeoutError(deadlineMs: number): ApiError {

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import type { Clock, Timer } from '@etcd-ts/platform'
 
 interface Periodic {
@@ -27,6 +28,8 @@ export class Tasks {
     this.#startMs = clock.monotonicMs()
     this.#fatal = fatal
     this.signal = this.#stopping.signal
+    // Every sleeping loop and waiting write listens, and Node would print a warning into the log beyond ten.
+    setMaxListeners(0, this.signal)
   }
 
   get isStopped(): boolean {

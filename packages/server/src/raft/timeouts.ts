@@ -1,4 +1,4 @@
-import { ApiError } from '@etcd-ts/api'
+import { ApiError, hexId } from '@etcd-ts/api'
 import type { ServerConfig } from '../config/index.ts'
 import type { PeerTransport } from './transport.ts'
 
@@ -48,4 +48,13 @@ export function timeoutError(parts: TimeoutParts, startedMs: number): ApiError {
   if (leader !== memberId) return new ApiError(wasReached(leader) ? 'timeout' : 'timeoutDueToConnectionLost')
   const isQuorumReached = voters.filter(wasReached).length > voters.length / 2
   return new ApiError(isQuorumReached ? 'timeout' : 'timeoutDueToConnectionLost')
+}
+
+/**
+ * The timeout of a read on a member that cannot catch up for lack of disk space. It names no path, because permissions
+ * are checked only after the wait.
+ */
+export function diskFullTimeout(memberId: bigint): ApiError {
+  const message = `etcdserver: the disk of member ${hexId(memberId)} is full: it has fallen behind its cluster`
+  return Object.assign(new ApiError('timeout'), { message })
 }

@@ -11,6 +11,7 @@ export class WaitingWrites {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #signal: AbortSignal
+  readonly #listeners = new Set<(error: string) => void>()
   #count = 0
   #error: string | undefined
 
@@ -24,6 +25,12 @@ export class WaitingWrites {
   /** The error that began the wait, which names the file. Undefined while no write is waiting. */
   get error(): string | undefined {
     return this.#error
+  }
+
+  /** Calls `listener` with `error` whenever a wait begins. @returns a function that unsubscribes */
+  onWait(listener: (error: string) => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
   }
 
   readonly retry: RetryWhileFull = async (write) => {
@@ -51,6 +58,7 @@ export class WaitingWrites {
       error: this.#error,
       advice: 'free space on this disk, or raise the disk quota; the member then continues',
     })
+    for (const listener of this.#listeners) listener(this.#error)
   }
 
   #end(): void {

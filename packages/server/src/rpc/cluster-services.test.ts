@@ -80,7 +80,11 @@ function services(cluster: Cluster): Map<string, Method> {
     backend: notAsked as Backend,
     quota: { sizeBytes: 0, inUseBytes: 0 },
     readiness: { isReady: true },
-    diskGuard: { problem: undefined, checkWritable: () => undefined },
+    diskGuard: {
+      problem: undefined,
+      checkWritable: () => undefined,
+      unlessWaiting: <T>(work: Promise<T>) => work,
+    },
     storageVersion: { current: '3.5.0' },
     alarms: notAsked as Alarms,
     defragmenter: { defragment: () => assert.fail('nothing is to be defragmented') },

@@ -32,7 +32,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly store: MvccStore
   readonly backend: Backend
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
-  readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable'>
+  readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable' | 'unlessWaiting'>
   readonly readiness: Pick<Readiness, 'isReady'>
   readonly clock: Clock
   readonly scheduler: Scheduler
@@ -93,8 +93,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     }),
 
     unaryAsync(service.Defragment, async (_, call) => {
-      parts.diskGuard.checkWritable('data')
-      await defragmentations.run(() => parts.defragmenter.defragment(), callerGone(call))
+      await defragmentations.run(() => defragment(parts), callerGone(call))
       return {}
     }),
 
@@ -135,4 +134,15 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
       }
     }),
   ]
+}
+
+/** A defragmentation begins with a commit. If that has to wait for room, it is abandoned rather than run later. */
+async function defragment({ defragmenter, diskGuard }: MaintenanceParts): Promise<void> {
+  diskGuard.checkWritable('data')
+  const abandoned = new AbortController()
+  try {
+    await diskGuard.unlessWaiting(defragmenter.defragment(abandoned.signal))
+  } finally {
+    abandoned.abort()
+  }
 }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { etcdserverpb } from '@etcd-ts/api'
+import type { BboltExport } from '@etcd-ts/backend'
 import { Code, GrpcError, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { type Scheduler, endLoan } from '@etcd-ts/platform'
 import type { StorageVersion } from '../membership/storage-version.ts'
@@ -21,7 +22,7 @@ const STALL_MS = 30_000
 
 type Dependencies = ExportParts & {
   readonly scheduler: Scheduler
-  readonly diskGuard: Pick<DiskGuard, 'checkWritable'>
+  readonly diskGuard: Pick<DiskGuard, 'checkWritable' | 'unlessWaiting'>
   readonly storageVersion: Pick<StorageVersion, 'current'>
   readonly loop: { readonly appliedIndex: number }
 }
@@ -49,6 +50,21 @@ export function snapshotMethod(parts: Dependencies): Method {
   return { kind: 'stream', handle }
 }
 
+/** An export begins with a commit, for which a client without a deadline would wait as long as the disk is full. */
+async function startExport(parts: Dependencies): Promise<BboltExport> {
+  parts.diskGuard.checkWritable('data')
+  const exporting = measuredExport(parts, { lendsChunks: true })
+  try {
+    return await parts.diskGuard.unlessWaiting(exporting)
+  } catch (error) {
+    exporting.then(
+      (late) => late.close(),
+      () => undefined, // the call has failed already
+    )
+    throw error
+  }
+}
+
 async function send(call: StreamCall, gone: AbortSignal, slots: Slots, parts: Dependencies): Promise<void> {
   const { clock, scheduler, loop, storageVersion } = parts
   // As in etcd, this is the version that the file records. Files of 3.5 record none.
@@ -69,9 +85,7 @@ async function send(call: StreamCall, gone: AbortSignal, slots: Slots, parts: De
         )
     }
   }
-  // An export begins with a commit.
-  parts.diskGuard.checkWritable('data')
-  const database = await measuredExport(parts, { lendsChunks: true })
+  const database = await startExport(parts)
   try {
     const digest = createHash('sha256')
     let remainingBytes = database.sizeBytes

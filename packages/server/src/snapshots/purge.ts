@@ -6,6 +6,8 @@ import type { Tasks } from '../raft/tasks.ts'
 const INTERVAL_MS = 30_000
 /** With less than two segments of room above its reserve, a disk keeps only the segments that a restart needs. */
 const TIGHT_BYTES = 128_000_000
+/** The last segment cannot be purged, and one of the usual size could fill such a disk for good. */
+const TIGHT_SEGMENT_BYTES = 4_000_000
 
 export interface PurgeParts {
   readonly snapshotStore: SnapshotStore
@@ -26,10 +28,13 @@ export function startPurge({ snapshotStore, wal, tasks, diskGuard, spaceCheckMs,
   }
   const purgeIfTight = async (): Promise<void> => {
     const { freeBytes, reserveBytes } = diskGuard.wal
-    if (maxWals > 0 && freeBytes < reserveBytes + TIGHT_BYTES) await wal.purge({ keep: 1 })
+    const isTight = maxWals > 0 && freeBytes < reserveBytes + TIGHT_BYTES
+    wal.limitSegments(isTight ? TIGHT_SEGMENT_BYTES : Infinity)
+    if (isTight) await wal.purge({ keep: 1 })
   }
   const run = (work: () => Promise<void>): void =>
     tasks.track(work().catch((error: unknown) => tasks.fail(error)))
+  run(purgeIfTight)
   tasks.every(INTERVAL_MS, () => run(purge))
   tasks.every(spaceCheckMs, () => run(purgeIfTight))
 }
