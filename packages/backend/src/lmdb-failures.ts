@@ -77,7 +77,7 @@ type StartWriting = (address: number, onStatus: (status: number) => unknown) => 
  * lmdb-js prints the stack trace of a failed commit into the log, though a full disk is handled, and its "Input/output
  * error" may only mean a full disk.
  */
-export function silenceEio(root: object): void {
+export function silenceFullDisk(root: object): void {
   const { env } = root as { env: { startWriting: StartWriting } }
   const start = env.startWriting.bind(env)
   const value: StartWriting = (address, onStatus) =>

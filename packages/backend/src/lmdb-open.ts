@@ -4,7 +4,7 @@ import type { RowCursor, RowVisitor } from './backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { leafDensity } from './lmdb-density.ts'
-import { silenceEio } from './lmdb-failures.ts'
+import { silenceFullDisk } from './lmdb-failures.ts'
 import { FILE_MODE, reserveLockFile } from './lmdb-file.ts'
 import { noAddressSpace } from './lmdb-map.ts'
 import { PagedRows } from './lmdb-rows.ts'
@@ -99,7 +99,7 @@ export class LmdbFile implements StoreReader {
     this.mapBytes = mapBytes
     reserveLockFile(path)
     this.root = open<Uint8Array, Uint8Array>(path, { ...rootOptions, ...options, mapSize: mapBytes })
-    silenceEio(this.root)
+    silenceFullDisk(this.root)
     this.tables = bucketNames.map((name) => this.root.openDB<Uint8Array, Uint8Array>(name, tableOptions))
   }
 
