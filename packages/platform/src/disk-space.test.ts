@@ -25,6 +25,15 @@ void test('EDQUOT gets its name, which Node does not know', () => {
   assert.equal(String(withPath(failure(UNNAMED), '/a')), "Error: EDQUOT: disk quota exceeded, write '/a'")
 })
 
+void test('EDQUOT gets its name after a synchronous write, where Node 20 reports UNKNOWN', () => {
+  const unknown = (errno: number): Error =>
+    Object.assign(new Error('UNKNOWN: unknown error, write'), { code: 'UNKNOWN', syscall: 'write', errno })
+  const { EDQUOT, ESTALE } = constants.errno
+  assert.ok(isDiskFull(unknown(-EDQUOT)))
+  assert.equal(String(withPath(unknown(-EDQUOT), '/a')), "Error: EDQUOT: disk quota exceeded, write '/a'")
+  assert.equal(String(withPath(unknown(-ESTALE), '/a')), "Error: UNKNOWN: unknown error, write '/a'")
+})
+
 for (const { name, error, isFull } of [
   { name: 'ENOSPC is a full disk', error: failure('ENOSPC'), isFull: true },
   { name: 'an exhausted quota is a full disk', error: failure(UNNAMED), isFull: true },

@@ -130,11 +130,12 @@ export class DirectoryInUseError extends Error {
 export function errorCode(error: unknown): string | undefined {
   // Avoid `instanceof Error`: under Jest, file system errors come from another realm.
   if (typeof error !== 'object' || error === null || !('code' in error)) return undefined
-  if (error.code === UNNAMED_EDQUOT) return 'EDQUOT'
+  if (error.code === UNNAMED_EDQUOT || ('errno' in error && error.errno === -constants.errno.EDQUOT))
+    return 'EDQUOT'
   return typeof error.code === 'string' ? error.code : undefined
 }
 
-/** libuv has no name for EDQUOT, so Node uses this as both its code and its description. */
+/** libuv has no name for EDQUOT, so Node uses this as its code, or `UNKNOWN` after some synchronous calls. */
 const UNNAMED_EDQUOT = `Unknown system error -${constants.errno.EDQUOT}`
 
 /**
@@ -159,9 +160,11 @@ export type RetryWhileFull = <T>(write: () => T | Promise<T>) => Promise<T>
  * EDQUOT.
  */
 export function withPath(error: unknown, path: string): unknown {
-  if (!(error instanceof Error) || errorCode(error) === undefined) return error
-  const message = error.message.replace(`${UNNAMED_EDQUOT}: ${UNNAMED_EDQUOT}`, 'EDQUOT: disk quota exceeded')
-  const named = Object.assign(error, { code: errorCode(error), message })
+  const code = errorCode(error)
+  if (!(error instanceof Error) || code === undefined) return error
+  const message =
+    code === 'EDQUOT' ? error.message.replace(/^unknown[^,]*/i, 'EDQUOT: disk quota exceeded') : error.message
+  const named = Object.assign(error, { code, message })
   return 'path' in error ? named : Object.assign(named, { path, message: `${message} '${path}'` })
 }
 
