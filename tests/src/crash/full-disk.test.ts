@@ -12,6 +12,8 @@ import { skipUnlessOurs } from './written-server.ts'
 
 const WAIT_MS = 60_000
 const FULL = /etcdserver: the disk of member \w+ is full: .*member/
+/** LMDB prints a failed write without a newline. Only the line that reports that failure is sure to get one in time. */
+const NOISE = /Input\/output error|"fatal"|^ +at |.\{"level".*waiting for room.*snap\/db'/m
 const ALL_KEYS = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
 
 async function start(t: TestContext, disk: SmallDisk, flags: readonly string[] = []) {
@@ -81,6 +83,16 @@ for (const type of ['tmpfs', 'ext4'] as const) {
     await client.maintenance.defragment(server.endpoint)
     await resumes()
     assert.deepEqual((await client.maintenance.alarms()).alarms, [])
+
+    // A full disk can prevent a login, and the doctor then has only the metrics.
+    await client.auth.userAdd({ name: 'root', options: { noPassword: true } })
+    await client.auth.userGrantRole({ user: 'root', role: 'root' })
+    await client.auth.authEnable()
+    disk.fill(MIB)
+    await eventually('the diagnosis', WAIT_MS, async () => {
+      const { stdout } = await runTool(ctl, 'doctor')
+      return /has a full disk.*--data-dir/.test(stdout) || undefined
+    })
   })
 
   void test(
@@ -133,7 +145,7 @@ for (const type of ['tmpfs', 'ext4'] as const) {
       disk.fill()
       await writeUntilFull()
       assert.equal((await server.stop()).signal, 'SIGTERM')
-      assert.doesNotMatch(server.log.lines.join('\n'), /Input\/output error|"fatal"|^ +at |.\{"level"/m)
+      assert.doesNotMatch(server.log.lines.join('\n'), NOISE)
       disk.free()
       await server.start()
       await resumes()
@@ -182,6 +194,6 @@ void test(
     await server.log.waitFor(/serving clients before this member is ready/, { from, timeoutMs: WAIT_MS })
     assert.equal((await client.kv.range({ key: Buffer.from('key'), serializable: true })).count, 1)
     assert.equal((await server.stop()).signal, 'SIGTERM')
-    assert.doesNotMatch(server.log.lines.join('\n'), /"fatal"|^ +at |.\{"level"/m)
+    assert.doesNotMatch(server.log.lines.join('\n'), NOISE)
   },
 )

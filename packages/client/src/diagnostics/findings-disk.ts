@@ -4,7 +4,8 @@ import type { Finding } from './finding-types.ts'
 /** Reports the members that reject writes for lack of disk space or, if there are none, those that soon may. */
 export function diskSpace(view: ClusterView): Finding[] {
   const low = view.responding.flatMap((member) => {
-    const { disks = [], fileBytes = 0 } = member.facts.report ?? {}
+    const { disks = [], report } = member.facts
+    const fileBytes = report?.fileBytes ?? 0
     // The data directory comes first. A defragmentation or a received snapshot needs room for a copy there.
     return disks
       .filter((disk, i) => disk.isFull || disk.freeBytes < 2 * disk.reserveBytes + (i === 0 ? fileBytes : 0))

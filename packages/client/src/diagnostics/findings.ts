@@ -16,7 +16,7 @@ const CERTIFICATE_CRITICAL_MS = 7 * DAY_MS
 export function findingsOf(facts: ClusterFacts): Finding[] {
   const view = new ClusterView(facts)
   const absences = absentMembers(view)
-  const full = view.responding.filter(({ facts }) => facts.report?.disks.some(({ isFull }) => isFull))
+  const full = view.responding.filter(({ facts }) => facts.disks?.some(({ isFull }) => isFull))
   const slow = view.responding.filter(
     (member) => (member.facts.syncMs ?? 0) >= SLOW_SYNC_MS && !full.includes(member),
   )

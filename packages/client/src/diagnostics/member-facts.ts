@@ -47,6 +47,8 @@ export interface MemberFacts {
   readonly countedBytes: number
   /** The size of the data, including its history. */
   readonly inUseBytes: number
+  /** The disks of its data directory and its WAL, in that order. The metrics tell no `path`, so the flag stands in. */
+  readonly disks?: readonly etcdts.ReportedDisk[]
   /** The number of keys. */
   readonly keys?: number
   /** The current revision of the store. */
@@ -70,7 +72,7 @@ export interface RoundTrip {
 export function factsOfReport(report: etcdts.ReportResponse, trip: RoundTrip): MemberFacts {
   const { memberId: id = 0n, revision = 0 } = report.header ?? {}
   const { committedIndex, appliedIndex, peers, leaderChanges, syncMs } = report
-  const { inUseBytes, keys, compactRevision, alarms, certificates } = report
+  const { inUseBytes, keys, compactRevision, alarms, certificates, disks } = report
   return {
     id,
     clusterId: report.header?.clusterId,
@@ -87,6 +89,7 @@ export function factsOfReport(report: etcdts.ReportResponse, trip: RoundTrip): M
     quotaBytes: report.quotaBytes || Infinity,
     countedBytes: inUseBytes,
     inUseBytes,
+    disks,
     keys,
     revision,
     compactRevision,
@@ -191,6 +194,7 @@ export function factsOfMetrics(page: HttpPage, trip: RoundTrip): MemberFacts | u
     quotaBytes: quotaBytes > 0 ? quotaBytes : Infinity,
     countedBytes: value('etcd_mvcc_db_total_size_in_bytes'),
     inUseBytes: value('etcd_mvcc_db_total_size_in_use_in_bytes'),
+    disks: disksIn(text),
     keys: value('etcd_debugging_mvcc_keys_total'),
     revision: value('etcd_debugging_mvcc_current_revision'),
     compactRevision: Math.max(0, value('etcd_debugging_mvcc_compact_revision')),
@@ -200,6 +204,19 @@ export function factsOfMetrics(page: HttpPage, trip: RoundTrip): MemberFacts | u
     certificates,
     isV2Open: v2State && v2State.labels['state'] === 'unprotected',
   }
+}
+
+function disksIn(text: string): etcdts.ReportedDisk[] {
+  return seriesIn(text, 'etcd_ts_disk_full').map(({ labels: { directory = '' }, value }) => {
+    const bytes = (name: string): number =>
+      seriesIn(text, name).find(({ labels }) => labels['directory'] === directory)?.value ?? 0
+    return {
+      path: `--${directory}-dir`,
+      freeBytes: bytes('etcd_ts_disk_free_bytes'),
+      reserveBytes: bytes('etcd_ts_disk_reserve_bytes'),
+      isFull: value === 1,
+    }
+  })
 }
 
 interface Series {
@@ -214,7 +231,7 @@ function seriesIn(text: string, name: string): Series[] {
     const pairs = labels.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)
     return {
       labels: Object.fromEntries(Array.from(pairs, ([, label = '', content = '']) => [label, content])),
-      value: Number(value),
+      value: value === '+Inf' ? Infinity : Number(value),
     }
   })
 }
