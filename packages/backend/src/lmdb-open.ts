@@ -6,7 +6,7 @@ import { type Digest, emptyDigests, encodeDigests } from './checksums.ts'
 import type { BackendError } from './error.ts'
 import { leafDensity } from './lmdb-density.ts'
 import { openEnvironment } from './lmdb-environment.ts'
-import { silenceEio } from './lmdb-failures.ts'
+import { silenceFullDisk } from './lmdb-failures.ts'
 import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, reserveLockFile, tableName } from './lmdb-file.ts'
 import { noAddressSpace } from './lmdb-map.ts'
 import { TABLE_BYTES } from './lmdb-pages.ts'
@@ -97,7 +97,7 @@ export class LmdbFile implements StoreReader {
     this.mapBytes = mapBytes
     reserveLockFile(path)
     this.root = openEnvironment(path, { ...rootOptions, ...options, mapSize: mapBytes })
-    silenceEio(this.root)
+    silenceFullDisk(this.root)
     if (options.readOnly !== true && (this.root.getStats() as FileStats).root.entryCount === 0)
       this.#commitUnsynced(() => this.putDigests(emptyDigests()))
     // In an earlier format, the row under this key is the record of a table.
