@@ -7,7 +7,14 @@ import { fileURLToPath } from 'node:url'
 const RUNS = [
   {
     scale: 1,
-    patterns: ['ctl/golden', 'mixed/mixed-releases', 'deployment/docker', 'deployment/other-systems'],
+    patterns: [
+      'ctl/golden',
+      'mixed/mixed-releases',
+      'deployment/docker',
+      'deployment/other-systems',
+      'package/package.test',
+      'crash/full-disk',
+    ],
   },
   { scale: 10, patterns: ['corruption/campaign'] },
   {
