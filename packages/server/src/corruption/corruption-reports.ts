@@ -3,7 +3,6 @@ import type { BackendError } from '@etcd-ts/backend'
 import { describeCorruption } from '@etcd-ts/data-dir'
 import { Code, type Status } from '@etcd-ts/grpc'
 import { type Clock, messageOf } from '@etcd-ts/platform'
-import type { Alarms } from '../apply/alarms.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
@@ -21,7 +20,7 @@ export interface CorruptionReportsParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'othersThan'>
   readonly proposer: Pick<Proposer, 'alarm'>
-  readonly alarms: Pick<Alarms, 'list'>
+  readonly alarms: { list(type: etcdserverpb.AlarmType): readonly unknown[] }
   readonly tasks: Tasks
   readonly clock: Clock
   readonly metrics: Counters
