@@ -15,6 +15,8 @@ export interface RewriteTask {
   readonly format: 'bbolt' | 'lmdb'
   /** Must not exist yet. */
   readonly target: string
+  /** @see RebuildOptions.discardsCorruptKeys */
+  readonly discardsCorruptKeys?: boolean
 }
 
 export type RewriteMessage =
@@ -82,6 +84,12 @@ export async function importBbolt(options: ImportOptions): Promise<Imported> {
   }
 }
 
+export interface RebuildOptions {
+  /** Leaves out the rows of the bucket `key` whose checksum is wrong. Default: false */
+  readonly discardsCorruptKeys?: boolean
+  readonly signal?: AbortSignal | undefined
+}
+
 /**
  * Replaces a data file that is not open by a copy of its rows. That repairs pages which hold no rows, such as the free
  * list.
@@ -89,14 +97,17 @@ export async function importBbolt(options: ImportOptions): Promise<Imported> {
  * @returns false, having changed nothing, unless checksums prove that the rows are intact
  * @throws BackendError `transferFailed`, or `closed` if the signal aborts
  */
-export async function rebuildDataFile(path: string, signal?: AbortSignal): Promise<boolean> {
+export async function rebuildDataFile(
+  path: string,
+  { discardsCorruptKeys = false, signal }: RebuildOptions,
+): Promise<boolean> {
   const target = temporaryFileOf(path)
   removeFile(target)
   try {
     const { pages, digests } = openBuckets(path)
     pages.close()
     if (digests === undefined) return false
-    await rewriteRows({ source: path, format: 'lmdb', target }, { signal })
+    await rewriteRows({ source: path, format: 'lmdb', target, discardsCorruptKeys }, { signal })
     renameSync(target, path)
     rmSync(lockFileOf(path), { force: true })
     await syncPath(dirname(path))

@@ -33,7 +33,7 @@ const SPARE_BYTES = 1024 * 1024
 type Rows = Generator<readonly [Bucket, BboltRow]>
 
 const port = parentPort!
-const { source, format, target } = lmdbTask<RewriteTask>()
+const { source, format, target, discardsCorruptKeys } = lmdbTask<RewriteTask>()
 let isStopped = false
 port.once('message', () => (isStopped = true))
 
@@ -56,7 +56,8 @@ function* dataFileRows(): Rows {
   const buckets = openBuckets(source)
   try {
     for (const bucket of bucketNames) {
-      for (const row = buckets.rowsOf(bucket); row.next();) {
+      const onCorruptRow = discardsCorruptKeys === true && bucket === 'key' ? () => undefined : undefined
+      for (const row = buckets.rowsOf(bucket, { onCorruptRow }); row.next();) {
         const { bytes, keyAt, valueAt, end } = row
         yield [bucket, { key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, end) }]
       }

@@ -10,7 +10,12 @@ export {
   removeUnusedDatabase,
 } from './database/adopt-database.ts'
 export { type DatabaseFormat, formatOf, rewriteDatabase } from './database/copy-database.ts'
-export { corruptionIn, describeCorruption, findCorruption } from './database/corruption.ts'
+export {
+  corruptionIn,
+  describeCorruption,
+  discardCorruptKeys,
+  findCorruption,
+} from './database/corruption.ts'
 export { defragmentDatabase } from './database/defragment.ts'
 export { type MigrationOptions, migrateDatabase } from './database/migrate-database.ts'
 export {

@@ -1,29 +1,14 @@
 // A member whose data differs from that of the others: it is the one that gets the alarm, and it can be repaired.
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { openLmdbBackend } from '@etcd-ts/backend'
-import { systemClock } from '@etcd-ts/platform'
 import { type ClusterMember, ClusterProcess, eventually, ourCtlCommand } from '@etcd-ts/testkit'
 import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
+import { spoil } from '../common/spoil.ts'
 import { runWell } from '../ctl/run-tool.ts'
 
 const { AlarmAction, AlarmType, KVService, MaintenanceService } = etcdserverpb
 const WAIT_MS = 120_000
-
-/** Changes a value on the disk of a stopped member. */
-async function spoil({ server }: ClusterMember, from: string, to: string): Promise<void> {
-  const backend = openLmdbBackend({
-    path: join(server.dataDir, 'member', 'snap', 'db'),
-    clock: systemClock,
-    onWriteFailed: (error) => assert.fail(error),
-  })
-  const [key, value] = backend.range('key').find((row) => Buffer.from(row[1]).includes(from))!
-  const text = Buffer.from(value).toString('latin1').replace(from, to)
-  backend.put('key', key, Buffer.from(text, 'latin1'))
-  await backend.close()
-}
 
 const pair = { key: Buffer.from('key'), value: Buffer.from('right') }
 

@@ -18,7 +18,7 @@ import {
 } from '@etcd-ts/testkit'
 import { SOON_MS, refusal } from '../common/cluster-faults.ts'
 import { skipUnlessOurs } from '../crash/written-server.ts'
-import { runTool } from '../ctl/run-tool.ts'
+import { runTool, runWell } from '../ctl/run-tool.ts'
 import { metricOf } from './campaign.ts'
 
 const { KVService, MaintenanceService } = etcdserverpb
@@ -148,6 +148,12 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     assert.equal((await server.exit()).code, 1)
     assert.match(server.log.tail(1), /precious.*"advice"/)
     assert.deepEqual(readFileSync(databaseOf(member)), before)
+
+    const discard = ['defrag', `--data-dir=${server.dataDir}`, '--discard-corrupt-revisions']
+    assert.match(await runWell(ourUtlCommand(), ...discard), /^discarded: .*"precious"\n$/)
+    await member.start()
+    assert.equal((await cluster.call(KVService.Range, { key, revision })).count, 0)
+    assert.equal((await cluster.call(KVService.Range, { key: other })).count, 1)
   })
 
   void test('in the WAL is found by the scrub and by etcdutl', { skip: skipLong }, async (t) => {

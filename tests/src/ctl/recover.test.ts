@@ -20,6 +20,7 @@ import {
   reservePort,
   skipLong,
 } from '@etcd-ts/testkit'
+import { spoil } from '../common/spoil.ts'
 import { real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { V2Client } from '../v2/v2-client.ts'
 import { runTool, runWell } from './run-tool.ts'
@@ -265,10 +266,7 @@ void test(
     await cluster.settled()
     for (const member of cluster.members) await member.stop()
     const directories = cluster.members.map(({ server }) => server.dataDir)
-    const path = join(directories[0]!, 'member', 'snap', 'db')
-    const bytes = readFileSync(path)
-    for (let at = bytes.indexOf('right'); at >= 0; at = bytes.indexOf('right', at)) bytes.write('wrong', at)
-    writeFileSync(path, bytes)
+    await spoil(cluster.members[0]!, 'right', 'wrong')
     const report = await recover(...directories, `--data-dir=${at('unused')}`)
     const faults = report.directories.map((directory) => directory.faults.join())
     assert.match(faults[0]!, /snap\/db: the data at revision 2 differs from the other directories$/)

@@ -8,6 +8,7 @@ import { Scrape } from '../metrics/scrape.ts'
 /** Gauges of the stored data and the log's position, of the latest probe, and of memory and time as the runtime manages them. */
 const EXEMPT = [
   /_db_(?:total_size|file_size|compaction)|_revision$|_keys_total$|_put_size_|_wal_write_bytes_/,
+  /^etcd_ts_disk_(?:free|reserve)_bytes$/,
   /_proposals_(?:committed|applied)_total$|^etcd_cluster_version$|_healthcheck$|_alarms$/,
   /^process_.*_bytes$|^nodejs_(?:heap|external_memory|eventloop)_|^nodejs_active_(?!resources$)/,
 ]

@@ -1,5 +1,12 @@
 import { access } from 'node:fs/promises'
-import { dataPaths, defragmentDatabase, lockMember, memberDatabase, ownDatabase } from '@etcd-ts/data-dir'
+import {
+  dataPaths,
+  defragmentDatabase,
+  discardCorruptKeys,
+  lockMember,
+  memberDatabase,
+  ownDatabase,
+} from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
@@ -7,9 +14,13 @@ import { fileErrorText } from '../process/file-error.ts'
 /**
  * Defragments the database of a stopped member.
  *
+ * @param onDiscarded if set, corrupt revisions are discarded first, and it receives a line for each
  * @throws ExitError if it is missing or unreadable
  */
-export async function defragDirectory(directory: string): Promise<void> {
+export async function defragDirectory(
+  directory: string,
+  onDiscarded?: (line: string) => void,
+): Promise<void> {
   const paths = dataPaths(directory)
   await access(ownDatabase(paths)).catch((error: unknown) => {
     const text = `cannot open database at ${paths.db} (${fileErrorText(error)})`
@@ -17,7 +28,9 @@ export async function defragDirectory(directory: string): Promise<void> {
   })
   const lock = lockMember(paths)
   try {
-    await defragmentDatabase(await memberDatabase(paths))
+    const database = await memberDatabase(paths)
+    if (onDiscarded !== undefined) for (const line of await discardCorruptKeys(database)) onDiscarded(line)
+    await defragmentDatabase(database)
   } catch (error) {
     const text = `Failed to defragment etcd data[${directory}] (${messageOf(error)})`
     throw new ExitError(ExitCode.Error, text, { cause: error })

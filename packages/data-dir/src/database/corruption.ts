@@ -1,5 +1,5 @@
 /** Recognizes and describes the corruption of a member's database. */
-import { BackendError, type CorruptRow, checkPages, isCorruptFile } from '@etcd-ts/backend'
+import { BackendError, type CorruptRow, checkPages, isCorruptFile, rebuildDataFile } from '@etcd-ts/backend'
 import { DamagedRowsError, describeRow } from '@etcd-ts/mvcc'
 
 const REPORTED_ROWS_MAX = 100
@@ -43,4 +43,16 @@ export function findCorruption(path: string): string[] {
     found.push(error.message)
   }
   return rows > REPORTED_ROWS_MAX ? [...found, `${rows - REPORTED_ROWS_MAX} more rows are corrupt`] : found
+}
+
+/**
+ * Removes the corrupt revisions from the data file of a stopped member, as a last resort.
+ *
+ * @returns what `findCorruption` found; empty if the file was left as it is
+ * @throws BackendError `corruptFile`, having changed nothing, if anything but revisions of keys is corrupt
+ */
+export async function discardCorruptKeys(path: string): Promise<string[]> {
+  const found = findCorruption(path)
+  if (found.length === 0 || (await rebuildDataFile(path, { discardsCorruptKeys: true }))) return found
+  throw new BackendError('corruptFile', `more than the values of keys is corrupt: ${found.join('; ')}`)
 }

@@ -81,7 +81,7 @@ async function rebuild(
   { lockSignal, logger }: FetchPorts,
 ): Promise<boolean> {
   try {
-    if (!(await rebuildDataFile(paths.db, lockSignal))) return false
+    if (!(await rebuildDataFile(paths.db, { signal: lockSignal }))) return false
     return (await withDatabase(paths.db, readConsistentIndex)).index >= log.snapshotIndex
   } catch (error) {
     lockSignal?.throwIfAborted()

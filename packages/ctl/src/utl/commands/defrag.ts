@@ -6,10 +6,19 @@ export const defrag: Command = {
   name: 'defrag',
   use: 'defrag',
   short: "Defragments a stopped member's database to reclaim disk space",
-  flags: [{ name: 'data-dir', type: 'string', required: true, usage: 'data directory of a stopped member' }],
-  run: async ({ flags }) => {
+  flags: [
+    { name: 'data-dir', type: 'string', required: true, usage: 'data directory of a stopped member' },
+    {
+      name: 'discard-corrupt-revisions',
+      type: 'bool',
+      usage:
+        'lose the revisions whose checksum is wrong, to save the rest of a single member without a backup',
+    },
+  ],
+  run: async ({ flags, io }) => {
     const dataDir = flags.text('data-dir')
+    const print = (line: string): void => io.out(`discarded: ${line}\n`)
     await waitUntilStopped(flags, dataDir)
-    await defragDirectory(dataDir)
+    await defragDirectory(dataDir, flags.bool('discard-corrupt-revisions') ? print : undefined)
   },
 }
