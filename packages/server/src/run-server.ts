@@ -104,13 +104,18 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   }
   const repairs: unknown[] = []
   const open = async (): Promise<void> => {
-    member = await serveMember(config, {
-      logger,
-      repairs,
-      scheduler: options.scheduler,
-      removed: () => void shutDown(() => process.exit(0)),
-      fatal: (error) => void reopen(error),
-    }).catch(failToStart)
+    // Forcing a new cluster again would split off the members that have joined since the start.
+    const forceNewCluster = config.forceNewCluster && repairs.length === 0
+    member = await serveMember(
+      { ...config, forceNewCluster },
+      {
+        logger,
+        repairs,
+        scheduler: options.scheduler,
+        removed: () => void shutDown(() => process.exit(0)),
+        fatal: (error) => void reopen(error),
+      },
+    ).catch(failToStart)
     isOpen = true
   }
   /** A member that has stopped because its database is corrupt is repaired as it opens again. */
@@ -133,11 +138,6 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
     hasBeenReady = true
     options.onReady?.(served.addresses, served.consoleUrl)
   }
-  await open()
-  collectShortLivedBuffers()
-  releaseMemoryPeriodically().catch((error: unknown) =>
-    logger.warn('failed to release unused memory', { error: messageOf(error) }),
-  )
   const stop = (signal: NodeJS.Signals): void => {
     logger.info('received signal; shutting down', { signal })
     void shutDown(() => exitBySignal(signal))
@@ -146,9 +146,15 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   process.on('SIGTERM', stop)
   const refresh = (signal: NodeJS.Signals): void => {
     logger.info('received signal; checking the TLS files for changes', { signal })
-    member.refreshCertificates()
+    if (isOpen) member.refreshCertificates()
   }
   onHangup(refresh, stop)
+  // Signals are handled from here on, because a repair can make this wait indefinitely.
+  await open()
+  collectShortLivedBuffers()
+  releaseMemoryPeriodically().catch((error: unknown) =>
+    logger.warn('failed to release unused memory', { error: messageOf(error) }),
+  )
   await untilReady()
 }
 

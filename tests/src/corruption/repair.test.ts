@@ -1,11 +1,10 @@
 // What the operator and the clients see when one value in a member's database is corrupt.
 import assert from 'node:assert/strict'
-import { closeSync, openSync, readFileSync, readdirSync, rmSync, writeSync } from 'node:fs'
+import { readFileSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import {
-  type ClusterMember,
   ClusterProcess,
   type Scope,
   type ServerProgram,
@@ -19,52 +18,10 @@ import {
 import { SOON_MS, refusal } from '../common/cluster-faults.ts'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { runTool, runWell } from '../ctl/run-tool.ts'
-import { metricOf } from './campaign.ts'
+import { assertRepaired, corrupt, databaseOf, fill, key, other } from './corrupt-value.ts'
 
 const { KVService, MaintenanceService } = etcdserverpb
 const DATA_LOSS = 15
-const key = Buffer.from('precious')
-const other = Buffer.from('other')
-const value = Buffer.from('a value that occurs nowhere else')
-
-const last = Buffer.from('the last value')
-
-const databaseOf = ({ server }: ClusterMember): string => join(server.dataDir, 'member', 'snap', 'db')
-
-/** Flips a bit in every copy of `value`. It waits for the last write of `fill`, after which that page is not copied. */
-async function corrupt(path: string): Promise<void> {
-  const bytes = await eventually('a commit', SOON_MS, () => {
-    const content = readFileSync(path)
-    return Promise.resolve(content.includes(last) ? content : undefined)
-  })
-  const file = openSync(path, 'r+')
-  for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1))
-    writeSync(file, Uint8Array.of(bytes[at]! ^ 1), 0, 1, at)
-  closeSync(file)
-}
-
-/** Writes `value` and overwrites it, so that no cache holds it. @returns its revision */
-async function fill(cluster: ClusterProcess): Promise<bigint> {
-  const { header } = await cluster.call(KVService.Put, { key, value })
-  await cluster.call(KVService.Put, { key, value: Buffer.from('new') })
-  await cluster.call(KVService.Put, { key: other, value: last })
-  await cluster.settled()
-  return BigInt(header!.revision)
-}
-
-async function assertRepaired(
-  cluster: ClusterProcess,
-  member: ClusterMember,
-  revision: bigint,
-): Promise<void> {
-  const { kvs } = await eventually('the value', SOON_MS, () =>
-    member.grpc.call(KVService.Range, { key, revision }),
-  )
-  assert.deepEqual(Buffer.from(kvs[0]!.value), value)
-  assert.equal(await metricOf(member, 'etcd_ts_disk_corruptions_total{file="database"}'), 1)
-  await cluster.call(KVService.Put, { key: other })
-  await cluster.assertEqualHashes()
-}
 
 void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
   void test('on the leader is Unavailable, and is repaired without a new process', async (t) => {

@@ -41,6 +41,10 @@ export class Alarms {
     return this.#active.has(keyOf({ memberID, alarm: etcdserverpb.AlarmType.NOSPACE }))
   }
 
+  isCorrupt(memberID: bigint): boolean {
+    return this.#active.has(keyOf({ memberID, alarm: etcdserverpb.AlarmType.CORRUPT }))
+  }
+
   /** Checks a client's request before it is proposed. @throws GrpcError if it would exceed `ALARMS_MAX` */
   checkRoom(request: etcdserverpb.AlarmRequest): void {
     if (request.action !== etcdserverpb.AlarmAction.ACTIVATE) return

@@ -8,6 +8,7 @@ import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import { mayHaveState } from './state-request.ts'
 
 const { ACTIVATE } = etcdserverpb.AlarmAction
 const { CORRUPT } = etcdserverpb.AlarmType
@@ -55,7 +56,7 @@ export class CorruptionReports {
   found(error: BackendError): void {
     const { memberId, cluster, tasks, clock, metrics, logger } = this.#parts
     if (tasks.isStopped) return
-    if (cluster.othersThan(memberId).length > 0) {
+    if (cluster.othersThan(memberId).some(mayHaveState)) {
       // Stopping closes the file, which the caller is still reading.
       clock.soon(() => tasks.fail(error))
       return

@@ -11,19 +11,29 @@ export interface StateRequestParts {
   readonly peerHttp: PeerHttp
 }
 
+export interface StateRequestOptions {
+  /** The entry that the snapshot must include. Default: all that are committed, which takes a quorum. */
+  readonly indexMin?: number
+  readonly signal?: AbortSignal
+}
+
+/** Whether a peer may have a copy of the database. A learner that has never started has none. */
+export function mayHaveState({ isLearner, name }: Member): boolean {
+  return !isLearner || name !== ''
+}
+
 const TRANSFER_MS = 10 * 60_000
 
 /**
  * Requests a snapshot from a peer and waits until it has been sent.
  *
- * @param indexMin the entry that the snapshot must include. Default: all that are committed, which takes a quorum
  * @returns false if the peer does not have this endpoint, because it runs etcd
  * @throws Error if the peer does not respond or the transfer fails
  */
 export async function requestState(
   { peerUrls }: Member,
   { memberId, cluster, peerHttp }: StateRequestParts,
-  indexMin?: number,
+  { indexMin, signal }: StateRequestOptions = {},
 ): Promise<boolean> {
   const query = indexMin === undefined ? '' : `?index=${indexMin}`
   let failure: unknown
@@ -34,11 +44,13 @@ export async function requestState(
         method: 'POST',
         headers: { 'x-etcd-cluster-id': hexId(cluster.id) },
         timeoutMs: TRANSFER_MS,
+        signal,
       })
       if (status === 204) return true
       if (status === 404) return false
       failure = new Error(`${peerUrl} responded with ${status}: ${body.toString('utf8').trim()}`)
     } catch (error) {
+      signal?.throwIfAborted()
       failure = error
     }
   }

@@ -1,8 +1,13 @@
 /** Opens a member, after repairing its database if that is corrupt. */
-import type { Server as HttpServer } from 'node:http'
+import type { Socket } from 'node:net'
+import { GrpcServer } from '@etcd-ts/grpc'
+import type { Barrier } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
+import { HttpDate } from '../http/http-date.ts'
+import { http2Handler } from '../http/http2-messages.ts'
+import type { HttpHandler } from '../http/messages.ts'
 import { createHttpServer, serveByNode } from '../http/node-server.ts'
-import { sendError, sendNotFound, sendOk, targetOf } from '../http/responses.ts'
+import { sendError, sendOk, targetOf } from '../http/responses.ts'
 import type { Listener } from '../listen/listener.ts'
 import { createBarrier } from '../log/index.ts'
 import type { MemberPorts } from '../member/member-ports.ts'
@@ -10,10 +15,12 @@ import { Member } from '../member/member.ts'
 import type { FetchPorts } from '../repair/fetch-snapshot.ts'
 import { isRepairable, repairDatabase } from '../repair/repair-database.ts'
 import type { Listeners } from './listeners.ts'
+import { split } from './protocols.ts'
 
 /** A disk that corrupts each new copy must not keep the other members busy. */
 const PAUSE_MS_PER_ATTEMPT = 1000
 const PAUSE_MS_MAX = 60_000
+const REPAIRING = 'this member is repairing its database'
 
 /**
  * @param cause the corruption that stopped the member's previous run in this process, if any
@@ -44,37 +51,56 @@ async function repair(
   cause: unknown,
   attempts: number,
 ): Promise<void> {
-  const parts = { barrier: createBarrier(ports) }
-  const probes = createHttpServer((request, response) => {
+  const barrier = createBarrier(ports)
+  const probe: HttpHandler = (request, response) => {
     if (targetOf(request).pathname === '/livez') sendOk(response, 'text/plain', 'ok\n')
-    else sendError(response, 503, 'this member is repairing its database')
-  }, parts)
+    else sendError(response, 503, REPAIRING)
+  }
+  // A 404 would tell a peer that this member runs etcd. As always, browsers get no access to the peer protocol.
   const servePeers: FetchPorts['servePeers'] = (handle) =>
-    serveForNow(
-      peer,
-      createHttpServer((request, response) => handle(request, response) || sendNotFound(response), parts),
-    )
-  const stopServing = serveForNow([...client, ...clientHttp, ...metrics], probes)
+    serveForNow(peer, barrier, (request, response) => {
+      if (request.headers.origin !== undefined || !handle(request, response))
+        sendError(response, 503, REPAIRING)
+    })
+  const onRequest = http2Handler(probe, new HttpDate(ports.clock), barrier)
+  const http2 = new GrpcServer({ services: new Map(), barrier, onRequest })
+  const stops = [
+    serveForNow(client, barrier, probe),
+    serveForNow([...clientHttp, ...metrics], barrier, probe, http2),
+  ]
   try {
     if (attempts > 0)
       await ports.clock.sleep(Math.min(attempts * PAUSE_MS_PER_ATTEMPT, PAUSE_MS_MAX), ports.lockSignal)
     ports.lockSignal?.throwIfAborted()
     await repairDatabase(config, { ...ports, servePeers }, cause, attempts === 0)
   } finally {
-    stopServing()
+    for (const stop of stops) stop()
+    await http2.close(0)
   }
 }
 
 /**
- * Serves HTTP/1.1. A connection in another protocol is closed, which gRPC clients report as Unavailable.
- *
+ * @param http2 default: such connections are closed, because a gRPC client sends requests to every open connection
  * @returns a function that closes all connections, and lets new ones wait again
  */
-function serveForNow(listeners: readonly Listener[], server: HttpServer): () => void {
-  for (const listener of listeners) listener.serve((socket) => serveByNode(server, socket))
+function serveForNow(
+  listeners: readonly Listener[],
+  barrier: Barrier,
+  handle: Parameters<typeof createHttpServer>[0],
+  http2: Pick<GrpcServer, 'handle'> = { handle: (socket) => void socket.destroy() },
+): () => void {
+  const server = createHttpServer(handle, { barrier })
+  const sockets = new Set<Socket>()
+  for (const listener of listeners) {
+    listener.serve((socket) => {
+      sockets.add(socket)
+      socket.on('error', () => socket.destroy()).once('close', () => sockets.delete(socket))
+      split(listener, socket, http2, (connection) => serveByNode(server, connection))
+    })
+  }
   return () => {
     for (const listener of listeners) listener.pause()
-    server.closeAllConnections()
+    for (const socket of sockets) socket.destroy()
     server.close()
   }
 }

@@ -10,7 +10,7 @@ const SNIFF_TIMEOUT_MS = 10_000
 export function split(
   listener: Listener,
   socket: Socket,
-  grpc: GrpcServer,
+  grpc: Pick<GrpcServer, 'handle'>,
   serveHttp: (socket: Socket) => void,
 ): void {
   if (isTls(socket)) {

@@ -10,6 +10,7 @@ import { during } from '../bootstrap/start-failure.ts'
 import { runAutoCompaction } from '../compactor/auto-compaction.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { runScrubs } from '../corruption/scrub.ts'
+import { isSuspect } from '../corruption/suspect.ts'
 import { openLessor } from '../lease/open-lessor.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -47,7 +48,11 @@ export class Member {
   private constructor(parts: MemberParts) {
     this.parts = parts
     this.services = memberServices(parts)
-    this.#peerEndpoints = peerEndpoints({ ...parts, ownSpace: () => ownSpace(parts) })
+    this.#peerEndpoints = peerEndpoints({
+      ...parts,
+      ownSpace: () => ownSpace(parts),
+      isDiverged: () => parts.alarms.isCorrupt(parts.memberId) || isSuspect(parts.backend),
+    })
     parts.tasks.onFailure = () => this.#abandon()
     parts.backend.setCommitHook(() => {
       const { consistentIndex: index, consistentTerm: term } = parts.applier

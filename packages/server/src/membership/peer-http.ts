@@ -10,6 +10,8 @@ export interface PeerRequest {
   readonly keepsConnection?: boolean
   /** Timeout for the whole exchange, including connecting and reading the body. */
   readonly timeoutMs: number
+  /** Cancels the exchange. */
+  readonly signal?: AbortSignal | undefined
   /** Maximum size of the response body. Default: 16 MiB. */
   readonly responseBytesMax?: number
 }

@@ -10,7 +10,7 @@ export interface RemovalParts {
   readonly memberId: bigint
   readonly clock: Clock
   readonly logger: Logger
-  readonly tasks: Tasks
+  readonly tasks: Pick<Tasks, 'signal' | 'isStopped' | 'track'>
   /** The member must be stopped permanently. */
   removed(): void
 }

@@ -27,6 +27,8 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly snapshots: Pick<SnapshotKeeper, 'deliver'>
   readonly reconfiguration: Reconfiguration
   readonly ownSpace: () => MemberSpace
+  /** Whether this member's data has been found to differ from the majority's, and has not been verified since. */
+  readonly isDiverged: () => boolean
   readonly barrier: Barrier
   readonly logger: Logger
 }
@@ -205,6 +207,11 @@ async function serveStateRequest(
   }
   // Unless the recipient needs less, the snapshot must include every entry that it has applied.
   const indexMin = Number(targetOf(request).searchParams.get('index') ?? Infinity)
+  // A repair compares no hashes first, and a second copy of wrong data could outvote the right one.
+  if (indexMin !== Infinity && parts.isDiverged()) {
+    sendError(response, 503, 'the data of this member may be inconsistent')
+    return
+  }
   if (!(loop.appliedIndex >= indexMin)) await loop.catchUp()
   if (await snapshots.deliver(to)) response.writeHead(204).end()
   else sendError(response, 503, 'failed to send the snapshot')

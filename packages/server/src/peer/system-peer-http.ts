@@ -99,6 +99,7 @@ function exchange(
   return new Promise((resolve, reject) => {
     const outgoing: ClientRequest = httpRequest({
       method,
+      signal: request.signal,
       path: path === '' ? '/' : path,
       headers: { Host: address.authority, ...headers },
       ...(agent === undefined ? { createConnection: () => dial(address, timeoutMs) } : { agent }),

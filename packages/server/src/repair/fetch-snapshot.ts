@@ -1,16 +1,18 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId } from '@etcd-ts/api'
 import type { Member, StoredLog } from '@etcd-ts/data-dir'
-import { messageOf } from '@etcd-ts/platform'
+import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { Snapshot } from '@etcd-ts/raft'
 import { requestState } from '../corruption/state-request.ts'
 import { createBarrier } from '../log/index.ts'
 import type { MemberPorts } from '../member/member-ports.ts'
+import { Removal } from '../membership/removal.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
 import { EmptyFollower } from './empty-follower.ts'
 
 const RETRY_MS = 1000
+const ACTIVE_CHECK_MS = 2000
 /** While nothing changes, one round in this many is logged. */
 const ROUNDS_PER_WARNING = 30
 
@@ -22,6 +24,8 @@ export interface FetchPorts extends MemberPorts {
 export interface FetchOptions {
   readonly log: StoredLog
   readonly peers: readonly Member[]
+  /** Former members. After `--force-new-cluster` they have the same cluster id, but may have other data. */
+  readonly removed: readonly bigint[]
   readonly snapshotDirectory: string
   /** Whether the WAL still has every entry. */
   hasWholeLog(): boolean
@@ -32,12 +36,12 @@ export interface FetchOptions {
  * until it has one that is no older than the snapshot of `log`.
  *
  * @returns undefined if the leader would build a new member from the log alone, which this member can do itself
- * @throws the reason of `ports.lockSignal`; Error if the member has been removed from its cluster
+ * @throws the reason of `ports.lockSignal`; Error, after `ports.removed`, if the member has been removed from its cluster
  */
 export async function fetchSnapshot(options: FetchOptions, ports: FetchPorts): Promise<Snapshot | undefined> {
-  const { log, peers, snapshotDirectory } = options
+  const { log, peers, removed, snapshotDirectory } = options
   const { memberId } = log
-  const cluster = { id: log.clusterId, isRemoved: () => false }
+  const cluster = { id: log.clusterId, isRemoved: (id: bigint) => removed.includes(id) }
   const ended = new AbortController()
   const signal = AbortSignal.any([
     ended.signal,
@@ -72,7 +76,15 @@ export async function fetchSnapshot(options: FetchOptions, ports: FetchPorts): P
     snapshotInbox,
     barrier: createBarrier(ports),
     loop: { receive: (message) => follower?.receive(message), reportUnreachable() {}, reportGone() {} },
-    removal: { reportedBy: () => end(new Error('the member has been permanently removed from the cluster')) },
+    removal: new Removal({
+      ...ports,
+      memberId,
+      tasks: { signal, isStopped: false, track() {} },
+      removed() {
+        ports.removed()
+        end(new Error('the member has been removed from its cluster'))
+      },
+    }),
     peerReleases: { connected() {} },
   })
   const follow = (): void => {
@@ -93,7 +105,9 @@ export async function fetchSnapshot(options: FetchOptions, ports: FetchPorts): P
   try {
     for (const { id, peerUrls } of peers) transport.addPeer(id, peerUrls)
     const ask = (peer: Member): Promise<boolean> =>
-      requestState(peer, { ...ports, memberId, cluster }, indexMin)
+      whileActive(peer, { ...ports, transport, signal }, (signal) =>
+        requestState(peer, { ...ports, memberId, cluster }, { indexMin, signal }),
+      )
     void askInTurn(peers, { ...ports, ask, onEtcd: follow }, signal)
     await new Promise((resolve) =>
       signal.aborted ? resolve(undefined) : signal.addEventListener('abort', resolve),
@@ -105,6 +119,28 @@ export async function fetchSnapshot(options: FetchOptions, ports: FetchPorts): P
   }
   if (outcome === undefined || outcome instanceof Error) throw outcome ?? signal.reason
   return outcome.snapshot
+}
+
+/** Cancels `request` if its peer is not connected. A paused one would otherwise be given the time of a whole transfer. */
+async function whileActive<T>(
+  { id }: Member,
+  { clock, transport, signal }: { clock: Clock; transport: PeerTransport; signal: AbortSignal },
+  request: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const ended = new AbortController()
+  const end = (): void => ended.abort(new Error('the member does not respond'))
+  const watch = async (): Promise<void> => {
+    while (await clock.sleep(ACTIVE_CHECK_MS, ended.signal))
+      if (transport.activeSinceMs(id) === undefined) end()
+  }
+  signal.addEventListener('abort', end)
+  void watch()
+  try {
+    return await request(ended.signal)
+  } finally {
+    signal.removeEventListener('abort', end)
+    end()
+  }
 }
 
 interface AskParts extends Pick<MemberPorts, 'clock' | 'logger'> {
@@ -132,7 +168,7 @@ async function askInTurn(peers: readonly Member[], parts: AskParts, signal: Abor
     logger.warn('waiting for a snapshot from another member', {
       errors,
       advice:
-        'start the other members; if that does not help, replace this one (docs/operations/recovery.md)',
+        'start the other members; if all are corrupt, restore a backup or run "etcdutl recover" (docs/operations/recovery.md)',
     })
   }
 }

@@ -7,6 +7,7 @@
 import { join } from 'node:path'
 import { BackendError, readConsistentIndex, rebuildDataFile } from '@etcd-ts/backend'
 import {
+  type ClusterState,
   type DataPaths,
   type MemberLock,
   type StoredLog,
@@ -26,6 +27,7 @@ import type { Snapshot } from '@etcd-ts/raft'
 import { SnapshotStore, Wal, WalError } from '@etcd-ts/wal'
 import { replayCluster } from '../bootstrap/replay-cluster.ts'
 import type { ServerConfig } from '../config/index.ts'
+import { mayHaveState } from '../corruption/state-request.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { type FetchPorts, fetchSnapshot } from './fetch-snapshot.ts'
 
@@ -60,12 +62,20 @@ export async function repairDatabase(
       logger.info('repaired the database; all its rows were intact')
       return
     }
-    const { members } = replayCluster(log, { members: [], removed: [], version: undefined }).cluster
+    const { members } = clusterAt(log, Infinity)
     const peers = config.forceNewCluster ? [] : members.filter(({ id }) => id !== log.memberId)
-    if (peers.length === 0) throw withAllPlaces(corruption, paths)
+    if (!peers.some(mayHaveState)) throw withAllPlaces(corruption, paths)
     logger.info('repairing the database from another member')
     removeReceivedDatabases(disk, paths.snap, () => false)
-    const options = { log, peers, snapshotDirectory: paths.snap, hasWholeLog: () => hasWholeLog(disk, paths) }
+    // A peer exits if it is told that it has been removed, so only a committed removal counts.
+    const { removed } = clusterAt(log, log.hardState?.commit ?? 0)
+    const options = {
+      log,
+      peers,
+      removed,
+      snapshotDirectory: paths.snap,
+      hasWholeLog: () => hasWholeLog(disk, paths),
+    }
     const snapshot = await fetchSnapshot(options, ports)
     if (snapshot === undefined) await forgetState(disk, paths)
     else await install(snapshot, disk, paths, lock)
@@ -73,6 +83,12 @@ export async function repairDatabase(
   } finally {
     lock.release()
   }
+}
+
+/** The membership after the entry `indexMax`, according to the WAL alone. */
+function clusterAt(log: StoredLog, indexMax: number): ClusterState {
+  const entries = log.entries.filter(({ index }) => index <= indexMax)
+  return replayCluster({ ...log, entries }, { members: [], removed: [], version: undefined }).cluster
 }
 
 async function rebuild(

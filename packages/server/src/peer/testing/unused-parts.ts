@@ -13,6 +13,7 @@ export const unusedParts: Pick<
   | 'announcedVersion'
   | 'storageVersion'
   | 'ownSpace'
+  | 'isDiverged'
 > = {
   leaderLeases: {
     renew: () => assert.fail('no lease is to be renewed'),
@@ -25,5 +26,6 @@ export const unusedParts: Pick<
   announcedVersion: '3.6.0',
   storageVersion: { current: '3.5.0' },
   ownSpace: () => assert.fail('nobody asks about space'),
+  isDiverged: () => false,
   snapshots: { deliver: () => assert.fail('nobody needs the state') },
 }

@@ -1,0 +1,52 @@
+/** Corrupts one known value in the database of a real member. */
+import assert from 'node:assert/strict'
+import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
+import { etcdserverpb } from '@etcd-ts/api'
+import { type ClusterMember, type ClusterProcess, eventually } from '@etcd-ts/testkit'
+import { SOON_MS } from '../common/cluster-faults.ts'
+import { metricOf } from './campaign.ts'
+
+const { KVService } = etcdserverpb
+export const key = Buffer.from('precious')
+export const other = Buffer.from('other')
+const value = Buffer.from('a value that occurs nowhere else')
+
+const last = Buffer.from('the last value')
+
+export const databaseOf = ({ server }: ClusterMember): string => join(server.dataDir, 'member', 'snap', 'db')
+
+/** Flips a bit in every copy of `value`. It waits for the last write of `fill`, after which that page is not copied. */
+export async function corrupt(path: string): Promise<void> {
+  const bytes = await eventually('a commit', SOON_MS, () => {
+    const content = readFileSync(path)
+    return Promise.resolve(content.includes(last) ? content : undefined)
+  })
+  const file = openSync(path, 'r+')
+  for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1))
+    writeSync(file, Uint8Array.of(bytes[at]! ^ 1), 0, 1, at)
+  closeSync(file)
+}
+
+/** Writes `value` and overwrites it, so that no cache holds it. @returns its revision */
+export async function fill(cluster: ClusterProcess): Promise<bigint> {
+  const { header } = await cluster.call(KVService.Put, { key, value })
+  await cluster.call(KVService.Put, { key, value: Buffer.from('new') })
+  await cluster.call(KVService.Put, { key: other, value: last })
+  await cluster.settled()
+  return BigInt(header!.revision)
+}
+
+export async function assertRepaired(
+  cluster: ClusterProcess,
+  member: ClusterMember,
+  revision: bigint,
+): Promise<void> {
+  const { kvs } = await eventually('the value', SOON_MS, () =>
+    member.grpc.call(KVService.Range, { key, revision }),
+  )
+  assert.deepEqual(Buffer.from(kvs[0]!.value), value)
+  assert.equal(await metricOf(member, 'etcd_ts_disk_corruptions_total{file="database"}'), 1)
+  await cluster.call(KVService.Put, { key: other })
+  await cluster.assertEqualHashes()
+}
