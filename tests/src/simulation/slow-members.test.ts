@@ -71,6 +71,23 @@ void test('a defragmenting leader stops applying, but keeps its term and renews 
   await cluster.rejoin()
 })
 
+void test('writes wait for a slow backend, and are rejected only when too many do', async () => {
+  const cluster = await OperatedCluster.start({ members: 1, pendingBytesMax: PENDING_BYTES_MAX })
+  const node = cluster.leader!
+  await slowDown(cluster, node, 'commit', 2000)
+  const value = new Uint8Array(MIB)
+  for (let i = 0; i < 3; i++) assert.equal(await cluster.ask(Put, { key, value }), '')
+  assert.ok(node.parts.backend.isBacklogged())
+  // These fail in apply, so that the simulated backend stays small.
+  const request = Put.request.encode({ key, value, lease: 1n })
+  const calls = Array.from({ length: 33 }, () => node.running!.call(Put.path, request))
+  await cluster.until('a full backlog', () => node.loop.isStalled)
+  assert.match(await cluster.ask(Put, { key }), /too many requests/)
+  for (const reply of await cluster.settle('the waiting writes', Promise.all(calls)))
+    assert.match(reply!.status.message, /lease not found/)
+  assert.equal(await cluster.ask(Put, { key }), '')
+})
+
 void test('replay waits for the backend, and so can a member that is being stopped', async () => {
   const cluster = await startBounded()
   const slow = cluster.follower

@@ -62,7 +62,7 @@ export class DefragPolicy {
     const bytesPerSecond = this.#writtenBytes / this.#seconds
     const reusedBytes = bytesPerSecond * Math.max(0, this.#reuseSeconds - this.#seconds)
     if (reusedBytes > sizes.reclaimableBytes / 2) return false
-    // Writes wait in memory during the copy, and are rejected if too many do.
+    // Writes wait in memory during the copy, and apply stops if too many do.
     const copySeconds = (fileBytes - sizes.reclaimableBytes) / COPIED_BYTES_PER_SECOND
     return Math.max(bytesPerSecond, grownBytes) * copySeconds < BACKEND_PENDING_BYTES_MAX / 2
   }

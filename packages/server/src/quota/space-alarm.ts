@@ -1,15 +1,15 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, memoryLimitBytes } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
-import { memoryLimitBytes } from '@etcd-ts/platform'
 import type { Proposer } from '../raft/proposer.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { QUOTA_REQUESTER } from './alarm-origins.ts'
 import type { DiskGuard } from './disk-guard.ts'
 import type { Quota } from './quota.ts'
 
-/** Backpressure: apply waits, and writes are rejected, while uncommitted backend writes take more memory than this. */
+/** Backpressure: apply waits while uncommitted backend writes take more memory than this. */
 export const BACKEND_PENDING_BYTES_MAX = Math.min(256 * 1024 * 1024, memoryLimitBytes() / 8)
 
 /** A member has room again once this share of its quota is free. */
@@ -23,7 +23,8 @@ export interface SpaceAlarmParts {
   readonly memberId: bigint
   readonly quota: Quota
   readonly diskGuard: Pick<DiskGuard, 'checkRoom'>
-  readonly backend: Pick<Backend, 'isBacklogged' | 'capacity'>
+  readonly backend: Pick<Backend, 'capacity'>
+  readonly loop: Pick<RaftLoop, 'isStalled'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly alarms: { isOutOfSpace(memberId: bigint): boolean }
   readonly spaceCheckMs: number
@@ -50,13 +51,13 @@ export class SpaceAlarm {
    *   is full
    */
   checkRoom(cost: number): void {
-    const { quota, diskGuard, backend } = this.#parts
+    const { quota, diskGuard, loop } = this.#parts
     if (!quota.allows(cost)) {
       this.raise(cost)
       throw new ApiError('noSpace')
     }
     diskGuard.checkRoom(cost)
-    if (backend.isBacklogged()) throw new ApiError('tooManyRequests')
+    if (loop.isStalled) throw new ApiError('tooManyRequests')
   }
 
   /** Whether the alarm could end without coming right back. Not while a client retries a write that does not fit. */

@@ -152,6 +152,11 @@ export class RaftLoop {
     return this.#applyQueue.isBusy
   }
 
+  /** Whether apply is waiting for the backend, and so many entries are waiting for apply that no more should be proposed. */
+  get isStalled(): boolean {
+    return this.#options.backend.isBacklogged() && this.#backlog.isFull()
+  }
+
   /** Whether a received snapshot is waiting for apply to finish. */
   get holdsSnapshot(): boolean {
     return this.#heldSnapshot !== undefined
@@ -297,11 +302,8 @@ export class RaftLoop {
    * sends a dropped append again. A dropped proposal times out, so only a stalled backend justifies that.
    */
   #exceedsBacklog({ type, entries }: Message): boolean {
-    const extendsLog =
-      type === MessageType.MsgApp
-        ? entries.length > 0
-        : type === MessageType.MsgProp && this.#isLeader && this.#options.backend.isBacklogged()
-    return extendsLog && this.#backlog.isFull()
+    if (type === MessageType.MsgApp) return entries.length > 0 && this.#backlog.isFull()
+    return type === MessageType.MsgProp && this.#isLeader && this.isStalled
   }
 
   readonly #step = (message: Message): void => {
