@@ -13,11 +13,10 @@ const { started } = await import('./started.mjs')
 const [etcd = 'etcd', rounds = '5'] = process.argv.slice(2)
 const CORES = [2, 4, 8, 16]
 const CALLS = 20_000
-const THREADS = ['main', 'V8', 'disk-sync', 'pool', 'TLS processes']
+const THREADS = ['main', 'V8', 'disk-sync', 'pool']
 const VARIANTS = [
-  { title: '', hasTls: false, processes: 0 },
-  { title: ', TLS', hasTls: true, processes: 0 },
-  { title: ', TLS processes', hasTls: true, processes: 2 },
+  { title: '', hasTls: false },
+  { title: ', TLS', hasTls: true },
 ]
 
 /** Microseconds of CPU time of each thread of a process, by id. */
@@ -42,8 +41,6 @@ class ThreadedServer extends Server {
     const times = Object.fromEntries(THREADS.map((name) => [name, 0]))
     const { pid } = this.child
     for (const { id, us } of threadsOf(pid)) times[names[id] ?? 'pool'] += us
-    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean)
-    for (const { us } of children.flatMap(threadsOf)) times['TLS processes'] += us
     return times
   }
 }
@@ -64,20 +61,20 @@ async function measure(ours, theirs, load) {
 }
 
 /**
- * Derives the throughput relative to etcd when the server has all cores. A thread uses at most one core, but TLS
- * processes can be added. etcd is assumed to scale perfectly, which favors it.
+ * Derives the throughput relative to etcd when the server has all cores. A thread uses at most one core.
+ * etcd is assumed to scale perfectly, which favors it.
  */
 function ratio(cores, times, etcdUs) {
   const total = times.reduce((sum, time) => sum + time, 0)
-  return Math.min(cores / total, 1 / Math.max(...times.slice(0, -1))) / (cores / etcdUs)
+  return Math.min(cores / total, 1 / Math.max(...times)) / (cores / etcdUs)
 }
 
 console.log(`| load | in flight | ${[...THREADS, 'etcd'].join(' | ')} | ${CORES.join(' | ')} |`)
-for (const { title, hasTls, processes } of VARIANTS) {
+for (const { title, hasTls } of VARIANTS) {
   const preload = ['-r', join(root, 'benchmarks', 'thread-names.cjs')]
   const ours = new ThreadedServer(
     'etcd-ts',
-    [process.execPath, ...preload, join(root, 'bin', 'etcd'), `--tls-processes=${processes}`],
+    [process.execPath, ...preload, join(root, 'bin', 'etcd')],
     hasTls,
   )
   const theirs = new Server('etcd', [findEtcd(etcd)], hasTls)

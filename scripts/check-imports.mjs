@@ -46,7 +46,6 @@ const layers = {
     'member',
     'bootstrap',
     'snapshots',
-    'relay',
     'listen',
     'peer',
     'v2',

@@ -9,7 +9,6 @@ import { dirname, join } from 'node:path'
 const server = {
   server: 'server/dist/index.js',
   // Worker scripts are resolved relative to the bundle that starts them.
-  'tls-process': 'server/dist/relay/tls-process.js',
   'disk-sync-worker': 'platform/dist/disk-sync-worker.js',
   'closer-worker': 'backend/dist/closer-worker.js',
   'rewrite-worker': 'backend/dist/rewrite-worker.js',

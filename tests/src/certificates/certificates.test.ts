@@ -175,16 +175,13 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
     })
   })
 
-  void test('servers allow the names that etcd allows, also in a TLS process', async (t) => {
+  void test('servers allow the names that etcd allows', async (t) => {
     const flags = [
       `--client-cert-allowed-hostname=${ALLOWED_HOSTS.join()}`,
       `--peer-cert-allowed-cn=${ALLOWED_COMMON_NAME}`,
       '--peer-skip-client-san-verification',
     ]
-    const [real, ours] = await Promise.all([
-      started(t, etcd!, flags),
-      started(t, ourServer(), [...flags, '--tls-processes=1']),
-    ])
+    const [real, ours] = await Promise.all([started(t, etcd!, flags), started(t, ourServer(), flags)])
     for (const port of ['clientPort', 'peerPort'] as const)
       assertSame(await acceptedByServer(names, ours[port]), await acceptedByServer(names, real[port]))
   })

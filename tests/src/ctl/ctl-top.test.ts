@@ -34,13 +34,12 @@ void test('top attributes requests to their clients, by every route', async (t) 
     `--listen-client-urls=${server.clientUrl},${tlsUrl}`,
     `--cert-file=${testFile('localhost.crt')}`,
     `--key-file=${testFile('localhost.key')}`,
-    '--tls-processes=1',
   ]
   await server.start()
   const { endpoint } = server
   const grpc = new GrpcClient(endpoint)
   freeAfter(t, () => grpc.close())
-  for (const name of ['direct', 'gateway', 'relayed', 'locker', 'watcher']) await addUser(grpc, name, 'root')
+  for (const name of ['direct', 'gateway', 'secure', 'locker', 'watcher']) await addUser(grpc, name, 'root')
   await addUser(grpc, 'plain')
   await enableAuth(grpc)
   const connect = async (name: string, url = endpoint): Promise<Client> => {
@@ -57,7 +56,7 @@ void test('top attributes requests to their clients, by every route', async (t) 
   const headers = { authorization: await signIn(grpc, 'gateway'), 'x-forwarded-for': '192.0.2.1' }
   await http.post('/v3/kv/range', JSON.stringify({ key: btoa('/json/k') }), headers)
   await http.get('/v2/keys/old/k')
-  await (await connect('relayed', tlsUrl)).kv.deleteRange({ key: bytes('/tls/k') })
+  await (await connect('secure', tlsUrl)).kv.deleteRange({ key: bytes('/tls/k') })
   grpc.token = await signIn(grpc, 'locker')
   const { ID } = await grpc.call(LeaseService.LeaseGrant, { TTL: 600n })
   await grpc.call(v3lockpb.LockService.Lock, { name: bytes('/lock'), lease: ID })
@@ -68,7 +67,7 @@ void test('top attributes requests to their clients, by every route', async (t) 
     const { members, clients, prefixes, slowRequests } = JSON.parse(json) as Activity
     assert.deepEqual([members.length, members[0]?.isLeader], [1, true])
     const rows = clients.flatMap((row) => row.methods.map((method) => `${row.address} ${row.user} ${method}`))
-    for (const row of ['direct Put', 'gateway Range', 'relayed DeleteRange', 'locker Txn'])
+    for (const row of ['direct Put', 'gateway Range', 'secure DeleteRange', 'locker Txn'])
       assert.ok(rows.includes(`127.0.0.1 ${row}`), `${row}: ${json}`)
     assert.ok(clients.some(({ methods }) => methods.includes('v2 GET')))
     assert.deepEqual(prefixes.map((row) => `${row.prefix} ${row.requestsLastMinute}`).sort(), [

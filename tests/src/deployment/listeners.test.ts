@@ -71,7 +71,7 @@ void test('every wildcard address serves IPv4 and IPv6, even with bindv6only', {
   await output(host, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv6/bindv6only && ip addr add fe80::1/64 dev lo')
   const both = 'http://0.0.0.0:2381,http://[::]:2381,http://0.0.0.0:2382,http://[::1]:2382'
   const clients = 'http://0.0.0.0:2379,http://[::]:4001,https://[::]:4002'
-  const flags = [...wildcardFlags(clients, 'http://0.0.0.0:2380', both), ...TLS, '--tls-processes=1']
+  const flags = [...wildcardFlags(clients, 'http://0.0.0.0:2380', both), ...TLS]
   const [member] = await Promise.all([
     start(host, ...flags, '--audit-file=audit.log', '--enable-v2'),
     start(host, 'gateway', 'start', '--listen-addr=0.0.0.0:23790', '--endpoints=http://[fe80::1%25lo]:2379'),

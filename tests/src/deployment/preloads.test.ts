@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url'
 import { ServerProcess, makeTempDir } from '@etcd-ts/testkit'
 import { exercise, tls } from './exercise.ts'
 
-void test('preloads run in the main thread of a member, and in no other thread or process', async (t) => {
+void test('preloads run in the main thread of a member, and in no other thread', async (t) => {
   const folder = makeTempDir(t)
   const journal = join(folder, 'journal')
   const preload = (name: string): string => {
@@ -23,7 +23,7 @@ void test('preloads run in the main thread of a member, and in no other thread o
     '--use-openssl-ca',
   ]
   const env = { NODE_OPTIONS: options.join(' ') }
-  const server = await ServerProcess.start(t, { tls, env, flags: ['--tls-processes=1'] })
+  const server = await ServerProcess.start(t, { tls, env })
   await exercise(t, server)
   assert.equal(readFileSync(journal, 'utf8'), `required ${server.pid} 0\nimported ${server.pid} 0\n`)
 })

@@ -13,12 +13,10 @@ import {
   findProgram,
   ourServer,
   repositoryRoot,
-  reservePort,
   skipWithout,
 } from '@etcd-ts/testkit'
 
 const program = join(repositoryRoot, 'bin', 'etcd')
-const testdata = join(repositoryRoot, 'packages', 'server', 'testdata')
 const nameOf = (pid: number | string): string => readFileSync(`/proc/${pid}/comm`, 'utf8').trim()
 
 function pidsFrom(command: string, ...args: string[]): string[] {
@@ -32,12 +30,7 @@ void describe('the names of processes', { skip: process.platform !== 'linux' }, 
   before(async () => {
     server = await ServerProcess.start(scope, {
       program: { ...ourServer(), command: [program] },
-      flags: [
-        `--listen-metrics-urls=https://127.0.0.1:${await reservePort(scope)}`,
-        `--cert-file=${join(testdata, 'localhost.crt')}`,
-        `--key-file=${join(testdata, 'localhost.key')}`,
-        '--tls-processes=1',
-      ],
+      flags: ['--tls-processes=1'],
     })
   })
 
@@ -58,15 +51,9 @@ void describe('the names of processes', { skip: process.platform !== 'linux' }, 
     assert.equal(line, [program, ...server.arguments()].join(' '))
   })
 
-  void test(
-    'a TLS process is not taken for a member',
-    { skip: skipWithout(findProgram('pgrep'), 'pgrep') },
-    () => {
-      const children = pidsFrom('pgrep', '-P', String(server.pid))
-      assert.equal(children.length, 1)
-      assert.doesNotMatch(nameOf(children[0]!), /etcd/)
-    },
-  )
+  void test('--tls-processes is accepted with a warning', () => {
+    assert.match(server.log.lines.join('\n'), /flag has no effect in this server.*tls-processes/)
+  })
 
   void test('etcdctl has its own name', async (t) => {
     const args = ['--endpoints', server.endpoint, 'lock', 'name']

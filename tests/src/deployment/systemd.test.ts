@@ -89,11 +89,10 @@ void test(
       program: { ...ourServer(), command: filtered([ETCD], unitRules(), KILL) },
       env: { NOTIFY_SOCKET: socket, INVOCATION_ID: 'unit' },
       tls,
-      flags: ['--tls-processes=1'],
     })
     await notifications.waitFor(/^READY=1$/, { timeoutMs: 120_000 })
     await exercise(t, server)
     assert.equal((await server.stop()).signal, 'SIGTERM')
-    assert.doesNotMatch(server.log.lines.join('\n'), /failed to notify|a TLS process has exited/)
+    assert.doesNotMatch(server.log.lines.join('\n'), /failed to notify/)
   },
 )

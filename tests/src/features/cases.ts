@@ -3,8 +3,8 @@
 export const factors = {
   audit: ['on', 'off'],
   auth: ['off', 'simple', 'jwt'],
-  /** Where TLS is terminated. */
-  tls: ['off', 'member', 'processes'],
+  /** A shared port serves both http and https. */
+  tls: ['off', 'shared port', 'own port'],
   proxy: ['off', 'gateway', 'grpc-proxy'],
   /** The role of the member that receives the requests. */
   role: ['leader', 'follower', 'learner'],
@@ -23,19 +23,19 @@ export type Features = { readonly [Name in Factor]: (typeof factors)[Name][numbe
  */
 export const cases: Readonly<Record<'simple' | 'jwt', readonly Features[]>> = {
   simple: [
-    { audit: 'on', auth: 'simple', tls: 'processes', proxy: 'off', role: 'learner', wire: 'JSON' },
+    { audit: 'on', auth: 'simple', tls: 'own port', proxy: 'off', role: 'learner', wire: 'JSON' },
     { audit: 'on', auth: 'off', tls: 'off', proxy: 'grpc-proxy', role: 'learner', wire: 'gRPC' },
-    { audit: 'on', auth: 'simple', tls: 'processes', proxy: 'grpc-proxy', role: 'follower', wire: 'gRPC' },
+    { audit: 'on', auth: 'simple', tls: 'own port', proxy: 'grpc-proxy', role: 'follower', wire: 'gRPC' },
     { audit: 'on', auth: 'simple', tls: 'off', proxy: 'off', role: 'leader', wire: 'JSON' },
-    { audit: 'off', auth: 'simple', tls: 'member', proxy: 'gateway', role: 'follower', wire: 'JSON' },
+    { audit: 'off', auth: 'simple', tls: 'shared port', proxy: 'gateway', role: 'follower', wire: 'JSON' },
     { audit: 'on', auth: 'off', tls: 'off', proxy: 'gateway', role: 'follower', wire: 'gRPC' },
-    { audit: 'on', auth: 'off', tls: 'member', proxy: 'grpc-proxy', role: 'leader', wire: 'gRPC' },
+    { audit: 'on', auth: 'off', tls: 'shared port', proxy: 'grpc-proxy', role: 'leader', wire: 'gRPC' },
   ],
   jwt: [
-    { audit: 'off', auth: 'jwt', tls: 'member', proxy: 'gateway', role: 'learner', wire: 'gRPC' },
-    { audit: 'on', auth: 'jwt', tls: 'processes', proxy: 'gateway', role: 'leader', wire: 'JSON' },
+    { audit: 'off', auth: 'jwt', tls: 'shared port', proxy: 'gateway', role: 'learner', wire: 'gRPC' },
+    { audit: 'on', auth: 'jwt', tls: 'own port', proxy: 'gateway', role: 'leader', wire: 'JSON' },
     { audit: 'off', auth: 'jwt', tls: 'off', proxy: 'grpc-proxy', role: 'leader', wire: 'gRPC' },
-    { audit: 'on', auth: 'jwt', tls: 'member', proxy: 'off', role: 'follower', wire: 'gRPC' },
-    { audit: 'off', auth: 'off', tls: 'processes', proxy: 'off', role: 'follower', wire: 'JSON' },
+    { audit: 'on', auth: 'jwt', tls: 'shared port', proxy: 'off', role: 'follower', wire: 'gRPC' },
+    { audit: 'off', auth: 'off', tls: 'own port', proxy: 'off', role: 'follower', wire: 'JSON' },
   ],
 }

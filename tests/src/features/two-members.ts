@@ -122,15 +122,14 @@ async function startListening(
   flags: readonly string[],
 ): Promise<Listening> {
   const { server, endpoint } = member
-  const [relayed, own] = [`127.0.0.1:${await reservePort(scope)}`, `127.0.0.1:${await reservePort(scope)}`]
-  // If an address is also listed as http, the member terminates its TLS in the main process.
-  const urls = `--listen-client-urls=${server.clientUrl},https://${relayed},http://${own},https://${own}`
-  server.flags = [...server.flags, ...flags, urls, ...LISTENER_TLS, '--client-cert-auth', '--tls-processes=1']
+  const [own, shared] = [`127.0.0.1:${await reservePort(scope)}`, `127.0.0.1:${await reservePort(scope)}`]
+  const urls = `--listen-client-urls=${server.clientUrl},https://${own},http://${shared},https://${shared}`
+  server.flags = [...server.flags, ...flags, urls, ...LISTENER_TLS, '--client-cert-auth']
   await member.start()
   const addresses = {
     off: { endpoint },
-    member: { endpoint: own, tls: CLIENT_TLS },
-    processes: { endpoint: relayed, tls: CLIENT_TLS },
+    'shared port': { endpoint: shared, tls: CLIENT_TLS },
+    'own port': { endpoint: own, tls: CLIENT_TLS },
   }
   return { member, addresses }
 }

@@ -96,7 +96,6 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     clientTls: clientTlsOf(values),
     peerTls: peerTlsOf(values),
     selfSignedCertValidityYears: values.get('self-signed-cert-validity'),
-    tlsProcesses: values.get('tls-processes'),
     tlsCiphers: opensslCiphers(values.get('cipher-suites')),
     ...tlsVersions(values.get('tls-min-version'), values.get('tls-max-version'), values.get('cipher-suites')),
     cors: values.get('cors'),

@@ -743,13 +743,9 @@ const logging = [
 ] as const
 
 const tuning = [
-  flag(
-    'uint',
-    'tls-processes',
-    '0',
-    'Tuning',
-    'Number of processes that terminate client TLS; 0 terminates it in the member process.',
-  ),
+  flag('uint', 'tls-processes', '0', 'Tuning', 'Number of processes that terminate client TLS.', {
+    hasNoEffect: true,
+  }),
   flag('gates', 'feature-gates', '', 'Tuning', 'Feature gates to enable or disable: NAME=true,NAME=false.'),
   flag('bool', 'enable-grpc-gateway', 'true', 'Tuning', 'Serve the v3 API as JSON over HTTP.'),
   flag(

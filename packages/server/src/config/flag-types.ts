@@ -54,7 +54,7 @@ export interface RowOptions {
   readonly oldNameOf?: string
   /** The feature gate that replaced this flag. */
   readonly gate?: keyof FeatureGates
-  /** The flag is accepted for compatibility with etcd, but its value is ignored. */
+  /** The flag is accepted for compatibility, but its value is ignored. */
   readonly hasNoEffect?: boolean
 }
 

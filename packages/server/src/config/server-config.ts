@@ -149,8 +149,6 @@ export interface ServerConfig {
   readonly selfSignedCertValidityYears: number
   /** In OpenSSL's names; empty means the default suites. */
   readonly tlsCiphers: readonly string[]
-  /** Number of processes that terminate client TLS; 0 terminates it in the member process. */
-  readonly tlsProcesses: number
   readonly tlsMinVersion: TlsVersion
   /** Null means no limit. */
   readonly tlsMaxVersion: TlsVersion | null

@@ -9,7 +9,6 @@ import {
 } from '../config/index.ts'
 import { ConnectionLimit } from '../listen/connection-limit.ts'
 import { Listener, type ListenerOptions } from '../listen/listener.ts'
-import type { TlsHelpers } from '../listen/tls-gate.ts'
 import type { TlsSource } from '../listen/tls-source.ts'
 import { clientListenerTls, peerListenerTls } from '../listen/tls.ts'
 
@@ -24,14 +23,9 @@ export interface Listeners {
 /**
  * Binds every listen URL in the configuration. If one fails, those already bound are closed.
  *
- * @param helpers terminate client TLS; undefined terminates it in this process
  * @throws Error with etcd's message if an address cannot be bound
  */
-export async function openListeners(
-  config: ServerConfig,
-  source: TlsSource,
-  helpers: TlsHelpers | undefined,
-): Promise<Listeners> {
+export async function openListeners(config: ServerConfig, source: TlsSource): Promise<Listeners> {
   const opened: Listener[] = []
   const clientTls = clientsUseTls(config) ? during('tls', () => clientListenerTls(config, source)) : undefined
   const peerTls = during('tls', () => peerListenerTls(config, source))
@@ -57,9 +51,9 @@ export async function openListeners(
   try {
     return {
       peer: await openAll(config.listenPeerUrls, peerTls),
-      client: await openAll(config.listenClientUrls, clientTls, { helpers, limit }),
-      clientHttp: await openAll(config.listenClientHttpUrls, clientTls, { helpers, limit }),
-      metrics: await openAll(config.listenMetricsUrls, clientTls, { helpers }),
+      client: await openAll(config.listenClientUrls, clientTls, { limit }),
+      clientHttp: await openAll(config.listenClientHttpUrls, clientTls, { limit }),
+      metrics: await openAll(config.listenMetricsUrls, clientTls),
     }
   } catch (error) {
     for (const listener of opened) listener.close()

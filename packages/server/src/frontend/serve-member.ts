@@ -10,13 +10,7 @@ import {
   systemClock,
   systemRandom,
 } from '@etcd-ts/platform'
-import {
-  MIN_CLUSTER_VERSION,
-  RUNTIME_VERSION,
-  type ServerConfig,
-  isSecure,
-  platformName,
-} from '../config/index.ts'
+import { MIN_CLUSTER_VERSION, RUNTIME_VERSION, type ServerConfig, platformName } from '../config/index.ts'
 import { AuditFile } from '../audit/audit-file.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { Frontend } from './frontend.ts'
@@ -33,7 +27,6 @@ import type { MemberPorts } from '../member/member-ports.ts'
 import { createMetrics } from '../metrics/index.ts'
 import { HttpPeerTransport } from '../peer/http-peer-transport.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
-import { TlsProcesses } from '../relay/tls-processes.ts'
 
 /** Hooks for a cluster whose members all run in one process. */
 export interface MemberNetwork {
@@ -117,13 +110,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   const secured = during('tls', () => withSelfSignedCertificates(config, system))
   const source = new TlsSource(disk, logger)
   const tls = during('tls', () => peerTlsOf(secured, source, config.discovery.srvDomain || undefined))
-  const processes = startTlsProcesses(secured, logger)
-  const listeners = await during('listen', () => openListeners(secured, source, processes)).catch(
-    async (error: unknown) => {
-      await processes?.close()
-      throw error
-    },
-  )
+  const listeners = await during('listen', () => openListeners(secured, source))
   const scheduler = new Scheduler(clock, host.scheduler)
   for (const listener of Object.values(listeners).flat() as Listener[]) {
     listener.onArrived = () => scheduler.expectMore()
@@ -166,31 +153,21 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     member = await openRepaired(complete, ports, listeners, host.repairs?.at(-1))
   } catch (error) {
     closeListeners(listeners)
-    await processes?.close()
     await auditFile?.close()
     await disk.close()
     throw error
   }
   network?.opened(member)
-  return serve(member, new Frontend(listeners, member, metrics, source), { disk, source, processes })
-}
-
-/** Starts the processes that terminate client TLS, if they are enabled and some client URL uses TLS. */
-function startTlsProcesses(config: ServerConfig, logger: Logger): TlsProcesses | undefined {
-  const urls = [...config.listenClientUrls, ...config.listenClientHttpUrls, ...config.listenMetricsUrls]
-  return config.tlsProcesses > 0 && urls.some(isSecure)
-    ? new TlsProcesses(config.tlsProcesses, logger)
-    : undefined
+  return serve(member, new Frontend(listeners, member, metrics, source), { disk, source })
 }
 
 /** Resources that are owned outside the member and released when it closes. */
 interface Resources {
   readonly disk: SystemDisk
   readonly source: TlsSource
-  readonly processes: TlsProcesses | undefined
 }
 
-function serve(member: Member, frontend: Frontend, { disk, source, processes }: Resources): ServedMember {
+function serve(member: Member, frontend: Frontend, { disk, source }: Resources): ServedMember {
   const { config, logger, clock } = member.parts
   const watching = new AbortController()
   void watchCertificates(source, clock, logger, watching.signal)
@@ -221,7 +198,6 @@ function serve(member: Member, frontend: Frontend, { disk, source, processes }: 
       const drained = new AbortController()
       void member.failWithoutQuorum(drained.signal)
       await frontend.closeClients()
-      await processes?.close()
       drained.abort()
       await member.stop()
     } finally {

@@ -11,7 +11,7 @@ import {
   verifyHandshake,
 } from '@etcd-ts/platform/tls'
 
-/** A listener's requirements for client certificates. Must stay plain data, because it is sent to the TLS processes. */
+/** A listener's requirements for client certificates. */
 export interface ClientCertificateRules extends AllowedNames {
   /** The trusted CAs in PEM; undefined means the system CAs. */
   readonly ca: string | undefined

@@ -4,13 +4,7 @@ import type { Barrier } from '@etcd-ts/platform'
 import { type EndpointUrl, isSecure, isUnix, socketPath, withHost } from '../config/index.ts'
 import { bind } from './bind.ts'
 import type { ConnectionLimit } from './connection-limit.ts'
-import {
-  type CurrentTls,
-  type RejectedClient,
-  TlsGate,
-  type TlsHelpers,
-  type TlsOutcome,
-} from './tls-gate.ts'
+import { type CurrentTls, type RejectedClient, TlsGate, type TlsOutcome } from './tls-gate.ts'
 
 /** Idle time before the first TCP keepalive probe. */
 export const KEEPALIVE_MS = 30_000
@@ -21,11 +15,9 @@ const TLS_BYTES = 48 * 1024
 export interface ListenerOptions {
   /** Whether an http address also accepts TLS. Default: false. */
   readonly alsoTls?: boolean
-  /** Terminate TLS for https and unixs URLs. Default: this process terminates it. */
-  readonly helpers?: TlsHelpers | undefined
   /** The other listen URLs of this member; see `bind`. Default: none. */
   readonly others?: readonly EndpointUrl[]
-  /** Connections over the limit are closed immediately. Those handed to `helpers` do not count. Default: no limit. */
+  /** Connections over the limit are closed immediately. Default: no limit. */
   readonly limit?: ConnectionLimit
 }
 
@@ -38,7 +30,7 @@ export class Listener {
   readonly alsoTls: boolean
   /** One server per address of the URL's host, all on the same port. */
   #servers: readonly Server[] = []
-  readonly #tls: Pick<TlsGate, 'take'> | undefined
+  readonly #tls: TlsGate | undefined
   /** Called when a connection fails TLS, with Go's error message, or exceeds the connection limit. */
   onRejected: (error: string, client: RejectedClient) => void = () => undefined
   /** Called for every incoming connection, before it is accepted or rejected. */
@@ -52,19 +44,14 @@ export class Listener {
   #waiting: Socket[] = []
   #serve: ((socket: Socket) => void) | undefined
 
-  private constructor(
-    url: EndpointUrl,
-    tls: CurrentTls | undefined,
-    { alsoTls = false, helpers }: ListenerOptions,
-  ) {
+  private constructor(url: EndpointUrl, tls: CurrentTls | undefined, { alsoTls = false }: ListenerOptions) {
     this.url = url
     this.alsoTls = alsoTls
     const outcome: TlsOutcome = {
       accepted: (socket) => this.#accept(socket),
       rejected: (error, client) => this.onRejected(error, client),
     }
-    if (tls !== undefined && helpers !== undefined && isSecure(url)) this.#tls = helpers.gate(tls, outcome)
-    else if (tls !== undefined && (isSecure(url) || alsoTls)) this.#tls = new TlsGate(tls, outcome)
+    if (tls !== undefined && (isSecure(url) || alsoTls)) this.#tls = new TlsGate(tls, outcome)
   }
 
   /**
@@ -78,12 +65,7 @@ export class Listener {
       throw new Error(`TLS key/cert must be provided for client url ${url.text} with HTTPS scheme`)
     }
     const listener = new Listener(url, tls, options)
-    const isRelayed = options.helpers !== undefined && isSecure(url)
-    listener.#servers = await bind(
-      url,
-      () => listener.#createServer(isRelayed, isRelayed ? undefined : options.limit),
-      options.others,
-    )
+    listener.#servers = await bind(url, () => listener.#createServer(options.limit), options.others)
     return listener
   }
 
@@ -134,15 +116,13 @@ export class Listener {
     this.#waiting = []
   }
 
-  #createServer(isRelayed: boolean, limit: ConnectionLimit | undefined): Server {
+  #createServer(limit: ConnectionLimit | undefined): Server {
     const options = {
       // An HTTP/1.1 client may half-close before it has read the response.
       allowHalfOpen: true,
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: KEEPALIVE_MS,
-      // Bytes read here would be lost to the TLS process that receives the socket.
-      pauseOnConnect: isRelayed,
     }
     return createServer(options, (socket) => {
       this.onArrived()

@@ -30,8 +30,8 @@ export interface CurrentTls {
   readonly current: ListenerTls
 }
 
-export interface TlsOutcome<Secure extends Socket = Socket> {
-  accepted(socket: Secure): void
+export interface TlsOutcome {
+  accepted(socket: TLSSocket): void
   /** @param error worded as in Go */
   rejected(error: string, client: RejectedClient): void
 }
@@ -43,11 +43,6 @@ export interface RejectedClient extends Address {
   readonly subject?: string | undefined
 }
 
-/** Terminates TLS outside this process, in place of a local `TlsGate`. */
-export interface TlsHelpers {
-  gate(tls: CurrentTls, outcome: TlsOutcome): Pick<TlsGate, 'take'>
-}
-
 /** After a failed handshake, the client may have disconnected. Only the TCP socket then still has its address. */
 function originOf(socket: TLSSocket): Address {
   const { _parent: below } = socket as TLSSocket & { readonly _parent?: Socket | null }
@@ -57,12 +52,12 @@ function originOf(socket: TLSSocket): Address {
 export class TlsGate {
   readonly #server: Server
   readonly #tls: CurrentTls
-  readonly #outcome: TlsOutcome<TLSSocket>
+  readonly #outcome: TlsOutcome
   #used: ListenerTls
   /** The CAs of `#used`, parsed on first use. */
   #cas: TrustedCas | undefined
 
-  constructor(tls: CurrentTls, outcome: TlsOutcome<TLSSocket>) {
+  constructor(tls: CurrentTls, outcome: TlsOutcome) {
     this.#tls = tls
     this.#outcome = outcome
     this.#used = tls.current

@@ -31,29 +31,25 @@ function servedName(url: string): Promise<unknown> {
   })
 }
 
-for (const { where, processes } of [
-  { where: 'this process', processes: 0 },
-  { where: 'another process', processes: 1 },
-])
-  void test(`a new connection gets the certificate that the files hold by then: TLS in ${where}`, async (context) => {
-    const authority = new Authority(context, 'ca')
-    const files = authority.issue('old', ['127.0.0.1'])
-    const { logger, warnings } = warningsOf()
-    const { url } = await serve(context, configWith(files), undefined, sourceOf(logger), processes)
-    assert.equal(await servedName(url), 'old')
+void test(`a new connection gets the certificate that the files hold by then`, async (context) => {
+  const authority = new Authority(context, 'ca')
+  const files = authority.issue('old', ['127.0.0.1'])
+  const { logger, warnings } = warningsOf()
+  const { url } = await serve(context, configWith(files), undefined, sourceOf(logger))
+  assert.equal(await servedName(url), 'old')
 
-    const next = authority.issue('new', ['127.0.0.1'])
-    copyFileSync(next.certFile, files.certFile)
-    assert.equal(await servedName(url), 'old')
-    assert.equal(await servedName(url), 'old')
-    const error = `--peer-key-file ${files.keyFile} is not the key of a certificate in --peer-cert-file ${files.certFile}`
-    assert.deepEqual(warnings, [
-      { text: 'cannot use the new TLS files; the old ones stay in use', fields: { error } },
-    ])
+  const next = authority.issue('new', ['127.0.0.1'])
+  copyFileSync(next.certFile, files.certFile)
+  assert.equal(await servedName(url), 'old')
+  assert.equal(await servedName(url), 'old')
+  const error = `--peer-key-file ${files.keyFile} is not the key of a certificate in --peer-cert-file ${files.certFile}`
+  assert.deepEqual(warnings, [
+    { text: 'cannot use the new TLS files; the old ones stay in use', fields: { error } },
+  ])
 
-    copyFileSync(next.keyFile, files.keyFile)
-    assert.equal(await servedName(url), 'new')
-  })
+  copyFileSync(next.keyFile, files.keyFile)
+  assert.equal(await servedName(url), 'new')
+})
 
 void test('authorities come and go with their file, and so do revoked certificates', async (context) => {
   const [old, young] = [new Authority(context, 'old'), new Authority(context, 'young')]

@@ -36,39 +36,31 @@ import { peerListenerTls, peerTlsOf } from './tls.ts'
 
 const YEAR_MS = 365 * 24 * 3600 * 1000
 
-for (const { where, processes } of [
-  { where: 'this process', processes: 0 },
-  { where: 'another process', processes: 1 },
-])
-  void test(`members with certificates of one authority serve each other, and nobody else: TLS in ${where}`, async (context) => {
-    const ours = new Authority(context, 'ours')
-    const theirs = new Authority(context, 'theirs')
-    const member = configWith({ ...ours.issue('a', ['127.0.0.1']), trustedCaFile: ours.caFile })
-    const { url, rejected } = await serve(context, member, undefined, undefined, processes)
-    // A TLS process reports the reason asynchronously, possibly after the client has read its response.
-    const toldOf = (reason: string): Promise<string> =>
-      eventually(reason, 10_000, () => Promise.resolve(rejected.find((text) => text.startsWith(reason))))
-    assert.equal(await ask(url, member), '200 served')
-    assert.equal(await ask(url, configWith({ trustedCaFile: ours.caFile })), '401 bad certificate')
-    await toldOf("tls: client didn't provide a certificate")
-    const stranger = theirs.issue('a', ['127.0.0.1'])
-    assert.equal(
-      await ask(url, configWith({ ...stranger, trustedCaFile: ours.caFile })),
-      '401 bad certificate',
-    )
-    await toldOf('tls: failed to verify client certificate')
-    assert.match(
-      await ask(url, configWith({ ...stranger, trustedCaFile: theirs.caFile })),
-      /^x509: certificate signed by unknown authority \(certificate CN=a, issued by CN=ours\)$/,
-    )
-    assert.match(
-      await ask(url, undefined),
-      /^x509: certificate signed by unknown authority \(certificate CN=a, issued by CN=ours\)$/,
-    )
-    const separate = ours.issue('b', [])
-    const split = { ...stranger, clientCertFile: separate.certFile, clientKeyFile: separate.keyFile }
-    assert.equal(await ask(url, configWith({ ...split, trustedCaFile: ours.caFile })), '200 served')
-  })
+void test(`members with certificates of one authority serve each other, and nobody else`, async (context) => {
+  const ours = new Authority(context, 'ours')
+  const theirs = new Authority(context, 'theirs')
+  const member = configWith({ ...ours.issue('a', ['127.0.0.1']), trustedCaFile: ours.caFile })
+  const { url, rejected } = await serve(context, member)
+  const toldOf = (reason: string): Promise<string> =>
+    eventually(reason, 10_000, () => Promise.resolve(rejected.find((text) => text.startsWith(reason))))
+  assert.equal(await ask(url, member), '200 served')
+  assert.equal(await ask(url, configWith({ trustedCaFile: ours.caFile })), '401 bad certificate')
+  await toldOf("tls: client didn't provide a certificate")
+  const stranger = theirs.issue('a', ['127.0.0.1'])
+  assert.equal(await ask(url, configWith({ ...stranger, trustedCaFile: ours.caFile })), '401 bad certificate')
+  await toldOf('tls: failed to verify client certificate')
+  assert.match(
+    await ask(url, configWith({ ...stranger, trustedCaFile: theirs.caFile })),
+    /^x509: certificate signed by unknown authority \(certificate CN=a, issued by CN=ours\)$/,
+  )
+  assert.match(
+    await ask(url, undefined),
+    /^x509: certificate signed by unknown authority \(certificate CN=a, issued by CN=ours\)$/,
+  )
+  const separate = ours.issue('b', [])
+  const split = { ...stranger, clientCertFile: separate.certFile, clientKeyFile: separate.keyFile }
+  assert.equal(await ask(url, configWith({ ...split, trustedCaFile: ours.caFile })), '200 served')
+})
 
 void test('a rejection does not repeat very long names', async (context) => {
   const authority = new Authority(context, 'ca')

@@ -13,7 +13,6 @@ import {
 import { type Logger, silentLogger } from '../../log/index.ts'
 import { peerErrorText } from '../../peer/dial-error.ts'
 import { systemPeerHttp } from '../../peer/system-peer-http.ts'
-import { TlsProcesses } from '../../relay/tls-processes.ts'
 import { Listener } from '../listener.ts'
 import { peerListenerTls, peerTlsOf } from '../tls.ts'
 import { TlsSource } from '../tls-source.ts'
@@ -29,26 +28,21 @@ export function sourceOf(logger: Logger = silentLogger): TlsSource {
   return new TlsSource(systemDisk, logger)
 }
 
-/** Starts a peer listener that serves HTTP. @param tlsProcesses 0 terminates TLS in this process */
+/** Starts a peer listener that serves HTTP. */
 export async function serve(
   context: TestContext,
   config: ServerConfig,
   handle: RequestListener = (_, response) => void response.end('served'),
   source = sourceOf(),
-  tlsProcesses = 0,
 ): Promise<{ url: string; rejected: string[]; listener: Listener }> {
-  const processes = tlsProcesses === 0 ? undefined : new TlsProcesses(tlsProcesses, silentLogger)
-  const listener = await Listener.open(parseUrl('https://127.0.0.1:0'), peerListenerTls(config, source), {
-    helpers: processes,
-  })
+  const listener = await Listener.open(parseUrl('https://127.0.0.1:0'), peerListenerTls(config, source))
   const server = createServer(handle)
   listener.serve((socket) => void server.emit('connection', socket))
   const rejected: string[] = []
   listener.onRejected = (error) => rejected.push(error)
-  freeAfter(context, async () => {
+  freeAfter(context, () => {
     listener.close()
     server.closeAllConnections()
-    await processes?.close()
   })
   return { url: `https://${listener.address}`, rejected, listener }
 }
