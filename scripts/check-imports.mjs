@@ -66,6 +66,7 @@ const layers = {
     'metrics',
     'log',
     'config',
+    'compat',
   ],
 }
 
@@ -163,6 +164,20 @@ function cycleViolations(imports) {
   return violations
 }
 
+/** A comparison with a particular release, or of two versions' numbers. */
+const VERSION_COMPARISON = /\b(?:isAtLeast|compareMinors|compareVersions)\(|\.minor\b/
+
+/** In the server, only `compat/` and `membership/` compare versions. The rest reads the rules of `compat/rules.ts`. */
+function versionViolations(name, root, src) {
+  if (name !== 'server') return []
+  return sourcesIn(src)
+    .filter(
+      (path) => !isForTests(path) && !['compat', 'membership'].includes(relative(src, path).split(sep)[0]),
+    )
+    .filter((path) => VERSION_COMPARISON.test(readFileSync(path, 'utf8')))
+    .map((path) => `${relative(root, path)} compares versions: add a rule to compat/rules.ts instead`)
+}
+
 const root = resolve(process.argv[2] ?? ownRoot)
 const violations = workspaceFolders(root).flatMap((folder) => {
   const name = basename(folder)
@@ -178,6 +193,7 @@ const violations = workspaceFolders(root).flatMap((folder) => {
     ...packageViolations(name, manifest, imports),
     ...layerViolations(name, root, src, imports),
     ...cycleViolations(imports),
+    ...versionViolations(name, root, src),
   ]
 })
 for (const violation of violations) process.stderr.write(`${violation}\n`)

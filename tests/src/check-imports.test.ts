@@ -32,6 +32,14 @@ for (const { name, files, faults } of [
     faults: ['packages/server/src/raft/a.ts imports rpc/b.ts, which is in a higher layer'],
   },
   {
+    name: 'only compat/ and membership/ compare versions',
+    files: {
+      'server/src/apply/a.ts': 'isAtLeast(version, 8)\n',
+      'server/src/compat/a.ts': 'version.minor\n',
+    },
+    faults: ['packages/server/src/apply/a.ts compares versions: add a rule to compat/rules.ts instead'],
+  },
+  {
     name: 'a new folder of server needs a layer',
     files: { 'server/src/attic/a.ts': '' },
     faults: ['server/src/attic has no layer in scripts/check-imports.mjs'],

@@ -21,7 +21,14 @@ export { decodeCommitted, decodeProposal, type Proposal } from './proposal.ts'
 export { compareEnds, isOpenEnd } from './range-ends.ts'
 export { gatewayMethods, services } from './services.ts'
 export { OWN_VERSION } from './generated/version.ts'
-export { API_VERSION, COMPAT_CLUSTER_VERSION, COMPAT_VERSION, USER_AGENT } from './version.ts'
+export {
+  API_VERSION,
+  COMPAT_CLUSTER_VERSION,
+  COMPAT_VERSION,
+  USER_AGENT,
+  type Version,
+  parseVersion,
+} from './version.ts'
 export {
   DecodeError,
   EMPTY,

@@ -25,7 +25,7 @@ export {
   receivedDatabaseName,
 } from './database/member-database.ts'
 export { withDatabase } from './database/read-database.ts'
-export { MINOR_MAX, checkStorageVersion, minorOf } from './storage-version.ts'
+export { MINOR_MAX, checkStorageVersion, checkSupported } from './storage-version.ts'
 export { writeFileFrom } from './database/write-file.ts'
 export { hashKvOf } from './database/hash-history.ts'
 export { type DatabaseFacts, inspectDatabase } from './database/inspect-database.ts'

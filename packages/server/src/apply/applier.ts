@@ -19,7 +19,6 @@ import type { LeaseExpiry } from '../lease/lease-expiry.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { ClusterVersionMonitor } from '../membership/cluster-version.ts'
-import { isAtLeast, isBefore35 } from '../membership/version.ts'
 import { type AppliedOperation, operationName } from '../metrics/index.ts'
 import type { EntryApplier } from '../raft/driven-parts.ts'
 import {
@@ -39,7 +38,7 @@ import type { AlarmOrigins } from '../quota/alarm-origins.ts'
 import { LEASE_GRANT_COST, type Quota, putCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { SlowApplies } from './slow-applies.ts'
-import { readsAtRevision, skipRanges } from './txn-revisions.ts'
+import { readsAtRevision, skipRanges } from '../compat/txn-revisions.ts'
 import { V2Applier, alignV2Index } from './v2-applier.ts'
 
 /** The state machine, the pending proposals, and the components that are notified of certain entries. */
@@ -299,10 +298,9 @@ export class Applier implements EntryApplier {
   *#txn(request: etcdserverpb.TxnRequest, requester: Requester | undefined): Task<TxnResult> {
     const { access, store, cluster, alarms } = this.#parts
     access.appliedTxn(requester, request)
-    // etcd 3.4 ignores nested puts here. Rejecting a txn that it applies would make replicas diverge.
-    this.#checkSpace(txnCost(request, !(alarms.noSpace && isBefore35(cluster.version))))
+    this.#checkSpace(txnCost(request, !alarms.noSpace || cluster.rules.countsNestedPuts))
     // No local request waits for the skipped ranges: this member nests them when it proposes.
-    const skipsRanges = readsAtRevision(request) && !isAtLeast(cluster.version, 7)
+    const skipsRanges = !cluster.rules.checksTopLevelRanges && readsAtRevision(request)
     return yield* store.txnInSteps(skipsRanges ? skipRanges(request) : request, true)
   }
 

@@ -2,13 +2,12 @@ import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, type Passwords, type Requester, checkPermission } from '@etcd-ts/auth'
 import type { Authentication, Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import { isBefore35 } from '../membership/version.ts'
 
 export interface AuthApplierParts {
   readonly authStore: AuthStore
   readonly tokens: Tokens
   readonly passwords: Pick<Passwords, 'hashNow'>
-  readonly cluster: Pick<Cluster, 'version'>
+  readonly cluster: Pick<Cluster, 'rules'>
 }
 
 export class AuthApplier {
@@ -86,8 +85,7 @@ export class AuthApplier {
     if (authRoleGrantPermission !== undefined) {
       const { name, perm } = authRoleGrantPermission
       return () => {
-        // etcd 3.4 may not validate the range, and replicas must not diverge.
-        if (perm === undefined || !isBefore35(cluster.version)) checkPermission(perm)
+        if (perm === undefined || cluster.rules.checksPermissionRanges) checkPermission(perm)
         authStore.grantPermission(name, perm)
       }
     }
@@ -104,8 +102,8 @@ export class AuthApplier {
   #hashIn({ password, hashedPassword }: { password: string; hashedPassword: string }): Uint8Array {
     if (hashedPassword === '') return Buffer.from(this.#parts.passwords.hashNow(password))
     if (isBase64(hashedPassword)) return Buffer.from(hashedPassword, 'base64')
-    // etcd 3.4 does not know the field.
-    if (isBefore35(this.#parts.cluster.version)) return Buffer.from(this.#parts.passwords.hashNow(password))
+    if (!this.#parts.cluster.rules.hasHashedPasswords)
+      return Buffer.from(this.#parts.passwords.hashNow(password))
     throw new ApiError('passwordForNoPasswordUser')
   }
 }

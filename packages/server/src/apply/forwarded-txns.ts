@@ -4,16 +4,15 @@ import type { Entry, Message } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { PeerReleases } from '../membership/peer-releases.ts'
-import { isAtLeast } from '../membership/version.ts'
 import type { ProposalReviewer } from '../raft/driven-parts.ts'
 import { ProposalField, requesterOf } from '../raft/entry-codec.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { guardRanges, readsAtRevision } from './txn-revisions.ts'
+import { guardRanges, readsAtRevision } from '../compat/txn-revisions.ts'
 
 const { InternalRaftRequest } = etcdserverpb
 
 export interface ForwardedTxnsParts {
-  readonly cluster: Pick<Cluster, 'version' | 'downgrade'>
+  readonly cluster: Pick<Cluster, 'rules' | 'downgrade'>
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
   readonly access: Pick<Access, 'guardReads'>
   readonly store: Pick<MvccStore, 'revision' | 'compactedRevision'>
@@ -23,7 +22,7 @@ export interface ForwardedTxnsParts {
 /**
  * Reviews the txns that members of etcd forward to this leader.
  *
- * Below cluster version 3.7 the members can disagree on a txn that reads at a bad revision (see `txn-revisions.ts`) or
+ * Below cluster version 3.7 the members can disagree on a txn that reads at a bad revision (see `compat/txn-revisions.ts`) or
  * without permission (see `Access.guardReads`). The leader is the last to see it before it enters the log, and rewrites
  * it so that all of them reject it.
  */
@@ -38,7 +37,7 @@ export class ForwardedTxns implements ProposalReviewer {
     const { cluster, peerReleases, loop } = this.#parts
     // etcd-ts has rewritten its txns before proposing them.
     if (peerReleases.releaseOf(message.from)?.isEtcdTs === true) return false
-    if (isAtLeast(cluster.version, 7) && !cluster.downgrade.enabled) return false
+    if (cluster.rules.checksTopLevelRanges && !cluster.downgrade.enabled) return false
     if (!message.entries.some(this.#needsReview)) return false
     // The client may know a revision that this member has not applied yet, and during an election this member may still
     // become the leader. If the wait fails, the proposal is lost, as it could be in the network.

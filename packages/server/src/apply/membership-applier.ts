@@ -22,7 +22,7 @@ import { type StoredRole, learnersMaxOf, wasLearnerAccepted } from '../membershi
 import type { Removal } from '../membership/removal.ts'
 import type { ClusterVersionMonitor, VersionGate } from '../membership/cluster-version.ts'
 import type { StorageVersion } from '../membership/storage-version.ts'
-import { compareMinors, isBefore35, knownVersion, parseVersion, shortVersion } from '../membership/version.ts'
+import { isOlderRelease, knownVersion, shortVersion } from '../compat/version.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
@@ -155,8 +155,8 @@ export class MembershipApplier {
   /** Applies a cluster version. @throws Error if it is invalid or incompatible with this release */
   version(version: string, isNew: boolean): void {
     const { cluster, backend, logger, versionGate, storageVersion, memberId } = this.#parts
-    const next = knownVersion(version)
-    const hasFallen = cluster.version !== undefined && compareMinors(next, knownVersion(cluster.version)) < 0
+    knownVersion(version)
+    const hasFallen = isOlderRelease(version, cluster.version)
     const ids = { 'cluster-id': hexId(cluster.id), 'local-member-id': hexId(memberId) }
     if (cluster.version === undefined)
       logger.info('set initial cluster version', { ...ids, 'cluster-version': shortVersion(version) })
@@ -181,7 +181,7 @@ export class MembershipApplier {
     if (isNew) backend.put('cluster', DOWNGRADE_KEY, Buffer.from(downgradeJson(info)))
     versionMonitor.checkNow()
     // etcd 3.4 would panic when it replays this entry.
-    if (isBefore35(cluster.version)) storageVersion.updateAfterSnapshot()
+    if (!cluster.rules.hasClusterEntries) storageVersion.updateAfterSnapshot()
   }
 
   storeConfState(state: ConfState): void {
@@ -203,9 +203,7 @@ export class MembershipApplier {
    */
   #checkVersions(clusterVersion: string | undefined): void {
     const { serverVersion } = this.#parts
-    const own = knownVersion(serverVersion)
-    const determined = clusterVersion === undefined ? undefined : parseVersion(clusterVersion)
-    if (determined === undefined || compareMinors(own, determined) >= 0) return
+    if (!isOlderRelease(serverVersion, clusterVersion)) return
     throw new Error(
       `invalid downgrade; server version is lower than determined cluster version (current-server-version ${serverVersion}, determined-cluster-version ${shortVersion(clusterVersion ?? '')})`,
     )

@@ -2,7 +2,7 @@ import { ApiError, type Proposal, type etcdserverpb } from '@etcd-ts/api'
 import { holdsV2Data, isV2Call, parseAttributes, versionSetBy } from '@etcd-ts/data-dir'
 import { V2Error, type V2Event, type V2Store } from '@etcd-ts/v2store'
 import type { Cluster } from '../membership/cluster.ts'
-import { isAtLeast } from '../membership/version.ts'
+import { rulesAt } from '../compat/rules.ts'
 import type { Proposals } from '../raft/proposals.ts'
 import type { MembershipApplier } from './membership-applier.ts'
 
@@ -99,13 +99,13 @@ export class V2Applier {
  * changes, so twice the entry's index is above every member's count.
  */
 export function alignV2Index(
-  cluster: Pick<Cluster, 'v2' | 'version'>,
+  cluster: Pick<Cluster, 'v2' | 'rules'>,
   proposal: Proposal,
   entryIndex: number,
 ): void {
   const version = versionSetBy(proposal)
-  const isDowngrade = version !== undefined && !isAtLeast(version, 6)
-  if (!(isDowngrade || isV2Call(proposal)) || !isAtLeast(cluster.version, 6)) return
+  const isDowngrade = version !== undefined && !rulesAt(version).alignsV2Index
+  if (!(isDowngrade || isV2Call(proposal)) || !cluster.rules.alignsV2Index) return
   if (!holdsV2Data(cluster.v2)) cluster.v2.skipTo(2 * entryIndex)
   // Older releases find an event by its distance from the oldest one, so they must not inherit a history with gaps.
   if (isDowngrade) cluster.v2.clearHistory()

@@ -2,12 +2,11 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, ROOT, type Requester } from '@etcd-ts/auth'
 import type { Lessor } from '@etcd-ts/lease'
 import type { Cluster } from '../membership/cluster.ts'
-import { isBefore35 } from '../membership/version.ts'
 
 export interface AccessParts {
   readonly authStore: AuthStore
   readonly lessor: Pick<Lessor, 'find'>
-  readonly cluster: Pick<Cluster, 'version'>
+  readonly cluster: Pick<Cluster, 'rules'>
 }
 
 /**
@@ -62,7 +61,7 @@ export class Access {
    */
   proposedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): void {
     const { authStore, cluster } = this.#parts
-    if (authStore.isEnabled && isBefore35(cluster.version)) this.txn(requester, request)
+    if (authStore.isEnabled && !cluster.rules.checksWholeTxn) this.txn(requester, request)
   }
 
   /**
@@ -86,15 +85,11 @@ export class Access {
     return guards.length === 0 ? request : { ...request, compare: [...request.compare, ...guards] }
   }
 
-  /**
-   * Checks a txn during apply. etcd 3.4 ignores nested txns and the lease and `prev_kv` of a put, and a member that
-   * rejected more would diverge from it. While the cluster version is below 3.5, those checks therefore run only in
-   * `proposedTxn`.
-   */
+  /** Checks a txn during apply, as far as every member does. */
   appliedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): void {
     const { authStore, cluster } = this.#parts
     if (!authStore.isEnabled) return
-    if (!isBefore35(cluster.version)) {
+    if (cluster.rules.checksWholeTxn) {
       this.txn(requester, request)
       return
     }
@@ -107,13 +102,9 @@ export class Access {
     this.txn(requester, { compare, success: success.flatMap(known), failure: failure.flatMap(known) })
   }
 
-  /**
-   * Revoking a lease deletes its keys, so it requires write permission on all. From cluster version 3.5 on, the root
-   * role passes even with an old auth revision. An etcd leader revokes expired leases as root, and its members apply
-   * the entry although a change to users or roles may have overtaken it.
-   */
+  /** Revoking a lease deletes its keys, so it requires write permission on all. */
   revokeLease(requester: Requester | undefined, leaseId: bigint): void {
-    if (!this.#isRoot(requester) || isBefore35(this.#parts.cluster.version))
+    if (!this.#isRoot(requester) || !this.#parts.cluster.rules.letsStaleRootRevoke)
       this.writeLease(requester, leaseId)
   }
 

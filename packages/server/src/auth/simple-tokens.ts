@@ -2,14 +2,13 @@ import type { AuthStore, Requester } from '@etcd-ts/auth'
 import type { Clock, Disk, Random } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import { isBefore35 } from '../membership/version.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type SavedToken, digestOf, readTokens, writeTokens } from './token-file.ts'
 import { type Authentication, Tokens } from './tokens.ts'
 
 export interface SimpleTokensParts {
   readonly authStore: Pick<AuthStore, 'revision' | 'findUser'>
-  readonly cluster: Pick<Cluster, 'version'>
+  readonly cluster: Pick<Cluster, 'rules'>
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'catchUp'>
   readonly clock: Clock
   readonly random: Random
@@ -82,9 +81,8 @@ export class SimpleTokens extends Tokens {
     this.#isDirty = true
   }
 
-  /** etcd 3.4 uses the entry's index and later versions the index before it, so they reject each other's tokens. */
   override issue({ prefix, index }: Authentication): string {
-    return `${prefix}.${isBefore35(this.#parts.cluster.version) ? index : index - 1}`
+    return `${prefix}.${this.#parts.cluster.rules.issuesTokensAtPreviousIndex ? index - 1 : index}`
   }
 
   override requesterOf(token: string): Requester | undefined {

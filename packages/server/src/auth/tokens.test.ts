@@ -7,6 +7,7 @@ import { AuthStore } from '@etcd-ts/auth'
 import { SystemDisk, systemClock, systemRandom } from '@etcd-ts/platform'
 import { SimBackendFile, SimClock, SimDisk, makeTempDir } from '@etcd-ts/testkit'
 import { SignJWT } from 'jose'
+import { rulesAt } from '../compat/rules.ts'
 import { parseAuthToken } from '../config/auth-token.ts'
 import { silentLogger } from '../log/index.ts'
 import { openTokens } from './open-tokens.ts'
@@ -35,7 +36,7 @@ void test('simple tokens survive a restart unless the password has changed', asy
       random: systemRandom,
       logger: silentLogger,
       memberDirectory: '/member',
-      cluster: { version: '3.5.0' },
+      cluster: { rules: rulesAt('3.5.0') },
       loop: { appliedIndex: 9, catchUp: () => Promise.resolve() },
       config: { authToken: { kind: 'simple' }, authTokenTtlSeconds: 300 },
     })
@@ -78,7 +79,7 @@ function signed(
     logger: silentLogger,
     disk: new SystemDisk({ isSynced: false }),
     memberDirectory: folder,
-    cluster: { version: '3.5.0' },
+    cluster: { rules: rulesAt('3.5.0') },
     loop: { appliedIndex: 9, catchUp: () => Promise.resolve() },
     config: {
       authToken: parseAuthToken(['jwt', `sign-method=${signMethod}`, ...options].join()),

@@ -28,7 +28,7 @@ import { DiscoveryError } from './discovery/outcome.ts'
 import { clusterFromRecords } from './discovery/srv.ts'
 import { joinByV2Token } from './discovery/v2-discovery.ts'
 import { joinByV3Token } from './discovery/v3-discovery.ts'
-import { isCompatible } from './cluster-compatibility.ts'
+import { isCompatible } from '../membership/cluster-compatibility.ts'
 import { type RemoteCluster, fetchMembers } from './remote-cluster.ts'
 import { during } from './start-failure.ts'
 

@@ -5,7 +5,6 @@ import {
   type AppliedState,
   type DataPaths,
   type LogPosition,
-  MINOR_MAX,
   type MemberLock,
   type StoredLog,
   adoptDatabase,
@@ -15,7 +14,7 @@ import {
   discardConversion,
   isRestored,
   memberDatabase,
-  minorOf,
+  checkSupported,
   pointOf,
   proposalOf,
   readAppliedState,
@@ -130,7 +129,7 @@ export class Takeover {
 
 /** Rejects now what would otherwise stop the member while it applies its log. */
 function checkCanApply({ log, applied, cluster }: AppliedState): void {
-  checkVersion(cluster.version)
+  checkSupported('cluster', cluster.version)
   for (const entry of log.entries) {
     if (entry.index <= applied.index) continue
     if (!isKnown(entry)) {
@@ -138,7 +137,7 @@ function checkCanApply({ log, applied, cluster }: AppliedState): void {
         `log entry ${entry.index} holds a request that this release cannot apply: start etcd on the directory, and stop it once it has caught up`,
       )
     }
-    checkVersion(versionSetBy(proposalOf(entry)))
+    checkSupported('cluster', versionSetBy(proposalOf(entry)))
   }
 }
 
@@ -149,13 +148,6 @@ async function checkIsMember({ log, applied, cluster }: AppliedState, peerHttp: 
     return
   throw new Error(
     `the member has been permanently removed from the cluster: delete the data of ${hexId(log.memberId)}, and add a new member`,
-  )
-}
-
-function checkVersion(version: string | undefined): void {
-  if (minorOf(version) <= MINOR_MAX) return
-  throw new Error(
-    `cluster version "${version}" is not supported: downgrade the cluster to 3.${MINOR_MAX} with etcd first`,
   )
 }
 

@@ -1,13 +1,10 @@
-import { API_VERSION } from '@etcd-ts/api'
+import { COMPAT_VERSION } from '@etcd-ts/api'
+import { isOlderRelease } from '../compat/version.ts'
 
 /**
  * Converts `--cluster-version-max` from `3.N` to `3.N.0`. Empty if the flag is not set, or if it names a release that
  * this server does not know: a typo such as `3.40` must not raise the cluster version.
  */
 export function clusterVersionMaxOf(text: string): string {
-  return text === '' || minorOf(text) > minorOf(API_VERSION) ? '' : `${text}.0`
-}
-
-function minorOf(text: string): number {
-  return Number(text.split('.')[1])
+  return text === '' || isOlderRelease(COMPAT_VERSION, `${text}.0`) ? '' : `${text}.0`
 }

@@ -3,7 +3,7 @@ import { readClusterVersion } from '@etcd-ts/data-dir'
 import { Lessor, minTtlSeconds } from '@etcd-ts/lease'
 import type { Clock, Scheduler } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
-import { isAtLeast } from '../membership/version.ts'
+import { rulesAt } from '../compat/rules.ts'
 import { timingOf } from '../raft/timeouts.ts'
 import { CHECKPOINT_INTERVAL_MS } from './lease-expiry.ts'
 
@@ -22,7 +22,8 @@ export function openLessor(config: ServerConfig, { backend, clock, scheduler }: 
     minTtlSeconds: minTtlSeconds(electionTicks, heartbeatMs),
     checkpointIntervalMs: LeaseCheckpoint ? CHECKPOINT_INTERVAL_MS : 0,
     // The leases of a snapshot are read before its membership, so the version comes from the same rows.
-    persistsCheckpoints: (rows) => LeaseCheckpointPersist || isAtLeast(readClusterVersion(rows), 6),
+    persistsCheckpoints: (rows) =>
+      LeaseCheckpointPersist || rulesAt(readClusterVersion(rows)).persistsLeaseCheckpoints,
     rowsPerStep: scheduler.limits.rowsPerStep,
   })
 }

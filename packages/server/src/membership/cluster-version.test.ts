@@ -7,7 +7,7 @@ import { ClusterVersionMonitor } from './cluster-version.ts'
 import { type Announcement, announcingPeers } from './testing/announcing-peers.ts'
 import { sampleCluster, sampleMember } from './testing/sample-cluster.ts'
 import { SteppingClock } from './testing/stepping-clock.ts'
-import { announcedVersionOf } from './version.ts'
+import { announcedVersionOf } from '../compat/version.ts'
 
 const TERM = 5
 const OURS = 'ts 3.7.4'

@@ -1,4 +1,4 @@
-import { ApiError, hexId } from '@etcd-ts/api'
+import { ApiError, hexId, type Version, parseVersion } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import { MIN_CLUSTER_VERSION, type ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
@@ -12,16 +12,14 @@ import {
   peerVersions,
 } from './peer-versions.ts'
 import {
-  type Version,
   clusterVersionText,
   compareMinors,
   compareVersions,
   downgradeTarget,
   isAtLeast,
   knownVersion,
-  parseVersion,
   shortVersion,
-} from './version.ts'
+} from '../compat/version.ts'
 
 export interface ClusterVersionParts extends PeerVersionsParts {
   /** This server's release, `X.Y.Z`. */

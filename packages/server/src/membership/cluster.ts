@@ -8,6 +8,8 @@ import {
   raftAttributesJson,
 } from '@etcd-ts/data-dir'
 import { type ParsedSnapshot, V2Code, V2Error, type V2Event, type V2Node, V2Store } from '@etcd-ts/v2store'
+import { type Rules, rulesAt } from '../compat/rules.ts'
+import { isAtLeast } from '../compat/version.ts'
 
 export type RejectedChange = 'idRemoved' | 'idExists' | 'idNotFound' | 'peerUrlExists' | 'notLearner'
 
@@ -53,6 +55,7 @@ export class Cluster {
   readonly #members = new Map<bigint, Member>()
   readonly #removed = new Set<bigint>()
   #version: string | undefined
+  #rules = rulesAt()
   /** Stored only in the backend, not in the v2 store. */
   downgrade: DowngradeInfo = { enabled: false, targetVersion: '' }
 
@@ -64,6 +67,16 @@ export class Cluster {
   /** The cluster version, `X.Y.0`. Undefined until the first one is committed. */
   get version(): string | undefined {
     return this.#version
+  }
+
+  /** What depends on the cluster version. */
+  get rules(): Rules {
+    return this.#rules
+  }
+
+  /** False in a new cluster, which stays at version 3.0 until all of its initial members have started. */
+  get isVersionDecided(): boolean {
+    return isAtLeast(this.#version, 1)
   }
 
   /** All members, sorted by id. */
@@ -123,6 +136,7 @@ export class Cluster {
     }
     for (const node of removed) this.#removed.add(idOf(nameOf(node)))
     this.#version = this.#read(VERSION)?.node.value
+    this.#rules = rulesAt(this.#version)
   }
 
   /** Makes the same v2 reads as etcd, because they are counted in the store's statistics. */
@@ -207,6 +221,7 @@ export class Cluster {
   /** @param version `X.Y.0` */
   applyVersion(version: string): void {
     this.#version = version
+    this.#rules = rulesAt(version)
     this.v2.set(VERSION, { value: version })
   }
 

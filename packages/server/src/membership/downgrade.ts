@@ -1,4 +1,4 @@
-import { ApiError } from '@etcd-ts/api'
+import { ApiError, type Version, parseVersion } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { ProposedRequest } from '../raft/proposer.ts'
@@ -11,16 +11,13 @@ import {
   peerVersions,
 } from './peer-versions.ts'
 import {
-  type Version,
   clusterVersionText,
   compareMinors,
   downgradeTarget,
   isAtLeast,
-  isBefore35,
   knownVersion,
-  parseVersion,
   shortVersion,
-} from './version.ts'
+} from '../compat/version.ts'
 
 export interface DowngradeParts extends PeerVersionsParts {
   readonly loop: Pick<RaftLoop, 'isLeader' | 'catchUp'>
@@ -54,7 +51,10 @@ export class Downgrades {
     const { version, downgrade } = cluster
     if (version === undefined) throw new ApiError('clusterVersionUnavailable')
     // etcd 3.4 panics on the downgrade entry, so it is not proposed while such a member may be present.
-    if (isBefore35(version) || compareMinors(requested, downgradeTarget(knownVersion(version))) !== 0)
+    if (
+      !cluster.rules.hasClusterEntries ||
+      compareMinors(requested, downgradeTarget(knownVersion(version))) !== 0
+    )
       throw new ApiError('invalidDowngradeTargetVersion')
     if (downgrade.enabled) throw new ApiError('downgradeInProcess')
     // During a downgrade to 3.4, etcd 3.5 exits when the version falls, and at every start.
@@ -92,7 +92,7 @@ export class Downgrades {
     await loop.catchUp()
     const version = cluster.version ?? ''
     if (!cluster.downgrade.enabled) return responseVersion(version)
-    if (isBefore35(version) && (await peerVersions(this.#parts)).some(mayBeEtcd34)) {
+    if (!cluster.rules.hasClusterEntries && (await peerVersions(this.#parts)).some(mayBeEtcd34)) {
       logger.warn('cannot cancel the downgrade while a member runs etcd 3.4 or is unreachable')
       throw new ApiError('notCapable')
     }

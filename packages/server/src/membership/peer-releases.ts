@@ -4,7 +4,7 @@ import { holdsV2Data, jsonFields } from '@etcd-ts/data-dir'
 import { type Disk, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from './cluster.ts'
-import { isAtLeast } from './version.ts'
+import { isAtLeast } from '../compat/version.ts'
 
 /** What a peer says about itself in the headers of every connection. */
 export interface PeerRelease {

@@ -4,7 +4,8 @@ import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from './peer-http.ts'
 import type { Cluster } from './cluster.ts'
-import { isAtLeast, isBefore35 } from './version.ts'
+import { rulesAt } from '../compat/rules.ts'
+import { isAtLeast } from '../compat/version.ts'
 
 /** A member's response to `/version`. */
 export interface PeerVersion {
@@ -51,7 +52,7 @@ export function isEtcd35(peer: PeerVersion | undefined): boolean {
  * 3.7 cannot apply the v2 form. A member that has not responded may run 3.4, unless another one runs 3.7.
  */
 export function needsV2Form(clusterVersion: string, peers: readonly (PeerVersion | undefined)[]): boolean {
-  if (!isBefore35(clusterVersion)) return false
+  if (rulesAt(clusterVersion).hasClusterEntries) return false
   return peers.some((peer) => isEtcdBefore(peer, 5)) || !peers.some((peer) => isEtcdFrom(peer, 7))
 }
 

@@ -3,7 +3,7 @@ import { MIN_CLUSTER_VERSION } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import type { Cluster } from './cluster.ts'
-import { isAtLeast } from './version.ts'
+import { rulesAt } from '../compat/rules.ts'
 
 export interface StorageVersionParts {
   readonly serverVersion: string
@@ -79,7 +79,7 @@ export class StorageVersion {
     const { version, downgrade } = cluster
     // The minimum says only that a member has not responded yet.
     if (tasks.isStopped || version === undefined || version === MIN_CLUSTER_VERSION) return
-    this.#store(isAtLeast(version, 6) ? version : WITHOUT_ROW)
+    this.#store(rulesAt(version).recordsStorageVersion ? version : WITHOUT_ROW)
     if (isLowered && downgrade.enabled) {
       logger.info('The server is ready to downgrade', {
         'target-version': downgrade.targetVersion,

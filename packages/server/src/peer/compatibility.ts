@@ -1,12 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
-import { OWN_VERSION, hexId } from '@etcd-ts/api'
+import { OWN_VERSION, hexId, parseVersion } from '@etcd-ts/api'
+import { isOlderRelease } from '../compat/version.ts'
 import type { PeerRelease } from '../membership/peer-releases.ts'
-
-/** Only the major and minor version determine whether two members are compatible. */
-interface MinorVersion {
-  readonly major: number
-  readonly minor: number
-}
 
 /** What this member sends about itself in every request to a peer. */
 export interface LocalIdentity {
@@ -20,27 +15,17 @@ export interface LocalIdentity {
 
 /** Assumed for a peer that sends no version header. */
 const FIRST_VERSION = '2.0.0'
-const OLDEST_WITH_STREAMS: MinorVersion = { major: 2, minor: 1 }
-
-/** Parses a semantic version, ignoring the patch number and any suffix. Undefined if `text` is not one. */
-function parseVersion(text: string): MinorVersion | undefined {
-  const [, major, minor] =
-    /^(\d{1,9})\.(\d{1,9})\.\d{1,9}(?:-[0-9A-Za-z.-]+)?(?:\+[0-9A-Za-z.-]+)?$/.exec(text) ?? []
-  return major === undefined ? undefined : { major: Number(major), minor: Number(minor) }
-}
-
-function isLower(a: MinorVersion, b: MinorVersion): boolean {
-  return a.major < b.major || (a.major === b.major && a.minor < b.minor)
-}
+const OLDEST_WITH_STREAMS = '2.1.0'
 
 export function headerOf(headers: IncomingHttpHeaders, name: string): string {
   const value = headers[name]
   return (typeof value === 'string' ? value : value?.[0]) ?? ''
 }
 
-function versionOf(headers: IncomingHttpHeaders, name: string): MinorVersion | undefined {
-  const text = headerOf(headers, name)
-  return parseVersion(text === '' ? FIRST_VERSION : text)
+/** Undefined if the header is malformed. */
+function versionOf(headers: IncomingHttpHeaders, name: string): string | undefined {
+  const text = headerOf(headers, name) || FIRST_VERSION
+  return parseVersion(text) && text
 }
 
 /** Tells etcd-ts from etcd, which ignores it. Sent with every request and every accepted stream. */
@@ -72,13 +57,11 @@ export function incompatibilityOf(
   headers: IncomingHttpHeaders,
   local: LocalIdentity,
 ): Incompatibility | undefined {
-  const own = parseVersion(local.serverVersion)
-  const ownMin = parseVersion(local.minClusterVersion)
   const remote = versionOf(headers, 'x-server-version')
   const remoteMin = versionOf(headers, 'x-min-cluster-version')
-  if (own === undefined || ownMin === undefined || remote === undefined || remoteMin === undefined)
+  if (remote === undefined || remoteMin === undefined) return 'incompatible version'
+  if (isOlderRelease(remote, local.minClusterVersion) || isOlderRelease(local.serverVersion, remoteMin))
     return 'incompatible version'
-  if (isLower(remote, ownMin) || isLower(own, remoteMin)) return 'incompatible version'
   // Compared as strings, so an id with leading zeros does not match.
   return headerOf(headers, 'x-etcd-cluster-id') === hexId(local.clusterId) ? undefined : 'cluster ID mismatch'
 }
@@ -89,7 +72,7 @@ export function incompatibilityOf(
  */
 export function supportsStreams(headers: IncomingHttpHeaders): boolean {
   const version = versionOf(headers, 'x-server-version')
-  return version !== undefined && !isLower(version, OLDEST_WITH_STREAMS)
+  return version !== undefined && !isOlderRelease(version, OLDEST_WITH_STREAMS)
 }
 
 /** Whether a response comes from a member of this cluster rather than from another process at its address. */

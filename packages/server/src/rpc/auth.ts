@@ -5,7 +5,6 @@ import { type CallContext, Code, GrpcError, type Method, type UnaryCall } from '
 import { type Requesters, addressOf } from '../auth/requesters.ts'
 import type { Authentication, Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import { isBefore35 } from '../membership/version.ts'
 import type { Applied, ProposedRequest, Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
@@ -16,7 +15,7 @@ export interface AuthParts extends HeaderSource {
   readonly passwords: Passwords
   readonly tokens: Tokens
   readonly requesters: Requesters
-  readonly cluster: Pick<Cluster, 'id' | 'version'>
+  readonly cluster: Pick<Cluster, 'id' | 'rules'>
   readonly loop: Pick<RaftLoop, 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'proposeAndWait'>
 }
@@ -166,14 +165,14 @@ async function hashFor(
     throw new GrpcError(Code.Unknown, `bcrypt: password length exceeds ${PASSWORD_BYTES_MAX} bytes`)
   const hash = await passwords.hash(password)
   return {
-    password: isBefore35(cluster.version) ? password : '',
+    password: cluster.rules.hasHashedPasswords ? '' : password,
     hashedPassword: Buffer.from(hash).toString('base64'),
   }
 }
 
 /** Like `hashFor`, for a client's hash. Only canonical base64 is accepted, so that all members decode it alike. */
 function givenHash({ cluster }: AuthParts, hashedPassword: string): { hashedPassword: string } {
-  if (isBefore35(cluster.version))
+  if (!cluster.rules.hasHashedPasswords)
     throw new GrpcError(
       Code.Unknown,
       'auth: hashedPassword needs the cluster version 3.5 or later; send the password instead',

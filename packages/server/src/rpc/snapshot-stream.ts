@@ -4,7 +4,7 @@ import type { BboltExport } from '@etcd-ts/backend'
 import { Code, GrpcError, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { type Scheduler, endLoan } from '@etcd-ts/platform'
 import type { StorageVersion } from '../membership/storage-version.ts'
-import { isAtLeast } from '../membership/version.ts'
+import { rulesAt } from '../compat/rules.ts'
 import { type ExportParts, measuredExport } from '../metrics/index.ts'
 import type { DiskGuard } from '../quota/disk-guard.ts'
 import { callerGone, statusOf } from './respond.ts'
@@ -67,8 +67,8 @@ async function startExport(parts: Dependencies): Promise<BboltExport> {
 
 async function send(call: StreamCall, gone: AbortSignal, slots: Slots, parts: Dependencies): Promise<void> {
   const { clock, scheduler, loop, storageVersion } = parts
-  // As in etcd, this is the version that the file records. Files of 3.5 record none.
-  const version = isAtLeast(storageVersion.current, 6) ? storageVersion.current : ''
+  // As in etcd, this is the version that the file records.
+  const version = rulesAt(storageVersion.current).recordsStorageVersion ? storageVersion.current : ''
   let wake = (_isStalled: boolean): void => undefined
   call.onDrain = () => wake(false)
   gone.addEventListener('abort', () => wake(false))

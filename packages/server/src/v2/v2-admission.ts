@@ -7,7 +7,6 @@ import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { PeerReleases } from '../membership/peer-releases.ts'
-import { isAtLeast } from '../membership/version.ts'
 import type { ProposalReviewer } from '../raft/driven-parts.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import { v2ProposalIn } from '../raft/v2-entries.ts'
@@ -16,7 +15,7 @@ const WARNING_INTERVAL_MS = 10_000
 
 export interface V2AdmissionParts {
   readonly memberId: bigint
-  readonly cluster: Pick<Cluster, 'v2' | 'version' | 'member' | 'othersThan'>
+  readonly cluster: Pick<Cluster, 'v2' | 'isVersionDecided' | 'member' | 'othersThan'>
   readonly peerReleases: Pick<PeerReleases, 'releaseOf' | 'withoutV2'>
   readonly proposer: Pick<Proposer, 'v2'>
   readonly config: Pick<ServerConfig, 'isV2Requested'>
@@ -91,8 +90,7 @@ export class V2Admission implements Pick<Proposer, 'v2'>, ProposalReviewer {
   /** Whether members that have not been seen are assumed to have the v2 API. */
   #expectsV2(): boolean {
     const { cluster, config } = this.#parts
-    // A new cluster stays at version 3.0 until all of its initial members have started, and must work before that.
-    return config.isV2Requested || holdsV2Data(cluster.v2) || !isAtLeast(cluster.version, 1)
+    return config.isV2Requested || holdsV2Data(cluster.v2) || !cluster.isVersionDecided
   }
 
   /** Whether a new member is waiting for the v2 data to be deleted. It must not prevent that, nor disturb v2 clients. */

@@ -1,4 +1,4 @@
-import { quote } from '@etcd-ts/api'
+import { quote, parseVersion } from '@etcd-ts/api'
 import { dataPaths, migrateDatabase } from '@etcd-ts/data-dir'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { loggerOf } from '../../connection/logger.ts'
@@ -31,7 +31,7 @@ export const migrate: Command = {
 }
 
 async function run({ flags, io }: Invocation): Promise<void> {
-  const minor = minorOf(flags.text('target-version'))
+  const minor = targetMinor(flags.text('target-version'))
   const paths = dataPaths(flags.text('data-dir'), flags.text('wal-dir'))
   await waitUntilStopped(flags, paths.dataDir)
   // Imported lazily, because the server takes longer to load than all of etcdutl.
@@ -45,15 +45,15 @@ async function run({ flags, io }: Invocation): Promise<void> {
 }
 
 /** N of 3.N. @throws ExitError */
-function minorOf(version: string): number {
-  const [, major, minor] = /^(\d+)\.(\d+)$/.exec(version) ?? []
+function targetMinor(version: string): number {
+  const { major, minor = 0 } = (/^[\d.]+$/.test(version) ? parseVersion(`${version}.0`) : undefined) ?? {}
   if (major === undefined) {
     throw badArguments(`wrong target version format, expected "X.Y", got ${quote(version)}`)
   }
-  if (Number(major) < 3 || (Number(major) === 3 && Number(minor) < MINOR_MIN)) {
+  if (major < 3 || (major === 3 && minor < MINOR_MIN)) {
     throw badArguments(`target version ${quote(version)} not supported. Minimal "3.${MINOR_MIN}"`)
   }
-  if (Number(major) > 3)
+  if (major > 3)
     throw badArguments(`target version ${quote(version)} not supported. There is no such release`)
-  return Number(minor)
+  return minor
 }

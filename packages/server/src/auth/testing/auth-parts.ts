@@ -3,6 +3,7 @@ import type { Backend } from '@etcd-ts/backend'
 import type { Lessor } from '@etcd-ts/lease'
 import type { Clock } from '@etcd-ts/platform'
 import { SeededRandom, SimBackendFile, SimClock, SimDisk } from '@etcd-ts/testkit'
+import { type Rules, rulesAt } from '../../compat/rules.ts'
 import { silentLogger } from '../../log/index.ts'
 import { Access } from '../access.ts'
 import { Requesters } from '../requesters.ts'
@@ -12,7 +13,7 @@ export interface AuthWorld {
   readonly backend?: Backend
   readonly clock?: Clock
   readonly lessor?: Pick<Lessor, 'find'>
-  readonly cluster?: { readonly version: string | undefined }
+  readonly cluster?: { readonly rules: Rules }
 }
 
 /** A member's auth components, with simple tokens and authentication disabled. */
@@ -20,7 +21,7 @@ export function authParts({
   clock = new SimClock(),
   backend = new SimBackendFile().open({ clock, onWriteFailed: () => undefined }),
   lessor = { find: () => undefined },
-  cluster = { version: '3.5.0' },
+  cluster = { rules: rulesAt('3.5.0') },
 }: AuthWorld = {}) {
   const authStore = new AuthStore(backend)
   const loop = { appliedIndex: 0, catchUp: () => Promise.resolve() }

@@ -1,18 +1,4 @@
-/** A semantic version, such as `3.7.4`. In a cluster version only major and minor are significant. */
-export interface Version {
-  readonly major: number
-  readonly minor: number
-  readonly patch: number
-}
-
-const FORM = /^(\d+)\.(\d+)\.(\d+)(?:-[^+]*)?(?:\+.*)?$/
-
-/** Parses `X.Y.Z`, ignoring a pre-release or build suffix. Undefined if `text` is malformed. */
-export function parseVersion(text: string): Version | undefined {
-  const match = FORM.exec(text)
-  if (match === null) return undefined
-  return { major: Number(match[1]), minor: Number(match[2]), patch: Number(match[3]) }
-}
+import { type Version, parseVersion } from '@etcd-ts/api'
 
 /** Parses a version that is expected to be valid. @throws Error if it is not */
 export function knownVersion(text: string): Version {
@@ -43,18 +29,14 @@ export function downgradeTarget(version: Version): Version {
 
 /** Whether `version` is that of etcd 3.`minor` or later. False if it is undefined or malformed. */
 export function isAtLeast(version: string | undefined, minor: number): boolean {
-  const parsed = version === undefined ? undefined : parseVersion(version)
+  const parsed = parseVersion(version ?? '')
   return parsed !== undefined && compareMinors(parsed, { major: 3, minor, patch: 0 }) >= 0
 }
 
-/** Whether a cluster at this version may contain etcd 3.4 members. */
-export function isBefore35(clusterVersion: string | undefined): boolean {
-  return clusterVersion !== undefined && !isAtLeast(clusterVersion, 5)
-}
-
-/** Whether a cluster at this version may contain members older than 3.7. */
-export function isBefore37(clusterVersion: string | undefined): boolean {
-  return !isAtLeast(clusterVersion, 7)
+/** Whether `a` is of an earlier minor release than `b`. False if either is undefined or malformed. */
+export function isOlderRelease(a: string | undefined, b: string | undefined): boolean {
+  const [first, second] = [parseVersion(a ?? ''), parseVersion(b ?? '')]
+  return first !== undefined && second !== undefined && compareMinors(first, second) < 0
 }
 
 /** Formats a cluster version as `X.Y`. */

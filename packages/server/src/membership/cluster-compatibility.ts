@@ -1,8 +1,8 @@
-import { COMPAT_CLUSTER_VERSION, hexId } from '@etcd-ts/api'
+import { COMPAT_CLUSTER_VERSION, hexId, parseVersion } from '@etcd-ts/api'
 import { type Member } from '@etcd-ts/data-dir'
 import { MIN_CLUSTER_VERSION } from '../config/index.ts'
-import { type VersionRequestOptions, versionOf } from '../membership/peer-versions.ts'
-import { clusterVersionText, compareVersions, knownVersion, parseVersion } from '../membership/version.ts'
+import { type VersionRequestOptions, versionOf } from './peer-versions.ts'
+import { clusterVersionText, compareVersions, knownVersion } from '../compat/version.ts'
 
 /**
  * Whether this member may join: at least one peer reports the cluster version, and none reports an incompatible one.
