@@ -1,4 +1,5 @@
-export { clientRoutes, methodNeeds, peerRoutes } from './auth/access-table.ts'
+export { clientRoutes, peerRoutes } from './auth/access-table.ts'
+export { methodTable } from './rpc/method-table.ts'
 export { setVerifiedNames } from './auth/common-name.ts'
 export {
   parseProxyArguments,

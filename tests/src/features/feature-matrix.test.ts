@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { type ServiceMethod, etcdserverpb, healthpb, services } from '@etcd-ts/api'
-import { clientRoutes, methodNeeds, peerRoutes } from '@etcd-ts/server'
+import { clientRoutes, methodTable, peerRoutes } from '@etcd-ts/server'
 import { type Scope, count, inCi } from '@etcd-ts/testkit'
 import { checkRow, signInCallers } from '../auth/check-row.ts'
 import { callers, rows as permissionRows } from '../auth/matrix.ts'
@@ -23,7 +23,7 @@ void test('every method and every route has its rows', () => {
   const all = new Set(
     Object.values(services).flatMap((methods) => Object.values(methods).map(({ path }) => path)),
   )
-  assert.deepEqual(new Set(methodNeeds.keys()), all, 'server/src/auth/access-table.ts')
+  assert.deepEqual(new Set(methodTable.keys()), all, 'server/src/rpc/method-table.ts')
   assert.deepEqual(pathsOf(callRows), all, 'features/calls.ts')
   assert.deepEqual(pathsOf(permissionRows), all, 'auth/matrix.ts')
   for (const [rows, routes] of [

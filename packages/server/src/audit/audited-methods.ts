@@ -1,36 +1,12 @@
-import {
-  type ErrorReason,
-  type ServiceMethod,
-  errorReason,
-  etcdserverpb,
-  etcdts,
-  services,
-} from '@etcd-ts/api'
-import { Code, type Method, type StreamMethod, type UnaryMethod } from '@etcd-ts/grpc'
+/** Wraps a call so that it is audited if it writes, or fails authentication or authorization. */
+import { type ErrorReason, type ServiceMethod, errorReason, etcdserverpb } from '@etcd-ts/api'
+import { Code, GrpcError, type StreamCall, type UnaryCall } from '@etcd-ts/grpc'
 import { isReadOnlyTxn } from '@etcd-ts/mvcc'
 import { AUDIT_BLOCKED, type Audit, originOfCall } from './audit.ts'
 import { AuditedCall, AuditedStream } from './audited-call.ts'
 import { auditedRequest } from './audited-request.ts'
 
-const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } =
-  etcdserverpb
-
-const readers: ReadonlySet<string> = new Set([
-  KVService.Range.path,
-  LeaseService.LeaseTimeToLive.path,
-  LeaseService.LeaseLeases.path,
-  ClusterService.MemberList.path,
-  MaintenanceService.Status.path,
-  MaintenanceService.Hash.path,
-  MaintenanceService.HashKV.path,
-  AuthService.Authenticate.path,
-  AuthService.AuthStatus.path,
-  AuthService.UserGet.path,
-  AuthService.UserList.path,
-  AuthService.RoleGet.path,
-  AuthService.RoleList.path,
-  ...Object.values(etcdts.DiagnosticsService).map(({ path }) => path),
-])
+const { KVService, MaintenanceService, WatchService } = etcdserverpb
 
 const denials: ReadonlySet<ErrorReason | undefined> = new Set<ErrorReason>([
   'permissionDenied',
@@ -40,86 +16,48 @@ const denials: ReadonlySet<ErrorReason | undefined> = new Set<ErrorReason>([
   'authFailed',
 ])
 
-interface NamedMethod extends ServiceMethod {
-  readonly name: string
-}
+const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1)
 
-/** By path. Lock and election methods are left out: they are audited through the calls that they make to these. */
-const methodsByPath: ReadonlyMap<string, NamedMethod> = new Map(
-  Object.entries(services)
-    .filter(([service]) => /^(?:etcdserverpb|etcdts)\./.test(service))
-    .flatMap(([, methods]) => Object.entries(methods))
-    .map(([name, method]) => [method.path, { name, ...method }]),
-)
-
-/** Wraps `methods` so that every write, and every request that fails authentication or authorization, is audited. */
-export function audited(
-  methods: readonly (readonly [path: string, method: Method])[],
-  audit: Audit | undefined,
-): readonly (readonly [path: string, method: Method])[] {
-  if (audit === undefined) return methods
-  return methods.map(([path, method]) => {
-    const known = methodsByPath.get(path)
-    if (known === undefined) return [path, method]
-    return [
-      path,
-      method.kind === 'stream' ? auditedStream(known, method, audit) : auditedMethod(known, method, audit),
-    ]
+export function auditedStream(
+  call: StreamCall,
+  { path, request: codec }: ServiceMethod,
+  audit: Audit,
+): StreamCall {
+  const origin = originOfCall(call)
+  const stream = new AuditedStream(call, (result, bytes) => {
+    // A watch stream survives a denied request, so it writes its own audit records.
+    if (path === WatchService.Watch.path || !denials.has(errorReason(result))) return
+    const request = bytes === undefined ? {} : auditedRequest(codec, codec.decode(bytes))
+    audit.writeCall(stream, { method: nameOf(path), request, result }, origin)
   })
+  return stream
 }
 
-function auditedStream(
-  { name, path, request: codec }: NamedMethod,
-  method: StreamMethod,
+/** @throws GrpcError if the request writes while the audit log cannot be written */
+export function auditedCall(
+  call: UnaryCall,
+  bytes: Uint8Array,
+  { path, request: codec }: ServiceMethod,
+  mayWrite: boolean,
   audit: Audit,
-): Method {
-  return {
-    kind: 'stream',
-    handle(call) {
-      const origin = originOfCall(call)
-      const onEnd = (result: string, bytes: Uint8Array | undefined): void => {
-        // A watch stream survives a denied request, so it writes its own audit records.
-        if (path === WatchService.Watch.path || !denials.has(errorReason(result))) return
-        const request = bytes === undefined ? {} : auditedRequest(codec, codec.decode(bytes))
-        audit.writeCall(stream, { method: name, request, result }, origin)
-      }
-      const stream = new AuditedStream(call, onEnd)
-      method.handle(stream)
-    },
+): UnaryCall {
+  let message: unknown
+  try {
+    message = codec.decode(bytes)
+  } catch {
+    return call // the method rejects a malformed request
   }
-}
-
-function auditedMethod(
-  { name, path, request: codec }: NamedMethod,
-  method: UnaryMethod,
-  audit: Audit,
-): Method {
-  return {
-    kind: 'unary',
-    handle(call, bytes) {
-      let message: unknown
-      try {
-        message = codec.decode(bytes)
-      } catch {
-        method.handle(call, bytes) // the method rejects a malformed request
-        return
-      }
-      const request = auditedRequest(codec, message)
-      const isChange = !readers.has(path) && !changesNothing(path, message)
-      if (isChange && audit.isBlocked) {
-        call.fail({ code: Code.Unavailable, message: AUDIT_BLOCKED })
-        return
-      }
-      const origin = originOfCall(call)
-      const auditedCall = new AuditedCall(call, isChange, (result, outcome) => {
-        const isDenied = denials.has(errorReason(result))
-        if (!isChange && !isDenied) return undefined
-        audit.writeCall(auditedCall, { method: name, request, ...outcome, result }, origin, !isDenied)
-        return audit.written()
-      })
-      method.handle(auditedCall, bytes)
-    },
-  }
+  const request = auditedRequest(codec, message)
+  const isChange = mayWrite && !changesNothing(path, message)
+  if (isChange && audit.isBlocked) throw new GrpcError(Code.Unavailable, AUDIT_BLOCKED)
+  const origin = originOfCall(call)
+  const audited: AuditedCall = new AuditedCall(call, isChange, (result, outcome) => {
+    const isDenied = denials.has(errorReason(result))
+    if (!isChange && !isDenied) return undefined
+    audit.writeCall(audited, { method: nameOf(path), request, ...outcome, result }, origin, !isDenied)
+    return audit.written()
+  })
+  return audited
 }
 
 /** Whether this request to a mutating method is in fact read-only. */

@@ -14,7 +14,7 @@ import { ApiError, JsonError, type JsonValue, type ServiceMethod, gatewayMethods
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
 import { type Barrier, type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { GrpcMetrics } from '../metrics/index.ts'
-import { classOf } from '../rpc/method-classes.ts'
+import { classOf } from '../rpc/method-table.ts'
 import { Slots } from '../rpc/slots.ts'
 import { sendError, targetOf } from './responses.ts'
 import type { Exchange, ExchangeLimits } from './exchange.ts'

@@ -1,5 +1,4 @@
 import type { ServiceTable } from '@etcd-ts/grpc'
-import { audited } from '../audit/audited-methods.ts'
 import { clientsOf } from '../concurrency/caller.ts'
 import { electionService } from '../concurrency/election.ts'
 import { lockService } from '../concurrency/lock.ts'
@@ -7,11 +6,9 @@ import { activityMethod } from '../diagnostics/activity.ts'
 import { historyMethod } from '../diagnostics/history.ts'
 import { reportMethod } from '../diagnostics/report.ts'
 import { usageMethod } from '../diagnostics/usage.ts'
-import { countingClients } from '../metrics/index.ts'
 import { authService } from '../rpc/auth.ts'
-import { authorized } from '../rpc/authorization.ts'
 import { clusterService } from '../rpc/cluster.ts'
-import { guarded } from '../rpc/guard.ts'
+import { dispatch } from '../rpc/dispatch.ts'
 import { healthService } from '../rpc/health.ts'
 import { kvService } from '../rpc/kv.ts'
 import { leaseService } from '../rpc/lease.ts'
@@ -21,8 +18,8 @@ import type { MemberParts } from './parts.ts'
 
 /** Builds the member's gRPC services. The JSON gateway calls the same table. */
 export function memberServices(parts: MemberParts): ServiceTable {
-  // The lock and election services are in-process clients of this table.
-  const clientFor = clientsOf(() => services, parts)
+  // The lock and election services are in-process clients of the same methods.
+  const clientFor = clientsOf(() => ownServices, parts)
   const methods = [
     ...kvService(parts),
     ...watchService(parts),
@@ -38,6 +35,6 @@ export function memberServices(parts: MemberParts): ServiceTable {
     historyMethod(parts),
     reportMethod(parts),
   ]
-  const services: ServiceTable = new Map(audited(guarded(authorized(methods, parts), parts), parts.audit))
-  return countingClients(services, parts.metrics.server.clientRequests)
+  const ownServices: ServiceTable = dispatch(methods, parts)
+  return dispatch(methods, parts, parts.metrics.server.clientRequests)
 }

@@ -1,5 +1,5 @@
 import { services } from '@etcd-ts/api'
-import type { GrpcServerStats, MethodStats, CallContext, Method, ServiceTable } from '@etcd-ts/grpc'
+import type { GrpcServerStats, MethodStats, CallContext } from '@etcd-ts/grpc'
 import { Histogram } from './histogram.ts'
 import type { Labels, LabelledValues } from './labelled-values.ts'
 
@@ -146,30 +146,8 @@ function typeOf(service: string, method: string): string {
   return serverStreaming ? 'server_stream' : 'unary'
 }
 
-/** Wraps the services so that each call is counted by type and by the API version that its client reports. */
-export function countingClients(services: ServiceTable, requests: LabelledValues): ServiceTable {
-  const countUnary = counterOf('unary', requests)
-  const countStream = counterOf('stream', requests)
-  const counting = (method: Method): Method =>
-    method.kind === 'unary'
-      ? {
-          kind: 'unary',
-          handle(call, request) {
-            countUnary(call)
-            method.handle(call, request)
-          },
-        }
-      : {
-          kind: 'stream',
-          handle(call) {
-            countStream(call)
-            method.handle(call)
-          },
-        }
-  return new Map(Array.from(services, ([path, method]) => [path, counting(method)]))
-}
-
-function counterOf(type: string, requests: LabelledValues): (call: CallContext) => void {
+/** Returns a function that counts a call by the API version that its client reports. */
+export function clientCounter(type: string, requests: LabelledValues): (call: CallContext) => void {
   // Consecutive calls almost always have the same version, so caching the last counter saves the lookup.
   let lastVersion: string | undefined
   let last = { value: 0 }

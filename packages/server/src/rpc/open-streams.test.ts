@@ -1,25 +1,29 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ApiError } from '@etcd-ts/api'
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { MetadataList, type Status, type StreamMethod } from '@etcd-ts/grpc'
 import { SimClock } from '@etcd-ts/testkit'
 import { LocalCall } from './local-call.ts'
-import { type GuardParts, guarded } from './guard.ts'
+import { type DispatchParts, dispatch } from './dispatch.ts'
 import { OpenStreams } from './open-streams.ts'
 import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
 const ELECTION_MS = 1000
+const { path } = etcdserverpb.WatchService.Watch
 
 class Fixture {
   readonly clock = new SimClock()
   readonly loop = { leader: 1n }
   readonly streams = new OpenStreams(this.clock, ELECTION_MS, this.loop)
-  parts: GuardParts = {
+  parts: DispatchParts = {
     memberId: 1n,
     cluster: { version: '3.5.0', isLearner: () => false },
     loop: this.loop,
     streams: this.streams,
     tasks: { isStopped: false },
+    authStore: { isEnabled: false, checkRoot() {} },
+    requesters: { learn: () => undefined, of: () => undefined },
+    activity: { countRequest() {} },
   }
   /** Calls that the method has been given, and those of them that it was told the end of. */
   readonly given: string[] = []
@@ -34,7 +38,7 @@ class Fixture {
         call.onCancel = () => this.cancelled.push(name)
       },
     }
-    const [[, method] = assert.fail()] = guarded([['/a/b', stream]], this.parts)
+    const method = dispatch([[path, stream]], this.parts).get(path)!
     const result: { call: LocalCall; status: Status | undefined } = { call: null!, status: undefined }
     const caller = {
       onMessage: () => true,
@@ -46,7 +50,7 @@ class Fixture {
     }
     const metadata = MetadataList.from(hasleader === undefined ? {} : { hasleader })
     result.call = new LocalCall(caller, {
-      path: '/a/b',
+      path,
       metadata,
       timeoutMs: undefined,
       barrier: failingBarrier,

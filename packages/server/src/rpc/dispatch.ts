@@ -1,0 +1,171 @@
+/**
+ * What happens to every call before its method sees it, in this order: it is counted, attached to the audit log,
+ * checked against the member's state, authenticated and authorized. `method-table.ts` says what applies to which method.
+ */
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import type { AuthStore } from '@etcd-ts/auth'
+import type {
+  CallContext,
+  Method,
+  ServiceTable,
+  StreamCall,
+  StreamMethod,
+  UnaryCall,
+  UnaryMethod,
+} from '@etcd-ts/grpc'
+import type { Activity } from '../activity/activity.ts'
+import type { Audit } from '../audit/audit.ts'
+import { auditedCall, auditedStream } from '../audit/audited-methods.ts'
+import type { Requesters } from '../auth/requesters.ts'
+import type { Cluster } from '../membership/cluster.ts'
+import { type LabelledValues, clientCounter } from '../metrics/index.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { Tasks } from '../raft/tasks.ts'
+import { type MethodRow, methodTable } from './method-table.ts'
+import type { OpenStreams } from './open-streams.ts'
+import { failOnRejection, statusOf } from './respond.ts'
+
+export interface DispatchParts {
+  readonly memberId: bigint
+  readonly cluster: Pick<Cluster, 'version' | 'isLearner'>
+  readonly loop: Pick<RaftLoop, 'leader'>
+  readonly streams: OpenStreams
+  readonly tasks: Pick<Tasks, 'isStopped'>
+  readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
+  readonly requesters: Pick<Requesters, 'learn' | 'of'>
+  readonly activity: Pick<Activity, 'countRequest'>
+  readonly audit?: Audit | undefined
+}
+
+type Count = ((call: CallContext) => void) | undefined
+
+const { AuthService, KVService } = etcdserverpb
+
+/** These requests are unauthenticated and stay in memory until their password check, so their size is limited. */
+const AUTHENTICATE_BYTES_MAX = 16 * 1024
+
+/**
+ * @param clientRequests counts the calls. Omitted for those that the member makes to itself
+ * @throws Error if a method has no row in the table
+ */
+export function dispatch(
+  methods: readonly (readonly [path: string, method: Method])[],
+  parts: DispatchParts,
+  clientRequests?: LabelledValues,
+): ServiceTable {
+  return new Map(
+    methods.map(([path, method]): [string, Method] => {
+      const row = methodTable.get(path)
+      if (row === undefined) throw new Error(`${path} has no row in rpc/method-table.ts`)
+      const count = clientRequests && clientCounter(method.kind, clientRequests)
+      return [
+        path,
+        method.kind === 'unary'
+          ? dispatchUnary(row, method, parts, count)
+          : dispatchStream(row, method, parts, count),
+      ]
+    }),
+  )
+}
+
+function dispatchUnary(row: MethodRow, method: UnaryMethod, parts: DispatchParts, count: Count): UnaryMethod {
+  const { authStore, requesters, audit } = parts
+  const run = (call: UnaryCall, request: Uint8Array): void => {
+    audit?.identify(call)
+    authorize(call, row, parts)
+    if (
+      row.method === AuthService.Authenticate &&
+      authStore.isEnabled &&
+      request.length > AUTHENTICATE_BYTES_MAX
+    )
+      throw new ApiError('requestTooLarge')
+    method.handle(call, request)
+  }
+  const runAfter = (learning: Promise<unknown>, call: UnaryCall, request: Uint8Array): void =>
+    // A handler that started after the end of its call would never be cancelled.
+    failOnRejection(
+      call,
+      learning.then(() => call.ended || run(call, request)),
+    )
+  const handle = (call: UnaryCall, request: Uint8Array): void => {
+    count?.(call)
+    try {
+      if (audit !== undefined && row.audit !== 'none')
+        call = auditedCall(call, request, row.method, row.audit === 'writes', audit)
+      checkMember(call, row, parts, request)
+      const learning = requesters.learn(call)
+      if (learning === undefined) run(call, request)
+      else runAfter(learning, call, Uint8Array.from(request))
+    } catch (error) {
+      call.fail(statusOf(error))
+    }
+  }
+  return { kind: 'unary', handle }
+}
+
+function dispatchStream(
+  row: MethodRow,
+  method: StreamMethod,
+  parts: DispatchParts,
+  count: Count,
+): StreamMethod {
+  const { streams, requesters, audit } = parts
+  const run = (call: StreamCall): void => {
+    authorize(call, row, parts)
+    method.handle(call)
+  }
+  const runAfter = (learning: Promise<unknown>, call: StreamCall): void => {
+    call.pause(true)
+    learning
+      .then(() => {
+        if (call.ended) return
+        run(call)
+        call.pause(false)
+      })
+      .catch((error: unknown) => call.end(statusOf(error)))
+  }
+  const handle = (call: StreamCall): void => {
+    count?.(call)
+    try {
+      if (audit !== undefined && row.audit !== 'none') call = auditedStream(call, row.method, audit)
+      checkMember(call, row, parts)
+      streams.add(call, wantsLeader(call))
+      const learning = requesters.learn(call)
+      if (learning === undefined) run(call)
+      else runAfter(learning, call)
+    } catch (error) {
+      call.end(statusOf(error))
+    }
+  }
+  return { kind: 'stream', handle }
+}
+
+/** Applies etcd's preconditions, in etcd's order. @param request of a unary call @throws ApiError */
+function checkMember(call: CallContext, row: MethodRow, parts: DispatchParts, request?: Uint8Array): void {
+  const { memberId, cluster, loop, tasks } = parts
+  const isForVoters = cluster.isLearner(memberId) && !isServedByLearner(row, request)
+  // The backend of a stopped member is closed, and must not be read.
+  if (tasks.isStopped) throw new ApiError('stopped')
+  if (cluster.version === undefined) throw new ApiError('notCapable')
+  if (isForVoters) throw new ApiError('notSupportedForLearner')
+  if (loop.leader === 0n && wantsLeader(call)) throw new ApiError('noLeader')
+}
+
+function isServedByLearner({ method, servedBy }: MethodRow, request: Uint8Array | undefined): boolean {
+  if (method === KVService.Range) return etcdserverpb.RangeRequest.decode(request!).serializable
+  return servedBy === 'learners'
+}
+
+function wantsLeader(call: CallContext): boolean {
+  return call.metadata.get('hasleader') === 'true'
+}
+
+/** Permissions on keys are checked by the services, and changes to users and roles at apply time. @throws ApiError */
+function authorize(call: CallContext, { needs, top }: MethodRow, parts: DispatchParts): void {
+  const { authStore, requesters, activity } = parts
+  // The call's user is known only now.
+  if (top === 'counted') activity.countRequest(call)
+  if (needs === 'nothing' || needs === 'keys') return
+  const requester = requesters.of(call)
+  if (needs === 'root') authStore.checkRoot(requester)
+}
