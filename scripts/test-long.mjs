@@ -10,6 +10,7 @@ const RUNS = [
     patterns: [
       'ctl/golden',
       'mixed/mixed-releases',
+      'mixed/release-rules',
       'deployment/docker',
       'deployment/other-systems',
       'package/package.test',

@@ -92,7 +92,8 @@ void test('on shutdown, idle connections close immediately and new ones are reje
   const server = await startServer({ limits: quick })
   const client = server.client()
   await client.connect()
-  await server.server.close(10_000)
+  // The test would time out long before this grace period ends.
+  await server.server.close(24 * 3600 * 1000)
   const socket = net.connect(server.port, '127.0.0.1')
   await once(socket, 'close')
   await server.server.close(10_000)

@@ -6,7 +6,7 @@ import net from 'node:net'
 import test from 'node:test'
 import { setImmediate as nextIteration } from 'node:timers/promises'
 import tls from 'node:tls'
-import { readBorrowed } from './http2/borrowed-reads.ts'
+import { readBorrowed, underlyingSocket } from '@etcd-ts/platform/sockets'
 import { testCertificate, testKey } from './testing/certificate.ts'
 import { listen } from './testing/raw-peer.ts'
 import { startServer } from './testing/test-server.ts'
@@ -43,6 +43,17 @@ for (const isSecure of [false, true]) {
     assert.equal(new Set(lastBuffers).size, 1, 'this release of Node no longer reads into the shared buffer')
   })
 }
+
+void test('the connection below a TLS socket is known', async (t) => {
+  const server = tls.createServer({ cert: testCertificate, key: testKey })
+  t.after(() => server.close())
+  const accepted = [once(server, 'connection'), once(server, 'secureConnection')]
+  const client = tls.connect({ port: await listen(server), host: '127.0.0.1', rejectUnauthorized: false })
+  t.after(() => client.destroy())
+  const [tcp, secure] = (await Promise.all(accepted)).map(([socket]) => socket as net.Socket)
+  assert.equal(underlyingSocket(secure!), tcp)
+  assert.equal(underlyingSocket(tcp!), tcp)
+})
 
 void test('concurrent messages of all sizes arrive intact, and a client may keep the responses', async (t) => {
   const server = await startServer()

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { underlyingSocket } from '@etcd-ts/platform/sockets'
 import { Account } from './account.ts'
 import { ReadQuota } from './read-quota.ts'
 import { ResponseBudget } from './response-budget.ts'
@@ -54,7 +55,7 @@ export class MemoryBudget {
 
   /** The account of a connection. It is opened on first use, and closes with the socket. */
   accountOf(socket: Socket): Account {
-    const tcp = (socket as { readonly _parent?: Socket | null })._parent ?? socket
+    const tcp = underlyingSocket(socket)
     let account = this.#accounts.get(tcp)
     if (account === undefined) {
       const opened = (account = new Account(this, socket))

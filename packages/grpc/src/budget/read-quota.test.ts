@@ -5,7 +5,7 @@ import { type AddressInfo, type Socket, connect, createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
-import { readBorrowed } from '../http2/borrowed-reads.ts'
+import { readBorrowed } from '@etcd-ts/platform/sockets'
 import { testCertificate, testKey } from '../testing/certificate.ts'
 import { ReadQuota } from './read-quota.ts'
 

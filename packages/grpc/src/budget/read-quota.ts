@@ -1,21 +1,11 @@
 import type { Socket } from 'node:net'
+import { resumeReading, stopReading } from '@etcd-ts/platform/sockets'
 
 /** Bulk input that all connections together may read per event-loop iteration. */
 const ITERATION_BYTES_MAX = 4 * 1024 * 1024
 /** Consecutive reads of one socket count from this size, which suggests that more is waiting. TLS delivers record by record. */
 const BULK_BYTES = 16 * 1024
 const RESUMED_PER_ITERATION = 16
-
-/** Below the stream, whose `pause` and `resume` belong to the protocol's own backpressure. */
-interface Handle {
-  /** Whether the stream wants input. */
-  readonly reading?: boolean
-  readStart(): void
-  readStop(): void
-}
-
-const handleOf = (socket: Socket): Handle | null | undefined =>
-  (socket as { _handle?: Handle | null })._handle
 
 /**
  * Bounds the time and memory that one event-loop iteration spends on uploads. Node reads up to 2 MiB from each ready
@@ -37,7 +27,7 @@ export class ReadQuota {
     this.#leftBytes -= this.#uncountedBytes
     this.#uncountedBytes = 0
     if (this.#leftBytes < 0) {
-      handleOf(socket)?.readStop()
+      stopReading(socket)
       this.#stopped.add(socket)
     }
     if (this.#isRefillScheduled) return
@@ -51,8 +41,7 @@ export class ReadQuota {
     for (const socket of this.#stopped) {
       if (left-- === 0) break
       this.#stopped.delete(socket)
-      const handle = handleOf(socket)
-      if (handle?.reading === true) handle.readStart()
+      resumeReading(socket)
     }
     this.#isRefillScheduled = this.#stopped.size > 0
     if (this.#isRefillScheduled) setImmediate(this.#refill)

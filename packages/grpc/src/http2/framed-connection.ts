@@ -1,7 +1,7 @@
 /** Validates and dispatches received frames (RFC 9113, section 6), for both clients and servers. */
 import type { Socket } from 'node:net'
 import type { Account } from '../budget/account.ts'
-import { readBorrowed } from './borrowed-reads.ts'
+import { readBorrowed } from '@etcd-ts/platform/sockets'
 import { BufferPool } from './buffer-pool.ts'
 import { Connection } from './connection.ts'
 import {

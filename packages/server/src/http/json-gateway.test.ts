@@ -538,25 +538,33 @@ void describe('a stream of answers', () => {
   })
 
   void test('waits for a client that does not read', async () => {
-    const total = 2000
+    // Several times what the kernel buffers.
+    const total = 4000
+    let sent = 0
     snapshot = (call) => {
-      let sent = 0
       const large = blob('x'.repeat(10_000))
       const send = (): void => {
         while (sent < total) {
           sent++
-          if (!call.write(large)) {
-            assert.ok(call.bufferedBytes > 0)
-            return
-          }
+          if (!call.write(large)) return
         }
         call.end()
       }
       call.onDrain = send
       send()
     }
-    const answer = await ask('{}', { path })
-    assert.equal(answer.body.split('\n').length, total + 1)
+    const outgoing = httpRequest(base + path, { method: 'POST' }).end('{}')
+    const [incoming] = (await once(outgoing, 'response')) as [IncomingMessage]
+    // The stream has had its chance once other requests pass without it moving.
+    put = answerPut
+    for (let before = -1, still = 0; still < 5; still = sent === before ? still + 1 : 0) {
+      before = sent
+      await ask('{}')
+    }
+    assert.ok(sent < total / 2, `${sent} messages were accepted`)
+    let lines = 0
+    for await (const chunk of incoming.setEncoding('latin1')) lines += String(chunk).split('\n').length - 1
+    assert.equal(lines, total)
   })
 })
 

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { type Server, type TLSSocket, createServer } from 'node:tls'
 import { messageOf } from '@etcd-ts/platform'
+import { underlyingSocket } from '@etcd-ts/platform/sockets'
 import { CertificateError, TrustedCas } from '@etcd-ts/platform/tls'
 import { setVerifiedNames } from '../auth/common-name.ts'
 import { BAD_CERTIFICATE_HEADER, peerErrorText } from '../peer/dial-error.ts'
@@ -43,12 +44,6 @@ export interface RejectedClient extends Address {
   readonly subject?: string | undefined
 }
 
-/** After a failed handshake, the client may have disconnected. Only the TCP socket then still has its address. */
-function originOf(socket: TLSSocket): Address {
-  const { _parent: below } = socket as TLSSocket & { readonly _parent?: Socket | null }
-  return below ?? socket
-}
-
 export class TlsGate {
   readonly #server: Server
   readonly #tls: CurrentTls
@@ -68,7 +63,8 @@ export class TlsGate {
       void this.#admit(socket)
     })
     server.on('tlsClientError', (error, socket) => {
-      outcome.rejected(peerErrorText(error), originOf(socket))
+      // The client may have disconnected. Only the TCP socket then still has its address.
+      outcome.rejected(peerErrorText(error), underlyingSocket(socket))
       socket.destroy() // node:tls leaves it open after a handshake timeout
     })
     this.#server = server

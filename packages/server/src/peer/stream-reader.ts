@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { hexId } from '@etcd-ts/api'
-import { readBorrowed } from '@etcd-ts/grpc'
+import { readBorrowed } from '@etcd-ts/platform/sockets'
 import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerRelease } from '../membership/peer-releases.ts'

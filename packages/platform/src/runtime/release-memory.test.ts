@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
-import { callLibcInBackground } from './libc.ts'
+import { callLibcInBackground } from '../libc.ts'
 
 const program = `
   import { collectGarbage, trimAllocator } from '${new URL('./release-memory.js', import.meta.url).href}'

@@ -6,7 +6,7 @@
  * Node's constructor would set it. A runtime or a socket without those fields keeps emitting `data`.
  */
 import type { Socket } from 'node:net'
-import { type Borrowed, endLoan } from '@etcd-ts/platform/borrowed'
+import { type Borrowed, endLoan } from '../borrowed.ts'
 
 const BUFFER_BYTES = 64 * 1024
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import v8 from 'node:v8'
 import { measureMemory } from 'node:vm'
-import { callLibcInBackground } from './libc.ts'
+import { callLibcInBackground } from '../libc.ts'
 
 const INTERVAL_MS = 20_000
 /**

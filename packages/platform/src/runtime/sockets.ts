@@ -1,0 +1,34 @@
+/** What we need of Node's sockets beyond their documented interface. */
+import type { Socket } from 'node:net'
+
+export { readBorrowed } from './borrowed-reads.ts'
+
+/** Below the stream, whose `pause` and `resume` belong to the protocol's own backpressure. */
+interface Handle {
+  /** Whether the stream wants input. */
+  readonly reading?: boolean
+  readStart(): void
+  readStop(): void
+}
+
+interface Internals {
+  readonly _handle?: Handle | null
+  readonly _parent?: Socket | null
+}
+
+/** Stops reading from the kernel, without the stream's knowledge. The stream can restart it. */
+export function stopReading(socket: Socket): void {
+  const { _handle: handle } = socket as Internals
+  handle?.readStop()
+}
+
+/** Undoes `stopReading`, unless the stream itself wants no input. */
+export function resumeReading(socket: Socket): void {
+  const { _handle: handle } = socket as Internals
+  if (handle?.reading === true) handle.readStart()
+}
+
+/** The connection that carries a TLS socket. For any other socket, the socket itself. */
+export function underlyingSocket(socket: Socket): Socket {
+  return (socket as Internals)._parent ?? socket
+}
