@@ -10,8 +10,6 @@ import { root } from '../setup.mjs'
 const ts = createRequire(import.meta.url)('typescript')
 const packages = join(root, 'packages')
 
-export const path = 'docs/reference/client-api.md'
-
 const entries = ['client/dist/index.d.ts', 'client/dist/web/index.d.ts', 'server/dist/embedded/index.d.ts']
 
 /** Types that a public signature mentions are listed even if they are not exported, provided that they are declared here. */
@@ -39,13 +37,43 @@ const sections = {
   'Test clusters': 'server/dist/embedded/start-cluster server/',
 }
 
+/** The pages in docs/reference/client/, with their sections. */
+const pages = [
+  { file: 'keys.md', title: 'Etcd, stores and keys', sections: ['Etcd and stores'] },
+  { file: 'transactions.md', title: 'Transactions', sections: ['Transactions'] },
+  { file: 'watches.md', title: 'Watches and live maps', sections: ['Watches'] },
+  { file: 'leases.md', title: 'Leases, locks and elections', sections: ['Leases, locks and elections'] },
+  { file: 'recipes.md', title: 'Recipes', sections: ['Recipes'] },
+  { file: 'administration.md', title: 'Administration', sections: ['Administration'] },
+  {
+    file: 'connections.md',
+    title: 'Connections and errors',
+    sections: ['Errors', 'Connections', 'Browsers'],
+  },
+  {
+    file: 'diagnostics.md',
+    title: 'Diagnostics and history',
+    sections: ['Diagnostics', 'History and permissions'],
+  },
+  {
+    file: 'low-level.md',
+    title: 'The low-level client',
+    sections: ['Low-level client', 'Low-level locks and elections'],
+  },
+  {
+    file: 'embedding.md',
+    title: 'Embedded members and test clusters',
+    sections: ['Embedded members', 'Test clusters'],
+  },
+]
+
 const INTRODUCTION = `# Client API
 
 | module | exports |
 | --- | --- |
-| \`etcd-ts\`, \`@etcd-ts/client\` | everything from [Etcd and stores](#etcd-and-stores) to [History and permissions](#history-and-permissions) |
-| \`etcd-ts/web\`, \`@etcd-ts/client/web\` | the same, except for the names marked Node only; \`Etcd\` and \`Client\` are those under [Browsers](#browsers) |
-| \`etcd-ts/server\`, \`etcd-ts/testing\` | [Embedded members](#embedded-members) and [Test clusters](#test-clusters); the two modules are identical |
+| \`etcd-ts\`, \`@etcd-ts/client\` | everything below, except for embedded members and test clusters |
+| \`etcd-ts/web\`, \`@etcd-ts/client/web\` | the same, except for the names marked Node only; \`Etcd\` and \`Client\` are those under [Browsers](client/connections.md#browsers) |
+| \`etcd-ts/server\`, \`etcd-ts/testing\` | [embedded members and test clusters](client/embedding.md); the two modules are identical |
 
 The tutorials on the [client](../tutorial/client.md) and on [embedding](../tutorial/embedding.md) show these APIs in use. Types such as
 \`etcdserverpb.RangeResponse\` are etcd's protobuf messages, defined in [packages/api/proto](../../packages/api/proto), with field names in
@@ -199,15 +227,16 @@ function titleOf(node) {
   return nameOf(node) + (pathOf(node).startsWith('client/dist/web/') ? ' (web)' : '')
 }
 
-function linkTo(node) {
+/** @param prefix leads from the current page to the item's: empty if they are the same */
+function linkTo({ node }, prefix) {
   const anchor = titleOf(node).toLowerCase().replace(/[()]/g, '').replace(' ', '-')
-  return `[${code(nameOf(node))}](#${anchor})`
+  return `[${code(nameOf(node))}](${prefix}#${anchor})`
 }
 
 function notesOf({ node, names, entries: exporters }) {
   const aliases = [...names].filter((name) => name !== nameOf(node))
   return [
-    names.size === 0 && 'Not exported by name.',
+    names.size === 0 && 'Cannot be imported: it appears only in signatures.',
     exporters.size === 1 && exporters.has(entries[0]) && 'Node only.',
     aliases.length > 0 && `Also exported as ${aliases.map(code).join(', ')}.`,
   ].filter(Boolean)
@@ -259,7 +288,8 @@ function renderDeclaration(node) {
 function renderItem(item, items) {
   const links = referencesOf(item)
     .filter((node) => items.has(node))
-    .map(linkTo)
+    .map((node) => items.get(node))
+    .map((other) => linkTo(other, other.file === item.file ? '' : other.file))
   const notes = [...notesOf(item), ...(links.length > 0 ? [`See ${links.join(', ')}.`] : [])]
   return [
     `### ${titleOf(item.node)}`,
@@ -269,8 +299,8 @@ function renderItem(item, items) {
   ]
 }
 
-export function render() {
-  const items = collectItems()
+/** Sorts the items into their sections, and notes the page of each in its `file`. */
+function groupItems(items) {
   const left = new Set(items.values())
   // Within a file: classes and functions first, then the types that they use.
   const rank = ({ node }) => Number(ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node))
@@ -279,21 +309,42 @@ export function render() {
       .filter(({ node }) => pathOf(node).replace('client/dist/', '').startsWith(prefix))
       .filter((item) => left.delete(item))
       .sort((a, b) => rank(a) - rank(b))
-  const grouped = Object.entries(sections).map(([title, prefixes]) => ({
-    title,
-    list: prefixes.split(' ').flatMap(take),
-  }))
+  const grouped = new Map()
+  for (const [title, prefixes] of Object.entries(sections)) {
+    const { file } = pages.find((page) => page.sections.includes(title))
+    grouped.set(title, prefixes.split(' ').flatMap(take))
+    for (const item of grouped.get(title)) item.file = file
+  }
   for (const { node } of left) throw new Error(`no section for ${nameOf(node)} in ${pathOf(node)}`)
-  const index = grouped.map(({ title, list }) => [
-    title,
-    list
+  return grouped
+}
+
+export function renderPages() {
+  const items = collectItems()
+  const grouped = groupItems(items)
+  const linksOf = (section, prefix) =>
+    grouped
+      .get(section)
       .filter(({ names }) => names.size > 0)
-      .map(({ node }) => linkTo(node))
-      .join(', '),
+      .map((item) => linkTo(item, prefix))
+      .join(', ')
+  const index = pages.map(({ file, title, sections: titles }) => [
+    `[${title}](client/${file})`,
+    titles.map((section) => linksOf(section, `client/${file}`)).join(', '),
   ])
-  const body = grouped.flatMap(({ title, list }) => [
-    `## ${title}`,
-    ...list.flatMap((item) => renderItem(item, items)),
+  const renderPage = ({ title, sections: titles }) => [
+    `# ${title}`,
+    `Part of the [client API](../client-api.md): ${titles.map((section) => linksOf(section, '')).join(', ')}.`,
+    ...titles.flatMap((section) => [
+      `## ${titles.length > 1 ? section : 'Declarations'}`,
+      ...grouped.get(section).flatMap((item) => renderItem(item, items)),
+    ]),
+  ]
+  return Object.fromEntries([
+    ['docs/reference/client-api.md', `${INTRODUCTION}\n\n${table(['page', 'names'], index)}`],
+    ...pages.map((page) => [
+      `docs/reference/client/${page.file}`,
+      renderPage(page).filter(Boolean).join('\n\n'),
+    ]),
   ])
-  return [INTRODUCTION, table(['section', 'names'], index), ...body].filter(Boolean).join('\n\n')
 }

@@ -5,8 +5,6 @@ import { ExitCode as V2ExitCode } from '../../packages/ctl/dist/v2/failure.js'
 import { root as v2Root } from '../../packages/ctl/dist/v2/root.js'
 import { commandSections, exitCodeTable, flagTable } from '../command-reference.mjs'
 
-export const path = 'docs/reference/etcdctl.md'
-
 const EXIT_CODES = {
   Success: 'Success.',
   Error: 'A request failed or timed out, a check did not pass, or a command or flag is unknown.',
@@ -29,15 +27,20 @@ const V2_EXIT_CODES = {
   ClusterNotHealthy: '`cluster-health` found an unhealthy member.',
 }
 
-export async function render() {
+export async function renderPages() {
+  return { 'docs/reference/etcdctl.md': await renderV3(), 'docs/reference/etcdctl-v2.md': await renderV2() }
+}
+
+async function renderV3() {
   return `# etcdctl
 
 \`etcdctl\` is the command-line client. It accepts the commands and flags of etcd's \`etcdctl\` and adds \`audit\`, \`diff\`,
-\`history\`, \`undo\`, \`user can\` and continuous backup (\`snapshot save --every\`). It uses the v3 API unless
+\`doctor\`, \`du\`, \`history\`, \`top\`, \`undo\`, \`user can\`, \`member promote --all\` and continuous backup (\`snapshot save --every\`).
+It uses the v3 API unless
 \`ETCDCTL_API=2\` is set. For offline work on snapshots and data directories, see [etcdutl](etcdutl.md).
 
 [Global flags](#global-flags) · [Environment variables](#environment-variables) · [Exit codes](#exit-codes) ·
-[Commands](#commands) · [v2 API](#v2-api)
+[Commands](#commands) · [v2 API](etcdctl-v2.md)
 
 ## Global flags
 
@@ -69,12 +72,18 @@ ${exitCodeTable(ExitCode, EXIT_CODES)}
 A command name can be abbreviated to any unique prefix. \`<key> [range_end]\` selects the keys from \`<key>\` up to, but
 not including, \`range_end\`.
 
-${await commandSections(root)}
+${await commandSections(root)}`
+}
 
-## v2 API
+async function renderV2() {
+  return `# etcdctl for the v2 API
 
-With \`ETCDCTL_API=2\`, \`etcdctl\` has a different set of commands, flags and exit codes, and works on the separate v2
-keyspace. Global flags must precede the command.
+With \`ETCDCTL_API=2\`, [\`etcdctl\`](etcdctl.md) has a different set of commands, flags and exit codes, and works on the separate v2
+keyspace.
+
+## Global flags
+
+Global flags must precede the command.
 
 ${flagTable(v2Root.flags)}
 
@@ -82,7 +91,11 @@ These variables apply when the corresponding flag is not set: \`ETCDCTL_ENDPOINT
 \`ETCDCTL_USERNAME\`, \`ETCDCTL_CA_FILE\`, \`ETCDCTL_CERT_FILE\`, \`ETCDCTL_KEY_FILE\`, \`ETCDCTL_DISCOVERY_SRV\` and
 \`ETCDCTL_INSECURE_DISCOVERY\`. \`ETCDCTL_DISCOVERY_SRV_NAME\` sets the suffix of the SRV service name.
 
+## Exit codes
+
 ${exitCodeTable({ Success: 0, ...V2ExitCode }, { Success: 'Success.', ...V2_EXIT_CODES })}
+
+## Commands
 
 ${await commandSections(v2Root, { program: 'ETCDCTL_API=2 etcdctl', headingPrefix: 'v2 ' })}`
 }

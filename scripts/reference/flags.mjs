@@ -62,7 +62,7 @@ export async function render() {
   return `# Server flags and configuration
 
 \`etcd\` accepts the flags of etcd 3.4 to 3.7, and \`etcd --help\` lists them. A flag marked ${NO_EFFECT.replace('.', '')} is accepted so that an
-existing configuration still starts; [differences from etcd](differences.md) gives the reasons.
+existing configuration still starts; [differences from etcd](differences/server.md#flags) gives the reasons.
 
 ## Flags, variables and the configuration file
 

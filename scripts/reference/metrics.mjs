@@ -46,7 +46,7 @@ export async function render() {
   return `# Metrics
 
 A member serves Prometheus metrics at \`/metrics\`, on its client URLs and on \`--listen-metrics-urls\`. Names, labels and histogram
-buckets are those of etcd 3.7, so existing dashboards and alerts work; [differences from etcd](differences.md) lists the
+buckets are those of etcd 3.7, so existing dashboards and alerts work; [differences from etcd](differences/server.md#metrics) lists the
 exceptions. Metrics named \`etcd_ts_*\` exist only in etcd-ts.
 
 [Monitoring](../operations/monitoring.md) says which metrics to watch. Counters restart at zero with the process. A labelled metric may have no series until its first event. As in etcd, some gauges have
