@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { root, setup } from '../scripts/setup.mjs'
 import { chartOf } from './chart.mjs'
-import { headlinesOf, tableOf } from './table.mjs'
+import { detailsOf, headlinesOf, summaryOf, tableOf, withoutNoise } from './table.mjs'
 
 const USAGE = `npm run bench [-- OPTIONS]
 
@@ -31,7 +31,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --large         add the latency of small writes during large requests, on three members
   --fair          the same, without the single-member loads
   --keys N        keys in the store for --fair (default 1000000)
-  --docs          write the results to docs/reference/performance.md, README.md and benchmarks/results
+  --docs          write the results to docs/reference, README.md and benchmarks/results
 
 The typical loads need Go, and the others h2load (Debian: nghttp2-client).
 `
@@ -301,8 +301,9 @@ function writeDocs() {
     typical: report.typical ?? previous.typical,
   }
   writeFileSync(join(results, 'latest.json'), `${JSON.stringify(all, null, 2)}\n`)
-  writeFileSync(join(results, 'chart.svg'), chartOf(all))
-  replaceTable(join(root, 'docs', 'reference', 'performance.md'), tableOf(all))
+  writeFileSync(join(results, 'chart.svg'), chartOf(withoutNoise(all)))
+  replaceTable(join(root, 'docs', 'reference', 'performance.md'), summaryOf(all))
+  replaceTable(join(root, 'docs', 'reference', 'measurements.md'), detailsOf(withoutNoise(all)))
   replaceTable(join(root, 'README.md'), headlinesOf(all))
 }
 

@@ -14,6 +14,8 @@ function pair(theirs, ours, format) {
   return theirs === undefined ? format(ours) : `${format(theirs)} / ${format(ours)}`
 }
 
+const columns = (theirs, ours, format) => [theirs === undefined ? '' : format(theirs), format(ours)]
+
 const row = (cells) => `| ${cells.join(' | ')} |`
 
 function table(head, rows) {
@@ -65,16 +67,41 @@ function typicalTable(rows) {
   )
 }
 
+const TYPICAL_METHOD =
+  "The load comes from etcd's Go client, connected to all members, with 20,000 keys and random values of 2 KiB.\n" +
+  'The *steady* load resembles that of Kubernetes: requests at random times, half gets and half guarded updates, one in\n' +
+  '200 a list of 500 keys, and ten prefix watchers with previous values. CPU time is per request and for all members\n' +
+  'together, or a share of one core when idle. Memory is anonymous resident memory at the end of a round.'
+
+/** The warm loads without TLS that fit on a screen, with a row for each server. */
+function typicalSummary({ typical }) {
+  if (typical === undefined) return []
+  const isShown = ({ name, setup }) =>
+    setup === 'three members' ? !name.startsWith('idle') : setup === 'one member' && /^(get|list)/.test(name)
+  const rows = typical.warm.filter(isShown).flatMap(({ name, setup, members, results }) =>
+    ['etcd', 'etcd-ts']
+      .filter((server) => results[server] !== undefined)
+      .map((server, i) => {
+        const { rate, cpuUsPerCall, p50Us, p99Us, anonymousBytes } = results[server]
+        const figures = [
+          count(rate),
+          ...[cpuUsPerCall, p50Us, p99Us].map(time),
+          mebibytes(anonymousBytes / members),
+        ]
+        return [i === 0 ? `${setup}: ${name}` : '', server, ...figures]
+      }),
+  )
+  const head = ['load', 'server', 'per second', 'CPU time', 'p50', 'p99', 'memory per member']
+  return ['## Typical loads', circumstances(typical), TYPICAL_METHOD, 'In warm processes:', table(head, rows)]
+}
+
 function typicalLoads({ typical }) {
   if (typical === undefined) return []
   const { fresh, warm } = typical
   return [
     '## Typical loads',
     conditions(typical),
-    "The load comes from etcd's Go client, connected to all members, with 20,000 keys and random values of 2 KiB.\n" +
-      'The *steady* load resembles that of Kubernetes: requests at random times, half gets and half guarded updates, one in\n' +
-      '200 a list of 500 keys, and ten prefix watchers with previous values. CPU time is per request and for all members\n' +
-      'together, or a share of one core when idle. Memory is anonymous resident memory at the end of a round.',
+    TYPICAL_METHOD,
     ...(fresh.length === 0
       ? []
       : ['In new processes, where V8 is still compiling the code of etcd-ts:', typicalTable(fresh)]),
@@ -158,10 +185,10 @@ function failover({ withoutLeader }) {
     `The time from a SIGKILL of the leader of three members until the next Put is acknowledged, over ${ours.kills} kills.\n` +
       "If the leader's machine or network fails instead of its process, both wait for the election timeout.",
     table(
-      ['failover', 'time'],
+      ['failover', 'etcd', 'etcd-ts'],
       [
-        ['median', pair(etcd?.medianMs, ours.medianMs, ms)],
-        ['slowest', pair(etcd?.worstMs, ours.worstMs, ms)],
+        ['median', ...columns(etcd?.medianMs, ours.medianMs, ms)],
+        ['slowest', ...columns(etcd?.worstMs, ours.worstMs, ms)],
       ],
     ),
   ]
@@ -218,8 +245,12 @@ function largeStore({ big }) {
     ['RSS after reads', 'residentAfterReads', mebibytes],
     ['counting all keys', 'countMs', ms],
     ['Range with a limit of 1,000', 'pageMs', ms],
-  ].map(([title, field, format]) => [title, pair(big.etcd?.[field], big['etcd-ts'][field], format)])
-  return ['## A million keys', 'One member, with values of 256 bytes.', table(['step', 'result'], rows)]
+  ].map(([title, field, format]) => [title, ...columns(big.etcd?.[field], big['etcd-ts'][field], format)])
+  return [
+    '## A million keys',
+    'One member, with values of 256 bytes.',
+    table(['step', 'etcd', 'etcd-ts'], rows),
+  ]
 }
 
 function nodeClients({ clients }) {
@@ -243,30 +274,59 @@ function nodeClients({ clients }) {
   ]
 }
 
-function conditions({ date, machine, etcd, rounds, seconds }) {
-  const other = etcd === undefined ? 'etcd is not installed' : `compared with ${nameOf(etcd)}`
-  return (
-    `Measured on ${date}: ${machine}; ${other}.\n` +
-    `Rounds per load: ${rounds}, of about ${seconds} s each. A cell with two values is **etcd / etcd-ts**.`
-  )
+function setupOf({ date, machine, etcd }) {
+  return `${date}: ${machine}; ${etcd === undefined ? 'etcd is not installed' : `compared with ${nameOf(etcd)}`}`
 }
 
-/** Returns the whole report as Markdown. */
-export function tableOf(report) {
-  const sections = [
-    requests,
-    tls,
-    watches,
-    failover,
-    largeRequests,
-    largeStore,
-    v2Api,
-    authentication,
-    nodeClients,
-  ]
+function circumstances(run) {
+  return `Measured on ${setupOf(run)}.\nRounds per load: ${run.rounds}, of about ${run.seconds} s each.`
+}
+
+const conditions = (run) => `${circumstances(run)} A cell with two values is **etcd / etcd-ts**.`
+
+const SECTIONS = [
+  requests,
+  tls,
+  watches,
+  failover,
+  largeRequests,
+  largeStore,
+  v2Api,
+  authentication,
+  nodeClients,
+]
+/** The sections of the performance page, beside the typical loads. */
+const SUMMARY_SECTIONS = [failover, largeStore]
+
+function markdownOf(report, sections) {
   const others = sections.flatMap((section) => section(report))
   if (others.length > 0) others.splice(1, 0, conditions(report))
   return [...typicalLoads(report), ...others].join('\n\n')
+}
+
+/** Returns the whole report as Markdown. */
+export const tableOf = (report) => markdownOf(report, SECTIONS)
+
+/** Returns the tables of the performance page. */
+export function summaryOf(report) {
+  const others = SUMMARY_SECTIONS.flatMap((section) => section(report))
+  if (others.length > 0) others.push(`Failover and a million keys were measured on ${setupOf(report)}.`)
+  return [...typicalSummary(report), ...others].join('\n\n')
+}
+
+/** Returns the tables of the page with all other measurements. */
+export function detailsOf(report) {
+  return markdownOf(
+    report,
+    SECTIONS.filter((section) => !SUMMARY_SECTIONS.includes(section)),
+  )
+}
+
+/** Drops the loads with one request in flight if the rounds were short: their order then depends on chance. */
+export function withoutNoise(report) {
+  if (report.seconds >= 2) return report
+  const steady = (loads) => loads?.filter(({ inFlight }) => inFlight !== 1)
+  return { ...report, loads: steady(report.loads), streams: steady(report.streams) }
 }
 
 /** Returns the README's summary as Markdown, or undefined if the report compares none of its figures. */
