@@ -8,14 +8,15 @@ import { ManualScope, ServerProcess, repositoryRoot } from '@etcd-ts/testkit'
 import { transformSync } from 'esbuild'
 import { Guide } from './guide-transcripts.ts'
 
-// Each program on docs/tutorial/client.md is a file, which prints what the comments behind `console.log` say.
+// Each program on the pages about the client is a file, which prints what the comments behind `console.log` say.
 
 const pathOf = (file: string): string => join(repositoryRoot, file)
+const pages = ['docs/tutorial/client.md', 'docs/reference/client-errors.md']
 const folder = 'examples/client'
 const programs = readdirSync(pathOf(folder)).filter((name) => name.endsWith('.ts'))
 const client = pathToFileURL(pathOf('dist/client/index.js')).href
 
-void describe('the page about the client', () => {
+void describe('the pages about the client', () => {
   const scope = new ManualScope()
   let server: ServerProcess
   before(async () => {
@@ -23,14 +24,14 @@ void describe('the page about the client', () => {
   })
   after(() => scope.end())
 
-  void test('it shows every program as it is', () => {
-    const { excerpts, text } = new Guide(pathOf('docs/tutorial/client.md'))
-    assert.equal(text.match(/^```ts/gm)?.length, excerpts.length)
-    for (const { file, text, line } of excerpts)
-      assert.ok(
-        readFileSync(pathOf(file), 'utf8').includes(text),
-        `docs/tutorial/client.md:${line}: not in ${file}`,
-      )
+  void test('they show every program as it is', () => {
+    const excerpts = pages.flatMap((page) => {
+      const guide = new Guide(pathOf(page))
+      assert.equal(guide.text.match(/^```ts/gm)?.length, guide.excerpts.length)
+      for (const { file, text, line } of guide.excerpts)
+        assert.ok(readFileSync(pathOf(file), 'utf8').includes(text), `${page}:${line}: not in ${file}`)
+      return guide.excerpts
+    })
     assert.deepEqual(
       new Set(excerpts.map(({ file }) => file)),
       new Set(programs.map((name) => `${folder}/${name}`)),

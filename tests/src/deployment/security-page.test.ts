@@ -21,11 +21,13 @@ const skip =
     programs.join(' or '),
   ) ?? false
 
-void test('every command on the page about security prints what the page shows', { skip }, async (t) => {
+void test('every command on the pages about security and TLS prints what they show', { skip }, async (t) => {
   const auditFolder = makeTempDir(t, 'audit')
   const flags = [QUICK_PASSWORDS, `--audit-file=${join(auditFolder, 'audit.json')}`]
   const server = await ServerProcess.start(t, { flags })
-  const { path, steps } = new Guide(join(repositoryRoot, 'docs/operations/security.md'))
+  const steps = ['docs/operations/security.md', 'docs/operations/tls.md'].flatMap((path) =>
+    new Guide(join(repositoryRoot, path)).steps.map((step) => ({ path, ...step })),
+  )
   const PATH = `${repositoryRoot}/bin:${process.env['PATH']}`
   const first = new Shell(t, {
     ...cleanEnvironment(),
@@ -36,7 +38,7 @@ void test('every command on the page about security prints what the page shows',
 
   await first.run(`cd '${auditFolder}'`)
 
-  // The TLS section starts its own member, in an empty directory.
+  // The page about TLS starts its own member, in an empty directory.
   const folder = makeTempDir(t, 'security')
   const [clientPort, peerPort] = await reservePorts(t, 2)
   const peerUrl = `http://127.0.0.1:${peerPort}`
@@ -54,7 +56,7 @@ void test('every command on the page about security prints what the page shows',
   const [second, member] = [new Shell(t, env), new Shell(t, env)]
   for (const shell of [second, member]) await shell.run(`cd '${folder}'`)
 
-  for (const { terminal, command, output, line } of steps) {
+  for (const { path, terminal, command, output, line } of steps) {
     const typed = command.replaceAll('2379', String(clientPort))
     if (terminal === 'member') {
       member.start(typed)
