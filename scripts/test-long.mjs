@@ -1,22 +1,26 @@
-// `npm run test:long`: the cases and seeds for which CI has no time. It needs the programs that `.ci/run` installs.
+// `npm run test:long [-- --minutes N] [--kubernetes]`: the cases and seeds for which CI has no time. It needs the programs
+// that `.ci/run` installs. After one round, further rounds with new seeds start until N minutes have passed.
 // ETCD_TS_SEED sets the first seed, and ETCD_TS_SCALE multiplies the length.
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { parseArgs } from 'node:util'
 
-/** Each run multiplies CI's seeds and operations by its `scale`, and adds the cases that CI skips. */
-const RUNS = [
-  {
-    scale: 1,
-    patterns: [
-      'ctl/golden',
-      'mixed/mixed-releases',
-      'mixed/release-rules',
-      'deployment/docker',
-      'deployment/other-systems',
-      'package/package.test',
-      'crash/full-disk',
-    ],
-  },
+/** The cases that CI skips. They do not depend on a seed. */
+const CASES = {
+  scale: 1,
+  patterns: [
+    'ctl/golden',
+    'mixed/mixed-releases',
+    'mixed/release-rules',
+    'deployment/docker',
+    'deployment/other-systems',
+    'package/package.test',
+    'crash/full-disk',
+  ],
+}
+
+/** Each multiplies CI's seeds and operations by its `scale`. */
+const SEEDED = [
   { scale: 10, patterns: ['corruption/campaign'] },
   {
     scale: 2,
@@ -28,15 +32,41 @@ const RUNS = [
   { scale: 3, patterns: ['cluster', 'member', 'lease', 'lock'].map((name) => `/${name}-simulation.test`) },
 ]
 
-const runner = fileURLToPath(new URL('test.mjs', import.meta.url))
-let failed = 0
-for (const { scale, patterns } of RUNS) {
-  const env = {
-    ...process.env,
-    CI: 'true',
-    ETCD_TS_SCALE: String(scale * Number(process.env.ETCD_TS_SCALE || 1)),
-  }
-  if (spawnSync(process.execPath, [runner, ...patterns], { env, stdio: 'inherit' }).status !== 0) failed++
+/** More than any test takes in one round. */
+const SEEDS_PER_ROUND = 1000
+
+const { values: options } = parseArgs({
+  options: { minutes: { type: 'string', default: '0' }, kubernetes: { type: 'boolean' } },
+})
+if (!(Number(options.minutes) >= 0)) throw new Error('--minutes must be a number')
+const endMs = performance.now() + Number(options.minutes) * 60_000
+const root = fileURLToPath(new URL('..', import.meta.url))
+const failedCommands = []
+let runs = 0
+
+function run(variables, args) {
+  runs++
+  const { status } = spawnSync('npm', args, {
+    cwd: root,
+    env: { ...process.env, ...variables },
+    stdio: 'inherit',
+  })
+  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`)
+  if (status !== 0) failedCommands.push([...assignments, 'npm', ...args].join(' '))
 }
-console.log(`${RUNS.length - failed} of ${RUNS.length} runs passed`)
-process.exitCode = failed === 0 ? 0 : 1
+
+function runTests({ scale, patterns }, variables = {}) {
+  const ETCD_TS_SCALE = String(scale * Number(process.env.ETCD_TS_SCALE || 1))
+  run({ CI: 'true', ETCD_TS_SCALE, ...variables }, ['test', '--silent', '--', ...patterns])
+}
+
+runTests(CASES)
+if (options.kubernetes) run({}, ['run', '--silent', 'test:kubernetes'])
+const firstSeed = Number(process.env.ETCD_TS_SEED || 1)
+for (let i = 0; i < SEEDED.length || performance.now() < endMs; i++) {
+  const round = Math.floor(i / SEEDED.length)
+  runTests(SEEDED[i % SEEDED.length], { ETCD_TS_SEED: String(firstSeed + round * SEEDS_PER_ROUND) })
+}
+for (const command of failedCommands) console.log(`Failed; to repeat it: ${command}`)
+console.log(`${runs - failedCommands.length} of ${runs} runs passed`)
+process.exitCode = failedCommands.length === 0 ? 0 : 1

@@ -109,7 +109,7 @@ const isCluster = (file) =>
 // Files that take a minute start first, each in its own process, so that none of them is left running alone at the end.
 const isLong = (file) =>
   !isQuick && /^(golden|mixed-(releases|v2)|ctl-members|cluster-simulation|docker)\.test/.test(basename(file))
-const processors = inCi ? 2 : Math.max(2, availableParallelism())
+const processors = Math.max(2, availableParallelism())
 const target = mkdtempSync(join(tmpdir(), 'etcd-ts-tests-'))
 process.on('exit', () => rmSync(target, { recursive: true, force: true }))
 // Test processes are detached from the terminal and do not get its signals. They are killed when this process exits.

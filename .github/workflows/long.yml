@@ -1,0 +1,29 @@
+# The cases and seeds for which CI has no time, every night with new seeds. Debian has the programs that they need.
+name: long
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    runs-on: ubuntu-latest
+    # The tests mount small file systems and create network namespaces.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: tests/etcd-3.7/go.mod
+          cache: false
+      - run: ETCD_TS_SEED=$((GITHUB_RUN_NUMBER * 100000)) .ci/run --long --minutes 240 --kubernetes
