@@ -5,8 +5,9 @@
  *
  * The rows of that bucket at or above this key are not part of the state until the change's last batch removes the marker.
  */
-import type { Backend } from './backend.ts'
+import type { Backend, RowCursor } from './backend.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { readerOf } from './reading.ts'
 import type { StoreReader } from './row-store.ts'
 
 export const UNFINISHED = Buffer.from('unfinished')
@@ -60,5 +61,30 @@ export function withoutUnfinished(view: StoreReader): StoreReader {
       else if (!isHidden(bucket, from))
         view.scan(bucket, from, to === undefined || isHidden(bucket, to) ? end : to, visit)
     },
+    allRows(bucket) {
+      const rows = readerOf(view).allRows(bucket)
+      return bucket === changing || bucket === 'meta' ? skipping(rows, (key) => isHidden(bucket, key)) : rows
+    },
   }
+}
+
+/** Reads the hidden rows too, because a bucket's digest is verified only at its end. */
+function skipping(rows: RowCursor, isHidden: (key: Uint8Array) => boolean): RowCursor {
+  const cursor = {
+    bytes: rows.bytes,
+    keyAt: 0,
+    valueAt: 0,
+    end: 0,
+    next(): boolean {
+      do if (!rows.next()) return false
+      while (isHidden(rows.bytes.subarray(rows.keyAt, rows.valueAt)))
+      cursor.bytes = rows.bytes
+      cursor.keyAt = rows.keyAt
+      cursor.valueAt = rows.valueAt
+      cursor.end = rows.end
+      return true
+    },
+    close: () => rows.close(),
+  }
+  return cursor
 }
