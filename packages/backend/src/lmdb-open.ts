@@ -72,6 +72,11 @@ export interface LmdbFileOptions {
   /** Skips the sync after each commit. */
   readonly noSync?: boolean
   readonly readOnly?: boolean
+  /**
+   * Called when LMDB has read only the meta pages. Meanwhile no process reuses the pages of the latest commit, or of
+   * later ones. If it throws, the file is closed.
+   */
+  readonly verify?: (() => void) | undefined
 }
 
 /** An open LMDB data file, with one table per bucket. */
@@ -92,12 +97,13 @@ export class LmdbFile implements StoreReader {
   #closer: Closer | undefined
 
   /** @param options with `noSync` the caller has to sync the file */
-  constructor(path: string, { mapBytes, ...options }: LmdbFileOptions) {
+  constructor(path: string, { mapBytes, verify, ...options }: LmdbFileOptions) {
     this.path = path
     this.mapBytes = mapBytes
     reserveLockFile(path)
     this.root = openEnvironment(path, { ...rootOptions, ...options, mapSize: mapBytes })
     silenceFullDisk(this.root)
+    if (verify !== undefined) this.#verify(verify)
     if (options.readOnly !== true && (this.root.getStats() as FileStats).root.entryCount === 0)
       this.#commitUnsynced(() => this.putDigests(emptyDigests()))
     // In an earlier format, the row under this key is the record of a table.
@@ -106,6 +112,20 @@ export class LmdbFile implements StoreReader {
     this.tables = bucketNames.map((bucket) =>
       this.root.openDB<Uint8Array, Uint8Array>(tableName(bucket, this.hasChecksums), tableOptions),
     )
+  }
+
+  #verify(verify: () => void): void {
+    const pinned = this.root.useReadTransaction()
+    try {
+      try {
+        verify()
+      } finally {
+        pinned.done()
+      }
+    } catch (error) {
+      void this.root.close()
+      throw error
+    }
   }
 
   /** Adds the digests to the current transaction, or to that of this event-loop iteration. */

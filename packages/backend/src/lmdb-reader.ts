@@ -8,6 +8,7 @@ import { checkPages } from './lmdb-check.ts'
 import { lockFileOf } from './lmdb-file.ts'
 import { chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
+import { PageFile } from './lmdb-pages.ts'
 import { readerOf } from './reading.ts'
 import { withoutUnfinished } from './unfinished-change.ts'
 
@@ -27,15 +28,15 @@ export interface DataFileOptions {
 }
 
 /**
- * Verifies and opens a data file without modifying it or its directory.
+ * Verifies and opens a data file without modifying it or its directory. A member may be writing to it.
  *
  * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile`, `noAddressSpace`, `openFailed`
  */
 export function openDataFile(path: string, { isUnused = false }: DataFileOptions = {}): DataFile {
-  checkPages(path)
   const fileBytes = statSync(path).size
   // LMDB would crash when it tries to initialize the meta pages of a read-only file.
   if (fileBytes === 0) throw new BackendError('corruptFile', `${path} is empty`)
+  const verify = checkUnlessWritten(path) ? undefined : (): void => checkPages(path)
   const mapBytes = chooseMapBytes(path, { fileBytes, wantedBytes: 0, leavesRoomForCopy: false })
   // LMDB creates its lock file next to the path that it is given, so give it a symlink elsewhere.
   const dir = isUnused ? mkdtempSync(join(tmpdir(), 'etcd-ts-')) : undefined
@@ -48,9 +49,10 @@ export function openDataFile(path: string, { isUnused = false }: DataFileOptions
   }
   let file: LmdbFile
   try {
-    file = new LmdbFile(name, { readOnly: true, mapBytes })
+    file = new LmdbFile(name, { readOnly: true, mapBytes, verify })
   } catch (cause) {
     removeTraces()
+    if (cause instanceof BackendError) throw cause
     throw new BackendError('openFailed', `cannot open ${path}: ${String(cause)}`, { cause })
   }
   return {
@@ -62,4 +64,26 @@ export function openDataFile(path: string, { isUnused = false }: DataFileOptions
       removeTraces()
     },
   }
+}
+
+/**
+ * Verifies a file before LMDB sees any of it.
+ *
+ * @returns false if that failed while another process committed, which may have reused the pages
+ */
+function checkUnlessWritten(path: string): boolean {
+  const transaction = lastTransactionOf(path)
+  try {
+    checkPages(path)
+    return true
+  } catch (error) {
+    if (lastTransactionOf(path) === transaction) throw error
+    return false
+  }
+}
+
+function lastTransactionOf(path: string): number {
+  const pages = new PageFile(path)
+  pages.close()
+  return pages.head.transaction
 }
