@@ -44,7 +44,7 @@ export class PagedRows implements RowCursor {
   /** The position of the next row in the leaf, and the leaf's number of rows. */
   #row = 0
   #rows = 0
-  #hasSkipped = false
+  #skipped = 0
   readonly #seen = new Digest()
   /** Reused for every row whose value is on overflow pages. */
   #longRow = new Uint8Array(0)
@@ -102,7 +102,7 @@ export class PagedRows implements RowCursor {
     const error = this.#pages.corruptPage(this.#run[this.#leaf]!.page, 'has a row with a wrong checksum', row)
     if (this.#options.onCorruptRow === undefined) throw error
     this.#options.onCorruptRow(error)
-    this.#hasSkipped = true
+    this.#skipped++
     return false
   }
 
@@ -144,12 +144,16 @@ export class PagedRows implements RowCursor {
 
   #finish(): false {
     this.keyAt = this.end
-    if (this.#hasSkipped) return false
     const { checksums } = this.#options
-    if (checksums !== undefined && !this.#seen.equals(checksums.digest))
-      throw this.#pages.corrupt(`rows of the bucket ${bucketNames[checksums.bucket]} are missing or stale`)
-    if (this.#seen.count !== this.#table.rows)
-      throw this.#pages.corrupt(`a table has ${this.#seen.count} rows instead of ${this.#table.rows}`)
+    const rows = this.#seen.count + this.#skipped
+    if (checksums !== undefined) {
+      const { bucket, digest } = checksums
+      // The true checksum of a skipped row is unknown, so only the number of rows can be compared then.
+      if (this.#skipped > 0 ? rows !== digest.count : !this.#seen.equals(digest))
+        throw this.#pages.corrupt(`rows of the bucket ${bucketNames[bucket]} are missing or stale`)
+    }
+    if (rows !== this.#table.rows)
+      throw this.#pages.corrupt(`a table has ${rows} rows instead of ${this.#table.rows}`)
     return false
   }
 

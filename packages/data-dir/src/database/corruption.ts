@@ -27,14 +27,14 @@ function nameOf({ bucket, key, start }: CorruptRow): string {
 /**
  * Verifies the data file of a stopped member.
  *
- * @returns one line for each of the first hundred corrupt rows, and one for a corrupt page, which ends the search
+ * @returns one line for each of the first `rowsMax` corrupt rows, and one for a corrupt page, which ends the search
  * @throws BackendError `bboltFile`, a file system error
  */
-export function findCorruption(path: string): string[] {
+export function findCorruption(path: string, rowsMax = REPORTED_ROWS_MAX): string[] {
   const found: string[] = []
   let rows = 0
   const onCorruptRow = (error: BackendError): void => {
-    if (++rows <= REPORTED_ROWS_MAX) found.push(describeCorruption(error))
+    if (++rows <= rowsMax) found.push(describeCorruption(error))
   }
   try {
     checkPages(path, { onCorruptRow })
@@ -42,17 +42,18 @@ export function findCorruption(path: string): string[] {
     if (!isCorruptFile(error)) throw error
     found.push(error.message)
   }
-  return rows > REPORTED_ROWS_MAX ? [...found, `${rows - REPORTED_ROWS_MAX} more rows are corrupt`] : found
+  return rows > rowsMax ? [...found, `${rows - rowsMax} more rows are corrupt`] : found
 }
 
 /**
  * Removes the corrupt revisions from the data file of a stopped member, as a last resort.
  *
- * @returns what `findCorruption` found; empty if the file was left as it is
+ * @returns one line for each, since nothing else records them; empty if the file was left as it is
  * @throws BackendError `corruptFile`, having changed nothing, if anything but revisions of keys is corrupt
  */
 export async function discardCorruptKeys(path: string): Promise<string[]> {
-  const found = findCorruption(path)
+  const found = findCorruption(path, Infinity)
   if (found.length === 0 || (await rebuildDataFile(path, { discardsCorruptKeys: true }))) return found
-  throw new BackendError('corruptFile', `more than the values of keys is corrupt: ${found.join('; ')}`)
+  const places = findCorruption(path).join('; ')
+  throw new BackendError('corruptFile', `more than the values of keys is corrupt: ${places}`)
 }

@@ -1,0 +1,98 @@
+// Corruption that leaves only valid checksums behind, and healthy files that might be taken for corrupt.
+import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { systemClock } from '@etcd-ts/platform'
+import type { Backend } from './backend.ts'
+import { checkPages } from './lmdb-check.ts'
+import { PAGE_BYTES } from './lmdb-file.ts'
+import { OFFSETS_END_AT, nodeAt } from './lmdb-pages.ts'
+import { openDataFile } from './lmdb-reader.ts'
+import { openLmdbBackend } from './lmdb-store.ts'
+import { rebuildDataFile } from './rewrite-thread.ts'
+
+const ROWS = 200
+
+function newPath(t: TestContext): string {
+  const dir = mkdtempSync(join(tmpdir(), 'etcd-ts-corruption-'))
+  t.after(() => rmSync(dir, { recursive: true }))
+  return join(dir, 'db')
+}
+
+const keyOf = (row: number): Buffer => Buffer.from(`row ${1000 + row}`)
+const valueOf = (row: number): Buffer => Buffer.alloc(100, `value ${1000 + row} `)
+
+async function openFilled(path: string): Promise<Backend> {
+  const backend = openLmdbBackend({ path, clock: systemClock, onWriteFailed: assert.ifError })
+  for (let row = 0; row < ROWS; row++) backend.put('key', keyOf(row), valueOf(row))
+  await backend.commit()
+  return backend
+}
+
+/** Edits, in place, the page that holds a row. @param edit receives the file and the offset of the row's value */
+function editFile(path: string, row: number, edit: (file: Buffer, at: number) => void): void {
+  const file = readFileSync(path)
+  edit(file, file.indexOf(Buffer.concat([keyOf(row), valueOf(row)])) + keyOf(row).length)
+  writeFileSync(path, file, { flag: 'r+' })
+}
+
+/** Turns a leaf into what it was before its last row was appended, as a lost write would. */
+function loseRow(file: Buffer, at: number): void {
+  const page = at - (at % PAGE_BYTES)
+  const rows = file.readUInt16LE(page + OFFSETS_END_AT) / 2 - 1
+  const nodeBytes = nodeAt(file, page, rows - 1) - nodeAt(file, page, rows)
+  file.writeUInt16LE(2 * rows, page + OFFSETS_END_AT)
+  file.writeUInt16LE(file.readUInt16LE(page + OFFSETS_END_AT + 2) + nodeBytes, page + OFFSETS_END_AT + 2)
+}
+
+function flipBit(file: Buffer, at: number): void {
+  file[at]! ^= 1
+}
+
+void test('an export during a large change notices a missing row', async (t) => {
+  const path = newPath(t)
+  const backend = await openFilled(path)
+  try {
+    backend.beginChange('key', keyOf(ROWS))
+    backend.put('key', keyOf(ROWS), valueOf(ROWS))
+    const intact = await backend.exportBbolt()
+    intact.close()
+    editFile(path, 50, loseRow)
+    await assert.rejects(backend.exportBbolt(), /rows of the bucket key are missing/)
+  } finally {
+    await backend.close()
+  }
+})
+
+void test('a corrupt row does not hide a missing one', async (t) => {
+  const path = newPath(t)
+  await (await openFilled(path)).close()
+  editFile(path, 10, flipBit)
+  checkPages(path, { onCorruptRow: () => undefined })
+  editFile(path, 50, loseRow)
+  assert.throws(() => checkPages(path, { onCorruptRow: () => undefined }), /missing/)
+  assert.equal(await rebuildDataFile(path, { discardsCorruptKeys: true }), false)
+})
+
+void test('a file that another process writes to is not taken for corrupt', async (t) => {
+  const path = newPath(t)
+  const child = fork(new URL('./testing/busy-child.js', import.meta.url), [path], { execArgv: [] })
+  const exited = once(child, 'exit')
+  try {
+    await once(child, 'message')
+    for (let i = 0; i < 10; i++) await openDataFile(path).close()
+    // The child never writes this row again, or any other on its page.
+    const file = openSync(path, 'r+')
+    const bytes = readFileSync(file)
+    for (let at = 0; (at = bytes.indexOf('17501\0', at) + 1) > 0;) writeSync(file, 'x', at + 10)
+    closeSync(file)
+    assert.throws(() => openDataFile(path), /wrong checksum/)
+  } finally {
+    child.kill('SIGKILL')
+    await exited
+  }
+})
