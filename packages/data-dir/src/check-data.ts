@@ -27,7 +27,7 @@ export async function checkData(paths: DataPaths): Promise<DataCheck> {
       )
     : findCorruption(database)
   try {
-    Array.from(verifyWal(systemDisk, paths.wal), () => undefined)
+    Array.from(verifyWal(systemDisk, paths.wal, { isStopped: true }), () => undefined)
     if (isBbolt || problems.length > 0) return { problems, hasChecksums: !isBbolt }
     return await withDataFile(database, (rows) => {
       checkMatch(rows, readLog(systemDisk, paths), paths)

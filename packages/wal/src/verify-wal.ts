@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { Disk } from '@etcd-ts/platform'
 import { FRAME_ALIGN, FrameReader } from './frame.ts'
 import { lastIndexAfter, takeRecord } from './replay.ts'
-import { listSegments } from './segment.ts'
+import { listSegments, listWritten } from './segment.ts'
 import { SECTOR_BYTES, endOfContent, judgeTail } from './tail.ts'
 import { corruptAt } from './wal-error.ts'
 
@@ -29,12 +29,14 @@ interface ValidEnd {
  * The WAL may append, cut and purge between steps. No file stays open meanwhile, so the caller may stop at any step.
  * A torn write is told from corruption as in a replay.
  *
+ * @param options `isStopped`: no member has the WAL open, so it may end in files that were never written
  * @returns the bytes read in each step, at most 256 KiB. Only an invalid frame in the last segment makes one step read
  *   the rest of that file, which is a part of one record if a write is waiting for room.
  * @throws WalError `corrupt` with the file and offset; the disk's error if a read fails
  */
-export function* verifyWal(disk: Disk, dir: string): Generator<number, void> {
-  const segments = listSegments(disk, dir)
+export function* verifyWal(disk: Disk, dir: string, { isStopped = false } = {}): Generator<number, void> {
+  // Only a replay can tell whether a blank last file has lost records. A running member has removed such files.
+  const segments = isStopped ? listWritten(disk, dir).written : listSegments(disk, dir)
   let end: ValidEnd | undefined
   for (const [i, { name, sequence, index }] of segments.entries()) {
     const path = join(dir, name)

@@ -7,7 +7,7 @@ import { type ClusterMember, type ClusterProcess, eventually } from '@etcd-ts/te
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { metricOf } from './campaign.ts'
 
-const { KVService } = etcdserverpb
+const { KVService, MaintenanceService } = etcdserverpb
 export const key = Buffer.from('precious')
 export const other = Buffer.from('other')
 const value = Buffer.from('a value that occurs nowhere else')
@@ -34,6 +34,8 @@ export async function fill(cluster: ClusterProcess): Promise<bigint> {
   await cluster.call(KVService.Put, { key, value: Buffer.from('new') })
   await cluster.call(KVService.Put, { key: other, value: last })
   await cluster.settled()
+  // Hash waits for a commit. Until that is synced, a member serves the rows from memory.
+  for (const { grpc } of cluster.members) await grpc.call(MaintenanceService.Hash, {})
   return BigInt(header!.revision)
 }
 

@@ -1,6 +1,6 @@
 // What the operator and the clients see when one value in a member's database is corrupt.
 import assert from 'node:assert/strict'
-import { readFileSync, readdirSync, rmSync } from 'node:fs'
+import { readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -111,6 +111,16 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     await member.start()
     assert.equal((await cluster.call(KVService.Range, { key, revision })).count, 0)
     assert.equal((await cluster.call(KVService.Range, { key: other })).count, 1)
+  })
+
+  void test('is not reported for an empty last WAL file', { skip: skipLong }, async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 1 })
+    await fill(cluster)
+    const member = cluster.members[0]!
+    await member.stop()
+    const { dataDir } = member.server
+    writeFileSync(join(dataDir, 'member', 'wal', '0000000000000001-0000000000000100.wal'), '')
+    await runWell(ourUtlCommand(), 'check', 'data', `--data-dir=${dataDir}`)
   })
 
   void test('in the WAL is found by the scrub and by etcdutl', { skip: skipLong }, async (t) => {
