@@ -58,13 +58,19 @@ export interface RowOptions {
   readonly hasNoEffect?: boolean
 }
 
-export interface FlagRow<Name extends string = string, Kind extends FlagKind = FlagKind> extends RowOptions {
+export interface FlagDefinition<
+  Name extends string = string,
+  Kind extends FlagKind = FlagKind,
+> extends RowOptions {
   readonly name: Name
   readonly kind: Kind
   /** In command-line syntax. */
   readonly default: string
-  readonly group: HelpGroup
   readonly help: string
+}
+
+export interface FlagRow extends FlagDefinition {
+  readonly group: HelpGroup
 }
 
 export type ValueOf<Row extends FlagRow> = ValueOfKind[Row['kind']]
@@ -73,11 +79,18 @@ export function flag<const Name extends string, const Kind extends FlagKind>(
   kind: Kind,
   name: Name,
   byDefault: string,
-  group: HelpGroup,
   help: string,
   more: RowOptions = {},
-): FlagRow<Name, Kind> {
-  return { name, kind, default: byDefault, group, help, ...more }
+): FlagDefinition<Name, Kind> {
+  return { name, kind, default: byDefault, help, ...more }
+}
+
+/** Puts `flags` under one heading of the help. */
+export function group<Flag extends FlagDefinition>(
+  heading: HelpGroup,
+  flags: readonly Flag[],
+): readonly (Flag & { readonly group: HelpGroup })[] {
+  return flags.map((definition) => ({ ...definition, group: heading }))
 }
 
 const INTEGER_TYPES = {
