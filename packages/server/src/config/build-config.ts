@@ -17,9 +17,6 @@ import type { DiscoveryConfig, ServerConfig, TlsConfig } from './server-config.t
 import { opensslCiphers, tlsVersions } from './tls-protocol.ts'
 
 const QUOTA_BYTES_DEFAULT = 2 * 1024 * 1024 * 1024
-/** Idle peer connections carry a heartbeat only every few seconds, so a lower timeout would close healthy ones. */
-const RAFT_TIMEOUT_MS_MIN = 5_000
-
 const UINT32_MAX = 2 ** 32 - 1
 /** More frequent notifications would cost more than the events themselves. */
 export const WATCH_PROGRESS_MS_MIN = 100
@@ -57,8 +54,6 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     listenClientUrls: values.get('listen-client-urls'),
     listenClientHttpUrls: values.get('listen-client-http-urls'),
     listenMetricsUrls: values.get('listen-metrics-urls'),
-    socketReusePort: values.get('socket-reuse-port'),
-    socketReuseAddress: values.get('socket-reuse-address'),
     initialClusterState: values.get('initial-cluster-state') === 'existing' ? 'existing' : 'new',
     initialClusterToken: values.get('initial-cluster-token'),
     forceNewCluster: values.get('force-new-cluster'),
@@ -71,9 +66,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     backendBatchIntervalMs: Math.max(values.get('backend-batch-interval') || 100, 0),
     backendCommitIntervalMs: Math.max(values.get('backend-batch-interval') || 500, 0),
     backendBatchLimit: values.get('backend-batch-limit') || 10_000,
-    backendFreelistType: values.get('backend-bbolt-freelist-type'),
     unsafeNoFsync: values.get('unsafe-no-fsync'),
-    memoryMlock: values.get('memory-mlock'),
     bootstrapDefragThresholdMegabytes: values.get('bootstrap-defrag-threshold-megabytes'),
     autoCompaction: parseAutoCompaction(
       values.get('auto-compaction-mode'),
@@ -88,11 +81,8 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     maxConcurrentStreams: values.get('max-concurrent-streams') || UINT32_MAX,
     grpcKeepAliveMinTimeMs: Math.max(values.get('grpc-keepalive-min-time'), 0),
     ...keepAliveOf(values),
-    raftReadTimeoutMs: Math.max(values.get('raft-read-timeout'), RAFT_TIMEOUT_MS_MIN),
-    raftWriteTimeoutMs: Math.max(values.get('raft-write-timeout'), RAFT_TIMEOUT_MS_MIN),
     watchProgressNotifyIntervalMs: progress > 0 ? Math.max(progress, WATCH_PROGRESS_MS_MIN) : 600_000,
     warningApplyDurationMs: values.get('warning-apply-duration'),
-    warningUnaryRequestDurationMs: values.get('warning-unary-request-duration'),
     clientTls: clientTlsOf(values),
     peerTls: peerTlsOf(values),
     selfSignedCertValidityYears: values.get('self-signed-cert-validity'),
@@ -105,24 +95,14 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     bcryptCost: values.get('bcrypt-cost'),
     enableV2: values.get('enable-v2'),
     isV2Requested: values.isGiven('enable-v2') && values.get('enable-v2'),
-    enableV2V3Prefix: values.get('experimental-enable-v2v3'),
-    v2Deprecation: values.get('v2-deprecation'),
     enableGrpcGateway: values.get('enable-grpc-gateway'),
     enableConsole: values.get('enable-console'),
-    enablePprof: values.get('enable-pprof'),
     extensiveMetrics: values.get('metrics') === 'extensive',
     features: readFeatures(values),
     scrubIntervalMs: values.get('scrub-interval'),
     corruptCheckIntervalMs: values.get('corrupt-check-time'),
     compactHashCheckIntervalMs: values.get('compact-hash-check-time'),
     downgradeCheckIntervalMs: values.get('downgrade-check-time'),
-    tracing: {
-      enabled: values.get('enable-distributed-tracing'),
-      address: values.get('distributed-tracing-address'),
-      serviceName: values.get('distributed-tracing-service-name'),
-      instanceId: values.get('distributed-tracing-instance-id'),
-      samplingRatePerMillion: values.get('distributed-tracing-sampling-rate'),
-    },
     log: readLogSettings(values),
     auditFile: values.get('audit-file'),
   }

@@ -62,14 +62,6 @@ const differing: Readonly<Partial<Record<FlagName, Partial<ServerConfig>>>> = {
   // Every hostname is rejected.
   'host-whitelist': { hostWhitelist: [''] },
   'auth-token': { authToken: { kind: 'none' } },
-  'backend-bbolt-freelist-type': { backendFreelistType: '' },
-  'experimental-backend-bbolt-freelist-type': { backendFreelistType: '' },
-  ...Object.fromEntries(
-    ['', 'experimental-'].flatMap((prefix) => [
-      [`${prefix}distributed-tracing-address`, { tracing: { ...byDefault.tracing, address: '' } }],
-      [`${prefix}distributed-tracing-service-name`, { tracing: { ...byDefault.tracing, serviceName: '' } }],
-    ]),
-  ),
 }
 
 for (const { name, kind } of flagTable) {

@@ -79,7 +79,6 @@ for (const { flag, value = '0', read, result } of [
     read: (config) => config.watchProgressNotifyIntervalMs,
     result: 100,
   },
-  { flag: 'raft-read-timeout', read: (config) => config.raftReadTimeoutMs, result: 5_000 },
   { flag: 'discovery-dial-timeout', value: '-1s', read: v3('dialTimeoutMs'), result: 0 },
   { flag: 'discovery-keepalive-time', value: '-1s', read: v3('keepAliveTimeMs'), result: 0 },
   { flag: 'discovery-keepalive-timeout', read: v3('keepAliveTimeoutMs'), result: 20_000 },

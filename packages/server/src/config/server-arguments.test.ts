@@ -735,11 +735,6 @@ void test('older flags and stages turn features on', () => {
   )
 })
 
-void test('timeouts between members are raised to five seconds', () => {
-  const config = run({ args: ['--raft-read-timeout', '1s', '--raft-write-timeout', '7s'] })
-  assert.deepEqual([config.raftReadTimeoutMs, config.raftWriteTimeoutMs], [5_000, 7_000])
-})
-
 void test('cipher suites come out in the names of OpenSSL, with and without _SHA256', () => {
   const suites = [
     'TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305',

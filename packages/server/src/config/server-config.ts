@@ -97,8 +97,6 @@ export interface ServerConfig {
   readonly listenMetricsUrls: readonly EndpointUrl[]
   readonly advertisePeerUrls: readonly EndpointUrl[]
   readonly advertiseClientUrls: readonly EndpointUrl[]
-  readonly socketReusePort: boolean
-  readonly socketReuseAddress: boolean
 
   /** `NAME=URL,NAME=URL`. Parsed only when the data directory is created, with `parseInitialCluster`. */
   readonly initialCluster: string
@@ -119,9 +117,7 @@ export interface ServerConfig {
   /** The same if the flag is set. The default is longer, because the WAL is what makes a write durable. */
   readonly backendCommitIntervalMs: number
   readonly backendBatchLimit: number
-  readonly backendFreelistType: string
   readonly unsafeNoFsync: boolean
-  readonly memoryMlock: boolean
   /** 0 disables defragmentation at startup. */
   readonly bootstrapDefragThresholdMegabytes: number
   readonly autoCompaction: AutoCompaction
@@ -138,11 +134,8 @@ export interface ServerConfig {
   /** Infinity disables pings. */
   readonly grpcKeepAliveIntervalMs: number
   readonly grpcKeepAliveTimeoutMs: number
-  readonly raftReadTimeoutMs: number
-  readonly raftWriteTimeoutMs: number
   readonly watchProgressNotifyIntervalMs: number
   readonly warningApplyDurationMs: number
-  readonly warningUnaryRequestDurationMs: number
 
   readonly clientTls: TlsConfig
   readonly peerTls: TlsConfig
@@ -163,11 +156,8 @@ export interface ServerConfig {
   readonly enableV2: boolean
   /** Whether the v2 API was enabled explicitly, rather than by default. */
   readonly isV2Requested: boolean
-  readonly enableV2V3Prefix: string
-  readonly v2Deprecation: string
   readonly enableGrpcGateway: boolean
   readonly enableConsole: boolean
-  readonly enablePprof: boolean
   readonly extensiveMetrics: boolean
   readonly features: Features
   /** 0 disables the periodic check. */
@@ -176,13 +166,6 @@ export interface ServerConfig {
   readonly scrubIntervalMs: number
   readonly compactHashCheckIntervalMs: number
   readonly downgradeCheckIntervalMs: number
-  readonly tracing: {
-    readonly enabled: boolean
-    readonly address: string
-    readonly serviceName: string
-    readonly instanceId: string
-    readonly samplingRatePerMillion: number
-  }
   readonly log: LogSettings
   /** Empty disables the audit log. */
   readonly auditFile: string
