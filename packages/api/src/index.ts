@@ -4,6 +4,7 @@ export { bytesOf, textOf } from './byte-text.ts'
 export type { AnyCodec, Codec, Field, Service, ServiceMethod } from './codec.ts'
 export { editDistance } from './edit-distance.ts'
 export { ApiError, errorReason, errorTable, type ErrorReason, type ErrorRow } from './errors.ts'
+export { GoFlagError, parseGoFlags, splitGoFlag } from './go-flags.ts'
 export {
   formatDuration,
   milliseconds,

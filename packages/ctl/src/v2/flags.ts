@@ -1,8 +1,5 @@
-/**
- * Parses flags for the v2 API like Go's `flag` package, whose error messages scripts match. `-name` and `--name` are
- * equivalent, a value follows `=` or is the next argument, and parsing stops at the first positional argument.
- */
-import { formatDuration, parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
+/** The flags of the v2 commands, in the syntax of Go's `flag` package. */
+import { formatDuration, parseBool, parseDuration, parseGoFlags, parseInteger, quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 
 export interface FlagSpec {
@@ -53,13 +50,10 @@ export class Flags {
 
   /** Consumes the leading flags of `args` and returns the rest. @throws Error at the first invalid flag */
   parse(args: readonly string[]): string[] {
-    const queue = [...args]
-    for (let arg = queue[0]; arg !== undefined && arg.length > 1 && arg.startsWith('-'); arg = queue[0]) {
-      queue.shift()
-      if (arg === '--') break
-      this.#accept(arg, queue)
-    }
-    return queue
+    return parseGoFlags(args, (name) => {
+      const spec = this.#specOf(name)
+      return spec && { isBool: spec.type === 'bool', set: (text) => this.#set(spec, name, text) }
+    })
   }
 
   /** @throws Error if a flag was given under two of its names */
@@ -100,26 +94,13 @@ export class Flags {
     return name !== undefined && this.#specOf(name) !== undefined
   }
 
-  #accept(arg: string, queue: string[]): void {
-    const [, name = '', equals = '', given = ''] = /^--?([^=]*)(=?)(.*)$/s.exec(arg)!
-    if (name === '' || name.startsWith('-')) throw new Error(`bad flag syntax: ${arg}`)
-    const spec = this.#specOf(name)
-    if (spec === undefined) throw new Error(`flag provided but not defined: -${name}`)
+  #set(spec: FlagSpec, name: string, text: string): void {
     this.#seen.add(name)
-    let text = given
-    if (equals === '') {
-      const value = spec.type === 'bool' ? 'true' : queue.shift()
-      if (value === undefined) throw new Error(`flag needs an argument: -${name}`)
-      text = value
-    }
     try {
       this.#values.set(spec, spec.type === 'strings' ? [...this.texts(name), text] : parseValue(spec, text))
     } catch (error) {
-      const what = spec.type === 'bool' ? 'boolean value' : 'value'
-      const where = spec.type === 'bool' ? `-${name}` : `flag -${name}`
       const isRange = spec.type === 'int' && messageOf(error).endsWith('value out of range')
-      const why = isRange ? 'value out of range' : 'parse error'
-      throw new Error(`invalid ${what} ${quote(text)} for ${where}: ${why}`, { cause: error })
+      throw new Error(isRange ? 'value out of range' : 'parse error', { cause: error })
     }
   }
 
@@ -128,7 +109,9 @@ export class Flags {
   }
 
   #valueOf(name: string): Value {
-    return this.#values.get(this.#specOf(name)!)!
+    const spec = this.#specOf(name)
+    if (!spec) throw new TypeError(`undeclared flag: --${name}`)
+    return this.#values.get(spec)!
   }
 }
 

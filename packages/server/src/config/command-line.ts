@@ -1,5 +1,4 @@
-import { quote } from '@etcd-ts/api'
-import { messageOf } from '@etcd-ts/platform'
+import { GoFlagError, parseGoFlags, splitGoFlag } from '@etcd-ts/api'
 import { ConfigError, note, REDACTED, type Note } from './diagnostics.ts'
 import { ignoredFlags } from './flag-table.ts'
 import { flagRow, FlagValues } from './flag-values.ts'
@@ -19,55 +18,35 @@ export type CommandLine =
   | { readonly kind: 'help' }
   | { readonly kind: 'invalid'; readonly error: string }
 
-/**
- * Parses flags by the rules of Go's `flag` package: one or two dashes, `-flag=value` or `-flag value`, and boolean
- * values only after `=`. Parsing stops at the first non-flag argument, or after `--`.
- */
+/** Parses flags by the rules of Go's `flag` package. */
 export function parseCommandLine(args: readonly string[]): CommandLine {
   const values = new FlagValues()
   const given = new Set<string>()
   const notes: Note[] = []
-  let at = 0
-  while (at < args.length) {
-    const argument = args[at] ?? ''
-    if (!argument.startsWith('-') || argument === '-') break
-    at++
-    if (argument === '--') break
-    const { name, value } = split(argument)
-    if (name === '' || name.startsWith('-') || name.startsWith('=')) {
-      return { kind: 'invalid', error: `bad flag syntax: ${argument}` }
-    }
-    const row = flagRow(name)
-    if (row === undefined) {
-      if (name === 'help' || name === 'h') return { kind: 'help' }
-      if (!ignored.has(name)) return { kind: 'invalid', error: `flag provided but not defined: -${name}` }
-      notes.push(noLongerSupported(name))
-    } else if (row.kind === 'bool') {
-      try {
-        values.setText(row, value ?? 'true')
-      } catch (error) {
-        return {
-          kind: 'invalid',
-          error: `invalid boolean value ${quote(value ?? '')} for -${name}: ${messageOf(error)}`,
-        }
+  try {
+    const rest = parseGoFlags(args, (name) => {
+      given.add(name)
+      const row = flagRow(name)
+      if (row === undefined)
+        return ignored.has(name)
+          ? { isBool: true, set: () => notes.push(noLongerSupported(name)) }
+          : undefined
+      return {
+        isBool: row.kind === 'bool',
+        set(text) {
+          values.setText(row, text)
+          if (row.kind === 'urls' && text === '' && row.default !== '')
+            notes.push(note('warn', 'flag is empty, ignoring it', { flag: name }))
+        },
       }
-    } else {
-      if (value === undefined && at === args.length) {
-        return { kind: 'invalid', error: `flag needs an argument: -${name}` }
-      }
-      const text = value ?? args[at++] ?? ''
-      try {
-        values.setText(row, text)
-      } catch (error) {
-        if (!(error instanceof ConfigError)) throw error
-        return { kind: 'invalid', error: `invalid value ${quote(text)} for flag -${name}: ${error.message}` }
-      }
-      if (row.kind === 'urls' && text === '' && row.default !== '')
-        notes.push(note('warn', 'flag is empty, ignoring it', { flag: name }))
-    }
-    given.add(name)
+    })
+    return { kind: 'parsed', values, given, rest, notes }
+  } catch (error) {
+    if (!(error instanceof GoFlagError)) throw error
+    if (error.cause !== undefined && !(error.cause instanceof ConfigError)) throw error.cause
+    if (error.unknownFlag === 'help' || error.unknownFlag === 'h') return { kind: 'help' }
+    return { kind: 'invalid', error: error.message }
   }
-  return { kind: 'parsed', values, given, rest: args.slice(at), notes }
 }
 
 export function noLongerSupported(name: string): Note {
@@ -77,20 +56,12 @@ export function noLongerSupported(name: string): Note {
 /** Redacts the values of secret flags, so that the arguments can be logged. */
 export function withoutSecrets(args: readonly string[]): readonly string[] {
   return args.map((argument, index) => {
-    const { name, value } = split(argument)
+    const { name, value } = splitGoFlag(argument)
     if (value !== undefined && flagRow(name)?.secret === true)
       return `${argument.slice(0, -value.length)}${REDACTED}`
     const before = args[index - 1] ?? ''
     const isValue =
-      before.startsWith('-') && !before.includes('=') && flagRow(split(before).name)?.secret === true
+      before.startsWith('-') && !before.includes('=') && flagRow(splitGoFlag(before).name)?.secret === true
     return isValue ? REDACTED : argument
   })
-}
-
-function split(argument: string): { name: string; value: string | undefined } {
-  const bare = argument.slice(argument.startsWith('--') ? 2 : 1)
-  const equals = bare.indexOf('=', 1)
-  return equals < 0
-    ? { name: bare, value: undefined }
-    : { name: bare.slice(0, equals), value: bare.slice(equals + 1) }
 }
