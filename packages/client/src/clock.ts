@@ -41,8 +41,8 @@ export function deadlineOf(clock: Clock, timeoutMs: number | string): number {
   return clock.monotonicMs() + Number(timeoutMs)
 }
 
-/** The longest delay that `setTimeout` supports. Longer timeouts are treated as infinite. */
-export const TIMER_MS_MAX = 2 ** 31 - 1
+// The client treats a longer timeout as infinite.
+export { TIMER_MS_MAX } from '@etcd-ts/platform/clock'
 
 /** Resolves to true after `delayMs`, or to false as soon as `signal` aborts. */
 export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<boolean> {

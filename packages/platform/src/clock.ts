@@ -20,15 +20,16 @@ export interface Clock {
   sleep(delayMs: number, signal?: AbortSignal): Promise<boolean>
 }
 
-/** About 25 days. Node fires a longer timeout after 1 ms, so longer delays are chained. */
-const TIMEOUT_MS_MAX = 2 ** 31 - 1
+/** The longest delay that `setTimeout` supports, about 25 days. Node fires a longer timeout after 1 ms. */
+export const TIMER_MS_MAX = 2 ** 31 - 1
 
+/** Chains timeouts for a delay above `TIMER_MS_MAX`. */
 function startTimer(delayMs: number, run: () => void, keepsProcessAlive: boolean): Timer {
   let handle: NodeJS.Timeout
   const wait = (leftMs: number): void => {
     handle =
-      leftMs > TIMEOUT_MS_MAX
-        ? setTimeout(wait, TIMEOUT_MS_MAX, leftMs - TIMEOUT_MS_MAX)
+      leftMs > TIMER_MS_MAX
+        ? setTimeout(wait, TIMER_MS_MAX, leftMs - TIMER_MS_MAX)
         : setTimeout(run, Math.max(leftMs, 0))
     if (!keepsProcessAlive) handle.unref()
   }

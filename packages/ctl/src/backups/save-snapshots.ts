@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ApiError } from '@etcd-ts/api'
 import { checkDigest, writeFileFrom } from '@etcd-ts/data-dir'
-import { systemClock, systemDisk } from '@etcd-ts/platform'
+import { systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
@@ -12,7 +12,6 @@ import { catchUp } from './progress.ts'
 
 /** The longest delay before a retry, after all members have failed. */
 const RETRY_MS_MAX = 60_000
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** Saves snapshots when they are due, and removes expired ones. After a failure it tries the next member. */
 export async function saveSnapshots(keeping: Keeping): Promise<void> {

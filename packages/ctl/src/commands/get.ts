@@ -1,5 +1,6 @@
 import { type Client, prefixEnd } from '@etcd-ts/client'
 import { ApiError, bytesOf, etcdserverpb, type mvccpb, quote } from '@etcd-ts/api'
+import { TIMER_MS_MAX } from '@etcd-ts/platform/clock'
 import type { Command, Invocation } from '../cli/command.ts'
 import type { FlagSet } from '../cli/flags.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
@@ -12,9 +13,6 @@ const { RangeResponse, SortOrder, SortTarget } = etcdserverpb
 
 /** As `rangeEnd`, a single zero byte means no upper bound. */
 export const NO_END: Uint8Array = Buffer.of(0)
-
-/** The longest delay that `setTimeout` supports. */
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 const TARGETS: Readonly<Record<string, etcdserverpb.SortTarget>> = {
   '': SortTarget.KEY,

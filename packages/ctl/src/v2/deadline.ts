@@ -1,4 +1,5 @@
 import { milliseconds } from '@etcd-ts/api'
+import { TIMER_MS_MAX } from '@etcd-ts/platform/clock'
 import type { Flags } from './flags.ts'
 
 export class DeadlineError extends Error {
@@ -9,15 +10,12 @@ export class DeadlineError extends Error {
   }
 }
 
-/** The longest delay that `setTimeout` supports. */
-const DELAY_MS_MAX = 2 ** 31 - 1
-
 /** Returns a signal that aborts with a `DeadlineError` after `--total-timeout`. */
 export function totalTimeout(globals: Flags): AbortSignal {
   const abort = new AbortController()
   const timeoutMs = milliseconds(globals.integer('total-timeout'))
   const expire = (): void => abort.abort(new DeadlineError())
   if (timeoutMs < 1) expire()
-  else setTimeout(expire, Math.min(timeoutMs, DELAY_MS_MAX)).unref()
+  else setTimeout(expire, Math.min(timeoutMs, TIMER_MS_MAX)).unref()
   return abort.signal
 }

@@ -13,12 +13,9 @@ import {
   type UnaryCall,
   type UnaryMethod,
 } from '@etcd-ts/grpc'
-import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
+import { type Barrier, type Clock, type Timer, TIMER_MS_MAX } from '@etcd-ts/platform'
 import type { CallObserver, GrpcMetrics } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
-
-/** The longest delay that a timer supports. A later deadline counts as none. */
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** The memory of a queued message beyond its bytes. */
 const MESSAGE_BYTES = 128
@@ -106,6 +103,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     this.#barrier = barrier
     this.#metrics = metrics
     this.#memory = options.memory
+    // A deadline beyond the longest timer counts as none.
     if (timeoutMs === undefined || timeoutMs > TIMER_MS_MAX) return
     this.#deadlineMs = clock.monotonicMs() + timeoutMs
     this.#timer = clock.setTimer(timeoutMs, () => barrier.run(() => this.#expire()))

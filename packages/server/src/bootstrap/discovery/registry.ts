@@ -10,7 +10,7 @@ import {
 } from '@etcd-ts/client'
 import { SocketTransport } from '@etcd-ts/client/sockets'
 import { Code } from '@etcd-ts/grpc'
-import type { Clock, Disk } from '@etcd-ts/platform'
+import { type Clock, type Disk, TIMER_MS_MAX } from '@etcd-ts/platform'
 import { ConfigError, type DiscoveryConfig } from '../../config/index.ts'
 import { TlsFiles } from '../../listen/tls-files.ts'
 
@@ -24,7 +24,6 @@ export interface Registered {
 
 /** Servers close connections that ping more often than this. */
 const KEEPALIVE_INTERVAL_MS_MIN = 10_000
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 /**
  * The etcd cluster that serves v3 discovery. Requests stay with one endpoint and fail over to the next when it is unavailable or
