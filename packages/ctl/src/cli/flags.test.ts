@@ -80,3 +80,9 @@ for (const { args, error } of [
   },
 ])
   void test(`rejected: ${args.join(' ')}`, () => assert.throws(() => flags().parse(args), { message: error }))
+
+for (const read of ['bool', 'text', 'texts', 'integer', 'changed'] as const) {
+  void test(`${read}() throws for an undeclared flag`, () => {
+    assert.throws(() => flags()[read]('typo'), { name: 'TypeError', message: 'undeclared flag: --typo' })
+  })
+}

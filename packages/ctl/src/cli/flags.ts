@@ -46,9 +46,15 @@ export class FlagSet {
     }
   }
 
-  #valueOf(name: string): Value | undefined {
+  /** A name that the command does not declare is a bug, which a zero value would hide. */
+  #specOf(name: string): FlagSpec {
     const spec = this.#specs.get(name)
-    return this.#values.get(name) ?? (spec && defaultOf(spec))
+    if (!spec) throw new TypeError(`undeclared flag: --${name}`)
+    return spec
+  }
+
+  #valueOf(name: string): Value {
+    return this.#values.get(name) ?? defaultOf(this.#specOf(name))
   }
 
   bool(name: string): boolean {
@@ -56,7 +62,7 @@ export class FlagSet {
   }
 
   text(name: string): string {
-    return String(this.#valueOf(name) ?? '')
+    return String(this.#valueOf(name))
   }
 
   /** Value of an integer, or of a duration in nanoseconds. */
@@ -71,7 +77,7 @@ export class FlagSet {
   }
 
   changed(name: string): boolean {
-    return this.#values.has(name)
+    return this.#values.has(this.#specOf(name).name)
   }
 
   /** Whether the flag is a boolean, which never consumes the next argument. False for unknown flags. */
@@ -82,7 +88,7 @@ export class FlagSet {
 
   /** Parses and sets a flag. For a list, the first call replaces the default and later calls append. @throws Error */
   set(name: string, text: string): void {
-    const spec = this.#specs.get(name)!
+    const spec = this.#specOf(name)
     const value = parseValue(spec, text)
     const joined = Array.isArray(value) && this.changed(name) ? [...this.texts(name), ...value] : value
     this.#values.set(name, joined)

@@ -48,9 +48,10 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
   }
   const endpoints = await endpointsOf(flags)
   checkFileFlags(flags)
-  const credentials = await credentialsOf(invocation, 'Password: ')
+  const token = flags.text('auth-jwt-token')
+  const credentials = token === '' ? await credentialsOf(invocation, 'Password: ') : { token }
   const format = formatOf(flags)
-  const tls = await readTls(flags)
+  const tls = await readTls(flags, { skipVerify: flags.bool('insecure-skip-tls-verify') })
   const timeoutMs = milliseconds(flags.integer('command-timeout'))
   const logAttempt = ({ target, attempt, text }: FailedAttempt): void => {
     logLine(io, 'warn', 'retrying of unary invoker failed', { target, attempt, error: text })
@@ -104,7 +105,7 @@ async function endpointsOf(flags: FlagSet): Promise<string[]> {
 /** Reads the credentials for another cluster from the flags that start with `prefix`. @throws ExitError */
 export async function accessOf(invocation: Invocation, prefix: string, prompt: string): Promise<Access> {
   return {
-    tls: await readTls(invocation.flags, prefix),
+    tls: await readTls(invocation.flags, { prefix }),
     credentials: await credentialsOf(invocation, prompt, prefix),
     prefix,
   }
@@ -119,7 +120,7 @@ function checkFileFlags(flags: FlagSet): void {
 }
 
 /** Returns the TLS settings, or undefined if endpoints without a scheme use plaintext. */
-async function readTls(flags: FlagSet, prefix = ''): Promise<TlsOptions | undefined> {
+async function readTls(flags: FlagSet, { prefix = '', skipVerify = false }): Promise<TlsOptions | undefined> {
   const cert = flags.text(`${prefix}cert`)
   const key = flags.text(`${prefix}key`)
   const cacert = flags.text(`${prefix}cacert`)
@@ -127,7 +128,6 @@ async function readTls(flags: FlagSet, prefix = ''): Promise<TlsOptions | undefi
     throw badArguments(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`)
   }
   const plain = cert === '' && cacert === '' && flags.bool(`${prefix}insecure-transport`)
-  const skipVerify = flags.bool(`${prefix}insecure-skip-tls-verify`)
   if (plain && !skipVerify) return undefined
   return {
     ...((cert !== '' || cacert !== '') && (await readFiles(cert, key, cacert))),
@@ -154,14 +154,12 @@ async function readFiles(
   }
 }
 
-/** Returns a token, or a user name and password. Prompts for the password if it is missing. */
+/** Returns the user name and password. Prompts for the password if it is missing. */
 async function credentialsOf(
   { flags, io }: Invocation,
   prompt: string,
   prefix = '',
 ): Promise<Credentials | undefined> {
-  const token = flags.text(`${prefix}auth-jwt-token`)
-  if (token !== '') return { token }
   const user = flags.text(`${prefix}user`)
   if (user === '') return undefined
   const colon = user.indexOf(':')
