@@ -50,3 +50,10 @@ export interface Invocation {
 export function pathOf(path: readonly Command[]): string {
   return path.map((command) => command.name).join(' ')
 }
+
+/** The entries of commands that are loaded together with their group. */
+export function entriesOf<Loaded extends { readonly name: string }>(
+  ...commands: readonly Loaded[]
+): { readonly name: string; readonly load: () => Promise<Loaded> }[] {
+  return commands.map((command) => ({ name: command.name, load: () => Promise.resolve(command) }))
+}

@@ -1,60 +1,37 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import type { Command, Invocation } from '../cli/command.ts'
-import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
-import { openSession } from '../connection/session.ts'
-import type { Io } from '../process/io.ts'
-import { display, messageViews, type Format } from '../output/display.ts'
+import { type Command, entriesOf } from '../cli/command.ts'
+import { clientCommand, noArguments } from '../connection/client-command.ts'
+import { messageViews, type Views } from '../output/display.ts'
 import { fieldLine, headerFields } from '../output/fields.ts'
+import { ExitCode, ExitError } from '../process/exit.ts'
 
 const { AlarmResponse, AlarmType } = etcdserverpb
 
-export const alarm: Command = {
-  name: 'alarm',
-  use: 'alarm <subcommand>',
-  short: 'Lists and clears alarms',
-  commands: [
-    { name: 'disarm', load: () => Promise.resolve(disarm) },
-    { name: 'list', load: () => Promise.resolve(list) },
-  ],
-}
-
-const list: Command = {
+const list = clientCommand({
   name: 'list',
   use: 'list',
   short: 'Lists the active alarms',
-  run: listAlarms,
-}
+  parse: noArguments('alarm list command accepts no arguments'),
+  call: async ({ client, session }) => alarmViews(await client.maintenance.alarms(session)),
+})
 
-async function listAlarms(invocation: Invocation): Promise<void> {
-  if (invocation.args.length > 0) throw badArguments('alarm list command accepts no arguments')
-  const session = await openSession(invocation)
-  const client = await session.connect()
-  displayAlarms(invocation.io, session.format, await client.maintenance.alarms(session))
-}
-
-const disarm: Command = {
+const disarm = clientCommand({
   name: 'disarm',
   use: 'disarm',
   short: 'Clears all alarms',
-  run: disarmAll,
-}
+  parse: noArguments('alarm disarm command accepts no arguments'),
+  call: async ({ client, session }) => alarmViews(await client.maintenance.disarmAll(session)),
+})
 
-async function disarmAll(invocation: Invocation): Promise<void> {
-  if (invocation.args.length > 0) throw badArguments('alarm disarm command accepts no arguments')
-  const session = await openSession(invocation)
-  const client = await session.connect()
-  displayAlarms(invocation.io, session.format, await client.maintenance.disarmAll(session))
-}
-
-function displayAlarms(io: Io, format: Format, response: etcdserverpb.AlarmResponse): void {
-  display(io, format, {
+function alarmViews(response: etcdserverpb.AlarmResponse): Views {
+  return {
     ...messageViews(AlarmResponse, response),
     simple: () =>
       response.alarms
         .map(({ memberID, alarm }) => `${memberPart(memberID)}alarm:${alarmName(alarm)} \n`)
         .join(''),
     fields: () => alarmFields(response),
-  })
+  }
 }
 
 function alarmFields({ header, alarms }: etcdserverpb.AlarmResponse): string {
@@ -74,4 +51,11 @@ function memberPart(memberId: bigint): string {
 function alarmName(alarm: number): string {
   const known = Object.entries(AlarmType).find(([, value]) => value === alarm)
   return known ? known[0] : String(alarm)
+}
+
+export const alarm: Command = {
+  name: 'alarm',
+  use: 'alarm <subcommand>',
+  short: 'Lists and clears alarms',
+  commands: entriesOf(disarm, list),
 }

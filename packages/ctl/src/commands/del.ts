@@ -1,16 +1,15 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import type { Command, Invocation } from '../cli/command.ts'
 import type { FlagSet } from '../cli/flags.ts'
-import { badArguments } from '../process/exit.ts'
-import { display, messageViews } from '../output/display.ts'
+import { clientCommand } from '../connection/client-command.ts'
+import { messageViews } from '../output/display.ts'
 import { fieldLine, headerFields, keyValueFields } from '../output/fields.ts'
 import { pairLines } from '../output/pairs.ts'
-import { openSession } from '../connection/session.ts'
+import { badArguments } from '../process/exit.ts'
 import { checkRangeFlags, keyRange } from './get.ts'
 
 const { DeleteRangeResponse } = etcdserverpb
 
-export const del: Command = {
+export const del = clientCommand({
   name: 'del',
   use: 'del [options] <key> [range_end]',
   short: 'Deletes a key or a range of keys',
@@ -20,21 +19,16 @@ export const del: Command = {
     { name: 'from-key', type: 'bool', usage: '<key> and all keys after it' },
     { name: 'range', type: 'bool', newer: true, usage: 'accepted for compatibility; has no effect' },
   ],
-  run,
-}
-
-async function run(invocation: Invocation): Promise<void> {
-  const { flags, args, io } = invocation
-  const request = deleteRequest(flags, args)
-  const session = await openSession(invocation)
-  const client = await session.connect()
-  const response = await client.kv.deleteRange(request, session)
-  display(io, session.format, {
-    ...messageViews(DeleteRangeResponse, response),
-    simple: () => deleteLines(response, session.hex),
-    fields: () => deleteFields(response),
-  })
-}
+  parse: ({ flags, args }) => deleteRequest(flags, args),
+  async call({ client, session }, request) {
+    const response = await client.kv.deleteRange(request, session)
+    return {
+      ...messageViews(DeleteRangeResponse, response),
+      simple: () => deleteLines(response, session.hex),
+      fields: () => deleteFields(response),
+    }
+  },
+})
 
 export function deleteRequest(flags: FlagSet, args: readonly string[]): etcdserverpb.DeleteRangeRequestInit {
   const [key, end] = args

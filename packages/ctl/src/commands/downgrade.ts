@@ -1,22 +1,11 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import type { Command, Invocation } from '../cli/command.ts'
-import { badArguments } from '../process/exit.ts'
+import { type Command, entriesOf, type Invocation } from '../cli/command.ts'
+import { openSession } from '../connection/session.ts'
 import { display, messageViews } from '../output/display.ts'
 import { fieldLine, headerFields } from '../output/fields.ts'
-import { openSession } from '../connection/session.ts'
+import { badArguments } from '../process/exit.ts'
 
 const { DowngradeAction, DowngradeResponse } = etcdserverpb
-
-export const downgrade: Command = {
-  name: 'downgrade',
-  use: 'downgrade <subcommand>',
-  short: 'Downgrades the cluster to the previous minor version',
-  commands: [
-    { name: 'validate', load: () => Promise.resolve(validate) },
-    { name: 'enable', load: () => Promise.resolve(enable) },
-    { name: 'cancel', load: () => Promise.resolve(cancel) },
-  ],
-}
 
 const validate: Command = {
   name: 'validate',
@@ -61,4 +50,11 @@ async function requestDowngrade(
     simple: () => `Downgrade ${action.toLowerCase()} success, cluster version ${response.version}\n`,
     fields: () => headerFields(response.header) + fieldLine('Version', response.version),
   })
+}
+
+export const downgrade: Command = {
+  name: 'downgrade',
+  use: 'downgrade <subcommand>',
+  short: 'Downgrades the cluster to the previous minor version',
+  commands: entriesOf(validate, enable, cancel),
 }

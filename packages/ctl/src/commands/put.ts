@@ -1,16 +1,15 @@
 import { bytesOf, etcdserverpb, parseInteger } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
-import type { Command, Invocation } from '../cli/command.ts'
 import type { FlagSet } from '../cli/flags.ts'
-import { badArguments } from '../process/exit.ts'
-import { display, messageViews } from '../output/display.ts'
+import { clientCommand } from '../connection/client-command.ts'
+import { messageViews } from '../output/display.ts'
 import { headerFields, keyValueFields } from '../output/fields.ts'
 import { pairLines } from '../output/pairs.ts'
-import { openSession } from '../connection/session.ts'
+import { badArguments } from '../process/exit.ts'
 
 const { PutResponse } = etcdserverpb
 
-export const put: Command = {
+export const put = clientCommand({
   name: 'put',
   use: 'put [options] <key> <value> (<value> can also be given from stdin)',
   short: 'Writes a key',
@@ -31,21 +30,16 @@ export const put: Command = {
     { name: 'ignore-value', type: 'bool', usage: 'keep the current value of the key' },
     { name: 'ignore-lease', type: 'bool', usage: 'keep the current lease of the key' },
   ],
-  run,
-}
-
-async function run(invocation: Invocation): Promise<void> {
-  const { flags, args, io } = invocation
-  const request = await putRequest(flags, args, () => io.readAll())
-  const session = await openSession(invocation)
-  const client = await session.connect()
-  const response = await client.kv.put(request, session)
-  display(io, session.format, {
-    ...messageViews(PutResponse, response),
-    simple: () => putLines(response, session.hex),
-    fields: () => putFields(response),
-  })
-}
+  parse: ({ flags, args, io }) => putRequest(flags, args, () => io.readAll()),
+  async call({ client, session }, request) {
+    const response = await client.kv.put(request, session)
+    return {
+      ...messageViews(PutResponse, response),
+      simple: () => putLines(response, session.hex),
+      fields: () => putFields(response),
+    }
+  },
+})
 
 /** Builds the request from the flags and arguments of `put`. @throws ExitError */
 export async function putRequest(

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import { find, flagsOf } from '../cli/execute.ts'
-import type { Command, Invocation } from '../cli/command.ts'
+import { type Command, entriesOf, type Invocation } from '../cli/command.ts'
 import { CommandLines } from './command-lines.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
@@ -36,7 +36,7 @@ const operations: Command = {
   name: '',
   use: '',
   short: '',
-  commands: [put, get, del].map((command) => ({ name: command.name, load: () => Promise.resolve(command) })),
+  commands: entriesOf(put, get, del),
 }
 
 async function run(invocation: Invocation): Promise<void> {

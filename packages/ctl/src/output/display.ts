@@ -45,11 +45,11 @@ interface Done {
   readonly header: etcdserverpb.ResponseHeader | undefined
 }
 
-/** Prints `line` in the simple format, and the header of the response in the others. */
-export function displayDone(io: Io, format: Format, codec: AnyCodec, response: Done, line: string): void {
-  display(io, format, {
+/** Shows `line` in the simple format, and the header of the response in the others. */
+export function doneViews(codec: AnyCodec, response: Done, line: string): Views {
+  return {
     ...messageViews(codec, response),
     simple: () => bytesOf(`${line}\n`),
     fields: () => headerFields(response.header),
-  })
+  }
 }

@@ -1,0 +1,66 @@
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { type Command, entriesOf } from '../cli/command.ts'
+import { clientCommand, noArguments } from '../connection/client-command.ts'
+import { messageViews } from '../output/display.ts'
+import { fieldLine, headerFields } from '../output/fields.ts'
+
+const ROOT = 'root'
+
+const enable = clientCommand({
+  name: 'enable',
+  use: 'enable',
+  short: 'Enables authentication',
+  notes: [
+    'Every request must then be authenticated. The root user must exist. If it lacks the root role, that role is',
+    'created and granted first.',
+  ].join('\n'),
+  parse: noArguments('auth enable command does not accept any arguments'),
+  async call({ client, session, io }) {
+    try {
+      await client.auth.authEnable(session)
+    } catch (error) {
+      if (!(error instanceof ApiError && error.reason === 'rootRoleNotExist')) throw error
+      await client.auth.roleAdd({ name: ROOT }, session)
+      await client.auth.userGrantRole({ user: ROOT, role: ROOT }, session)
+      await client.auth.authEnable(session)
+    }
+    io.out('Authentication Enabled\n')
+  },
+})
+
+const disable = clientCommand({
+  name: 'disable',
+  use: 'disable',
+  short: 'Disables authentication',
+  notes: 'Any client that can reach a member then has full access. Users and roles are kept.',
+  parse: noArguments('auth disable command does not accept any arguments'),
+  async call({ client, session, io }) {
+    await client.auth.authDisable(session)
+    io.out('Authentication Disabled\n')
+  },
+})
+
+const status = clientCommand({
+  name: 'status',
+  use: 'status',
+  short: 'Shows whether authentication is enabled',
+  notes: 'The auth revision increases with every change to users or roles. Requires etcd 3.5 or later.',
+  parse: noArguments('auth status command does not accept any arguments'),
+  async call({ client, session }) {
+    const response = await client.auth.authStatus(session)
+    const { header, enabled, authRevision } = response
+    return {
+      ...messageViews(etcdserverpb.AuthStatusResponse, response),
+      simple: () => `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`,
+      fields: () =>
+        headerFields(header) + fieldLine('Enabled', enabled) + fieldLine('AuthRevision', authRevision),
+    }
+  },
+})
+
+export const auth: Command = {
+  name: 'auth',
+  use: 'auth <enable or disable>',
+  short: 'Enables and disables authentication',
+  commands: entriesOf(enable, disable, status),
+}

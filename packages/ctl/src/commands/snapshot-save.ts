@@ -1,0 +1,161 @@
+import { dirname } from 'node:path'
+import { ApiError, milliseconds } from '@etcd-ts/api'
+import type { Client } from '@etcd-ts/client'
+import { checkDigest, writeFileFrom } from '@etcd-ts/data-dir'
+import { systemDisk } from '@etcd-ts/platform'
+import type { Command, Invocation } from '../cli/command.ts'
+import { callErrorText } from '../connection/call-error.ts'
+import { logLine } from '../connection/environment.ts'
+import { type Session, openSession } from '../connection/session.ts'
+import { humanSize } from '../output/size.ts'
+import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
+import { fileErrorText } from '../process/file-error.ts'
+import { interruption } from '../process/interruption.ts'
+import type { Io } from '../process/io.ts'
+
+const REPORT_EVERY_MS = 1000
+const EVERY_MS_MIN = 1000
+
+export const save: Command = {
+  name: 'save',
+  use: 'save <filename>',
+  short: 'Saves a snapshot of a member to a file, or runs a continuous backup',
+  notes:
+    'Downloads to <filename>.part and renames the file once its checksum has been verified. From cluster version 3.6\n' +
+    'on, also prints the storage version of the snapshot.\n\n' +
+    'With --every, runs a continuous backup into the directory <filename> until interrupted: periodic snapshots plus\n' +
+    'every change in between. `snapshot restore` can then restore any revision or point in time.',
+  flags: [
+    {
+      name: 'every',
+      type: 'duration',
+      newer: true,
+      usage: 'run a continuous backup, taking a full snapshot at this interval',
+    },
+    {
+      name: 'keep',
+      type: 'duration',
+      default: '168h',
+      newer: true,
+      usage: 'with --every: retention period for point-in-time recovery; 0: forever',
+    },
+    {
+      name: 'metrics-file',
+      type: 'string',
+      newer: true,
+      usage:
+        "with --every: write metrics to this file for the node exporter's textfile collector, such as etcd.prom",
+    },
+  ],
+  run,
+}
+
+async function run(invocation: Invocation): Promise<void> {
+  const { args, flags, io } = invocation
+  const [path] = args
+  if (!path || args.length > 1) throw badArguments('snapshot save expects one argument')
+  if (flags.changed('every')) return keep(invocation, path)
+  for (const name of ['keep', 'metrics-file']) {
+    if (flags.changed(name)) throw badArguments(`--${name} needs --every`)
+  }
+  if (systemDisk.stat(path)?.kind === 'directory') {
+    const text = `${path} is a directory: specify a file, or add --every=1h for a continuous backup`
+    throw new ExitError(ExitCode.Interrupted, text)
+  }
+  const session = await openSession(invocation)
+  const part = `${path}.part`
+  // A transfer can take long, so `--command-timeout` applies only if it is set explicitly.
+  const limit = flags.changed('command-timeout') ? AbortSignal.timeout(session.timeoutMs) : undefined
+  const signal = AbortSignal.any([interruption(), ...(limit ? [limit] : [])])
+  let versionLine = ''
+  const onVersion = (version: string): void => {
+    versionLine = `Server version ${version}\n`
+  }
+  try {
+    await writeFileFrom(systemDisk, part, databaseOf(session, io, { signal, onVersion }))
+    checkDigest(part)
+    systemDisk.rename(part, path)
+    await systemDisk.syncDirectory(dirname(path))
+  } catch (error) {
+    if (systemDisk.exists(part)) systemDisk.unlink(part)
+    throw new ExitError(ExitCode.Interrupted, failureText(error, part, limit), { cause: error })
+  }
+  io.out(`Snapshot saved at ${path}\n${versionLine}`)
+}
+
+/** Runs a continuous backup into a directory until SIGINT or SIGTERM. */
+async function keep(invocation: Invocation, dir: string): Promise<void> {
+  const { flags, io } = invocation
+  const everyMs = milliseconds(flags.integer('every'))
+  const keepMs = milliseconds(flags.integer('keep'))
+  if (everyMs < EVERY_MS_MIN) throw badArguments('--every must be 1s or more')
+  if (keepMs < 0) throw badArguments('--keep must not be negative')
+  if (systemDisk.stat(dir)?.kind === 'file') {
+    throw new ExitError(ExitCode.Interrupted, `${dir} is a file: --every needs a directory`)
+  }
+  const { keepBackups } = await import('../backups/keep-backups.ts')
+  const session = await openSession(invocation)
+  // Some requests are expected to fail, such as the reads that probe for the compaction revision. The backup logs
+  // real failures itself.
+  const client = await session.connect(session.endpoints, { warns: false })
+  try {
+    await keepBackups({
+      client,
+      timeoutMs: session.timeoutMs,
+      dir,
+      everyMs,
+      keepMs: keepMs === 0 ? Infinity : keepMs,
+      metricsFile: flags.text('metrics-file'),
+      io,
+      signal: interruption(),
+    })
+  } catch (error) {
+    const text = error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)
+    throw new ExitError(ExitCode.Interrupted, text, { cause: error })
+  }
+}
+
+function failureText(error: unknown, part: string, limit: AbortSignal | undefined): string {
+  if (limit?.aborted === true) return callErrorText(new ApiError('contextDeadlineExceeded'))
+  const text = error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)
+  return text.startsWith('open ') ? `could not open ${part} (${text})` : text
+}
+
+/** Also detects an unreachable member, for which the snapshot stream would wait forever. */
+async function databaseSize(client: Client, endpoint: string, session: Session): Promise<number> {
+  try {
+    return (await client.maintenance.status(endpoint, session)).dbSize
+  } catch (error) {
+    // The snapshot request will fail for an unauthenticated client too, and that is the error that etcdctl reports.
+    if (error instanceof ApiError && error.reason === 'userEmpty') return 0
+    throw error
+  }
+}
+
+/** Streams the database of the single endpoint, followed by its checksum, and logs the progress. */
+async function* databaseOf(
+  session: Session,
+  io: Io,
+  options: Parameters<Client['maintenance']['snapshot']>[1],
+): AsyncGenerator<Uint8Array> {
+  const [endpoint = ''] = session.endpoints
+  if (session.endpoints.length !== 1) {
+    const all = session.endpoints.join(' ')
+    throw new Error(`snapshot must be requested to one selected node, not multiple [${all}]`)
+  }
+  const client = await session.connect()
+  const dbSize = await databaseSize(client, endpoint, session)
+  let sizeBytes = 0
+  let reportedMs = performance.now()
+  const report = (message: string): void => {
+    logLine(io, 'info', message, { endpoint, size: humanSize(sizeBytes), 'db-size': humanSize(dbSize) })
+  }
+  for await (const blob of client.maintenance.snapshot(endpoint, options)) {
+    yield blob
+    sizeBytes += blob.length
+    if (performance.now() - reportedMs < REPORT_EVERY_MS) continue
+    reportedMs = performance.now()
+    report('fetching snapshot')
+  }
+  report('fetched snapshot')
+}

@@ -1,0 +1,35 @@
+import type { Command } from '../cli/command.ts'
+import { applyEnvironment } from '../connection/environment.ts'
+
+/** The subcommands share little code, so each loads only its own. */
+export const snapshot: Command = {
+  name: 'snapshot',
+  use: 'snapshot <subcommand>',
+  short: 'Saves, inspects and restores snapshots',
+  commands: [
+    { name: 'save', load: async () => (await import('./snapshot-save.ts')).save },
+    { name: 'restore', load: loadRestore },
+    { name: 'status', load: () => Promise.resolve(status) },
+  ],
+}
+
+async function loadRestore(): Promise<Command> {
+  const { restoreFlags, restoreFromFile } = await import('../files/snapshot-restore.ts')
+  return {
+    name: 'restore',
+    use: 'restore <filename> [options]',
+    short: 'Restores a snapshot or a continuous backup into a new data directory',
+    flags: restoreFlags,
+    run: restoreFromFile,
+  }
+}
+
+const status: Command = {
+  name: 'status',
+  use: 'status <filename>',
+  short: 'Shows the hash, revision, key count and size of a snapshot file',
+  async run(invocation) {
+    applyEnvironment(invocation.flags, invocation.globals, invocation.io)
+    await (await import('../files/snapshot-status.ts')).printSnapshotStatus(invocation)
+  },
+}
