@@ -121,7 +121,6 @@ void test('the packages hold what they need and nothing else', () => {
       'dist/server.d.ts',
       'dist/server.js',
       'dist/stack-trace.js',
-      'dist/tls-process.js',
       'package.json',
     ],
   )
