@@ -83,12 +83,12 @@ function call(session: ClientHttp2Session, method: ServiceMethod, message: Buffe
   })
 }
 
-function script(protocol: Protocol, path: string, bodies: readonly Buffer[], padding = ''): Script {
+export function script(protocol: Protocol, path: string, bodies: readonly Buffer[], padding = ''): Script {
   const method = protocol === 'WebSocket' ? 'GET' : 'POST'
   return scriptOf({ protocol, method, path, headers: [['padding', padding]], bodies, staysOpen: false })
 }
 
-const whole = ({ opening, head, body }: Script): Buffer => Buffer.concat([opening, head, body])
+export const whole = ({ opening, head, body }: Script): Buffer => Buffer.concat([opening, head, body])
 
 /** A complete large request that stores nothing. */
 const largeRange = (): Buffer =>
@@ -136,14 +136,16 @@ export async function floodPuts(
   client.close()
 }
 
+export const firstBytesOfMessages: Holder = async (connections, share) => {
+  const [busy, slow, message] = [connections.session(), connections.session(), largeRange()]
+  for (let i = 0; i < 1000 * share && !slow.destroyed; i++) {
+    await call(busy, KVService.Range, message)
+    await write(open(slow, KVService.Range), message.subarray(0, 15))
+  }
+}
+
 export const holders: Readonly<Record<string, Holder>> = {
-  async 'the first bytes of large messages, between complete ones'(connections, share) {
-    const [busy, slow, message] = [connections.session(), connections.session(), largeRange()]
-    for (let i = 0; i < 1000 * share && !slow.destroyed; i++) {
-      await call(busy, KVService.Range, message)
-      await write(open(slow, KVService.Range), message.subarray(0, 15))
-    }
-  },
+  'the first bytes of large messages, between complete ones': firstBytesOfMessages,
   'large messages without their last byte'(connections, share) {
     const sessions = times(10, () => connections.session())
     const message = largeRange().subarray(0, -1)

@@ -118,22 +118,25 @@ seeded('a member outlives many overlapping calls of every method', async (t, ran
   await target.checkAndStop()
 })
 
-seeded('a member whose audit log is an unread pipe outlives hostile clients', async (t, random) => {
-  const pipe = join(makeTempDir(t, 'audit'), 'pipe')
-  execFileSync('mkfifo', [pipe])
-  const fd = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK)
-  const reader = new Socket({ fd, writable: false }).resume()
-  freeAfter(t, () => void reader.destroy())
-  const target = await Target.start(t, { flags: [`--audit-file=${pipe}`] })
-  reader.pause()
-  await target.recordGauges()
-  // Without writes, an alarm could not be disarmed.
-  const routes = routesOf.client.filter(({ path }) => !/alarm/i.test(path))
-  const fillers = routes.map((route) => plainVisit(route, 10)).filter(({ path }) => /put/i.test(path))
-  const visits = [...Array.from({ length: 30 }, () => fillers).flat(), ...mixOf(routes, random, 0.1)]
-  await sendVisits(shuffled(visits, random), { address: target.addresses.client, width: WIDTH })
-  await target.checkAndStop({ acceptsWrites: false })
-})
+seeded(
+  'a member whose log and audit log go to an unread pipe outlives hostile clients',
+  async (t, random) => {
+    const pipe = join(makeTempDir(t, 'audit'), 'pipe')
+    execFileSync('mkfifo', [pipe])
+    const fd = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK)
+    const reader = new Socket({ fd, writable: false }).resume()
+    freeAfter(t, () => void reader.destroy())
+    const target = await Target.start(t, { flags: [`--audit-file=${pipe}`, `--log-outputs=stderr,${pipe}`] })
+    reader.pause()
+    await target.recordGauges()
+    // Without writes, an alarm could not be disarmed.
+    const routes = routesOf.client.filter(({ path }) => !/alarm/i.test(path))
+    const fillers = routes.map((route) => plainVisit(route, 10)).filter(({ path }) => /put/i.test(path))
+    const visits = [...Array.from({ length: 30 }, () => fillers).flat(), ...mixOf(routes, random, 0.1)]
+    await sendVisits(shuffled(visits, random), { address: target.addresses.client, width: WIDTH })
+    await target.checkAndStop({ acceptsWrites: false })
+  },
+)
 
 async function startProxyOf(t: TestContext, { server }: Target, kind: string, ...flags: string[]) {
   const { address, stop } = await startProxy(t, ourServer(), [

@@ -5,16 +5,18 @@ import { etcdserverpb } from '@etcd-ts/api'
 import { count, eventually, freeAfter, skipWithout } from '@etcd-ts/testkit'
 import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
 import { scrape } from './gauges.ts'
-import { Connections, holders } from './holders.ts'
+import { Connections, firstBytesOfMessages, holders, script } from './holders.ts'
 import { LEASE_ID } from './messages.ts'
 import { Target } from './target.ts'
 
 const BUDGET_BYTES = 32 * MEBIBYTE
 /** Garbage that has not been collected yet, the young generation, and what the allocator keeps. */
 const OVERHEAD_BYTES = 224 * MEBIBYTE
-/** Without a budget, the holders together get more than twice the bound. */
+/** Without a budget, the holders together get more than the bound. */
 const SHARE = 0.25
 const SAMPLE_MS = 20
+/** So little that the budget ranks the connection by its idle time instead of its size. */
+const SMALL_HOLDER_BYTES = 40_000
 
 const skip = skipWithout(memoryBytes(process.pid, 'anonymous'), '/proc')
 
@@ -53,6 +55,9 @@ void test(
     for (let round = count({ ci: 1, local: 1 }); round > 0; round--) {
       await Promise.all(Object.values(holders).map((hold) => hold(connections, SHARE)))
       connections.close()
+      // Beside the others, this one is often evicted before it holds much.
+      await firstBytesOfMessages(connections, 2 * SHARE)
+      connections.close()
     }
     clearInterval(sampler)
 
@@ -62,6 +67,23 @@ void test(
       `memory grew by ${Math.round(grownBytes / MEBIBYTE)} MiB`,
     )
     await answered()
+    const evictions = async (): Promise<number> =>
+      (await scrape(target.metricsPage)).sum('etcd_ts_client_memory_evictions_total')
+    assert.ok((await evictions()) > 0, 'the budget was never exceeded')
+
+    // Between two renewals, the renewing connection is the idlest. Small holders must not displace it.
+    await eventually('the holders to leave', 60_000, async () => {
+      const heldBytes = (await scrape(target.metricsPage)).sum('etcd_ts_client_memory_bytes')
+      return heldBytes < MEBIBYTE || undefined
+    })
+    const before = await evictions()
+    const { head } = script('HTTP/1.1', '/v3/kv/put', [Buffer.alloc(0)], 'a'.repeat(SMALL_HOLDER_BYTES))
+    for (let bytes = 0; bytes < BUDGET_BYTES; bytes += SMALL_HOLDER_BYTES)
+      connections.socket().write(head.subarray(0, -4))
+    await eventually('an eviction', 60_000, async () => (await evictions()) > before || undefined)
+    connections.close()
+    renew()
+    await answered()
     assert.ok(
       ttls.every((ttl) => ttl > 0n),
       'the lease was lost',
@@ -69,7 +91,6 @@ void test(
     renewals.cancel()
     const metrics = await scrape(target.metricsPage)
     assert.equal(metrics.sum('etcd_ts_client_memory_limit_bytes'), BUDGET_BYTES)
-    assert.ok(metrics.sum('etcd_ts_client_memory_evictions_total') > 0, 'the budget was never exceeded')
     await target.checkAndStop()
   },
 )

@@ -7,6 +7,10 @@ import { type Visit, exits, stages } from './visit.ts'
 /** The extreme bodies that share a connection. */
 const BATCH = 16
 const PIPELINED = 5
+/** Generous: on a busy machine, a client that left early would cancel its calls, and their responses would go unchecked. */
+const ANSWER_MS = 60_000
+/** For calls that may never end. */
+const WAITING_MS = 3000
 
 /** Typical requests, whose responses are read to the end. */
 export function plainVisit({ protocol, method, path, typical }: Route, requests = 1): Visit {
@@ -30,7 +34,7 @@ export function extremeVisits(routes: readonly Route[]): Visit[] {
     Array.from({ length: Math.ceil(route.extremes.length / BATCH) }, (_, i) => ({
       ...plainVisit(route),
       bodies: route.extremes.slice(i * BATCH, (i + 1) * BATCH),
-      patienceMs: 3000,
+      patienceMs: route.isAnswered ? ANSWER_MS : WAITING_MS,
     })),
   )
 }

@@ -1,5 +1,12 @@
 // Every route of the server's tables, over every protocol that reaches it.
-import { type AnyCodec, etcdserverpb, gatewayMethods, leasepb, services } from '@etcd-ts/api'
+import {
+  type AnyCodec,
+  type ServiceMethod,
+  etcdserverpb,
+  gatewayMethods,
+  leasepb,
+  services,
+} from '@etcd-ts/api'
 import { clientRoutes, peerRoutes } from '@etcd-ts/server'
 import { type Message, NAME, extremeMessages, jsonOf, protobufOf, typicalMessage } from './messages.ts'
 import { oddBodies } from './odd-values.ts'
@@ -15,7 +22,15 @@ export interface Route {
   readonly extremes: readonly Buffer[]
   /** Whether the client may send more after the first message. */
   readonly isStream: boolean
+  /** Whether every request gets one response, without waiting for other clients. */
+  readonly isAnswered: boolean
 }
+
+/** The methods that wait for the writes of other clients. */
+export const WAITING_PATHS = /(?<!Health)\/(?:watch|observe|lock|campaign)$/i
+
+const isAnswered = ({ path, clientStreaming, serverStreaming }: ServiceMethod): boolean =>
+  !clientStreaming && !serverStreaming && !WAITING_PATHS.test(path)
 
 const UNDECODABLE = Buffer.of(0xff)
 
@@ -28,12 +43,13 @@ function bodiesOf(codec: AnyCodec, encode: (message: Message) => Buffer): Bodies
 
 export const grpcRoutes: readonly Route[] = Object.values(services)
   .flatMap((service) => Object.values(service))
-  .map(({ path, request, clientStreaming }) => ({
+  .map((method) => ({
     protocol: 'gRPC',
     method: 'POST',
-    path,
-    isStream: clientStreaming,
-    ...bodiesOf(request, protobufOf),
+    path: method.path,
+    isStream: method.clientStreaming,
+    isAnswered: isAnswered(method),
+    ...bodiesOf(method.request, protobufOf),
   }))
 
 export const gatewayRoutes: readonly Route[] = [...gatewayMethods].flatMap(([path, method]) => {
@@ -43,6 +59,7 @@ export const gatewayRoutes: readonly Route[] = [...gatewayMethods].flatMap(([pat
     method: protocol === 'WebSocket' ? 'GET' : 'POST',
     path,
     isStream: method.clientStreaming,
+    isAnswered: protocol !== 'WebSocket' && isAnswered(method),
     ...bodies,
   }))
 })
@@ -63,7 +80,9 @@ const BELOW: Readonly<Record<string, readonly string[]>> = {
 function httpRoutes(table: readonly { readonly path: string }[], methods: string[], bodies: Bodies): Route[] {
   return table
     .flatMap(({ path }) => ['', ...(BELOW[path] ?? [])].map((rest) => path + rest))
-    .flatMap((path) => methods.map((method) => ({ method, path, isStream: false, ...bodies })))
+    .flatMap((path) =>
+      methods.map((method) => ({ method, path, isStream: false, isAnswered: false, ...bodies })),
+    )
     .flatMap((route) => (['HTTP/1.1', 'HTTP/2'] as const).map((protocol) => ({ protocol, ...route })))
 }
 

@@ -158,12 +158,17 @@ export class Target {
     this.userTokens.push(await signIn(admin, 'user'))
   }
 
-  /** Checks that the member has released everything, serves, and stops on SIGTERM. */
-  async checkAndStop({ acceptsWrites = true } = {}): Promise<void> {
+  /** Waits until the member has released everything. */
+  async checkGauges(): Promise<void> {
     await checkGauges(this.metricsPage, this.#first!).catch((cause: unknown) => {
       checkLoggedErrors('the member', this.server.log.lines)
       throw new Error(`the member has not recovered; last lines:\n${this.server.log.tail(5)}`, { cause })
     })
+  }
+
+  /** Checks that the member has released everything, serves, and stops on SIGTERM. */
+  async checkAndStop({ acceptsWrites = true } = {}): Promise<void> {
+    await this.checkGauges()
     if (acceptsWrites) await this.repair()
     const { count } = await this.admin.call(KVService.Range, { key: Buffer.from(`${DATA_PREFIX}0/0`) })
     assert.equal(count, 1)
