@@ -55,6 +55,8 @@ export class CheckedMember {
     const apply = applier.apply.bind(applier)
     applier.apply = function* (entries): Task<void> {
       for (const entry of entries) {
+        if (running.member.parts.backend.isBacklogged())
+          fail(new Error(`${name} applies entry ${entry.index} although its backend is backlogged`))
         check(() => history.applying(entry))
         yield* apply([entry])
         check(checkState)
