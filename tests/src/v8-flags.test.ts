@@ -5,14 +5,20 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { repositoryRoot } from '@etcd-ts/testkit'
 
-for (const name of ['forgetHeapFlag', 'setServerFlags'])
-  void test(`V8 accepts the flags of ${name}, and they change its configuration`, () => {
-    const script = `
-      const { cachedDataVersionTag } = require('node:v8')
-      const before = cachedDataVersionTag()
-      require(${JSON.stringify(join(repositoryRoot, 'bin', 'program.js'))}).${name}()
-      console.log(cachedDataVersionTag() !== before)`
-    const args = ['--max-semi-space-size=8', '--eval', script]
-    const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
-    assert.deepEqual({ stdout, stderr }, { stdout: 'true\n', stderr: '' })
-  })
+const program = `require(${JSON.stringify(join(repositoryRoot, 'bin', 'program.js'))})`
+
+/** A hash of V8's flags after `script`. */
+function flagsAfter(script: string, ...options: string[]): string {
+  const args = [...options, '--print', `${script}; String(require('node:v8').cachedDataVersionTag())`]
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
+  assert.equal(stderr, '')
+  return stdout
+}
+
+void test("V8 accepts a server's flags", () => {
+  assert.notEqual(flagsAfter(`${program}.setServerFlags()`), flagsAfter(''))
+})
+
+void test('the size of the young generation does not invalidate a code cache', () => {
+  assert.equal(flagsAfter(`${program}.forgetHeapFlag()`, '--max-semi-space-size=8'), flagsAfter(''))
+})
