@@ -104,7 +104,7 @@ export class LmdbFile implements StoreReader {
     this.root = openEnvironment(path, { ...rootOptions, ...options, mapSize: mapBytes })
     silenceFullDisk(this.root)
     if (verify !== undefined) this.#verify(verify)
-    if (options.readOnly !== true && (this.root.getStats() as FileStats).root.entryCount === 0)
+    if (options.readOnly !== true && this.#statsOf(this.root).root.entryCount === 0)
       this.#commitUnsynced(() => this.putDigests(emptyDigests()))
     // In an earlier format, the row under this key is the record of a table.
     const length = this.root.getBinary(DIGESTS_KEY)?.length
@@ -147,7 +147,7 @@ export class LmdbFile implements StoreReader {
    * @returns whether it wrote anything; the write is not synced
    */
   seedFreeList(): boolean {
-    const { free } = this.root.getStats() as FileStats
+    const { free } = this.#statsOf(this.root)
     if (free.entryCount > 0) return false
     const table = this.tables[bucketIndex.meta]!
     this.#commitUnsynced(() => {
@@ -200,16 +200,25 @@ export class LmdbFile implements StoreReader {
     if (sizeBytes >= this.mapBytes) throw noAddressSpace(`to map ${this.path}`, sizeBytes + 1 - this.mapBytes)
   }
 
+  /** LMDB reads the list of tables for this, so it can find corruption like any other read. */
+  #statsOf(table: { getStats(): object }): FileStats {
+    try {
+      return table.getStats() as FileStats
+    } catch (error) {
+      throw this.view.translate(error)
+    }
+  }
+
   size(): number {
-    const { lastPageNumber, pageSize } = this.root.getStats() as FileStats
+    const { lastPageNumber, pageSize } = this.#statsOf(this.root)
     return (lastPageNumber + 1) * pageSize
   }
 
   /** @see Backend.reclaimableBytes */
   reclaimableBytes(): number {
-    const { root, free, lastPageNumber, pageSize } = this.root.getStats() as FileStats
+    const { root, free, lastPageNumber, pageSize } = this.#statsOf(this.root)
     let usedPages = META_PAGES + pagesOf(root) + pagesOf(free)
-    for (const table of this.tables) usedPages += pagesOf(table.getStats() as FileStats)
+    for (const table of this.tables) usedPages += pagesOf(this.#statsOf(table))
     // A commit that ends between two of these reads can add pages in use.
     return Math.max(0, lastPageNumber + 1 - usedPages) * pageSize + this.#slackBytes()
   }
@@ -220,7 +229,7 @@ export class LmdbFile implements StoreReader {
     let bytes = 0
     try {
       for (const bucket of bucketNames) {
-        const stats = this.tables[bucketIndex[bucket]]!.getStats() as FileStats
+        const stats = this.#statsOf(this.tables[bucketIndex[bucket]]!)
         if (stats.treeLeafPageCount < 2) continue
         const pages = stats.treeLeafPageCount + stats.treeBranchPageCount
         bytes += Math.floor(pages * (1 - leafDensity(this.path, bucket))) * stats.pageSize
@@ -234,7 +243,7 @@ export class LmdbFile implements StoreReader {
   }
 
   rowCount(): number {
-    return this.tables.reduce((sum, table) => sum + (table.getStats() as FileStats).entryCount, 0)
+    return this.tables.reduce((sum, table) => sum + this.#statsOf(table).entryCount, 0)
   }
 
   /** Closes the file after its last snapshot is closed, and then closes `closer`. */

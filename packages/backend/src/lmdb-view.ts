@@ -114,7 +114,7 @@ export class LmdbView implements StoreReader {
         if (!visit(key, value.subarray(0, length))) return
       }
     } catch (error) {
-      throw this.#translate(error)
+      throw this.translate(error)
     }
     const isWhole = hasChecksums && from.length === 0 && to === undefined
     if (isWhole && !seen.equals(this.digests()[bucketIndex[bucket]]!))
@@ -139,7 +139,7 @@ export class LmdbView implements StoreReader {
     try {
       bytes = (table as ReadableTable).getBinaryFast(key, this.#options)
     } catch (error) {
-      throw this.#translate(error)
+      throw this.translate(error)
     }
     if (bytes === undefined) return undefined
     if (lent?.bytes !== bytes) {
@@ -149,7 +149,8 @@ export class LmdbView implements StoreReader {
     return lent
   }
 
-  #translate(error: unknown): unknown {
+  /** Reports an error of LMDB if it means corruption. @returns the error to throw */
+  translate(error: unknown): unknown {
     return isCorruption(error) ? this.corrupt(messageOf(error)) : error
   }
 

@@ -1,4 +1,5 @@
 import { channel } from 'node:diagnostics_channel'
+import { isCorruptFile } from '@etcd-ts/backend'
 import { Barrier, type Clock, withSourcePositions } from '@etcd-ts/platform'
 import type { Logger } from './logger.ts'
 
@@ -18,6 +19,8 @@ export interface BarrierParts {
 export function createBarrier({ logger, clock, metrics }: BarrierParts): Barrier {
   let loggedAtMs = -Infinity
   return new Barrier((error) => {
+    // Not a bug. The backend has reported it, and it has its own log message and metric.
+    if (isCorruptFile(error)) return
     const total = ++metrics.internalErrors
     exceptions.publish(error)
     const nowMs = clock.monotonicMs()
