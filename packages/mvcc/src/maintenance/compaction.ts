@@ -119,13 +119,15 @@ export class Compactions {
       // Compactions that have queued up run as one, so that they cannot fall further and further behind.
       const revision = remember || this.#pins.hasAnyBelow(this.#scheduled) ? requested : this.#scheduled
       await this.#waitForReaders(revision, overdueMs, signal)
-      rows.sizes.forgetBefore(revision + 1)
+      rows.sizes.forgetBefore(revision)
       const startedMs = clock.monotonicMs()
       await rows.index.deletions.written(revision, signal)
       const kept = await this.#run(leftBy(rows.index, revision), signal)
       const hash = new HistoryHash(rows.index, revision, previous, kept)
       const removal = new RowRemoval(rows, revision, this.#kept, hash, this.#scheduler.limits)
       await this.#removeRows(rows, removal, signal)
+      // The hash of an incomplete history would make the leader raise the CORRUPT alarm for the whole cluster.
+      const corruption = rows.checkCount(revision, hash.rows - removal.removedRows)
       let indexPauseMs = 0
       await this.#run(compactIndex(rows.index, revision, this.#scheduler.limits), signal, (tookMs) => {
         indexPauseMs = Math.max(indexPauseMs, tookMs)
@@ -136,7 +138,8 @@ export class Compactions {
       await rows.backend.commit()
       if (rows !== this.#rows) throw signal.reason
       this.#finished = revision
-      if (remember) this.#remember({ hash: hash.value, revision, compactRevision: previous })
+      if (remember && corruption === undefined)
+        this.#remember({ hash: hash.value, revision, compactRevision: previous })
       const tookMs = clock.monotonicMs() - startedMs
       this.#options.onCompacted?.({ revision, tookMs, removedRows: removal.removedRows, indexPauseMs })
     })

@@ -6,6 +6,7 @@ import { TOMBSTONE_BIT } from '../index/revision-history.ts'
 import type { HashKvResult } from '../results.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
+import type { Rows } from '../rows/rows.ts'
 import { scanRows } from '../rows/scan.ts'
 
 const NAME = Buffer.from('key')
@@ -48,6 +49,8 @@ export class HistoryHash {
   readonly #kept: KeepRule
   readonly #reader = new KeyValueReader()
   #crc = crc32c(NAME)
+  /** The number of rows up to the revision that were added, whether or not they were hashed. */
+  rows = 0
 
   constructor(index: KeyIndex, revision: number, compacted: number, kept: KeepRule) {
     this.#index = index
@@ -60,6 +63,7 @@ export class HistoryHash {
   add(key: Uint8Array, value: Uint8Array): void {
     const main = readMain(key)
     if (main > this.#revision) return
+    this.rows++
     if (main <= this.#compacted) {
       const isTombstone = isTombstoneKey(key)
       if (isTombstone && main === this.#compacted) return
@@ -104,9 +108,20 @@ function* hashBuckets(reader: RowReader, limits: Limits): Task<number> {
   return crc
 }
 
-/** Hashes the history up to a revision (0: newest). @throws ApiError `futureRevision`, `compacted`; abort reason */
+interface History {
+  readonly backend: RowReader
+  readonly index: KeyIndex
+  /** Omitted if all rows have just been verified. */
+  readonly checkCount?: Rows['checkCount']
+}
+
+/**
+ * Hashes the history up to a revision (0: newest).
+ *
+ * @throws ApiError `futureRevision`, `compacted`; BackendError `corruptFile`; the abort reason
+ */
 export async function hashHistory(
-  { backend, index }: { readonly backend: RowReader; readonly index: KeyIndex },
+  history: History,
   asked: bigint,
   { current, compacted }: { readonly current: number; readonly compacted: number },
   scheduler: Scheduler,
@@ -117,11 +132,14 @@ export async function hashHistory(
   if (asked < Number.MIN_SAFE_INTEGER) throw new ApiError('compacted')
   if (asked > current) throw new ApiError('futureRevision')
   const revision = asked === 0n ? current : Number(asked)
+  const { backend, index } = history
   function* compute(): Task<HashKvResult> {
     const hash = new HistoryHash(index, revision, compacted, yield* visibleAt(index, revision))
     // A negative revision has no rows, so its hash is that of the empty history.
     const to = revisionKey(Math.max(0, revision + 1))
     yield* scanRows(backend, { bucket: 'key', to }, scheduler.limits, (key, value) => hash.add(key, value))
+    const corruption = history.checkCount?.(revision, hash.rows)
+    if (corruption !== undefined) throw corruption
     return { hash: hash.value, revision, compactRevision: compacted }
   }
   await index.deletions.written(revision, signal)

@@ -41,10 +41,12 @@ export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits)
     const scheduled = compactionRevision(reader, SCHEDULED)
     const finished = compactionRevision(reader, FINISHED)
     const sizes = new RevisionSizes()
-    sizes.forgetBefore(Math.max(1, scheduled, finished) + 1)
+    sizes.forgetBefore(Math.max(2, scheduled, finished))
     const { newest, ...bytes } = yield* restoreIndex(reader, index, sizes, finished, limits)
     // A compaction may have removed the newest row if it was a tombstone, so the compaction revisions count too.
-    return { revision: Math.max(1, newest, scheduled, finished), scheduled, finished, sizes, ...bytes }
+    const revision = Math.max(1, newest, scheduled, finished)
+    if (newest < revision) sizes.forgetBefore(revision + 1)
+    return { revision, scheduled, finished, sizes, ...bytes }
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause)
     throw new DamagedRowsError(`cannot read the stored keys: ${reason}`, { cause })
@@ -69,7 +71,7 @@ function* restoreIndex(
     for (let work = 0; row.next();) {
       const main = restoreRow(row, reader, index)
       if (main !== newest) {
-        if (newest >= sizes.knownFrom) sizes.add(newest, newestRows)
+        sizes.add(newest, newestRows)
         if (main !== newest + 1) sizes.forgetBefore(main)
         newest = main
         newestRows = 0
@@ -84,7 +86,7 @@ function* restoreIndex(
       work = 0
       yield
     }
-    if (newest >= sizes.knownFrom) sizes.add(newest, newestRows)
+    sizes.add(newest, newestRows)
     return { newest, bytes, keptBytes }
   } finally {
     row.close()

@@ -8,12 +8,31 @@ export class RevisionSizes {
   #rows: number[] = []
   /** The sizes of earlier revisions are unknown. A compaction or a revision bump has left gaps in them. */
   knownFrom = 0
+  #newest = 0
+  /** The rows of all revisions, including those before `knownFrom`. */
+  #total = 0
 
   /** Records a revision, which must be later than all others. */
   add(revision: number, rows: number): void {
-    if (rows === 1) return
+    this.#newest = revision
+    this.#total += rows
+    if (rows === 1 || revision < this.knownFrom) return
     this.#revisions.push(revision)
     this.#rows.push(rows)
+  }
+
+  /** Records that a compaction has removed a row of `revision`. */
+  removeRow(revision: number): void {
+    this.#total--
+    this.forgetBefore(revision + 1)
+  }
+
+  /** Returns the number of rows at or below `revision`, if it is known. */
+  rowsUpTo(revision: number): number | undefined {
+    if (revision + 1 < this.knownFrom) return undefined
+    let later = Math.max(0, this.#newest - revision)
+    for (let at = this.#positionOf(revision + 1); at < this.#rows.length; at++) later += this.#rows[at]! - 1
+    return this.#total - later
   }
 
   rowsOf(revision: number): number {

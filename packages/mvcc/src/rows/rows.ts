@@ -4,7 +4,13 @@ import type { KeyIndex } from '../index/key-index.ts'
 import { ROW, ROW_LENGTH } from '../index/key-table.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
 import type { PackedPairs } from './packed-pairs.ts'
-import { REVISION_BYTES, TOMBSTONE_BYTES, writeRevisionKey, writeTombstoneKey } from './revision-key.ts'
+import {
+  REVISION_BYTES,
+  TOMBSTONE_BYTES,
+  readMain,
+  writeRevisionKey,
+  writeTombstoneKey,
+} from './revision-key.ts'
 import type { RevisionSizes } from './revision-sizes.ts'
 import type { RowCache } from './row-cache.ts'
 
@@ -178,5 +184,17 @@ export class Rows {
   remove(rowKey: Uint8Array, valueLength: number): void {
     this.backend.delete(BUCKET, rowKey)
     this.bytes -= rowBytes(rowKey.length, valueLength)
+    this.sizes.removeRow(readMain(rowKey))
+  }
+
+  /**
+   * Verifies that a scan up to `revision` has found `count` rows, not counting those that were removed since.
+   *
+   * @returns the corruption, which has been reported, if rows are missing or stale
+   */
+  checkCount(revision: number, count: number): Error | undefined {
+    const expected = this.sizes.rowsUpTo(revision) ?? count
+    if (count === expected) return undefined
+    return this.backend.corrupt(`it has ${count} rows up to revision ${revision} instead of ${expected}`)
   }
 }
