@@ -30,6 +30,8 @@ export class BackendError extends Error {
   readonly reason: BackendErrorReason
   /** Set if the cause is a row with a wrong checksum. */
   readonly row: CorruptRow | undefined
+  /** Whether the backend has passed this corruption to `onCorrupt`. Otherwise nothing has logged it. */
+  isReported = false
 
   constructor(
     reason: BackendErrorReason,
@@ -64,4 +66,9 @@ export function corruptFile(path: string, what: string, row?: CorruptRow): Backe
 /** Whether `error` says that a file is not, or is no longer, a valid data file. */
 export function isCorruptFile(error: unknown): error is BackendError {
   return error instanceof BackendError && (error.reason === 'corruptFile' || error.reason === 'foreignFile')
+}
+
+/** Whether `error` is corruption of the live file that the backend's owner already knows of. */
+export function isReportedCorruption(error: unknown): boolean {
+  return error instanceof BackendError && error.isReported
 }

@@ -28,7 +28,13 @@ export { BboltReader } from './bbolt/reader.ts'
 export { type Bucket, bucketNames } from './buckets.ts'
 export { BufferedBackend, type BufferedBackendOptions } from './buffered-backend.ts'
 export { type ConsistentIndex, readConsistentIndex, writeConsistentIndex } from './consistent-index.ts'
-export { BackendError, type BackendErrorReason, type CorruptRow, isCorruptFile } from './error.ts'
+export {
+  BackendError,
+  type BackendErrorReason,
+  type CorruptRow,
+  isCorruptFile,
+  isReportedCorruption,
+} from './error.ts'
 export { checkPages } from './lmdb-check.ts'
 export { type DataFile, type DataFileOptions, openDataFile } from './lmdb-reader.ts'
 export { type LmdbBackendOptions, openLmdbBackend } from './lmdb-store.ts'

@@ -8,8 +8,9 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
 import type { Backend } from './backend.ts'
+import { isReportedCorruption } from './error.ts'
 import { checkPages } from './lmdb-check.ts'
-import { PAGE_BYTES } from './lmdb-file.ts'
+import { PAGE_BYTES, tableName } from './lmdb-file.ts'
 import { OFFSETS_END_AT, nodeAt } from './lmdb-pages.ts'
 import { openDataFile } from './lmdb-reader.ts'
 import { openLmdbBackend } from './lmdb-store.ts'
@@ -26,8 +27,8 @@ function newPath(t: TestContext): string {
 const keyOf = (row: number): Buffer => Buffer.from(`row ${1000 + row}`)
 const valueOf = (row: number): Buffer => Buffer.alloc(100, `value ${1000 + row} `)
 
-async function openFilled(path: string): Promise<Backend> {
-  const backend = openLmdbBackend({ path, clock: systemClock, onWriteFailed: assert.ifError })
+async function openFilled(path: string, onCorrupt = (_: Error): void => undefined): Promise<Backend> {
+  const backend = openLmdbBackend({ path, clock: systemClock, onWriteFailed: assert.ifError, onCorrupt })
   for (let row = 0; row < ROWS; row++) backend.put('key', keyOf(row), valueOf(row))
   await backend.commit()
   return backend
@@ -67,6 +68,61 @@ void test('an export during a large change notices a missing row', async (t) => 
     await backend.close()
   }
 })
+
+/** Zeroes the page that lists the tables, in every commit of the file. */
+function loseTables(file: Buffer): void {
+  for (let at = 0; (at = file.indexOf(`${tableName('key', true)}\0`, at + 1)) > 0;) {
+    const page = at - (at % PAGE_BYTES)
+    file.fill(0, page, page + PAGE_BYTES)
+  }
+}
+
+const reads: Record<string, (backend: Backend) => unknown> = {
+  get: (backend) => backend.get('key', keyOf(50)),
+  range: (backend) => backend.range('key'),
+  allRows(backend) {
+    const row = backend.allRows('key')
+    try {
+      while (row.next());
+    } finally {
+      row.close()
+    }
+  },
+  async snapshot(backend) {
+    const view = await backend.snapshot()
+    try {
+      view.range('key')
+    } finally {
+      view.close()
+    }
+  },
+  exportBbolt: async (backend) => (await backend.exportBbolt()).close(),
+  defragment: (backend) => backend.defragment(),
+  reclaimableBytes: (backend) => backend.reclaimableBytes(),
+}
+
+for (const { fault, unaffected } of [
+  { fault: flipBit, unaffected: ['reclaimableBytes'] },
+  { fault: loseRow, unaffected: ['get', 'reclaimableBytes'] },
+  { fault: loseTables, unaffected: [] },
+]) {
+  for (const [name, read] of Object.entries(reads).filter(([each]) => !unaffected.includes(each))) {
+    void test(`${name} reports the corruption that it throws after ${fault.name}`, async (t) => {
+      const path = newPath(t)
+      const reported: unknown[] = []
+      const backend = await openFilled(path, (error) => void reported.push(error))
+      try {
+        editFile(path, 50, fault)
+        await assert.rejects(
+          async () => read(backend),
+          (error) => reported.includes(error) && isReportedCorruption(error),
+        )
+      } finally {
+        await backend.abandon()
+      }
+    })
+  }
+}
 
 void test('a corrupt row does not hide a missing one', async (t) => {
   const path = newPath(t)

@@ -1,9 +1,9 @@
-import type { RootDatabase } from 'lmdb'
+import type { RootDatabase, Transaction } from 'lmdb'
 import type { RowCursor, RowVisitor } from './backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { type Digest, emptyDigests, encodeDigests } from './checksums.ts'
-import type { BackendError } from './error.ts'
+import { type BackendError, isCorruptFile } from './error.ts'
 import { leafDensity } from './lmdb-density.ts'
 import { openEnvironment } from './lmdb-environment.ts'
 import { silenceFullDisk } from './lmdb-failures.ts'
@@ -88,7 +88,7 @@ export class LmdbFile implements StoreReader {
   readonly hasChecksums: boolean
   /** Must be updated when the file is renamed. */
   path: string
-  /** Called when a read through the map finds corruption, before it throws. */
+  /** Called when a read finds corruption, before it throws. */
   onCorrupt: (error: BackendError) => void = () => undefined
   /** Reads the latest commit. */
   readonly view = new LmdbView(this)
@@ -114,8 +114,17 @@ export class LmdbFile implements StoreReader {
     )
   }
 
+  /** Begins a read transaction, which keeps the pages of the latest commit from being reused. */
+  #pin(): Transaction {
+    try {
+      return this.root.useReadTransaction()
+    } catch (error) {
+      throw this.view.translate(error)
+    }
+  }
+
   #verify(verify: () => void): void {
-    const pinned = this.root.useReadTransaction()
+    const pinned = this.#pin()
     try {
       try {
         verify()
@@ -166,9 +175,10 @@ export class LmdbFile implements StoreReader {
   }
 
   allRows(bucket: Bucket): RowCursor {
-    const pinned = this.root.useReadTransaction()
+    const pinned = this.#pin()
     try {
       const buckets = openBuckets(this.path)
+      buckets.pages.onCorrupt = this.onCorrupt
       const onClose = (): void => {
         buckets.pages.close()
         pinned.done()
@@ -176,12 +186,13 @@ export class LmdbFile implements StoreReader {
       return buckets.rowsOf(bucket, { onClose })
     } catch (error) {
       pinned.done()
+      if (isCorruptFile(error)) this.onCorrupt(error)
       throw error
     }
   }
 
   snapshot(): StoreSnapshot {
-    const transaction = this.root.useReadTransaction()
+    const transaction = this.#pin()
     const view = new LmdbView(this, transaction)
     this.#snapshots++
     return {
@@ -225,7 +236,7 @@ export class LmdbFile implements StoreReader {
 
   /** Estimates the bytes that a defragmentation would save by filling the pages in use. Reads a few hundred pages. */
   #slackBytes(): number {
-    const pinned = this.root.useReadTransaction()
+    const pinned = this.#pin()
     let bytes = 0
     try {
       for (const bucket of bucketNames) {

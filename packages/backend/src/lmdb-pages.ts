@@ -73,6 +73,8 @@ export class PageFile {
   readonly view: DataView
   /** Called with each run of pages that is reached. */
   onReached: ((first: number, count: number) => void) | undefined
+  /** Called with each corruption that is found. */
+  onCorrupt: ((error: BackendError) => void) | undefined
 
   constructor(path: string) {
     this.#path = path
@@ -255,7 +257,9 @@ export class PageFile {
   }
 
   corrupt(what: string, row?: CorruptRow): BackendError {
-    return corruptFile(this.#path, what, row)
+    const error = corruptFile(this.#path, what, row)
+    this.onCorrupt?.(error)
+    return error
   }
 
   close(): void {

@@ -105,7 +105,10 @@ export class LmdbStore implements RowStore {
       onCorrupt = () => undefined,
     } = options
     this.#defersKeys = defersKeys
-    this.#onCorrupt = onCorrupt
+    this.#onCorrupt = (error) => {
+      error.isReported = true
+      onCorrupt(error)
+    }
     this.#path = path
     this.#isSynced = isSynced
     this.#wantedBytes = PAGE_OVERHEAD_MAX * quotaBytes

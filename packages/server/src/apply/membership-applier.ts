@@ -155,7 +155,7 @@ export class MembershipApplier {
   /** Applies a cluster version. @throws Error if it is invalid or incompatible with this release */
   version(version: string, isNew: boolean): void {
     const { cluster, backend, logger, versionGate, storageVersion, memberId } = this.#parts
-    knownVersion(version)
+    knownVersion(version) // rejects a malformed version before anything is changed
     const hasFallen = isOlderRelease(version, cluster.version)
     const ids = { 'cluster-id': hexId(cluster.id), 'local-member-id': hexId(memberId) }
     if (cluster.version === undefined)

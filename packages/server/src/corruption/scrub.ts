@@ -1,5 +1,5 @@
 /** Verifies the stored data in the background, so that corruption is found while the other members' copies are good. */
-import { type Backend, isCorruptFile } from '@etcd-ts/backend'
+import { type Backend, isReportedCorruption } from '@etcd-ts/backend'
 import { dataPaths } from '@etcd-ts/data-dir'
 import { type Clock, type Disk, messageOf } from '@etcd-ts/platform'
 import { WalError, verifyWal } from '@etcd-ts/wal'
@@ -30,8 +30,7 @@ export async function runScrubs(parts: ScrubParts, signal: AbortSignal): Promise
       await scrubWal(parts, signal)
       metrics.disk.scrubs++
     } catch (error) {
-      // The backend has reported corruption itself.
-      if (!signal.aborted && !isCorruptFile(error))
+      if (!signal.aborted && !isReportedCorruption(error))
         logger.warn('failed to scrub', { error: messageOf(error) })
     }
   }

@@ -1,5 +1,5 @@
 import { channel } from 'node:diagnostics_channel'
-import { isCorruptFile } from '@etcd-ts/backend'
+import { isReportedCorruption } from '@etcd-ts/backend'
 import { Barrier, type Clock, withSourcePositions } from '@etcd-ts/platform'
 import type { Logger } from './logger.ts'
 
@@ -19,8 +19,8 @@ export interface BarrierParts {
 export function createBarrier({ logger, clock, metrics }: BarrierParts): Barrier {
   let loggedAtMs = -Infinity
   return new Barrier((error) => {
-    // Not a bug. The backend has reported it, and it has its own log message and metric.
-    if (isCorruptFile(error)) return
+    // Not a bug, and it has its own log message and metric.
+    if (isReportedCorruption(error)) return
     const total = ++metrics.internalErrors
     exceptions.publish(error)
     const nowMs = clock.monotonicMs()
