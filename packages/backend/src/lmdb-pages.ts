@@ -71,6 +71,8 @@ export class PageFile {
   /** Reused for every read, because faulting in fresh memory costs as much as the read itself. */
   readonly memory: Buffer
   readonly view: DataView
+  /** The offset of the last page of `memory`, which no read uses. */
+  readonly scratchAt: number
   /** Called with each run of pages that is reached. */
   onReached: ((first: number, count: number) => void) | undefined
   /** Called with each corruption that is found. */
@@ -87,7 +89,8 @@ export class PageFile {
     }
     this.pageSize = this.head.pageSize
     this.filePages = Math.floor(fstatSync(this.#file).size / this.pageSize)
-    this.memory = Buffer.allocUnsafeSlow(LEAVES_PER_READ * this.pageSize)
+    this.scratchAt = LEAVES_PER_READ * this.pageSize
+    this.memory = Buffer.allocUnsafeSlow(this.scratchAt + this.pageSize)
     this.view = new DataView(this.memory.buffer)
   }
 

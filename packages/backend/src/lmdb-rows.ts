@@ -8,6 +8,7 @@ import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from './checksums.ts'
 import { type BackendError, corruptRow } from './error.ts'
 import { compareBytes } from './key-order.ts'
+import { hasIntactRows } from './leaf-checksums.ts'
 import { DIGESTS_KEY, tableName } from './lmdb-file.ts'
 import {
   Flag,
@@ -44,6 +45,8 @@ export class PagedRows implements RowCursor {
   /** The position of the next row in the leaf, and the leaf's number of rows. */
   #row = 0
   #rows = 0
+  /** If not, its rows are verified one by one, to find the corrupt ones. */
+  #isLeafIntact = false
   #skipped = 0
   readonly #seen = new Digest()
   /** Reused for every row whose value is on overflow pages. */
@@ -90,8 +93,10 @@ export class PagedRows implements RowCursor {
     }
     this.end -= CHECKSUM_BYTES
     if (length < CHECKSUM_BYTES || this.flags > Flag.long) return this.#skip(checksums.bucket)
-    const checksum = checksumAt(checksums.bucket, view, this.keyAt, this.end)
-    if (checksum !== view.getUint32(this.end, true)) return this.#skip(checksums.bucket)
+    const checksum = view.getUint32(this.end, true)
+    const isVerified = this.#isLeafIntact && this.flags !== Flag.long
+    if (!isVerified && checksum !== checksumAt(checksums.bucket, view, this.keyAt, this.end))
+      return this.#skip(checksums.bucket)
     this.#seen.add(checksum)
     return true
   }
@@ -118,6 +123,8 @@ export class PagedRows implements RowCursor {
     this.#leafAt = this.#leaf * pages.pageSize
     this.#row = 0
     this.#rows = pages.checkLeaf(this.#table, this.#run[this.#leaf]!, this.#leafAt)
+    const bucket = this.#options.checksums?.bucket
+    this.#isLeafIntact = bucket !== undefined && hasIntactRows(pages, this.#leafAt, this.#rows, bucket)
     return true
   }
 
