@@ -359,7 +359,7 @@ export class ClusterServer {
   }
 }
 
-async function statusOf(server) {
+export async function statusOf(server) {
   const client = server.client()
   try {
     const answer = await client.unary('/etcdserverpb.Maintenance/Status', new Uint8Array())

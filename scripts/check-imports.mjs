@@ -42,6 +42,7 @@ const layers = {
     'embedded',
     'proxy',
     'frontend',
+    'auto-start',
     'repair',
     'member',
     'bootstrap',

@@ -68,7 +68,15 @@ export { checkMatch, isRestored } from './log/check-match.ts'
 export { isV2Call, proposalOf, versionSetBy } from './log/entry-support.ts'
 export { type NewLog, createLog } from './log/create-log.ts'
 export { type ForcedLog, type LostCluster, forceNewCluster } from './log/force-new-cluster.ts'
-export { type LogPosition, type StoredLog, lastEntryOf, openLog, pointOf, readLog } from './log/stored-log.ts'
+export {
+  type LogPosition,
+  LostLogError,
+  type StoredLog,
+  lastEntryOf,
+  openLog,
+  pointOf,
+  readLog,
+} from './log/stored-log.ts'
 export { type V2Content, findV2Content, holdsV2Data } from './log/v2-content.ts'
 export { HashGroups } from './members/hash-groups.ts'
 export {

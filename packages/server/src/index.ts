@@ -1,4 +1,6 @@
 export { clientRoutes, peerRoutes } from './auth/access-table.ts'
+export type { AutoPorts, WaitingMember } from './auto-start/auto-ports.ts'
+export { openAuto } from './auto-start/open-auto.ts'
 export { methodTable } from './rpc/method-table.ts'
 export { setVerifiedNames } from './auth/common-name.ts'
 export {

@@ -15,7 +15,7 @@ const WRITE_BYTES_MAX = 8 << 20
 
 export interface WalOptions {
   /** The size at which a new segment is started. Default: 64,000,000, as in etcd. */
-  readonly segmentBytes?: number
+  readonly segmentBytes?: number | undefined
   /** `observe` receives the latency of each fdatasync. */
   readonly syncs?: { readonly clock: Clock; readonly observe: (durationMs: number) => void }
   /** The WAL extends this lock to each new segment. The caller releases it. */

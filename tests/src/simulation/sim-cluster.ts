@@ -1,6 +1,13 @@
 /** Runs real member code on simulated hosts and a simulated network. */
 import type { Backend, BufferedBackendOptions } from '@etcd-ts/backend'
-import { Counters, type Logger, Member, type MemberPorts, silentLogger } from '@etcd-ts/server'
+import {
+  Counters,
+  type Logger,
+  Member,
+  type MemberPorts,
+  type ServerConfig,
+  silentLogger,
+} from '@etcd-ts/server'
 import {
   HistoryError,
   SeededRandom,
@@ -18,7 +25,7 @@ import { type ClusterMember, Node } from './sim-node.ts'
 import { SimPeerNetwork, type StationPorts } from './sim-peer-network.ts'
 
 const DATA_DIR = '/data'
-const WAL_DIR = `${DATA_DIR}/member/wal`
+export const WAL_DIR = `${DATA_DIR}/member/wal`
 const STEP_MS = 10
 /** The range of a process's clock rate, relative to simulated time. */
 export const CLOCK_SPEED_MIN = 0.8
@@ -50,6 +57,12 @@ export interface ClusterOptions {
    * @throws on a violation
    */
   readonly check?: () => void
+}
+
+/** Where a member is starting. */
+export interface Place {
+  readonly node: Node
+  readonly station: StationPorts
 }
 
 /** Bugs that are injected to verify that the checks detect them. */
@@ -173,9 +186,10 @@ export class SimCluster {
   async #run(node: Node, process: SimProcess): Promise<void> {
     const station = this.network.attach(node.address, process)
     const ports = { ...this.#ports(node, process, station), ...this.#options.ports?.(node, process) }
-    const member = await Member.open(
-      configOf(this.#flagsOf(node)),
+    const member = await this.open(
+      configOf(this.flagsOf(node)),
       this.#options.plant?.ports?.(ports, process) ?? ports,
+      { node, station },
     )
     checkStorage(process, WAL_DIR)
     if (this.removedIds.has(member.id) && !member.cluster.isRemoved(member.id)) {
@@ -189,7 +203,11 @@ export class SimCluster {
     if (process.isAlive) node.isReady = true
   }
 
-  #flagsOf(node: Node): string[] {
+  protected open(config: ServerConfig, ports: MemberPorts, _place: Place): Promise<Member> {
+    return Member.open(config, ports)
+  }
+
+  protected flagsOf(node: Node): string[] {
     const listed = (nodes: readonly Node[]): string =>
       nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
     const isFounder = this.founders.includes(node)

@@ -8,7 +8,8 @@ export type ClusterMember = ReturnType<Member['cluster']['members']>[number]
 /** A host of a simulated cluster, and the member on it. */
 export class Node {
   readonly name: string
-  readonly host: SimHost
+  /** Replaced when the member loses its volume. */
+  host: SimHost
   process: SimProcess | undefined
   running: RunningMember | undefined
   starts = 0

@@ -3,7 +3,7 @@ import { IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
-import type { Member, MemberPorts } from '@etcd-ts/server'
+import type { MemberPorts, WaitingMember } from '@etcd-ts/server'
 import { type LinkOptions, type SeededRandom, SimNetwork, type SimProcess } from '@etcd-ts/testkit'
 
 type TransportOptions = Parameters<MemberPorts['openTransport']>[0]
@@ -30,7 +30,7 @@ interface Station {
   readonly address: string
   readonly process: SimProcess
   transport: SimPeerTransport | undefined
-  member: Member | undefined
+  member: WaitingMember | undefined
 }
 
 /**
@@ -139,7 +139,7 @@ export class SimPeerNetwork {
 /** A member's interface to the network. */
 export interface StationPorts extends Pick<MemberPorts, 'openTransport' | 'peerHttp'> {
   /** Routes peer HTTP requests to `member` from now on. */
-  answers(member: Member): void
+  answers(member: WaitingMember | undefined): void
 }
 
 interface Peer {
@@ -207,7 +207,9 @@ class SimPeerTransport implements PeerTransport {
     const { clock } = this.#station.process
     while (!this.isOver) {
       for (const [id, peer] of this.#peers) {
-        if (!this.#isConnected(peer.address)) peer.activeSinceMs = undefined
+        const there = this.#network.station(peer.address)
+        const isReplaced = there?.member !== undefined && there.transport?.memberId !== id
+        if (isReplaced || !this.#isConnected(peer.address)) peer.activeSinceMs = undefined
         else peer.activeSinceMs ??= clock.monotonicMs()
         if (this.#network.refuses(this.#station.address, peer.address)) this.#options.loop.reportGone(id)
       }
@@ -354,7 +356,7 @@ class Pieces implements AsyncIterable<Uint8Array> {
 }
 
 /** Sends a peer HTTP request to a member. */
-function answer(member: Member, asked: PeerRequest, target: string): Promise<PeerResponse> {
+function answer(member: WaitingMember, asked: PeerRequest, target: string): Promise<PeerResponse> {
   const request = new IncomingMessage(new Socket())
   request.method = asked.method ?? 'GET'
   request.url = target

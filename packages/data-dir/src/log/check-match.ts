@@ -2,7 +2,7 @@ import { hexId, raftpb } from '@etcd-ts/api'
 import { BackendError, readConsistentIndex } from '@etcd-ts/backend'
 import type { Rows } from '../members/cluster-state.ts'
 import type { DataPaths } from '../paths.ts'
-import { type StoredLog, lastEntryOf } from './stored-log.ts'
+import { LostLogError, type StoredLog, lastEntryOf } from './stored-log.ts'
 
 /** @throws Error if a WAL and a backend do not belong together, or if one of them has lost entries */
 export function checkMatch(rows: Rows, log: StoredLog, paths: DataPaths): void {
@@ -18,7 +18,7 @@ export function checkMatch(rows: Rows, log: StoredLog, paths: DataPaths): void {
   // An entry is applied only after it is durable in the WAL, so a WAL that ends earlier is truncated.
   const lastIndex = lastEntryOf(log).index
   if (index > lastIndex) {
-    throw new Error(
+    throw new LostLogError(
       `the log in ${paths.wal} ends at entry ${lastIndex}, but the backend (${paths.db}) contains entry ${index}: the log has lost entries`,
     )
   }

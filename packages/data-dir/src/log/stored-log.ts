@@ -3,6 +3,9 @@ import type { Disk } from '@etcd-ts/platform'
 import { type HardState, type OpenedWal, SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import type { DataPaths } from '../paths.ts'
 
+/** The WAL has no corrupt record, but lacks entries that the member once had. */
+export class LostLogError extends Error {}
+
 export interface StoredLog {
   readonly memberId: bigint
   readonly clusterId: bigint
@@ -19,7 +22,7 @@ export interface StoredLog {
 /**
  * Opens the WAL of a starting member. Unreadable snapshot files are renamed.
  *
- * @throws WalError; Error if the WAL has lost committed entries
+ * @throws WalError; LostLogError if the WAL has lost committed entries
  */
 export function openLog(
   disk: Disk,
@@ -140,7 +143,7 @@ function describe(
   const commit = Math.max(hardState.commit, snapshotIndex)
   const lastIndex = entries.at(-1)?.index ?? snapshotIndex
   if (commit > lastIndex) {
-    throw new Error(
+    throw new LostLogError(
       `the log in ${paths.wal} contains entries ${snapshotIndex} to ${lastIndex}, but records entry ${commit} as committed`,
     )
   }

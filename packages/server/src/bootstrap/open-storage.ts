@@ -10,6 +10,7 @@ import {
 } from '@etcd-ts/backend'
 import {
   type DataPaths,
+  LostLogError,
   type Member,
   type MemberLock,
   type StoredLog,
@@ -99,13 +100,7 @@ const LOCK_RETRY_MS = 100
 export async function openStorage(config: ServerConfig, ports: StoragePorts): Promise<OpenStorage> {
   const { disk } = ports
   const paths = dataPaths(config.dataDir, config.walDir)
-  try {
-    makeDurableDirectory(disk, paths.snap)
-  } catch (error) {
-    const reason = `mkdir ${config.dataDir}: ${systemErrorText(error)}`
-    throw new ConfigError(`cannot access data directory: ${reason}`, { cause: error })
-  }
-  const lock = await waitForLock(paths, ports)
+  const lock = await lockStorage(paths, ports)
   let takeover: Takeover | undefined
   try {
     if (Wal.exists(disk, paths.wal) && isBboltFile(disk, paths.db))
@@ -119,13 +114,21 @@ export async function openStorage(config: ServerConfig, ports: StoragePorts): Pr
 }
 
 /**
+ * Creates the data directory if it is missing, and locks it.
+ *
  * Like etcd, waits for another process to release the directory, because a restart may overlap with the previous run.
  * Fails immediately if this process holds the lock, since waiting would deadlock.
  */
-async function waitForLock(
+export async function lockStorage(
   paths: DataPaths,
-  { disk, clock, logger, lockSignal }: StoragePorts,
+  { disk, clock, logger, lockSignal }: Pick<StoragePorts, 'disk' | 'clock' | 'logger' | 'lockSignal'>,
 ): Promise<MemberLock> {
+  try {
+    makeDurableDirectory(disk, paths.snap)
+  } catch (error) {
+    const reason = `mkdir ${paths.dataDir}: ${systemErrorText(error)}`
+    throw new ConfigError(`cannot access data directory: ${reason}`, { cause: error })
+  }
   for (let isFirst = true; ; isFirst = false) {
     lockSignal?.throwIfAborted()
     try {
@@ -176,7 +179,7 @@ async function openLocked(
         logger.warn('repaired WAL; removed a write that was cut off', { path, offset }),
       syncs: { clock, observe },
       retryWhileFull: ports.walWrites.retry,
-      ...(ports.walSegmentBytes === undefined ? {} : { segmentBytes: ports.walSegmentBytes }),
+      segmentBytes: ports.walSegmentBytes,
     }
     if (start !== undefined) {
       if (readConsistentIndex(backend).index > 0) throw missingLog(paths)
@@ -226,8 +229,10 @@ async function openLocked(
   }
 }
 
-function missingLog({ db, wal }: DataPaths): Error {
-  return new Error(`${db} contains data, but there is no log in ${wal}: one of them was moved or deleted`)
+export function missingLog({ db, wal }: DataPaths): Error {
+  return new LostLogError(
+    `${db} contains data, but there is no log in ${wal}: one of them was moved or deleted`,
+  )
 }
 
 function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): Backend {

@@ -61,7 +61,8 @@ export async function fetchMembers(
   )
 }
 
-function membersIn({ status, body }: PeerResponse): readonly Member[] {
+/** Parses the response to `GET /members`. @throws Error if it is not a valid list */
+export function membersIn({ status, body }: PeerResponse): readonly Member[] {
   if (status !== 200) throw new Error(`unexpected status ${status}`)
   const value = parseJson(body.toString('utf8'))
   if (value === null) return []

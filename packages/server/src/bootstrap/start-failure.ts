@@ -40,6 +40,10 @@ const steps = {
       'check that the peer URLs in --initial-cluster are reachable, and use the settings that "etcdctl member add" prints; ' +
       'a member that has lost its data must be removed and added again',
   },
+  auto: {
+    message: 'failed to join or found the cluster',
+    advice: 'check that --name and --initial-advertise-peer-urls match this member in --initial-cluster',
+  },
   discovery: {
     message: 'discovery failed',
     advice: 'check the --discovery flags; a discovery token can bootstrap only one cluster',

@@ -192,7 +192,7 @@ for (const { yaml, error } of [
   },
   {
     yaml: 'initial-cluster-state: NEW',
-    error: '1: initial-cluster-state must be new or existing, not "NEW"',
+    error: '1: initial-cluster-state must be new or existing or auto, not "NEW"',
   },
   {
     yaml: 'log-outputs: [a, {b: c}]',

@@ -370,7 +370,7 @@ for (const { args = [], env, file, error } of [
   {
     args: ['--config-file', 'c'],
     file: 'initial-cluster-state: odd',
-    error: 'c:1: initial-cluster-state must be new or existing, not "odd"',
+    error: 'c:1: initial-cluster-state must be new or existing or auto, not "odd"',
   },
   {
     args: ['--config-file', 'c'],

@@ -100,7 +100,10 @@ export interface ServerConfig {
 
   /** `NAME=URL,NAME=URL`. Parsed only when the data directory is created, with `parseInitialCluster`. */
   readonly initialCluster: string
-  readonly initialClusterState: 'new' | 'existing'
+  readonly initialClusterState: 'new' | 'existing' | 'auto'
+  /** The credentials with which `auto` changes the membership. The password is empty if there are none. */
+  readonly joinUser: string
+  readonly joinPassword: string
   readonly initialClusterToken: string
   readonly forceNewCluster: boolean
   readonly discovery: DiscoveryConfig

@@ -71,6 +71,10 @@ function checkBootstrap(values: FlagValues, initialCluster: string): void {
       `multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", ${names} or "discovery-srv"`,
     )
   }
+  if (values.get('initial-cluster-state') === 'auto' && initialCluster === '')
+    throw new ConfigError(
+      '--initial-cluster-state=auto needs --initial-cluster, and does not work with discovery',
+    )
   if ((token === '') !== (endpoints.length === 0)) {
     throw new ConfigError('both --discovery-token and --discovery-endpoints must be set')
   }

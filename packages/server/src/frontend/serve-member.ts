@@ -15,7 +15,8 @@ import { AuditFile } from '../audit/audit-file.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { Frontend } from './frontend.ts'
 import { closeListeners, openListeners, withBoundPorts } from './listeners.ts'
-import { openRepaired } from './open-repaired.ts'
+import { openMember } from './open-member.ts'
+import { grpcDialer } from './peer-grpc.ts'
 import { watchCertificates } from '../listen/certificate-expiry.ts'
 import type { Listener } from '../listen/listener.ts'
 import { withSelfSignedCertificates } from '../listen/self-signed.ts'
@@ -55,7 +56,7 @@ export interface MemberHost {
   readonly connected?: ((socket: Socket) => void) | undefined
   /** The corruption that stopped each earlier run of the member in this process. The last is yet to be repaired. */
   readonly repairs?: readonly unknown[]
-  /** Aborts the wait for a data directory that another process has locked, or for a repair. */
+  /** Aborts the wait for a data directory that another process has locked, for a repair, or for a cluster to join. */
   readonly lockSignal?: AbortSignal | undefined
   /** Called when the member has been removed from the cluster. The host must close it and never restart it. */
   removed(): void
@@ -150,7 +151,8 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
       removed: () => host.removed(),
       fatal: (error) => host.fatal(error),
     }
-    member = await openRepaired(complete, ports, listeners, host.repairs?.at(-1))
+    const connect = grpcDialer(secured, { tls, source, clock, dialled })
+    member = await openMember(complete, { ...ports, connect }, listeners, host.repairs?.at(-1))
   } catch (error) {
     closeListeners(listeners)
     await auditFile?.close()

@@ -2,14 +2,13 @@ import { hexId } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from './cluster.ts'
-import type { Reconfiguration } from './reconfiguration.ts'
 
 const RETRY_MS = 1000
 
 export interface VoteParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'isLearner'>
-  readonly reconfiguration: Pick<Reconfiguration, 'promote'>
+  readonly reconfiguration: { promote(id: bigint): Promise<unknown> }
   readonly clock: Clock
   readonly logger: Logger
 }

@@ -14,6 +14,7 @@ import { type Reconfiguration, internalText } from '../membership/reconfiguratio
 import { type MemberSpace, SPACE_PATH, spaceJson } from '../quota/peer-space.ts'
 import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { PeerTransport } from '../raft/transport.ts'
 import { CALLER_GONE } from '../rpc/respond.ts'
 import { Slots } from '../rpc/slots.ts'
 import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
@@ -26,12 +27,16 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly loop: Pick<RaftLoop, 'catchUp' | 'appliedIndex'>
   readonly snapshots: Pick<SnapshotKeeper, 'deliver'>
   readonly reconfiguration: Reconfiguration
+  readonly transport: Pick<PeerTransport, 'activeSinceMs'>
   readonly ownSpace: () => MemberSpace
   /** Whether this member's data has been found to differ from the majority's, and has not been verified since. */
   readonly isDiverged: () => boolean
   readonly barrier: Barrier
   readonly logger: Logger
 }
+
+/** In the response to `/members`: the ids of the peers to which this member has a connection. */
+export const CONNECTED_HEADER = 'x-etcd-ts-connected'
 
 const PROMOTE_PREFIX = '/members/promote/'
 const BODY_BYTES_MAX = 64 * 1024
@@ -78,7 +83,10 @@ function setClusterId({ cluster }: PeerEndpointsParts, response: ServerResponse)
 function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, response: ServerResponse): true {
   if (rejectsMethod(request, response, ['GET'])) return true
   setClusterId(parts, response)
-  sendOk(response, 'application/json', `${membersJson(parts.cluster.members())}\n`)
+  const members = parts.cluster.members()
+  const connected = members.filter(({ id }) => parts.transport.activeSinceMs(id) !== undefined)
+  if (connected.length > 0) response.setHeader(CONNECTED_HEADER, connected.map(({ id }) => hexId(id)).join())
+  sendOk(response, 'application/json', `${membersJson(members)}\n`)
   return true
 }
 

@@ -23,6 +23,8 @@ export interface PeerAddress {
 export interface DialLimits {
   readonly connectTimeoutMs: number
   readonly handshakeTimeoutMs: number
+  /** The ALPN protocols to offer. Default: none, which means HTTP/1.1. */
+  readonly protocols?: string[]
   /** Called for each new connection, with the URL that it dials. */
   readonly dialled?: ((socket: Socket, url: string) => void) | undefined
 }
@@ -59,7 +61,9 @@ export function dialPeer(
     address.socketFile === undefined
       ? { host: address.host, port: address.port }
       : { path: address.socketFile }
-  const socket = address.secure ? (tls?.current ?? dialerOf()).connect(target) : connectTcp(target)
+  const socket = address.secure
+    ? (tls?.current ?? dialerOf()).connect(target, limits.protocols)
+    : connectTcp(target)
   socket.setNoDelay(true)
   socket.setKeepAlive(true, KEEPALIVE_MS)
   const failAfter = (timeoutMs: number, action: string, event: string): void => {

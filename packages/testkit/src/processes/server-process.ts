@@ -40,7 +40,7 @@ export interface ClusterSettings {
   /** `name=url` of every member, joined by commas. */
   readonly initialCluster: string
   /** Default: `new`. */
-  readonly state?: 'new' | 'existing'
+  readonly state?: 'new' | 'existing' | 'auto'
   readonly token?: string
   /** Default: the listener's URL. */
   readonly advertisePeerUrl?: string

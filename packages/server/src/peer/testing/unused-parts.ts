@@ -14,7 +14,9 @@ export const unusedParts: Pick<
   | 'storageVersion'
   | 'ownSpace'
   | 'isDiverged'
+  | 'transport'
 > = {
+  transport: { activeSinceMs: () => undefined },
   leaderLeases: {
     renew: () => assert.fail('no lease is to be renewed'),
     renewMany: () => assert.fail('no leases are to be renewed'),

@@ -1,0 +1,77 @@
+/** Joins a running cluster with the requests that an operator would make. Each step may be repeated after a failure. */
+import { etcdserverpb, hexId } from '@etcd-ts/api'
+import type { NewLog } from '@etcd-ts/data-dir'
+import { silentLogger } from '../log/index.ts'
+import { isCompatible } from '../membership/cluster-compatibility.ts'
+import { type Contact, RECOVER_ADVICE } from './membership-client.ts'
+import type { Newcomer, Survey } from './newcomer.ts'
+import { type Running, isRunning, look } from './survey.ts'
+
+const { MemberAdd, MemberRemove } = etcdserverpb.ClusterService
+const VERSION_TIMEOUT_MS = 2000
+
+/** Returns the responses of the members that have data. @throws Error if they are not of one cluster */
+export function runningIn(survey: Survey): Running[] {
+  const running = [...survey.values()].filter(isRunning)
+  if (running.every(({ clusterId }) => clusterId === running[0]!.clusterId)) return running
+  const ids = [...survey].flatMap(([name, each]) =>
+    isRunning(each) ? `${name} in ${hexId(each.clusterId)}` : [],
+  )
+  throw new Error(`the listed members are in different clusters: ${ids.join(', ')}`)
+}
+
+/** Has the cluster add this member as a learner. Only the response to that request proves that an id is unused. */
+export async function join(newcomer: Newcomer, running: readonly Running[]): Promise<NewLog> {
+  const contact = await removeOldIdentity(newcomer, running)
+  const { member } = await contact.call(MemberAdd, { peerURLs: [...newcomer.peerUrls], isLearner: true })
+  return { memberId: member!.ID, clusterId: running[0]!.clusterId, members: [] }
+}
+
+/**
+ * Removes the member whose place this one takes, if there is one.
+ *
+ * @returns a member that has a quorum
+ * @throws Error that says why that cannot be done now
+ */
+export async function removeOldIdentity(newcomer: Newcomer, running: readonly Running[]): Promise<Contact> {
+  const { peerHttp, logger } = newcomer.ports
+  if (running.length === 0)
+    throw new Error(
+      `a cluster exists, but no member in --initial-cluster responds with its data; ${RECOVER_ADVICE}`,
+    )
+  const isOwn = (urls: readonly string[]): boolean => urls.some((url) => newcomer.peerUrls.includes(url))
+  const known = new Map(running.flatMap(({ members }) => members.map((member) => [member.id, member])))
+  const others = [...known.values()].filter(({ peerUrls }) => !isOwn(peerUrls))
+  const contact = await newcomer.membership.contact(running[0]!.clusterId, others)
+  if (
+    !(await isCompatible(0n, others, {
+      peerHttp,
+      logger: silentLogger,
+      requestTimeoutMs: VERSION_TIMEOUT_MS,
+    }))
+  )
+    throw new Error('the cluster version is not known yet, or is not compatible with this release')
+  for (const old of contact.members.filter(
+    ({ name, peerURLs }) => name === newcomer.name || isOwn(peerURLs),
+  )) {
+    await checkGone(newcomer, old, contact)
+    await contact.call(MemberRemove, { ID: old.ID })
+    logger.warn('removed the earlier identity of this member, whose data is lost', {
+      'member-id': hexId(old.ID),
+    })
+  }
+  return contact
+}
+
+/** Silence proves nothing. A member is gone if this process has its peer URL, and no peer is connected to it. */
+async function checkGone(newcomer: Newcomer, old: etcdserverpb.Member, { members }: Contact): Promise<void> {
+  const id = hexId(old.ID)
+  const sightings = await Promise.all(members.map(({ peerURLs }) => look(newcomer.ports.peerHttp, peerURLs)))
+  if (!newcomer.isSelf(sightings[members.indexOf(old)]!)) {
+    throw new Error(
+      `member ${id} at ${old.peerURLs.join()} has this member's name; choose another --name, or run "etcdctl member remove ${id}"`,
+    )
+  }
+  if (sightings.filter(isRunning).some(({ connected }) => connected.includes(old.ID)))
+    throw new Error(`member ${id} has this member's peer URL, and is still connected to the cluster`)
+}

@@ -1,0 +1,129 @@
+/** Calls the Cluster service of other members, as any client would, and so with the same permission checks. */
+import { type Codec, type ErrorReason, errorReason, etcdserverpb } from '@etcd-ts/api'
+import type { Member } from '@etcd-ts/data-dir'
+import { type Metadata, MetadataList } from '@etcd-ts/grpc'
+import { messageOf } from '@etcd-ts/platform'
+import type { ServerConfig } from '../config/index.ts'
+import type { AutoPorts, Connection } from './auto-ports.ts'
+
+const { AuthService, ClusterService } = etcdserverpb
+const TIMEOUT_MS = 5000
+
+export const RECOVER_ADVICE =
+  'if a majority of the members has lost its data, stop all and run "etcdutl recover" (docs/operations/recovery.md)'
+
+const NEEDS_TOKEN = new Set<ErrorReason | undefined>([
+  'userEmpty',
+  'userNotFound',
+  'permissionDenied',
+  'invalidAuthToken',
+  'authOldRevision',
+])
+
+interface Rpc<Init, Response> {
+  readonly path: string
+  readonly request: Pick<Codec<unknown, Init>, 'encode'>
+  readonly response: Pick<Codec<Response, never>, 'decode'>
+}
+
+/** A member that has just served a linearizable read. */
+export interface Contact {
+  readonly members: readonly etcdserverpb.Member[]
+  /** @throws Error that names the method and the URL */
+  call<Init, Response>(method: Rpc<Init, Response>, request: Init): Promise<Response>
+}
+
+interface Endpoint {
+  readonly url: string
+  readonly connection: Connection
+  metadata: Metadata
+}
+
+class DeniedError extends Error {}
+
+type Credentials = Pick<ServerConfig, 'joinUser' | 'joinPassword'>
+
+export class MembershipClient {
+  readonly #credentials: Credentials
+  readonly #ports: Pick<AutoPorts, 'connect'>
+  readonly #endpoints = new Map<string, Endpoint>()
+
+  constructor(credentials: Credentials, ports: Pick<AutoPorts, 'connect'>) {
+    this.#credentials = credentials
+    this.#ports = ports
+  }
+
+  /**
+   * Finds one of `members` that has a quorum. etcd-ts serves gRPC on its peer URLs, and etcd 3.6 and later only on the
+   * client URLs.
+   *
+   * @throws Error that says what to do
+   */
+  async contact(clusterId: bigint, members: readonly Member[]): Promise<Contact> {
+    const errors: unknown[] = []
+    for (const kind of ['peer', 'client'] as const) {
+      const urls = new Set(members.flatMap((member) => member[`${kind}Urls`]))
+      try {
+        return await Promise.any([...urls].map((url) => this.#contactAt(clusterId, url, kind)))
+      } catch (error) {
+        errors.push(...((error as AggregateError).errors as unknown[]))
+      }
+      const denied = errors.find((error) => error instanceof DeniedError)
+      if (denied !== undefined) throw denied
+    }
+    throw new Error(
+      `no member with a quorum responds; ${RECOVER_ADVICE}: ${errors.map(messageOf).join('; ')}`,
+    )
+  }
+
+  async #contactAt(clusterId: bigint, url: string, kind: 'peer' | 'client'): Promise<Contact> {
+    const endpoint = this.#endpoints.get(url) ?? {
+      url,
+      connection: this.#ports.connect(url, kind),
+      metadata: MetadataList.empty,
+    }
+    this.#endpoints.set(url, endpoint)
+    const call: Contact['call'] = (method, request) => this.#call(endpoint, method, request)
+    const { header, members } = await call(ClusterService.MemberList, { linearizable: true })
+    if (header?.clusterId !== clusterId) throw new Error(`${url} belongs to another cluster`)
+    return { members, call }
+  }
+
+  /** The password is sent only to a member that has asked for a user. */
+  async #call<Init, Response>(
+    endpoint: Endpoint,
+    method: Rpc<Init, Response>,
+    request: Init,
+  ): Promise<Response> {
+    const { joinUser: name, joinPassword: password } = this.#credentials
+    try {
+      return await send(endpoint, method, request).catch(async (error: unknown) => {
+        if (password === '' || !NEEDS_TOKEN.has(errorReason(messageOf(error)))) throw error
+        endpoint.metadata = MetadataList.empty
+        const { token } = await send(endpoint, AuthService.Authenticate, { name, password })
+        endpoint.metadata = MetadataList.from({ token })
+        return send(endpoint, method, request)
+      })
+    } catch (cause) {
+      const reason = errorReason(messageOf(cause))
+      const message = `${method.path.split('/').at(-1)} at ${endpoint.url}: ${messageOf(cause)}`
+      if (reason !== 'authFailed' && !NEEDS_TOKEN.has(reason)) throw new Error(message, { cause })
+      throw new DeniedError(`${message}; set --join-user and --join-password to a user with the root role`)
+    }
+  }
+
+  /** Ends the calls in progress. A later call connects again. */
+  close(): void {
+    for (const { connection } of this.#endpoints.values()) connection.close()
+    this.#endpoints.clear()
+  }
+}
+
+async function send<Init, Response>(
+  { connection, metadata }: Endpoint,
+  method: Rpc<Init, Response>,
+  request: Init,
+): Promise<Response> {
+  const options = { metadata, deadlineMs: TIMEOUT_MS }
+  return method.response.decode(await connection.unary(method.path, method.request.encode(request), options))
+}

@@ -1,0 +1,140 @@
+/**
+ * `--initial-cluster-state=auto`: gives a member without a usable WAL a new one, from which it then starts like any other.
+ *
+ * @see docs/internals/decisions/0030-auto-start.md
+ */
+import { ApiError, etcdserverpb, hexId } from '@etcd-ts/api'
+import {
+  type DataPaths,
+  LostLogError,
+  type MemberLock,
+  type NewLog,
+  createLog,
+  dataPaths,
+  removeUnusedDatabase,
+  systemResolver,
+  verifyNew,
+} from '@etcd-ts/data-dir'
+import { Wal, WalError } from '@etcd-ts/wal'
+import { lockStorage, missingLog } from '../bootstrap/open-storage.ts'
+import { during } from '../bootstrap/start-failure.ts'
+import { type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
+import type { Member } from '../member/member.ts'
+import { becomeVoter } from '../membership/become-voter.ts'
+import type { AutoPorts } from './auto-ports.ts'
+import { asFounder, found } from './found.ts'
+import { join, removeOldIdentity, runningIn } from './join.ts'
+import { MembershipClient } from './membership-client.ts'
+import { Newcomer, type Survey } from './newcomer.ts'
+import { forgetFoundingId, foundingIdOf, giveUpIdentity, isGivenUp, setAside } from './volume.ts'
+
+/**
+ * Waits for as long as the member cannot tell what to do.
+ *
+ * @param open opens the member once it has a WAL
+ * @throws as `open`; ConfigError if `--initial-cluster` does not match this member
+ */
+export async function openAuto(
+  config: ServerConfig,
+  ports: AutoPorts,
+  open: () => Promise<Member>,
+): Promise<Member> {
+  const paths = dataPaths(config.dataDir, config.walDir)
+  const locked = (work: (lock: MemberLock) => Promise<void>): Promise<void> =>
+    during('storage', async () => {
+      const lock = await lockStorage(paths, ports)
+      await work(lock).finally(() => lock.release())
+    })
+  const start = async (): Promise<Member> => {
+    await locked((lock) => provideLog(config, paths, lock, ports))
+    const member = await open()
+    member.parts.readiness.signal.addEventListener('abort', () => void promote(member, ports))
+    return member
+  }
+  try {
+    return await start()
+  } catch (error) {
+    if (!isLostLog(error) || config.forceNewCluster || parseInitialCluster(config.initialCluster).size < 2)
+      throw error
+    ports.logger.error('the WAL is corrupt or missing; this member will rejoin under a new ID', {
+      error: error.message,
+    })
+    await locked(async () => {
+      // The files stay in place until a quorum has shown that `etcdutl recover` will not need them.
+      const newcomer = new Newcomer(config, await listedMembers(config, ports), ports)
+      await newcomer.until((survey) => removeOldIdentity(newcomer, runningIn(survey)))
+      giveUpIdentity(paths, ports.disk)
+    })
+    return start()
+  }
+}
+
+function isLostLog(error: unknown): error is Error {
+  if (error instanceof LostLogError) return true
+  return error instanceof WalError && error.reason !== 'failed' && error.reason !== 'misuse'
+}
+
+async function provideLog(
+  config: ServerConfig,
+  paths: DataPaths,
+  lock: MemberLock,
+  ports: AutoPorts,
+): Promise<void> {
+  const { disk, logger } = ports
+  if (isGivenUp(paths, disk))
+    logger.warn('kept the files of the earlier identity; delete them when they are no longer needed', {
+      path: await setAside(paths, disk),
+    })
+  if (!Wal.exists(disk, paths.wal)) {
+    removeUnusedDatabase(paths, disk)
+    if (disk.exists(paths.db)) throw missingLog(paths)
+    const listed = await listedMembers(config, ports)
+    const peerUrls = config.advertisePeerUrls.map(({ text }) => text)
+    const newcomer = new Newcomer(config, listed, ports, await foundingIdOf(paths, peerUrls, ports))
+    const log = await newcomer.until((survey) => enter(newcomer, survey))
+    await createLog(disk, paths.wal, log, { lock: lock.log, segmentBytes: ports.walSegmentBytes })
+    logger.info(
+      log.memberId === newcomer.foundingId ? 'founded the cluster' : 'joined the cluster as a learner',
+      {
+        'cluster-id': hexId(log.clusterId),
+        'local-member-id': hexId(log.memberId),
+      },
+    )
+  }
+  await forgetFoundingId(paths, disk)
+}
+
+/** One attempt to get an identity. @throws Error that says why the member has to wait */
+async function enter(newcomer: Newcomer, survey: Survey): Promise<NewLog> {
+  const running = runningIn(survey)
+  if (running.length === 0 && !newcomer.knowsCluster) return found(newcomer, survey)
+  const log = asFounder(newcomer, running)
+  if (log !== undefined) return log
+  newcomer.knowsCluster ||= running.some(({ members }) => members.length > 0)
+  return join(newcomer, running)
+}
+
+function listedMembers(config: ServerConfig, ports: AutoPorts): Promise<InitialCluster> {
+  return during('auto', async () => {
+    const listed = parseInitialCluster(config.initialCluster)
+    await verifyNew(config, listed, { ...ports, resolver: systemResolver })
+    return listed
+  })
+}
+
+/** Makes a learner a voter. With authentication enabled, a leader that runs etcd accepts that only from a client. */
+async function promote({ parts }: Member, ports: AutoPorts): Promise<void> {
+  const { config, cluster, loop, tasks } = parts
+  const client = new MembershipClient(config, ports)
+  const request = (ID: bigint): Promise<unknown> =>
+    parts.reconfiguration.promote(ID).catch(async (error: unknown) => {
+      if (!(error instanceof ApiError && error.reason === 'notLeader')) throw error
+      const leader = await client.contact(
+        cluster.id,
+        cluster.voters().filter(({ id }) => id === loop.leader),
+      )
+      await leader.call(etcdserverpb.ClusterService.MemberPromote, { ID })
+    })
+  await becomeVoter({ ...parts, reconfiguration: { promote: request } }, tasks.signal)
+  client.close()
+}

@@ -1,0 +1,77 @@
+/**
+ * What a data directory holds besides a member's data:
+ *
+ *     member/founding-id   16 random bytes, from which the id derives that an empty member offers to a founder
+ *     member/given-up/     exists while the files of a removed identity are being moved into it
+ *     lost-N/              that directory afterwards, laid out as a data directory
+ *
+ * A separate `--wal-dir` may be another file system, and gets a `lost-N/` of its own.
+ */
+import { dirname, join } from 'node:path'
+import { type DataPaths, bootstrapMemberId } from '@etcd-ts/data-dir'
+import { type Disk, type Random, makeDurableDirectory } from '@etcd-ts/platform'
+
+const FOUNDING_ID = 'founding-id'
+const NONCE_BYTES = 16
+const GIVEN_UP = 'given-up'
+const LOST = /^lost-(\d+)$/
+
+/**
+ * Returns the id that this volume offers to a founder. It is the same after a restart, and is lost with the volume.
+ *
+ * @returns undefined if the volume has held a member before
+ */
+export async function foundingIdOf(
+  paths: DataPaths,
+  peerUrls: readonly string[],
+  { disk, random }: { readonly disk: Disk; readonly random: Random },
+): Promise<bigint | undefined> {
+  if (disk.list(paths.dataDir).some((name) => LOST.test(name))) return undefined
+  const path = join(paths.member, FOUNDING_ID)
+  if (!disk.exists(path)) {
+    const temporary = `${path}.tmp`
+    disk.writeFile(temporary, random.bytes(NONCE_BYTES))
+    const file = disk.open(temporary, 'write')
+    await file.datasync().finally(() => file.close())
+    disk.rename(temporary, path)
+  }
+  await disk.syncDirectory(paths.member)
+  return bootstrapMemberId(peerUrls, Buffer.from(disk.readFile(path)).toString('hex'))
+}
+
+/** Must be called before the member runs, so that an id that has voted is never offered again. */
+export async function forgetFoundingId({ member }: DataPaths, disk: Disk): Promise<void> {
+  if (!disk.exists(join(member, FOUNDING_ID))) return
+  disk.unlink(join(member, FOUNDING_ID))
+  await disk.syncDirectory(member)
+}
+
+/** Records that the cluster has removed this identity. From then on its files are never opened, whatever a crash leaves. */
+export function giveUpIdentity({ member }: DataPaths, disk: Disk): void {
+  makeDurableDirectory(disk, join(member, GIVEN_UP))
+}
+
+export function isGivenUp({ member }: DataPaths, disk: Disk): boolean {
+  return disk.exists(join(member, GIVEN_UP))
+}
+
+/** Moves the files of an identity that was given up out of the way. @returns the directory that has them now */
+export async function setAside(paths: DataPaths, disk: Disk): Promise<string> {
+  const move = async (from: string, to: string): Promise<void> => {
+    makeDurableDirectory(disk, dirname(to))
+    disk.rename(from, to)
+    await disk.syncDirectory(dirname(to))
+    await disk.syncDirectory(dirname(from))
+  }
+  const numbers = disk.list(paths.dataDir).map((name) => Number(LOST.exec(name)?.[1] ?? 0))
+  const lost = `lost-${Math.max(...numbers) + 1}`
+  const staged = join(paths.member, GIVEN_UP)
+  const isSeparate = paths.wal !== join(paths.member, 'wal')
+  const segments = disk.exists(paths.wal) ? disk.list(paths.wal).filter((name) => name.endsWith('.wal')) : []
+  const wal = isSeparate ? join(paths.wal, lost) : join(staged, 'member', 'wal')
+  for (const name of segments) await move(join(paths.wal, name), join(wal, name))
+  for (const name of disk.list(paths.snap))
+    await move(join(paths.snap, name), join(staged, 'member', 'snap', name))
+  await move(staged, join(paths.dataDir, lost))
+  return join(paths.dataDir, lost)
+}

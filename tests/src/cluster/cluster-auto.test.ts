@@ -1,0 +1,139 @@
+// `--initial-cluster-state=auto` with real processes. `simulation/auto-simulation.test.ts` has the races.
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
+import {
+  type ServerProcess,
+  findEtcd,
+  makeTempDir,
+  ourServer,
+  reservePort,
+  skipWithout,
+} from '@etcd-ts/testkit'
+import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
+import {
+  ROOT_PASSWORD,
+  asRoot,
+  assemble,
+  checkLoad,
+  createServers,
+  enableAuth,
+  list,
+  startLoad,
+  startWaiting,
+  wipe,
+} from './auto-members.ts'
+
+type Three = [ServerProcess, ServerProcess, ServerProcess]
+
+const PASSWORD_FLAG = `--join-password=${ROOT_PASSWORD}`
+const SNAPSHOTS_OFTEN = ['--snapshot-count=50', '--snapshot-catchup-entries=20']
+/** Otherwise a change of the membership waits until the members have been connected for five seconds. */
+const IMPATIENT = '--strict-reconfig-check=false'
+const etcd = findEtcd('3.7')
+
+/** Flips a bit in the first record of a WAL. @returns the segment's name */
+function corruptWal(directory: string): string {
+  const name = readdirSync(directory).find((each) => each.endsWith('.wal'))!
+  const start = readFileSync(join(directory, name)).subarray(0, 64)
+  start[40]! ^= 1
+  writeFileSync(join(directory, name), start, { flag: 'r+' })
+  return name
+}
+
+// The members spend most of these tests waiting.
+void describe('members with one command line', { concurrency: 2, skip: !isOurs }, () => {
+  void test('grow from 1 to 3 to 5, shrink to 3, and lose each volume in turn', async (t) => {
+    const servers = await createServers(t, 5, [PASSWORD_FLAG, ...SNAPSHOTS_OFTEN])
+    const grow = (size: number): Promise<bigint[]> => {
+      list(servers.slice(0, size))
+      return assemble(servers.slice(0, size))
+    }
+    await grow(1)
+    await enableAuth(servers[0]!)
+    const load = startLoad(t, servers)
+    await grow(3)
+    const ids = await grow(5)
+    for (const i of [4, 3]) {
+      servers[i]!.expectExit()
+      await asRoot(servers[0]!, (client) =>
+        client.call(etcdserverpb.ClusterService.MemberRemove, { ID: ids[i]! }),
+      )
+      await servers[i]!.exit()
+    }
+    for (const i of [0, 1, 2]) {
+      await wipe(servers[i]!)
+      assert.notEqual((await grow(3))[i], ids[i])
+    }
+    await checkLoad(load, servers.slice(0, 3))
+    assert.ok(servers.every(({ log }) => !log.lines.join().includes(ROOT_PASSWORD)))
+  })
+
+  void test(
+    "replace a cluster of etcd 3.7, but only with root's password",
+    { skip: skipWithout(etcd, 'etcd 3.7') },
+    async (t) => {
+      const servers = (await createServers(t, 3, [IMPATIENT, ...SNAPSHOTS_OFTEN])) as Three
+      for (const server of servers) server.program = etcd!.server
+      list(servers, 'new')
+      await assemble(servers)
+      await enableAuth(servers[0])
+      const load = startLoad(t, servers)
+      list(servers)
+      for (const server of servers) {
+        await wipe(server)
+        server.program = ourServer()
+        await startWaiting(server, /permission denied; set --join-user and --join-password/)
+        await server.stop()
+        server.flags = [...server.flags, PASSWORD_FLAG]
+        await assemble(servers)
+      }
+      await checkLoad(load, servers)
+    },
+  )
+
+  void test('wait for all before they found a cluster, and keep a lost WAL aside only with a quorum', async (t) => {
+    const servers = (await createServers(t, 3, [IMPATIENT])) as Three
+    const [m1, m2, m3] = servers
+    const probes = `http://127.0.0.1:${await reservePort(t)}`
+    const walDir = makeTempDir(t, 'wal')
+    m3.flags = [...m3.flags, `--listen-metrics-urls=${probes}`, `--wal-dir=${walDir}`]
+    list(servers)
+    await startWaiting(m3, /m1 cannot be reached/)
+    assert.deepEqual(
+      [(await fetch(`${probes}/livez`)).status, (await fetch(`${probes}/readyz`)).status],
+      [200, 503],
+    )
+    const ids = await assemble(servers)
+
+    await Promise.all([m2.kill(), m3.kill()])
+    const segment = corruptWal(walDir)
+    await startWaiting(m3, /etcdutl recover/)
+    assert.ok(existsSync(join(walDir, segment)))
+    const later = await assemble(servers)
+    assert.deepEqual(
+      later.map((id) => ids.includes(id)),
+      [true, true, false],
+    )
+    assert.ok(existsSync(join(walDir, 'lost-1', segment)))
+
+    await m1.stop()
+    rmSync(join(m1.dataDir, 'member', 'wal'), { recursive: true })
+    await assemble(servers)
+    assert.ok(existsSync(join(m1.dataDir, 'lost-1', 'member', 'snap', 'db')))
+  })
+
+  void test('found no second cluster with a list from before the cluster grew', async (t) => {
+    const servers = (await createServers(t, 3, [IMPATIENT])) as Three
+    const [m1] = servers
+    list(servers)
+    await assemble(servers)
+    await wipe(m1)
+    list([m1])
+    await startWaiting(m1, /a cluster exists/)
+    await m1.stop(SOON_MS)
+    assert.ok(!existsSync(join(m1.dataDir, 'member', 'wal')))
+  })
+})
