@@ -35,7 +35,8 @@ async function renderV3() {
   return `# etcdctl
 
 \`etcdctl\` is the command-line client. It accepts the commands and flags of etcd's \`etcdctl\` and adds \`audit\`, \`diff\`,
-\`doctor\`, \`du\`, \`history\`, \`top\`, \`undo\`, \`user can\`, \`member promote --all\` and continuous backup (\`snapshot save --every\`).
+\`doctor\`, \`du\`, \`history\`, \`top\`, \`undo\`, \`user can\`, \`auth enable --set-up-root\`, \`member leave\`,
+\`member promote --all\` and continuous backup (\`snapshot save --every\`).
 It uses the v3 API unless
 \`ETCDCTL_API=2\` is set. For offline work on snapshots and data directories, see [etcdutl](etcdutl.md).
 

@@ -1,8 +1,18 @@
 /** Real members with `--initial-cluster-state=auto` and mutual TLS. */
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
+import { promisify } from 'node:util'
 import { authpb, etcdserverpb } from '@etcd-ts/api'
-import { GrpcClient, type Scope, ServerProcess, WriteLoad, eventually } from '@etcd-ts/testkit'
+import {
+  GrpcClient,
+  type Scope,
+  ServerProcess,
+  WriteLoad,
+  cleanEnvironment,
+  eventually,
+  ourCtlCommand,
+} from '@etcd-ts/testkit'
 import { localhost } from '../common/certificates.ts'
 import { SOON_MS } from '../common/cluster-faults.ts'
 
@@ -10,6 +20,7 @@ const { AuthService, ClusterService, MaintenanceService } = etcdserverpb
 
 export const tls = { ...localhost, caFile: localhost.certFile }
 export const ROOT_PASSWORD = 'a:secret of root'
+export const AS_ROOT = ['--user=root', `--password=${ROOT_PASSWORD}`]
 /** The common name of the certificate. This user may write keys, but not change the membership. */
 const WRITER = 'localhost'
 
@@ -91,6 +102,19 @@ export function asRoot<T>(server: ServerProcess, use: (client: GrpcClient) => Pr
     ).token
     return use(client)
   })
+}
+
+/** @returns the standard output. @throws Error with the standard error, unless the exit code is 0 */
+export async function etcdctl({ clientUrl }: ServerProcess, ...words: readonly string[]): Promise<string> {
+  const files = [`--cacert=${tls.caFile}`, `--cert=${tls.certFile}`, `--key=${tls.keyFile}`]
+  const [program, ...args] = [
+    ...ourCtlCommand(),
+    `--endpoints=${clientUrl}`,
+    '--dial-timeout=30s',
+    ...files,
+    ...words,
+  ]
+  return (await promisify(execFile)(program!, args, { env: cleanEnvironment() })).stdout
 }
 
 export function startLoad(scope: Scope, servers: readonly ServerProcess[]): WriteLoad {

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import { etcdserverpb } from '@etcd-ts/api'
 import {
   type ServerProcess,
   findEtcd,
@@ -14,12 +13,13 @@ import {
 } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
 import {
+  AS_ROOT,
   ROOT_PASSWORD,
-  asRoot,
   assemble,
   checkLoad,
   createServers,
   enableAuth,
+  etcdctl,
   list,
   startLoad,
   startWaiting,
@@ -56,13 +56,9 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     const load = startLoad(t, servers)
     await grow(3)
     const ids = await grow(5)
-    for (const i of [4, 3]) {
-      servers[i]!.expectExit()
-      await asRoot(servers[0]!, (client) =>
-        client.call(etcdserverpb.ClusterService.MemberRemove, { ID: ids[i]! }),
-      )
-      await servers[i]!.exit()
-    }
+    for (const server of servers.slice(3)) server.expectExit()
+    await etcdctl(servers[4]!, ...AS_ROOT, 'member', 'leave', '--except=m1,m2,m3')
+    for (const server of servers.slice(3)) await server.exit()
     for (const i of [0, 1, 2]) {
       await wipe(servers[i]!)
       assert.notEqual((await grow(3))[i], ids[i])

@@ -1,8 +1,9 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { type Command, entriesOf } from '../cli/command.ts'
-import { clientCommand, noArguments } from '../connection/client-command.ts'
+import { type Connected, clientCommand, noArguments } from '../connection/client-command.ts'
 import { messageViews } from '../output/display.ts'
 import { fieldLine, headerFields } from '../output/fields.ts'
+import { badArguments } from '../process/exit.ts'
 
 const ROOT = 'root'
 
@@ -14,8 +15,19 @@ const enable = clientCommand({
     'Every request must then be authenticated. The root user must exist. If it lacks the root role, that role is',
     'created and granted first.',
   ].join('\n'),
+  flags: [
+    {
+      name: 'set-up-root',
+      type: 'bool',
+      newer: true,
+      usage:
+        'if authentication is disabled, first create or update the root user from --user=root and --password',
+    },
+  ],
   parse: noArguments('auth enable command does not accept any arguments'),
-  async call({ client, session, io }) {
+  async call(connected) {
+    const { client, session, flags, io } = connected
+    if (flags.bool('set-up-root')) await setUpRoot(connected)
     try {
       await client.auth.authEnable(session)
     } catch (error) {
@@ -27,6 +39,18 @@ const enable = clientCommand({
     io.out('Authentication Enabled\n')
   },
 })
+
+/** May be repeated after an interruption at any step. */
+async function setUpRoot({ client: { auth }, session, flags }: Connected): Promise<void> {
+  const root = { name: ROOT, password: flags.text('password') }
+  if (flags.text('user') !== ROOT || root.password === '')
+    throw badArguments('--set-up-root needs --user=root and --password')
+  if ((await auth.authStatus(session)).enabled) return
+  if ((await auth.userList(session)).users.includes(ROOT)) await auth.userChangePassword(root, session)
+  else await auth.userAdd(root, session)
+  if (!(await auth.roleList(session)).roles.includes(ROOT)) await auth.roleAdd({ name: ROOT }, session)
+  await auth.userGrantRole({ user: ROOT, role: ROOT }, session)
+}
 
 const disable = clientCommand({
   name: 'disable',

@@ -270,5 +270,8 @@ export const member: Command = {
   name: 'member',
   use: 'member <subcommand>',
   short: 'Manages cluster membership',
-  commands: entriesOf(add, remove, update, list, promote),
+  commands: [
+    ...entriesOf(add, remove, update, list, promote),
+    { name: 'leave', isNewer: true, load: async () => (await import('./member-leave.ts')).leave },
+  ],
 }

@@ -1,0 +1,138 @@
+import { ApiError, type ErrorReason, type etcdserverpb, hexId, milliseconds } from '@etcd-ts/api'
+import type { Client } from '@etcd-ts/client'
+import { systemClock } from '@etcd-ts/platform/clock'
+import type { Command, Invocation } from '../cli/command.ts'
+import { callErrorText } from '../connection/call-error.ts'
+import { logLine } from '../connection/environment.ts'
+import { type Session, openSession } from '../connection/session.ts'
+import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
+
+type Member = etcdserverpb.Member
+
+const RETRY_EVERY_MS = 500
+const DENIED = new Set<ErrorReason | undefined>([
+  'permissionDenied',
+  'userEmpty',
+  'userNotFound',
+  'authFailed',
+])
+
+export const leave: Command = {
+  name: 'leave',
+  use: 'leave [<memberName>...] [options]',
+  short: 'Removes members by name, one at a time, after transferring leadership',
+  long: [
+    'Changes nothing unless a majority of the voters that stay is healthy at their advertised client URLs. A name that',
+    'is not a member is skipped, so the command can be repeated. Names may also be comma-separated. A member that has',
+    'never started goes by the first label of its peer host name.',
+  ].join('\n'),
+  flags: [
+    { name: 'except', type: 'strings', usage: 'members that stay; without arguments, all others leave' },
+    {
+      name: 'wait',
+      type: 'duration',
+      default: '1m',
+      usage: 'how long to retry while the cluster rejects a change',
+    },
+  ],
+  run,
+}
+
+async function run(invocation: Invocation): Promise<void> {
+  const { args, flags, io } = invocation
+  const names = args.flatMap((arg) => arg.split(','))
+  const except = flags.texts('except').map((name) => name.trim())
+  const given = [...names, ...except]
+  if (given.length === 0 || given.includes('') || (flags.changed('except') && except.length === 0))
+    throw badArguments('member name not provided')
+  const leaves = (name: string): boolean =>
+    !except.includes(name) && (names.length === 0 || names.includes(name))
+  // Without connecting, so that a hook with nothing to do passes while the cluster is down.
+  if (names.length > 0 && !names.some(leaves)) return io.out('No member has to leave\n')
+
+  const session = await openSession(invocation)
+  const client = await session.connect()
+  const { members } = await client.cluster.memberList({ linearizable: true }, session)
+  const leaving = members.filter((member) => leaves(nameOf(member)))
+  if (leaving.length === 0) return io.out('No member has to leave\n')
+  const voters = members.filter(({ isLearner }) => !isLearner)
+  const staying = voters.filter((member) => !leaving.includes(member))
+  if (staying.length === 0) throw new ExitError(ExitCode.Error, 'no voting member would stay')
+  const healthy = await healthyUrls(session, voters)
+  const successors = staying.filter(({ ID }) => healthy.has(ID))
+  if (successors.length <= staying.length / 2) {
+    const down = staying
+      .filter(({ ID }) => !healthy.has(ID))
+      .map(nameOf)
+      .sort()
+    throw new ExitError(
+      ExitCode.Error,
+      `the members that stay would have no quorum; unhealthy: ${down.join(', ')}`,
+    )
+  }
+
+  // The given endpoints may be among those that leave.
+  const lasting = await session.connect(
+    successors.map(({ ID }) => healthy.get(ID)!),
+    { warns: false },
+  )
+  // With the unhealthy ones gone first, every membership on the way has a quorum too.
+  for (const member of leaving.sort((a, b) => Number(healthy.has(a.ID)) - Number(healthy.has(b.ID)))) {
+    await retry(invocation, member, async (attempt) => {
+      const successor = successors[attempt % successors.length]!
+      const { leader } = await lasting.maintenance.status(healthy.get(successor.ID)!, session)
+      if (healthy.has(leader) && leaving.some(({ ID }) => ID === leader)) {
+        await lasting.maintenance.moveLeader(healthy.get(leader)!, successor.ID, session)
+        io.out(`Leadership transferred to ${nameOf(successor)}\n`)
+      }
+      await removeIfPresent(lasting, session, member)
+    })
+    io.out(`Member ${nameOf(member)} (${hexId(member.ID)}) left the cluster\n`)
+  }
+}
+
+/** The cluster learns a name only when the member starts. In a StatefulSet, the host name begins with it. */
+function nameOf({ name, peerURLs: [url = ''] }: Member): string {
+  return name || (/\/\/([a-z][^.:]*)/i.exec(url)?.[1] ?? url)
+}
+
+/** Maps the ID of each member that serves a linearizable read to the URL at which it does. */
+async function healthyUrls(session: Session, members: readonly Member[]): Promise<Map<bigint, string>> {
+  const healthy = new Map<bigint, string>()
+  const probe = async (memberId: bigint, url: string): Promise<void> => {
+    const client = await session.connect([url], { warns: false, defersLogin: true })
+    const { header } = await client.cluster
+      .memberList({ linearizable: true }, session)
+      .finally(() => client.close())
+    // An address such as 0.0.0.0 may lead to another member.
+    if (header?.memberId === memberId) healthy.set(memberId, url)
+  }
+  await Promise.allSettled(members.flatMap(({ ID, clientURLs }) => clientURLs.map((url) => probe(ID, url))))
+  return healthy
+}
+
+async function removeIfPresent({ cluster }: Client, session: Session, { ID }: Member): Promise<void> {
+  const { members } = await cluster.memberList({ linearizable: true }, session)
+  if (members.some((member) => member.ID === ID)) await cluster.memberRemove({ ID }, session)
+}
+
+/** Waits out elections, and the five seconds of `unhealthy cluster` after a member has connected. */
+async function retry(
+  { flags, io }: Invocation,
+  member: Member,
+  step: (attempt: number) => Promise<void>,
+): Promise<void> {
+  const endMs = performance.now() + milliseconds(flags.integer('wait'))
+  for (let attempt = 0, logged = ''; ; attempt++) {
+    try {
+      return await step(attempt)
+    } catch (error) {
+      if (!(error instanceof ApiError) || DENIED.has(error.reason) || performance.now() >= endMs) throw error
+      const text = callErrorText(error)
+      if (text !== logged)
+        logLine(io, 'info', 'waiting to remove a member', { member: nameOf(member), error: text })
+      logged = text
+      await systemClock.sleep(RETRY_EVERY_MS)
+    }
+  }
+}
