@@ -1,0 +1,139 @@
+{{- $name := include "etcd-ts.name" . }}
+{{- $scheme := include "etcd-ts.scheme" . }}
+{{- $domain := include "etcd-ts.memberDomain" . }}
+{{- $members := list }}
+{{- range include "etcd-ts.memberNames" . | splitList "," }}
+{{- $members = append $members (printf "%s=%s://%s.%s:2380" . $scheme . $domain) }}
+{{- end }}
+{{- with (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-members")).data }}
+{{- if not (hasPrefix (first $members) .initialCluster) }}
+{{- fail "an upgrade cannot turn TLS on or off, or change clusterDomain: the cluster has stored its peer URLs" }}
+{{- end }}
+{{- end }}
+# The list is not in the pod template, so scaling restarts no pod.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-members
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+data:
+  names: {{ include "etcd-ts.memberNames" . }}
+  initialCluster: {{ join "," $members }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicaCount }}
+  serviceName: {{ $name }}-members
+  # No member is ready without a quorum.
+  podManagementPolicy: Parallel
+  # A removed member can only join again without its data.
+  persistentVolumeClaimRetentionPolicy: { whenScaled: Delete, whenDeleted: Retain }
+  selector:
+    matchLabels: {{- include "etcd-ts.memberLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "etcd-ts.memberLabels" . | nindent 8 }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      {{- include "etcd-ts.pod" . | nindent 6 }}
+      {{- $selector := dict "matchLabels" (include "etcd-ts.memberLabels" . | fromYaml) }}
+      {{- $sameNode := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {{ toJson $sameNode }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - { weight: 100, podAffinityTerm: {{ toJson $sameNode }} }
+          {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {{ toJson $selector }}
+      containers:
+        - name: etcd
+          command:
+            - etcd
+            - --name=$(POD_NAME)
+            - --data-dir=/var/lib/etcd/data
+            - --initial-cluster-state=auto
+            - --listen-client-urls={{ $scheme }}://0.0.0.0:2379
+            - --listen-peer-urls={{ $scheme }}://0.0.0.0:2380
+            - --listen-metrics-urls=http://0.0.0.0:2381
+            - --advertise-client-urls={{ $scheme }}://$(POD_NAME).{{ $domain }}:2379
+            - --initial-advertise-peer-urls={{ $scheme }}://$(POD_NAME).{{ $domain }}:2380
+            {{- if eq $scheme "https" }}
+            - --cert-file=/etc/etcd/tls/tls.crt
+            - --key-file=/etc/etcd/tls/tls.key
+            {{- if .Values.tls.clientCertAuth }}
+            - --trusted-ca-file=/etc/etcd/tls/ca.crt
+            - --client-cert-auth
+            {{- end }}
+            - --peer-cert-file=/etc/etcd/tls/tls.crt
+            - --peer-key-file=/etc/etcd/tls/tls.key
+            - --peer-trusted-ca-file=/etc/etcd/tls/ca.crt
+            - --peer-client-cert-auth
+            # DNS lags behind pod addresses. The members' name tells peers from the CA's other certificates instead.
+            - --peer-skip-client-san-verification
+            - --peer-cert-allowed-hostname={{ $name }}-0.{{ $domain }}
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - name: ETCD_INITIAL_CLUSTER
+              valueFrom: { configMapKeyRef: { name: {{ $name }}-members, key: initialCluster } }
+            {{- if .Values.auth.secretName }}
+            - { name: ETCD_JOIN_PASSWORD, valueFrom: { {{ include "etcd-ts.password" . }} } }
+            {{- end }}
+            # For `kubectl exec POD -- etcdctl`.
+            - { name: ETCDCTL_ENDPOINTS, value: "{{ $scheme }}://$(POD_NAME).{{ $domain }}:2379" }
+            {{- include "etcd-ts.ctlEnv" . | nindent 12 }}
+          ports:
+            - { name: client, containerPort: 2379 }
+            - { name: peer, containerPort: 2380 }
+            - { name: metrics, containerPort: 2381 }
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 900
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            timeoutSeconds: 10
+            failureThreshold: 8
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources: {{ toJson .Values.resources }}
+          {{- include "etcd-ts.container" . | nindent 10 }}
+            - { name: data, mountPath: /var/lib/etcd }
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: {{ quote .Values.persistence.size }} } }
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "etcd-ts.memberLabels" . | nindent 6 }}

@@ -1,0 +1,50 @@
+# docs/operations/helm.md explains these values.
+replicaCount: 3
+image:
+  repository: etcd-ts
+  tag: '' # default: the chart's appVersion
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+extraArgs: [] # such as --auto-compaction-retention=1h
+clusterDomain: cluster.local
+
+persistence:
+  size: 8Gi
+  storageClass: '' # default: the cluster's
+
+# Set secretName or issuerRef, at installation.
+tls:
+  secretName: '' # with tls.crt, tls.key and ca.crt
+  issuerRef: {} # of cert-manager
+  clientCertAuth: true
+
+auth:
+  secretName: ''
+  secretKey: password # of root
+
+monitoring:
+  serviceMonitor: false
+  alerts: false
+  labels: {} # by which Prometheus selects both
+
+backup:
+  claimName: '' # an existing PersistentVolumeClaim
+  schedule: '0 * * * *'
+  keepDays: 7
+
+resources:
+  requests: { cpu: 100m, memory: 256Mi }
+jobResources:
+  requests: { cpu: 50m, memory: 128Mi }
+antiAffinity: required # or preferred, which lets members share a node
+nodeSelector: {}
+tolerations: []
+priorityClassName: ''
+podAnnotations: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
