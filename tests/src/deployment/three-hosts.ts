@@ -70,7 +70,15 @@ export function makeHosts(scope: Scope, names: readonly string[]): Host[] {
     mkdirSync(folder, { recursive: true })
     freeAfter(scope, () => rmSync(folder, { recursive: true, force: true }))
     writeFileSync(`${folder}/hosts`, `127.0.0.1 localhost\n${table}`)
-    return new Host({ ip, name, namespace, hub, port, folder: makeTempDir(scope, name) })
+    return new Host({
+      ip,
+      name,
+      address: `${ADDRESSES}${i + 1}`,
+      namespace,
+      hub,
+      port,
+      folder: makeTempDir(scope, name),
+    })
   })
 }
 
@@ -101,6 +109,7 @@ function removeAbandoned(ip: string): void {
 interface Place {
   readonly ip: string
   readonly name: string
+  readonly address: string
   readonly namespace: string
   readonly hub: string
   /** The host's interface on the switch. */
@@ -111,10 +120,12 @@ interface Place {
 
 export class Host {
   readonly name: string
+  readonly address: string
   readonly #place: Place
 
   constructor(place: Place) {
     this.name = place.name
+    this.address = place.address
     this.#place = place
   }
 
@@ -170,9 +181,15 @@ export class HostProgram {
     })
   }
 
-  /** Sends SIGKILL, and waits for the process to exit. */
-  async kill(): Promise<void> {
-    this.#child.kill('SIGKILL')
+  /** Waits for the process to exit. @returns null if a signal ended it */
+  async exitCode(): Promise<number | null> {
+    await this.#ended
+    return this.#child.exitCode
+  }
+
+  /** Sends the signal, and waits for the process to exit. */
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    this.#child.kill(signal)
     await this.#ended
   }
 }

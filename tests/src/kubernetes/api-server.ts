@@ -12,13 +12,25 @@ import { HostProgram } from '../deployment/three-hosts.ts'
 export const WAIT_MS = 120_000
 
 export class ApiServer {
+  /** The path of a kubeconfig file for the administrator. */
+  readonly kubeconfig: string
   readonly #program: HostProgram
   readonly #port: number
   readonly #agent: Agent
   readonly #token = randomUUID()
 
   private constructor(scope: Scope, pki: string, etcdUrls: readonly string[], port: number) {
-    const tokens = join(makeTempDir(scope, 'apiserver'), 'tokens.csv')
+    const directory = makeTempDir(scope, 'apiserver')
+    const cluster = { server: `https://127.0.0.1:${port}`, 'certificate-authority': join(pki, 'ca.crt') }
+    const config = {
+      clusters: [{ name: 'test', cluster }],
+      users: [{ name: 'admin', user: { token: this.#token } }],
+      contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
+      'current-context': 'test',
+    }
+    this.kubeconfig = join(directory, 'kubeconfig')
+    writeFileSync(this.kubeconfig, JSON.stringify(config), { mode: 0o600 })
+    const tokens = join(directory, 'tokens.csv')
     writeFileSync(tokens, `${this.#token},admin,admin,system:masters\n`)
     const flags = {
       'etcd-servers': etcdUrls.join(','),
@@ -68,7 +80,8 @@ export class ApiServer {
   /** Resolves when the response begins. */
   open(method: string, path: string, body?: object): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
-      const headers = { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' }
+      const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json'
+      const headers = { authorization: `Bearer ${this.#token}`, 'content-type': type }
       request({ host: '127.0.0.1', port: this.#port, agent: this.#agent, method, path, headers }, resolve)
         .on('error', reject)
         .end(body && JSON.stringify(body))
@@ -78,6 +91,13 @@ export class ApiServer {
   async send(method: string, path: string, body?: object): Promise<{ status: number; body: string }> {
     const response = await this.open(method, path, body)
     return { status: response.statusCode!, body: await text(response) }
+  }
+
+  /** Like `send`, but parses the response. @throws Error unless the request succeeds */
+  async json<T>(method: string, path: string, body?: object): Promise<T> {
+    const response = await this.send(method, path, body)
+    if (response.status >= 300) throw new Error(`${method} ${path}: ${response.body}`)
+    return JSON.parse(response.body) as T
   }
 
   /** The sum of the samples in /metrics whose name and labels match. */
