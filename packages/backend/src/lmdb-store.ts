@@ -236,12 +236,13 @@ export class LmdbStore implements RowStore {
     let isPastEnd: boolean | undefined
     batch.forEach(bucket, (row) => {
       const isPut = row.valueLength !== REMOVED
-      if (isPut && isPastEnd === undefined) {
+      const old = isPastEnd === true ? undefined : view.storedChecksum(bucket, keyOf(row))
+      if (old !== undefined) digest.remove(old)
+      else if (isPastEnd === undefined || (!isPastEnd && !isPut)) {
+        // The scan also verifies the lookup. A row that a removal misses would stay, and agree with the digest.
         isPastEnd = true
         view.scan(bucketNames[bucket]!, keyOf(row), undefined, () => (isPastEnd = false))
       }
-      const old = isPastEnd === true ? undefined : view.storedChecksum(bucket, keyOf(row))
-      if (old !== undefined) digest.remove(old)
       if (isPut) digest.add(writer.seal(bucket, row))
     })
   }

@@ -99,6 +99,7 @@ export class LmdbView implements StoreReader {
     const seen = new Digest()
     let view: DataView = new DataView(NO_BYTES.buffer)
     try {
+      if (from.length > 0) this.#checkLookup(bucket, from)
       for (const { key, value } of tables[bucketIndex[bucket]]!.getRange(options)) {
         // A caller that continues from such a row would never finish.
         if (compareBytes(key, 0, key.length, from, 0, from.length) < 0)
@@ -119,6 +120,18 @@ export class LmdbView implements StoreReader {
     const isWhole = hasChecksums && from.length === 0 && to === undefined
     if (isWhole && !seen.equals(this.digests()[bucketIndex[bucket]]!))
       throw this.corrupt(`rows of the bucket ${bucket} are missing or stale`)
+  }
+
+  /** Branch pages have no checksums, and a wrong key in one leads a lookup past intact rows. The row before shows that. */
+  #checkLookup(bucket: Bucket, key: Uint8Array): void {
+    const table = this.#file.tables[bucketIndex[bucket]]!
+    if (this.#get(table, key) !== undefined) return
+    // The default `end` excludes keys that start with a zero byte.
+    const options = { ...this.#options, start: key, end: NO_BYTES, reverse: true, limit: 1 }
+    for (const before of table.getKeys(options)) {
+      if (compareBytes(before, 0, before.length, key, 0, key.length) >= 0)
+        throw this.corrupt(`a lookup misses rows of the bucket ${bucket}`)
+    }
   }
 
   /** Verifies a row whose stored value is `view[at, end)`. @returns the offset of its checksum */
