@@ -17,6 +17,7 @@ import type { Activity } from '../activity/activity.ts'
 import type { Audit } from '../audit/audit.ts'
 import { auditedCall, auditedStream } from '../audit/audited-methods.ts'
 import type { Requesters } from '../auth/requesters.ts'
+import { learnerErrorFor } from '../compat/learner-error.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { type LabelledValues, clientCounter } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -147,7 +148,9 @@ function checkMember(call: CallContext, row: MethodRow, parts: DispatchParts, re
   // The backend of a stopped member is closed, and must not be read.
   if (tasks.isStopped) throw new ApiError('stopped')
   if (cluster.version === undefined) throw new ApiError('notCapable')
-  if (isForVoters) throw new ApiError('notSupportedForLearner')
+  // A stream keeps the code Unavailable, on which clients resume it at another member.
+  if (isForVoters)
+    throw request === undefined ? new ApiError('notSupportedForLearner') : learnerErrorFor(call)
   if (loop.leader === 0n && wantsLeader(call)) throw new ApiError('noLeader')
 }
 
