@@ -1,5 +1,6 @@
 export type { AuthToken } from './auth-token.ts'
 export type { AutoCompaction } from './auto-compaction.ts'
+export { withoutSecrets } from './command-line.ts'
 export { opensslCiphers, tlsVersions } from './tls-protocol.ts'
 export { ConfigError, systemErrorText, type Note } from './diagnostics.ts'
 export { describeFeatures, type Features } from './feature-gates.ts'

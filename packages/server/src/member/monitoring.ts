@@ -1,7 +1,7 @@
 import { hexId } from '@etcd-ts/api'
 import { raftStateName } from '@etcd-ts/raft'
 import { alarmName } from '../apply/alarms.ts'
-import { describeFeatures } from '../config/index.ts'
+import { describeFeatures, withoutSecrets } from '../config/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { MemberParts } from './parts.ts'
 
@@ -41,7 +41,7 @@ export function fillFromMember(parts: MemberParts): void {
 export function debugVars(loop: Pick<RaftLoop, 'status'>): Readonly<Record<string, unknown>> {
   const { id, hardState, raftState, applied, leadTransferee, lead } = loop.status()
   return {
-    cmdline: process.argv,
+    cmdline: withoutSecrets(process.argv),
     memstats: process.memoryUsage(),
     'raft.status': {
       id: hexId(id),
