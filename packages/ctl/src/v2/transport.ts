@@ -1,4 +1,5 @@
 /** Sends one HTTP request and reads the whole response, with the error texts of etcdctl. */
+import { constants } from 'node:buffer'
 import {
   request as requestPlain,
   type ClientRequest,
@@ -41,6 +42,8 @@ export interface RoundTripOptions extends TransportOptions {
   readonly headerTimeoutMs: number | undefined
   /** Cancels the request, which then throws the abort reason. */
   readonly signal: AbortSignal
+  /** A listing can be as large as the store, so the default is the most that Node can decode into a string. */
+  readonly bodyBytesMax?: number
 }
 
 /** The header with which an etcd-ts member rejects a client certificate after the TLS handshake. */
@@ -50,7 +53,7 @@ const SCHEMES = new Set(['http', 'https', 'unix', 'unixs'])
 
 export async function roundTrip(request: HttpRequest, options: RoundTripOptions): Promise<HttpResponse> {
   const { url } = request
-  const { signal } = options
+  const { signal, bodyBytesMax = constants.MAX_STRING_LENGTH } = options
   signal.throwIfAborted()
   if (!SCHEMES.has(url.scheme)) throw new TransportError(`unsupported protocol scheme "${url.scheme}"`)
   if (url.host === '') throw new TransportError('http: no Host in request URL')
@@ -65,7 +68,8 @@ export async function roundTrip(request: HttpRequest, options: RoundTripOptions)
     const response = await headOf(sent, request, options)
     const alert = response.headers[ALERT_HEADER]
     if (typeof alert === 'string') throw new TransportError(`remote error: tls: ${alert}`)
-    return { status: response.statusCode ?? 0, headers: response.headers, body: await bodyOf(response) }
+    const body = await bodyOf(response, bodyBytesMax)
+    return { status: response.statusCode ?? 0, headers: response.headers, body }
   } catch (error) {
     signal.throwIfAborted()
     throw error
@@ -137,13 +141,19 @@ function headOf(
   })
 }
 
-async function bodyOf(response: IncomingMessage): Promise<Buffer> {
+async function bodyOf(response: IncomingMessage, bytesMax: number): Promise<Buffer> {
   const chunks: Uint8Array[] = []
+  let bytes = 0
   try {
-    for await (const chunk of response) chunks.push(chunk as Uint8Array)
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      bytes += chunk.length
+      if (bytes > bytesMax) break
+      chunks.push(chunk)
+    }
   } catch (error) {
     throw new TransportError('unexpected EOF', { cause: error })
   }
+  if (bytes > bytesMax) throw new TransportError(`the response is larger than ${bytesMax} bytes`)
   return Buffer.concat(chunks)
 }
 

@@ -1,14 +1,18 @@
 import { type IncomingMessage, get as getPlain } from 'node:http'
 import { get as getSecure } from 'node:https'
-import { text } from 'node:stream/consumers'
 import { isSecure, parseEndpoint } from '@etcd-ts/client'
 import { dialerOf } from '@etcd-ts/platform/tls'
+import { readBody } from '../http/whole-body.ts'
 import { Slots } from '../rpc/slots.ts'
 import type { Members } from './members.ts'
 
 const TIMEOUT_MS = 5000
+/** The metrics of a member take a few hundred kilobytes. */
+const PAGE_BYTES_MAX = 16 * 1024 * 1024
 /** Each request takes a connection of its own, and so a descriptor. */
 const connections = new Slots(8)
+
+type Sources = Pick<Members, 'endpoints' | 'tls'>
 
 interface Page {
   readonly contentType: string
@@ -16,11 +20,11 @@ interface Page {
 }
 
 /** Fetches `path` from the first endpoint that responds with 200. @throws the last endpoint's error */
-export function pageOfMember(path: string, members: Members): Promise<Page> {
+export function pageOfMember(path: string, members: Sources): Promise<Page> {
   return connections.run(() => fetchPage(path, members))
 }
 
-async function fetchPage(path: string, { endpoints, tls }: Members): Promise<Page> {
+async function fetchPage(path: string, { endpoints, tls }: Sources): Promise<Page> {
   let lastError: unknown
   for (const { address, hostname, port, url } of endpoints) {
     try {
@@ -35,7 +39,7 @@ async function fetchPage(path: string, { endpoints, tls }: Members): Promise<Pag
           : getPlain(`http://${address}${path}`, { signal }, resolve)
         request.on('error', reject)
       })
-      const body = await text(response)
+      const body = String(await readBody(response, PAGE_BYTES_MAX).finally(() => response.destroy()))
       if (response.statusCode === 200) return { contentType: response.headers['content-type'] ?? '', body }
       lastError = new Error(`${address} responded with status ${response.statusCode}`)
     } catch (error) {
