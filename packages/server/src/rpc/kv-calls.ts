@@ -1,6 +1,7 @@
 /** KV calls that respond asynchronously: after their entry is applied, or their read index is confirmed. */
 import { ApiError, decodeProposal, type etcdserverpb } from '@etcd-ts/api'
-import type { UnaryCall } from '@etcd-ts/grpc'
+import { isCorruptFile } from '@etcd-ts/backend'
+import { Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
 import type { DeferredRead, DeleteRangeResult, MvccStore, PutResult, TxnResult } from '@etcd-ts/mvcc'
 import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
@@ -29,6 +30,12 @@ export interface CallParts {
   readonly metrics: Counters
   readonly activity: Activity
   readonly requestTimeoutMs: number
+}
+
+/** Replaces a single member's `corrupt cluster`, which clients take for a rejection under the CORRUPT alarm. */
+const WRITTEN_BUT_CORRUPT: Status = {
+  code: Code.Unavailable,
+  message: 'etcdserver: the database of this member is corrupt',
 }
 
 abstract class PendingCall<Request> {
@@ -78,7 +85,7 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
     const read = (): Promise<Read> => parts.scheduler.run(task, onBehalfOf(call)).finally(() => pin.release())
     parts.ranges
       .respondLarge(call, { ranges, isWrite: true, read, write })
-      .catch((error: unknown) => this.failed(error))
+      .catch((error: unknown) => call.fail(isCorruptFile(error) ? WRITTEN_BUT_CORRUPT : statusOf(error)))
       .finally(() => pin.release())
   }
 }
