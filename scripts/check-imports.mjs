@@ -165,7 +165,7 @@ function cycleViolations(imports) {
 }
 
 /** A comparison with a particular release, or of two versions' numbers. */
-const VERSION_COMPARISON = /\b(?:isAtLeast|compareMinors|compareVersions)\(|\.minor\b/
+const VERSION_COMPARISON = /\b(?:isAtLeast|isOlderRelease|compareMinors|compareVersions)\b|\.minor\b/
 
 /** In the server, only `compat/` and `membership/` compare versions. The rest reads the rules of `compat/rules.ts`. */
 function versionViolations(name, root, src) {

@@ -22,7 +22,8 @@ import { type StoredRole, learnersMaxOf, wasLearnerAccepted } from '../membershi
 import type { Removal } from '../membership/removal.ts'
 import type { ClusterVersionMonitor, VersionGate } from '../membership/cluster-version.ts'
 import type { StorageVersion } from '../membership/storage-version.ts'
-import { isOlderRelease, knownVersion, shortVersion } from '../compat/version.ts'
+import { isDowngrade, supportsClusterVersion } from '../compat/supported-versions.ts'
+import { knownVersion, shortVersion } from '../compat/version.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
@@ -156,7 +157,7 @@ export class MembershipApplier {
   version(version: string, isNew: boolean): void {
     const { cluster, backend, logger, versionGate, storageVersion, memberId } = this.#parts
     knownVersion(version)
-    const hasFallen = isOlderRelease(version, cluster.version)
+    const hasFallen = isDowngrade({ from: cluster.version, to: version })
     const ids = { 'cluster-id': hexId(cluster.id), 'local-member-id': hexId(memberId) }
     if (cluster.version === undefined)
       logger.info('set initial cluster version', { ...ids, 'cluster-version': shortVersion(version) })
@@ -203,7 +204,7 @@ export class MembershipApplier {
    */
   #checkVersions(clusterVersion: string | undefined): void {
     const { serverVersion } = this.#parts
-    if (!isOlderRelease(serverVersion, clusterVersion)) return
+    if (supportsClusterVersion(serverVersion, clusterVersion)) return
     throw new Error(
       `invalid downgrade; server version is lower than determined cluster version (current-server-version ${serverVersion}, determined-cluster-version ${shortVersion(clusterVersion ?? '')})`,
     )

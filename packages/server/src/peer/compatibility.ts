@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { OWN_VERSION, hexId, parseVersion } from '@etcd-ts/api'
-import { isOlderRelease } from '../compat/version.ts'
+import { canBePeers, hasPeerStreams } from '../compat/supported-versions.ts'
 import type { PeerRelease } from '../membership/peer-releases.ts'
 
 /** What this member sends about itself in every request to a peer. */
@@ -15,7 +15,6 @@ export interface LocalIdentity {
 
 /** Assumed for a peer that sends no version header. */
 const FIRST_VERSION = '2.0.0'
-const OLDEST_WITH_STREAMS = '2.1.0'
 
 export function headerOf(headers: IncomingHttpHeaders, name: string): string {
   const value = headers[name]
@@ -60,7 +59,7 @@ export function incompatibilityOf(
   const remote = versionOf(headers, 'x-server-version')
   const remoteMin = versionOf(headers, 'x-min-cluster-version')
   if (remote === undefined || remoteMin === undefined) return 'incompatible version'
-  if (isOlderRelease(remote, local.minClusterVersion) || isOlderRelease(local.serverVersion, remoteMin))
+  if (!canBePeers(local, { serverVersion: remote, minClusterVersion: remoteMin }))
     return 'incompatible version'
   // Compared as strings, so an id with leading zeros does not match.
   return headerOf(headers, 'x-etcd-cluster-id') === hexId(local.clusterId) ? undefined : 'cluster ID mismatch'
@@ -72,7 +71,7 @@ export function incompatibilityOf(
  */
 export function supportsStreams(headers: IncomingHttpHeaders): boolean {
   const version = versionOf(headers, 'x-server-version')
-  return version !== undefined && !isOlderRelease(version, OLDEST_WITH_STREAMS)
+  return version !== undefined && hasPeerStreams(version)
 }
 
 /** Whether a response comes from a member of this cluster rather than from another process at its address. */
