@@ -13,6 +13,7 @@ const USAGE = `npm run bench [-- OPTIONS]
 
   --etcd ETCD     the etcd to compare with: a command, a path, or a version from 3.5.0 on, such as 3.7.4, which is then
                   built with Go (default etcd)
+  --baseline PATH bin/etcd of another build of etcd-ts, with which the typical loads are compared too
   --rounds N      rounds per load; the median is reported (default 7)
   --seconds S     approximate length of a round (default 1)
   --only TEXT     only the loads, or rows of --fair, whose name contains TEXT
@@ -40,6 +41,7 @@ const { values: options } = parseOptions({
   options: {
     help: { type: 'boolean', short: 'h', default: false },
     etcd: { type: 'string' },
+    baseline: { type: 'string' },
     rounds: { type: 'string', default: '7' },
     seconds: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
@@ -207,7 +209,9 @@ const alone = [
 ]
 const isWhole = !alone.some((only) => options[only])
 if ((isWhole && !options['no-typical']) || options['typical-only']) {
-  const typical = await measureWorkloads(servers, { rounds, seconds, only: options.only })
+  const baselines = options.baseline === undefined ? [] : [{ name: 'baseline', command: [options.baseline] }]
+  const typical = await measureWorkloads([...servers, ...baselines], { rounds, seconds, only: options.only })
+  if (typical !== undefined && baselines.length > 0) reportBaseline([...typical.fresh, ...typical.warm])
   report.typical = typical && { date: report.date, machine: report.machine, etcd: report.etcd, ...typical }
 }
 if (isWhole) report.loads.push(...(await measureLoads(servers)))
@@ -291,6 +295,17 @@ if (options.big) {
 
 process.stdout.write(`${tableOf(report)}\n`)
 if (options.docs) writeDocs()
+
+/** Prints this build's figures as multiples of the baseline's, which are then dropped from the rows. */
+function reportBaseline(rows) {
+  for (const { name, setup, results } of rows) {
+    const ratios = Object.entries(results.baseline).map(
+      ([figure, value]) => `${figure} ${(results[ours.name][figure] / value).toFixed(2)}`,
+    )
+    process.stdout.write(`against the baseline: ${name}, ${setup}: ${ratios.join(', ')}\n`)
+    delete results.baseline
+  }
+}
 
 /** The typical loads and the others may come from separate runs: the part that was not measured now is kept. */
 function writeDocs() {
