@@ -123,6 +123,7 @@ export function findingText(finding: Finding, nowMs: number): FindingText {
       return text(
         `The CORRUPT alarm is active, and writes are rejected${names && `: the data of ${names} differs from the others'`}.`,
         'Once the alarm is cleared, a member of etcd-ts fetches a good copy from another. Replace a member of etcd first.',
+        'A single member has no copy to fetch, and would not start again: see its log and docs/operations/recovery.md.',
       )
     case 'certificateExpiry':
       return text(

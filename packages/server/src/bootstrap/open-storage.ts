@@ -163,6 +163,7 @@ async function openLocked(
   }
   const backend = openDatabase(config, ports, takeover?.database ?? paths.db)
   const log = new MemoryStorage()
+  let wal: Wal | undefined
   try {
     const { walFsyncSeconds, recentWalFsyncMs } = ports.metrics.disk
     const observe = (durationMs: number): void => {
@@ -185,6 +186,7 @@ async function openLocked(
       await createLog(disk, paths.wal, { memberId, clusterId, members }, walOptions)
     }
     const stored = takeover?.openLog(walOptions) ?? openLog(disk, paths, walOptions)
+    wal = stored.wal
     const opened = restore(stored, log, { nowNs: () => wallNs(clock) })
     if (takeover === undefined) {
       await useReceivedState(backend, opened.snapshotIndex, paths, disk, logger)
@@ -221,6 +223,8 @@ async function openLocked(
       },
     }
   } catch (error) {
+    // The process goes on if the database can be repaired.
+    await Promise.allSettled([wal?.close()])
     await backend.close()
     throw error
   }

@@ -28,13 +28,18 @@ export interface CorruptionReportsParts {
   readonly logger: Logger
 }
 
+/** Sends a client to another member, and leaves the outcome of a write unknown. */
+export const CORRUPT_DATABASE: Status = {
+  code: Code.Unavailable,
+  message: 'etcdserver: the database of this member is corrupt',
+}
+
 /** The corruption that no other member can repair. */
 const permanent = new WeakSet<BackendError>()
 
 /** What a client is told. The error itself may name a key that the client has no permission for. */
 export function statusOfCorruption(error: BackendError): Status {
-  if (!permanent.has(error))
-    return { code: Code.Unavailable, message: 'etcdserver: the database of this member is corrupt' }
+  if (!permanent.has(error)) return CORRUPT_DATABASE
   const { code, message } = new ApiError('corrupt')
   return { code, message }
 }

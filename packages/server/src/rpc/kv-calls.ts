@@ -1,10 +1,11 @@
 /** KV calls that respond asynchronously: after their entry is applied, or their read index is confirmed. */
 import { ApiError, decodeProposal, type etcdserverpb } from '@etcd-ts/api'
 import { isCorruptFile } from '@etcd-ts/backend'
-import { Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
+import type { UnaryCall } from '@etcd-ts/grpc'
 import type { DeferredRead, DeleteRangeResult, MvccStore, PutResult, TxnResult } from '@etcd-ts/mvcc'
 import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
+import { CORRUPT_DATABASE } from '../corruption/corruption-reports.ts'
 import { NO_KEY, firstKeyOf } from '../activity/first-key.ts'
 import type { CompactionResult } from '../apply/applier.ts'
 import { unnestRanges } from '../compat/txn-revisions.ts'
@@ -30,12 +31,6 @@ export interface CallParts {
   readonly metrics: Counters
   readonly activity: Activity
   readonly requestTimeoutMs: number
-}
-
-/** Replaces a single member's `corrupt cluster`, which clients take for a rejection under the CORRUPT alarm. */
-const WRITTEN_BUT_CORRUPT: Status = {
-  code: Code.Unavailable,
-  message: 'etcdserver: the database of this member is corrupt',
 }
 
 abstract class PendingCall<Request> {
@@ -85,7 +80,8 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
     const read = (): Promise<Read> => parts.scheduler.run(task, onBehalfOf(call)).finally(() => pin.release())
     parts.ranges
       .respondLarge(call, { ranges, isWrite: true, read, write })
-      .catch((error: unknown) => call.fail(isCorruptFile(error) ? WRITTEN_BUT_CORRUPT : statusOf(error)))
+      // The write has been applied, and clients take a single member's `corrupt cluster` for a rejection.
+      .catch((error: unknown) => call.fail(isCorruptFile(error) ? CORRUPT_DATABASE : statusOf(error)))
       .finally(() => pin.release())
   }
 }

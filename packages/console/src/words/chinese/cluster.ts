@@ -39,7 +39,8 @@ export const cluster: typeof english = {
     }),
     corrupt: (names) => ({
       title: `${members(names)} 的数据与其他成员不一致。`,
-      advice: '解除告警后，该成员会自动获取正确的数据。如果它或其余所有成员运行的是 etcd，请改为替换该成员。',
+      advice:
+        '解除告警后，该成员会自动获取正确的数据。如果它或其余所有成员运行的是 etcd，请改为替换该成员。如果它是唯一的成员，请不要重启，并按其日志中的提示处理。',
     }),
     notStarted: (names) => ({
       title: `正在等待 ${members(names)} 加入集群。`,

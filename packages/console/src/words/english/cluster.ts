@@ -51,7 +51,7 @@ export const cluster = {
     corrupt: (names: readonly string[]) => ({
       title: `Data corruption detected on ${members(names)}.`,
       advice:
-        'Its data differs from that of the other members. Clear the alarm, and it fetches the correct data. If it or all the others run etcd, replace it instead.',
+        'Its data differs from that of the other members. Clear the alarm, and it fetches the correct data. If it or all the others run etcd, replace it instead. If it is the only member, do not restart it; its log says what to do.',
     }),
     notStarted: (names: readonly string[]) => ({
       title: `Waiting for ${members(names)} to join.`,
