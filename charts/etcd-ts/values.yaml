@@ -10,6 +10,7 @@ clusterDomain: cluster.local
 
 persistence:
   size: 8Gi
+  whenScaled: Delete # or Retain, with which the data survives `kubectl scale --replicas=0`
   storageClass: '' # default: the cluster's
 
 # Set secretName or issuerRef, at installation.

@@ -33,7 +33,7 @@ spec:
   # No member is ready without a quorum.
   podManagementPolicy: Parallel
   # A removed member can only join again without its data.
-  persistentVolumeClaimRetentionPolicy: { whenScaled: Delete, whenDeleted: Retain }
+  persistentVolumeClaimRetentionPolicy: { whenScaled: {{ .Values.persistence.whenScaled }}, whenDeleted: Retain }
   selector:
     matchLabels: {{- include "etcd-ts.memberLabels" . | nindent 6 }}
   template:

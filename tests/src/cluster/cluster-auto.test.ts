@@ -1,6 +1,6 @@
 // `--initial-cluster-state=auto` with real processes. `simulation/auto-simulation.test.ts` has the races.
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import {
@@ -105,6 +105,8 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     const ids = await assemble(servers)
 
     await Promise.all([m2.kill(), m3.kill()])
+    // As left by an identity whose data directory has been replaced since.
+    mkdirSync(join(walDir, 'lost-1'))
     const segment = corruptWal(walDir)
     await startWaiting(m3, /etcdutl recover/)
     assert.ok(existsSync(join(walDir, segment)))
@@ -113,9 +115,16 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
       later.map((id) => ids.includes(id)),
       [true, true, false],
     )
-    assert.ok(existsSync(join(walDir, 'lost-1', segment)))
+    assert.ok(existsSync(join(walDir, 'lost-2', segment)))
 
     await m1.stop()
+    const { flags } = m1
+    m1.flags = [...flags, `--wal-dir=${makeTempDir(t, 'wrong')}`]
+    m1.spawn()
+    m1.expectExit()
+    await m1.exit(SOON_MS)
+    assert.match(m1.log.lines.join(), /but the WAL is in/)
+    m1.flags = flags
     rmSync(join(m1.dataDir, 'member', 'wal'), { recursive: true })
     await assemble(servers)
     assert.ok(existsSync(join(m1.dataDir, 'lost-1', 'member', 'snap', 'db')))

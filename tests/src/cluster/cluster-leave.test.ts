@@ -17,7 +17,7 @@ void describe('member leave', { concurrency: true }, () => {
     const down = (await createServers(t, 1))[0]!
     for (const words of [[], ['', '--except=m1'], ['m1', '--except=']])
       await assert.rejects(leave(down, ...words), /member name not provided/)
-    assert.equal(await leave(down, 'm1,m2', '--except=m1,m2,m3'), NOTHING)
+    assert.equal(await leave(down, 'm1, m2', '--except=m1,m2,m3'), NOTHING)
   })
 
   for (const [name, program] of [
@@ -45,6 +45,7 @@ void describe('member leave', { concurrency: true }, () => {
         const [dead, last] = servers.filter((server) => server !== leader) as [ServerProcess, ServerProcess]
         await assert.rejects(etcdctl(leader, 'member', 'leave', last.name), /permission denied|user name/)
         await assert.rejects(leave(leader, '--except=other'), /no voting member would stay/)
+        await assert.rejects(leave(leader, '--except=m1,m2,m33'), /named in --except: m33/)
         await dead.kill()
         await assert.rejects(leave(leader, last.name), new RegExp(`no quorum; unhealthy: ${dead.name}`))
 

@@ -51,9 +51,9 @@ export class AutoCluster extends SimCluster {
         return () => station.answers(undefined)
       },
       connect: (url) => ({
-        unary: (path, request, { deadlineMs = 0 } = {}) =>
+        unary: (path, request, options) =>
           new Promise((resolve, reject) => {
-            base.clock.setTimer(deadlineMs, () => reject(new Error('deadline exceeded')))
+            base.clock.setTimer(options?.deadlineMs ?? 0, () => reject(new Error('deadline exceeded')))
             this.#call(node, url, path, request).then(resolve, reject)
           }),
         close: () => undefined,

@@ -40,7 +40,7 @@ export const leave: Command = {
 
 async function run(invocation: Invocation): Promise<void> {
   const { args, flags, io } = invocation
-  const names = args.flatMap((arg) => arg.split(','))
+  const names = args.flatMap((arg) => arg.split(',')).map((name) => name.trim())
   const except = flags.texts('except').map((name) => name.trim())
   const given = [...names, ...except]
   if (given.length === 0 || given.includes('') || (flags.changed('except') && except.length === 0))
@@ -58,6 +58,10 @@ async function run(invocation: Invocation): Promise<void> {
   const voters = members.filter(({ isLearner }) => !isLearner)
   const staying = voters.filter((member) => !leaving.includes(member))
   if (staying.length === 0) throw new ExitError(ExitCode.Error, 'no voting member would stay')
+  // A misspelt name would remove the member that it was meant to keep.
+  const unknown = except.filter((name) => !members.some((member) => nameOf(member) === name))
+  if (names.length === 0 && unknown.length > 0)
+    throw new ExitError(ExitCode.Error, `not a member, but named in --except: ${unknown.join(', ')}`)
   const healthy = await healthyUrls(session, voters)
   const successors = staying.filter(({ ID }) => healthy.has(ID))
   if (successors.length <= staying.length / 2) {

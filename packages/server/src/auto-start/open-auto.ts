@@ -18,7 +18,7 @@ import {
 import { Wal, WalError } from '@etcd-ts/wal'
 import { lockStorage, missingLog } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
-import { type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
+import { ConfigError, type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
 import type { Member } from '../member/member.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import type { AutoPorts } from './auto-ports.ts'
@@ -86,6 +86,11 @@ async function provideLog(
       path: await setAside(paths, disk),
     })
   if (!Wal.exists(disk, paths.wal)) {
+    const usual = dataPaths(config.dataDir).wal
+    if (Wal.exists(disk, usual))
+      throw new ConfigError(
+        `--wal-dir is ${paths.wal}, but the WAL is in ${usual}: move it, or omit the flag`,
+      )
     removeUnusedDatabase(paths, disk)
     if (disk.exists(paths.db)) throw missingLog(paths)
     const listed = await listedMembers(config, ports)

@@ -5,9 +5,9 @@
  *     member/given-up/     exists while the files of a removed identity are being moved into it
  *     lost-N/              that directory afterwards, laid out as a data directory
  *
- * A separate `--wal-dir` may be another file system, and gets a `lost-N/` of its own.
+ * A separate `--wal-dir` may be another file system, and gets a `given-up/` and a `lost-N/` of its own.
  */
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { type DataPaths, bootstrapMemberId } from '@etcd-ts/data-dir'
 import { type Disk, type Random, makeDurableDirectory } from '@etcd-ts/platform'
 
@@ -63,15 +63,19 @@ export async function setAside(paths: DataPaths, disk: Disk): Promise<string> {
     await disk.syncDirectory(dirname(to))
     await disk.syncDirectory(dirname(from))
   }
-  const numbers = disk.list(paths.dataDir).map((name) => Number(LOST.exec(name)?.[1] ?? 0))
-  const lost = `lost-${Math.max(...numbers) + 1}`
+  const keep = async (from: string, parent: string): Promise<string> => {
+    const numbers = disk.list(parent).map((name) => Number(LOST.exec(name)?.[1] ?? 0))
+    const lost = join(parent, `lost-${Math.max(...numbers) + 1}`)
+    await move(from, lost)
+    return lost
+  }
   const staged = join(paths.member, GIVEN_UP)
-  const isSeparate = paths.wal !== join(paths.member, 'wal')
+  const isSeparate = resolve(paths.wal) !== resolve(paths.member, 'wal')
   const segments = disk.exists(paths.wal) ? disk.list(paths.wal).filter((name) => name.endsWith('.wal')) : []
-  const wal = isSeparate ? join(paths.wal, lost) : join(staged, 'member', 'wal')
+  const wal = isSeparate ? join(paths.wal, GIVEN_UP) : join(staged, 'member', 'wal')
   for (const name of segments) await move(join(paths.wal, name), join(wal, name))
+  if (isSeparate && disk.exists(wal)) await keep(wal, paths.wal)
   for (const name of disk.list(paths.snap))
     await move(join(paths.snap, name), join(staged, 'member', 'snap', name))
-  await move(staged, join(paths.dataDir, lost))
-  return join(paths.dataDir, lost)
+  return keep(staged, paths.dataDir)
 }
