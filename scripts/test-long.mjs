@@ -5,19 +5,8 @@ import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 
-/** The cases that CI skips. They do not depend on a seed. */
-const CASES = {
-  scale: 1,
-  patterns: [
-    'ctl/golden',
-    'mixed/mixed-releases',
-    'mixed/release-rules',
-    'deployment/docker',
-    'deployment/other-systems',
-    'package/package.test',
-    'crash/full-disk',
-  ],
-}
+/** The cases that CI skips: the testkit's `longCase` marks them. */
+const CASES = { scale: 1, patterns: ['--long-cases'] }
 
 /** Each multiplies CI's seeds and operations by its `scale`. */
 const SEEDED = [

@@ -1,5 +1,6 @@
 // `npm test [-- --all | PATTERN...]`: installs and builds what is missing, then runs the test files whose path contains one of the
 // patterns. Without an argument and without `CI=true` it makes a quick run (tests/README.md). The last line is `N passed, M failed`.
+// `--long-cases` runs only the tests that the testkit's `longCase` marks.
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { basename, join, relative } from 'node:path'
@@ -75,7 +76,7 @@ async function runGroup(group, { phase, preload, timeoutFactor = 1 }) {
       ? sources.join(', ')
       : sourceOf(file.startsWith('file:') ? fileURLToPath(file) : file)
   const startMs = performance.now()
-  const { results, cpuMs } = await runTestProcess(path, timeoutSeconds * timeoutFactor * 1000)
+  const { results, cpuMs } = await runTestProcess(path, timeoutSeconds * timeoutFactor * 1000, nodeFlags)
   const named = results.map((result) => ({ ...result, source: sourceOfTest(result.file) }))
   report.add({ phase, sources, startMs, endMs: performance.now(), cpuMs, results: named })
 }
@@ -86,7 +87,11 @@ process.env.TEST_POISON_BUFFERS = '1'
 const inCi = process.env.CI === 'true'
 const isQuick = !inCi && process.argv.length === 2
 if (isQuick) process.env.ETCD_TS_QUICK = '1'
-const patterns = process.argv.slice(2).filter((word) => word !== '--all')
+const onlyLongCases = process.argv.includes('--long-cases')
+if (onlyLongCases) process.env.ETCD_TS_SCALE ||= '1'
+// Node 20 would miss the cases inside a suite, so it runs all tests.
+const nodeFlags = onlyLongCases && parseInt(process.versions.node) >= 22 ? ['--test-only'] : []
+const patterns = process.argv.slice(2).filter((word) => !['--all', '--long-cases'].includes(word))
 const matches = (file) =>
   patterns.length === 0 ||
   patterns.some((pattern) => [sourceOf(file), relative(root, file)].some((path) => path.includes(pattern)))

@@ -39,10 +39,10 @@ function commandsIn(id) {
  *   it. `outcome` is `{ kind, text }` with the kind `passed`, `failed` or `skipped`; an entry that only aggregates others has none.
  *   A process that crashes or times out is one more failure, without suites and file, and its `cpuMs` is 0.
  */
-export async function runTestProcess(module, timeoutMs) {
+export async function runTestProcess(module, timeoutMs, nodeFlags = []) {
   const events = `${module}.events`
   writeFileSync(events, '')
-  const child = spawn(process.execPath, [`--test-reporter=${reporter}`, module], {
+  const child = spawn(process.execPath, [...nodeFlags, `--test-reporter=${reporter}`, module], {
     detached: true,
     env: { ...process.env, NODE_TEST_CONTEXT: undefined },
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -32,6 +32,7 @@ export {
   inCi,
   seeds,
   isScaled,
+  longCase,
   skipLong,
   skipUnlessScaled,
   trace,

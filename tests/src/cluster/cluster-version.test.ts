@@ -7,9 +7,9 @@ import {
   ClusterProcess,
   type EtcdRelease,
   type ServerProgram,
-  count,
   eventually,
   findEtcd,
+  longCase,
   ourServer,
   ourUtlCommand,
   skipWithout,
@@ -121,10 +121,10 @@ const leaderOrders = [
   ['etcd', 'ours'],
 ] as const
 
-for (const [first, second] of leaderOrders.slice(0, count({ ci: 1, local: 1 }))) {
+for (const [first, second] of leaderOrders) {
   void test(
     `a downgrade to 3.6 that ${first} leads, and to 3.5 that ${second} leads`,
-    { skip },
+    { skip, ...longCase(first === 'etcd') },
     async (t) => {
       const programs = [ours, etcd('3.7'), etcd('3.7')]
       const cluster = await ClusterProcess.start(t, { programs, flags: flagsOf })

@@ -4,7 +4,7 @@ import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client } from '@etcd-ts/client'
-import { ServerProcess, eventually, freeAfter, isScaled, makeTempDir, ourCtlCommand } from '@etcd-ts/testkit'
+import { ServerProcess, eventually, freeAfter, longCase, makeTempDir, ourCtlCommand } from '@etcd-ts/testkit'
 import { runTool, runWell } from '../ctl/run-tool.ts'
 import { Scrape } from '../metrics/scrape.ts'
 import { MIB, SmallDisk } from './small-disk.ts'
@@ -39,9 +39,9 @@ async function start(t: TestContext, disk: SmallDisk, flags: readonly string[] =
 }
 
 for (const type of ['tmpfs', 'ext4'] as const) {
-  const skip = skipUnlessOurs || (type === 'ext4' && !isScaled && 'takes long; npm run test:long runs it')
+  const options = { skip: skipUnlessOurs, ...longCase(type === 'ext4') }
 
-  void test(`a member that fills ${type} keeps a reserve, and can make room itself`, { skip }, async (t) => {
+  void test(`a member that fills ${type} keeps a reserve, and can make room itself`, options, async (t) => {
     const disk = SmallDisk.mount(t, type, 64 * MIB)
     if (disk === undefined) return
     const { server, client, ctl, put, resumes } = await start(t, disk)
@@ -97,7 +97,7 @@ for (const type of ['tmpfs', 'ext4'] as const) {
 
   void test(
     `a member waits while another process has filled ${type}, and loses nothing`,
-    { skip },
+    options,
     async (t) => {
       const disk = SmallDisk.mount(t, type, 64 * MIB)
       if (disk === undefined) return
@@ -153,7 +153,7 @@ for (const type of ['tmpfs', 'ext4'] as const) {
     },
   )
 
-  void test(`a takeover without room on ${type} changes nothing, and succeeds later`, { skip }, async (t) => {
+  void test(`a takeover without room on ${type} changes nothing, and succeeds later`, options, async (t) => {
     const disk = SmallDisk.mount(t, type, 64 * MIB)
     if (disk === undefined) return
     const { server, client, ctl, put } = await start(t, disk)

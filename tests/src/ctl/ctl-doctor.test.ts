@@ -15,10 +15,10 @@ import {
   type ServerProgram,
   type TlsFiles,
   clockStepsEnvironment,
-  count,
   eventually,
   findEtcd,
   freeAfter,
+  longCase,
   makeTempDir,
   ourCtlCommand,
   ourServer,
@@ -371,10 +371,10 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     assert.deepEqual(flags.slice(3).sort(), ['cert', 'cert-file', 'peer-cert-file'])
   })
 
-  // The oldest and the newest release, and with `ETCD_TS_SCALE` those in between.
-  for (const release of (['3.4', '3.7', '3.5', '3.6'] as const).slice(0, count({ ci: 2, local: 2 }))) {
+  for (const release of ['3.4', '3.5', '3.6', '3.7'] as const) {
     const program = findEtcd(release)?.server
-    void test(`etcd ${release}`, { skip: skipWithout(program, `etcd ${release}`) ?? false }, async (t) => {
+    const skip = skipWithout(program, `etcd ${release}`)
+    void test(`etcd ${release}`, { skip, ...longCase(release !== '3.7') }, async (t) => {
       const hasV2 = release < '3.6'
       const flags = [
         ...CALM,

@@ -7,6 +7,8 @@ import { join } from 'node:path'
 import { type TestContext, suite, test } from 'node:test'
 import {
   findProgram,
+  isScaled,
+  longCase,
   makeTempDir,
   ourCtlCommand,
   ourServer,
@@ -220,8 +222,8 @@ async function compareFamily(t: TestContext, repetition: Repetition): Promise<vo
 
 const skip = skipWithoutShared || (skipWithout(python, 'python3') ?? false)
 
-// The recorder often waits for servers, so several run side by side.
-void suite('recorded answers', { concurrency: 4, skip }, () => {
+// The recorder often waits for servers, so several run side by side. The long run replays more cases than CI.
+void suite('recorded answers', { concurrency: 4, skip, ...longCase(isScaled) }, () => {
   for (const family of chosenFamilies) {
     const cases = linesOf(join(golden, 'cases', `${family}.jsonl`)).map((text) => JSON.parse(text) as Case)
     for (const repetition of repetitionsOf(family, cases)) {

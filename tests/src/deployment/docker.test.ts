@@ -8,9 +8,10 @@ import { test } from 'node:test'
 import {
   type Scope,
   eventually,
+  isScaled,
+  longCase,
   makeTempDir,
   repositoryRoot,
-  skipUnlessScaled,
   skipWithout,
 } from '@etcd-ts/testkit'
 import { PrivateHost, missingForPrivateHost } from './private-host.ts'
@@ -20,7 +21,7 @@ const NODE_USER = 1000
 const WAIT_MS = 120_000
 
 const missing = missingForPrivateHost()
-const skip = skipUnlessScaled || (skipWithout(missing === undefined, missing ?? '') ?? false)
+const options = { skip: isScaled && skipWithout(missing === undefined, missing ?? ''), ...longCase() }
 
 const read = (name: string): string => readFileSync(join(repositoryRoot, name), 'utf8')
 const linesOf = (text: string): string[] => text.split('\n').filter((line) => /^[^#]/.test(line))
@@ -124,7 +125,7 @@ function commandOf(instruction: string): string[] {
   return JSON.parse(text.slice(text.indexOf('['))) as string[]
 }
 
-void test('the image builds, runs, and is healthy also with authentication on', { skip }, async (t) => {
+void test('the image builds, runs, and is healthy also with authentication on', options, async (t) => {
   const { root, variables, directory, userId } = build(t)
   const container = await PrivateHost.make(t, {
     hosts: '127.0.0.1 localhost\n::1 localhost\n',

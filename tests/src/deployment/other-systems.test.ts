@@ -8,10 +8,10 @@ import { promisify } from 'node:util'
 import {
   ClusterProcess,
   findProgram,
+  longCase,
   makeTempDir,
   ourServer,
   repositoryRoot,
-  skipUnlessScaled,
 } from '@etcd-ts/testkit'
 import { exercise, tls } from './exercise.ts'
 
@@ -28,7 +28,7 @@ function skipUnless(needs: Readonly<Record<string, unknown>>): string | boolean 
   const missing = Object.entries({ 'Linux x64': process.platform + process.arch === 'linuxx64', ...needs })
     .filter(([, isPresent]) => !isPresent)
     .map(([name]) => name)
-  return missing.length > 0 ? `needs ${missing.join(', ')}` : skipUnlessScaled
+  return missing.length > 0 && `needs ${missing.join(', ')}`
 }
 
 /** Installs the built programs in `root`, with the dependencies that npm selects for another system. */
@@ -63,7 +63,7 @@ const skipArm = skipUnless({
   'libstdc++6-arm64-cross': existsSync(join(ARM_LIBRARIES, 'lib', 'libstdc++.so.6')),
 })
 
-void test('a cluster with TLS runs and defragments on arm64', { skip: skipArm }, async (t) => {
+void test('a cluster with TLS runs and defragments on arm64', { skip: skipArm, ...longCase() }, async (t) => {
   const root = makeTempDir(t, 'arm64')
   await install(root, 'arm64', 'glibc')
   const archive = await run(
@@ -115,7 +115,7 @@ async function fetchMuslNode(root: string): Promise<{ executable: string; librar
 
 const skipMusl = skipUnless({ Debian: existsSync(DEBIAN_KEYRING), pip: findProgram('pip') })
 
-void test('a cluster with TLS runs and defragments on musl', { skip: skipMusl }, async (t) => {
+void test('a cluster with TLS runs and defragments on musl', { skip: skipMusl, ...longCase() }, async (t) => {
   const root = makeTempDir(t, 'musl')
   await install(root, 'x64', 'musl')
   const loader = await fetchMusl(root)

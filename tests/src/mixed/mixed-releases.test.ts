@@ -6,9 +6,9 @@ import { describe, test } from 'node:test'
 import {
   etcdReleases,
   findEtcd,
+  longCase,
   repositoryRoot,
   seeds,
-  skipUnlessScaled,
   skipWithout,
   underSeed,
 } from '@etcd-ts/testkit'
@@ -63,13 +63,16 @@ const fromOurs: Steps = {
 void describe('migration', { concurrency: 2 }, () => {
   for (const release of etcdReleases) {
     const etcd = findEtcd(release)?.server
-    const skip = (release !== etcdReleases.at(-1) && skipUnlessScaled) || skipWithout(etcd, `etcd ${release}`)
+    const options = {
+      skip: skipWithout(etcd, `etcd ${release}`),
+      ...longCase(release !== etcdReleases.at(-1)),
+    }
     for (const [title, first, steps] of [
       [`a cluster of etcd ${release} moves to etcd-ts and back`, etcd, fromEtcd],
       [`a cluster of etcd-ts moves to etcd ${release}`, ours, fromOurs],
     ] as const) {
       for (const seed of seeds({ ci: 1, local: 1 })) {
-        void test(`${title}, seed ${seed}`, { skip }, (t) =>
+        void test(`${title}, seed ${seed}`, options, (t) =>
           underSeed(seed, async () => {
             const cluster = await MixedCluster.start(t, { release, etcd: etcd!, first: first!, seed })
             for (const [name, step] of Object.entries(steps)) {

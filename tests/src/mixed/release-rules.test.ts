@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { repositoryRoot, skipUnlessScaled } from '@etcd-ts/testkit'
+import { longCase, repositoryRoot } from '@etcd-ts/testkit'
 
 const server = join(repositoryRoot, 'packages', 'server', 'dist')
 const table = pathToFileURL(join(server, 'compat', 'rules.js')).href
@@ -31,7 +31,7 @@ void test('every rule names its test', async () => {
 
 for (const [name, file] of Object.entries(testFiles))
   for (const [when, since] of Object.entries({ always: 0, never: 99 }))
-    void test(`${file} fails if ${name} ${when} holds`, { skip: skipUnlessScaled }, () => {
+    void test(`${file} fails if ${name} ${when} holds`, longCase(), () => {
       const change = `import { releaseRules } from '${table}'; releaseRules.${name}.since = ${since}`
       const args = [`--import=data:text/javascript,${encodeURIComponent(change)}`, '--test-reporter=tap']
       const { NODE_TEST_CONTEXT: _, ...env } = process.env

@@ -16,11 +16,11 @@ import { buildSync } from 'esbuild'
 import {
   ManualScope,
   ServerProcess,
+  longCase,
   makeTempDir,
   repositoryRoot,
   skipWithout,
   skipLong,
-  skipUnlessScaled,
 } from '@etcd-ts/testkit'
 
 const consoleFolder = join(repositoryRoot, 'dist', 'console')
@@ -228,7 +228,7 @@ void test("a member defragments and hashes a password where a FileHandle cannot 
   assert.equal(run('defragment.mjs', body), '')
 })
 
-void test("a member's threads find their addons under Yarn's Plug'n'Play", { skip: skipUnlessScaled }, () => {
+void test("a member's threads find their addons under Yarn's Plug'n'Play", longCase(), () => {
   const cwd = makeTempDir(scope, 'yarn')
   writeFileSync(join(cwd, 'package.json'), '{ "private": true }')
   const env = {
