@@ -15,6 +15,11 @@ const SEEDED = [
     scale: 2,
     patterns: [
       'tests/src/hostile/',
+      'crash/crash-points',
+      'simulation/snapshot-crash',
+      ...['read/deferred-reads', 'read/large-reads', 'store-model', 'write/large-writes'].map(
+        (name) => `mvcc/src/${name}.test`,
+      ),
       ...['kills', 'partitions', 'remove-leader', 'replace'].map((name) => `/cluster-${name}.test`),
     ],
   },

@@ -17,6 +17,7 @@ import {
   eventually,
   findProgram,
   freeAfter,
+  longCase,
   makeTempDir,
   reservePorts,
   skipWithout,
@@ -257,8 +258,7 @@ void describe(
   { concurrency: true, skip },
   () => {
     void test('with etcd3 and a password', (t) => failOver(t, 'etcd3'))
-    void test('with etcd', { skip: skipWithout(pythonOfV2, 'a Python with python-etcd') ?? false }, (t) =>
-      failOver(t, 'etcd'),
-    )
+    const withoutV2 = skipWithout(pythonOfV2, 'a Python with python-etcd')
+    void test('with etcd', { skip: withoutV2, ...longCase() }, (t) => failOver(t, 'etcd'))
   },
 )

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type ClusterMember, ClusterProcess, skipLong } from '@etcd-ts/testkit'
+import { type ClusterMember, ClusterProcess, longCase, skipLong } from '@etcd-ts/testkit'
 import { fill, ours, quickFlags, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
 const { Put, Range } = etcdserverpb.KVService
@@ -16,7 +16,7 @@ async function startInVain(member: ClusterMember): Promise<string> {
 
 for (const host of [ours, real]) {
   const skip = host === real ? skipWithoutReal : false
-  void describe(`a cluster of ${host.title}`, { skip }, () => {
+  void describe(`a cluster of ${host.title}`, { skip, ...longCase(host !== ours) }, () => {
     void test('a member that lost its data cannot come back under its old id', async (t) => {
       const cluster = await ClusterProcess.start(t, { programs: [ours, host, host], flags: quickFlags })
       const [member] = cluster.members
@@ -45,7 +45,7 @@ for (const program of [ours, real]) {
   const skip = program === real ? skipWithoutReal : false
   void test(
     `the last member of ${program.title} becomes a new cluster, which grows again`,
-    { skip },
+    { skip, ...longCase(program !== ours) },
     async (t) => {
       const cluster = await ClusterProcess.start(t, { program, size: 3, flags: quickFlags })
       const [survivor] = cluster.members

@@ -12,6 +12,7 @@ import {
   type ServerProgram,
   eventually,
   findProgram,
+  longCase,
   makeTempDir,
   ourCtlCommand,
   ourServer,
@@ -192,8 +193,9 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
     { title: 'etcd-ts', program: ourServer() },
   ]) {
     const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd') ?? false
+    const options = { skip, ...longCase(program === real) }
 
-    void test(`commands that end by themselves, on ${title}`, { skip }, async (t) => {
+    void test(`commands that end by themselves, on ${title}`, options, async (t) => {
       const answersOf = async (ctl: readonly string[]): Promise<(readonly [string, Answer])[]> => {
         const setup = await setUp(t, program!)
         const leaseIds: string[] = []
@@ -214,7 +216,7 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
       }
     })
 
-    void test(`commands that wait, on ${title}`, { skip }, async (t) => {
+    void test(`commands that wait, on ${title}`, options, async (t) => {
       const setup = await setUp(t, program!)
       const [theirs, ours] = await Promise.all([
         scene(t, setup, ctls.theirs, 'theirs'),
@@ -223,7 +225,7 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
       assert.deepEqual(ours, theirs)
     })
 
-    void test(`one queue of both and of our client, on ${title}`, { skip }, async (t) => {
+    void test(`one queue of both and of our client, on ${title}`, options, async (t) => {
       const setup = await setUp(t, program!)
       const { client, endpoint } = setup
       const log = join(makeTempDir(t, 'queue'), 'log')

@@ -12,6 +12,7 @@ import {
   type ServerProgram,
   eventually,
   findProgram,
+  longCase,
   ourCtlCommand,
   ourServer,
   realServer,
@@ -94,7 +95,7 @@ function readable(answer: Answer, codec: AnyCodec | undefined, format: Format): 
 
 function describeCommands(program: ServerProgram | undefined, title: string): void {
   const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd')
-  void describe(`etcdctl with members of ${title}`, { ...(skip !== undefined && { skip }) }, () => {
+  void describe(`etcdctl with members of ${title}`, { skip, ...longCase(title === 'real etcd') }, () => {
     const scope = new ManualScope()
     const programs = [[realCtl ?? ''], ourCtlCommand()]
     let cluster: ClusterProcess

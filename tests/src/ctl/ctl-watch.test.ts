@@ -8,6 +8,7 @@ import {
   type ServerProgram,
   eventually,
   findProgram,
+  longCase,
   ourCtlCommand,
   ourServer,
   realServer,
@@ -35,7 +36,7 @@ function describeWatch(program: ServerProgram | undefined, title: string): void 
     const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd')
     void test(
       `${ctl.title} watch ends when ${title} loses its leader`,
-      { skip: skip ?? false },
+      { skip, ...longCase(program === real) },
       async (t) => {
         const cluster = await ClusterProcess.start(t, { size: 2, ...(program && { program }), flags: FLAGS })
         const [member, other] = cluster.members

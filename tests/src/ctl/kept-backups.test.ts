@@ -11,6 +11,7 @@ import {
   ServerProcess,
   eventually,
   freeAfter,
+  longCase,
   makeTempDir,
   ourCtlCommand,
   ourUtlCommand,
@@ -103,11 +104,11 @@ class World {
   }
 }
 
-for (const { title, program, skip } of [
-  { title: 'this project', program: ours, skip: false },
-  { title: 'etcd', program: real, skip: skipLong || skipWithoutReal },
+for (const { title, program, options } of [
+  { title: 'this project', program: ours, options: {} },
+  { title: 'etcd', program: real, options: { skip: skipWithoutReal, ...longCase() } },
 ]) {
-  void test(`a folder leads back to any revision and moment of a member of ${title}`, { skip }, async (t) => {
+  void test(`a folder leads back to any revision and moment of a member of ${title}`, options, async (t) => {
     const world = await World.start(t, program)
     await world.put('before', '1')
     const first = world.keep()

@@ -8,6 +8,7 @@ import {
   ManualScope,
   type ServerProgram,
   eventually,
+  longCase,
   ourServer,
   realServer,
   repositoryRoot,
@@ -35,7 +36,7 @@ const noHosts = skipWithout(missing === undefined, missing ?? '')
 
 function describeHosts(program: ServerProgram | undefined, title: string, folder: string): void {
   const skip = noHosts ?? skipWithout(program, 'etcd')
-  void describe(`three hosts run ${title}`, { ...(skip !== undefined && { skip }) }, () => {
+  void describe(`three hosts run ${title}`, { skip, ...longCase(title === 'real etcd') }, () => {
     const scope = new ManualScope()
     const members: HostProgram[] = []
     let hosts: Host[]

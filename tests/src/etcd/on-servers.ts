@@ -4,6 +4,7 @@ import { Etcd, type EtcdOptions, type Store } from '@etcd-ts/client'
 import {
   findEtcd,
   ManualScope,
+  longCase,
   ourServer,
   realServer,
   ServerProcess,
@@ -22,16 +23,16 @@ export interface Setup {
   readonly storeFor: (t: TestContext) => Store
 }
 
-/** Declares a suite for each server: the etcd of this machine, etcd 3.5 and 3.7, and ours. */
+/** Declares a suite for each server: etcd 3.7 and ours, and in the long run the etcd of this machine and 3.5. */
 export function onServers(title: string, declare: (setup: Setup) => void): void {
   const [installed, built] = [realServer(), findEtcd('3.5')?.server]
-  for (const { name, program, skip } of [
-    { name: 'real etcd', program: installed, skip: skipWithout(installed, 'etcd') ?? false },
-    { name: 'etcd 3.5', program: built, skip: skipWithout(built, 'etcd 3.5') ?? false },
+  for (const { name, program, skip, isOld = false } of [
+    { name: 'real etcd', program: installed, skip: skipWithout(installed, 'etcd') ?? false, isOld: true },
+    { name: 'etcd 3.5', program: built, skip: skipWithout(built, 'etcd 3.5') ?? false, isOld: true },
     { name: 'etcd 3.7', program: oracle, skip: skipWithoutOracle },
     { name: 'etcd-ts', program: ourServer(), skip: false },
   ]) {
-    void describe(`${title} on ${name}`, { skip, concurrency: true }, () => {
+    void describe(`${title} on ${name}`, { skip, concurrency: true, ...longCase(isOld) }, () => {
       const scope = new ManualScope()
       let server: ServerProcess | undefined
       before(async () => {

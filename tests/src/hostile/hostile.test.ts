@@ -34,8 +34,8 @@ import type { Visit } from './visit.ts'
 
 const WIDTH = 100
 const OVERLAPPING_CALLS = 300
-/** A short run sends only this share of the visits. */
-const SHARE = inCi ? 1 : 0.25
+/** The share of the visits that this run sends. */
+const SHARE = isScaled ? 1 : inCi ? 0.5 : 0.25
 
 function seeded(title: string, run: (t: TestContext, random: SeededRandom) => Promise<void>): void {
   for (const seed of seeds({ ci: 1, local: 1 }))

@@ -7,6 +7,7 @@ import {
   SeededRandom,
   type ServerProgram,
   eventually,
+  longCase,
   ourServer,
 } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
@@ -97,7 +98,8 @@ for (const { host, guest, title } of [
   { host: ours, guest: real, title: 'a member of real etcd in a cluster of ours' },
 ]) {
   for (const catchUp of ['log', 'snapshot'] as const) {
-    void test(`${title} has the v2 tree after it caught up by ${catchUp}`, SETTLED, async (t) => {
+    const options = { ...SETTLED, ...longCase(catchUp === 'log' && host === ours) }
+    void test(`${title} has the v2 tree after it caught up by ${catchUp}`, options, async (t) => {
       const cluster = await ClusterProcess.start(t, { size: 2, program: host, flags })
       await write(clientsOf(t, cluster), 5, 300)
       if (catchUp === 'snapshot') {

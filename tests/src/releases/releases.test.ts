@@ -6,6 +6,7 @@ import { suite, test } from 'node:test'
 import {
   ServerProcess,
   findProgram,
+  longCase,
   makeTempDir,
   ourUtlCommand,
   skipLong,
@@ -20,14 +21,10 @@ const utl = ourUtlCommand()
 const skip = skipWithout(findProgram('tar'), 'tar') ?? false
 
 void suite('releases of etcd', { skip, concurrency: 2 }, () => {
-  for (const { release, isLong } of [
-    { release: '3.3', isLong: true },
-    { release: '3.4', isLong: true },
-    { release: '3.5', isLong: true },
-    { release: '3.6', isLong: true },
-    { release: '3.7', isLong: false },
-  ]) {
-    void test(`a stopped member of ${release} goes on`, { skip: isLong && skipLong }, async (t) => {
+  for (const release of ['3.3', '3.4', '3.5', '3.6', '3.7']) {
+    const options = { skip: release !== '3.7' && skipLong, ...longCase(!['3.4', '3.7'].includes(release)) }
+
+    void test(`a stopped member of ${release} goes on`, options, async (t) => {
       const { facts, dataDir } = unpack(t, release)
       const { v2, ...expected } = facts
       const server = await ServerProcess.start(t, { dataDir })
@@ -37,7 +34,7 @@ void suite('releases of etcd', { skip, concurrency: 2 }, () => {
       assert.deepEqual(await factsOf(t, server), expected)
     })
 
-    void test(`a snapshot of ${release} is restored`, { skip: isLong && skipLong }, async (t) => {
+    void test(`a snapshot of ${release} is restored`, options, async (t) => {
       const { facts, snapshot } = unpack(t, release)
       const { v2: _, ...expected } = facts
       const server = await ServerProcess.create(t, { dataDir: join(makeTempDir(t), 'data') })
@@ -49,7 +46,7 @@ void suite('releases of etcd', { skip, concurrency: 2 }, () => {
       assert.ok(!existsSync(join(server.dataDir, 'member', 'snap', 'db.etcd')), 'the copy of the snapshot')
     })
 
-    void test(`etcdutl works on files of ${release}`, { skip: isLong && skipLong }, async (t) => {
+    void test(`etcdutl works on files of ${release}`, options, async (t) => {
       const { facts, dataDir, snapshot } = unpack(t, release)
       const { hash, revision, compactRevision, v2 } = facts
       const expected = { hash, hashRevision: revision, compactRevision }

@@ -19,6 +19,7 @@ import {
   count,
   encodeCall,
   freeAfter,
+  longCase,
   ourServer,
   seeds,
   show,
@@ -153,10 +154,10 @@ function sameOnTheWire(one: KvExchange, other: KvExchange): boolean {
 
 for (const protocol of protocols) {
   const length = Math.ceil(operations / tried.length / protocols.length)
-  for (const seed of tried) {
+  for (const [i, seed] of tried.entries()) {
     void test(
       `${protocol}, seed ${seed}: ${length} random operations, ours, etcd and the model agree`,
-      { skip: skipWithoutOracle },
+      { skip: skipWithoutOracle, ...longCase(i >= 2) },
       async (t) => {
         const sides = await Promise.all(
           [oursFor(seed), oracle].map((program) => startSide(t, program, protocol)),

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { firstSeed, seeds, trace, underSeed } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
 
-const tried = seeds({ ci: 40, local: 10 })
+const tried = seeds({ ci: 20, local: 10 })
 /** A long run prints each failure at once, and goes on. */
 const keepsGoing = process.env['ETCD_TS_KEEP_GOING'] === '1'
 

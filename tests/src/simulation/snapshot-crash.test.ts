@@ -10,7 +10,7 @@ import type { Node } from './sim-node.ts'
 
 const SEED = 1
 const SNAP_DIR = '/data/member/snap'
-const pointCount = count({ ci: 12, local: 2 })
+const pointCount = count({ ci: 6, local: 2 })
 
 type Role = 'sender' | 'receiver'
 

@@ -7,6 +7,7 @@ import {
   type ServerProgram,
   count,
   eventually,
+  longCase,
   ourServer,
   realServer,
   seeds,
@@ -227,11 +228,11 @@ class Comparison {
 }
 
 const real = realServer()
-for (const seed of tried) {
+for (const [i, seed] of tried.entries()) {
   const length = Math.ceil(operations / tried.length)
   void test(
     `v2: ${length} random requests get the answers and events of real etcd, seed ${seed}`,
-    { skip: skipWithout(real, 'real etcd') ?? false },
+    { skip: skipWithout(real, 'real etcd'), ...longCase(i >= 2) },
     async (t) => {
       const sides = await Promise.all([ourServer(), real!].map((program) => startSide(t, program)))
       await underSeed(seed, () => new Comparison(sides, seed).run(length))

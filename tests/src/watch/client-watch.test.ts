@@ -7,6 +7,7 @@ import {
   ClusterProcess,
   ServerProcess,
   type ServerProgram,
+  longCase,
   ourServer,
   realServer,
   skipWithout,
@@ -87,7 +88,8 @@ async function toldUpTo(watch: Watch<string>, last: string): Promise<string[]> {
 
 function describeWatchers(program: ServerProgram | undefined, title: string): void {
   const skip = skipWithout(program, 'etcd')
-  void describe(`watchers of our client on ${title}`, { skip: skip ?? false, concurrency: true }, () => {
+  const options = { skip, concurrency: true, ...longCase(title === 'real etcd') }
+  void describe(`watchers of our client on ${title}`, options, () => {
     const server = { ...(program !== undefined && { program }), flags: FLAGS }
 
     void test('survive the death of each member of three, restarts and new leaders', async (t) => {
