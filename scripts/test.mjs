@@ -106,14 +106,19 @@ if (matching.length === 0) {
 }
 const files = isQuick ? matching.filter((file) => isInQuickRun(sourceOf(file))) : matching
 const isSimulation = (file) => sourceOf(file).includes('simulation')
-// Cluster tests are sensitive to timing, so they run last, with fewer processes beside them.
+// Cluster tests are sensitive to timing, so they run with fewer processes beside them.
 const isCluster = (file) =>
   sourceOf(file).startsWith('tests') &&
   !isSimulation(file) &&
   /^(cluster|mixed)-|members/.test(basename(file))
+const isPackage = (file) => sourceOf(file).startsWith('packages') && !isSimulation(file)
+const isSingleMember = (file) => !isPackage(file) && !isSimulation(file) && !isCluster(file)
 // Files that take a minute start first, each in its own process, so that none of them is left running alone at the end.
 const isLong = (file) =>
-  !isQuick && /^(golden|mixed-(releases|v2)|ctl-members|cluster-simulation|docker)\.test/.test(basename(file))
+  !isQuick &&
+  /^(golden|mixed-(releases|v2)|ctl-members|cluster-simulation|backup-model|docker)\.test/.test(
+    basename(file),
+  )
 const processors = Math.max(2, availableParallelism())
 const target = mkdtempSync(join(tmpdir(), 'etcd-ts-tests-'))
 process.on('exit', () => rmSync(target, { recursive: true, force: true }))
@@ -129,12 +134,12 @@ function jobsOf(isPart, { concurrency, ...options }) {
 
 await Promise.all([
   runJobs([
-    // One more than there are CPUs: files that start servers spend much of their time waiting.
-    ...jobsOf((file) => !isSimulation(file) && !isCluster(file), {
-      phase: 'packages and single members',
-      concurrency: processors + 1,
-    }),
+    // These leave the most CPU time idle, so they run while the simulations can still use it.
     ...jobsOf(isCluster, { phase: 'clusters', concurrency: inCi ? processors : processors + 1 }),
+    // One more than there are CPUs: files that start servers spend much of their time waiting.
+    ...jobsOf(isSingleMember, { phase: 'single members', concurrency: processors + 1 }),
+    // These are short and seldom wait, so all CPUs are busy until the end.
+    ...jobsOf(isPackage, { phase: 'packages', concurrency: processors + 1 }),
   ]),
   runJobs(
     jobsOf(isSimulation, {

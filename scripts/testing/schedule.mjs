@@ -2,11 +2,11 @@
 import { availableParallelism, cpus } from 'node:os'
 
 /** How many more jobs than usual may run while CPUs are idle. */
-const EXTRA_JOBS_MAX = 2
+const EXTRA_JOBS_MAX = 3
 /** Long enough for a job that has just started to show what it needs. */
 const SAMPLE_MS = 2000
 /** Below this share of busy CPU time there is room for another job. */
-const BUSY_SHARE_MAX = 0.7
+const BUSY_SHARE_MAX = 0.85
 
 /** CPU time that the machine has spent, in milliseconds. Low-priority processes yield to others, and do not count. */
 const machineBusyMs = () => cpus().reduce((sum, { times }) => sum + times.user + times.sys + times.irq, 0)
