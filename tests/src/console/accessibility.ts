@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict'
-import axe from 'axe-core'
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import type axe from 'axe-core'
 import type { Page } from 'playwright-core'
+
+const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
 /** Fails if axe finds an accessibility violation, or if the page is wider than the window. */
 export async function assertReadable(page: Page): Promise<void> {
-  await page.evaluate(axe.source)
+  if (await page.evaluate<boolean>('window.axe === undefined')) await page.evaluate(axeSource)
   const { violations } = await page.evaluate<axe.AxeResults>('axe.run()')
   const found = violations.map(({ help, nodes }) => ({
     help,
