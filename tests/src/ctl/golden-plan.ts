@@ -32,6 +32,14 @@ export const chosenFamilies = isQuick
   ? usualFamilies
   : families.filter((family) => asked === undefined || asked === 'all' || asked.split(',').includes(family))
 
+/** The families that a sampled run also replays with authentication. */
+const sampledWithUser = ['kv', 'lease', 'watch', 'member', 'v2-get', 'v2-http']
+
+/** The user that replays a family a second time in this run, if any. */
+function userOf(family: string): SignedIn | undefined {
+  return isQuick || (isSampled && !sampledWithUser.includes(family)) ? undefined : signedInFamilies[family]
+}
+
 /** Whether some step of a case is compared for one pair and not for another. */
 function dependsOnPair({ id }: Case): boolean {
   return expectedDifferences.some(
@@ -52,7 +60,7 @@ function pairsOf(family: string, recorded: Case, index: number): readonly Pair[]
   if (isQuick || familiesWithoutCtl.includes(family)) return [OURS]
   if (!inCi) return [OURS, ...MIXED]
   if ((index === 0 && !isSampled) || recorded.server?.tls === true || dependsOnPair(recorded)) return MIXED
-  const runsWithUser = family in signedInFamilies && canHaveUsers(recorded)
+  const runsWithUser = userOf(family) !== undefined && canHaveUsers(recorded)
   return runsWithUser ? [MIXED[index % MIXED.length]!] : [OURS]
 }
 
@@ -64,8 +72,7 @@ export function repetitionsOf(family: string, all: readonly Case[]): Repetition[
     pair,
     cases: cases.filter((recorded, index) => pairsOf(family, recorded, index).includes(pair)),
   }))
-  const user = signedInFamilies[family]
-  if (user !== undefined && !isQuick)
-    repetitions.push({ family, pair: OURS, user, cases: cases.filter(canHaveUsers) })
+  const user = userOf(family)
+  if (user !== undefined) repetitions.push({ family, pair: OURS, user, cases: cases.filter(canHaveUsers) })
   return repetitions.filter((repetition) => repetition.cases.length > 0)
 }
