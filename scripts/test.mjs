@@ -1,7 +1,7 @@
 // `npm test [-- --all | PATTERN...]`: installs and builds what is missing, then runs the test files whose path contains one of the
 // patterns. Without an argument and without `CI=true` it makes a quick run (tests/README.md). The last line is `N passed, M failed`.
 // `--long-cases` runs only the tests that the testkit's `longCase` marks.
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { basename, join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -30,6 +30,16 @@ function testFilesIn(folder) {
 
 /** The source file of a compiled test, relative to the repository's root. */
 const sourceOf = (file) => relative(root, file).replace('/dist/', '/src/').replace(/\.js$/, '.ts')
+
+/**
+ * Whether a file, or a helper beside it that it imports, uses `longCase`. Other files must stay out of such a run: a process without
+ * any test runs its `before` hooks but not its `after` hooks, and never exits.
+ */
+function hasLongCases(file) {
+  const helpers = readFileSync(file, 'utf8').match(/(?<=^import .* from ['"])\.\/[^'"]+/gm) ?? []
+  const paths = [file, ...helpers.map((helper) => join(file, '..', helper))]
+  return paths.some((path) => existsSync(path) && readFileSync(path, 'utf8').includes('longCase('))
+}
 
 /**
  * Divides files into the groups that share a process. Sharing saves about a second of CPU time per file, which a new process would
@@ -89,7 +99,7 @@ const isQuick = !inCi && process.argv.length === 2
 if (isQuick) process.env.ETCD_TS_QUICK = '1'
 const onlyLongCases = process.argv.includes('--long-cases')
 if (onlyLongCases) process.env.ETCD_TS_SCALE ||= '1'
-// Node 20 would miss the cases inside a suite, so it runs all tests.
+// Node 20 would miss the cases inside a suite, so it runs all tests of these files.
 const nodeFlags = onlyLongCases && parseInt(process.versions.node) >= 22 ? ['--test-only'] : []
 const patterns = process.argv.slice(2).filter((word) => !['--all', '--long-cases'].includes(word))
 const matches = (file) =>
@@ -100,8 +110,11 @@ const matching = workspaceFolders()
   // The compiler leaves the output of a source that has been moved or removed.
   .filter((file) => existsSync(join(root, sourceOf(file))))
   .filter(matches)
+  .filter((file) => !onlyLongCases || hasLongCases(file))
 if (matching.length === 0) {
-  console.error(`No test file's path contains ${patterns.join(' or ')}`)
+  console.error(
+    `No test file${onlyLongCases ? ' with long cases' : ''} has a path that contains ${patterns.join(' or ')}`,
+  )
   process.exit(1)
 }
 const files = isQuick ? matching.filter((file) => isInQuickRun(sourceOf(file))) : matching
