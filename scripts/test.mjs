@@ -1,6 +1,7 @@
 // `npm test [-- --all | PATTERN...]`: installs and builds what is missing, then runs the test files whose path contains one of the
 // patterns. Without an argument and without `CI=true` it makes a quick run (tests/README.md). The last line is `N passed, M failed`.
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+// `--long-cases` runs only the tests that the testkit's `longCase` marks.
+import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { basename, join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -29,6 +30,16 @@ function testFilesIn(folder) {
 
 /** The source file of a compiled test, relative to the repository's root. */
 const sourceOf = (file) => relative(root, file).replace('/dist/', '/src/').replace(/\.js$/, '.ts')
+
+/**
+ * Whether a file, or a helper beside it that it imports, uses `longCase`. Other files must stay out of such a run: a process without
+ * any test runs its `before` hooks but not its `after` hooks, and never exits.
+ */
+function hasLongCases(file) {
+  const helpers = readFileSync(file, 'utf8').match(/(?<=^import .* from ['"])\.\/[^'"]+/gm) ?? []
+  const paths = [file, ...helpers.map((helper) => join(file, '..', helper))]
+  return paths.some((path) => existsSync(path) && readFileSync(path, 'utf8').includes('longCase('))
+}
 
 /**
  * Divides files into the groups that share a process. Sharing saves about a second of CPU time per file, which a new process would
@@ -75,7 +86,7 @@ async function runGroup(group, { phase, preload, timeoutFactor = 1 }) {
       ? sources.join(', ')
       : sourceOf(file.startsWith('file:') ? fileURLToPath(file) : file)
   const startMs = performance.now()
-  const { results, cpuMs } = await runTestProcess(path, timeoutSeconds * timeoutFactor * 1000)
+  const { results, cpuMs } = await runTestProcess(path, timeoutSeconds * timeoutFactor * 1000, nodeFlags)
   const named = results.map((result) => ({ ...result, source: sourceOfTest(result.file) }))
   report.add({ phase, sources, startMs, endMs: performance.now(), cpuMs, results: named })
 }
@@ -86,7 +97,11 @@ process.env.TEST_POISON_BUFFERS = '1'
 const inCi = process.env.CI === 'true'
 const isQuick = !inCi && process.argv.length === 2
 if (isQuick) process.env.ETCD_TS_QUICK = '1'
-const patterns = process.argv.slice(2).filter((word) => word !== '--all')
+const onlyLongCases = process.argv.includes('--long-cases')
+if (onlyLongCases) process.env.ETCD_TS_SCALE ||= '1'
+// Node 20 would miss the cases inside a suite, so it runs all tests of these files.
+const nodeFlags = onlyLongCases && parseInt(process.versions.node) >= 22 ? ['--test-only'] : []
+const patterns = process.argv.slice(2).filter((word) => !['--all', '--long-cases'].includes(word))
 const matches = (file) =>
   patterns.length === 0 ||
   patterns.some((pattern) => [sourceOf(file), relative(root, file)].some((path) => path.includes(pattern)))
@@ -95,20 +110,28 @@ const matching = workspaceFolders()
   // The compiler leaves the output of a source that has been moved or removed.
   .filter((file) => existsSync(join(root, sourceOf(file))))
   .filter(matches)
+  .filter((file) => !onlyLongCases || hasLongCases(file))
 if (matching.length === 0) {
-  console.error(`No test file's path contains ${patterns.join(' or ')}`)
+  console.error(
+    `No test file${onlyLongCases ? ' with long cases' : ''} has a path that contains ${patterns.join(' or ')}`,
+  )
   process.exit(1)
 }
 const files = isQuick ? matching.filter((file) => isInQuickRun(sourceOf(file))) : matching
 const isSimulation = (file) => sourceOf(file).includes('simulation')
-// Cluster tests are sensitive to timing, so they run last, with fewer processes beside them.
+// Cluster tests are sensitive to timing, so they run with fewer processes beside them.
 const isCluster = (file) =>
   sourceOf(file).startsWith('tests') &&
   !isSimulation(file) &&
   /^(cluster|mixed)-|members/.test(basename(file))
+const isPackage = (file) => sourceOf(file).startsWith('packages') && !isSimulation(file)
+const isSingleMember = (file) => !isPackage(file) && !isSimulation(file) && !isCluster(file)
 // Files that take a minute start first, each in its own process, so that none of them is left running alone at the end.
 const isLong = (file) =>
-  !isQuick && /^(golden|mixed-(releases|v2)|ctl-members|cluster-simulation|docker)\.test/.test(basename(file))
+  !isQuick &&
+  /^(golden|mixed-(releases|v2)|ctl-members|cluster-simulation|backup-model|docker)\.test/.test(
+    basename(file),
+  )
 const processors = Math.max(2, availableParallelism())
 const target = mkdtempSync(join(tmpdir(), 'etcd-ts-tests-'))
 process.on('exit', () => rmSync(target, { recursive: true, force: true }))
@@ -124,12 +147,12 @@ function jobsOf(isPart, { concurrency, ...options }) {
 
 await Promise.all([
   runJobs([
-    // One more than there are CPUs: files that start servers spend much of their time waiting.
-    ...jobsOf((file) => !isSimulation(file) && !isCluster(file), {
-      phase: 'packages and single members',
-      concurrency: processors + 1,
-    }),
+    // These leave the most CPU time idle, so they run while the simulations can still use it.
     ...jobsOf(isCluster, { phase: 'clusters', concurrency: inCi ? processors : processors + 1 }),
+    // One more than there are CPUs: files that start servers spend much of their time waiting.
+    ...jobsOf(isSingleMember, { phase: 'single members', concurrency: processors + 1 }),
+    // These are short and seldom wait, so all CPUs are busy until the end.
+    ...jobsOf(isPackage, { phase: 'packages', concurrency: processors + 1 }),
   ]),
   runJobs(
     jobsOf(isSimulation, {
