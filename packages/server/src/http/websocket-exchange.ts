@@ -87,7 +87,7 @@ export class WebSocketExchange implements Exchange {
       this.#unread.length = 0
       sink.onError(error)
     }
-    if (sink.paused) this.#webSocket.pause()
+    if (this.#sink?.paused) this.#webSocket.pause()
     else this.head.memory?.consumed()
   }
 
@@ -125,11 +125,19 @@ export class WebSocketExchange implements Exchange {
 
   end({ body }: Ending): void {
     if (body !== '') this.#webSocket.send(body)
-    this.#webSocket.close(NORMAL_CLOSURE)
+    this.#close(NORMAL_CLOSURE)
   }
 
   abort(): void {
-    this.#webSocket.close(INTERNAL_ERROR)
+    this.#close(INTERNAL_ERROR)
+  }
+
+  #close(code: number): void {
+    this.#sink = undefined
+    this.#unread.length = 0
+    // A paused socket would not read the client's close frame, and stay open until the timeout of 30 seconds.
+    this.#webSocket.resume()
+    this.#webSocket.close(code)
   }
 }
 
