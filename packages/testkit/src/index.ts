@@ -34,7 +34,6 @@ export {
   isScaled,
   longCase,
   skipLong,
-  skipUnlessScaled,
   trace,
   underSeed,
 } from './base/settings.ts'

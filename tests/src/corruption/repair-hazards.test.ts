@@ -5,20 +5,14 @@ import { readFileSync } from 'node:fs'
 import { connect } from 'node:http2'
 import { suite, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import {
-  type ClusterMember,
-  ClusterProcess,
-  eventually,
-  reservePort,
-  skipUnlessScaled,
-} from '@etcd-ts/testkit'
+import { type ClusterMember, ClusterProcess, eventually, longCase, reservePort } from '@etcd-ts/testkit'
 import { localhost } from '../common/certificates.ts'
 import { SOON_MS, refusal } from '../common/cluster-faults.ts'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { assertRepaired, corrupt, databaseOf, fill, key, other } from './corrupt-value.ts'
 
 const { KVService, MaintenanceService, AlarmAction, AlarmType } = etcdserverpb
-const long = { skip: skipUnlessScaled }
+const long = longCase()
 
 const logged = ({ server }: ClusterMember, pattern: RegExp): Promise<string> =>
   server.log.waitFor(pattern, { timeoutMs: SOON_MS })

@@ -24,16 +24,13 @@ if (!(scale > 0)) throw new Error('ETCD_TS_SCALE must be a positive number')
 /** Whether `ETCD_TS_SCALE` is set, as by `npm run test:long`. That adds the cases for which CI has no time. */
 export const isScaled = Boolean(process.env['ETCD_TS_SCALE'])
 
-/** The `skip` option of `longCase`. On its own it does not add a test to the long run. */
-export const skipUnlessScaled = isScaled ? false : 'npm run test:long runs it'
-
 /**
  * The options of a test or suite for which CI has no time, such as a further column of a matrix. `npm run test:long` finds these
  * cases in all files by `only`, and so repeats no others. Spread the result last: `{ skip, ...longCase(release !== '3.7') }`.
  */
 export function longCase(isLong = true): { readonly only?: true; readonly skip?: string } {
   if (!isLong) return {}
-  return skipUnlessScaled ? { skip: skipUnlessScaled } : { only: true }
+  return isScaled ? { only: true } : { skip: 'npm run test:long runs it' }
 }
 
 /** The size of a case in this run: `length` times `ETCD_TS_SCALE`, rounded up. */
