@@ -32,8 +32,8 @@ export {
   inCi,
   seeds,
   isScaled,
+  longCase,
   skipLong,
-  skipUnlessScaled,
   trace,
   underSeed,
 } from './base/settings.ts'
