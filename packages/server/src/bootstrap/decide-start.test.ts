@@ -292,6 +292,15 @@ for (const { name, answers, compatible } of [
   })
 }
 
+void test('a joining member waits until the cluster has decided its version', async (context) => {
+  let requests = 0
+  const url = await memberOf(context, twoMembers, {
+    '/version': (_, response) =>
+      response.end(++requests < 3 ? versions.replace('3.5.0', 'not_decided') : versions),
+  })
+  assert.equal((await start('existing', [url])).kind, 'join')
+})
+
 void test('a discovery token is rejected when joining an existing cluster', () =>
   assert.rejects(
     decideStart(

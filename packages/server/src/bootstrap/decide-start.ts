@@ -28,7 +28,7 @@ import { DiscoveryError } from './discovery/outcome.ts'
 import { clusterFromRecords } from './discovery/srv.ts'
 import { joinByV2Token } from './discovery/v2-discovery.ts'
 import { joinByV3Token } from './discovery/v3-discovery.ts'
-import { isCompatible } from '../membership/cluster-compatibility.ts'
+import { compatibilityOf } from '../membership/cluster-compatibility.ts'
 import { type RemoteCluster, fetchMembers } from './remote-cluster.ts'
 import { during } from './start-failure.ts'
 
@@ -49,18 +49,29 @@ export interface StartPorts {
   readonly resolver?: Resolver
   /** For reading the TLS files of a discovery service. */
   readonly disk: Pick<Disk, 'readFile'>
+  /** Rejects requests to the peer URLs, which would otherwise be queued, until the returned function is called. */
+  readonly turnPeersAway?: () => () => void
+  /** Aborts the wait for a cluster that is still starting. */
+  readonly lockSignal?: AbortSignal | undefined
 }
 
 /** Timeout for probing whether the cluster already exists. Without a response, it is taken to be new. */
 const NEW_CLUSTER_MS = 1_000
 const EXISTING_CLUSTER_MS = 10_000
+/** How long a joining member waits for a cluster that is still starting. */
+const STARTING_CLUSTER_MS = 30_000
+const RETRY_MS = 250
 
 /** Determines a new member's ID and cluster. @throws ConfigError or Error, with etcd's message */
 export async function decideStart(config: ServerConfig, ports: StartPorts): Promise<Start> {
   const joins = config.initialClusterState === 'existing'
   return during(joins ? 'join' : 'newCluster', async () => {
     const { cluster, token } = await configuredCluster(config, ports)
-    return joins ? joinExisting(config, cluster, ports) : startNew(config, cluster, token, ports)
+    if (!joins) return startNew(config, cluster, token, ports)
+    // Members that join together query each other, and the leader queries them all before it decides the cluster
+    // version. Each queued request would hold up its sender for a whole timeout.
+    const stop = ports.turnPeersAway?.()
+    return joinExisting(config, cluster, ports).finally(stop)
   })
 }
 
@@ -172,21 +183,33 @@ async function joinExisting(
   cluster: InitialCluster,
   ports: StartPorts,
 ): Promise<Start> {
-  const { peerHttp, logger } = ports
+  const { peerHttp, clock, logger, lockSignal } = ports
   verifyExisting(config, cluster)
   if (usesToken(config)) {
     throw new ConfigError('discovery URL should not be set when joining existing initial cluster')
   }
   const urls = otherUrls(cluster, config.name)
-  const running = await fetchMembers(peerHttp, urls, EXISTING_CLUSTER_MS, logger).catch((error: unknown) => {
-    throw new ConfigError(`cannot fetch cluster info from peer urls: ${messageOf(error)}`, { cause: error })
-  })
+  const deadlineMs = clock.monotonicMs() + STARTING_CLUSTER_MS
+  const mayRetry = async (): Promise<boolean> =>
+    clock.monotonicMs() < deadlineMs && clock.sleep(RETRY_MS, lockSignal)
+  let running: RemoteCluster | undefined
+  while (running === undefined) {
+    try {
+      running = await fetchMembers(peerHttp, urls, EXISTING_CLUSTER_MS, logger)
+    } catch (error) {
+      // After `etcdutl recover`, the only voter may not be listening yet. With etcd's own flags, this fails as in etcd.
+      if (config.becomeVoter && (await mayRetry())) continue
+      throw new ConfigError(`cannot fetch cluster info from peer urls: ${messageOf(error)}`, { cause: error })
+    }
+  }
   const self = await findSelf(config.name, cluster, running, resolvePorts(ports))
   rejectIfBootstrapped(self.id, running)
   const question = { peerHttp, logger, requestTimeoutMs: EXISTING_CLUSTER_MS }
-  if (!(await isCompatible(self.id, running.members, question))) {
-    throw new ConfigError('incompatible with current running cluster')
-  }
+  let verdict = await compatibilityOf(self.id, running.members, question)
+  if (verdict === 'undecided') logger.info('waiting for the cluster to decide its version')
+  while (verdict === 'undecided' && (await mayRetry()))
+    verdict = await compatibilityOf(self.id, running.members, question)
+  if (verdict !== 'compatible') throw new ConfigError('incompatible with current running cluster')
   return { kind: 'join', memberId: self.id, clusterId: running.clusterId, members: running.members }
 }
 

@@ -44,7 +44,7 @@ import type { PeerHttp } from '../membership/peer-http.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../v2/wall-time.ts'
-import { decideStart } from './decide-start.ts'
+import { type StartPorts, decideStart } from './decide-start.ts'
 import { Takeover } from './takeover.ts'
 
 /** An open data directory, either existing or newly created. */
@@ -72,7 +72,7 @@ export interface OpenStorage {
   close(): Promise<void>
 }
 
-export interface StoragePorts {
+export interface StoragePorts extends Pick<StartPorts, 'turnPeersAway'> {
   readonly disk: Disk
   readonly clock: Clock
   readonly scheduler: Scheduler

@@ -45,10 +45,11 @@ async function openRepaired(
   listeners: Listeners,
   cause: unknown,
 ): Promise<Member> {
+  const turnPeersAway = (): (() => void) => servePeersWith(listeners, ports, NOT_JOINED, () => false)
   for (let attempts = 0; ;) {
     if (cause !== undefined) await repair(config, ports, listeners, cause, attempts++)
     try {
-      return await Member.open(config, ports)
+      return await Member.open(config, { ...ports, turnPeersAway })
     } catch (error) {
       if (!isRepairable(error, config, ports.disk)) throw error
       cause = error

@@ -29,6 +29,8 @@ export interface MemberPorts {
   readonly openTransport: (options: TransportOptions) => PeerTransport
   /** HTTP client for all other requests to peers. */
   readonly peerHttp: PeerHttp
+  /** Rejects requests to the peer URLs, which would otherwise be queued, until the returned function is called. */
+  readonly turnPeersAway?: () => () => void
   /** Aborts the wait for a data directory that another process has locked. */
   readonly lockSignal?: AbortSignal | undefined
   /** Called when the member has been removed from the cluster. The owner must stop it and never restart it. */

@@ -4,17 +4,22 @@ import { MIN_CLUSTER_VERSION } from '../config/index.ts'
 import { type VersionRequestOptions, versionOf } from './peer-versions.ts'
 import { clusterVersionText, compareVersions, knownVersion } from '../compat/version.ts'
 
+/** Whether this member may join now. */
+export async function isCompatible(...args: Parameters<typeof compatibilityOf>): Promise<boolean> {
+  return (await compatibilityOf(...args)) === 'compatible'
+}
+
 /**
- * Whether this member may join: at least one peer reports the cluster version, and none reports an incompatible one.
+ * A cluster is compatible if at least one peer reports its version, and none reports an incompatible one.
  * Unreachable peers are ignored. All peers are queried concurrently, so the wait is at most one timeout.
  *
  * @param members all members of the cluster, including this one
  */
-export async function isCompatible(
+export async function compatibilityOf(
   memberId: bigint,
   members: readonly Member[],
   question: VersionRequestOptions,
-): Promise<boolean> {
+): Promise<'compatible' | 'incompatible' | 'undecided'> {
   const { logger } = question
   const others = members.filter((member) => member.id !== memberId)
   const versions = await Promise.all(others.map((member) => versionOf(member, question)))
@@ -22,7 +27,7 @@ export async function isCompatible(
   const highest = knownVersion(COMPAT_CLUSTER_VERSION)
   let isKnown = false
   for (const response of versions) {
-    if (response === undefined) continue
+    if (response === undefined || response.cluster === NOT_DECIDED) continue
     const fields = {
       'remote-member-id': hexId(response.memberId),
       'remote-member-cluster-version': response.cluster.slice(0, VERSION_LENGTH_MAX),
@@ -37,18 +42,20 @@ export async function isCompatible(
         ...fields,
         'minimum-cluster-version-supported': clusterVersionText(lowest),
       })
-      return false
+      return 'incompatible'
     }
     if (compareVersions(version, highest) > 0) {
       logger.warn('cluster version of remote member is not compatible; too high', {
         ...fields,
         'maximum-cluster-version-supported': clusterVersionText(highest),
       })
-      return false
+      return 'incompatible'
     }
     isKnown = true
   }
-  return isKnown
+  if (isKnown) return 'compatible'
+  return versions.some((response) => response?.cluster === NOT_DECIDED) ? 'undecided' : 'incompatible'
 }
 
+const NOT_DECIDED = 'not_decided'
 const VERSION_LENGTH_MAX = 64
