@@ -4,6 +4,7 @@ import {
   type SchedulerOptions,
   collectShortLivedBuffers,
   decodeText,
+  exitWithoutWaiting,
   messageOf,
   releaseMemoryPeriodically,
   systemClock,
@@ -43,7 +44,10 @@ export async function runServer(
   options: RunServerOptions = {},
 ): Promise<void> {
   const proxy = parseProxyArguments(argv)
-  if (proxy !== undefined) return runProxy(proxy, (logger) => notifySystemd(env, logger))
+  if (proxy !== undefined) {
+    if (process.pid === 1) process.on('SIGINT', exitBySignal).on('SIGTERM', exitBySignal)
+    return runProxy(proxy, (logger) => notifySystemd(env, logger))
+  }
   const parsed = parseServerArguments(argv, env, (path) => decodeText(systemDisk.readFile(path)))
   if (parsed.kind === 'exit') {
     const logger = createLogger(defaultLogSettings, systemClock, 'etcdmain')
@@ -176,7 +180,7 @@ function hasTerminal(): boolean {
 
 /** Re-raises the signal, so that a supervisor sees the cause. PID 1 ignores default actions and exits instead. */
 function exitBySignal(signal: NodeJS.Signals): void {
-  if (process.pid === 1) process.exit(0)
+  if (process.pid === 1) exitWithoutWaiting(0)
   process.removeAllListeners(signal)
   process.kill(process.pid, signal)
 }

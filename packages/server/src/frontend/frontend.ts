@@ -34,9 +34,6 @@ import type { Listeners } from './listeners.ts'
 import { peerHttpHandler } from './peer-http.ts'
 import { split } from './protocols.ts'
 
-/** Grace period for in-flight requests at shutdown. */
-const DRAIN_MS = 1000
-
 /** Interval between checks of whether the v2 API has become unprotected. */
 const V2_CHECK_MS = 2000
 
@@ -242,13 +239,13 @@ export class Frontend {
     if (consoleUrl !== undefined) logger.info('serving the web console', { url: consoleUrl })
   }
 
-  /** Stops accepting clients, waits up to `DRAIN_MS` for in-flight requests, and closes the connections. */
-  async closeClients(): Promise<void> {
+  /** Stops accepting clients, waits up to `drainMs` for in-flight requests, and closes the connections. */
+  async closeClients(drainMs: number): Promise<void> {
     const { client, clientHttp, metrics } = this.#listeners
     for (const listener of [...client, ...clientHttp, ...metrics]) listener.close()
     for (const server of this.#clientServers) server.closeIdleConnections()
     this.#plain?.closeIdle()
-    await Promise.all(this.#clientGrpc.map((server) => server.close(DRAIN_MS)))
+    await Promise.all(this.#clientGrpc.map((server) => server.close(drainMs)))
     for (const server of this.#clientServers) server.closeAllConnections()
     this.#plain?.closeAll()
     this.#gateway?.close()

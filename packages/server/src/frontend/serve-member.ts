@@ -29,6 +29,9 @@ import { createMetrics } from '../metrics/index.ts'
 import { HttpPeerTransport } from '../peer/http-peer-transport.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
 
+/** Grace period for in-flight requests at shutdown. A slow leadership transfer uses up at most half of it. */
+const DRAIN_MS = 1000
+
 /** Hooks for a cluster whose members all run in one process. */
 export interface MemberNetwork {
   /**
@@ -194,12 +197,13 @@ function serve(member: Member, frontend: Frontend, { disk, source }: Resources):
   }
   const close = async (isSudden: boolean): Promise<void> => {
     watching.abort()
+    const startedMs = clock.monotonicMs()
     try {
       if (isSudden) member.parts.streams.end()
       else await member.endStreams()
       const drained = new AbortController()
       void member.failWithoutQuorum(drained.signal)
-      await frontend.closeClients()
+      await frontend.closeClients(Math.max(DRAIN_MS / 2, startedMs + DRAIN_MS - clock.monotonicMs()))
       drained.abort()
       await member.stop()
     } finally {

@@ -14,6 +14,7 @@ import { isSuspect } from '../corruption/suspect.ts'
 import { openLessor } from '../lease/open-lessor.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import type { PeerHttp } from '../membership/peer-http.ts'
 import { peerEndpoints } from '../peer/endpoints.ts'
 import { transferWhileFull } from '../quota/full-leader.ts'
 import { ownSpace } from '../quota/own-space.ts'
@@ -106,7 +107,13 @@ export class Member {
         openStore(config, { ...ports, backend: storage.backend, lessor, tasks }),
       )
       await during('storage', () => addChecksums({ ...ports, ...storage }))
-      member = new Member(assembleParts(ports, { config, storage, store, lessor, tasks, ...waits }))
+      // `stop` waits for the tasks, which must not be left waiting for a silent peer.
+      const peerHttp: PeerHttp = {
+        request: (request) => ports.peerHttp.request({ ...request, signal: request.signal ?? tasks.signal }),
+      }
+      member = new Member(
+        assembleParts({ ...ports, peerHttp }, { config, storage, store, lessor, tasks, ...waits }),
+      )
       return member
     } catch (error) {
       await storage.close()
@@ -128,7 +135,7 @@ export class Member {
     try {
       if (config.features.InitialCorruptCheck && storage.isRestart)
         await during('corruptionCheck', () => parts.corruptionChecks.initialCheck())
-      if (takeover !== undefined)
+      if (takeover !== undefined && !tasks.isStopped)
         await during('storage', () =>
           takeover.complete(parts.backend, parts.wal, parts.log.initialState().hardState),
         )

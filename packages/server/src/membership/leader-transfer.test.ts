@@ -45,6 +45,7 @@ function world(): World {
       clock,
       logger: silentLogger,
       heartbeatMs: 100,
+      electionTimeoutMs: 1000,
       requestTimeoutMs: 7000,
       loop: {
         get leader() {

@@ -13,6 +13,7 @@ export interface LeaderTransferParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly heartbeatMs: number
+  readonly electionTimeoutMs: number
   /** Timeout of a request that has no deadline of its own. */
   readonly requestTimeoutMs: number
 }
@@ -49,7 +50,7 @@ export class LeaderTransfer {
    * tried. Never throws: a failed transfer must not prevent the shutdown.
    */
   async onStop(): Promise<void> {
-    const { memberId, cluster, loop, transport, clock, logger, requestTimeoutMs } = this.#parts
+    const { memberId, cluster, loop, transport, clock, logger, electionTimeoutMs } = this.#parts
     const fields = {
       'local-member-id': hexId(memberId),
       'current-leader-member-id': hexId(loop.leader),
@@ -62,7 +63,8 @@ export class LeaderTransfer {
       logger.info('skipped leadership transfer for single voting member cluster', fields)
       return
     }
-    const deadlineMs = clock.monotonicMs() + requestTimeoutMs
+    // Raft abandons a transfer after one election timeout.
+    const deadlineMs = clock.monotonicMs() + electionTimeoutMs
     const remainingMs = (): number => deadlineMs - clock.monotonicMs()
     while (loop.leader === memberId && remainingMs() > 0) {
       const target = this.#longestActive()

@@ -95,7 +95,7 @@ function services(cluster: Cluster): Map<string, Method> {
     ...maintenanceService({
       ...member,
       downgrades: new Downgrades(member),
-      leaderTransfer: new LeaderTransfer(member),
+      leaderTransfer: new LeaderTransfer({ ...member, electionTimeoutMs: 1000 }),
     }),
   ])
 }
