@@ -174,7 +174,9 @@ class Examination {
     const findings = findingsOf(cluster)
     const isMember = ({ facts }: Visit): boolean => cluster.members.some(({ id }) => id === facts?.id)
     const failures = visits.flatMap(([endpoint, { last }]) => {
-      const foreign = isMember(last) ? undefined : new Error('it is not a member of this cluster')
+      const foreign = isMember(last)
+        ? misdirection(cluster.members, endpoint, last)
+        : new Error('it is not a member of this cluster')
       const error = last.error ?? (list === undefined ? this.#listed : foreign)
       return error instanceof Error ? [{ endpoint, error, hasResponded: last.facts !== undefined }] : []
     })
@@ -206,6 +208,23 @@ class Examination {
     }
     return { ...member, endpoint, facts, earlier }
   }
+}
+
+/** The error of an endpoint that has led to one member, while others that advertise it have not been reached. */
+function misdirection(
+  members: readonly ExaminedMember[],
+  endpoint: string,
+  { facts }: Visit,
+): Error | undefined {
+  const missed = members.filter(
+    (member) => !member.facts && member.clientUrls.some((url) => addressOf(url) === addressOf(endpoint)),
+  )
+  if (missed.length === 0) return undefined
+  const reached = members.find(({ id }) => id === facts?.id)?.name
+  const names = missed.map(({ name }) => name).join(', ')
+  return new Error(
+    `reached ${reached} instead of ${names}; check --advertise-client-urls, or pass an endpoint for each member`,
+  )
 }
 
 /** In an idle cluster, the slow syncs may be minutes old. */

@@ -3,7 +3,7 @@ import { callErrorText } from '../connection/call-error.ts'
 import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { openSession } from '../connection/session.ts'
-import { memberEndpoints } from './endpoint/member-endpoints.ts'
+import { memberEndpoints, warnOfOtherMember } from './endpoint/member-endpoints.ts'
 
 export const defrag: Command = {
   name: 'defrag',
@@ -24,12 +24,17 @@ async function run(invocation: Invocation): Promise<void> {
   const endpoints = await memberEndpoints(session, flags)
   const client = await session.connect()
   const failures: unknown[] = []
-  for (const endpoint of endpoints) {
+  for (const target of endpoints) {
+    const { endpoint } = target
     const started = process.hrtime.bigint()
     try {
       await client.maintenance.defragment(endpoint, session)
       const took = formatDuration(process.hrtime.bigint() - started)
       io.out(`Finished defragmenting etcd member[${endpoint}]. took ${took}\n`)
+      if (target.memberId === undefined) continue
+      // etcd's response to Defragment has no header.
+      const status = await client.maintenance.status(endpoint, session).catch(() => undefined)
+      warnOfOtherMember(io, target, status?.header)
     } catch (error) {
       io.err(`Failed to defragment etcd member[${endpoint}] (${callErrorText(error)})\n`)
       failures.push(error)

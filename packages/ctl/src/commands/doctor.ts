@@ -79,6 +79,7 @@ async function gapsOf(
   // A member in a container responds at a published port, but not at the URL that it advertises.
   const isCovered = (url: string): boolean =>
     !ownEndpoints.includes(url) &&
+    members.every(({ facts, clientUrls }) => facts || !clientUrls.includes(url)) &&
     members.some(({ facts, endpoint, clientUrls }) => facts && endpoint !== url && clientUrls.includes(url))
   const causes = await Promise.all(
     failures

@@ -47,7 +47,9 @@ type Call = Pick<Invocation, 'globals' | 'io'>
 async function syncEndpoints(client: Client, { globals, io }: Call): Promise<void> {
   try {
     const members = await listMembers(client, totalTimeout(globals))
-    client.setEndpoints(members.flatMap(({ clientURLs }) => clientURLs ?? []))
+    const urls = members.flatMap(({ clientURLs }) => clientURLs ?? [])
+    if (urls.some((url) => client.endpoints.includes(url)) || !(await areUnresolvable(urls)))
+      client.setEndpoints(urls)
   } catch (error) {
     if (error instanceof NoEndpointsError) {
       const tried = client.endpoints.join(',')
@@ -58,6 +60,17 @@ async function syncEndpoints(client: Client, { globals, io }: Call): Promise<voi
     if (isConnectionError(error)) throw failed(ExitCode.BadConnection, error as Error)
     // On any other error, keep the configured endpoints. The command's own request will report the problem.
   }
+}
+
+/** Members in containers advertise names that their host does not know. It reaches them at published ports. */
+async function areUnresolvable(urls: readonly string[]): Promise<boolean> {
+  const names = urls.flatMap((url) => /^https?:\/\/([\w.-]+)/.exec(url)?.[1] ?? [])
+  if (names.length === 0 || names.length < urls.length) return false
+  const { lookup } = await import('node:dns/promises')
+  return Promise.any(names.map((name) => lookup(name))).then(
+    () => false,
+    () => true,
+  )
 }
 
 function curlCommand({ method, url, body }: HttpRequest): string {

@@ -7,7 +7,7 @@ import { fieldLine, headerFields } from '../../output/fields.ts'
 import { messageJson, textJson } from '../../output/json.ts'
 import { table } from '../../output/table.ts'
 import { openSession } from '../../connection/session.ts'
-import { memberEndpoints } from './member-endpoints.ts'
+import { memberEndpoints, warnOfOtherMember } from './member-endpoints.ts'
 
 export const hashkv: Command = {
   name: 'hashkv',
@@ -31,9 +31,11 @@ async function run(invocation: Invocation): Promise<void> {
   const client = await session.connect()
   const results: Hash[] = []
   const failures: unknown[] = []
-  for (const endpoint of endpoints) {
+  for (const target of endpoints) {
+    const { endpoint } = target
     try {
       const response = await client.maintenance.hashKv(endpoint, flags.integer('rev'), session)
+      warnOfOtherMember(io, target, response.header)
       results.push({ endpoint, response })
     } catch (error) {
       failures.push(error)

@@ -8,7 +8,7 @@ import { fieldLine } from '../../output/fields.ts'
 import { textJson } from '../../output/json.ts'
 import { table } from '../../output/table.ts'
 import { openSession, type Session } from '../../connection/session.ts'
-import { memberEndpoints } from './member-endpoints.ts'
+import { type MemberEndpoint, memberEndpoints, otherMemberText } from './member-endpoints.ts'
 
 /** The key that the health check reads. It need not exist. */
 const PROBE = Buffer.from('health')
@@ -26,8 +26,8 @@ export const health: Command = {
   run,
 }
 
-interface Health {
-  readonly endpoint: string
+interface Health extends MemberEndpoint {
+  readonly header?: etcdserverpb.ResponseHeader | undefined
   readonly healthy: boolean
   readonly took: string
   readonly error: string
@@ -39,12 +39,13 @@ async function run(invocation: Invocation): Promise<void> {
   const session = await openSession(invocation)
   const endpoints = await memberEndpoints(session, flags)
   // Results are listed in the order in which they arrive.
-  const results: Health[] = []
+  const probes: Health[] = []
   await Promise.all(
     endpoints.map(async (endpoint) => {
-      results.push(await probe(session, endpoint))
+      probes.push(await probe(session, endpoint))
     }),
   )
+  const results = probes.map((result) => checkResponder(result, probes))
   display(io, session.format, {
     simple: () => reportLines(io, results),
     json: () => `[${results.map(healthJson).join(',')}]\n`,
@@ -60,20 +61,32 @@ async function run(invocation: Invocation): Promise<void> {
   throw new ExitError(ExitCode.Error, 'unhealthy cluster', { cause })
 }
 
+/** Another member may respond at a shared URL, such as a load balancer's, if this one has responded at some URL too. */
+function checkResponder(result: Health, all: readonly Health[]): Health {
+  const error = otherMemberText(result, result.header)
+  if (error === undefined || all.some(({ header }) => header?.memberId === result.memberId)) return result
+  return { ...result, healthy: false, error }
+}
+
 /** Healthy means no active alarm and a served linearizable read. "Permission denied" counts as served. */
-async function probe(session: Session, endpoint: string): Promise<Health> {
+async function probe(session: Session, target: MemberEndpoint): Promise<Health> {
+  const { endpoint, memberId } = target
   let started = process.hrtime.bigint()
   const took = (): string => formatDuration(process.hrtime.bigint() - started)
   try {
     const client = await session.connect([endpoint])
     started = process.hrtime.bigint()
-    await client.kv.range({ key: PROBE }, session).catch(unlessDenied)
+    const read = await client.kv.range({ key: PROBE }, session).catch(unlessDenied)
     const readTook = took()
+    let header = read?.header
+    if (header === undefined && memberId !== undefined)
+      header = (await client.cluster.memberList({}, session)).header
     const { alarms = [] } = (await client.maintenance.alarms(session).catch(unlessDenied)) ?? {}
     const names = alarms.map(({ alarm }) => `${ALARM_NAMES[alarm] ?? 'UNKNOWN'} `).join('')
     const cause = alarms.some(({ alarm }) => alarm === NOSPACE) ? new ApiError('noSpace') : undefined
     return {
-      endpoint,
+      ...target,
+      header,
       healthy: names === '',
       took: readTook,
       error: names && `Active Alarm(s): ${names}`,

@@ -8,7 +8,7 @@ import { messageJson, textJson } from '../../output/json.ts'
 import { humanSize } from '../../output/size.ts'
 import { table } from '../../output/table.ts'
 import { openSession } from '../../connection/session.ts'
-import { memberEndpoints } from './member-endpoints.ts'
+import { memberEndpoints, warnOfOtherMember } from './member-endpoints.ts'
 
 export const status: Command = {
   name: 'status',
@@ -54,9 +54,12 @@ async function run(invocation: Invocation): Promise<void> {
   const client = await session.connect()
   const results: Status[] = []
   const failures: unknown[] = []
-  for (const endpoint of endpoints) {
+  for (const target of endpoints) {
+    const { endpoint } = target
     try {
-      results.push({ endpoint, response: await client.maintenance.status(endpoint, session) })
+      const response = await client.maintenance.status(endpoint, session)
+      warnOfOtherMember(io, target, response.header)
+      results.push({ endpoint, response })
     } catch (error) {
       failures.push(error)
       io.err(`Failed to get the status of endpoint ${endpoint} (${callErrorText(error)})\n`)

@@ -49,6 +49,15 @@ interface Health {
   readonly lines: readonly string[]
 }
 
+/** A URL such as `http://0.0.0.0:2379` may lead to another member than the one that advertises it. */
+async function memberIdAt(client: Client, url: string, signal: AbortSignal): Promise<string | undefined> {
+  try {
+    return (parseJson(await client.get(`${url}/v2/stats/self`, signal)) as { id?: string }).id
+  } catch {
+    return undefined // the member does not serve the v2 API
+  }
+}
+
 /** Queries `/health` on the member's client URLs until one responds. */
 async function check(client: Client, { id, clientURLs }: Member, signal: AbortSignal): Promise<Health> {
   const urls = clientURLs ?? []
@@ -60,6 +69,9 @@ async function check(client: Client, { id, clientURLs }: Member, signal: AbortSi
   for (const url of urls) {
     try {
       const { health } = parseJson(await client.get(`${url}/health`, signal)) as { health?: unknown }
+      const responder = await memberIdAt(client, url, signal)
+      if (responder !== undefined && responder !== id)
+        throw new Error(`reached member ${responder} instead; check --advertise-client-urls`)
       const isHealthy = health === 'true' || health === true
       const result = isHealthy ? 'healthy' : 'unhealthy'
       lines.push(`member ${id} is ${result}: got ${result} result from ${url}`)

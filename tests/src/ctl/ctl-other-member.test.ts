@@ -1,0 +1,33 @@
+// Advertised client URLs that lead to another member, or nowhere, as they do with containers.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ClusterProcess, ourCtlCommand } from '@etcd-ts/testkit'
+import { runTool, runWell } from './run-tool.ts'
+
+void test('a tool says that it has reached another member', async (t) => {
+  const cluster = await ClusterProcess.create(t, { size: 2 })
+  const [first, second] = [cluster.member('m1'), cluster.member('m2')]
+  const shared = first.server.clientUrl
+  second.server.flags = [`--advertise-client-urls=${shared}`]
+  await cluster.start()
+  const ctl = [...ourCtlCommand(), `--endpoints=${shared}`]
+  const v3 = [...ctl, '--dial-timeout=60s', '--command-timeout=60s']
+  const mismatch = `reached member ${first.idHex} instead`
+  for (const { tool = v3, words, code, text = mismatch } of [
+    { words: 'endpoint health --cluster', code: 1 },
+    { words: 'endpoint status --cluster', code: 0 },
+    { words: 'endpoint hashkv --cluster', code: 0 },
+    { words: 'defrag --cluster', code: 0 },
+    { words: 'doctor', text: 'reached m1 instead of m2' },
+    { tool: ['env', 'ETCDCTL_API=2', ...ctl], words: 'cluster-health', code: 5 },
+  ]) {
+    const run = await runTool(tool, ...words.split(' '))
+    assert.ok((run.stdout + run.stderr).includes(text), JSON.stringify(run))
+    if (code !== undefined) assert.equal(run.code, code, words)
+  }
+
+  // A load balancer's URL next to the member's own is no fault.
+  second.server.flags = [`--advertise-client-urls=${shared},${second.server.clientUrl}`]
+  await second.server.restart()
+  await runWell(v3, 'endpoint', 'health', '--cluster')
+})
