@@ -42,13 +42,6 @@ for (const { name, command, line } of [
     await assert.rejects(program.log.waitFor(/(?!)/, { timeoutMs: STOP_MS }), /exit code 0/)
   })
 
-void test('a leader stops while its followers are paused', async (t) => {
-  const cluster = await ClusterProcess.start(t, { size: 2 })
-  const leader = await cluster.leader()
-  for (const follower of await cluster.followers()) follower.pause()
-  await leader.server.stop(STOP_MS)
-})
-
 void test('a leader stops while a request to a peer is pending', async (t) => {
   const cluster = await ClusterProcess.start(t, { size: 1 })
   const learner = await cluster.announce({ learner: true })

@@ -127,11 +127,12 @@ void test('a follower that stops hands over nothing', async () => {
   assert.deepEqual(self.asked, [])
 })
 
-void test('shutdown continues if the transfer fails', async () => {
+void test('shutdown continues after one election timeout if the transfer fails', async () => {
   const self = world()
   self.isWilling = false
   await self.transfer.onStop()
   assert.deepEqual(self.asked, [3n])
+  assert.equal(self.clock.nowMs - 1_000_000, 1000)
 })
 
 void test('when all members stop, the last leader does not wait for a disconnected transferee', async () => {
