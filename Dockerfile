@@ -3,7 +3,7 @@
 #   docker build -t etcd-ts .
 #   docker run -p 2379:2379 -v etcd-data:/var/lib/etcd etcd-ts
 #
-# compose.yaml runs three members. tests/src/deployment/docker.test.ts runs the steps of this file.
+# compose.yaml runs three members. tests/src/deployment/docker-engine.test.ts builds and runs both.
 FROM node:24-slim AS build
 WORKDIR /src
 COPY . .
@@ -27,4 +27,6 @@ EXPOSE 2379 2380
 # Unlike `etcdctl endpoint health`, /readyz needs no user when authentication is on.
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s \
   CMD ["node", "-e", "fetch('http://127.0.0.1:2379/readyz').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
-CMD ["etcd", "--listen-client-urls=http://0.0.0.0:2379", "--advertise-client-urls=http://0.0.0.0:2379"]
+# A flag conflicts with its variable. As flags, these defaults would break `docker run -e`; as ENV, a command with flags.
+CMD ["sh", "-c", "export ETCD_LISTEN_CLIENT_URLS=\"${ETCD_LISTEN_CLIENT_URLS:-http://0.0.0.0:2379}\" \
+  ETCD_ADVERTISE_CLIENT_URLS=\"${ETCD_ADVERTISE_CLIENT_URLS:-http://0.0.0.0:2379}\"; exec etcd"]

@@ -1,10 +1,10 @@
-# Three members in three containers, started by the commands of etcd's guides:
+# Three members in three containers:
 #
 #   docker compose up --build
-#   docker compose exec etcd-node1 etcdctl --endpoints=etcd-node1:2379,etcd-node2:2379,etcd-node3:2379 endpoint status -w table
+#   docker compose exec etcd-node1 etcdctl endpoint status --cluster -w table
 #
-# The host reaches them at localhost:2379, localhost:22379 and localhost:32379. tests/src/deployment/netns.test.ts runs the
-# same commands on three hosts.
+# The host reaches them at localhost:2379, localhost:22379 and localhost:32379. The names that they advertise resolve only
+# in the containers.
 x-member: &member # Without `image`: services that are built at the same time under one name can collide.
   build: .
   restart: unless-stopped
@@ -12,21 +12,21 @@ x-member: &member # Without `image`: services that are built at the same time un
 services:
   etcd-node1:
     <<: *member
-    command: etcd -name etcd1 -advertise-client-urls http://0.0.0.0:2379 -listen-client-urls http://0.0.0.0:2379 -listen-peer-urls http://0.0.0.0:2380 -initial-cluster-token etcd-cluster -initial-cluster "etcd1=http://etcd-node1:2380,etcd2=http://etcd-node2:2380,etcd3=http://etcd-node3:2380" -initial-cluster-state new
+    command: etcd -name etcd1 -advertise-client-urls http://etcd-node1:2379 -listen-client-urls http://0.0.0.0:2379 -listen-peer-urls http://0.0.0.0:2380 -initial-cluster-token etcd-cluster -initial-cluster "etcd1=http://etcd-node1:2380,etcd2=http://etcd-node2:2380,etcd3=http://etcd-node3:2380" -initial-cluster-state new
     hostname: etcd-node1
     ports: ['2379:2379']
     volumes: ['etcd1:/var/lib/etcd']
 
   etcd-node2:
     <<: *member
-    command: etcd -name etcd2 -advertise-client-urls http://0.0.0.0:2379 -listen-client-urls http://0.0.0.0:2379 -listen-peer-urls http://0.0.0.0:2380 -initial-cluster-token etcd-cluster -initial-cluster "etcd1=http://etcd-node1:2380,etcd2=http://etcd-node2:2380,etcd3=http://etcd-node3:2380" -initial-cluster-state new
+    command: etcd -name etcd2 -advertise-client-urls http://etcd-node2:2379 -listen-client-urls http://0.0.0.0:2379 -listen-peer-urls http://0.0.0.0:2380 -initial-cluster-token etcd-cluster -initial-cluster "etcd1=http://etcd-node1:2380,etcd2=http://etcd-node2:2380,etcd3=http://etcd-node3:2380" -initial-cluster-state new
     hostname: etcd-node2
     ports: ['22379:2379']
     volumes: ['etcd2:/var/lib/etcd']
 
   etcd-node3:
     <<: *member
-    command: etcd -name etcd3 -advertise-client-urls http://0.0.0.0:2379 -listen-client-urls http://0.0.0.0:2379 -listen-peer-urls http://0.0.0.0:2380 -initial-cluster-token etcd-cluster -initial-cluster "etcd1=http://etcd-node1:2380,etcd2=http://etcd-node2:2380,etcd3=http://etcd-node3:2380" -initial-cluster-state new
+    command: etcd -name etcd3 -advertise-client-urls http://etcd-node3:2379 -listen-client-urls http://0.0.0.0:2379 -listen-peer-urls http://0.0.0.0:2380 -initial-cluster-token etcd-cluster -initial-cluster "etcd1=http://etcd-node1:2380,etcd2=http://etcd-node2:2380,etcd3=http://etcd-node3:2380" -initial-cluster-state new
     hostname: etcd-node3
     ports: ['32379:2379']
     volumes: ['etcd3:/var/lib/etcd']
