@@ -24,6 +24,7 @@ const SEEDED = [
     ],
   },
   { scale: 3, patterns: ['cluster', 'member', 'lease', 'lock'].map((name) => `/${name}-simulation.test`) },
+  { scale: 10, patterns: ['/auto-simulation.test'] },
 ]
 
 /** More than any test takes in one round. */
@@ -55,7 +56,8 @@ function runTests({ scale, patterns }, variables = {}) {
 }
 
 runTests(CASES)
-if (options.kubernetes) run({}, ['run', '--silent', 'test:kubernetes'])
+if (options.kubernetes)
+  for (const name of ['kubernetes', 'chart']) run({}, ['run', '--silent', `test:${name}`])
 const firstSeed = Number(process.env.ETCD_TS_SEED || 1)
 for (let i = 0; i < SEEDED.length || performance.now() < endMs; i++) {
   const round = Math.floor(i / SEEDED.length)

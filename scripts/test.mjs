@@ -129,7 +129,7 @@ const isSingleMember = (file) => !isPackage(file) && !isSimulation(file) && !isC
 // Files that take a minute start first, each in its own process, so that none of them is left running alone at the end.
 const isLong = (file) =>
   !isQuick &&
-  /^(golden|mixed-(releases|v2)|ctl-members|cluster-simulation|backup-model|docker)\.test/.test(
+  /^(golden|mixed-(releases|v2)|ctl-members|cluster-simulation|backup-model|docker-engine)\.test/.test(
     basename(file),
   )
 const processors = Math.max(2, availableParallelism())

@@ -10,7 +10,7 @@ clusterDomain: cluster.local
 
 persistence:
   size: 8Gi
-  whenScaled: Delete # or Retain, with which the data survives `kubectl scale --replicas=0`
+  whenScaled: Retain # or Delete, with which `kubectl scale --replicas=0` deletes all data
   storageClass: '' # default: the cluster's
 
 # Set secretName or issuerRef, at installation.

@@ -6,6 +6,7 @@ import { describe, test } from 'node:test'
 import {
   type ServerProcess,
   findEtcd,
+  longCase,
   makeTempDir,
   ourServer,
   reservePort,
@@ -45,7 +46,7 @@ function corruptWal(directory: string): string {
 
 // The members spend most of these tests waiting.
 void describe('members with one command line', { concurrency: 2, skip: !isOurs }, () => {
-  void test('grow from 1 to 3 to 5, shrink to 3, and lose each volume in turn', async (t) => {
+  void test('grow from 1 to 3 to 5, shrink to 3, and lose each volume in turn', longCase(), async (t) => {
     const servers = await createServers(t, 5, [PASSWORD_FLAG, ...SNAPSHOTS_OFTEN])
     const grow = (size: number): Promise<bigint[]> => {
       list(servers.slice(0, size))

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, afterEach, before, suite, test } from 'node:test'
-import { ManualScope, eventually, repositoryRoot, skipUnlessScaled, skipWithout } from '@etcd-ts/testkit'
+import { ManualScope, eventually, isScaled, longCase, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
 import { DockerEngine, missingForDocker } from './docker-engine.ts'
 
 const WAIT_MS = 60_000
@@ -16,7 +16,7 @@ function commandIn(file: string, start: string): string {
 }
 
 const missing = missingForDocker()
-const options = { skip: skipUnlessScaled || skipWithout(missing === undefined, missing ?? '') }
+const options = { skip: isScaled && skipWithout(missing === undefined, missing ?? ''), ...longCase() }
 
 void suite('on a Docker engine', options, () => {
   const scope = new ManualScope()

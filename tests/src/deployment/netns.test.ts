@@ -1,4 +1,4 @@
-// The deployment from etcd's guides, with the very commands of compose.yaml, on three hosts that know each
+// The deployment from etcd's guides, with the commands of compose.yaml, on three hosts that know each
 // other by name: with real etcd and with ours.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -27,7 +27,9 @@ const serverWords = readCommands()
 function readCommands(): string[][] {
   const text = readFileSync(join(repositoryRoot, 'compose.yaml'), 'utf8')
   return [...text.matchAll(/^ +command: (.*)$/gm)].map(([, command = '']) => {
-    return command.split(' ').map((word) => word.replaceAll('"', ''))
+    // The guides advertise 0.0.0.0, which must stay accepted.
+    const ofGuides = command.replace(/etcd-node\d:2379/, '0.0.0.0:2379')
+    return ofGuides.split(' ').map((word) => word.replaceAll('"', ''))
   })
 }
 
