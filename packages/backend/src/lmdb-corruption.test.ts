@@ -27,7 +27,10 @@ function newPath(t: TestContext): string {
 const keyOf = (row: number): Buffer => Buffer.from(`row ${1000 + row}`)
 const valueOf = (row: number): Buffer => Buffer.alloc(100, `value ${1000 + row} `)
 
-async function openFilled(path: string, onCorrupt = (_: Error): void => undefined): Promise<Backend> {
+async function openFilled(
+  path: string,
+  onCorrupt: (error: Error) => void = () => undefined,
+): Promise<Backend> {
   const backend = openLmdbBackend({ path, clock: systemClock, onWriteFailed: assert.ifError, onCorrupt })
   for (let row = 0; row < ROWS; row++) backend.put('key', keyOf(row), valueOf(row))
   await backend.commit()

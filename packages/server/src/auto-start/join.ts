@@ -2,7 +2,7 @@
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { NewLog } from '@etcd-ts/data-dir'
 import { silentLogger } from '../log/index.ts'
-import { isCompatible } from '../membership/cluster-compatibility.ts'
+import { compatibilityOf } from '../membership/cluster-compatibility.ts'
 import { type Contact, RECOVER_ADVICE } from './membership-client.ts'
 import type { Newcomer, Survey } from './newcomer.ts'
 import { type Running, isRunning, look } from './survey.ts'
@@ -43,14 +43,9 @@ export async function removeOldIdentity(newcomer: Newcomer, running: readonly Ru
   const known = new Map(running.flatMap(({ members }) => members.map((member) => [member.id, member])))
   const others = [...known.values()].filter(({ peerUrls }) => !isOwn(peerUrls))
   const contact = await newcomer.membership.contact(running[0]!.clusterId, others)
-  if (
-    !(await isCompatible(0n, others, {
-      peerHttp,
-      logger: silentLogger,
-      requestTimeoutMs: VERSION_TIMEOUT_MS,
-    }))
-  )
-    throw new Error('the cluster version is not known yet, or is not compatible with this release')
+  const question = { peerHttp, logger: silentLogger, requestTimeoutMs: VERSION_TIMEOUT_MS }
+  const version = await compatibilityOf(0n, others, question)
+  if (version !== 'compatible') throw new Error(`the cluster version is ${version}`)
   for (const old of contact.members.filter(
     ({ name, peerURLs }) => name === newcomer.name || isOwn(peerURLs),
   )) {

@@ -4,11 +4,6 @@ import { MIN_CLUSTER_VERSION } from '../config/index.ts'
 import { type VersionRequestOptions, versionOf } from './peer-versions.ts'
 import { clusterVersionText, compareVersions, knownVersion } from '../compat/version.ts'
 
-/** Whether this member may join now. */
-export async function isCompatible(...args: Parameters<typeof compatibilityOf>): Promise<boolean> {
-  return (await compatibilityOf(...args)) === 'compatible'
-}
-
 /**
  * A cluster is compatible if at least one peer reports its version, and none reports an incompatible one.
  * Unreachable peers are ignored. All peers are queried concurrently, so the wait is at most one timeout.
