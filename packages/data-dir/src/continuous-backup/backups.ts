@@ -32,6 +32,11 @@ function timeInName(timeMs: number): string {
   return timeText(timeMs).replace(/[-:]/g, '')
 }
 
+/** Not by name, where a whole second would come after its fractions, and revision 10 before 9. */
+function byAge(a: BackupFile, b: BackupFile): number {
+  return a.timeMs - b.timeMs || a.revision - b.revision
+}
+
 export class Backups {
   readonly store: BackupStore
   /** Oldest first, as are `changes`. */
@@ -52,13 +57,14 @@ export class Backups {
     this.#skipHashCheck = skipHashCheck
     this.isSettingAside = names.includes(SETTING_ASIDE)
     this.#earlier = names.filter((name) => name.startsWith(EARLIER_HISTORY)).sort()
-    for (const name of names.toSorted()) {
+    for (const name of names) {
       const [, year, month, day, hour, minute, second, revision, kind] = NAME.exec(name) ?? []
       if (kind === undefined) continue
       const timeMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`)
       const list = kind === 'db' ? this.snapshots : kind === 'changes' ? this.changes : this.#marks
       list.push({ name, timeMs, revision: Number(revision) })
     }
+    for (const list of [this.snapshots, this.changes, this.#marks]) list.sort(byAge)
   }
 
   /** @param options `skipHashCheck` accepts snapshots that do not match their checksums. Default: false */
@@ -213,7 +219,7 @@ export class Backups {
     const mark = this.#marks.at(-1)
     const marked = mark && { ...mark, name: mark.name.replace(/newest$/, 'changes') }
     // The mark is out of date if a later file has not been synced yet, or was written by an older version.
-    if (marked !== undefined && marked.name > (needed.at(-1)?.name ?? '')) needed.push(marked)
+    if (marked !== undefined && needed.every((file) => byAge(file, marked) < 0)) needed.push(marked)
     const files: LocalFile[] = []
     for (const file of needed) {
       const isMarked = file === needed.at(-1) && file.name === marked?.name
