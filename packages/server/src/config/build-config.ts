@@ -55,7 +55,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     listenClientHttpUrls: values.get('listen-client-http-urls'),
     listenMetricsUrls: values.get('listen-metrics-urls'),
     initialClusterState: values.get('initial-cluster-state') as ServerConfig['initialClusterState'],
-    joinUser: values.get('join-user'),
+    joinUser: values.get('join-user') || 'root',
     joinPassword: values.get('join-password'),
     initialClusterToken: values.get('initial-cluster-token'),
     forceNewCluster: values.get('force-new-cluster'),
