@@ -267,9 +267,13 @@ void describe('a cluster of etcd-ts and etcd 3.7', { skip: skipWithoutOracle }, 
       alarm: AlarmType.NOSPACE,
     }))
     for (const action of [AlarmAction.ACTIVATE, AlarmAction.DEACTIVATE]) {
-      await Promise.all(
-        alarms.map((alarm) => theirs.grpc.call(MaintenanceService.Alarm, { action, ...alarm })),
-      )
+      // All at once, the last ones would wait in etcd's queue for longer than its request timeout.
+      for (let at = 0; at < alarms.length; at += 50) {
+        const batch = alarms.slice(at, at + 50)
+        await Promise.all(
+          batch.map((alarm) => theirs.grpc.call(MaintenanceService.Alarm, { action, ...alarm })),
+        )
+      }
       const listed = await ours.grpc.call(MaintenanceService.Alarm, { action: AlarmAction.GET })
       assert.equal(listed.alarms.length, action === AlarmAction.ACTIVATE ? alarms.length : 0)
     }
