@@ -54,6 +54,8 @@ const layers = {
     'concurrency',
     'diagnostics',
     'rpc',
+    'tracing',
+    'profiles',
     'activity',
     'apply',
     'audit',

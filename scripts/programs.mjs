@@ -8,6 +8,9 @@ import { dirname, join } from 'node:path'
 
 const server = {
   server: 'server/dist/index.js',
+  // Loaded only if their flags are set.
+  tracing: 'server/dist/tracing/tracing.js',
+  profiler: 'server/dist/profiles/profiler.js',
   // Worker scripts are resolved relative to the bundle that starts them.
   'disk-sync-worker': 'platform/dist/disk-sync-worker.js',
   'closer-worker': 'backend/dist/closer-worker.js',
@@ -50,8 +53,8 @@ export async function bundlePrograms(root) {
   const { build, stop } = await import('esbuild')
   const programs = await Promise.all([
     bundleAddons(build, root),
-    bundle(build, root, server, { plugins: [publishedClient] }),
-    bundle(build, root, commandLines, { plugins: [ownFiles, loadedWhenUsed, lightClock] }),
+    bundle(build, root, server, { plugins: [lazyEntryPoints, publishedClient] }),
+    bundle(build, root, commandLines, { plugins: [lazyEntryPoints, separatePackages, loadedWhenUsed, lightClock] }),
   ])
   // Users step through the client in their debugger, and bundle it for runtimes other than Node.
   const readable = { minifyWhitespace: false, sourcemap: false, banner: {}, define: {} }
@@ -106,18 +109,22 @@ const bundledAddons = {
   },
 }
 
-/**
- * Keeps a dynamic import of another entry point external, so that v3 commands do not load the v2 code. The data-dir
- * package is a separate bundle too, because few commands need it.
- */
-const ownFiles = {
-  name: 'own-files',
+/** Keeps a dynamic import of another entry point external, so that v3 commands, for example, do not load the v2 code. */
+const lazyEntryPoints = {
+  name: 'lazy-entry-points',
   setup({ initialOptions: { entryPoints }, onResolve }) {
     onResolve({ filter: /^\./ }, ({ kind, path, resolveDir }) => {
       if (kind !== 'dynamic-import') return undefined
       const entry = Object.keys(entryPoints).find((name) => entryPoints[name] === join(resolveDir, path))
       return entry && { path: `./${entry}.js`, external: true }
     })
+  },
+}
+
+/** Few commands need these packages. */
+const separatePackages = {
+  name: 'separate-packages',
+  setup({ onResolve }) {
     onResolve({ filter: /^@etcd-ts\/(data-dir|server)$/ }, ({ path }) => ({
       path: path.replace('@etcd-ts', '.') + '.js',
       external: true,

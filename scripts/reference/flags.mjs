@@ -9,6 +9,12 @@ export const path = 'docs/reference/flags.md'
 
 const NO_EFFECT = '**No effect.**'
 
+const PROXY_REASONS = {
+  'trusted-ca-file': 'The gateway forwards bytes, and leaves the verification of members to its clients.',
+  'enable-pprof': 'The proxy has no users to restrict profiles to. Use `node --cpu-prof`.',
+  'experimental-leasing-prefix': 'The proxy caches no keys.',
+}
+
 const GATE_EFFECTS = {
   InitialCorruptCheck:
     "On restart, compare the member's hash with those of its peers before serving clients.",
@@ -23,9 +29,9 @@ const GATE_EFFECTS = {
 const plain = (text) => text.replace(/[*<]/g, '\\$&')
 
 function flagCells(row) {
-  const { hasNoEffect } = flagRow(row.oldNameOf ?? row.name)
+  const { noEffect } = flagRow(row.oldNameOf ?? row.name)
   const description = [plain(row.help)]
-  if (hasNoEffect) description.push(NO_EFFECT)
+  if (noEffect) description.push(NO_EFFECT, noEffect)
   if (ownFlags.includes(row.name)) description.push('**Not in etcd.**')
   const variable = row.name === 'version' ? 'none' : code(variableOf(row.name))
   const key = row.yaml === null ? 'none' : code((row.yaml ?? [row.name]).join('.'))
@@ -52,7 +58,7 @@ function proxyTable(command) {
     code(`--${name}`),
     type,
     code(byDefault.replace(/^["[]|["\]]$/g, '')),
-    `${help[0].toUpperCase()}${plain(help.slice(1))}.${ineffectiveProxyFlags[command].includes(name) ? ` ${NO_EFFECT}` : ''}`,
+    `${help[0].toUpperCase()}${plain(help.slice(1))}.${ineffectiveProxyFlags[command].includes(name) ? ` ${NO_EFFECT} ${PROXY_REASONS[name]}` : ''}`,
   ])
   return table(['Flag', 'Type', 'Default', 'Description'], rows)
 }
@@ -62,7 +68,7 @@ export async function render() {
   return `# Server flags and configuration
 
 \`etcd\` accepts the flags of etcd 3.4 to 3.7, and \`etcd --help\` lists them. A flag marked ${NO_EFFECT.replace('.', '')} is accepted so that an
-existing configuration still starts; [differences from etcd](differences/server.md#flags) gives the reasons.
+existing configuration still starts.
 
 ## Flags, variables and the configuration file
 

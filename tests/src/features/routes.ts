@@ -70,6 +70,7 @@ export const clientRouteRows: readonly RouteRow[] = [
   { route: '/version', method: 'GET', response: /^200 {"etcdserver":"3\./ },
   { route: '/metrics', method: 'GET', response: /^200 .*^etcd_server_has_leader 1$/ms },
   { route: '/debug/vars', method: 'GET', response: /^200 .*"raft.status"/s },
+  { route: '/debug/pprof', method: 'GET', response: /^200 Profiles/, withAuth: /^401 .*root role/ },
 ]
 
 export const peerRouteRows: readonly RouteRow[] = [

@@ -102,3 +102,13 @@ for (const program of [ourServer(), realServer()])
       assert.equal(response, 'range_response_count:2560 size:41327')
     },
   )
+
+void test('only a unary call that exceeds --warning-unary-request-duration is logged', async (t) => {
+  for (const [duration, count] of Object.entries({ '1ns': 1, '1h': 0 })) {
+    const server = await ServerProcess.start(t, { flags: [`--warning-unary-request-duration=${duration}`] })
+    await fetch(`${server.clientUrl}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' })
+    await server.stop()
+    const line = /"request stats","time spent":".+s","remote":"127.0.0.1:\d+","response type":"\/etcdserverpb.KV\/Put","request size":3/
+    assert.equal(server.log.lines.filter((text) => line.test(text)).length, count)
+  }
+})

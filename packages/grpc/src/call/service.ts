@@ -30,6 +30,8 @@ export interface CallContext {
    * disconnects, the deadline expires, the call is evicted, or it fails with an `InternalStatus`.
    */
   onCancel: ((reason: CancelReason) => void) | undefined
+  /** For instrumentation. Called once with the status code, however the call ends. It must not throw. */
+  onEnded?: ((code: number) => void) | undefined
   /**
    * Charges the `MemoryBudget` with memory that the handler keeps for this call, beyond its request. The end of the
    * call releases the charge.

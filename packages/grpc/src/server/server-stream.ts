@@ -66,6 +66,7 @@ export class ServerStream
   readonly path: string
   readonly metadata: Metadata
   onCancel: ((reason: CancelReason) => void) | undefined = undefined
+  onEnded: ((code: number) => void) | undefined = undefined
   onMessage: ((message: Uint8Array) => void) | undefined = undefined
   onHalfClose: (() => void) | undefined = undefined
   onDrain: (() => void) | undefined = undefined
@@ -378,6 +379,7 @@ export class ServerStream
     this.onCancel = undefined
     this.connection.host.deadlines.remove(this)
     this.#entry.countEnd(code)
+    this.onEnded?.(code)
     this.connection.host.onCallEnded?.(this.#entry.path, performance.now() - this.#startedMs)
     this.dropMessages()
     this.#takeWaiting()

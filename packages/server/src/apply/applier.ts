@@ -29,6 +29,7 @@ import {
   requesterOf,
 } from '../raft/entry-codec.ts'
 import type { Proposals } from '../raft/proposals.ts'
+import type { RaftTracer } from '../raft/raft-tracer.ts'
 import type { RequestIds } from '../raft/request-id.ts'
 import { alarmName } from './alarms.ts'
 import { AuthApplier, type AuthApplierParts, isAuthRead } from './auth-applier.ts'
@@ -60,6 +61,7 @@ export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, 
   readonly versionMonitor: Pick<ClusterVersionMonitor, 'termStarted' | 'checkNow'>
   readonly slowApplies: Pick<SlowApplies, 'begin' | 'applied'>
   readonly logger: Logger
+  readonly tracer?: RaftTracer | undefined
 }
 
 const PUT: AppliedOperation = { version: 'v3', name: 'Put' }
@@ -128,9 +130,10 @@ export class Applier implements EntryApplier {
    * @throws if an entry is inconsistent with the state, which is fatal to the member
    */
   *apply(entries: Iterable<Entry>): Task<void> {
-    const { slowApplies } = this.#parts
+    const { slowApplies, tracer } = this.#parts
     let startMs = slowApplies.begin()
     for (const entry of entries) {
+      tracer?.applying(entry.index)
       const isNew = entry.index > this.consistentIndex
       this.#operation = undefined
       if (entry.type === raftpb.EntryType.EntryNormal) {

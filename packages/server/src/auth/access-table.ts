@@ -28,6 +28,7 @@ export interface V2Route extends Route {
 export type ClientRoute =
   | V2Route
   | (Route & { readonly servedBy: 'gateway'; readonly needs: 'rowOfMethod' })
+  | (Route & { readonly servedBy: 'pprof'; readonly needs: 'root' })
   | (Route & {
       readonly servedBy: 'console' | 'health' | 'version' | 'metrics' | 'debugVars'
       readonly needs: 'nothing'
@@ -48,6 +49,7 @@ export const clientRoutes: readonly ClientRoute[] = [
   { path: '/version', servedBy: 'version', needs: 'nothing' },
   { path: '/metrics', servedBy: 'metrics', needs: 'nothing' },
   { path: '/debug/vars', servedBy: 'debugVars', needs: 'nothing' },
+  { path: '/debug/pprof', servedBy: 'pprof', needs: 'root' },
 ]
 
 export interface PeerRoute extends Route {

@@ -85,12 +85,15 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     ...keepAliveOf(values),
     watchProgressNotifyIntervalMs: progress > 0 ? Math.max(progress, WATCH_PROGRESS_MS_MIN) : 600_000,
     warningApplyDurationMs: values.get('warning-apply-duration'),
+    // As in etcd, 0 means the default.
+    warningUnaryRequestDurationMs: values.get('warning-unary-request-duration') || 300,
     clientTls: clientTlsOf(values),
     peerTls: peerTlsOf(values),
     selfSignedCertValidityYears: values.get('self-signed-cert-validity'),
     tlsCiphers: opensslCiphers(values.get('cipher-suites')),
     ...tlsVersions(values.get('tls-min-version'), values.get('tls-max-version'), values.get('cipher-suites')),
     cors: values.get('cors'),
+    reusePort: values.get('socket-reuse-port') && canReusePort(),
     hostWhitelist: values.get('host-whitelist'),
     authToken: parseAuthToken(values.get('auth-token')),
     authTokenTtlSeconds: values.get('auth-token-ttl') || 300,
@@ -100,6 +103,8 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     enableGrpcGateway: values.get('enable-grpc-gateway'),
     enableConsole: values.get('enable-console'),
     extensiveMetrics: values.get('metrics') === 'extensive',
+    enablePprof: values.get('enable-pprof'),
+    tracing: tracingOf(values),
     features: readFeatures(values),
     scrubIntervalMs: values.get('scrub-interval'),
     corruptCheckIntervalMs: values.get('corrupt-check-time'),
@@ -200,4 +205,20 @@ export function readFeatures(values: FlagValues): Features {
   }
   const requested: FeatureGates = { ...older, ...gates }
   return resolveFeatures(requested)
+}
+
+function tracingOf(values: FlagValues): ServerConfig['tracing'] {
+  if (!values.get('enable-distributed-tracing')) return undefined
+  return {
+    address: values.get('distributed-tracing-address'),
+    serviceName: values.get('distributed-tracing-service-name'),
+    instanceId: values.get('distributed-tracing-instance-id'),
+    samplesPerMillion: values.get('distributed-tracing-sampling-rate'),
+  }
+}
+
+/** Earlier releases of Node ignore the option, and on macOS it fails. */
+export function canReusePort(): boolean {
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
+  return process.platform === 'linux' && (major > 22 || (major === 22 && minor >= 12))
 }

@@ -31,7 +31,7 @@ const member = group('Member', [
   flag('bool', 'quota-warnings', 'true', 'Log a warning when the database reaches 80% and 90% of its quota.'),
   flag('bool', 'auto-disarm-nospace', 'true', 'Disarm a NOSPACE alarm that the quota raised once all members have room again; false on any member keeps it.'),
   flag('bool', 'auto-defrag', 'true', 'Defragment online, one member at a time, when that shrinks the database file by a third or more.'),
-  flag('string', 'backend-bbolt-freelist-type', 'map', 'Freelist type of the bbolt backend, which this server does not use.', { hasNoEffect: true }),
+  flag('string', 'backend-bbolt-freelist-type', 'map', 'Freelist type of the bbolt backend, which this server does not use.', { noEffect: 'The backend is LMDB.' }),
   flag('duration', 'backend-batch-interval', '0s', 'Maximum time before pending writes are committed to the backend; 0 means 500ms.'),
   flag('int', 'backend-batch-limit', '0', 'Maximum number of writes per backend commit; 0 means 10000.'),
   flag('uint', 'max-txn-ops', '128', 'Maximum number of operations in a transaction.'),
@@ -42,10 +42,10 @@ const member = group('Member', [
   flag('duration', 'grpc-keepalive-min-time', '5s', 'Minimum interval that a client must leave between keepalive pings.'),
   flag('duration', 'grpc-keepalive-interval', '2h', 'Idle time after which the server pings a client; 0 disables pings.'),
   flag('duration', 'grpc-keepalive-timeout', '20s', 'Time to wait for a ping response before closing the connection; 0 disables pings.'),
-  flag('bool', 'socket-reuse-port', 'false', 'Allow several listeners on one port (SO_REUSEPORT).', { yaml: ['socket-options', 'reuse-port'], hasNoEffect: true }),
+  flag('bool', 'socket-reuse-port', 'false', 'Allow several listeners on one port (SO_REUSEPORT); requires Linux and Node 22.12 or later.', { yaml: ['socket-options', 'reuse-port'] }),
   flag('bool', 'socket-reuse-address', 'false', 'Allow binding to an address that is in TIME_WAIT state (SO_REUSEADDR); this is always allowed.', { yaml: ['socket-options', 'reuse-address'] }),
-  flag('duration', 'raft-read-timeout', '5s', 'Read timeout of peer connections, at least 5s.', { yaml: null, hasNoEffect: true }),
-  flag('duration', 'raft-write-timeout', '5s', 'Write timeout of peer connections, at least 5s.', { yaml: null, hasNoEffect: true }),
+  flag('duration', 'raft-read-timeout', '5s', 'Read timeout of peer connections, at least 5s.', { yaml: null, noEffect: 'Peer connections always time out after 5 s.' }),
+  flag('duration', 'raft-write-timeout', '5s', 'Write timeout of peer connections, at least 5s.', { yaml: null, noEffect: 'Peer connections always time out after 5 s.' }),
 ])
 
 // prettier-ignore
@@ -67,8 +67,8 @@ const clustering = group('Clustering', [
   flag('string', 'auto-compaction-retention', '0', 'Amount of history that auto-compaction retains (see auto-compaction-mode); 0 disables it.'),
   flag('string', 'auto-compaction-mode', 'periodic', "'periodic': retention is a duration, or a number of hours; 'revision': it is a number of revisions."),
   flag('bool', 'enable-v2', 'true', 'Serve the v2 API. While v3 authentication is enabled, an empty v2 store is served only if this flag is set explicitly.'),
-  flag('choice', 'v2-deprecation', 'not-yet', 'Deprecation stage of the v2 store.', { choices: ['not-yet', 'write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'], hasNoEffect: true }),
-  flag('string', 'experimental-enable-v2v3', '', 'Serve the v2 API from v3 keys under this prefix.', { hasNoEffect: true }),
+  flag('choice', 'v2-deprecation', 'not-yet', 'Deprecation stage of the v2 store.', { choices: ['not-yet', 'write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'], noEffect: 'The v2 API remains supported, with its own store.' }),
+  flag('string', 'experimental-enable-v2v3', '', 'Serve the v2 API from v3 keys under this prefix.', { noEffect: 'The v2 API remains supported, with its own store.' }),
   flag('int', 'max-learners', '1', 'Maximum number of learners in the cluster; must be the same on all members if some run etcd.'),
   flag('bool', 'become-voter', 'false', 'If this member is a learner, promote it automatically once it has caught up.'),
   flag('string', 'cluster-version-max', '', "Highest cluster version that this member allows, from '3.4' to '3.7'. Without it, an etcd-ts leader raises the version to 3.5 at most."),
@@ -130,14 +130,14 @@ const auth = group('Auth', [
 
 // prettier-ignore
 const monitoring = group('Monitoring and profiling', [
-  flag('bool', 'enable-pprof', 'false', 'Serve runtime profiles at /debug/pprof/ on the client port.', { hasNoEffect: true }),
+  flag('bool', 'enable-pprof', 'false', 'Serve runtime profiles at /debug/pprof/ on the client port.'),
   flag('string', 'metrics', 'basic', "Level of detail: 'basic', or 'extensive', which adds gRPC latency histograms."),
   flag('urls', 'listen-metrics-urls', '', 'Additional URLs on which to serve /metrics and the health endpoints.'),
-  flag('bool', 'enable-distributed-tracing', 'false', 'Send traces of requests to an OpenTelemetry collector.', { hasNoEffect: true }),
-  flag('string', 'distributed-tracing-address', 'localhost:4317', 'Address of the collector.', { hasNoEffect: true }),
-  flag('string', 'distributed-tracing-service-name', 'etcd', 'Service name in traces.', { hasNoEffect: true }),
-  flag('string', 'distributed-tracing-instance-id', '', 'Instance id in traces.', { hasNoEffect: true }),
-  flag('int', 'distributed-tracing-sampling-rate', '0', 'Number of traced requests per million.', { hasNoEffect: true }),
+  flag('bool', 'enable-distributed-tracing', 'false', 'Send traces of requests to an OpenTelemetry collector.'),
+  flag('string', 'distributed-tracing-address', 'localhost:4317', 'Address of the collector.'),
+  flag('string', 'distributed-tracing-service-name', 'etcd', 'Service name in traces.'),
+  flag('string', 'distributed-tracing-instance-id', '', 'Instance id in traces.'),
+  flag('int', 'distributed-tracing-sampling-rate', '0', 'Number of traced requests per million.'),
 ])
 
 // prettier-ignore
@@ -153,7 +153,7 @@ const logging = group('Logging', [
 
 // prettier-ignore
 const tuning = group('Tuning', [
-  flag('uint', 'tls-processes', '0', 'Number of processes that terminate client TLS.', { hasNoEffect: true }),
+  flag('uint', 'tls-processes', '0', 'Number of processes that terminate client TLS.', { noEffect: 'The member terminates TLS itself; separate processes showed no gain.' }),
   flag('gates', 'feature-gates', '', 'Feature gates to enable or disable: NAME=true,NAME=false.'),
   flag('bool', 'enable-grpc-gateway', 'true', 'Serve the v3 API as JSON over HTTP.'),
   flag('bool', 'enable-console', 'true', 'Serve the web console at /ui/; requires enable-grpc-gateway.'),
@@ -164,9 +164,9 @@ const tuning = group('Tuning', [
   flag('duration', 'compaction-sleep-interval', '0s', 'Pause between compaction batches; 0 means 10ms.'),
   flag('duration', 'watch-progress-notify-interval', '0s', 'Interval between progress notifications to idle watchers; 0 means 10m.'),
   flag('duration', 'warning-apply-duration', '100ms', 'Log a warning if applying a request takes longer than this.'),
-  flag('duration', 'warning-unary-request-duration', '300ms', 'Log a warning if a unary request takes longer than this.', { hasNoEffect: true }),
+  flag('duration', 'warning-unary-request-duration', '300ms', 'Log a warning if a unary request takes longer than this.'),
   flag('uint', 'bootstrap-defrag-threshold-megabytes', '0', 'Defragment at startup if that frees at least this many megabytes; 0 disables it.'),
-  flag('bool', 'memory-mlock', 'false', 'Lock the database in RAM.', { hasNoEffect: true }),
+  flag('bool', 'memory-mlock', 'false', 'Lock the database in RAM.', { noEffect: 'Neither Node nor its LMDB binding can lock memory. `MemoryMin=` in the systemd unit keeps the database in RAM, and `MemorySwapMax=0` prevents swapping.' }),
   flag('duration', 'downgrade-check-time', '5s', 'Interval between status checks during a downgrade; 0 disables them.'),
 ])
 
@@ -204,9 +204,9 @@ const olderNames = group('Flags of earlier releases', [
   // Flags that etcd 3.5 removed. They are accepted so that a 3.4 command line still starts this server.
   flag('bool', 'debug', 'false', 'Same as log-level=debug.'),
   renamed('set', 'log-output', 'default', 'log-outputs'),
-  flag('string', 'log-package-levels', '', 'Log levels of individual packages.', { hasNoEffect: true }),
+  flag('string', 'log-package-levels', '', 'Log levels of individual packages.', { noEffect: '`--log-level` applies to the whole server.' }),
   renamed('string', 'experimental-backend-bbolt-freelist-type', 'array', 'backend-bbolt-freelist-type'),
-  flag('bool', 'next-cluster-version-compatible', 'false', 'Allow members of the next minor version in the cluster.', { hasNoEffect: true }),
+  flag('bool', 'next-cluster-version-compatible', 'false', 'Allow members of the next minor version in the cluster.', { noEffect: 'It lets a 3.4 member join a 3.5 cluster, which etcd-ts can always do.' }),
   renamed('uint64', 'experimental-snapshot-catchup-entries', '5000', 'snapshot-catchup-entries', { yaml: ['experimental-snapshot-catch-up-entries'] }),
   renamed('bool', 'experimental-peer-skip-client-san-verification', 'false', 'peer-skip-client-san-verification'),
   gated('experimental-initial-corrupt-check', 'false', 'InitialCorruptCheck'),

@@ -54,8 +54,8 @@ export interface RowOptions {
   readonly oldNameOf?: string
   /** The feature gate that replaced this flag. */
   readonly gate?: keyof FeatureGates
-  /** The flag is accepted for compatibility, but its value is ignored. */
-  readonly hasNoEffect?: boolean
+  /** Why the value is ignored, for a flag that is accepted only for compatibility. */
+  readonly noEffect?: string
 }
 
 export interface FlagDefinition<

@@ -33,6 +33,6 @@ export function flagListText(): string {
 
 function describe(row: FlagRow): string {
   const byDefault = row.name === 'data-dir' ? 'NAME.etcd' : row.default
-  const help = row.hasNoEffect === true ? `${row.help} (no effect in this server)` : row.help
+  const help = row.noEffect !== undefined ? `${row.help} (no effect in this server)` : row.help
   return `  --${row.name} '${byDefault}'\n    ${help}\n`
 }

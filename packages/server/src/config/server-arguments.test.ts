@@ -613,17 +613,17 @@ void test('clients to listen to need addresses to advertise', () => {
 
 void test('a flag without effect is warned about, unless it asks for the default', () => {
   const args = [
-    '--socket-reuse-port',
+    '--raft-read-timeout=9s',
     '--socket-reuse-address',
     '--experimental-memory-mlock',
-    '--enable-pprof=false',
+    '--raft-write-timeout=5s',
     '--bcrypt-cost=10',
   ]
   assert.deepEqual(
     parse({ args })
       .notes.filter((note) => note.message === 'flag has no effect in this server')
       .map((note) => note.fields),
-    [{ flag: 'socket-reuse-port' }, { flag: 'experimental-memory-mlock' }],
+    [{ flag: 'raft-read-timeout' }, { flag: 'experimental-memory-mlock' }],
   )
 })
 

@@ -1,5 +1,5 @@
 import { TextError, messageOf } from '@etcd-ts/platform'
-import { buildConfig, WATCH_PROGRESS_MS_MIN, type Addresses } from './build-config.ts'
+import { buildConfig, WATCH_PROGRESS_MS_MIN, type Addresses, canReusePort } from './build-config.ts'
 import { clusterVersionMaxOf } from './cluster-version-max.ts'
 import { parseCommandLine, withoutSecrets } from './command-line.ts'
 import { readConfigFile } from './config-file.ts'
@@ -145,10 +145,12 @@ function configure(
 
 function warningsAbout(values: FlagValues): readonly Note[] {
   const warnings = flagTable.flatMap((row) => {
-    const { hasNoEffect } = (row.oldNameOf === undefined ? row : flagRow(row.oldNameOf)) ?? row
-    const isAsked = hasNoEffect === true && values.isGiven(row.name) && !values.isDefault(row.name)
+    const { noEffect } = (row.oldNameOf === undefined ? row : flagRow(row.oldNameOf)) ?? row
+    const isAsked = noEffect !== undefined && values.isGiven(row.name) && !values.isDefault(row.name)
     return isAsked ? [note('warn', 'flag has no effect in this server', { flag: row.name })] : []
   })
+  if (values.get('socket-reuse-port') && !canReusePort())
+    warnings.push(note('warn', 'flag has no effect in this server', { flag: 'socket-reuse-port', requires: 'Linux and Node 22.12 or later' }))
   const progressMs = values.get('watch-progress-notify-interval')
   if (progressMs > 0 && progressMs < WATCH_PROGRESS_MS_MIN) {
     const fields = { 'min-watch-progress-notify-interval': `${WATCH_PROGRESS_MS_MIN}ms` }

@@ -139,6 +139,7 @@ export interface ServerConfig {
   readonly grpcKeepAliveTimeoutMs: number
   readonly watchProgressNotifyIntervalMs: number
   readonly warningApplyDurationMs: number
+  readonly warningUnaryRequestDurationMs: number
 
   readonly clientTls: TlsConfig
   readonly peerTls: TlsConfig
@@ -152,6 +153,8 @@ export interface ServerConfig {
   readonly cors: readonly string[]
   /** Allowed hostnames; `*` allows all. */
   readonly hostWhitelist: readonly string[]
+  /** Whether the listeners set SO_REUSEPORT. */
+  readonly reusePort: boolean
   readonly authToken: AuthToken
   readonly authTokenTtlSeconds: number
   readonly bcryptCost: number
@@ -162,6 +165,9 @@ export interface ServerConfig {
   readonly enableGrpcGateway: boolean
   readonly enableConsole: boolean
   readonly extensiveMetrics: boolean
+  readonly enablePprof: boolean
+  /** Undefined if tracing is disabled. */
+  readonly tracing: TracingConfig | undefined
   readonly features: Features
   /** 0 disables the periodic check. */
   readonly corruptCheckIntervalMs: number
@@ -172,4 +178,14 @@ export interface ServerConfig {
   readonly log: LogSettings
   /** Empty disables the audit log. */
   readonly auditFile: string
+}
+
+export interface TracingConfig {
+  /** The collector, as `HOST:PORT` or a URL. */
+  readonly address: string
+  readonly serviceName: string
+  /** Empty for none. */
+  readonly instanceId: string
+  /** Applies to the calls whose client sends no trace. */
+  readonly samplesPerMillion: number
 }

@@ -23,6 +23,7 @@ import type {
   StreamedResponse,
 } from '../http/messages.ts'
 import { sendMetrics } from '../http/metrics-page.ts'
+import { type PprofParts, handlePprof } from '../http/pprof.ts'
 import { type RequestTarget, sendBadTarget, parseTarget, redirectsToClean } from '../http/target.ts'
 import { isWebSocketUpgrade, rejectWebSocket, serveWithoutUpgrade } from '../http/upgrade.ts'
 import { type VersionParts, handleVersion } from '../http/version.ts'
@@ -46,6 +47,8 @@ export interface ClientHttpParts {
   /** Serves `/v3/...`; undefined with `--enable-grpc-gateway=false`. */
   readonly gateway: Pick<JsonGateway, 'handle' | 'upgrade'> | undefined
   readonly console: boolean
+  /** Serves `/debug/pprof/`; undefined without `--enable-pprof`. */
+  readonly pprof?: PprofParts | undefined
   /** Serves `/v2/...`; undefined with `--enable-v2=false`. */
   readonly v2: Pick<V2Http, 'handle'> | undefined
   /** Whether gRPC clients can authenticate with a certificate (`--client-cert-auth`). */
@@ -189,6 +192,8 @@ function dispatch(
       return handleVersion(parts.member, COMPAT_VERSION, request, response)
     case 'metrics':
       return handleMetrics(parts.metrics, request, response)
+    case 'pprof':
+      return parts.pprof !== undefined && handlePprof(parts.pprof, request, response).then(() => true)
     case 'debugVars':
       return handleDebugVars(parts.member.loop, request, response)
   }

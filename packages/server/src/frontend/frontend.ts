@@ -119,7 +119,7 @@ export class Frontend {
   serveClients(): void {
     if (this.#clientServers.length > 0) return
     const member = this.#member
-    const { config, scheduler, barrier } = member.parts
+    const { config, scheduler, barrier, profiler } = member.parts
     if (config.enableGrpcGateway) {
       this.#gateway = new JsonGateway(member.services, {
         maxConcurrentCalls: config.maxConcurrentStreams,
@@ -138,6 +138,7 @@ export class Frontend {
       metrics: render,
       gateway: this.#gateway,
       console: this.consoleUrl !== undefined,
+      pprof: profiler && { ...member.parts, profiler },
       v2,
       trustsCertificates: config.clientTls.clientCertAuth,
       hostWhitelist: config.hostWhitelist,

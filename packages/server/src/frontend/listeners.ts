@@ -29,7 +29,7 @@ export async function openListeners(config: ServerConfig, source: TlsSource): Pr
   const opened: Listener[] = []
   const clientTls = clientsUseTls(config) ? during('tls', () => clientListenerTls(config, source)) : undefined
   const peerTls = during('tls', () => peerListenerTls(config, source))
-  const { listenPeerUrls, listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config
+  const { listenPeerUrls, listenClientUrls, listenClientHttpUrls, listenMetricsUrls, reusePort } = config
   const others = [...listenPeerUrls, ...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls]
   const openAll = async (
     urls: readonly EndpointUrl[],
@@ -41,7 +41,7 @@ export async function openListeners(config: ServerConfig, source: TlsSource): Pr
       // An address may be listed as both http and https. One listener then serves both, by sniffing each connection.
       const twin = urls.find((other) => other.host === url.host && isSecure(other) !== isSecure(url))
       if (twin !== undefined && isSecure(url)) continue
-      const listener = await Listener.open(url, tls, { ...options, others, alsoTls: twin !== undefined })
+      const listener = await Listener.open(url, tls, { ...options, others, reusePort, alsoTls: twin !== undefined })
       opened.push(listener)
       listeners.push(listener)
     }

@@ -16,6 +16,7 @@ import { during } from '../bootstrap/start-failure.ts'
 import { Frontend } from './frontend.ts'
 import { closeListeners, openListeners, withBoundPorts } from './listeners.ts'
 import { openMember } from './open-member.ts'
+import { loadOptionalBundles } from './optional-bundles.ts'
 import { grpcDialer } from './peer-grpc.ts'
 import { watchCertificates } from '../listen/certificate-expiry.ts'
 import type { Listener } from '../listen/listener.ts'
@@ -132,6 +133,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     const complete = (await network?.complete(bound)) ?? bound
     const ports: MemberPorts = {
       ...system,
+      ...(await loadOptionalBundles(config, system)),
       scheduler,
       metrics,
       auditFile,
@@ -205,7 +207,7 @@ function serve(member: Member, frontend: Frontend, { disk, source }: Resources):
       void member.failWithoutQuorum(drained.signal)
       await frontend.closeClients(Math.max(DRAIN_MS / 2, startedMs + DRAIN_MS - clock.monotonicMs()))
       drained.abort()
-      await member.stop()
+      await Promise.all([member.stop(), member.parts.tracing?.close()])
     } finally {
       await frontend.closePeers()
       await member.parts.auditFile?.close()

@@ -36,6 +36,7 @@ const REASONS: Readonly<Record<string, string>> = {
  *
  * @param create creates the server for one address
  * @param others the other listen URLs of this member; a hostname or wildcard skips the addresses that they bind
+ * @param reusePort sets SO_REUSEPORT on TCP sockets, except with port 0, which could then be one that is in use
  * @returns at least one server
  * @throws Error with etcd's message: `listen tcp HOST:PORT: bind: address already in use`
  */
@@ -43,13 +44,14 @@ export async function bind(
   url: EndpointUrl,
   create: () => Server,
   others: readonly EndpointUrl[] = [],
+  reusePort = false,
 ): Promise<Server[]> {
   try {
     if (isUnix(url)) return [await bindSocketFile(socketPath(url), create)]
     const addresses = await addressesOf(url, others)
     for (let choices = 1; ; choices++) {
       try {
-        return await bindAll(addresses, url.port, create)
+        return await bindAll(addresses, url.port, create, reusePort && url.port !== 0)
       } catch (error) {
         if (url.port !== 0 || codeOf(error) !== 'EADDRINUSE' || choices === PORT_CHOICES_MAX) throw error
       }
@@ -84,12 +86,12 @@ async function addressesOf(
   return left.length > 0 ? left : addresses
 }
 
-async function bindAll(addresses: readonly string[], port: number, create: () => Server): Promise<Server[]> {
+async function bindAll(addresses: readonly string[], port: number, create: () => Server, reusePort: boolean): Promise<Server[]> {
   const servers: Server[] = []
   let absent: unknown
   for (const host of addresses) {
     try {
-      const server = await listen(create(), { host, port, ipv6Only: isIP(host) === 6 })
+      const server = await listen(create(), { host, port, reusePort, ipv6Only: isIP(host) === 6 })
       port = (server.address() as AddressInfo).port
       servers.push(server)
     } catch (error) {
@@ -125,7 +127,7 @@ async function isAbandoned(path: string): Promise<boolean> {
   }
 }
 
-async function listen(server: Server, at: ListenOptions): Promise<Server> {
+async function listen(server: Server, at: ListenOptions & { reusePort?: boolean }): Promise<Server> {
   await once(server.listen({ ...at, backlog: BACKLOG }), 'listening')
   // A failed accept, for example for lack of file descriptors, must not crash the process.
   return server.on('error', () => undefined)

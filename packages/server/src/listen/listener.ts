@@ -17,6 +17,8 @@ export interface ListenerOptions {
   readonly alsoTls?: boolean
   /** The other listen URLs of this member; see `bind`. Default: none. */
   readonly others?: readonly EndpointUrl[]
+  /** Default: false. */
+  readonly reusePort?: boolean
   /** Connections over the limit are closed immediately. Default: no limit. */
   readonly limit?: ConnectionLimit
 }
@@ -65,7 +67,7 @@ export class Listener {
       throw new Error(`TLS key/cert must be provided for client url ${url.text} with HTTPS scheme`)
     }
     const listener = new Listener(url, tls, options)
-    listener.#servers = await bind(url, () => listener.#createServer(options.limit), options.others)
+    listener.#servers = await bind(url, () => listener.#createServer(options.limit), options.others, options.reusePort)
     return listener
   }
 

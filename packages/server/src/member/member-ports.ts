@@ -1,11 +1,13 @@
 import type { Backend, BackendImporter, LmdbBackendOptions } from '@etcd-ts/backend'
 import type { Clock, Disk, Scheduler, Random } from '@etcd-ts/platform'
 import type { AuditFile } from '../audit/audit-file.ts'
+import type { Profiler } from '../http/pprof.ts'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { TransportOptions } from '../peer/peer-context.ts'
 import type { PeerTransport } from '../raft/transport.ts'
+import type { Tracing } from '../tracing/tracing.ts'
 
 /** Everything a member needs from its environment. The simulation substitutes its own implementations. */
 export interface MemberPorts {
@@ -18,6 +20,8 @@ export interface MemberPorts {
   readonly metrics: Counters
   /** Undefined disables the audit log. */
   readonly auditFile?: AuditFile | undefined
+  readonly tracing?: Tracing | undefined
+  readonly profiler?: Profiler | undefined
   readonly walSegmentBytes?: number
   /** Overrides `SPACE_CHECK_MS`, so that alarms and defragmentations fit into a short simulation. */
   readonly spaceCheckMs?: number | undefined

@@ -10,6 +10,7 @@ import { authService } from '../rpc/auth.ts'
 import { clusterService } from '../rpc/cluster.ts'
 import { dispatch } from '../rpc/dispatch.ts'
 import { healthService } from '../rpc/health.ts'
+import { callInstruments } from '../rpc/instruments.ts'
 import { kvService } from '../rpc/kv.ts'
 import { leaseService } from '../rpc/lease.ts'
 import { maintenanceService } from '../rpc/maintenance.ts'
@@ -36,5 +37,5 @@ export function memberServices(parts: MemberParts): ServiceTable {
     reportMethod(parts),
   ]
   const ownServices: ServiceTable = dispatch(methods, parts)
-  return dispatch(methods, parts, parts.metrics.server.clientRequests)
+  return dispatch(methods, parts, callInstruments(parts))
 }

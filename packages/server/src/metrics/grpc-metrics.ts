@@ -2,26 +2,7 @@ import { services } from '@etcd-ts/api'
 import type { GrpcServerStats, MethodStats, CallContext } from '@etcd-ts/grpc'
 import { Histogram } from './histogram.ts'
 import type { Labels, LabelledValues } from './labelled-values.ts'
-
-export const codeNames = [
-  'OK',
-  'Canceled',
-  'Unknown',
-  'InvalidArgument',
-  'DeadlineExceeded',
-  'NotFound',
-  'AlreadyExists',
-  'PermissionDenied',
-  'ResourceExhausted',
-  'FailedPrecondition',
-  'Aborted',
-  'OutOfRange',
-  'Unimplemented',
-  'Internal',
-  'Unavailable',
-  'DataLoss',
-  'Unauthenticated',
-] as const
+import { codeNames } from './code-names.ts'
 
 const UNKNOWN_CODE = 2
 const HANDLING_BOUNDS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]

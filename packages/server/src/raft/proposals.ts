@@ -154,9 +154,11 @@ export function proposalObserver(parts: {
   readonly requestTimeoutMs: number
   readonly metrics: Counters
   readonly budget: Pick<MemoryBudget, 'contention'>
+  readonly tracer?: { readonly settled: ProposalObserver } | undefined
 }): ProposalObserver {
-  const { clock, requestTimeoutMs, metrics, budget } = parts
+  const { clock, requestTimeoutMs, metrics, budget, tracer } = parts
   return (waiter, isApplied) => {
+    tracer?.settled(waiter, isApplied)
     const { entry, deadlineMs, ended } = waiter
     const success = isApplied && !ended
     if (!success) metrics.server.proposalsFailed++

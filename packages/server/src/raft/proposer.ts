@@ -6,6 +6,7 @@ import type { ServerConfig } from '../config/index.ts'
 import { type SentRequest, decodeSent, encodeProposal } from './entry-codec.ts'
 import type { Proposals, Waiter } from './proposals.ts'
 import type { RaftLoop } from './raft-loop.ts'
+import type { RaftTracer } from './raft-tracer.ts'
 import type { RequestIds } from './request-id.ts'
 import type { Tasks } from './tasks.ts'
 
@@ -29,6 +30,7 @@ export interface ProposerParts {
   readonly proposals: Proposals
   readonly requestIds: RequestIds
   readonly tasks: Tasks
+  readonly tracer?: RaftTracer | undefined
   /** Rejects a client's request while the WAL waits for room: this member could not apply it. */
   readonly diskGuard: { checkWritable(directory: 'wal'): void }
   readonly config: Pick<ServerConfig, 'maxRequestBytes'>
@@ -202,10 +204,11 @@ export class Proposer {
   }
 
   #register(requestId: number, data: Uint8Array, waiter: Waiter): void {
-    const { loop, proposals, tasks } = this.#parts
+    const { loop, proposals, tasks, tracer } = this.#parts
     if (tasks.isStopped) throw new ApiError('stopped')
     if (loop.committedIndex - loop.appliedIndex > APPLY_BACKLOG_MAX) throw new ApiError('tooManyRequests')
     proposals.register(requestId, waiter, data)
+    tracer?.proposed(waiter)
   }
 
   #promise<Result>(submit: (waiter: Waiter<Result>) => void): Promise<Result> {

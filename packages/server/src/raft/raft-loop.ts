@@ -22,6 +22,7 @@ import type { DrivenParts } from './driven-parts.ts'
 import { LogWriter } from './log-writer.ts'
 import { ProposalQueue } from './proposal-queue.ts'
 import type { Proposals } from './proposals.ts'
+import type { RaftTracer } from './raft-tracer.ts'
 import { type PendingRead, ReadIndex } from './read-index.ts'
 import type { RequestIds } from './request-id.ts'
 import { transferIfDiskStalled } from './stalled-disk.ts'
@@ -48,6 +49,7 @@ export interface RaftLoopOptions extends Timing {
   readonly scheduler: Scheduler
   readonly logger: Logger
   readonly metrics: Counters
+  readonly tracer?: RaftTracer | undefined
 }
 
 /** Interval between checks for timed-out proposals and reads. */
@@ -270,7 +272,7 @@ export class RaftLoop {
    */
   read(read: PendingRead): void {
     if (this.#isStopped) throw new ApiError('stopped')
-    this.#reads.add(read)
+    this.#reads.add(this.#options.tracer?.reading(read) ?? read)
     this.wake()
   }
 
@@ -483,9 +485,12 @@ export class RaftLoop {
       this.#installing = this.#install(message, message.snapshot)
       return
     }
+    const synced = this.#options.tracer?.appending(message.entries)
     this.#writer.append(message)
     if (message.responses.length === 0) return
-    this.#writer.sync(() => this.#acknowledge(message.responses), this.#fail)
+    this.#writer.sync(() => {
+ synced?.()
+ this.#acknowledge(message.responses)}, this.#fail)
   }
 
   /**

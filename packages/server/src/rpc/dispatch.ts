@@ -1,5 +1,5 @@
 /**
- * What happens to every call before its method sees it, in this order: it is counted, attached to the audit log,
+ * What happens to every call before its method sees it, in this order: it is counted and timed, attached to the audit log,
  * checked against the member's state, authenticated and authorized. `method-table.ts` says what applies to which method.
  */
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
@@ -19,9 +19,10 @@ import { auditedCall, auditedStream } from '../audit/audited-methods.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import { learnerErrorFor } from '../compat/learner-error.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import { type LabelledValues, clientCounter } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import type { TracedCall } from '../tracing/tracing.ts'
+import type { Instrument, Instruments } from './instruments.ts'
 import { type MethodRow, methodTable } from './method-table.ts'
 import type { OpenStreams } from './open-streams.ts'
 import { failOnRejection, statusOf } from './respond.ts'
@@ -38,40 +39,38 @@ export interface DispatchParts {
   readonly audit?: Audit | undefined
 }
 
-type Count = ((call: CallContext) => void) | undefined
-
 const { AuthService, KVService } = etcdserverpb
 
 /** These requests are unauthenticated and stay in memory until their password check, so their size is limited. */
 const AUTHENTICATE_BYTES_MAX = 16 * 1024
 
 /**
- * @param clientRequests counts the calls. Omitted for those that the member makes to itself
+ * @param instruments omitted for the calls that the member makes to itself
  * @throws Error if a method has no row in the table
  */
 export function dispatch(
   methods: readonly (readonly [path: string, method: Method])[],
   parts: DispatchParts,
-  clientRequests?: LabelledValues,
+  instruments?: Instruments,
 ): ServiceTable {
   return new Map(
     methods.map(([path, method]): [string, Method] => {
       const row = methodTable.get(path)
       if (row === undefined) throw new Error(`${path} has no row in rpc/method-table.ts`)
-      const count = clientRequests && clientCounter(method.kind, clientRequests)
+      const instrument = instruments?.[method.kind]
       return [
         path,
         method.kind === 'unary'
-          ? dispatchUnary(row, method, parts, count)
-          : dispatchStream(row, method, parts, count),
+          ? dispatchUnary(row, method, parts, instrument)
+          : dispatchStream(row, method, parts, instrument),
       ]
     }),
   )
 }
 
-function dispatchUnary(row: MethodRow, method: UnaryMethod, parts: DispatchParts, count: Count): UnaryMethod {
+function dispatchUnary(row: MethodRow, method: UnaryMethod, parts: DispatchParts, instrument: Instrument | undefined): UnaryMethod {
   const { authStore, requesters, audit } = parts
-  const run = (call: UnaryCall, request: Uint8Array): void => {
+  const run = (call: UnaryCall, request: Uint8Array, traced?: TracedCall): void => {
     audit?.identify(call)
     authorize(call, row, parts)
     if (
@@ -80,23 +79,24 @@ function dispatchUnary(row: MethodRow, method: UnaryMethod, parts: DispatchParts
       request.length > AUTHENTICATE_BYTES_MAX
     )
       throw new ApiError('requestTooLarge')
-    method.handle(call, request)
+    if (traced === undefined) method.handle(call, request)
+    else traced.run(row.method, request, method.handle.bind(method, call, request))
   }
-  const runAfter = (learning: Promise<unknown>, call: UnaryCall, request: Uint8Array): void =>
+  const runAfter = (learning: Promise<unknown>, call: UnaryCall, request: Uint8Array, traced?: TracedCall): void =>
     // A handler that started after the end of its call would never be cancelled.
     failOnRejection(
       call,
-      learning.then(() => call.ended || run(call, request)),
+      learning.then(() => call.ended || run(call, request, traced)),
     )
   const handle = (call: UnaryCall, request: Uint8Array): void => {
-    count?.(call)
+    const traced = instrument?.(call, request.length)
     try {
       if (audit !== undefined && row.audit !== 'none')
         call = auditedCall(call, request, row.method, row.audit === 'writes', audit)
       checkMember(call, row, parts, request)
       const learning = requesters.learn(call)
-      if (learning === undefined) run(call, request)
-      else runAfter(learning, call, Uint8Array.from(request))
+      if (learning === undefined) run(call, request, traced)
+      else runAfter(learning, call, Uint8Array.from(request), traced)
     } catch (error) {
       call.fail(statusOf(error))
     }
@@ -108,7 +108,7 @@ function dispatchStream(
   row: MethodRow,
   method: StreamMethod,
   parts: DispatchParts,
-  count: Count,
+  instrument: Instrument | undefined,
 ): StreamMethod {
   const { streams, requesters, audit } = parts
   const run = (call: StreamCall): void => {
@@ -126,7 +126,7 @@ function dispatchStream(
       .catch((error: unknown) => call.end(statusOf(error)))
   }
   const handle = (call: StreamCall): void => {
-    count?.(call)
+    instrument?.(call, 0)
     try {
       if (audit !== undefined && row.audit !== 'none') call = auditedStream(call, row.method, audit)
       checkMember(call, row, parts)

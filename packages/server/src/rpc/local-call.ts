@@ -72,6 +72,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
   readonly trailers: (readonly [name: string, value: string])[] = []
 
   onCancel: ((reason: CancelReason) => void) | undefined
+  onEnded: ((code: number) => void) | undefined
   onMessage: ((message: Uint8Array) => void) | undefined
   onHalfClose: (() => void) | undefined
   onDrain: (() => void) | undefined
@@ -324,6 +325,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   #close(code: number): void {
     this.#observer?.ended(code, this.#clock.monotonicMs() - this.#startedMs)
+    this.onEnded?.(code)
     this.hold(-this.#heldBytes)
     this.#ended = true
     this.#timer?.cancel()

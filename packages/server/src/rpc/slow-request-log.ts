@@ -1,0 +1,43 @@
+import { formatDuration, nanoseconds } from '@etcd-ts/api'
+import type { CallContext } from '@etcd-ts/grpc'
+import type { Clock } from '@etcd-ts/platform'
+import type { Logger } from '../log/index.ts'
+
+/** On an overloaded member every request is slow. */
+const LINES_PER_SECOND = 10
+
+export interface SlowRequestLogParts {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly config: { readonly warningUnaryRequestDurationMs: number }
+}
+
+/** Logs etcd's "request stats" for unary calls that exceed `--warning-unary-request-duration`. */
+export class SlowRequestLog {
+  readonly #parts: SlowRequestLogParts
+  #secondEndMs = -Infinity
+  #lines = 0
+
+  constructor(parts: SlowRequestLogParts) {
+    this.#parts = parts
+  }
+
+  ended(call: CallContext, requestBytes: number, tookMs: number): void {
+    if (tookMs > this.#parts.config.warningUnaryRequestDurationMs) this.#warn(call, requestBytes, tookMs)
+  }
+
+  #warn({ path, socket }: CallContext, requestBytes: number, tookMs: number): void {
+    const { clock, logger } = this.#parts
+    if (clock.monotonicMs() >= this.#secondEndMs) {
+      this.#secondEndMs = clock.monotonicMs() + 1000
+      this.#lines = 0
+    }
+    if (++this.#lines > LINES_PER_SECOND) return
+    logger.warn('request stats', {
+      'time spent': formatDuration(nanoseconds(tookMs)),
+      remote: socket?.remoteAddress === undefined ? '' : `${socket.remoteAddress}:${socket.remotePort}`,
+      'response type': path,
+      'request size': requestBytes,
+    })
+  }
+}
