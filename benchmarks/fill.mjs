@@ -6,7 +6,7 @@ import { value } from './loads.mjs'
 const sameValue = () => value
 
 /** Makes `count` requests with bounded concurrency. @param call receives the number of each request */
-async function inParallel(count, inFlight, call) {
+export async function inParallel(count, inFlight, call) {
   let next = 0
   const work = async () => {
     while (next < count) await call(next++)

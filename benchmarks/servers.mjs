@@ -54,7 +54,7 @@ export function anonymousBytesOf(pid) {
 /** The kernel may offer a port again until its server has bound it. */
 const chosenPorts = new Set()
 
-async function freePort() {
+export async function freePort() {
   const server = createServer()
   await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve))
   const { port } = server.address()
