@@ -127,6 +127,28 @@ for (const { fault, unaffected } of [
   }
 }
 
+for (const row of [0, 1]) {
+  void test(`an overwrite that a branch page misleads ${row === 0 ? 'right' : 'left'} leaves no duplicate`, async (t) => {
+    const path = newPath(t)
+    const backend = openLmdbBackend({ path, clock: systemClock, onWriteFailed: () => undefined })
+    try {
+      for (let each = 0; each < ROWS; each++) backend.put('lease', keyOf(each), valueOf(each))
+      await backend.commit()
+      const file = readFileSync(path)
+      // Only a key in a branch page has no value after it.
+      const { index, 1: digits } = /row (1\d{3})(?!value)/.exec(file.toString('latin1'))!
+      const first = Number(digits) - 1000
+      keyOf(first - 1 + 2 * row).copy(file, index)
+      writeFileSync(path, file, { flag: 'r+' })
+      backend.put('lease', Buffer.from('a new row'), valueOf(0))
+      backend.put('lease', keyOf(first - 1 + row), valueOf(0))
+      await assert.rejects(backend.commit(), /lookup misses|do not ascend/)
+    } finally {
+      await backend.abandon()
+    }
+  })
+}
+
 void test('a corrupt row does not hide a missing one', async (t) => {
   const path = newPath(t)
   await (await openFilled(path)).close()

@@ -233,13 +233,13 @@ export class LmdbStore implements RowStore {
     const { view } = this.#file
     const keyOf = ({ bytes, keyAt, valueAt }: PendingRow): Uint8Array => bytes.subarray(keyAt, valueAt)
     // New revisions come after all stored rows, and need no lookup.
-    let isPastEnd: boolean | undefined
+    let isPastEnd = false
     batch.forEach(bucket, (row) => {
       const isPut = row.valueLength !== REMOVED
-      const old = isPastEnd === true ? undefined : view.storedChecksum(bucket, keyOf(row))
+      const old = isPastEnd ? undefined : view.storedChecksum(bucket, keyOf(row))
       if (old !== undefined) digest.remove(old)
-      else if (isPastEnd === undefined || (!isPastEnd && !isPut)) {
-        // The scan also verifies the lookup. A row that a removal misses would stay, and agree with the digest.
+      else if (!isPastEnd) {
+        // The scan also verifies the lookup. A row that a write misses would stay, and agree with the digest.
         isPastEnd = true
         view.scan(bucketNames[bucket]!, keyOf(row), undefined, () => (isPastEnd = false))
       }
