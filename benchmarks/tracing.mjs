@@ -9,7 +9,6 @@ import { medianOf, value } from './loads.mjs'
 import { Server, freePort } from './servers.mjs'
 import { started } from './started.mjs'
 
-
 const ROUNDS = 7
 const PUTS = 30_000
 const pathOf = (name) => fileURLToPath(new URL(`../${name}`, import.meta.url))
@@ -24,7 +23,13 @@ const servers = [
   ...process.argv.slice(2).map((other) => new Server(other, [other])),
   new Server('neither', [ours]),
   new Server('pprof', [ours, '--enable-pprof']),
-  ...[0, 1, 100].map((percent) => new Server(`${percent}% traced`, [...tracing, `--distributed-tracing-sampling-rate=${percent * 10_000}`])),
+  ...[0, 1, 100].map(
+    (percent) =>
+      new Server(`${percent}% traced`, [
+        ...tracing,
+        `--distributed-tracing-sampling-rate=${percent * 10_000}`,
+      ]),
+  ),
 ]
 started.push(...servers)
 
@@ -43,7 +48,9 @@ const cpuSeconds = await medians(async (server) => {
   const { path, request } = etcdserverpb.KVService.Put
   const client = server.client()
   const before = server.cpuSeconds()
-  await inParallel(PUTS, 64, (i) => client.unary(path, request.encode({ key: Buffer.from(`key/${i}`), value })))
+  await inParallel(PUTS, 64, (i) =>
+    client.unary(path, request.encode({ key: Buffer.from(`key/${i}`), value })),
+  )
   client.close()
   return (server.cpuSeconds() - before) / PUTS
 })

@@ -54,7 +54,9 @@ export async function bundlePrograms(root) {
   const programs = await Promise.all([
     bundleAddons(build, root),
     bundle(build, root, server, { plugins: [lazyEntryPoints, publishedClient] }),
-    bundle(build, root, commandLines, { plugins: [lazyEntryPoints, separatePackages, loadedWhenUsed, lightClock] }),
+    bundle(build, root, commandLines, {
+      plugins: [lazyEntryPoints, separatePackages, loadedWhenUsed, lightClock],
+    }),
   ])
   // Users step through the client in their debugger, and bundle it for runtimes other than Node.
   const readable = { minifyWhitespace: false, sourcemap: false, banner: {}, define: {} }

@@ -6,8 +6,14 @@ void test('with --socket-reuse-port two processes share their ports, or the log 
   const flags = ['--socket-reuse-port']
   const first = await ServerProcess.start(t, { flags })
   const ports = { client: first.clientPort, peer: first.peerPort }
-  await assert.rejects(ServerProcess.start(t, { ports }), /address already in use/)
-  const second = ServerProcess.start(t, { flags, ports })
-  if (first.log.find(/no effect.*Node 22/)) await assert.rejects(second, /address already in use/)
-  else assert.ok((await second).running)
+  const second = await ServerProcess.create(t, { ports })
+  const startWith = (given: string[]): Promise<void> => {
+    second.flags = given
+    const started = second.start()
+    second.expectExit()
+    return started
+  }
+  await assert.rejects(startWith([]), /address already in use/)
+  if (first.log.find(/no effect.*Node 22/)) await assert.rejects(startWith(flags), /address already in use/)
+  else await assert.doesNotReject(startWith(flags))
 })

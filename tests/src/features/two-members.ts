@@ -67,7 +67,10 @@ export class TwoMembers {
     const flags = [...FLAGS, tokens === 'jwt' ? jwt : '--auth-token-ttl=3600']
     const cluster = await ClusterProcess.create(scope, { size: 1, flags, env: withoutOptimizer(scope) })
     const auditPath = join(makeTempDir(scope, 'audit'), 'audit.json')
-    const flagsFor = (isAudited: boolean): string[] => ['--enable-pprof', ...(isAudited ? [`--audit-file=${auditPath}`] : [])]
+    const flagsFor = (isAudited: boolean): string[] => [
+      '--enable-pprof',
+      ...(isAudited ? [`--audit-file=${auditPath}`] : []),
+    ]
     const first = await startListening(scope, cluster.members[0]!, flagsFor(auditAtLearner === 'off'))
     await addCallers(first.member.grpc)
     await addUser(first.member.grpc, 'root', 'root')

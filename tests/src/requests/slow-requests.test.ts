@@ -108,7 +108,8 @@ void test('only a unary call that exceeds --warning-unary-request-duration is lo
     const server = await ServerProcess.start(t, { flags: [`--warning-unary-request-duration=${duration}`] })
     await fetch(`${server.clientUrl}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' })
     await server.stop()
-    const line = /"request stats","time spent":".+s","remote":"127.0.0.1:\d+","response type":"\/etcdserverpb.KV\/Put","request size":3/
+    const line =
+      /"request stats","time spent":".+s","remote":"127.0.0.1","response type":"\/etcdserverpb.KV\/Put","request size":3/
     assert.equal(server.log.lines.filter((text) => line.test(text)).length, count)
   }
 })

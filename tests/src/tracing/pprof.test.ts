@@ -35,22 +35,30 @@ void test('--enable-pprof', async (t) => {
     const both = [1, 2].map(() => get('profile?seconds=600', { signal: leaving.signal }))
     assert.equal((await Promise.race(both)).status, 409)
     leaving.abort()
-    await eventually('the next profile', 60_000, async () => (await get('profile?seconds=0.01')).ok || undefined)
+    await eventually(
+      'the next profile',
+      60_000,
+      async () => (await get('profile?seconds=0.01')).ok || undefined,
+    )
   })
 
   await t.test('invalid requests are rejected', async () => {
-    for (const seconds of ['0', '-1', 'x', '601']) assert.equal((await get(`profile?seconds=${seconds}`)).status, 400)
+    for (const seconds of ['0', '-1', 'x', '601'])
+      assert.equal((await get(`profile?seconds=${seconds}`)).status, 400)
     assert.equal((await get('goroutine')).status, 404)
   })
 
   await t.test('with authentication, only root gets profiles', async () => {
-    const client = new Client({ endpoints: [server.endpoint] })
+    const client = await Client.connect({ endpoints: [server.endpoint] })
     freeAfter(t, () => client.close())
     for (const name of ['root', 'alice']) await client.auth.userAdd({ name, password: 'pw' })
     await client.auth.userGrantRole({ user: 'root', role: 'root' })
-    await client.auth.enable()
+    await client.auth.authEnable()
     for (const [user, status] of Object.entries({ '': 401, 'alice:pw': 401, 'root:x': 401, 'root:pw': 200 }))
-      assert.equal((await get('heap', { headers: { authorization: user && `Basic ${btoa(user)}` } })).status, status)
+      assert.equal(
+        (await get('heap', { headers: { authorization: user && `Basic ${btoa(user)}` } })).status,
+        status,
+      )
   })
 
   await t.test('without the flag there are none', async () => {
@@ -65,7 +73,8 @@ void test('go tool pprof reads the profiles', longCase(), async (t) => {
   const server = await ServerProcess.start(t, { flags })
   const go = findProgram('go') ?? '/usr/local/go/bin/go'
   const env = { ...process.env, PPROF_TMPDIR: makeTempDir(t) }
-  const top = (name: string) => promisify(execFile)(go, ['tool', 'pprof', '-top', `${server.clientUrl}/debug/pprof/${name}`], { env })
+  const top = (name: string) =>
+    promisify(execFile)(go, ['tool', 'pprof', '-top', `${server.clientUrl}/debug/pprof/${name}`], { env })
   assert.match((await top('heap')).stdout, /Type: inuse_space.*% of [1-9][\d.]*[kM]B total/s)
   assert.match((await underLoad(server, top('profile?seconds=2'))).stdout, /Type: cpu.*handleMetrics/s)
 })

@@ -1,11 +1,20 @@
 import { spawn } from 'node:child_process'
-import { OutputLog, type Scope, eventually, findGoProgram, freeAfter, reservePort, skipWithout } from '@etcd-ts/testkit'
+import {
+  OutputLog,
+  type Scope,
+  eventually,
+  findGoProgram,
+  freeAfter,
+  reservePort,
+  skipWithout,
+} from '@etcd-ts/testkit'
 
 const program = findGoProgram('3.7', 'receiver')
 export const skipWithoutReceiver = skipWithout(program, 'tests/etcd-3.7/bin/receiver')
 
 type Attributes = { key: string; value: object }[] | undefined
-type Fields = 'traceId' | 'spanId' | 'parentSpanId' | 'name' | 'kind' | 'startTimeUnixNano' | 'endTimeUnixNano'
+type Fields =
+  'traceId' | 'spanId' | 'parentSpanId' | 'name' | 'kind' | 'startTimeUnixNano' | 'endTimeUnixNano'
 interface ExportRequest {
   resourceSpans: {
     resource: { attributes: Attributes }

@@ -16,49 +16,80 @@ function newTrace(flags = '01') {
   return { id, metadata: { traceparent: `00-${id}-${CALLER}-${flags}` } }
 }
 
-void test("the leader and a follower continue the caller's trace, however the call ends", { skip }, async (t) => {
-  const receiver = await startReceiver(t)
-  const cluster = await ClusterProcess.start(t, { size: 2, flags: receiver.flags, env: receiver.env })
-  const leader = await cluster.leader()
-  const [follower] = await cluster.followers()
-  const shows = async (tree: string, status: string, call: (trace: ReturnType<typeof newTrace>) => Promise<unknown>) => {
-    const trace = newTrace()
-    await call(trace).catch(() => undefined)
-    const spans = await receiver.trace(trace.id)
-    assert.equal(treeOf(spans, CALLER), `etcdserverpb.${tree}`)
-    for (const span of spans) {
-      const parent = spans.find(({ id }) => id === span.parentId)
-      if (parent === undefined) assert.match(span.attributes['rpc.response.status_code']!, new RegExp(status))
-      else assert.ok(parent.startNs <= span.startNs && span.endNs <= parent.endNs, span.name)
-      assert.doesNotMatch(JSON.stringify(span.attributes), /secret/)
+void test(
+  "the leader and a follower continue the caller's trace, however the call ends",
+  { skip },
+  async (t) => {
+    const receiver = await startReceiver(t)
+    const cluster = await ClusterProcess.start(t, { size: 2, flags: receiver.flags, env: receiver.env })
+    const leader = await cluster.leader()
+    const [follower] = await cluster.followers()
+    const shows = async (
+      tree: string,
+      status: string,
+      call: (trace: ReturnType<typeof newTrace>) => Promise<unknown>,
+    ) => {
+      const trace = newTrace()
+      await call(trace).catch(() => undefined)
+      const spans = await receiver.trace(trace.id)
+      assert.equal(treeOf(spans, CALLER), `etcdserverpb.${tree}`)
+      for (const span of spans) {
+        const parent = spans.find(({ id }) => id === span.parentId)
+        if (parent === undefined)
+          assert.match(span.attributes['rpc.response.status_code']!, new RegExp(status))
+        else assert.ok(parent.startNs <= span.startNs && span.endNs <= parent.endNs, span.name)
+        assert.doesNotMatch(JSON.stringify(span.attributes), /secret/)
+      }
     }
-  }
-  for (const { grpc, server } of [leader, follower!]) {
-    await Promise.all([
-      ...Array.from({ length: 20 }, () => shows(`KV/Put(put(${WRITE}))`, 'OK', (trace) => grpc.call(kv.Put, put, trace))),
-      shows(`KV/Put(put(${WRITE}))`, 'NOT_FOUND', (trace) => grpc.call(kv.Put, { key, lease: 1n }, trace)),
-      shows('KV/Put', 'INTERNAL', (trace) => grpc.bytes(kv.Put.path, Uint8Array.of(10, 9), trace)),
-      shows('KV/Range(range(read_index))', 'OK', (trace) => grpc.call(kv.Range, { key }, trace)),
-      shows(`Lease/LeaseGrant(lease_grant(${WRITE}))`, 'OK', (trace) => grpc.call(leases.LeaseGrant, { TTL: 600n }, trace)),
-      shows(`KV/Put(put(${WRITE}))`, 'OK', ({ metadata }) =>
-        fetch(`${server.clientUrl}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}', headers: { 'Grpc-Metadata-Traceparent': metadata.traceparent } }),
-      ),
-      shows('Watch/Watch', 'CANCELLED|DEADLINE', (trace) => grpc.stream(WatchService.Watch.path, new Uint8Array(), { ...trace, timeoutMs: 1000 })),
-    ])
-  }
-})
+    for (const { grpc, server } of [leader, follower!]) {
+      await Promise.all([
+        ...Array.from({ length: 20 }, () =>
+          shows(`KV/Put(put(${WRITE}))`, 'OK', (trace) => grpc.call(kv.Put, put, trace)),
+        ),
+        shows(`KV/Put(put(${WRITE}))`, 'NOT_FOUND', (trace) => grpc.call(kv.Put, { key, lease: 1n }, trace)),
+        shows('KV/Put', 'INTERNAL', (trace) => grpc.bytes(kv.Put.path, Uint8Array.of(10, 9), trace)),
+        shows('KV/Range(range(read_index))', 'OK', (trace) => grpc.call(kv.Range, { key }, trace)),
+        shows(`Lease/LeaseGrant(lease_grant(${WRITE}))`, 'OK', (trace) =>
+          grpc.call(leases.LeaseGrant, { TTL: 600n }, trace),
+        ),
+        shows(`KV/Put(put(${WRITE}))`, 'OK', ({ metadata }) =>
+          fetch(`${server.clientUrl}/v3/kv/put`, {
+            method: 'POST',
+            body: '{"key":"YQ=="}',
+            headers: { 'Grpc-Metadata-Traceparent': metadata.traceparent },
+          }),
+        ),
+        shows('Watch/Watch', 'CANCELLED', (trace) => {
+          const stream = grpc.open(WatchService.Watch, (): void => stream.cancel(), trace)
+          stream.send({ requestUnion: { case: 'createRequest', value: { key } } })
+          return stream.ended
+        }),
+      ])
+    }
+  },
+)
 
 void test('spans have the names and attributes of etcd 3.7', { skip }, async (t) => {
   const [theirs, ours] = await Promise.all(
     [findEtcd('3.7')!.server, ourServer()].map(async (program) => {
       const receiver = await startReceiver(t)
-      const flags = [...receiver.flags, '--distributed-tracing-service-name=store', '--distributed-tracing-instance-id=one']
-      const { grpc } = await (await ClusterProcess.start(t, { size: 1, program, flags, env: receiver.env })).leader()
+      const flags = [
+        ...receiver.flags,
+        '--distributed-tracing-service-name=store',
+        '--distributed-tracing-instance-id=one',
+      ]
+      const { grpc } = await (
+        await ClusterProcess.start(t, { size: 1, program, flags, env: receiver.env })
+      ).leader()
       const [trace, last] = [newTrace(), newTrace()]
       await grpc.call(leases.LeaseGrant, { ID: 7n, TTL: 600n }, trace)
       await grpc.call(kv.Put, put, trace)
       await grpc.call(kv.Range, { key, rangeEnd: Buffer.from('z'), limit: 3n, keysOnly: true }, trace)
-      await grpc.call(kv.Txn, { compare: [{ key }], success: [{ request: { case: 'requestPut', value: { key, lease: 7n } } }] }, trace)
+      await grpc.call(
+        kv.Txn,
+        { compare: [{ key }], success: [{ request: { case: 'requestPut', value: { key, lease: 7n } } }] },
+        trace,
+      )
       await grpc.call(kv.DeleteRange, { key }, trace)
       await grpc.call(kv.Compact, { revision: 2n }, trace)
       await grpc.call(leases.LeaseRevoke, { ID: 7n }, trace)
@@ -66,7 +97,14 @@ void test('spans have the names and attributes of etcd 3.7', { skip }, async (t)
       await receiver.trace(last.id)
       return (await receiver.trace(trace.id))
         .filter(({ name }) => !/^(raft|wal_sync|apply|read_index)$/.test(name))
-        .map(({ name, kind, resource, attributes }) => ({ name, kind, resource, ...attributes, 'server.port': '', 'client.address': '' }))
+        .map(({ name, kind, resource, attributes }) => ({
+          name,
+          kind,
+          resource,
+          ...attributes,
+          'server.port': '',
+          'client.address': '',
+        }))
         .sort((a, b) => a.name.localeCompare(b.name))
     }),
   )
@@ -80,8 +118,14 @@ for (const rate of [0, 1_000_000]) {
     const flags = [...receiver.flags, `--distributed-tracing-sampling-rate=${rate}`]
     const member = await (await ClusterProcess.start(t, { size: 1, flags, env: receiver.env })).leader()
     const sampled = newTrace()
-    const calls = { none: {}, invalid: { metadata: { traceparent: '00-' } }, unsampled: newTrace('00'), sampled }
-    for (const [name, options] of Object.entries(calls)) await member.grpc.call(kv.Put, { key: Buffer.from(name) }, options)
+    const calls = {
+      none: {},
+      invalid: { metadata: { traceparent: '00-' } },
+      unsampled: newTrace('00'),
+      sampled,
+    }
+    for (const [name, options] of Object.entries(calls))
+      await member.grpc.call(kv.Put, { key: Buffer.from(name) }, options)
     await receiver.trace(sampled.id)
     assert.deepEqual(
       receiver.spans().flatMap(({ attributes }) => attributes['key'] ?? []),
@@ -90,16 +134,24 @@ for (const rate of [0, 1_000_000]) {
   })
 }
 
-void test('a collector that hangs costs one warning, and neither a request nor the shutdown', { skip }, async (t) => {
-  const { flags, env, child } = await startReceiver(t)
-  child.kill('SIGSTOP')
-  const cluster = await ClusterProcess.start(t, { size: 1, flags, env: { ...env, OTEL_EXPORTER_OTLP_TIMEOUT: '100' } })
-  const { grpc, server } = await cluster.leader()
-  for (let round = 0; round < 2; round++) {
-    await Promise.all(Array.from({ length: 300 }, () => grpc.call(kv.Put, put, newTrace())))
-    await server.log.waitFor(/cannot send spans/)
-  }
-  await server.stop()
-  assert.ok(server.log.find(/closed etcd server/))
-  assert.equal(server.log.lines.filter((line) => line.includes('cannot send spans')).length, 1)
-})
+void test(
+  'a collector that hangs costs one warning, and neither a request nor the shutdown',
+  { skip },
+  async (t) => {
+    const { flags, env, child } = await startReceiver(t)
+    child.kill('SIGSTOP')
+    const cluster = await ClusterProcess.start(t, {
+      size: 1,
+      flags,
+      env: { ...env, OTEL_EXPORTER_OTLP_TIMEOUT: '100' },
+    })
+    const { grpc, server } = await cluster.leader()
+    for (let round = 0; round < 2; round++) {
+      await Promise.all(Array.from({ length: 300 }, () => grpc.call(kv.Put, put, newTrace())))
+      await server.log.waitFor(/cannot send spans/)
+    }
+    await server.stop()
+    assert.ok(server.log.find(/closed etcd server/))
+    assert.equal(server.log.lines.filter((line) => line.includes('cannot send spans')).length, 1)
+  },
+)

@@ -150,7 +150,12 @@ function warningsAbout(values: FlagValues): readonly Note[] {
     return isAsked ? [note('warn', 'flag has no effect in this server', { flag: row.name })] : []
   })
   if (values.get('socket-reuse-port') && !canReusePort())
-    warnings.push(note('warn', 'flag has no effect in this server', { flag: 'socket-reuse-port', requires: 'Linux and Node 22.12 or later' }))
+    warnings.push(
+      note('warn', 'flag has no effect in this server', {
+        flag: 'socket-reuse-port',
+        requires: 'Linux and Node 22.12 or later',
+      }),
+    )
   const progressMs = values.get('watch-progress-notify-interval')
   if (progressMs > 0 && progressMs < WATCH_PROGRESS_MS_MIN) {
     const fields = { 'min-watch-progress-notify-interval': `${WATCH_PROGRESS_MS_MIN}ms` }

@@ -41,7 +41,12 @@ export async function openListeners(config: ServerConfig, source: TlsSource): Pr
       // An address may be listed as both http and https. One listener then serves both, by sniffing each connection.
       const twin = urls.find((other) => other.host === url.host && isSecure(other) !== isSecure(url))
       if (twin !== undefined && isSecure(url)) continue
-      const listener = await Listener.open(url, tls, { ...options, others, reusePort, alsoTls: twin !== undefined })
+      const listener = await Listener.open(url, tls, {
+        ...options,
+        others,
+        reusePort,
+        alsoTls: twin !== undefined,
+      })
       opened.push(listener)
       listeners.push(listener)
     }

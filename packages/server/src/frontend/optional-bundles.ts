@@ -8,11 +8,17 @@ export async function loadOptionalBundles(
   { tracing, enablePprof }: ServerConfig,
   ports: TracingPorts,
 ): Promise<Pick<MemberPorts, 'tracing' | 'profiler'>> {
-  const warn = (feature: string) => (error: unknown): undefined => {
-    ports.logger.warn(`cannot enable ${feature}`, { error: messageOf(error) })
-  }
+  const warn =
+    (feature: string) =>
+    (error: unknown): undefined => {
+      ports.logger.warn(`cannot enable ${feature}`, { error: messageOf(error) })
+    }
   return {
-    tracing: tracing && (await import('../tracing/tracing.ts').then(({ Tracing }) => new Tracing(tracing, ports)).catch(warn('distributed tracing'))),
+    tracing:
+      tracing &&
+      (await import('../tracing/tracing.ts')
+        .then(({ Tracing }) => new Tracing(tracing, ports))
+        .catch(warn('distributed tracing'))),
     profiler: enablePprof ? await import('../profiles/profiler.ts').catch(warn('pprof')) : undefined,
   }
 }

@@ -21,7 +21,11 @@ const INDEX = `Profiles for go tool pprof:
 `
 
 /** Serves `/debug/pprof/`. With authentication enabled, it requires the root role. */
-export async function handlePprof(parts: PprofParts, request: HttpRequest, response: StreamedResponse): Promise<void> {
+export async function handlePprof(
+  parts: PprofParts,
+  request: HttpRequest,
+  response: StreamedResponse,
+): Promise<void> {
   const closed = new AbortController()
   response.on('close', () => closed.abort())
   if (rejectsMethod(request, response, ['GET']) || (await rejectsUser(parts, request, response))) return
@@ -31,13 +35,19 @@ export async function handlePprof(parts: PprofParts, request: HttpRequest, respo
   if (name === 'heap') return sendProfile(response, await parts.profiler.heapProfile())
   if (name !== 'profile') return sendError(response, 404, 'Unknown profile')
   const seconds = Number(searchParams.get('seconds') ?? SECONDS_DEFAULT)
-  if (!(seconds > 0 && seconds <= SECONDS_MAX)) return sendError(response, 400, `seconds must be above 0 and at most ${SECONDS_MAX}`)
+  if (!(seconds > 0 && seconds <= SECONDS_MAX))
+    return sendError(response, 400, `seconds must be above 0 and at most ${SECONDS_MAX}`)
   const profile = await parts.profiler.cpuProfile(() => parts.clock.sleep(seconds * 1000, closed.signal))
-  if (profile === undefined) sendError(response, 409, 'Could not enable CPU profiling: cpu profiling already in use')
+  if (profile === undefined)
+    sendError(response, 409, 'Could not enable CPU profiling: cpu profiling already in use')
   else sendProfile(response, profile)
 }
 
-async function rejectsUser(parts: PprofParts, { headers, socket }: HttpRequest, response: StreamedResponse): Promise<boolean> {
+async function rejectsUser(
+  parts: PprofParts,
+  { headers, socket }: HttpRequest,
+  response: StreamedResponse,
+): Promise<boolean> {
   if (!parts.authStore.isEnabled) return false
   try {
     parts.authStore.checkRoot(await httpRequester(parts, { authorization: headers.authorization, socket }))

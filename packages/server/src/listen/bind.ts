@@ -86,7 +86,12 @@ async function addressesOf(
   return left.length > 0 ? left : addresses
 }
 
-async function bindAll(addresses: readonly string[], port: number, create: () => Server, reusePort: boolean): Promise<Server[]> {
+async function bindAll(
+  addresses: readonly string[],
+  port: number,
+  create: () => Server,
+  reusePort: boolean,
+): Promise<Server[]> {
   const servers: Server[] = []
   let absent: unknown
   for (const host of addresses) {

@@ -67,7 +67,12 @@ export class Listener {
       throw new Error(`TLS key/cert must be provided for client url ${url.text} with HTTPS scheme`)
     }
     const listener = new Listener(url, tls, options)
-    listener.#servers = await bind(url, () => listener.#createServer(options.limit), options.others, options.reusePort)
+    listener.#servers = await bind(
+      url,
+      () => listener.#createServer(options.limit),
+      options.others,
+      options.reusePort,
+    )
     return listener
   }
 

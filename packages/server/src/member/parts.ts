@@ -85,7 +85,16 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   }
   const spaceCheckMs = ports.spaceCheckMs ?? SPACE_CHECK_MS
   const barrier = createBarrier(ports)
-  const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions, spaceCheckMs, barrier, tracer: ports.tracing?.raft }
+  const base = {
+    ...ports,
+    ...restored,
+    ...storage,
+    ...timingOf(config),
+    ...versions,
+    spaceCheckMs,
+    barrier,
+    tracer: ports.tracing?.raft,
+  }
 
   const budget = createMemoryBudget({ ...config, messageBytesMax: messageBytesMax(config) }, base)
   const diskGuard = new DiskGuard(base)

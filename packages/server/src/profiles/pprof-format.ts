@@ -2,7 +2,15 @@
 import type { Runtime } from 'node:inspector'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import { Function as ProfileFunction, Line, Location, Profile, Sample, StringTable, ValueType } from 'pprof-format'
+import {
+  Function as ProfileFunction,
+  Line,
+  Location,
+  Profile,
+  Sample,
+  StringTable,
+  ValueType,
+} from 'pprof-format'
 
 export interface CallTree<Node> {
   /** The root itself is not a function. */
@@ -16,10 +24,17 @@ export interface CallTree<Node> {
 }
 
 /** @returns the compressed profile */
-export async function encodeProfile<Node extends { readonly callFrame: Runtime.CallFrame }>(tree: CallTree<Node>): Promise<Buffer> {
+export async function encodeProfile<Node extends { readonly callFrame: Runtime.CallFrame }>(
+  tree: CallTree<Node>,
+): Promise<Buffer> {
   const stringTable = new StringTable()
   const valueType = new ValueType({ type: stringTable.dedup(tree.type), unit: stringTable.dedup(tree.unit) })
-  const profile = new Profile({ stringTable, sampleType: [valueType], periodType: valueType, durationNanos: Math.round(tree.durationMs * 1e6) })
+  const profile = new Profile({
+    stringTable,
+    sampleType: [valueType],
+    periodType: valueType,
+    durationNanos: Math.round(tree.durationMs * 1e6),
+  })
   const ids = new Map<string, number>()
   const locationOf = ({ functionName, url, lineNumber, columnNumber }: Runtime.CallFrame): number => {
     const line = lineNumber + 1
@@ -28,7 +43,9 @@ export async function encodeProfile<Node extends { readonly callFrame: Runtime.C
       const id = ids.size + 1
       ids.set(key, id)
       const name = stringTable.dedup(functionName || `(anonymous ${line}:${columnNumber})`)
-      profile.function.push(new ProfileFunction({ id, name, filename: stringTable.dedup(url), startLine: line }))
+      profile.function.push(
+        new ProfileFunction({ id, name, filename: stringTable.dedup(url), startLine: line }),
+      )
       profile.location.push(new Location({ id, line: [new Line({ functionId: id, line })] }))
     }
     return ids.get(key)!

@@ -29,7 +29,8 @@ export async function cpuProfile(wait: () => Promise<unknown>): Promise<Buffer |
     return await encodeProfile({
       root: nodes[0]!,
       childrenOf: ({ children = [] }) => children.map((id) => byId.get(id)!),
-      costOf: ({ callFrame, hitCount = 0 }) => (callFrame.functionName === '(idle)' ? 0 : hitCount * CPU_INTERVAL_MICROS * 1000),
+      costOf: ({ callFrame, hitCount = 0 }) =>
+        callFrame.functionName === '(idle)' ? 0 : hitCount * CPU_INTERVAL_MICROS * 1000,
       type: 'cpu',
       unit: 'nanoseconds',
       durationMs: (endTime - startTime) / 1000,

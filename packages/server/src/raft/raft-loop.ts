@@ -489,8 +489,9 @@ export class RaftLoop {
     this.#writer.append(message)
     if (message.responses.length === 0) return
     this.#writer.sync(() => {
- synced?.()
- this.#acknowledge(message.responses)}, this.#fail)
+      synced?.()
+      this.#acknowledge(message.responses)
+    }, this.#fail)
   }
 
   /**

@@ -68,7 +68,12 @@ export function dispatch(
   )
 }
 
-function dispatchUnary(row: MethodRow, method: UnaryMethod, parts: DispatchParts, instrument: Instrument | undefined): UnaryMethod {
+function dispatchUnary(
+  row: MethodRow,
+  method: UnaryMethod,
+  parts: DispatchParts,
+  instrument: Instrument | undefined,
+): UnaryMethod {
   const { authStore, requesters, audit } = parts
   const run = (call: UnaryCall, request: Uint8Array, traced?: TracedCall): void => {
     audit?.identify(call)
@@ -82,7 +87,12 @@ function dispatchUnary(row: MethodRow, method: UnaryMethod, parts: DispatchParts
     if (traced === undefined) method.handle(call, request)
     else traced.run(row.method, request, method.handle.bind(method, call, request))
   }
-  const runAfter = (learning: Promise<unknown>, call: UnaryCall, request: Uint8Array, traced?: TracedCall): void =>
+  const runAfter = (
+    learning: Promise<unknown>,
+    call: UnaryCall,
+    request: Uint8Array,
+    traced?: TracedCall,
+  ): void =>
     // A handler that started after the end of its call would never be cancelled.
     failOnRejection(
       call,

@@ -1,6 +1,7 @@
 import { formatDuration, nanoseconds } from '@etcd-ts/api'
 import type { CallContext } from '@etcd-ts/grpc'
 import type { Clock } from '@etcd-ts/platform'
+import { addressOf } from '../auth/requesters.ts'
 import type { Logger } from '../log/index.ts'
 
 /** On an overloaded member every request is slow. */
@@ -26,17 +27,18 @@ export class SlowRequestLog {
     if (tookMs > this.#parts.config.warningUnaryRequestDurationMs) this.#warn(call, requestBytes, tookMs)
   }
 
-  #warn({ path, socket }: CallContext, requestBytes: number, tookMs: number): void {
+  #warn(call: CallContext, requestBytes: number, tookMs: number): void {
     const { clock, logger } = this.#parts
     if (clock.monotonicMs() >= this.#secondEndMs) {
       this.#secondEndMs = clock.monotonicMs() + 1000
       this.#lines = 0
     }
     if (++this.#lines > LINES_PER_SECOND) return
+    const port = call.socket?.remotePort
     logger.warn('request stats', {
       'time spent': formatDuration(nanoseconds(tookMs)),
-      remote: socket?.remoteAddress === undefined ? '' : `${socket.remoteAddress}:${socket.remotePort}`,
-      'response type': path,
+      remote: port === undefined ? addressOf(call) : `${addressOf(call)}:${port}`,
+      'response type': call.path,
       'request size': requestBytes,
     })
   }

@@ -1,7 +1,12 @@
 import { ExportResultCode } from '@opentelemetry/core'
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-grpc'
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources'
-import { AlwaysOnSampler, BasicTracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-base'
+import {
+  AlwaysOnSampler,
+  BasicTracerProvider,
+  BatchSpanProcessor,
+  type SpanExporter,
+} from '@opentelemetry/sdk-trace-base'
 import type { TracingConfig } from '../config/server-config.ts'
 import type { Logger } from '../log/index.ts'
 
@@ -12,12 +17,17 @@ const SPANS_PER_BATCH = 128
  * Creates a provider that sends all of its spans to the collector, and drops them while its queue is full. It is not
  * registered globally, because an application that embeds a member may have its own.
  */
-export function createProvider({ address, serviceName, instanceId }: TracingConfig, logger: Logger): BasicTracerProvider {
+export function createProvider(
+  { address, serviceName, instanceId }: TracingConfig,
+  logger: Logger,
+): BasicTracerProvider {
   const service = { 'service.name': serviceName, 'service.instance.id': instanceId || undefined }
   return new BasicTracerProvider({
     resource: detectResources({ detectors: [envDetector] }).merge(resourceFromAttributes(service)),
     sampler: new AlwaysOnSampler(),
-    spanProcessors: [new BatchSpanProcessor(exporterTo(address, logger), { maxExportBatchSize: SPANS_PER_BATCH })],
+    spanProcessors: [
+      new BatchSpanProcessor(exporterTo(address, logger), { maxExportBatchSize: SPANS_PER_BATCH }),
+    ],
   })
 }
 
@@ -33,7 +43,10 @@ function exporterTo(address: string, logger: Logger): SpanExporter {
         const wasFailing = isFailing
         isFailing = result.code === ExportResultCode.FAILED
         if (isFailing && !wasFailing)
-          logger.warn('cannot send spans to the collector; dropping them', { address, error: result.error?.message })
+          logger.warn('cannot send spans to the collector; dropping them', {
+            address,
+            error: result.error?.message,
+          })
         done(result)
       }),
     shutdown: () => exporter.shutdown(),

@@ -6,14 +6,20 @@ export type Operation = readonly [name: string, attributes: Attributes]
 
 const KEY_BYTES_MAX = 1024
 
-const text = (key: Uint8Array = new Uint8Array()): string => Buffer.from(key.subarray(0, KEY_BYTES_MAX)).toString()
+const text = (key: Uint8Array = new Uint8Array()): string =>
+  Buffer.from(key.subarray(0, KEY_BYTES_MAX)).toString()
 
 const rangeOf = ({ key, rangeEnd }: Pick<etcdserverpb.RangeRequest, 'key' | 'rangeEnd'>): Attributes => ({
   range_begin: text(key),
   range_end: text(rangeEnd),
 })
 
-const TYPES = { requestRange: 'range', requestPut: 'put', requestDeleteRange: 'delete_range', requestTxn: 'txn' }
+const TYPES = {
+  requestRange: 'range',
+  requestPut: 'put',
+  requestDeleteRange: 'delete_range',
+  requestTxn: 'txn',
+}
 
 function txnOf({ compare, success, failure }: etcdserverpb.TxnRequest): Attributes {
   const first = success[0]?.request
@@ -33,12 +39,30 @@ function txnOf({ compare, success, failure }: etcdserverpb.TxnRequest): Attribut
 export const operations: Readonly<Record<string, (request: never) => Operation>> = {
   '/etcdserverpb.KV/Range': (range: etcdserverpb.RangeRequest) => [
     'range',
-    { ...rangeOf(range), rev: Number(range.revision), limit: Number(range.limit), count_only: range.countOnly, keys_only: range.keysOnly },
+    {
+      ...rangeOf(range),
+      rev: Number(range.revision),
+      limit: Number(range.limit),
+      count_only: range.countOnly,
+      keys_only: range.keysOnly,
+    },
   ],
   '/etcdserverpb.KV/Put': ({ key }: etcdserverpb.PutRequest) => ['put', { key: text(key) }],
-  '/etcdserverpb.KV/DeleteRange': (range: etcdserverpb.DeleteRangeRequest) => ['delete_range', rangeOf(range)],
+  '/etcdserverpb.KV/DeleteRange': (range: etcdserverpb.DeleteRangeRequest) => [
+    'delete_range',
+    rangeOf(range),
+  ],
   '/etcdserverpb.KV/Txn': (txn: etcdserverpb.TxnRequest) => ['txn', txnOf(txn)],
-  '/etcdserverpb.KV/Compact': ({ physical, revision }: etcdserverpb.CompactionRequest) => ['compact', { is_physical: physical, rev: Number(revision) }],
-  '/etcdserverpb.Lease/LeaseGrant': ({ ID, TTL }: etcdserverpb.LeaseGrantRequest) => ['lease_grant', { id: String(ID), ttl: Number(TTL) }],
-  '/etcdserverpb.Lease/LeaseRevoke': ({ ID }: etcdserverpb.LeaseRevokeRequest) => ['lease_revoke', { id: String(ID) }],
+  '/etcdserverpb.KV/Compact': ({ physical, revision }: etcdserverpb.CompactionRequest) => [
+    'compact',
+    { is_physical: physical, rev: Number(revision) },
+  ],
+  '/etcdserverpb.Lease/LeaseGrant': ({ ID, TTL }: etcdserverpb.LeaseGrantRequest) => [
+    'lease_grant',
+    { id: String(ID), ttl: Number(TTL) },
+  ],
+  '/etcdserverpb.Lease/LeaseRevoke': ({ ID }: etcdserverpb.LeaseRevokeRequest) => [
+    'lease_revoke',
+    { id: String(ID) },
+  ],
 }

@@ -63,7 +63,8 @@ export class RaftSpans implements RaftTracer {
     }
     const append = this.#appends.findLast(({ firstIndex }) => firstIndex <= this.#index)
     parent.child('apply', { index: this.#index }, this.#applyStartMs).end()
-    if (append !== undefined) raft.child('wal_sync', {}, append.startMs).end(append.endMs ?? this.#applyStartMs)
+    if (append !== undefined)
+      raft.child('wal_sync', {}, append.startMs).end(append.endMs ?? this.#applyStartMs)
     raft.end(this.#applyStartMs)
   }
 

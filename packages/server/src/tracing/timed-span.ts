@@ -1,5 +1,13 @@
 import type { Clock } from '@etcd-ts/platform'
-import { type Attributes, type Context, ROOT_CONTEXT, type Span, type SpanOptions, type Tracer, trace } from '@opentelemetry/api'
+import {
+  type Attributes,
+  type Context,
+  ROOT_CONTEXT,
+  type Span,
+  type SpanOptions,
+  type Tracer,
+  trace,
+} from '@opentelemetry/api'
 
 /** What the spans of one call share. */
 interface Timeline {
@@ -17,13 +25,29 @@ export class TimedSpan {
   readonly span: Span
   readonly #timeline: Timeline
 
-  constructor(timeline: Timeline, parent: Context, name: string, options: SpanOptions, startMs = timeline.clock.monotonicMs()) {
+  constructor(
+    timeline: Timeline,
+    parent: Context,
+    name: string,
+    options: SpanOptions,
+    startMs = timeline.clock.monotonicMs(),
+  ) {
     this.#timeline = timeline
-    this.span = timeline.tracer.startSpan(name, { ...options, startTime: timeline.originMs + startMs }, parent)
+    this.span = timeline.tracer.startSpan(
+      name,
+      { ...options, startTime: timeline.originMs + startMs },
+      parent,
+    )
   }
 
   child(name: string, attributes: Attributes = {}, startMs?: number): TimedSpan {
-    return new TimedSpan(this.#timeline, trace.setSpan(ROOT_CONTEXT, this.span), name, { attributes }, startMs)
+    return new TimedSpan(
+      this.#timeline,
+      trace.setSpan(ROOT_CONTEXT, this.span),
+      name,
+      { attributes },
+      startMs,
+    )
   }
 
   end(endMs = this.#timeline.clock.monotonicMs()): void {

@@ -5,7 +5,15 @@
 import type { ServiceMethod } from '@etcd-ts/api'
 import type { CallContext, Metadata } from '@etcd-ts/grpc'
 import type { Clock, Random } from '@etcd-ts/platform'
-import { ROOT_CONTEXT, SpanKind, SpanStatusCode, type TextMapGetter, TraceFlags, type Tracer, trace } from '@opentelemetry/api'
+import {
+  ROOT_CONTEXT,
+  SpanKind,
+  SpanStatusCode,
+  type TextMapGetter,
+  TraceFlags,
+  type Tracer,
+  trace,
+} from '@opentelemetry/api'
 import { W3CTraceContextPropagator } from '@opentelemetry/core'
 import type { BasicTracerProvider } from '@opentelemetry/sdk-trace-base'
 import type { TracingConfig } from '../config/server-config.ts'
@@ -33,12 +41,27 @@ const FLUSH_MS = 500
 /** The memory of a call's open spans. */
 const SPANS_BYTES = 4096
 
-const STATUS_NAMES = codeNames.map((name) => name.replace('Canceled', 'Cancelled').replace(/(?<=[a-z])(?=[A-Z])/g, '_').toUpperCase())
+const STATUS_NAMES = codeNames.map((name) =>
+  name
+    .replace('Canceled', 'Cancelled')
+    .replace(/(?<=[a-z])(?=[A-Z])/g, '_')
+    .toUpperCase(),
+)
 /** By OpenTelemetry's conventions, the other codes are the client's errors. */
-const SERVER_ERRORS = ['UNKNOWN', 'DEADLINE_EXCEEDED', 'UNIMPLEMENTED', 'INTERNAL', 'UNAVAILABLE', 'DATA_LOSS']
+const SERVER_ERRORS = [
+  'UNKNOWN',
+  'DEADLINE_EXCEEDED',
+  'UNIMPLEMENTED',
+  'INTERNAL',
+  'UNAVAILABLE',
+  'DATA_LOSS',
+]
 
 const propagator = new W3CTraceContextPropagator()
-const getter: TextMapGetter<Metadata> = { get: (metadata, name) => metadata.get(name), keys: () => propagator.fields() }
+const getter: TextMapGetter<Metadata> = {
+  get: (metadata, name) => metadata.get(name),
+  keys: () => propagator.fields(),
+}
 
 export class Tracing {
   readonly raft: RaftSpans
@@ -60,7 +83,10 @@ export class Tracing {
     const { clock, random } = this.#ports
     const context = propagator.extract(ROOT_CONTEXT, call.metadata, getter)
     const flags = trace.getSpanContext(context)?.traceFlags
-    const isSampled = flags === undefined ? random.below(1_000_000) < this.#samplesPerMillion : (flags & TraceFlags.SAMPLED) !== 0
+    const isSampled =
+      flags === undefined
+        ? random.below(1_000_000) < this.#samplesPerMillion
+        : (flags & TraceFlags.SAMPLED) !== 0
     if (!isSampled) return undefined
     call.hold(SPANS_BYTES)
     const name = call.path.slice(1)
