@@ -1,7 +1,8 @@
 // Advertised client URLs that lead to another member, or nowhere, as they do with containers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ClusterProcess, ourCtlCommand } from '@etcd-ts/testkit'
+import { ClusterProcess, ServerProcess, ourCtlCommand, ourServer } from '@etcd-ts/testkit'
+import { startProxy } from '../common/proxies.ts'
 import { runTool, runWell } from './run-tool.ts'
 
 void test('a tool says that it has reached another member', async (t) => {
@@ -30,4 +31,16 @@ void test('a tool says that it has reached another member', async (t) => {
   second.server.flags = [`--advertise-client-urls=${shared},${second.server.clientUrl}`]
   await second.server.restart()
   await runWell(v3, 'endpoint', 'health', '--cluster')
+})
+
+void test('any member may respond at the URL that a gRPC proxy advertises', async (t) => {
+  const { endpoint } = await ServerProcess.start(t)
+  const flags = [`--endpoints=${endpoint}`, `--advertise-client-url=${endpoint}`]
+  const { address } = await startProxy(t, ourServer(), ['grpc-proxy', 'start', ...flags])
+  const ctl = [...ourCtlCommand(), `--endpoints=${address}`, '--dial-timeout=60s', '--command-timeout=60s']
+  for (const words of ['endpoint health', 'endpoint status', 'endpoint hashkv', 'defrag']) {
+    const { code, stderr } = await runTool(ctl, ...words.split(' '), '--cluster')
+    assert.doesNotMatch(stderr, /reached member/)
+    assert.equal(code, 0, words)
+  }
 })

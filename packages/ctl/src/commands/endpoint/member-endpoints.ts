@@ -17,7 +17,10 @@ export async function memberEndpoints(session: Session, flags: FlagSet): Promise
   const client = await session.connect()
   try {
     const { members } = await client.cluster.memberList({}, session)
-    return members.flatMap(({ ID, clientURLs }) => clientURLs.map((endpoint) => ({ endpoint, memberId: ID })))
+    // A gRPC proxy lists itself without an ID, and any member may respond through it.
+    return members.flatMap(({ ID, clientURLs }) =>
+      clientURLs.map((endpoint) => (ID === 0n ? { endpoint } : { endpoint, memberId: ID })),
+    )
   } catch (error) {
     const text = `failed to fetch endpoints from etcd cluster member list: ${callErrorText(error)}`
     throw new ExitError(ExitCode.Error, text, { cause: error })
