@@ -14,7 +14,7 @@ import { isSuspect } from '../corruption/suspect.ts'
 import { openLessor } from '../lease/open-lessor.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import type { PeerHttp } from '../membership/peer-http.ts'
+import { cancelledBy } from '../membership/peer-http.ts'
 import { peerEndpoints } from '../peer/endpoints.ts'
 import { transferWhileFull } from '../quota/full-leader.ts'
 import { ownSpace } from '../quota/own-space.ts'
@@ -108,9 +108,7 @@ export class Member {
       )
       await during('storage', () => addChecksums({ ...ports, ...storage }))
       // `stop` waits for the tasks, which must not be left waiting for a silent peer.
-      const peerHttp: PeerHttp = {
-        request: (request) => ports.peerHttp.request({ ...request, signal: request.signal ?? tasks.signal }),
-      }
+      const peerHttp = cancelledBy(tasks.signal, ports.peerHttp)
       member = new Member(
         assembleParts({ ...ports, peerHttp }, { config, storage, store, lessor, tasks, ...waits }),
       )

@@ -28,3 +28,16 @@ export interface PeerHttp {
   /** @throws Error on a network failure or timeout, or if the response is too large */
   request(request: PeerRequest): Promise<PeerResponse>
 }
+
+/**
+ * Makes `signal` the default for requests that are not pooled. Thousands of pooled ones can be pending, and adding a
+ * listener to a signal scans all that it has.
+ */
+export function cancelledBy(signal: AbortSignal, peerHttp: PeerHttp): PeerHttp {
+  return {
+    request: (request) =>
+      peerHttp.request(
+        request.keepsConnection === true ? request : { ...request, signal: request.signal ?? signal },
+      ),
+  }
+}

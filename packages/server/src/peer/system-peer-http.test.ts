@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
+import { getEventListeners } from 'node:events'
 import { type RequestListener, createServer } from 'node:http'
 import { type Server, createServer as createTcpServer } from 'node:net'
 import { join } from 'node:path'
 import test from 'node:test'
 import { type Scope, freeAfter, makeTempDir } from '@etcd-ts/testkit'
+import { cancelledBy } from '../membership/peer-http.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
 
 async function serve(scope: Scope, handle: RequestListener, socketFile?: string): Promise<string> {
@@ -128,4 +130,16 @@ void test('a unix URL is the socket file of that name', async (context) => {
   } finally {
     process.chdir(before)
   }
+})
+
+void test('a default signal cancels one-off requests, and pooled ones do not listen to it', async (context) => {
+  const request = { url: await serve(context, (_, response) => response.end()), timeoutMs: 60_000 }
+  const stopping = new AbortController()
+  const client = cancelledBy(stopping.signal, http)
+  const pooled = client.request({ ...request, keepsConnection: true })
+  assert.deepEqual(getEventListeners(stopping.signal, 'abort'), [])
+  await pooled
+  const oneOff = client.request(request)
+  stopping.abort()
+  await assert.rejects(oneOff, { name: 'AbortError' })
 })
