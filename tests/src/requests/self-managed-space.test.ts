@@ -76,38 +76,41 @@ void describe('space', { concurrency: true }, () => {
     await assert.rejects(etcd.put('small', 'no more'), { reason: 'noSpace' })
   })
 
-  void test('a member that stops abandons its automatic defragmentation, and keeps its data', async (t) => {
-    const messages: string[] = []
-    let stopped: Promise<void> | undefined
-    const log = (message: unknown): void => {
-      messages.push(String(message))
-      if (/starting defragment/.test(String(message))) stopped ??= Promise.resolve().then(() => member.kill())
-    }
-    const logger = { debug: log, info: log, warn: log, error: log }
-    const cluster = await startCluster({
-      members: 1,
-      time: 'simulated',
-      quotaBackendBytes: QUOTA,
-      heartbeatInterval: 200,
-      electionTimeout: 2000,
-      logger,
+  for (const kind of ['automatic', 'requested'])
+    void test(`a member that stops abandons its ${kind} defragmentation, and keeps its data`, async (t) => {
+      const messages: string[] = []
+      let stopped: Promise<void> | undefined
+      const log = (message: unknown): void => {
+        messages.push(String(message))
+        if (/starting defragment/.test(String(message)))
+          stopped ??= Promise.resolve().then(() => member.kill())
+      }
+      const logger = { debug: log, info: log, warn: log, error: log }
+      const cluster = await startCluster({
+        members: 1,
+        time: 'simulated',
+        quotaBackendBytes: QUOTA,
+        heartbeatInterval: 200,
+        electionTimeout: 2000,
+        logger,
+      })
+      freeAfter(t, () => cluster.close())
+      const member = cluster.members[0]!
+      const etcd = cluster.client()
+      await etcd.put('big', Buffer.alloc(QUOTA / 2))
+      await cluster.advance(1000)
+      await etcd.put('big', 'small')
+      await cluster.compact()
+      if (kind === 'requested') await assert.rejects(etcd.maintenance.defragment())
+      await eventually('a run', 120_000, async () => {
+        await cluster.advance(2000)
+        return stopped !== undefined || undefined
+      })
+      await stopped
+      assert.doesNotMatch(messages.join('\n'), /finished defragment|failed automatic/)
+      await member.start()
+      assert.ok(await member.client().exists('big'))
     })
-    freeAfter(t, () => cluster.close())
-    const member = cluster.members[0]!
-    const etcd = cluster.client()
-    await etcd.put('big', Buffer.alloc(QUOTA / 2))
-    await cluster.advance(1000)
-    await etcd.put('big', 'small')
-    await cluster.compact()
-    await eventually('a run', 120_000, async () => {
-      await cluster.advance(2000)
-      return stopped !== undefined || undefined
-    })
-    await stopped
-    assert.doesNotMatch(messages.join('\n'), /finished defragment|failed automatic/)
-    await member.start()
-    assert.ok(await member.client().exists('big'))
-  })
 
   void test('a load like that of Kubernetes writes fifty times the quota into a bounded file', async (t) => {
     const server = await ServerProcess.start(t, { flags: [FLAG, '--unsafe-no-fsync'] })

@@ -31,6 +31,7 @@ interface WorldOptions {
   readonly hasAuth?: boolean
   readonly hasEtcd?: boolean
   readonly loop?: Loop
+  readonly tasks?: ReconfigurationParts['tasks']
   readonly activeSinceMs?: (id: bigint) => number | undefined
   readonly peerHttp?: ReconfigurationParts['peerHttp']
   /** If set, every proposal fails with this error. */
@@ -53,6 +54,7 @@ function world(cluster: Cluster, options: WorldOptions = {}): World {
     config: { strictReconfigCheck: options.isStrict ?? true, maxLearners: 2 },
     peerReleases: { releaseOf: () => ({ version: '3.7.4', isEtcdTs: options.hasEtcd !== true }) },
     requestTimeoutMs: 7000,
+    tasks: options.tasks ?? { isStopped: false },
     loop: options.loop ?? leading(cluster),
     transport: { activeSinceMs: options.activeSinceMs ?? (() => 0) },
     proposer: {
@@ -430,4 +432,16 @@ void test('a follower without a leader waits for one, in vain', async () => {
   const cluster = sampleCluster(...three(), learner)
   const { reconfiguration } = world(cluster, { loop: { ...leading(cluster), isLeader: false, leader: 0n } })
   await assert.rejects(reconfiguration.promote(4n), new ApiError('timeout'))
+})
+
+void test('a promotion that waits for a leader ends when the member stops', async () => {
+  const cluster = sampleCluster()
+  const tasks = { isStopped: false }
+  const { reconfiguration } = world(cluster, {
+    tasks,
+    loop: { ...leading(cluster), leader: 0n, isLeader: false },
+  })
+  const promotion = reconfiguration.promote(1n)
+  tasks.isStopped = true
+  await assert.rejects(promotion, { reason: 'stopped' })
 })

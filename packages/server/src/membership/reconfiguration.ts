@@ -15,6 +15,7 @@ import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { Tasks } from '../raft/tasks.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import { type Cluster, rejectionErrors } from './cluster.ts'
 import { limitedLearnerJson } from './learner-limit.ts'
@@ -33,6 +34,7 @@ export interface ReconfigurationParts {
   readonly transport: Pick<PeerTransport, 'activeSinceMs'>
   readonly peerHttp: PeerHttp
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
+  readonly tasks: Pick<Tasks, 'isStopped'>
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: Counters
@@ -195,7 +197,7 @@ export class Reconfiguration {
 
   /** Forwards the request to the leader, trying its URLs in order, until it responds or the request times out. */
   async #forwardPromotion(id: bigint, token: string | undefined): Promise<readonly Member[]> {
-    const { authStore, clock, cluster, loop, memberId, peerHttp, requestTimeoutMs } = this.#parts
+    const { authStore, clock, cluster, loop, memberId, peerHttp, requestTimeoutMs, tasks } = this.#parts
     const headers = {
       'X-Server-From': hexId(memberId),
       'X-Etcd-Cluster-ID': hexId(cluster.id),
@@ -204,6 +206,7 @@ export class Reconfiguration {
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs
     const leftMs = (): number => deadlineMs - clock.monotonicMs()
     while (leftMs() > 0) {
+      if (tasks.isStopped) throw new ApiError('stopped')
       const peerUrls = cluster.member(loop.leader)?.peerUrls ?? []
       for (const peerUrl of peerUrls) {
         if (leftMs() <= 0) break

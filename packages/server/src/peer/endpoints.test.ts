@@ -45,6 +45,7 @@ async function serve(
     config: { strictReconfigCheck: false, maxLearners: 1 },
     peerReleases: { releaseOf: () => undefined },
     requestTimeoutMs: 7000,
+    tasks: { isStopped: false },
     loop: {
       leader: 1n,
       isLeader: true,

@@ -75,6 +75,7 @@ function services(cluster: Cluster): Map<string, Method> {
       quotaBackendBytes: 1000,
     },
     requestTimeoutMs: 7000,
+    tasks: { isStopped: false, signal: new AbortController().signal },
     heartbeatMs: 100,
     store: { revision: 7 } as MvccStore,
     backend: notAsked as Backend,

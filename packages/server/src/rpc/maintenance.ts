@@ -18,6 +18,7 @@ import type { Defragmenter } from '../quota/defragmenter.ts'
 import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { Tasks } from '../raft/tasks.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
 import { NOT_READY, type Readiness } from './readiness.ts'
 import { callerGone, unaryAsync } from './respond.ts'
@@ -34,6 +35,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
   readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable' | 'unlessWaiting'>
   readonly readiness: Pick<Readiness, 'isReady'>
+  readonly tasks: Pick<Tasks, 'signal'>
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly alarms: Alarms
@@ -136,12 +138,17 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
   ]
 }
 
-/** A defragmentation begins with a commit. If that has to wait for room, it is abandoned rather than run later. */
-async function defragment({ defragmenter, diskGuard }: MaintenanceParts): Promise<void> {
+/**
+ * A defragmentation begins with a commit. If that has to wait for room, it is abandoned rather than run later.
+ * A shutdown abandons it too, because closing the backend would wait for the whole copy.
+ */
+async function defragment({ defragmenter, diskGuard, tasks }: MaintenanceParts): Promise<void> {
   diskGuard.checkWritable('data')
   const abandoned = new AbortController()
   try {
-    await diskGuard.unlessWaiting(defragmenter.defragment(abandoned.signal))
+    await diskGuard.unlessWaiting(defragmenter.defragment(AbortSignal.any([abandoned.signal, tasks.signal])))
+  } catch (error) {
+    throw tasks.signal.aborted ? new ApiError('stopped', { cause: error }) : error
   } finally {
     abandoned.abort()
   }
