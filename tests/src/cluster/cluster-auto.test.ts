@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
 import {
-  type ServerProcess,
+  ServerProcess,
   findEtcd,
   longCase,
   makeTempDir,
@@ -12,7 +13,9 @@ import {
   reservePort,
   skipWithout,
 } from '@etcd-ts/testkit'
+import { nameless } from '../common/certificates.ts'
 import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
+import { MIB, SmallDisk } from '../crash/small-disk.ts'
 import {
   AS_ROOT,
   ROOT_PASSWORD,
@@ -24,7 +27,9 @@ import {
   list,
   startLoad,
   startWaiting,
+  tls,
   wipe,
+  withClient,
 } from './auto-members.ts'
 
 type Three = [ServerProcess, ServerProcess, ServerProcess]
@@ -91,6 +96,21 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     },
   )
 
+  void test(
+    'name the TLS flags if they cannot call the client URLs of etcd',
+    { skip: skipWithout(etcd, 'etcd 3.7') },
+    async (t) => {
+      const m1 = await ServerProcess.start(t, { tls, program: etcd!.server })
+      const m2 = await ServerProcess.create(t, {
+        name: 'm2',
+        tls,
+        flags: [`--trusted-ca-file=${nameless.certFile}`],
+      })
+      list([m1, m2])
+      await startWaiting(m2, /check --trusted-ca-file and --client-cert-file/)
+    },
+  )
+
   void test('wait for all before they found a cluster, and keep a lost WAL aside only with a quorum', async (t) => {
     const servers = (await createServers(t, 3, [IMPATIENT])) as Three
     const [m1, m2, m3] = servers
@@ -129,6 +149,33 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     rmSync(join(m1.dataDir, 'member', 'wal'), { recursive: true })
     await assemble(servers)
     assert.ok(existsSync(join(m1.dataDir, 'lost-1', 'member', 'snap', 'db')))
+  })
+
+  void test('neither join nor become voters while their disk is full', async (t) => {
+    const disk = SmallDisk.mount(t, 'tmpfs', 64 * MIB)
+    if (disk === undefined) return
+    const m1 = await ServerProcess.start(t, { tls, flags: [IMPATIENT] })
+    const m2 = await ServerProcess.create(t, { name: 'm2', tls, dataDir: join(disk.path, 'data') })
+    await withClient(m1, async (client) => {
+      for (const key of 'abc')
+        await client.call(etcdserverpb.KVService.Put, {
+          key: Buffer.from(key),
+          value: Buffer.alloc(MIB, key),
+        })
+    })
+    list([m1, m2])
+    disk.fill(MIB)
+    await startWaiting(m2, /the disk is full/)
+    assert.ok(!(await etcdctl(m1, 'member', 'list')).includes(m2.peerUrl))
+
+    // More than the reserve of 16 MiB, until the data has arrived.
+    await m2.stop()
+    disk.free()
+    disk.fill(18 * MIB)
+    await m2.start()
+    await m2.log.waitFor(/waiting to be promoted.*is full/)
+    disk.free()
+    await assemble([m1, m2])
   })
 
   void test('found no second cluster with a list from before the cluster grew', async (t) => {

@@ -11,6 +11,8 @@ const TIMEOUT_MS = 5000
 
 export const RECOVER_ADVICE =
   'if a majority of the members has lost its data, stop all and run "etcdutl recover" (docs/operations/recovery.md)'
+const TLS_ADVICE =
+  'a TLS handshake failed: for client URLs, check --trusted-ca-file and --client-cert-file (default: --cert-file)'
 
 const NEEDS_TOKEN = new Set<ErrorReason | undefined>([
   'userEmpty',
@@ -71,9 +73,9 @@ export class MembershipClient {
       const denied = errors.find((error) => error instanceof DeniedError)
       if (denied !== undefined) throw denied
     }
-    throw new Error(
-      `no member with a quorum responds; ${RECOVER_ADVICE}: ${errors.map(messageOf).join('; ')}`,
-    )
+    const causes = errors.map(messageOf).join('; ')
+    const advice = /\b(tls|x509): /.test(causes) ? `${TLS_ADVICE}; only ${RECOVER_ADVICE}` : RECOVER_ADVICE
+    throw new Error(`no member with a quorum responds; ${advice}: ${causes}`)
   }
 
   async #contactAt(clusterId: bigint, url: string, kind: 'peer' | 'client'): Promise<Contact> {

@@ -21,6 +21,7 @@ import { during } from '../bootstrap/start-failure.ts'
 import { ConfigError, type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
 import type { Member } from '../member/member.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
+import { checkRoomToJoin } from '../quota/disk-guard.ts'
 import type { AutoPorts } from './auto-ports.ts'
 import { asFounder, found } from './found.ts'
 import { join, removeOldIdentity, runningIn } from './join.ts'
@@ -96,7 +97,7 @@ async function provideLog(
     const listed = await listedMembers(config, ports)
     const peerUrls = config.advertisePeerUrls.map(({ text }) => text)
     const newcomer = new Newcomer(config, listed, ports, await foundingIdOf(paths, peerUrls, ports))
-    const log = await newcomer.until((survey) => enter(newcomer, survey))
+    const log = await newcomer.until((survey) => enter(config, newcomer, survey))
     await createLog(disk, paths.wal, log, { lock: lock.log, segmentBytes: ports.walSegmentBytes })
     logger.info(
       log.memberId === newcomer.foundingId ? 'founded the cluster' : 'joined the cluster as a learner',
@@ -110,12 +111,14 @@ async function provideLog(
 }
 
 /** One attempt to get an identity. @throws Error that says why the member has to wait */
-async function enter(newcomer: Newcomer, survey: Survey): Promise<NewLog> {
+async function enter(config: ServerConfig, newcomer: Newcomer, survey: Survey): Promise<NewLog> {
   const running = runningIn(survey)
   if (running.length === 0 && !newcomer.knowsCluster) return found(newcomer, survey)
   const log = asFounder(newcomer, running)
   if (log !== undefined) return log
   newcomer.knowsCluster ||= running.some(({ members }) => members.length > 0)
+  // A learner that cannot start would keep other members from joining.
+  checkRoomToJoin(config, newcomer.ports.disk)
   return join(newcomer, running)
 }
 

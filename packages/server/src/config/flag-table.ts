@@ -95,7 +95,7 @@ const discoveryV3 = group('Discovery over the v3 API', [
 const security = group('Security', [
   flag('string', 'cert-file', '', 'TLS certificate file for client connections.', clientTls('cert-file')),
   flag('string', 'key-file', '', 'Private key file for cert-file.', clientTls('key-file')),
-  flag('string', 'client-cert-file', '', "Client certificate that etcd's gateway presents to its own server; not needed here.", clientTls('client-cert-file')),
+  flag('string', 'client-cert-file', '', "Certificate that initial-cluster-state=auto presents at other members' client URLs; default: cert-file.", clientTls('client-cert-file')),
   flag('string', 'client-key-file', '', 'Private key file for client-cert-file.', clientTls('client-key-file')),
   flag('bool', 'client-cert-auth', 'false', 'Require clients to present a certificate signed by trusted-ca-file.', clientTls('client-cert-auth')),
   flag('string', 'client-crl-file', '', 'Certificate revocation list (CRL) for client certificates.', { yaml: null }),

@@ -8,6 +8,7 @@ import { SteppingClock } from './testing/stepping-clock.ts'
 void test('a learner retries until it is promoted, and a voter requests nothing', async () => {
   let asked = 0
   const parts = {
+    diskGuard: { measure: () => undefined, checkRoom: () => undefined },
     memberId: 1n,
     cluster: { isLearner: () => asked < 3 },
     reconfiguration: {

@@ -9,6 +9,7 @@ export interface VoteParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'isLearner'>
   readonly reconfiguration: { promote(id: bigint): Promise<unknown> }
+  readonly diskGuard: { measure(): void; checkRoom(cost: number): void }
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -18,9 +19,12 @@ export interface VoteParts {
  * not caught up, or while promoting it would endanger the quorum.
  */
 export async function becomeVoter(parts: VoteParts, signal: AbortSignal): Promise<void> {
-  const { memberId, cluster, reconfiguration, clock, logger } = parts
+  const { memberId, cluster, reconfiguration, diskGuard, clock, logger } = parts
   while (!signal.aborted && cluster.isLearner(memberId)) {
     try {
+      // A voter that cannot append counts against the quorum. As the second voter, it would stall the cluster.
+      diskGuard.measure()
+      diskGuard.checkRoom(1)
       await reconfiguration.promote(memberId)
     } catch (error) {
       logger.info('waiting to be promoted to a voting member', {

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path'
 import { hexId } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import { dataPaths } from '@etcd-ts/data-dir'
@@ -144,6 +145,23 @@ export class DiskGuard {
       logger.warn('the disk is nearly full; rejecting writes that add data', { ...fields, advice: ADVICE })
     if (!isFull && before.isFull) logger.info('the disk has room again', fields)
     return { ...before, freeBytes, totalBytes: space.totalBytes, reserveBytes, isFull }
+  }
+}
+
+/** For a member that has no data yet. @throws Error if one of its disks is already down to the reserve */
+export function checkRoomToJoin(
+  config: DiskGuardParts['config'],
+  disk: Pick<Disk, 'space' | 'exists'>,
+): void {
+  const { snap, wal } = dataPaths(config.dataDir, config.walDir)
+  for (let path of [snap, wal]) {
+    while (!disk.exists(path)) path = dirname(path)
+    const space = disk.space(path)
+    const reserveBytes = reserveOf(space, space.freeBytes, config.diskReserveBytes)
+    if (space.freeBytes < reserveBytes)
+      throw new Error(
+        `the disk is full: ${path} needs ${Math.ceil(reserveBytes / MIB)} MiB free, plus room for the data`,
+      )
   }
 }
 
