@@ -250,6 +250,17 @@ export class Lessor {
     return () => waiting.delete(done)
   }
 
+  /** Counts the leases that have no keys. */
+  *countWithoutKeys(): Task<number> {
+    let count = 0
+    let seen = 0
+    for (const lease of this.#leases.values()) {
+      if (lease.keyCount === 0) count++
+      if (++seen % this.#perStep === 0) yield
+    }
+    return count
+  }
+
   /** All leases. On the primary they are sorted by expiry. */
   list(): readonly Lease[] {
     return runToCompletion(this.listInSteps())

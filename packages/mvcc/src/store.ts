@@ -311,13 +311,18 @@ export class MvccStore {
    *
    * @param ranges ascending and disjoint; each has a `rangeEnd`
    * @param createSink called again if a snapshot replaces the rows, which restarts the task
+   * @param compactRevision leaves out the history that a compaction at this revision would remove
    * @throws ApiError `stopped`
    */
   sizesInSteps<Sink extends SizeSink>(
     ranges: readonly KeyRange[],
     createSink: () => Sink,
+    compactRevision = -1,
   ): Task<{ readonly revision: number; readonly sink: Sink }> {
-    return this.#read((view) => readSizes(ranges, view, createSink()))
+    return this.#read((view) => {
+      const compacted = Math.max(view.compacted, Math.min(compactRevision, view.current))
+      return readSizes(ranges, { ...view, compacted }, createSink())
+    })
   }
 
   /** @throws ApiError `leaseNotFound`, `keyNotFound`, in which case nothing was written */

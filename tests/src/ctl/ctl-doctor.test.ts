@@ -8,6 +8,7 @@ import { etcdserverpb, shellWord } from '@etcd-ts/api'
 import { Client, diagnose } from '@etcd-ts/client'
 import { startCluster } from '@etcd-ts/server'
 import {
+  ClientLink,
   ClusterProcess,
   GrpcClient,
   type Scope,
@@ -239,10 +240,21 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     const operator = new Operator([`--endpoints=${cluster.endpoints.toReversed().join(',')}`])
     const output = await operator.finds(['unreachable m2'])
     assert.match(output.notChecked.join('\n'), new RegExp(`no response from ${m2.endpoint}`))
+    const advice = String(output.findings[0]!['advice'])
+    assert.match(advice, /m2 accepts connections.*resume it/)
+    assert.doesNotMatch(advice + output.notChecked.join(), /Start|Logging in|--endpoints/)
     await operator.pastes(output, ['removeLost'])
     await m2.kill()
     const survivors = new Operator([`--endpoints=${cluster.member('m1').endpoint}`])
     await survivors.finds(['evenVoters'])
+  })
+
+  void test('a timeout is not blamed on logging in while there is a quorum', async (t) => {
+    const link = await ClientLink.start(t, (await ServerProcess.start(t, { flags: CALM })).clientPort)
+    link.dropAnswerTo(/^PRI /)
+    const { notChecked } = await new Operator([`--endpoints=${link.endpoint}`]).doctor()
+    assert.match(notChecked.join('\n'), /timed out.*--command-timeout/)
+    assert.doesNotMatch(notChecked.join('\n'), /Logging in/)
   })
 
   void test('restarts, a slow disk and elections', async (t) => {
@@ -282,6 +294,7 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     const cluster = await startCluster({ bcryptCost: 4, heartbeatInterval: 100, electionTimeout: 2000 })
     freeAfter(t, () => cluster.close())
     const [url = ''] = cluster.endpoints
+    const endpoints = cluster.endpoints.join(',')
     const client = connect(t, [url])
     const ids = new Map(
       (await client.cluster.memberList({ linearizable: true })).members.map(({ name, ID }) => [
@@ -299,7 +312,9 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
 
     await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
     const { notChecked } = await root.finds([`noLeader ${[ids.get('m1')!, ids.get('m2')!].sort().join(' ')}`])
-    assert.match(notChecked.join('\n'), /Logging in needs a quorum/)
+    assert.match(notChecked.join('\n'), /Logging in needs a quorum; without one, pass all/)
+    const withAll = await new Operator([`--endpoints=${endpoints}`, '--user=root:secret']).doctor()
+    assert.match(withAll.notChecked.join('\n'), /Logging in needs a quorum\./)
 
     await cluster.members[0]!.kill()
     const { code, stdout } = await root.run('doctor')
@@ -324,6 +339,9 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     await operator.pastes(full, ['compact'])
     await operator.finds([])
 
+    // The suggested compaction has kept the recent history.
+    const { header } = await client.kv.range({ key: Buffer.from('k') })
+    await client.kv.compact({ revision: BigInt(header!.revision), physical: true })
     await write(client, 0.85, 'many')
     const filling = await operator.finds(['fillingUp m1'])
     assert.equal(causeOf(filling), 'liveKeys')

@@ -61,7 +61,7 @@ void test('du on a member', async (t) => {
   LIVE  HISTORY  LARGEST KEYS
 3.0 kB   5.0 kB  /app/a/big
    0 B   2.1 kB  /old/gone (deleted)
- 142 B      0 B  "\xff\x1b\n\x20x"
+ 142 B      0 B  $'\xff\x1b\x0a x'
   59 B      0 B  /app/b/small
 `,
     )

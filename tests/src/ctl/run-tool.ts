@@ -1,4 +1,6 @@
 import { execFile } from 'node:child_process'
+import { shellWord } from '@etcd-ts/api'
+import { repositoryRoot } from '@etcd-ts/testkit'
 
 /** A program's exit status and output. */
 export interface ToolRun {
@@ -27,4 +29,12 @@ export async function runWell(command: readonly string[], ...args: readonly stri
   const { code, stdout, stderr } = await runTool(command, ...args)
   if (code !== 0) throw new Error(`${args.join(' ')}: exit code ${code}\n${stderr}`)
   return stdout
+}
+
+/** Runs a line in bash, in `directory` and with our programs on the PATH. */
+export function paste(line: string, directory: string): Promise<ToolRun> {
+  return runTool(
+    ['bash', '-c'],
+    `cd ${shellWord(directory)}; PATH=${shellWord(repositoryRoot)}/bin:$PATH\n${line}`,
+  )
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import {
-  ServerProcess,
+  ClusterProcess,
   findProgram,
   cleanEnvironment,
   makeTempDir,
@@ -24,7 +24,10 @@ const skip =
 void test('every command on the pages about security and TLS prints what they show', { skip }, async (t) => {
   const auditFolder = makeTempDir(t, 'audit')
   const flags = [QUICK_PASSWORDS, `--audit-file=${join(auditFolder, 'audit.json')}`]
-  const server = await ServerProcess.start(t, { flags })
+  const cluster = await ClusterProcess.create(t, { flags: [QUICK_PASSWORDS] })
+  const { server } = cluster.member('m1')
+  server.flags = flags
+  await cluster.start()
   const steps = ['docs/operations/security.md', 'docs/operations/tls.md'].flatMap((path) =>
     new Guide(join(repositoryRoot, path)).steps.map((step) => ({ path, ...step })),
   )

@@ -1591,6 +1591,123 @@ export const LeaseHolder: Codec<LeaseHolder, LeaseHolderInit> = {
   },
 }
 
+/** How many leases or watchers one user on one host has. */
+export interface ClientCount {
+  client: ClientIdentity | undefined
+  count: number
+}
+/** `ClientCount` with every field optional. */
+export interface ClientCountInit {
+  client?: ClientIdentityInit | undefined
+  count?: number | undefined
+}
+
+function newClientCount(): ClientCount {
+  return { client: undefined, count: 0 }
+}
+
+function mergeClientCount(
+  message: ClientCount,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  if (depth > DEPTH_MAX) throw tooDeep('etcdts.ClientCount')
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10: {
+        const stop = readLength(bytes, at, end)
+        mergeClientIdentity((message.client ??= newClientIdentity()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 16:
+        message.count = readUint32(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.ClientCount', [1, 2], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.ClientCount')
+}
+
+function sizeOfClientCount(message: ClientCountInit): number {
+  let size = 0
+  const client = message.client
+  if (client !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfClientIdentity(client))
+  }
+  const count = message.count
+  if (count !== undefined && count !== 0) {
+    size += 1 + sizeOfVarint(count)
+  }
+  return size
+}
+function writeClientCount(message: ClientCountInit, out: Uint8Array, at: number): number {
+  const client = message.client
+  if (client !== undefined) {
+    out[at++] = 10
+    at = writeVarint(out, at, sizeOfClientIdentity(client))
+    at = writeClientIdentity(client, out, at)
+  }
+  const count = message.count
+  if (count !== undefined && count !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, count)
+  }
+  return at
+}
+
+let fieldsOfClientCount: readonly Field[] | undefined
+/** How many leases or watchers one user on one host has. */
+export const ClientCount: Codec<ClientCount, ClientCountInit> = {
+  name: 'etcdts.ClientCount',
+  get fields() {
+    return (fieldsOfClientCount ??= [
+      {
+        number: 1,
+        name: 'client',
+        property: 'client',
+        type: 'etcdts.ClientIdentity',
+        kind: 'message',
+        label: 'singular',
+        codec: () => ClientIdentity,
+      },
+      { number: 2, name: 'count', property: 'count', type: 'uint32', kind: 'uint32', label: 'singular' },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newClientCount()
+    return { client: init.client && ClientIdentity.create(init.client), count: init.count ?? 0 }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newClientCount()
+    mergeClientCount(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeClientCount,
+  encode(message) {
+    const bytes = allocate(sizeOfClientCount(message))
+    writeClientCount(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfClientCount,
+  write: writeClientCount,
+  toJson(message) {
+    return toJson(ClientCount, message)
+  },
+  fromJson(value) {
+    return fromJson(ClientCount, value)
+  },
+}
+
 export interface ActivityRequest {
   /** The leases whose holders to report; the first 1,000 count. */
   leases: bigint[]
@@ -1710,6 +1827,11 @@ export interface ActivityResponse {
   /** A request that takes this long is slow. */
   slowMs: number
   leaseHolders: LeaseHolder[]
+  /** The keys with at least 5% of the requests. `prefix` is the key, truncated to 128 bytes. */
+  keys: PrefixActivity[]
+  /** The ten clients with the most, in descending order. Only the holders of recent leases are known. */
+  leasesWithoutKeys: ClientCount[]
+  watchers: ClientCount[]
 }
 /** `ActivityResponse` with every field optional. */
 export interface ActivityResponseInit {
@@ -1723,6 +1845,9 @@ export interface ActivityResponseInit {
   slowRequests?: readonly SlowRequestInit[] | undefined
   slowMs?: number | undefined
   leaseHolders?: readonly LeaseHolderInit[] | undefined
+  keys?: readonly PrefixActivityInit[] | undefined
+  leasesWithoutKeys?: readonly ClientCountInit[] | undefined
+  watchers?: readonly ClientCountInit[] | undefined
 }
 
 function newActivityResponse(): ActivityResponse {
@@ -1737,6 +1862,9 @@ function newActivityResponse(): ActivityResponse {
     slowRequests: [],
     slowMs: 0,
     leaseHolders: [],
+    keys: [],
+    leasesWithoutKeys: [],
+    watchers: [],
   }
 }
 
@@ -1825,8 +1953,39 @@ function mergeActivityResponse(
         at = stop
         break
       }
+      case 90: {
+        const stop = readLength(bytes, at, end)
+        const value = newPrefixActivity()
+        mergePrefixActivity(value, bytes, next, stop, depth + 1)
+        message.keys.push(value)
+        at = stop
+        break
+      }
+      case 98: {
+        const stop = readLength(bytes, at, end)
+        const value = newClientCount()
+        mergeClientCount(value, bytes, next, stop, depth + 1)
+        message.leasesWithoutKeys.push(value)
+        at = stop
+        break
+      }
+      case 106: {
+        const stop = readLength(bytes, at, end)
+        const value = newClientCount()
+        mergeClientCount(value, bytes, next, stop, depth + 1)
+        message.watchers.push(value)
+        at = stop
+        break
+      }
       default:
-        at = skipField('etcdts.ActivityResponse', [1, 2, 3, 4, 5, 6, 7, 8, 9, 10], tag, bytes, at, end)
+        at = skipField(
+          'etcdts.ActivityResponse',
+          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13],
+          tag,
+          bytes,
+          at,
+          end,
+        )
     }
   }
   if (at !== end) throw truncated('etcdts.ActivityResponse')
@@ -1882,6 +2041,24 @@ function sizeOfActivityResponse(message: ActivityResponseInit): number {
   if (leaseHolders !== undefined) {
     for (let i = 0; i < leaseHolders.length; i++) {
       size += 1 + sizeOfPayload(sizeOfLeaseHolder(leaseHolders[i]!))
+    }
+  }
+  const keys = message.keys
+  if (keys !== undefined) {
+    for (let i = 0; i < keys.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfPrefixActivity(keys[i]!))
+    }
+  }
+  const leasesWithoutKeys = message.leasesWithoutKeys
+  if (leasesWithoutKeys !== undefined) {
+    for (let i = 0; i < leasesWithoutKeys.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfClientCount(leasesWithoutKeys[i]!))
+    }
+  }
+  const watchers = message.watchers
+  if (watchers !== undefined) {
+    for (let i = 0; i < watchers.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfClientCount(watchers[i]!))
     }
   }
   return size
@@ -1957,6 +2134,33 @@ function writeActivityResponse(message: ActivityResponseInit, out: Uint8Array, a
       out[at++] = 82
       at = writeVarint(out, at, sizeOfLeaseHolder(item))
       at = writeLeaseHolder(item, out, at)
+    }
+  }
+  const keys = message.keys
+  if (keys !== undefined) {
+    for (let i = 0; i < keys.length; i++) {
+      const item = keys[i]!
+      out[at++] = 90
+      at = writeVarint(out, at, sizeOfPrefixActivity(item))
+      at = writePrefixActivity(item, out, at)
+    }
+  }
+  const leasesWithoutKeys = message.leasesWithoutKeys
+  if (leasesWithoutKeys !== undefined) {
+    for (let i = 0; i < leasesWithoutKeys.length; i++) {
+      const item = leasesWithoutKeys[i]!
+      out[at++] = 98
+      at = writeVarint(out, at, sizeOfClientCount(item))
+      at = writeClientCount(item, out, at)
+    }
+  }
+  const watchers = message.watchers
+  if (watchers !== undefined) {
+    for (let i = 0; i < watchers.length; i++) {
+      const item = watchers[i]!
+      out[at++] = 106
+      at = writeVarint(out, at, sizeOfClientCount(item))
+      at = writeClientCount(item, out, at)
     }
   }
   return at
@@ -2041,6 +2245,33 @@ export const ActivityResponse: Codec<ActivityResponse, ActivityResponseInit> = {
         label: 'repeated',
         codec: () => LeaseHolder,
       },
+      {
+        number: 11,
+        name: 'keys',
+        property: 'keys',
+        type: 'etcdts.PrefixActivity',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => PrefixActivity,
+      },
+      {
+        number: 12,
+        name: 'leases_without_keys',
+        property: 'leasesWithoutKeys',
+        type: 'etcdts.ClientCount',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => ClientCount,
+      },
+      {
+        number: 13,
+        name: 'watchers',
+        property: 'watchers',
+        type: 'etcdts.ClientCount',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => ClientCount,
+      },
     ])
   },
   create(init) {
@@ -2056,6 +2287,9 @@ export const ActivityResponse: Codec<ActivityResponse, ActivityResponseInit> = {
       slowRequests: init.slowRequests?.map((value) => SlowRequest.create(value)) ?? [],
       slowMs: init.slowMs ?? 0,
       leaseHolders: init.leaseHolders?.map((value) => LeaseHolder.create(value)) ?? [],
+      keys: init.keys?.map((value) => PrefixActivity.create(value)) ?? [],
+      leasesWithoutKeys: init.leasesWithoutKeys?.map((value) => ClientCount.create(value)) ?? [],
+      watchers: init.watchers?.map((value) => ClientCount.create(value)) ?? [],
     }
   },
   decode(bytes, start = 0, end = bytes.length) {
@@ -2390,6 +2624,10 @@ export interface ReportResponse {
   v2State: string
   /** The data directory, then the WAL. Empty for an earlier release. */
   disks: ReportedDisk[]
+  leases: number
+  leasesWithoutKeys: number
+  /** The most watchers that one user on one host has on this member. */
+  clientWatchersMax: number
 }
 /** `ReportResponse` with every field optional. */
 export interface ReportResponseInit {
@@ -2413,6 +2651,9 @@ export interface ReportResponseInit {
   certificates?: readonly ReportedCertificateInit[] | undefined
   v2State?: string | undefined
   disks?: readonly ReportedDiskInit[] | undefined
+  leases?: number | undefined
+  leasesWithoutKeys?: number | undefined
+  clientWatchersMax?: number | undefined
 }
 
 function newReportResponse(): ReportResponse {
@@ -2437,6 +2678,9 @@ function newReportResponse(): ReportResponse {
     certificates: [],
     v2State: '',
     disks: [],
+    leases: 0,
+    leasesWithoutKeys: 0,
+    clientWatchersMax: 0,
   }
 }
 
@@ -2563,10 +2807,22 @@ function mergeReportResponse(
         at = stop
         break
       }
+      case 168:
+        message.leases = readUint32(bytes, at, end)
+        at = next
+        break
+      case 176:
+        message.leasesWithoutKeys = readUint32(bytes, at, end)
+        at = next
+        break
+      case 184:
+        message.clientWatchersMax = readUint32(bytes, at, end)
+        at = next
+        break
       default:
         at = skipField(
           'etcdts.ReportResponse',
-          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20],
+          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23],
           tag,
           bytes,
           at,
@@ -2668,6 +2924,18 @@ function sizeOfReportResponse(message: ReportResponseInit): number {
     for (let i = 0; i < disks.length; i++) {
       size += 2 + sizeOfPayload(sizeOfReportedDisk(disks[i]!))
     }
+  }
+  const leases = message.leases
+  if (leases !== undefined && leases !== 0) {
+    size += 2 + sizeOfVarint(leases)
+  }
+  const leasesWithoutKeys = message.leasesWithoutKeys
+  if (leasesWithoutKeys !== undefined && leasesWithoutKeys !== 0) {
+    size += 2 + sizeOfVarint(leasesWithoutKeys)
+  }
+  const clientWatchersMax = message.clientWatchersMax
+  if (clientWatchersMax !== undefined && clientWatchersMax !== 0) {
+    size += 2 + sizeOfVarint(clientWatchersMax)
   }
   return size
 }
@@ -2797,6 +3065,24 @@ function writeReportResponse(message: ReportResponseInit, out: Uint8Array, at: n
       at = writeVarint(out, at, sizeOfReportedDisk(item))
       at = writeReportedDisk(item, out, at)
     }
+  }
+  const leases = message.leases
+  if (leases !== undefined && leases !== 0) {
+    out[at++] = 168
+    out[at++] = 1
+    at = writeVarint(out, at, leases)
+  }
+  const leasesWithoutKeys = message.leasesWithoutKeys
+  if (leasesWithoutKeys !== undefined && leasesWithoutKeys !== 0) {
+    out[at++] = 176
+    out[at++] = 1
+    at = writeVarint(out, at, leasesWithoutKeys)
+  }
+  const clientWatchersMax = message.clientWatchersMax
+  if (clientWatchersMax !== undefined && clientWatchersMax !== 0) {
+    out[at++] = 184
+    out[at++] = 1
+    at = writeVarint(out, at, clientWatchersMax)
   }
   return at
 }
@@ -2967,6 +3253,23 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
         label: 'repeated',
         codec: () => ReportedDisk,
       },
+      { number: 21, name: 'leases', property: 'leases', type: 'uint32', kind: 'uint32', label: 'singular' },
+      {
+        number: 22,
+        name: 'leases_without_keys',
+        property: 'leasesWithoutKeys',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
+      {
+        number: 23,
+        name: 'client_watchers_max',
+        property: 'clientWatchersMax',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
     ])
   },
   create(init) {
@@ -2992,6 +3295,9 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
       certificates: init.certificates?.map((value) => ReportedCertificate.create(value)) ?? [],
       v2State: init.v2State ?? '',
       disks: init.disks?.map((value) => ReportedDisk.create(value)) ?? [],
+      leases: init.leases ?? 0,
+      leasesWithoutKeys: init.leasesWithoutKeys ?? 0,
+      clientWatchersMax: init.clientWatchersMax ?? 0,
     }
   },
   decode(bytes, start = 0, end = bytes.length) {
@@ -3598,6 +3904,8 @@ export interface UsageRequest {
   keysMax: number
   /** Lists only keys that are not inside one of those levels. With depth 1, the response is like a directory listing. */
   directKeys: boolean
+  /** Counts only the history that a compaction at this revision would keep. 0 means all history. */
+  compactRevision: number
 }
 /** `UsageRequest` with every field optional. */
 export interface UsageRequestInit {
@@ -3606,10 +3914,11 @@ export interface UsageRequestInit {
   prefixesMax?: number | undefined
   keysMax?: number | undefined
   directKeys?: boolean | undefined
+  compactRevision?: number | undefined
 }
 
 function newUsageRequest(): UsageRequest {
-  return { prefix: EMPTY, depth: 0, prefixesMax: 0, keysMax: 0, directKeys: false }
+  return { prefix: EMPTY, depth: 0, prefixesMax: 0, keysMax: 0, directKeys: false, compactRevision: 0 }
 }
 
 function mergeUsageRequest(
@@ -3646,8 +3955,12 @@ function mergeUsageRequest(
         message.directKeys = readBool(bytes, at, end)
         at = next
         break
+      case 48:
+        message.compactRevision = readInt(bytes, at, end)
+        at = next
+        break
       default:
-        at = skipField('etcdts.UsageRequest', [1, 2, 3, 4, 5], tag, bytes, at, end)
+        at = skipField('etcdts.UsageRequest', [1, 2, 3, 4, 5, 6], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdts.UsageRequest')
@@ -3674,6 +3987,10 @@ function sizeOfUsageRequest(message: UsageRequestInit): number {
   const directKeys = message.directKeys
   if (directKeys !== undefined && directKeys) {
     size += 1 + 1
+  }
+  const compactRevision = message.compactRevision
+  if (compactRevision !== undefined && compactRevision !== 0) {
+    size += 1 + sizeOfVarint(compactRevision)
   }
   return size
 }
@@ -3703,6 +4020,11 @@ function writeUsageRequest(message: UsageRequestInit, out: Uint8Array, at: numbe
     out[at++] = 40
     out[at++] = 1
   }
+  const compactRevision = message.compactRevision
+  if (compactRevision !== undefined && compactRevision !== 0) {
+    out[at++] = 48
+    at = writeVarint(out, at, compactRevision)
+  }
   return at
 }
 
@@ -3730,6 +4052,15 @@ export const UsageRequest: Codec<UsageRequest, UsageRequestInit> = {
         kind: 'bool',
         label: 'singular',
       },
+      {
+        number: 6,
+        name: 'compact_revision',
+        property: 'compactRevision',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
     ])
   },
   create(init) {
@@ -3740,6 +4071,7 @@ export const UsageRequest: Codec<UsageRequest, UsageRequestInit> = {
       prefixesMax: init.prefixesMax ?? 0,
       keysMax: init.keysMax ?? 0,
       directKeys: init.directKeys ?? false,
+      compactRevision: init.compactRevision ?? 0,
     }
   },
   decode(bytes, start = 0, end = bytes.length) {

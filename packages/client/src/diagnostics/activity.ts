@@ -31,6 +31,12 @@ export interface HotPrefix {
   readonly requestsLastMinute: number
 }
 
+/** The requests for one key, including the ranges that start at it. */
+export interface HotKey extends Omit<HotPrefix, 'prefix'> {
+  /** Its first 128 bytes, printable. */
+  readonly key: string
+}
+
 /** The watchers that share one stream. */
 export interface WatchingClient extends ClientIdentity {
   /** The name of the member that serves it. */
@@ -70,6 +76,8 @@ export interface Activity {
   readonly clients: readonly BusyClient[]
   /** The hottest first. */
   readonly prefixes: readonly HotPrefix[]
+  /** The keys with at least 5% of a member's requests, the hottest first. */
+  readonly keys: readonly HotKey[]
   /** Those that lag most first, then those with the most watchers. */
   readonly watchers: readonly WatchingClient[]
   /** The newest first. */
@@ -91,7 +99,8 @@ export function mergeActivity(responses: readonly etcdts.ActivityResponse[]): Ac
       ...loadOf(load),
     })),
     clients: busyClients(members),
-    prefixes: hotPrefixes(members),
+    prefixes: hottest(members, 'prefixes'),
+    keys: hottest(members, 'keys').map(({ prefix, ...rates }) => ({ key: prefix, ...rates })),
     watchers: members
       .flatMap(({ name, watchStreams }) => watchStreams.map((stream) => located(name, stream)))
       .sort((a, b) => b.revisionsBehind - a.revisionsBehind || b.watchers - a.watchers),
@@ -121,8 +130,8 @@ function busyClients(members: readonly Loaded[]): BusyClient[] {
     .sort((a, b) => b.requestsPerSecond - a.requestsPerSecond || b.requestsLastMinute - a.requestsLastMinute)
 }
 
-function hotPrefixes(members: readonly Loaded[]): HotPrefix[] {
-  const rows = members.flatMap(({ prefixes, load }) =>
+function hottest(members: readonly Loaded[], table: 'prefixes' | 'keys'): HotPrefix[] {
+  const rows = members.flatMap(({ [table]: prefixes, load }) =>
     prefixes.map((row) => ({ ...row, prefix: escaped(row.prefix), load })),
   )
   const rate = (row: HotPrefix): number => row.readsPerSecond + row.writesPerSecond
@@ -134,6 +143,19 @@ function hotPrefixes(members: readonly Loaded[]): HotPrefix[] {
       requestsLastMinute: sum(own, (row) => row.requestsLastMinute),
     }))
     .sort((a, b) => rate(b) - rate(a) || b.requestsLastMinute - a.requestsLastMinute)
+}
+
+/** How many leases or watchers one user on one host has. */
+export interface ClientCount extends ClientIdentity {
+  readonly count: number
+}
+
+/** Adds up the rows of several members, the largest first. */
+export function mergeCounts(rows: readonly etcdts.ClientCount[]): ClientCount[] {
+  const named = rows.map(({ client, count }) => ({ ...identityOf(client), count }))
+  return groups(named, ({ address, user }) => `${address} ${user}`)
+    .map((own) => ({ ...own[0], count: sum(own, ({ count }) => count) }))
+    .sort((a, b) => b.count - a.count)
 }
 
 /** The client that last granted or renewed a lease. */

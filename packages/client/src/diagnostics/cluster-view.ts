@@ -1,3 +1,4 @@
+import type { etcdts } from '@etcd-ts/api'
 import type { ClusterFacts, ExaminedMember, Remedy } from './finding-types.ts'
 import type { MemberFacts } from './member-facts.ts'
 
@@ -6,9 +7,21 @@ export interface RespondingMember extends ExaminedMember {
   readonly facts: MemberFacts
 }
 
+export type LeaseCounts = Pick<etcdts.ReportResponse, 'leases' | 'leasesWithoutKeys'>
+
+/** What takes further requests to find out. Without it, findings rest on estimates and name no clients. */
+export interface Details {
+  /** Stands in for the figures of a report. */
+  readonly leases?: LeaseCounts | undefined
+  /** How many revisions a compaction can keep and still free enough. */
+  readonly keptRevisions?: number | undefined
+  readonly activities?: readonly etcdts.ActivityResponse[]
+}
+
 /** What several checks need to know: who leads, and who is out of touch. */
 export class ClusterView {
   readonly facts: ClusterFacts
+  readonly details: Details
   readonly responding: readonly RespondingMember[]
   readonly voters: readonly ExaminedMember[]
   /** Undefined if there is none, or if the client cannot reach it. */
@@ -18,7 +31,8 @@ export class ClusterView {
   /** The members that respond and are in touch with the leader, which comes first. Empty without a quorum. */
   readonly working: readonly RespondingMember[]
 
-  constructor(facts: ClusterFacts) {
+  constructor(facts: ClusterFacts, details: Details = {}) {
+    this.details = details
     this.facts = facts
     this.responding = facts.members.filter((member): member is RespondingMember => member.facts !== undefined)
     this.voters = facts.members.filter(({ isLearner }) => !isLearner)
@@ -31,6 +45,15 @@ export class ClusterView {
     const hasQuorum = !facts.isListed || this.spareVoters(this.down) >= 0
     const followers = this.responding.filter((member) => this.#follows(member))
     this.working = hasQuorum ? [...(this.leader ? [this.leader] : []), ...followers] : []
+  }
+
+  /** All members hold the same data, so in a mixed cluster a member of etcd-ts speaks for those of etcd. */
+  get report(): etcdts.ReportResponse | undefined {
+    return [...this.working, ...this.responding].find(({ facts }) => facts.report)?.facts.report
+  }
+
+  get leases(): LeaseCounts {
+    return this.report ?? this.details.leases ?? { leases: 0, leasesWithoutKeys: 0 }
   }
 
   get quorum(): number {

@@ -2,7 +2,8 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import { sleep } from '../clock.ts'
 import type { TransportClient } from '../transport-client.ts'
-import { highest } from './cluster-view.ts'
+import { type Details, highest } from './cluster-view.ts'
+import { detailsOf } from './doctor-details.ts'
 import { isTimeout, isV2Open, listMembers, visit, wallMs } from './doctor-visit.ts'
 import type { FetchPage, Visit, Visitor } from './doctor-visit.ts'
 import type { ClusterFacts, ExaminedMember, Finding, SkippedCheck } from './finding-types.ts'
@@ -22,6 +23,11 @@ export interface DiagnoseOptions {
    * adds a few entries to the log. Default: false.
    */
   readonly probesDisks?: boolean
+  /**
+   * Measures how much history a compaction can keep, names the clients behind a leak, and samples the leases of etcd.
+   * On a full store, that scans the key index up to ten times. Default: false.
+   */
+  readonly fetchesDetails?: boolean
   /** The client's own certificates, to be checked too. Default: none. */
   readonly clientCertificates?: readonly CertificateFacts[]
 }
@@ -77,7 +83,7 @@ export async function diagnose(client: TransportClient, options: DiagnoseOptions
     isLast = clock.monotonicMs() >= untilMs
     diagnosis = await examination.look()
   }
-  return diagnosis
+  return options.fetchesDetails === true ? examination.withDetails(diagnosis) : diagnosis
 }
 
 interface Visits {
@@ -124,6 +130,10 @@ class Examination {
     return this.#diagnosis()
   }
 
+  async withDetails(diagnosis: Diagnosis): Promise<Diagnosis> {
+    return this.#diagnosis(await detailsOf(this.#visitor, diagnosis, diagnosis.findings))
+  }
+
   /** @returns the members that the endpoint knows */
   async #visit(endpoint: string): Promise<readonly etcdserverpb.Member[]> {
     const before = this.#visits.get(endpoint)
@@ -158,7 +168,7 @@ class Examination {
     )
   }
 
-  #diagnosis(): Diagnosis {
+  #diagnosis(details?: Details): Diagnosis {
     const visits = [...this.#visits]
     const all = visits.flatMap(([, { last }]) => last.facts ?? [])
     const newest = highest(all, ({ report }) => report?.appliedIndex ?? -1)
@@ -171,7 +181,7 @@ class Examination {
       clientCertificates: this.#options.clientCertificates ?? [],
       nowMs: wallMs(),
     }
-    const findings = findingsOf(cluster)
+    const findings = findingsOf(cluster, details)
     const isMember = ({ facts }: Visit): boolean => cluster.members.some(({ id }) => id === facts?.id)
     const failures = visits.flatMap(([endpoint, { last }]) => {
       const foreign = isMember(last)

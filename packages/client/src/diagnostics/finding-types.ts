@@ -1,3 +1,4 @@
+import type { ClientCount } from './activity.ts'
 import type { CertificateFacts, MemberFacts } from './member-facts.ts'
 
 /** A member of the cluster, and what it has said about itself. */
@@ -41,7 +42,9 @@ export interface Remedy {
     | 'disarm'
     | 'findLargeKeys'
     | 'moveLeader'
+    | 'previewLeases'
     | 'promote'
+    | 'pruneLeases'
     | 'removeLost'
     | 'removeVoter'
     | 'showLoad'
@@ -50,6 +53,8 @@ export interface Remedy {
   readonly args: readonly string[]
   /** The value for `--endpoints`: the member that the command is about, or else one that works. */
   readonly endpoint: string
+  /** For `compact`: how many of the latest revisions can still be undone afterwards. */
+  readonly keptRevisions?: number
 }
 
 /** How full the fullest member is. */
@@ -61,7 +66,7 @@ export interface SpaceFigures {
   /** What a compaction would free. Undefined for etcd. */
   readonly historyBytes: number | undefined
   /** What takes most of the space. `none`: there is room again. `freePages`: etcd needs a defragmentation. */
-  readonly cause: 'liveKeys' | 'history' | 'freePages' | 'unknown' | 'none'
+  readonly cause: 'liveKeys' | 'history' | 'leases' | 'freePages' | 'unknown' | 'none'
 }
 
 /** A certificate that has expired or is about to. */
@@ -97,6 +102,10 @@ export type Problem =
   | ({ readonly kind: 'noSpace'; readonly clearsItself: boolean } & SpaceFigures)
   /** None. */
   | { readonly kind: 'neverCompacted'; readonly revision: number; readonly historyBytes: number | undefined }
+  /** None. `count` leases have no keys, which is an estimate for etcd. `clients` are the known holders, the largest first. */
+  | { readonly kind: 'leakedLeases'; readonly count: number; readonly clients: readonly ClientCount[] }
+  /** Those on which a client has very many watchers; `count` is the worst one's. */
+  | { readonly kind: 'leakedWatchers'; readonly count: number; readonly clients: readonly ClientCount[] }
   /** Those that the CORRUPT alarm names. */
   | { readonly kind: 'corrupt' }
   /** Those that use the certificates, which are sorted by expiry. */

@@ -1,8 +1,9 @@
 /** Derives findings from facts. docs/operations/troubleshooting.md lists the thresholds. */
-import { ClusterView, highest, type RespondingMember } from './cluster-view.ts'
+import { ClusterView, type Details, highest, type RespondingMember } from './cluster-view.ts'
 import type { ClusterFacts, ExaminedMember, ExpiringCertificate, Finding } from './finding-types.ts'
 import type { Remedy, SkippedCheck } from './finding-types.ts'
 import { diskSpace } from './findings-disk.ts'
+import { leakedLeases, leakedWatchers } from './findings-leaks.ts'
 import { storeFindings } from './findings-space.ts'
 
 const SLOW_SYNC_MS = 100
@@ -13,8 +14,8 @@ const CERTIFICATE_WARNING_MS = 30 * DAY_MS
 const CERTIFICATE_CRITICAL_MS = 7 * DAY_MS
 
 /** Returns what is wrong with a cluster, critical findings first. What another finding explains is left out. */
-export function findingsOf(facts: ClusterFacts): Finding[] {
-  const view = new ClusterView(facts)
+export function findingsOf(facts: ClusterFacts, details?: Details): Finding[] {
+  const view = new ClusterView(facts, details)
   const absences = absentMembers(view)
   const full = view.responding.filter(({ facts }) => facts.disks?.some(({ isFull }) => isFull))
   const slow = view.responding.filter(
@@ -24,6 +25,8 @@ export function findingsOf(facts: ClusterFacts): Finding[] {
     ...absences,
     ...diskSpace(view),
     ...storeFindings(view),
+    ...leakedLeases(view),
+    ...leakedWatchers(view),
     ...slowDisk(view, slow),
     ...(slow.length === 0 && view.working.length > 0 ? frequentElections(view) : []),
     ...lagging(view, [...slow, ...full]),

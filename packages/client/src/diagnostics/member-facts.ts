@@ -51,6 +51,8 @@ export interface MemberFacts {
   readonly disks?: readonly etcdts.ReportedDisk[]
   /** The number of keys. */
   readonly keys?: number
+  /** The most watchers that one client has on it. For etcd: all its watchers, if a stream has 1,000 on average. */
+  readonly clientWatchersMax?: number
   /** The current revision of the store. */
   readonly revision: number
   /** The revision of the last compaction; 0 if there was none. */
@@ -91,6 +93,7 @@ export function factsOfReport(report: etcdts.ReportResponse, trip: RoundTrip): M
     inUseBytes,
     disks,
     keys,
+    clientWatchersMax: report.clientWatchersMax,
     revision,
     compactRevision,
     alarms,
@@ -142,6 +145,7 @@ export interface HttpPage {
 
 /** The period that `leaderChanges` covers. */
 const LEADER_CHANGES_MS = 600_000
+const CROWDED_STREAM_WATCHERS = 1000
 
 /** @returns undefined if the page is not the `/metrics` of a member */
 export function factsOfMetrics(page: HttpPage, trip: RoundTrip): MemberFacts | undefined {
@@ -159,6 +163,9 @@ export function factsOfMetrics(page: HttpPage, trip: RoundTrip): MemberFacts | u
     value === 0 ? [labels['Remote']] : [],
   )
   const quotaBytes = value('etcd_server_quota_backend_bytes')
+  const watchers = value('etcd_debugging_mvcc_watcher_total')
+  const hasCrowdedStreams =
+    watchers >= CROWDED_STREAM_WATCHERS * value('etcd_debugging_mvcc_watch_stream_total')
   const [v2State] = series('etcd_ts_v2_api_state')
   const certificates = series('etcd_ts_certificate_expiry_timestamp_seconds').map(({ labels, value }) => ({
     flag: labels['flag'] ?? '',
@@ -196,6 +203,7 @@ export function factsOfMetrics(page: HttpPage, trip: RoundTrip): MemberFacts | u
     inUseBytes: value('etcd_mvcc_db_total_size_in_use_in_bytes'),
     disks: disksIn(text),
     keys: value('etcd_debugging_mvcc_keys_total'),
+    ...(hasCrowdedStreams && { clientWatchersMax: watchers }),
     revision: value('etcd_debugging_mvcc_current_revision'),
     compactRevision: Math.max(0, value('etcd_debugging_mvcc_compact_revision')),
     alarms: series('etcd_debugging_server_alarms').flatMap(({ labels, value }) =>

@@ -44,6 +44,10 @@ export function findingText(finding: Finding): FindingText {
       return { title: texts.noSpace, advice: texts.causes[finding.cause] }
     case 'neverCompacted':
       return texts.neverCompacted(finding.historyBytes === undefined ? undefined : size(finding.historyBytes))
+    case 'leakedLeases':
+      return texts.leakedLeases(count(finding.count))
+    case 'leakedWatchers':
+      return texts.leakedWatchers(names, count(finding.count))
     case 'certificateExpiry': {
       const { flag, file, expiryMs } = finding.certificates[0]!
       const certificate = { name: file || flag, day: day(expiryMs), hasExpired: expiryMs <= Date.now() }

@@ -13,7 +13,7 @@ export const diff: Command = {
   short: 'Shows how keys differ between two revisions',
   notes:
     'Revision 0 is the current revision. Without a key, all keys are compared. Each changed key is followed by its\n' +
-    'value at the first revision (-) and at the second (+).',
+    'value at the first revision (-) and at the second (+), quoted as by history.',
   flags: [
     { name: 'prefix', type: 'bool', usage: 'all keys that start with [key]' },
     { name: 'from-key', type: 'bool', usage: '[key] and all keys after it' },

@@ -1,6 +1,15 @@
 /** The English wording of findings. */
 import { hexId } from '@etcd-ts/api'
-import type { ExaminedMember, ExpiringCertificate, Finding, Remedy, SpaceFigures } from '@etcd-ts/client'
+import type {
+  ClientCount,
+  EndpointProblem,
+  ExaminedMember,
+  ExpiringCertificate,
+  Finding,
+  Remedy,
+  SpaceFigures,
+} from '@etcd-ts/client'
+import { counted } from '../output/counted.ts'
 import { humanSize } from '../output/size.ts'
 
 export interface FindingText {
@@ -10,17 +19,36 @@ export interface FindingText {
   readonly advice: readonly string[]
 }
 
-export const PURPOSES: Readonly<Record<Remedy['purpose'], string>> = {
-  compact: 'Discard the history; current values stay:',
+/** Why endpoints have failed; undefined for one that a probe finds in order. */
+export type Problems = ReadonlyMap<string, EndpointProblem | undefined>
+
+const PURPOSES: Readonly<Record<Exclude<Remedy['purpose'], 'compact'>, string>> = {
   defragment: 'Give back the free pages; the member serves no requests during that time:',
   disarm: 'Clear the alarm:',
   findLargeKeys: 'See which keys take the space:',
   moveLeader: 'Move the leadership to a member with a faster disk:',
+  previewLeases: 'Preview the idle leases without keys:',
   promote: 'Promote the learner:',
-  removeLost: 'Only if it is lost for good, remove it and add a new member:',
-  removeVoter: 'To remove one:',
+  pruneLeases: 'Revoke them; a client that still uses one needs a new lease:',
+  removeLost: 'Only if it is lost for good, remove it and add a new member; it cannot rejoin with its data:',
+  removeVoter: 'To remove one, which then stops and cannot rejoin with its data:',
   showLoad: 'See the load and the latencies:',
   showStatus: 'Compare the members:',
+}
+
+/** The lines above a command: what it does, and what it destroys. */
+export function purposeText({ purpose, args, keptRevisions = 0 }: Remedy): string[] {
+  if (purpose !== 'compact') return [PURPOSES[purpose]]
+  const warning = [
+    'A compaction permanently discards old values and deleted keys; current values stay.',
+    "If keys were deleted or overwritten by mistake, first run 'etcdctl undo --prefix PREFIX'.",
+  ]
+  if (keptRevisions === 0) return [...warning, 'Discard ALL history, after which no change can be undone:']
+  const current = Number(args[1]) + keptRevisions
+  return [
+    ...warning,
+    `Discard all but the last ${counted(keptRevisions, 'revision')} (if that frees too little, revision ${current} keeps none):`,
+  ]
 }
 
 /** What a skipped check would have covered. */
@@ -39,11 +67,7 @@ export function namesOf(members: readonly ExaminedMember[]): string {
   return new Intl.ListFormat('en-GB').format(members.map(({ id, name }) => name || hexId(id)))
 }
 
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
-}
-
-export function findingText(finding: Finding, nowMs: number): FindingText {
+export function findingText(finding: Finding, nowMs: number, problems: Problems): FindingText {
   const { members } = finding
   const names = namesOf(members)
   const [is, has, it] = members.length === 1 ? ['is', 'has', 'it'] : ['are', 'have', 'them']
@@ -56,7 +80,8 @@ export function findingText(finding: Finding, nowMs: number): FindingText {
         ...(members.length === 0
           ? ["Check the members' peer URLs, firewalls and peer certificates; their logs name the failure."]
           : [
-              `Start ${it}. If that is impossible, stop the other members and run 'etcdutl recover DATA-DIR...'.`,
+              ...absenceAdvice(members, problems),
+              "Only if a quorum is lost for good, stop all members and run 'etcdutl recover DATA-DIR...'. Writes that only the lost members have are then gone.",
             ]),
       )
     case 'unreachable':
@@ -65,7 +90,7 @@ export function findingText(finding: Finding, nowMs: number): FindingText {
           ? `${names} ${has} been added, but never started.`
           : `${names} ${is} unreachable, also for the other members.`,
         ...(finding.spare === 0 ? ['The cluster works, but the loss of another voter would stop it.'] : []),
-        `Start ${it}, or check the machine and its network.`,
+        ...absenceAdvice(members, problems),
       )
     case 'partitioned':
       return text(
@@ -92,7 +117,7 @@ export function findingText(finding: Finding, nowMs: number): FindingText {
           ? `${names} ${has} a full disk, and writes through ${it} are rejected: ${finding.path} has ${humanSize(finding.freeBytes)} free.`
           : `${names} ${is} running out of disk space: ${finding.path} has ${humanSize(finding.freeBytes)} free.`,
         'Free space on that disk or enlarge it, but delete nothing in the data directory. No restart is needed.',
-        "If the database fills it, delete keys, compact, and run 'etcdctl defrag'.",
+        "If the database fills it, delete keys, compact (which discards their history permanently), and run 'etcdctl defrag'.",
       )
     case 'lagging':
       return text(
@@ -118,6 +143,18 @@ export function findingText(finding: Finding, nowMs: number): FindingText {
       return text(
         `The store has never been compacted, and keeps ${finding.revision} revisions${finding.historyBytes === undefined ? '' : ` with ${humanSize(finding.historyBytes)} of history`}.`,
         'It will grow to its quota. To compact regularly, start the members with --auto-compaction-retention=1h.',
+      )
+    case 'leakedLeases':
+      return text(
+        `${finding.count} leases have no keys: a client may be leaking them.`,
+        ...finding.clients.map((client) => holderText(client, 'lease')),
+        'Each takes memory and space until it expires. The client should reuse or revoke its leases.',
+      )
+    case 'leakedWatchers':
+      return text(
+        `A client may be leaking watchers: ${finding.count} on ${names}.`,
+        ...finding.clients.map((client) => holderText(client, 'watcher')),
+        'Restarting the client releases them. It should cancel the watchers that it no longer reads.',
       )
     case 'corrupt':
       return text(
@@ -147,6 +184,25 @@ export function findingText(finding: Finding, nowMs: number): FindingText {
   }
 }
 
+/** A member whose port is open is running, and starting it again would fail. */
+function absenceAdvice(members: readonly ExaminedMember[], problems: Problems): string[] {
+  const addressOf = (url: string): string => url.replace(/^https?:\/\//, '')
+  return members.map((member) => {
+    const name = namesOf([member])
+    const [, problem] =
+      [...problems].find(([url]) => member.clientUrls.map(addressOf).includes(addressOf(url))) ?? []
+    if (problem?.kind === 'silent')
+      return `${name} accepts connections, but does not respond. If it is paused, resume it ('kill -CONT PID', 'docker unpause'); otherwise check its load and its log.`
+    if (problem?.kind === 'refused' || (member.name === '' && member.peerUrls.length > 0))
+      return `Start ${name}, or check the machine and its network.`
+    return `Check whether ${name} is stopped, paused or cut off from the network.`
+  })
+}
+
+function holderText({ address, user, count }: ClientCount, noun: string): string {
+  return `${address}${user && ` (user ${user})`} holds ${counted(count, noun)}.`
+}
+
 function usageText({ countedBytes, quotaBytes }: SpaceFigures, name: string): string {
   const used = `${name} uses ${humanSize(countedBytes)}`
   if (quotaBytes === Infinity) return used
@@ -162,6 +218,7 @@ function spaceAdvice({ cause, historyBytes = 0 }: SpaceFigures): string[] {
       `Most of that is history (${humanSize(historyBytes)}).`,
       'To keep it small, compact more often, for example with --auto-compaction-retention=1h.',
     ],
+    leases: ['Leases take more of that than live keys, and no compaction frees them.'],
     freePages: ['Most of that is free pages, which etcd counts until it is defragmented.'],
     unknown: ['That may be live keys or history. If a compaction frees too little, it is live keys.', shrink],
     none: [],

@@ -1,17 +1,18 @@
-import { ApiError, hexId, shellWord } from '@etcd-ts/api'
+import { ApiError, hexId } from '@etcd-ts/api'
 import { diagnose, probeEndpoint } from '@etcd-ts/client'
 import type { CertificateFacts, Diagnosis, ExaminedMember, Finding, Remedy } from '@etcd-ts/client'
 import { printable } from '@etcd-ts/platform/terminal'
 import { certificatesIn } from '@etcd-ts/platform/tls'
 import type { Command, Invocation } from '../cli/command.ts'
 import { callErrorText } from '../connection/call-error.ts'
-import { variableOf } from '../connection/environment.ts'
-import { fetchPage } from '../connection/http-page.ts'
+import { pageFetcher } from '../connection/http-page.ts'
 import { openSession, type Session } from '../connection/session.ts'
 import { problemText } from '../hints/problem-text.ts'
+import { commandLine } from '../output/command-line.ts'
+import { counted } from '../output/counted.ts'
 import { checkFormat, display } from '../output/display.ts'
 import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
-import { CHECKS, counted, findingText, namesOf, PURPOSES } from './doctor-text.ts'
+import { CHECKS, type FindingText, findingText, namesOf, type Problems, purposeText } from './doctor-text.ts'
 
 export const doctor: Command = {
   name: 'doctor',
@@ -45,19 +46,20 @@ async function run(invocation: Invocation): Promise<void> {
   const client = await session.connect(undefined, { warns: false, defersLogin: true })
   const diagnosis = await diagnose(client, {
     timeoutMs,
-    fetchPage: async (endpoint, request) =>
-      fetchPage(endpoint, session.tls, {
-        ...request,
-        signal: AbortSignal.timeout(Math.ceil(request.timeoutMs)),
-      }),
+    fetchPage: pageFetcher(session.tls),
+    fetchesDetails: true,
     probesDisks: true,
     clientCertificates: ownCertificates(invocation, session),
   })
-  const gaps = await gapsOf(diagnosis, session, client.endpoints)
-  const commandOf = (remedy: Remedy): string => commandLine(remedy, invocation)
+  const problems = await probeFailures(diagnosis, session, client.endpoints)
+  const wording: Wording = {
+    gaps: gapsOf(diagnosis, session, problems, timeoutText(diagnosis, session, flags.text('user') !== '')),
+    textOf: (finding) => findingText(finding, diagnosis.nowMs, problems),
+    commandOf: ({ args, endpoint }) => commandLine(args, [endpoint], invocation),
+  }
   display(io, session.format, {
-    simple: () => plainText(diagnosis, gaps, commandOf),
-    json: () => jsonText(diagnosis, gaps, commandOf),
+    simple: () => plainText(diagnosis, wording),
+    json: () => jsonText(diagnosis, wording),
   })
   if (diagnosis.verdict !== 'healthy') throw new ExitError(EXIT_CODES[diagnosis.verdict], '')
 }
@@ -70,28 +72,40 @@ function ownCertificates({ flags }: Invocation, { tls }: Session): CertificateFa
   })
 }
 
-/** What could not be checked, and why. Members with the same gaps share a line. */
-async function gapsOf(
-  { failures, skipped, members, isListed }: Diagnosis,
+async function probeFailures(
+  { failures, members }: Diagnosis,
   { tls }: Session,
   ownEndpoints: readonly string[],
-): Promise<string[]> {
+): Promise<Problems> {
   // A member in a container responds at a published port, but not at the URL that it advertises.
   const isCovered = (url: string): boolean =>
     !ownEndpoints.includes(url) &&
     members.every(({ facts, clientUrls }) => facts || !clientUrls.includes(url)) &&
     members.some(({ facts, endpoint, clientUrls }) => facts && endpoint !== url && clientUrls.includes(url))
-  const causes = await Promise.all(
-    failures
-      .filter(({ endpoint }) => !isCovered(endpoint))
-      .map(async ({ endpoint, error, hasResponded }) => {
-        const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
-        const problem = hasResponded ? undefined : await probeEndpoint(endpoint, { tls, signal })
-        if (problem === undefined) return { endpoint, text: errorText(error) }
-        const { cause, advice } = problemText(problem, [endpoint], tls)
-        return { endpoint, text: `${cause}. ${advice}` }
-      }),
-  )
+  const probes = failures
+    .filter(({ endpoint }) => !isCovered(endpoint))
+    .map(async ({ endpoint, hasResponded }) => {
+      const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
+      return [endpoint, hasResponded ? undefined : await probeEndpoint(endpoint, { tls, signal })] as const
+    })
+  return new Map(await Promise.all(probes))
+}
+
+/** What could not be checked, and why. Members with the same gaps share a line. */
+function gapsOf(
+  { failures, skipped, members, isListed }: Diagnosis,
+  { tls }: Session,
+  problems: Problems,
+  timeout: string,
+): string[] {
+  const causes = failures
+    .filter(({ endpoint }) => problems.has(endpoint))
+    .map(({ endpoint, error }) => {
+      const problem = problems.get(endpoint)
+      if (problem === undefined) return { endpoint, text: errorText(error, timeout) }
+      const { cause, advice } = problemText(problem, [endpoint], tls)
+      return { endpoint, text: `${cause}. ${advice}` }
+    })
   const checks = skipped.map(({ kind, members }) => ({
     check: CHECKS[kind] ?? kind,
     names: namesOf(members),
@@ -106,12 +120,16 @@ async function gapsOf(
   ]
 }
 
-function errorText(error: Error): string {
+function errorText(error: Error, timeout: string): string {
   const reason = error instanceof ApiError ? error.reason : undefined
   if (reason === 'userEmpty' || reason === 'adminUserEmpty') return 'authentication is enabled. Pass --user.'
-  if (reason === 'contextDeadlineExceeded')
-    return 'the request timed out. Logging in needs a quorum; without one, pass all members in --endpoints.'
-  return callErrorText(error)
+  return reason === 'contextDeadlineExceeded' ? `the request timed out. ${timeout}` : callErrorText(error)
+}
+
+function timeoutText({ findings, members }: Diagnosis, { endpoints }: Session, logsIn: boolean): string {
+  if (!logsIn || !findings.some(({ kind }) => kind === 'noLeader'))
+    return 'The member or the network may be slow; try a longer --command-timeout.'
+  return `Logging in needs a quorum${endpoints.length < members.length ? '; without one, pass all members in --endpoints' : ''}.`
 }
 
 /** Joins the values of each key with commas. */
@@ -121,36 +139,17 @@ function grouped(pairs: readonly (readonly [key: string, value: string])[]): [st
   return [...groups]
 }
 
-/** The flags that a pasted command needs in order to connect as this one did. Secrets are left out. */
-const CONNECTION_FLAGS = ['cacert', 'cert', 'key', 'insecure-transport', 'insecure-skip-tls-verify', 'user']
-
-function commandLine({ args, endpoint }: Remedy, { flags, globals, io }: Invocation): string {
-  const isInEnvironment = (variable: string): boolean => io.env[variable] !== undefined
-  const repeated = globals.flatMap((flag) => {
-    const { name } = flag
-    if (!CONNECTION_FLAGS.includes(name) || !flags.changed(name) || isInEnvironment(variableOf(flag)))
-      return []
-    const value = flags.shown(flag)
-    return [`--${name}=${name === 'user' && !flags.changed('password') ? value.split(':')[0] : value}`]
-  })
-  // etcdctl rejects a flag whose variable is set, so override the variable instead.
-  const variables: string[] = []
-  const words: string[] = []
-  for (const arg of [`--endpoints=${endpoint}`, ...repeated, ...args]) {
-    const flag = globals.find(({ name }) => arg.startsWith(`--${name}=`))
-    if (flag === undefined || !isInEnvironment(variableOf(flag))) words.push(shellWord(arg))
-    else variables.push(`${variableOf(flag)}=${shellWord(arg.slice(arg.indexOf('=') + 1))}`)
-  }
-  return [...variables, 'etcdctl', ...words].join(' ')
+interface Wording {
+  readonly gaps: readonly string[]
+  readonly textOf: (finding: Finding) => FindingText
+  readonly commandOf: (remedy: Remedy) => string
 }
 
-type CommandOf = (remedy: Remedy) => string
-
-function plainText(diagnosis: Diagnosis, gaps: readonly string[], commandOf: CommandOf): string {
+function plainText(diagnosis: Diagnosis, { gaps, textOf, commandOf }: Wording): string {
   const paragraphs = diagnosis.findings.map((finding) => {
-    const { message, advice } = findingText(finding, diagnosis.nowMs)
+    const { message, advice } = textOf(finding)
     const commands = finding.remedies.flatMap((remedy, at, all) => [
-      ...(remedy.purpose === all[at - 1]?.purpose ? [] : [PURPOSES[remedy.purpose]]),
+      ...(remedy.purpose === all[at - 1]?.purpose ? [] : purposeText(remedy)),
       `  ${commandOf(remedy)}`,
     ])
     return [`${finding.severity.toUpperCase()}: ${message}`, ...advice, ...commands]
@@ -169,13 +168,17 @@ function summary({ verdict, findings, members }: Diagnosis): string {
   return `${scope}: ${counted(findings.length, 'problem')} found.`
 }
 
-function jsonText(diagnosis: Diagnosis, gaps: readonly string[], commandOf: CommandOf): string {
-  const { verdict, members, nowMs } = diagnosis
+function jsonText(diagnosis: Diagnosis, { gaps, textOf, commandOf }: Wording): string {
+  const { verdict, members } = diagnosis
   const findings = diagnosis.findings.map((finding: Finding) => ({
     ...finding,
-    ...findingText(finding, nowMs),
+    ...textOf(finding),
     members: finding.members.map(memberJson),
-    remedies: finding.remedies.map((remedy) => ({ ...remedy, command: commandOf(remedy) })),
+    remedies: finding.remedies.map((remedy) => ({
+      ...remedy,
+      description: purposeText(remedy).join(' '),
+      command: commandOf(remedy),
+    })),
     ...(finding.kind === 'certificateExpiry' && {
       certificates: finding.certificates.map((each) => ({
         ...each,
@@ -183,7 +186,7 @@ function jsonText(diagnosis: Diagnosis, gaps: readonly string[], commandOf: Comm
       })),
     }),
   }))
-  return `${JSON.stringify({ verdict, findings, members: members.map(memberJson), notChecked: gaps })}\n`
+  return `${printable(JSON.stringify({ verdict, findings, members: members.map(memberJson), notChecked: gaps }))}\n`
 }
 
 function memberJson({ id, name, endpoint, facts }: ExaminedMember): object {

@@ -3,7 +3,8 @@ import { historyOf } from '@etcd-ts/client'
 import type { Command, Invocation } from '../cli/command.ts'
 import { openSession } from '../connection/session.ts'
 import { display } from '../output/display.ts'
-import { eventFields, eventLines, eventsJson, typeName } from '../output/events.ts'
+import { eventFields, eventsJson, typeName } from '../output/events.ts'
+import { keyText, valueText } from '../output/safe-text.ts'
 import { table } from '../output/table.ts'
 import { badArguments } from '../process/exit.ts'
 import { checkRangeFlags, keyRange } from './get.ts'
@@ -14,7 +15,8 @@ export const history: Command = {
   short: 'Shows the change history of a key or a range of keys',
   notes:
     'Prints each change with its revision, including the changes of deleted keys. For compacted revisions, only the\n' +
-    'value that each key had at the last compaction remains.',
+    'value that each key had at the last compaction remains. Keys and values that are binary or have control characters\n' +
+    'are quoted with escapes; --hex and -w json give the exact bytes.',
   flags: [
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },
     { name: 'from-key', type: 'bool', usage: '<key> and all keys after it' },
@@ -43,8 +45,13 @@ async function run(invocation: Invocation): Promise<void> {
   })
 }
 
-function simpleLines(event: mvccpb.Event, hex: boolean): Uint8Array[] {
-  return [Buffer.from(`${event.kv?.modRevision ?? 0} `), eventLines(event, hex)]
+function simpleLines({ type, kv }: mvccpb.Event, hex: boolean): Uint8Array[] {
+  if (kv === undefined) return []
+  return [
+    Buffer.from(
+      `${kv.modRevision} ${typeName(type)}\n${keyText(kv.key, hex)}\n${valueText(kv.value, hex)}\n`,
+    ),
+  ]
 }
 
 function cellsOf({ type, kv }: mvccpb.Event): string[] {

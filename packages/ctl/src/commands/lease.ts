@@ -7,6 +7,7 @@ import { clientCommand, onlyArgument } from '../connection/client-command.ts'
 import { display, type Views } from '../output/display.ts'
 import { fieldLine, headerFields } from '../output/fields.ts'
 import { messageJson, textJson } from '../output/json.ts'
+import { hexLease } from '../output/lease-id.ts'
 import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
 
 const { LeaseRevokeResponse, ResponseHeader } = etcdserverpb
@@ -181,11 +182,6 @@ function leaseIdOf(args: readonly string[], missing: string): bigint {
   }
 }
 
-/** Formats a lease ID like Go's `%016x`. */
-function hexLease(id: bigint): string {
-  return id < 0n ? `-${(-id).toString(16).padStart(15, '0')}` : id.toString(16).padStart(16, '0')
-}
-
 /** The fields of a response other than its header, in each format. */
 interface LeaseViews {
   readonly simple: string | Uint8Array
@@ -221,5 +217,8 @@ export const lease: Command = {
   name: 'lease',
   use: 'lease <subcommand>',
   short: 'Manages leases',
-  commands: entriesOf(grant, revoke, timetolive, list, keepAlive),
+  commands: [
+    ...entriesOf(grant, revoke, timetolive, list, keepAlive),
+    { name: 'prune', load: async () => (await import('./lease-prune.ts')).prune, isNewer: true },
+  ],
 }

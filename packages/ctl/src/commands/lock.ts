@@ -4,11 +4,11 @@ import { runProgram } from '../process/run-program.ts'
 import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { firstAborted, interruption, unlessInterrupted } from '../process/interruption.ts'
-import type { Io } from '../process/io.ts'
 import { type Views, display, messageViews } from '../output/display.ts'
 import { pairLines } from '../output/pairs.ts'
 import { openSession, type Session } from '../connection/session.ts'
 import { rangeFields } from './get.ts'
+import { type HeldLock, runGuarded } from './lock-guard.ts'
 
 const { RangeResponse } = etcdserverpb
 
@@ -24,6 +24,12 @@ export const lock: Command = {
     '\t$ etcdctl lock <lockname> -- sh -c \'echo "$ETCD_LOCK_KEY $ETCD_LOCK_REV"\'',
     '',
     'If etcdctl cannot reach the cluster for longer than --ttl, the lock is released and others can acquire it.',
+    'Before that can happen, the command and its child processes get SIGTERM, when a quarter of the TTL (at most 20s) is',
+    'left, and SIGKILL after half of that time. The same follows when the key is deleted or the lease revoked. etcdctl',
+    'then exits with 1. If etcdctl itself is paused or killed, only the fencing token protects the next holder.',
+    '',
+    'SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1 and SIGUSR2 are passed on to the command. In the foreground of a terminal,',
+    'SIGINT and SIGQUIT are not, because the terminal sends them to the command too.',
   ].join('\n'),
   flags: [
     {
@@ -31,6 +37,12 @@ export const lock: Command = {
       type: 'int',
       default: '10',
       usage: 'TTL of the session lease in seconds; the lock is released when it expires',
+    },
+    {
+      name: 'keep-running',
+      type: 'bool',
+      newer: true,
+      usage: 'as in etcd, let the command run on if the lock is lost, and pass no signals on',
     },
   ],
   run,
@@ -53,7 +65,7 @@ async function run(invocation: Invocation): Promise<void> {
   const mutex = new Mutex(holder, bytesOf(name))
   await mutex.lock({ signal: interrupted })
   if (program.length > 0) {
-    await runHolding(mutex, program, io)
+    await runHolding({ holder, mutex, interrupted }, program, invocation)
     return
   }
   const response = await client.kv.range({ key: mutex.key })
@@ -74,12 +86,21 @@ export function rangeViews(response: etcdserverpb.RangeResponse, { hex }: Sessio
 }
 
 /** Runs a program while the lock is held. @throws ExitError with the program's exit code when it fails */
-async function runHolding(mutex: Mutex, program: readonly string[], io: Io): Promise<void> {
+async function runHolding(
+  held: HeldLock,
+  program: readonly string[],
+  { flags, io }: Invocation,
+): Promise<void> {
+  const { mutex } = held
   const variables = {
     ETCD_LOCK_KEY: textOf(mutex.key),
     ETCD_LOCK_REV: String(mutex.header?.revision ?? 0),
   }
-  const failure = await runProgram(program, variables, io)
+  const failure = flags.bool('keep-running')
+    ? await runProgram(program, variables, io)
+    : await runGuarded(held, `ETCD_LOCK_KEY=${variables.ETCD_LOCK_KEY}`, (onStarted) =>
+        runProgram(program, variables, io, onStarted),
+      )
   await mutex.unlock().catch((error: unknown) => {
     if (failure === undefined) throw error // otherwise the command's failure takes precedence
   })

@@ -1,6 +1,7 @@
 import { ApiError, type ErrorReason, type etcdserverpb, hexId, milliseconds } from '@etcd-ts/api'
 import type { Client } from '@etcd-ts/client'
 import { systemClock } from '@etcd-ts/platform/clock'
+import { printable } from '@etcd-ts/platform/terminal'
 import type { Command, Invocation } from '../cli/command.ts'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
@@ -61,7 +62,10 @@ async function run(invocation: Invocation): Promise<void> {
   // A misspelt name would remove the member that it was meant to keep.
   const unknown = except.filter((name) => !members.some((member) => nameOf(member) === name))
   if (names.length === 0 && unknown.length > 0)
-    throw new ExitError(ExitCode.Error, `not a member, but named in --except: ${unknown.join(', ')}`)
+    throw new ExitError(
+      ExitCode.Error,
+      `not a member, but named in --except: ${printable(unknown.join(', '))}`,
+    )
   const healthy = await healthyUrls(session, voters)
   const successors = staying.filter(({ ID }) => healthy.has(ID))
   if (successors.length <= staying.length / 2) {
@@ -71,7 +75,7 @@ async function run(invocation: Invocation): Promise<void> {
       .sort()
     throw new ExitError(
       ExitCode.Error,
-      `the members that stay would have no quorum; unhealthy: ${down.join(', ')}`,
+      `the members that stay would have no quorum; unhealthy: ${printable(down.join(', '))}`,
     )
   }
 
@@ -87,11 +91,11 @@ async function run(invocation: Invocation): Promise<void> {
       const { leader } = await lasting.maintenance.status(healthy.get(successor.ID)!, session)
       if (healthy.has(leader) && leaving.some(({ ID }) => ID === leader)) {
         await lasting.maintenance.moveLeader(healthy.get(leader)!, successor.ID, session)
-        io.out(`Leadership transferred to ${nameOf(successor)}\n`)
+        io.out(`Leadership transferred to ${printable(nameOf(successor))}\n`)
       }
       await removeIfPresent(lasting, session, member)
     })
-    io.out(`Member ${nameOf(member)} (${hexId(member.ID)}) left the cluster\n`)
+    io.out(`Member ${printable(nameOf(member))} (${hexId(member.ID)}) left the cluster\n`)
   }
 }
 

@@ -1,5 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import { allowingRoles, type AuthClient } from '@etcd-ts/client'
+import { printable } from '@etcd-ts/platform/terminal'
 import { type Command, entriesOf, type Invocation } from '../cli/command.ts'
 import type { FlagSpec } from '../cli/flags.ts'
 import { clientCommand, noArguments, oneArgument, onlyArgument } from '../connection/client-command.ts'
@@ -86,8 +87,8 @@ const can = clientCommand({
     const roles = await rolesAllowing(client.auth, session, name, access, keys)
     const allowed = roles !== undefined
     display(io, session.format, {
-      simple: () => (allowed ? `yes: ${roles.join(' ')}\n` : 'no\n'),
-      json: () => `${JSON.stringify({ allowed, roles: roles ?? [] })}\n`,
+      simple: () => (allowed ? `yes: ${printable(roles.join(' '))}\n` : 'no\n'),
+      json: () => `${printable(JSON.stringify({ allowed, roles: roles ?? [] }))}\n`,
       fields: () =>
         fieldLine('Allowed', allowed) + (roles ?? []).map((role) => fieldLine('Role', role)).join(''),
     })

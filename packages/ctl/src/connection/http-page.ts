@@ -1,7 +1,7 @@
 import { type IncomingMessage, request as requestPlain } from 'node:http'
 import { request as requestTls } from 'node:https'
 import { TLSSocket } from 'node:tls'
-import { type HttpPage, isSecure, parseEndpoint, type TlsOptions } from '@etcd-ts/client'
+import { type FetchPage, type HttpPage, isSecure, parseEndpoint, type TlsOptions } from '@etcd-ts/client'
 import { dialerOf } from '@etcd-ts/platform/tls'
 
 /** The metrics of a member take a few hundred kilobytes. */
@@ -41,4 +41,10 @@ export async function fetchPage(
 
 function timeOf(text = ''): number | undefined {
   return Date.parse(text) || undefined
+}
+
+/** The `fetchPage` option of `diagnose`. */
+export function pageFetcher(tls: TlsOptions | undefined): FetchPage {
+  return async (endpoint, request) =>
+    fetchPage(endpoint, tls, { ...request, signal: AbortSignal.timeout(Math.ceil(request.timeoutMs)) })
 }

@@ -1,5 +1,6 @@
 import { hexId, shellWord } from '@etcd-ts/api'
 import { type Member, type RecoveryPlan, SKIPPED_REVISIONS, type Survey } from '@etcd-ts/data-dir'
+import { printable } from '@etcd-ts/platform/terminal'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
 import { table } from '../output/table.ts'
@@ -36,7 +37,7 @@ export function displayRecovery(io: Io, format: Format, recovery: Recovery): voi
   display(io, format, {
     simple: () => surveys.map((survey) => `${cellsOf(survey).join(', ')}\n`).join('') + textOf(recovery),
     table: () => table(HEADINGS, surveys.map(cellsOf)) + textOf(recovery),
-    json: () => `${JSON.stringify(recordOf(recovery))}\n`,
+    json: () => `${printable(JSON.stringify(recordOf(recovery)))}\n`,
     fields: () => fieldsOf(recovery),
   })
 }
@@ -56,7 +57,7 @@ function factsOf({ paths, log, database }: Survey): (string | number | bigint)[]
 }
 
 function cellsOf(survey: Survey): string[] {
-  return factsOf(survey).map((fact) => (typeof fact === 'bigint' ? hexId(fact) : String(fact)))
+  return factsOf(survey).map((fact) => (typeof fact === 'bigint' ? hexId(fact) : printable(String(fact))))
 }
 
 function textOf(recovery: Recovery): string {
@@ -65,7 +66,9 @@ function textOf(recovery: Recovery): string {
     ...surveys.flatMap(({ faults }) => faults.map((fault) => `corrupt: ${fault}\n`)),
     `\n${sourceOf(plan)}\n${certaintyOf(plan)}\n\n`,
     ...stepsOf(cluster).map((step, i) => `${i + 1}. ${step}\n`),
-  ].join('')
+  ]
+    .join('')
+    .replace(/[^\n]+/g, printable)
 }
 
 function sourceOf({ from, log, database, last }: RecoveryPlan): string {

@@ -2,10 +2,7 @@ import { mvccpb } from '@etcd-ts/api'
 import type { KeyChange } from '@etcd-ts/client'
 import type { Views } from './display.ts'
 import { messageJson } from './json.ts'
-import { textLine } from './pairs.ts'
-
-const MINUS = Buffer.from('-')
-const PLUS = Buffer.from('+')
+import { keyText, valueText } from './safe-text.ts'
 
 export async function allOf(changes: AsyncIterable<KeyChange>): Promise<KeyChange[]> {
   const all: KeyChange[] = []
@@ -22,10 +19,9 @@ export function changeViews(changes: readonly KeyChange[], { hex }: { readonly h
 
 /** Prints the key, then the old value after `-` and the new value after `+`. */
 function changeLines({ key, before, after }: KeyChange, hex: boolean): Uint8Array {
-  const parts: Uint8Array[] = [...textLine(key, hex)]
-  if (before !== undefined) parts.push(MINUS, ...textLine(before.value, hex))
-  if (after !== undefined) parts.push(PLUS, ...textLine(after.value, hex))
-  return Buffer.concat(parts)
+  const line = (sign: string, kv: mvccpb.KeyValue | undefined): string =>
+    kv === undefined ? '' : `${sign}${valueText(kv.value, hex)}\n`
+  return Buffer.from(`${keyText(key, hex)}\n${line('-', before)}${line('+', after)}`)
 }
 
 function changeJson({ key, before, after }: KeyChange): string {

@@ -1,4 +1,4 @@
-import { etcdts, quote, textOf } from '@etcd-ts/api'
+import { etcdts, quote, shellWord, textOf } from '@etcd-ts/api'
 import { type Views, messageViews } from './display.ts'
 import { fieldLine, headerFields } from './fields.ts'
 import { hexBytes } from './pairs.ts'
@@ -22,7 +22,7 @@ function usageText(usage: etcdts.UsageResponse, layout: Layout, hex: boolean): s
   const cellsOf = (row: etcdts.UsageRow): string[] => [
     humanSize(row.liveBytes),
     usage.historyUnknown ? 'unknown' : humanSize(row.historyBytes),
-    row === total ? '(total)' : nameOf(row, hex),
+    row === total ? '(total)' : nameOf(row, hex, layout === table),
   ]
   const prefixRows = [total, ...prefixes].map((row) => [String(row.keys), ...cellsOf(row)])
   let text = layout(['keys', 'live', 'history', 'prefix'], prefixRows)
@@ -36,14 +36,20 @@ function usageText(usage: etcdts.UsageResponse, layout: Layout, hex: boolean): s
   return text
 }
 
-/** Quotes a name unless it is one printable word, and so keeps control characters away from the terminal. */
-function nameOf({ name, nameTruncated, keys }: etcdts.UsageRow, hex: boolean): string {
-  const quoted = quote(name)
-  // The table format would wrap a name at its spaces.
-  const text = /[\\ ]/.test(quoted) ? quoted.replaceAll(' ', '\\x20') : quoted.slice(1, -1)
-  return (
-    (hex ? textOf(hexBytes(name)) : text) + (nameTruncated ? '...' : '') + (keys === 0 ? ' (deleted)' : '')
-  )
+function nameOf({ name, nameTruncated, keys }: etcdts.UsageRow, hex: boolean, wraps: boolean): string {
+  const text = hex ? textOf(hexBytes(name)) : pastable(name, wraps)
+  return text + (nameTruncated ? '...' : '') + (keys === 0 ? ' (deleted)' : '')
+}
+
+/** A name as a shell word, without control characters. @param wraps whether the layout breaks lines at spaces */
+function pastable(name: Uint8Array, wraps: boolean): string {
+  // No argument can have a NUL byte, and a shell would cut `$'a\x00b'` down to a prefix of other keys.
+  if (name.includes(0)) return `${shellWord(quote(name).slice(1, -1))} (escaped)`
+  const text = textOf(name)
+  if (/^[\p{L}\p{N}_:./-]+$/u.test(text)) return text
+  const word = shellWord(text)
+  if (!wraps || !word.includes(' ')) return word
+  return (word.startsWith('$') ? word : `$'${text.replace(/['\\]/g, '\\$&')}'`).replaceAll(' ', '\\x20')
 }
 
 const columns: Layout = (headings, rows) => {

@@ -37,6 +37,7 @@ export async function runProgram(
   words: readonly string[],
   variables: Readonly<Record<string, string>>,
   io: Io,
+  onStarted?: (pid: number) => void,
 ): Promise<ProgramFailure | undefined> {
   const [program = '', ...args] = words
   if (program === '') return { text: 'exec: no command', exitCode: 1, started: false }
@@ -56,6 +57,7 @@ export async function runProgram(
       onError(error as NodeJS.ErrnoException) // Node throws some spawn errors instead of emitting them
       return
     }
+    if (child.pid !== undefined) onStarted?.(child.pid)
     child.on('error', onError)
     child.on('exit', (code, signal) => {
       const started = true

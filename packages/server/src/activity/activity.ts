@@ -1,5 +1,7 @@
 import type { etcdts } from '@etcd-ts/api'
 import type { CallContext } from '@etcd-ts/grpc'
+import type { Task } from '@etcd-ts/platform'
+import { countByClient } from './client-counts.ts'
 import { type Caller, hostOf, identityOf, methodOf } from './client-identity.ts'
 import { LeaseHolders } from './lease-holders.ts'
 import { KEY_BYTES_MAX, PrefixCounts, keptKey, prefixOf } from './prefix-counts.ts'
@@ -13,15 +15,19 @@ const CLIENTS_MAX = 64
 const PREFIXES_MAX = 32
 /** Below this, one of countless cold prefixes would be listed as hot only because it was in the sample. */
 const PREFIX_SHARE_MIN = 0.01
+const KEYS_MAX = 20
+const KEY_SHARE_MIN = 0.05
 
 /** The sampled requests of one second. */
 class Second {
   /** By `ADDRESS\nMETHOD\nUSER`. */
   clients = new Map<string, number>()
   readonly prefixes = new PrefixCounts()
+  readonly keys = new PrefixCounts()
 }
 
 export interface ActiveWatchStream {
+  readonly client: etcdts.ClientIdentity
   readonly watcherCount: number
   /** The number of watchers that lag. */
   readonly behind: number
@@ -89,13 +95,17 @@ export class Activity {
   }
 
   #addKey(key: Uint8Array, isWrite: boolean, weight: number): void {
-    this.#current.prefixes.add(prefixOf(keptKey(key)), isWrite ? 0 : weight, isWrite ? weight : 0)
+    const kept = keptKey(key)
+    const writes = isWrite ? weight : 0
+    this.#current.prefixes.add(prefixOf(kept), weight - writes, writes)
+    this.#current.keys.add(kept, weight - writes, writes)
   }
 
   /** Closes the current second, and keeps only its busiest clients and prefixes. */
   nextSecond(): void {
     const closed = this.#current
     closed.prefixes.fold(PREFIXES_MAX)
+    closed.keys.trim(KEYS_MAX)
     if (closed.clients.size > CLIENTS_MAX)
       closed.clients = new Map([...closed.clients].sort((a, b) => b[1] - a[1]).slice(0, CLIENTS_MAX))
     this.#current = new Second()
@@ -126,17 +136,37 @@ export class Activity {
       })
   }
 
+  watchersByClient(): Task<etcdts.ClientCount[]> {
+    return countByClient(this.watchStreams, ({ watcherCount }) => watcherCount)
+  }
+
   prefixes(): etcdts.PrefixActivity[] {
+    const counts = this.#lastMinute('prefixes')
+    counts.fold(PREFIXES_MAX, PREFIX_SHARE_MIN)
+    return rowsOf(counts)
+  }
+
+  keys(): etcdts.PrefixActivity[] {
+    const counts = this.#lastMinute('keys')
+    counts.trim(KEYS_MAX, KEY_SHARE_MIN)
+    counts.entries.delete('')
+    return rowsOf(counts)
+  }
+
+  #lastMinute(table: 'prefixes' | 'keys'): PrefixCounts {
     const counts = new PrefixCounts()
-    for (const [age, { prefixes }] of this.#seconds.entries()) {
-      for (const [prefix, { reads, writes, total }] of prefixes.entries) {
+    for (const [age, second] of this.#seconds.entries()) {
+      for (const [prefix, { reads, writes, total }] of second[table].entries) {
         if (age <= RECENT_SECONDS) counts.add(prefix, reads, writes)
         else counts.add(prefix, 0, 0, total)
       }
     }
-    counts.fold(PREFIXES_MAX, PREFIX_SHARE_MIN)
-    return Array.from(counts.entries, ([prefix, { reads, writes, total }]) => {
-      return { prefix: Buffer.from(prefix, 'latin1'), reads, writes, requestsLastMinute: total }
-    })
+    return counts
   }
+}
+
+function rowsOf({ entries }: PrefixCounts): etcdts.PrefixActivity[] {
+  return Array.from(entries, ([prefix, { reads, writes, total }]) => {
+    return { prefix: Buffer.from(prefix, 'latin1'), reads, writes, requestsLastMinute: total }
+  })
 }

@@ -36,6 +36,13 @@ export class LeaseHolders {
     this.#secondStartMs = this.#clock.monotonicMs()
   }
 
+  /** Includes leases that no longer exist. */
+  *all(): Iterable<{ readonly leaseId: bigint; readonly client: etcdts.ClientIdentity }> {
+    const [newer, older] = [this.#newer, this.#older]
+    for (const [leaseId, { client }] of newer) yield { leaseId, client }
+    for (const [leaseId, { client }] of older) if (!newer.has(leaseId)) yield { leaseId, client }
+  }
+
   /** Leaves out the leases whose holders are unknown. */
   list(leaseIds: readonly bigint[]): etcdts.LeaseHolder[] {
     const nowMs = this.#clock.monotonicMs()

@@ -50,18 +50,9 @@ export class PrefixCounts {
   fold(sizeMax: number, shareMin = 0): void {
     const { entries } = this
     if (entries.size <= sizeMax) return
-    let recent = 0
-    let all = 0
     const byLength: string[][] = []
-    for (const [prefix, { reads, writes, total }] of entries) {
-      recent += reads + writes
-      all += total
-      ;(byLength[prefix.length] ??= []).push(prefix)
-    }
-    const shareOf = (prefix: string): number => {
-      const { reads, writes, total } = entries.get(prefix)!
-      return Math.max((reads + writes) / (recent || 1), total / all)
-    }
+    for (const prefix of entries.keys()) (byLength[prefix.length] ??= []).push(prefix)
+    const shareOf = this.#shares()
     for (let length = byLength.length - 1; length > 0; length--) {
       for (const prefix of byLength[length] ?? []) {
         const parent = shareOf(prefix) < 1 / sizeMax ? parentOf(prefix) : ''
@@ -70,11 +61,31 @@ export class PrefixCounts {
         this.#move(prefix, parent)
       }
     }
-    const ranked = Array.from(entries.keys(), (prefix) => ({ prefix, share: shareOf(prefix) }))
+    this.trim(sizeMax, shareMin)
+  }
+
+  /** Keeps the `sizeMax` largest entries that have `shareMin` of the requests, and adds the others to the empty prefix. */
+  trim(sizeMax: number, shareMin = 0): void {
+    const shareOf = this.#shares()
+    const ranked = Array.from(this.entries.keys(), (prefix) => ({ prefix, share: shareOf(prefix) }))
       .filter(({ prefix }) => prefix !== '')
       .sort((a, b) => b.share - a.share)
     for (const [rank, { prefix, share }] of ranked.entries())
       if (rank >= sizeMax || share < shareMin) this.#move(prefix, '')
+  }
+
+  /** An entry's share of the recent requests or of all, whichever is larger. */
+  #shares(): (prefix: string) => number {
+    let recent = 0
+    let all = 0
+    for (const { reads, writes, total } of this.entries.values()) {
+      recent += reads + writes
+      all += total
+    }
+    return (prefix) => {
+      const { reads, writes, total } = this.entries.get(prefix)!
+      return Math.max((reads + writes) / (recent || 1), total / all)
+    }
   }
 
   #move(from: string, to: string): void {

@@ -1,7 +1,9 @@
 import { etcdserverpb, etcdts } from '@etcd-ts/api'
 import type { Method } from '@etcd-ts/grpc'
+import type { Lessor } from '@etcd-ts/lease'
 import type { MvccStore } from '@etcd-ts/mvcc'
-import type { Clock } from '@etcd-ts/platform'
+import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
+import type { Activity } from '../activity/activity.ts'
 import type { Alarms } from '../apply/alarms.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -12,13 +14,16 @@ import type { Quota } from '../quota/quota.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { memberMessage } from '../rpc/cluster.ts'
 import { type HeaderSource, fullHeader } from '../rpc/header.ts'
-import { unaryAsync } from '../rpc/respond.ts'
+import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
 
 export interface ReportParts extends HeaderSource {
   readonly config: Pick<ServerConfig, 'autoCompaction'>
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'term' | 'leader' | 'committedIndex' | 'appliedIndex' | 'syncStalledMs'>
   readonly store: MvccStore
+  readonly lessor: Pick<Lessor, 'size' | 'countWithoutKeys'>
+  readonly activity: Pick<Activity, 'watchersByClient'>
+  readonly scheduler: Scheduler
   readonly quota: Quota
   readonly diskGuard: Pick<DiskGuard, 'data' | 'wal'>
   readonly alarms: Pick<Alarms, 'list'>
@@ -33,11 +38,15 @@ const SYNCS_MS = 300_000
 const STALLED_MS = 1000
 
 export function reportMethod(parts: ReportParts): [path: string, method: Method] {
-  return unaryAsync(etcdts.DiagnosticsService.Report, () => report(parts))
+  return unaryAsync(etcdts.DiagnosticsService.Report, (_, call) =>
+    parts.scheduler.run(report(parts), onBehalfOf(call)),
+  )
 }
 
-function report(parts: ReportParts): etcdts.ReportResponse {
+function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
   const { config, cluster, loop, store, quota, diskGuard, alarms, autoDisarm, metrics, clock } = parts
+  const leasesWithoutKeys = yield* parts.lessor.countWithoutKeys()
+  const [mostWatchers] = yield* parts.activity.watchersByClient()
   // Only the frontend knows the certificates and the state of the v2 API.
   metrics.beforeRender()
   const { certificates, v2State, recentLeaderTerms } = metrics.server
@@ -76,6 +85,9 @@ function report(parts: ReportParts): etcdts.ReportResponse {
       expiryMs: expirySeconds * 1000,
     })),
     v2State,
+    leases: parts.lessor.size,
+    leasesWithoutKeys,
+    clientWatchersMax: mostWatchers?.count ?? 0,
     disks: [diskGuard.data, diskGuard.wal].map((disk) => ({
       ...disk,
       freeBytes: Math.min(disk.freeBytes, Number.MAX_SAFE_INTEGER),

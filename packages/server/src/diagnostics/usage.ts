@@ -45,7 +45,7 @@ export function usageMethod(parts: UsageParts): [path: string, method: Method] {
     const whole = { key: prefix.length > 0 ? prefix : FIRST_KEY, rangeEnd: prefixEnd(prefix) }
     const ranges = authStore.readableParts(requesters.of(call), whole.key, whole.rangeEnd)
     const { revision, sink } = await run(
-      store.sizesInSteps(ranges, () => new UsageTally(request)),
+      store.sizesInSteps(ranges, () => new UsageTally(request), request.compactRevision || undefined),
       call,
     )
     // A snapshot restarts the scan at a later revision, at which a permission may have been revoked.

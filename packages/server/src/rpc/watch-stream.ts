@@ -74,7 +74,7 @@ function wantsOf({ prevKv, filters }: etcdserverpb.WatchCreateRequest): number {
 export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   readonly #call: StreamCall
   readonly #parts: WatchStreamParts
-  readonly #client: etcdts.ClientIdentity
+  readonly client: etcdts.ClientIdentity
   readonly #watchers = new Map<WatchId, StreamWatcher>()
   #nextId = 0
   /** Watchers that a compaction has cancelled. Their ids stay taken until the client cancels them too. */
@@ -91,7 +91,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     super()
     this.#call = call
     this.#parts = parts
-    this.#client = parts.activity.identityOf(call)
+    this.client = parts.activity.identityOf(call)
     parts.activity.watchStreams.add(this)
     parts.metrics.mvcc.watchStreams++
     call.onMessage = (bytes) => this.#guard(() => this.#receive(etcdserverpb.WatchRequest.decode(bytes)))
@@ -112,7 +112,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
       for (const watcher of this.#watchers.values()) if (lagOf(watcher) > lagOf(worst)) worst = watcher
     const { key, end } = worst.group!
     return {
-      client: this.#client,
+      client: this.client,
       watchers: this.#watchers.size,
       laggingWatchers: this.behind,
       key: Buffer.from(key.slice(0, SHOWN_KEY_BYTES_MAX), 'latin1'),

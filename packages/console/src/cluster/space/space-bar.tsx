@@ -44,6 +44,8 @@ export function SpaceLegend({ known, data }: Pick<SpacePlan, 'known' | 'data'>):
   const [fullest] = known
   if (fullest === undefined || data === undefined) return null
   const freeBytes = Math.max(...known.map(({ facts }) => facts.countedBytes - facts.inUseBytes))
+  const hasLeases = known.some(({ facts }) => (facts.report?.leases ?? 0) > 0)
+  const labels = { ...words.space.parts, ...(hasLeases && { live: words.space.keysAndLeases }) }
   const parts = {
     live: data.liveBytes,
     history: data.historyBytes,
@@ -53,7 +55,7 @@ export function SpaceLegend({ known, data }: Pick<SpacePlan, 'known' | 'data'>):
     <dl class={`legend space ${toneOf(fullest.facts)}`}>
       {Object.entries(parts).map(([part, bytes]) => (
         <div key={part}>
-          <dt class={part}>{words.space.parts[part as keyof typeof parts]}</dt>
+          <dt class={part}>{labels[part as keyof typeof parts]}</dt>
           <dd>{size(bytes)}</dd>
         </div>
       ))}

@@ -22,7 +22,7 @@ export const cluster: typeof english = {
       advice:
         down.length === 0
           ? '各成员都在运行，但未能选出 Leader。请检查各 Peer URL 之间的网络。'
-          : `无法连接 ${members(down)}，而法定人数为${quorum === undefined ? '过半成员' : ` ${quorum}`}。请启动这些成员。`,
+          : `无法连接 ${members(down)}，而法定人数为${quorum === undefined ? '过半成员' : ` ${quorum}`}。请启动或恢复这些成员，或检查网络。`,
     }),
     down: (names, spare) => {
       const tolerance =
@@ -31,7 +31,10 @@ export const cluster: typeof english = {
           : spare > 0
             ? `，还可容忍 ${spare} 个成员故障`
             : '，但再有一个成员故障就会失去法定人数'
-      return { title: `无法连接 ${members(names)}。`, advice: `集群仍然可用${tolerance}。请重新启动该成员。` }
+      return {
+        title: `无法连接 ${members(names)}。`,
+        advice: `集群仍然可用${tolerance}。请启动或恢复该成员，或检查网络。`,
+      }
     },
     partitioned: (names) => ({
       title: `${members(names)} 与 Leader 失去联系。`,
@@ -70,7 +73,8 @@ export const cluster: typeof english = {
     noSpace: '已超出存储配额：只能读取和删除。',
     causes: {
       liveKeys: '空间主要被现有的键占用。请删除不需要的键并压缩历史，或调大 --quota-backend-bytes。',
-      history: '空间主要被历史版本占用。压缩历史即可释放，所有键的当前值都会保留。',
+      history: '空间主要被历史版本占用。压缩历史即可释放，所有键的当前值都会保留。请先恢复误删的键。',
+      leases: '空间主要被租约占用。请运行 etcdctl lease prune，查找并撤销没有键的租约。',
       freePages: '空间主要被空闲页占用。在碎片整理之前，etcd 成员会将其计入配额。',
       unknown: '请压缩历史；如果仍然不够，请删除不需要的键。',
       none: '有响应的成员已有可用空间，但告警尚未解除。',
@@ -78,6 +82,14 @@ export const cluster: typeof english = {
     neverCompacted: (history) => ({
       title: '历史版本从未压缩过。',
       advice: `历史版本${history ? `已占用 ${history}，且` : ''}随每次写入增长。请立即压缩，并设置 --auto-compaction-retention。`,
+    }),
+    leakedLeases: (leases) => ({
+      title: `有 ${leases} 个租约没有关联任何键。`,
+      advice: '可能有客户端不断创建租约而不撤销。租约页面会显示其持有者。',
+    }),
+    leakedWatchers: (names, watchers) => ({
+      title: `可能有客户端泄漏了 Watcher：${members(names)} 上有 ${watchers} 个。`,
+      advice: '请运行 etcdctl doctor 找出该客户端。重启该客户端即可释放。',
     }),
     certificateExpiry: (names, { name, day, hasExpired }) => ({
       title: hasExpired ? `有证书已于 ${day}过期。` : `有证书将于 ${day}过期。`,
@@ -94,12 +106,14 @@ export const cluster: typeof english = {
   },
   findings: '诊断结果',
   remedies: {
-    compact: '清除历史版本：',
+    compact: '永久清除此版本之前的历史，更早的修改将无法撤销：',
     defragment: '释放空闲页：',
     disarm: '解除告警：',
     findLargeKeys: '查看空间占用：',
     moveLeader: '将 Leader 切换到其他成员：',
+    previewLeases: '预览将要撤销的租约：',
     promote: '提升 Learner：',
+    pruneLeases: '撤销这些租约；仍在使用它们的客户端需要重新创建租约：',
     removeLost: '仅当该成员无法恢复时：',
     removeVoter: '如需移除一个 Follower：',
     showLoad: '查看负载：',
@@ -200,6 +214,7 @@ export const cluster: typeof english = {
       advice: '其他成员没有报告空间告警。只要有一个成员写满，整个集群就无法写入。',
     }),
     parts: { live: '现有的键', history: '历史版本', free: '空闲页' },
+    keysAndLeases: '现有的键和租约',
     isDown: (name) => `${name} 不在线，无法得知其大小。请启动它，或将其移除。`,
     checkYourself: (name) => `浏览器无法获取 ${name} 的数据。请比较它的数据库大小与配额：`,
     rootOnly: '这里只显示你有权读取的键。第 2 至 4 步请联系拥有 root 角色的用户。',

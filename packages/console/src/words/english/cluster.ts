@@ -30,7 +30,7 @@ export const cluster = {
       advice:
         down.length === 0
           ? 'The members are running, but have not elected a leader. Check the network between their peer URLs.'
-          : `${members(down)} ${is(down)} unreachable, and a quorum needs ${quorum ?? 'most'} members. Start ${it(down)}.`,
+          : `${members(down)} ${is(down)} unreachable, and a quorum needs ${quorum ?? 'most'} members. Start or resume ${it(down)}, or check the network.`,
     }),
     down: (names: readonly string[], spare: number | undefined) => {
       const tolerance =
@@ -41,7 +41,7 @@ export const cluster = {
             : ' but will lose its quorum if another member fails'
       return {
         title: `${members(names)} ${is(names)} unreachable.`,
-        advice: `The cluster is still available${tolerance}. Restart ${it(names)}.`,
+        advice: `The cluster is still available${tolerance}. Start or resume ${it(names)}, or check the network.`,
       }
     },
     partitioned: (names: readonly string[]) => ({
@@ -85,7 +85,8 @@ export const cluster = {
       liveKeys:
         'Live keys take most of the space. Delete unused keys and compact, or raise --quota-backend-bytes.',
       history:
-        'History takes most of the space. A compaction frees it, and keeps the current value of every key.',
+        'History takes most of the space. A compaction frees it, and keeps the current value of every key. Restore keys that were deleted by mistake first.',
+      leases: 'Leases take most of the space. Run etcdctl lease prune to find and revoke those without keys.',
       freePages: 'Free pages take most of the space. A member of etcd counts them until it is defragmented.',
       unknown: 'Compact the history, and delete unused keys if that is not enough.',
       none: 'The members that respond have room again, but the alarm is still active.',
@@ -93,6 +94,15 @@ export const cluster = {
     neverCompacted: (history: string | undefined) => ({
       title: 'The history has never been compacted.',
       advice: `${history ? `It takes ${history}, and` : 'It'} grows with every write. Compact it now, and set --auto-compaction-retention.`,
+    }),
+    leakedLeases: (leases: string) => ({
+      title: `${leases} leases have no keys.`,
+      advice:
+        'A client may be granting leases without revoking them. The page of leases shows their holders.',
+    }),
+    leakedWatchers: (names: readonly string[], watchers: string) => ({
+      title: `A client may be leaking watchers: ${watchers} on ${members(names)}.`,
+      advice: 'Run etcdctl doctor to identify it. Restarting the client releases them.',
     }),
     certificateExpiry: (names: readonly string[], { name, day, hasExpired }: Certificate) => ({
       title: hasExpired ? `A certificate expired on ${day}.` : `A certificate expires on ${day}.`,
@@ -110,12 +120,14 @@ export const cluster = {
   },
   findings: 'Findings',
   remedies: {
-    compact: 'Discard the history:',
+    compact: 'Permanently discard the history before this revision; earlier changes can no longer be undone:',
     defragment: 'Release the free pages:',
     disarm: 'Clear the alarm:',
     findLargeKeys: 'See what is large:',
     moveLeader: 'Make another member the leader:',
+    previewLeases: 'Preview the leases to revoke:',
     promote: 'Promote the learner:',
+    pruneLeases: 'Revoke them; a client that still uses one needs a new lease:',
     removeLost: 'Only if the member is lost for good:',
     removeVoter: 'To remove a follower:',
     showLoad: 'See the load:',
@@ -220,6 +232,7 @@ export const cluster = {
         'The other members report no space alarm, but one full member can stop the writes of the whole cluster.',
     }),
     parts: { live: 'Live keys', history: 'History', free: 'Free pages' },
+    keysAndLeases: 'Live keys and leases',
     isDown: (name: string) => `${name} is down, so its size is unknown. Start it or remove it.`,
     checkYourself: (name: string) =>
       `This browser gets no figures from ${name}. Compare its DB size with its quota:`,

@@ -1,3 +1,4 @@
+import { printable } from '@etcd-ts/platform/terminal'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { applyEnvironment } from '../../connection/environment.ts'
 import { formatOf } from '../../output/display.ts'
@@ -53,7 +54,7 @@ async function run({ args, flags, globals, io }: Invocation): Promise<void> {
   try {
     for await (const line of auditLines(path, (warning) => io.err(`${warning}\n`))) {
       if (!isWanted(line)) continue
-      io.out(format === 'json' ? `${JSON.stringify(line)}\n` : formatEntry(line))
+      io.out(`${printable(format === 'json' ? JSON.stringify(line) : formatEntry(line))}\n`)
       await io.flush()
     }
   } catch (error) {
@@ -67,5 +68,5 @@ function formatEntry({ time, user, certificate, address, method, request, ...end
   const { result, revision, index, changed } = end
   const change = revision === undefined ? index && `index ${index}` : `revision ${revision}`
   const outcome = changed === false ? 'nothing to change' : result === 'ok' ? (change ?? result) : result
-  return `${time} ${who}: ${method} ${JSON.stringify(request)}: ${outcome}\n`
+  return `${time} ${who}: ${method} ${JSON.stringify(request)}: ${outcome}`
 }

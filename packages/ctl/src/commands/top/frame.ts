@@ -1,5 +1,5 @@
 /** The text of one refresh. */
-import type { BusyClient, ClientIdentity, HotPrefix, MemberLoad } from '@etcd-ts/client'
+import type { BusyClient, ClientIdentity, HotKey, HotPrefix, MemberLoad } from '@etcd-ts/client'
 import type { SlowRequest, Timing, WatchingClient } from '@etcd-ts/client'
 import { type Column, columns, cut } from './columns.ts'
 import type { Snapshot } from './survey.ts'
@@ -55,11 +55,20 @@ const clientColumns: readonly Column<BusyClient>[] = [
   { heading: 'METHODS', cell: (row) => row.methods.slice(0, 3).join(', '), isText: true, rank: 3 },
 ]
 
-const prefixColumns: readonly Column<HotPrefix>[] = [
-  { heading: 'HOTTEST PREFIXES', cell: (row) => row.prefix || '(other keys)', isText: true },
+const rateColumns: readonly Column<HotPrefix | HotKey>[] = [
   { heading: 'READ/S', cell: (row) => rate(row.readsPerSecond) },
   { heading: 'WRITE/S', cell: (row) => rate(row.writesPerSecond) },
   lastMinute,
+]
+
+const prefixColumns: readonly Column<HotPrefix>[] = [
+  { heading: 'HOTTEST PREFIXES', cell: (row) => row.prefix || '(other keys)', isText: true },
+  ...rateColumns,
+]
+
+const keyColumns: readonly Column<HotKey>[] = [
+  { heading: 'HOTTEST KEYS', cell: (row) => row.key, isText: true },
+  ...rateColumns,
 ]
 
 const watcherColumns: readonly Column<WatchingClient>[] = [
@@ -84,7 +93,7 @@ const slowColumns: readonly Column<SlowRequest>[] = [
 
 /** @param hint appended to the first line if it fits */
 export function frame(snapshot: Snapshot, { width, height }: Size, hint = ''): Line[] {
-  const { members, missing, clients, prefixes, watchers, slowRequests, slowMs } = snapshot
+  const { members, missing, clients, prefixes, keys, watchers, slowRequests, slowMs } = snapshot
   const plain = (text: string): Line => ({ text: cut(text, width), isHeading: false })
   const table = <Row>(all: readonly Column<Row>[], rows: readonly Row[], empty: string): Line[] =>
     rows.length === 0
@@ -101,6 +110,7 @@ export function frame(snapshot: Snapshot, { width, height }: Size, hint = ''): L
   const sections = [
     table(clientColumns, clients, 'No requests in the last minute.'),
     table(prefixColumns, prefixes, 'No keys read or written in the last minute.'),
+    table(keyColumns, keys, 'No key stands out.'),
     table(watcherColumns, watchers, 'No watchers.'),
     table(slowColumns, slowRequests, `No reads or writes slower than ${slowMs} ms.`),
   ]

@@ -15,7 +15,7 @@ export const top: Command = {
   use: 'top [options]',
   short: 'Shows the live load of all members, and the clients and keys that cause it',
   notes: [
-    'Shows request rates, latency, the busiest clients, the hottest prefixes, watchers and slow requests. Rates cover',
+    'Shows request rates, latency, the busiest clients, the hottest prefixes and keys, watchers and slow requests. Rates cover',
     'the last 10 seconds. Press q to quit. If the output is not a terminal, or with -w json, each refresh is appended.',
     'Requires the root role when authentication is enabled.',
   ].join('\n'),
@@ -90,10 +90,10 @@ function textOf(snapshot: Snapshot): string {
 }
 
 /** One line. IDs are in hexadecimal, because many JSON parsers would round them. */
-function jsonOf({ members, missing, clients, prefixes, watchers, slowRequests }: Snapshot): string {
+function jsonOf({ members, missing, clients, prefixes, keys, watchers, slowRequests }: Snapshot): string {
   const unavailable = missing.map(({ memberId, name, problem }) => ({ memberId, name, problem }))
   const json = JSON.stringify(
-    { members, unavailable, clients, prefixes, watchers, slowRequests },
+    { members, unavailable, clients, prefixes, keys, watchers, slowRequests },
     (_, value: unknown) => {
       if (typeof value === 'bigint') return hexId(value)
       return typeof value === 'number' ? Number(value.toFixed(3)) : (value ?? null)

@@ -1,4 +1,5 @@
 import { checkData, dataPaths, findV2Content, lockMember } from '@etcd-ts/data-dir'
+import { printable } from '@etcd-ts/platform/terminal'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 import { ExitCode, ExitError } from '../../process/exit.ts'
@@ -31,7 +32,7 @@ async function runData({ flags, io }: Invocation): Promise<void> {
   await waitUntilStopped(flags, paths.dataDir)
   const lock = lockMember(paths)
   const { problems, hasChecksums } = await checkData(paths).finally(() => lock.release())
-  for (const problem of problems) io.out(`${problem}\n`)
+  for (const problem of problems) io.out(`${printable(problem)}\n`)
   if (problems.length > 0) throw found('corruption; docs/operations/recovery.md says what to do')
   io.out(`No corruption found${hasChecksums ? '' : ', but the database has no checksums'}.\n`)
 }

@@ -1,0 +1,107 @@
+/** Keeps the command of `lock` from running without the lock. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { mvccpb } from '@etcd-ts/api'
+import { type KeptLease, LeaseExpiredError, type Mutex, type Session } from '@etcd-ts/client'
+import { callErrorText } from '../connection/call-error.ts'
+import { ExitCode, ExitError } from '../process/exit.ts'
+import { firstAborted } from '../process/interruption.ts'
+import { isInForeground, ProcessTree, sendSignal } from '../process/process-tree.ts'
+import type { ProgramFailure } from '../process/run-program.ts'
+
+/** The command gets SIGTERM this long before the lease can expire, and SIGKILL half as long before. */
+const MARGIN = { ttlShare: 1 / 4, msMax: 20_000 }
+const RETRY_MS = 1000
+const TYPED: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT']
+const TERMINATING: readonly NodeJS.Signals[] = [...TYPED, 'SIGTERM', 'SIGHUP']
+const FORWARDED: readonly NodeJS.Signals[] = [...TERMINATING, 'SIGUSR1', 'SIGUSR2']
+const NOT_RENEWED = 'its lease could not be renewed in time'
+
+export interface HeldLock {
+  readonly holder: Session
+  readonly mutex: Mutex
+  readonly interrupted: AbortSignal
+}
+
+/**
+ * Runs a program and passes signals on to it.
+ *
+ * @param variable as for `ProcessTree`
+ * @throws ExitError if the lock is lost, once the program has been terminated
+ */
+export async function runGuarded(
+  { holder, mutex, interrupted }: HeldLock,
+  variable: string,
+  run: (onStarted: (pid: number) => void) => Promise<ProgramFailure | undefined>,
+): Promise<ProgramFailure | undefined> {
+  const { lease, marginMs } = await renewWithMargin(holder, interrupted)
+  const over = new AbortController()
+  let child: { readonly pid: number; readonly tree: ProcessTree } | undefined
+  let isSignalled = false
+  const forward = (signal: NodeJS.Signals): void => {
+    if (child === undefined) return
+    isSignalled ||= TERMINATING.includes(signal)
+    child.tree.scan() // while its children still have their parent
+    // The terminal has sent it to the command too, and many programs skip their clean-up at a second Ctrl-C.
+    if (!TYPED.includes(signal) || !isInForeground(child.pid)) sendSignal(child.pid, signal)
+  }
+  for (const signal of FORWARDED) process.on(signal, forward)
+  try {
+    const exited = run((pid) => (child = { pid, tree: new ProcessTree(pid, variable) }))
+    const loss = await Promise.race([
+      // After a pause of this process, the exit may be noticed before the expiry.
+      exited.then(() => (lease.live ? undefined : NOT_RENEWED)),
+      firstAborted([lease.lost]).then(({ reason }) =>
+        reason instanceof LeaseExpiredError ? NOT_RENEWED : callErrorText(reason),
+      ),
+      deletionOf(holder, mutex, over.signal).then(() => 'its key was deleted, or its lease revoked'),
+    ])
+    // A shell that dies of a signal leaves its children running.
+    const survivors =
+      child && (loss !== undefined || isSignalled) ? await child.tree.terminate(marginMs / 2) : []
+    if (loss === undefined) return await exited
+    const outcome =
+      survivors.length === 0
+        ? 'the command was terminated'
+        : `no permission to kill PID ${survivors.join(', ')}, which is still running`
+    throw new ExitError(ExitCode.Error, `lock lost (${loss}); ${outcome}`)
+  } finally {
+    for (const signal of FORWARDED) process.off(signal, forward)
+    over.abort()
+    lease.stop()
+  }
+}
+
+/** The session reports its loss only when the lease may have expired, which is too late to end a command. */
+async function renewWithMargin(
+  holder: Session,
+  interrupted: AbortSignal,
+): Promise<{ lease: KeptLease; marginMs: number }> {
+  const { client, leaseId } = holder
+  for (;;) {
+    const askedMs = client.clock.monotonicMs()
+    const { TTL } = await holder.run((signal) => client.lease.keepAliveOnce(leaseId, { signal }), interrupted)
+    const marginMs = Math.min(Number(TTL) * 1000 * MARGIN.ttlShare, MARGIN.msMax)
+    const lease = client.lease.keepAlive(leaseId, { granted: { ttlSeconds: TTL, askedMs }, marginMs })
+    if (lease.live) return { lease, marginMs }
+    lease.stop()
+  }
+}
+
+/** Resolves when the lock's key has been deleted. @throws once `signal` aborts */
+async function deletionOf({ client }: Session, { key, header }: Mutex, signal: AbortSignal): Promise<void> {
+  for (let revision = header?.revision; ; revision = undefined) {
+    try {
+      if (revision === undefined) {
+        const current = await client.kv.range({ key, countOnly: true }, { signal })
+        if (current.count === 0) return
+        revision = current.header!.revision
+      }
+      const request = { key, startRevision: BigInt(revision + 1), progressNotify: true }
+      for await (const { events } of client.watch(request, { signal, requireLeader: true, noGap: true }))
+        if (events.some(({ type }) => type === mvccpb.EventType.DELETE)) return
+    } catch {
+      // After a compaction or an election, the key itself tells. The lease covers a longer outage.
+    }
+    await sleep(RETRY_MS, undefined, { signal })
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * The file that holds the values of an undo while the store does not. Its first line identifies the undo, and each
+ * further line is a `SavedChange` as JSON. It gets its name only once it is complete and synced.
+ */
+import { createReadStream } from 'node:fs'
+import { open, rename, rm, writeFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { mvccpb } from '@etcd-ts/api'
+import type { KeyChange } from '@etcd-ts/client'
+import { Input } from '../process/input.ts'
+
+/** Bytes are in base64, and the lease ID is decimal. */
+interface SavedChange {
+  readonly key: string
+  /** What to restore; absent if the key is to be deleted. */
+  readonly before: { readonly value: string; readonly lease: string } | undefined
+  /** The key's mod revision when it was saved; 0 if it did not exist. */
+  readonly modRevision: number
+}
+
+const CHUNK_CHARS = 1 << 16
+
+export async function saveChanges(
+  path: string,
+  heading: string,
+  changes: AsyncIterable<KeyChange>,
+): Promise<void> {
+  const partial = `${path}.${process.pid}.part`
+  const file = await open(partial, 'wx', 0o600)
+  try {
+    await writeFile(file, chunksOf(heading, changes))
+    await file.sync()
+    await rename(partial, path)
+  } finally {
+    await file.close()
+    await rm(partial, { force: true })
+  }
+  const directory = await open(dirname(path))
+  await directory.sync().finally(() => directory.close())
+}
+
+async function* chunksOf(heading: string, changes: AsyncIterable<KeyChange>): AsyncGenerator<string> {
+  let chunk = `${heading}\n`
+  for await (const { key, before, after } of changes) {
+    const saved: SavedChange = {
+      key: base64(key),
+      before: before && { value: base64(before.value), lease: String(before.lease) },
+      modRevision: after?.modRevision ?? 0,
+    }
+    chunk += `${JSON.stringify(saved)}\n`
+    if (chunk.length < CHUNK_CHARS) continue
+    yield chunk
+    chunk = ''
+  }
+  yield chunk
+}
+
+/** Of `after`, only the mod revision is known. @throws Error unless the file starts with `heading` */
+export async function* savedChanges(path: string, heading: string): AsyncGenerator<KeyChange> {
+  const chunks = createReadStream(path)[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>
+  const input = new Input(async () => (await chunks.next()).value)
+  if ((await input.readLine()) !== heading)
+    throw new Error(`${path} exists, and is not from this undo; give --make-room another file name`)
+  for (let line = await input.readLine(); line !== undefined; line = await input.readLine()) {
+    const { key, before, modRevision } = JSON.parse(line) as SavedChange
+    yield {
+      key: Buffer.from(key, 'base64'),
+      before:
+        before &&
+        mvccpb.KeyValue.create({ value: Buffer.from(before.value, 'base64'), lease: BigInt(before.lease) }),
+      after: mvccpb.KeyValue.create({ modRevision }),
+    }
+  }
+}
+
+export function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('base64')
+}

@@ -1,0 +1,187 @@
+/**
+ * An undo on a full store. The values to restore are history, so writing them takes their space a second time, and the
+ * compaction that frees it discards them. A file holds them in between.
+ */
+import { existsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { ApiError, compareBytes, etcdserverpb, hexId, type mvccpb } from '@etcd-ts/api'
+import { changesBetween, diagnose, undoChanges } from '@etcd-ts/client'
+import type { KeyChange, KeyRange, MemberFacts, Undone } from '@etcd-ts/client'
+import { callErrorText } from '../connection/call-error.ts'
+import type { Connected } from '../connection/client-command.ts'
+import { pageFetcher } from '../connection/http-page.ts'
+import { counted } from '../output/counted.ts'
+import { humanSize } from '../output/size.ts'
+import { ExitCode, ExitError } from '../process/exit.ts'
+import { Progress } from './check/progress.ts'
+import { base64, saveChanges, savedChanges } from './undo-file.ts'
+
+/** About what the quota counts for a revision, apart from its key and value. */
+const ROW_BYTES = 45
+/** History is kept only if the store then stays below this share of its quota. */
+const FULL_SHARE = 0.95
+const BATCH_KEYS = 100
+const LARGER_QUOTA = 'Delete other keys, or restart the members with a larger --quota-backend-bytes.'
+
+interface Plan {
+  readonly changes: () => AsyncIterable<KeyChange>
+  keys: number
+  /** What the restored values take. */
+  bytes: number
+}
+
+export function isNoSpace(error: unknown): error is ApiError {
+  return error instanceof ApiError && error.reason === 'noSpace'
+}
+
+/** Continues from the file at `path` if an earlier run has left it, and removes it once all keys are restored. */
+export async function undoMakingRoom(
+  connected: Connected,
+  range: KeyRange,
+  from: bigint,
+  path: string,
+): Promise<Undone> {
+  const { client, session, io } = connected
+  const { header } = await client.kv.range({ key: range.key, countOnly: true }, session)
+  const heading = JSON.stringify({
+    cluster: hexId(header!.clusterId),
+    key: base64(range.key),
+    rangeEnd: range.rangeEnd && base64(range.rangeEnd),
+    revision: Number(from),
+  })
+  io.err(`${existsSync(path) ? 'Continuing from' : 'Saving the values to'} ${path}\n`)
+  if (!existsSync(path))
+    await saveChanges(path, heading, ifFitting(connected, changesBetween(client.kv, range, { from })))
+  const plan: Plan = { changes: () => savedChanges(path, heading), keys: 0, bytes: 0 }
+  for await (const { key, before } of plan.changes()) {
+    plan.keys++
+    plan.bytes += sizeOf(key, before)
+  }
+  const undone = await restoreInStages(connected, plan, from).catch((error: unknown) => {
+    const lines = [
+      callErrorText(error),
+      ...(isNoSpace(error) ? [LARGER_QUOTA] : []),
+      `Keep ${path}, which may have the only copy of the values. Run this command again to continue.`,
+    ]
+    throw new ExitError(ExitCode.Error, lines.join('\n'))
+  })
+  if (undone.restored === plan.keys) await rm(path)
+  else io.err(`The values of the skipped keys remain in ${path}\n`)
+  return undone
+}
+
+/** Passes the changes on. @throws ExitError at their end if no compaction could make room, which etcd does not tell */
+async function* ifFitting(
+  connected: Connected,
+  changes: AsyncIterable<KeyChange>,
+): AsyncGenerator<KeyChange> {
+  let growthBytes = 0
+  for await (const change of changes) {
+    growthBytes += sizeOf(change.key, change.before) - sizeOf(change.key, change.after)
+    yield change
+  }
+  for (const { report, quotaBytes = Infinity } of await membersOf(connected)) {
+    const bytes = growthBytes + (report ? report.inUseBytes - report.historyBytes : 0)
+    if (bytes <= quotaBytes) continue
+    const text = `even without history, the undo would exceed the quota by ${humanSize(bytes - quotaBytes)}; nothing was changed`
+    throw new ExitError(ExitCode.Error, `${text}\n${LARGER_QUOTA}`)
+  }
+}
+
+/** Discards no history, then that before `from`, then all, until the values fit. */
+async function restoreInStages(connected: Connected, plan: Plan, from: bigint): Promise<Undone> {
+  for (const revision of [undefined, from]) {
+    if (revision !== undefined) await compact(connected, revision)
+    const members = await membersOf(connected)
+    // The members have the same data, but some may still be compacting.
+    const usedBytes = Math.min(...members.map(({ countedBytes }) => countedBytes))
+    if (members.some(({ quotaBytes = Infinity }) => usedBytes + plan.bytes > FULL_SHARE * quotaBytes))
+      continue
+    const { isFull, ...undone } = await restore(connected, plan)
+    if (!isFull) return undone
+  }
+  // The values that a round overwrites become history, so the next one may get further.
+  for (let restored = -1; ;) {
+    const members = await membersOf(connected)
+    await compact(connected, BigInt(Math.max(...members.map(({ revision }) => revision))))
+    const { isFull, ...undone } = await restore(connected, plan)
+    if (!isFull) return undone
+    if (undone.restored <= restored) throw new ApiError('noSpace')
+    restored = undone.restored
+  }
+}
+
+async function compact(connected: Connected, revision: bigint): Promise<void> {
+  const { client, io } = connected
+  io.err(`Discarding the history before revision ${revision}\n`)
+  await client.kv.compact({ revision, physical: true }).catch((error: unknown) => {
+    if (!(error instanceof ApiError && error.reason === 'compacted')) throw error
+  })
+  for (const { report, endpoint } of await membersOf(connected)) {
+    if (report !== undefined) continue
+    io.err(`Defragmenting ${endpoint}\n`)
+    await client.maintenance.defragment(endpoint)
+  }
+}
+
+/** Clears the NOSPACE alarm, and writes until the store is full. Keys that have their old value count as restored. */
+async function restore(
+  { client, session, io }: Connected,
+  plan: Plan,
+): Promise<Undone & { isFull: boolean }> {
+  for (const alarm of (await client.maintenance.alarms(session)).alarms)
+    if (alarm.alarm === etcdserverpb.AlarmType.NOSPACE) await client.maintenance.disarm(alarm, session)
+  const total = { restored: 0, refused: 0, expired: 0, isFull: false }
+  const progress = io.errIsTerminal && plan.keys > BATCH_KEYS ? new Progress(io, plan.keys, 'err') : undefined
+  let leases: Promise<etcdserverpb.LeaseLeasesResponse> | undefined
+  const writer = { kv: client.kv, lease: { list: () => (leases ??= client.lease.list()) } }
+  try {
+    for await (const batch of batchesOf(plan.changes())) {
+      const reads = await Promise.all(batch.map(({ key }) => client.kv.range({ key })))
+      const pending: KeyChange[] = []
+      for (const [at, change] of batch.entries()) {
+        const [current] = reads[at]!.kvs
+        if (isSame(current, change.before)) total.restored++
+        else if ((current?.modRevision ?? 0) === change.after?.modRevision) pending.push(change)
+        else total.refused++
+      }
+      const undone = await undoChanges(writer, pending)
+      for (const count of ['restored', 'refused', 'expired'] as const) total[count] += undone[count]
+      progress?.show(total.restored + total.refused + total.expired)
+    }
+  } catch (error) {
+    if (!isNoSpace(error)) throw error
+    total.isFull = true
+  } finally {
+    progress?.erase()
+  }
+  if (total.isFull) io.err(`The store is full after ${total.restored} of ${counted(plan.keys, 'key')}\n`)
+  return total
+}
+
+async function* batchesOf(changes: AsyncIterable<KeyChange>): AsyncGenerator<KeyChange[]> {
+  const batch: KeyChange[] = []
+  for await (const change of changes) if (batch.push(change) === BATCH_KEYS) yield batch.splice(0)
+  yield batch
+}
+
+/** The members that respond. @throws Error if none does */
+async function membersOf({ client, session }: Connected): Promise<(MemberFacts & { endpoint: string })[]> {
+  const { members } = await diagnose(client, {
+    timeoutMs: session.timeoutMs,
+    fetchPage: pageFetcher(session.tls),
+  })
+  const responding = members.flatMap(({ facts, endpoint }) =>
+    facts && endpoint ? { ...facts, endpoint } : [],
+  )
+  if (responding.length === 0) throw new Error("no member reports its size; run 'etcdctl doctor'")
+  return responding
+}
+
+function isSame(a: mvccpb.KeyValue | undefined, b: mvccpb.KeyValue | undefined): boolean {
+  return a && b ? a.lease === b.lease && compareBytes(a.value, b.value) === 0 : a === b
+}
+
+function sizeOf(key: Uint8Array, kv: mvccpb.KeyValue | undefined): number {
+  return kv === undefined ? 0 : ROW_BYTES + key.length + kv.value.length
+}

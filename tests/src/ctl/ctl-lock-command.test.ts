@@ -1,0 +1,130 @@
+// The command of `etcdctl lock` does not run without the lock.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { Client, Mutex, Session } from '@etcd-ts/client'
+import { ClientLink, ServerProcess, freeAfter, longCase, ourCtlCommand } from '@etcd-ts/testkit'
+import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
+import { inTerminal, skipWithoutTerminal } from './in-terminal.ts'
+import { RunningCtl } from './running-ctl.ts'
+
+/** Prints the IDs of a shell, its child without an environment, and an orphan in another session. */
+const FAMILY =
+  'echo $$; env -i sleep 300 & echo $!; (setsid sleep 300 & echo $!); echo "$ETCD_LOCK_KEY" ready; wait'
+const STUBBORN = `trap '' TERM; ${FAMILY}`
+
+function runningOf({ stdout }: RunningCtl): number[] {
+  return stdout
+    .match(/^\d+$/gm)!
+    .map(Number)
+    .filter((pid) => {
+      try {
+        return !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ')
+      } catch {
+        return false // it has exited
+      }
+    })
+}
+
+for (const { program, options } of [
+  { program: ours, options: { skip: process.platform !== 'linux' } },
+  { program: real, options: { skip: process.platform !== 'linux' || skipWithoutReal, ...longCase() } },
+])
+  void test(`lock with a command on ${program.title}`, options, async (t) => {
+    const { endpoint, clientPort } = await ServerProcess.start(t, { program })
+    const client = Client.create({ endpoints: [endpoint] })
+    freeAfter(t, () => client.close())
+    let locks = 0
+    const hold = async (script: string, flags = [`--endpoints=${endpoint}`]): Promise<RunningCtl> => {
+      const holder = new RunningCtl(t, ourCtlCommand(), [
+        'lock',
+        `lock${++locks}`,
+        ...flags,
+        '--',
+        'sh',
+        '-c',
+        script,
+      ])
+      await holder.printed('ready')
+      return holder
+    }
+    const keyOf = ({ stdout }: RunningCtl): string => /(\S+) ready/.exec(stdout)![1]!
+    const revoke = (holder: RunningCtl) =>
+      client.lease.revoke({ ID: BigInt(`0x${keyOf(holder).split('/')[1]}`) })
+    const acquire = async (): Promise<void> =>
+      new Mutex(await Session.open(client), Buffer.from(`lock${locks}`)).lock()
+
+    await t.test(
+      'a holder that is cut off has killed all processes before the next one gets the lock',
+      async () => {
+        const link = await ClientLink.start(t, clientPort)
+        const holder = await hold(STUBBORN, [`--endpoints=${link.endpoint}`])
+        assert.equal(runningOf(holder).length, 3)
+        link.stall()
+        await acquire()
+        assert.deepEqual(runningOf(holder), [])
+        assert.equal(await holder.exit, 1)
+        assert.match(
+          holder.stderr,
+          /lock lost \(its lease could not be renewed in time\); the command was terminated/,
+        )
+      },
+    )
+
+    await t.test(
+      'a revoked lease or a deleted key is a failure, even if the command exits with 0',
+      async () => {
+        for (const lose of [
+          revoke,
+          (holder: RunningCtl) => client.kv.deleteRange({ key: Buffer.from(keyOf(holder)) }),
+        ]) {
+          const holder = await hold(`trap 'echo cleaned; exit 0' TERM; ${FAMILY}`)
+          await lose(holder)
+          assert.equal(await holder.exit, 1)
+          assert.match(holder.stdout + holder.stderr, /cleaned\nError: lock lost/)
+        }
+      },
+    )
+
+    await t.test('signals are passed on, and leave no process behind', async () => {
+      for (const name of ['TERM', 'HUP'] as const) {
+        const holder = await hold(`trap 'exit 42' ${name}; ${FAMILY}`)
+        const exit = holder.end(`SIG${name}`)
+        await acquire()
+        assert.deepEqual([runningOf(holder), await exit], [[], 42])
+      }
+    })
+
+    await t.test('--keep-running lets the command finish', async () => {
+      const holder = await hold(FAMILY, [`--endpoints=${endpoint}`, '--keep-running'])
+      await revoke(holder)
+      await acquire()
+      for (const pid of runningOf(holder).slice(1)) process.kill(pid)
+      assert.equal(await holder.exit, 0)
+    })
+
+    await t.test(
+      'the command keeps its terminal, and gets Ctrl-C once',
+      { skip: skipWithoutTerminal },
+      async () => {
+        // SIGUSR2 comes back through etcdctl, and so after a SIGINT that it would have passed on.
+        const script = `let count = 40
+        process.on('SIGINT', () => { count++; process.kill(process.ppid, 'SIGUSR2') })
+        process.on('SIGUSR2', () => process.exit(count))
+        setTimeout(() => {}, 300_000)
+        fs.writeFileSync('/dev/tty', 'ready\\n')`
+        const terminal = inTerminal(t, [
+          ...ourCtlCommand(),
+          `--endpoints=${endpoint}`,
+          'lock',
+          'tty',
+          '--',
+          process.execPath,
+          '-e',
+          script,
+        ])
+        await terminal.screen.waitFor(/ready/)
+        assert.equal(await terminal.interrupt(), 41)
+      },
+    )
+  })

@@ -1,0 +1,54 @@
+/** The blocks of commands in docs/operations/. */
+import { readFileSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { repositoryRoot } from '@etcd-ts/testkit'
+
+const directory = join(repositoryRoot, 'docs', 'operations')
+/** Output and configuration. */
+const NOT_COMMANDS = ['text', 'json', 'yaml']
+
+export interface Block {
+  /** `PAGE: HEADING`, followed by a number from the second block below a heading on. */
+  readonly name: string
+  readonly language: string
+  readonly text: string
+}
+
+export const blocks: readonly Block[] = readdirSync(directory)
+  .filter((file) => file.endsWith('.md'))
+  .flatMap((file) => [...blocksOf(file)])
+
+function* blocksOf(file: string): Iterable<Block> {
+  const parts = readFileSync(join(directory, file), 'utf8').matchAll(
+    /^#+ (.*)|^ *```(\w*).*\n([^]*?)^ *```$/gm,
+  )
+  let [section, count] = ['', 0]
+  for (const [, heading, language = '', text = ''] of parts) {
+    if (heading !== undefined) [section, count] = [`${file.replace('.md', '')}: ${heading}`, 0]
+    else if (!NOT_COMMANDS.includes(language))
+      yield { name: ++count === 1 ? section : `${section} ${count}`, language, text }
+  }
+}
+
+/** The blocks that operations.test.ts does not run, by reason. */
+export const EXCLUDED: Readonly<Record<string, readonly string[]>> = {
+  'security-page.test.ts runs the transcripts': blocks
+    .filter(({ name, language }) => language === 'console' && /^(security|tls):/.test(name))
+    .map(({ name }) => name),
+  'needs Kubernetes or a registry': [
+    'helm: Helm chart',
+    'helm: Authentication',
+    'kubernetes: The image',
+    'kubernetes: What is tested',
+  ],
+  'needs the files of a kubeadm node': [
+    'kubernetes: Moving a cluster to etcd-ts',
+    'kubernetes: Going back to etcd',
+    'kubernetes: Backups',
+  ],
+  'host names, not commands': ['helm: TLS'],
+  'needs Docker; see docker-engine.test.ts': ['running: Containers', 'running: Containers 2'],
+  'changes the system; see systemd.test.ts': ['running: systemd'],
+  'takes fixed ports; see cluster-script.test.ts': ['clusters: A local cluster'],
+  'starts a single member on the default ports': ['running: Running a member', 'sizing: JavaScript heap'],
+}
