@@ -54,7 +54,7 @@ async function stage(scope: Scope, program: ServerProgram, size: number, quotaBy
     ctl: (args: string, code = 0) =>
       shell(`etcdctl --endpoints=${cluster.endpoints.join(',')} --command-timeout=60s ${args}`, code),
     /** Writes the application's keys, and fills the rest of the store with `keyOf`. @returns the revision before the delete */
-    async fillAndDelete(keys: number, keyOf = (_: number) => 'churn'): Promise<number> {
+    async fillAndDelete(keys: number, keyOf: (i: number) => string = () => 'churn'): Promise<number> {
       for (let i = 0; i < keys; i++) await put(`${APP.key.toString()}${i}`)
       await assert.rejects(async () => {
         for (let i = 0; ; i++) await put(keyOf(i))

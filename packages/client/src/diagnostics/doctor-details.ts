@@ -53,18 +53,20 @@ async function measureKeptRevisions(
   { client, timeoutMs }: Visitor,
   view: ClusterView,
 ): Promise<number | undefined> {
-  const { historyBytes, inUseBytes, compactRevision } = view.report!
+  const { inUseBytes, compactRevision } = view.report!
   const { revision } = view.working[0]!.facts
-  const historyBytesMax = historyBytes - excessShare(view) * inUseBytes
+  const usageAfter = (at: number) => client.diagnostics.usage({ compactRevision: at }, { timeoutMs })
+  const now = await usageAfter(0)
+  if (now.restricted) return undefined
+  const { liveBytes, historyBytes } = now.total!
+  // Just after a large deletion, the report does not count all its tombstones yet.
+  const uncountedBytes = Math.max(0, liveBytes + historyBytes - inUseBytes)
+  const historyBytesMax = historyBytes - uncountedBytes - excessShare(view) * inUseBytes
   let [fitting, tooMany] = [0, historyBytesMax > 0 ? revision - compactRevision : 0]
   while (tooMany > fitting * PRECISION + 1) {
     const kept = Math.floor(Math.sqrt((fitting + 1) * tooMany))
-    const { total, restricted } = await client.diagnostics.usage(
-      { compactRevision: revision - kept },
-      { timeoutMs },
-    )
-    if (restricted) return undefined
-    if ((total?.historyBytes ?? 0) <= historyBytesMax) fitting = kept
+    const { total } = await usageAfter(revision - kept)
+    if (total!.historyBytes <= historyBytesMax) fitting = kept
     else tooMany = kept
   }
   return fitting

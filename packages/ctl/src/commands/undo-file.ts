@@ -7,6 +7,7 @@ import { open, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { mvccpb } from '@etcd-ts/api'
 import type { KeyChange } from '@etcd-ts/client'
+import { fileErrorText } from '../process/file-error.ts'
 import { Input } from '../process/input.ts'
 
 /** Bytes are in base64, and the lease ID is decimal. */
@@ -26,7 +27,9 @@ export async function saveChanges(
   changes: AsyncIterable<KeyChange>,
 ): Promise<void> {
   const partial = `${path}.${process.pid}.part`
-  const file = await open(partial, 'wx', 0o600)
+  const file = await open(partial, 'wx', 0o600).catch((cause: unknown) => {
+    throw new Error(`${fileErrorText(cause)}; give --make-room a file in a writable directory`, { cause })
+  })
   try {
     await writeFile(file, chunksOf(heading, changes))
     await file.sync()
@@ -36,7 +39,11 @@ export async function saveChanges(
     await rm(partial, { force: true })
   }
   const directory = await open(dirname(path))
-  await directory.sync().finally(() => directory.close())
+  try {
+    await directory.sync()
+  } finally {
+    await directory.close()
+  }
 }
 
 async function* chunksOf(heading: string, changes: AsyncIterable<KeyChange>): AsyncGenerator<string> {

@@ -1,6 +1,6 @@
 import { shellWord } from '@etcd-ts/api'
 import type { Invocation } from '../cli/command.ts'
-import { variableOf } from '../connection/environment.ts'
+import { variableOf } from './environment.ts'
 
 /** The flags that a pasted command needs in order to connect as this one did. Secrets are left out. */
 const CONNECTION_FLAGS = ['cacert', 'cert', 'key', 'insecure-transport', 'insecure-skip-tls-verify', 'user']
