@@ -10,7 +10,8 @@ const EXIT_CODES = {
   Error: 'A request failed or timed out, a check did not pass, or a command or flag is unknown.',
   BadConnection:
     'The client could not connect or authenticate, `doctor` could not check, or `lease list`, `timetolive` or `keep-alive` failed.',
-  InvalidInput: 'The input of `txn` or `watch -i` is invalid, or the prefix of `check` is not empty.',
+  InvalidInput:
+    'The input of `txn`, `watch -i` or `import` is invalid, or the prefix of `check` is not empty.',
   BadFeature: 'An output format, sort order, consistency level or workload is not supported.',
   Interrupted: 'The server canceled a watch, or `snapshot save` failed.',
   Warnings: '`doctor` has found problems, but no critical one.',
@@ -35,7 +36,7 @@ async function renderV3() {
   return `# etcdctl
 
 \`etcdctl\` is the command-line client. It accepts the commands and flags of etcd's \`etcdctl\` and adds \`audit\`, \`diff\`,
-\`doctor\`, \`du\`, \`history\`, \`top\`, \`undo\`, \`user can\`, \`auth enable --set-up-root\`, \`member leave\`,
+\`doctor\`, \`du\`, \`export\`, \`history\`, \`import\`, \`ls\`, \`top\`, \`undo\`, \`user can\`, \`auth enable --set-up-root\`, \`member leave\`,
 \`member promote --all\` and continuous backup (\`snapshot save --every\`).
 It uses the v3 API unless
 \`ETCDCTL_API=2\` is set. For offline work on snapshots and data directories, see [etcdutl](etcdutl.md).

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { bytesOf, textOf } from '@etcd-ts/api'
+import { bytesOf, shellWord, textOf } from '@etcd-ts/api'
 import { Client, prefixEnd } from '@etcd-ts/client'
 import { prefix } from '@etcd-ts/client/web'
 import * as auth from '@etcd-ts/console/commands/auth-commands'
@@ -101,11 +101,19 @@ for (const program of ['etcdctl', 'curl'] as const) {
     const signIn = program === 'curl' ? `${auth.tokenCommand(target)}\n` : ''
     const run = (commands: Commands) => shell(signIn + commands[program], `${password}\n`)
 
-    await run(transfer.saveCommands(target, '', undefined, '-my keys.json'))
-    await run(keys.deleteAllCommands(target, '', undefined))
-    assert.deepEqual(await world.stored(root), {})
-    await run(transfer.writeFileCommands(target, '-my keys.json'))
-    assert.deepEqual(await world.stored(root), pairs)
+    // Only our etcdctl has export and import. curl must read its files too.
+    const ours = `PATH=${shellWord(join(repositoryRoot, 'bin'))}:$PATH\n`
+    const save = transfer.saveCommands(target, '', undefined, '-my keys.json')
+    for (const command of new Set([signIn + save[program], save.etcdctl])) {
+      await shell(ours + command, `${password}\n`)
+      await run(keys.deleteAllCommands(target, '', undefined))
+      assert.deepEqual(await world.stored(root), {})
+      await shell(
+        ours + signIn + transfer.writeFileCommands(target, '-my keys.json')[program],
+        `${password}\n`,
+      )
+      assert.deepEqual(await world.stored(root), pairs)
+    }
 
     const long = `-${TEXTS.join('').repeat(2500)}\n`
     const revision = (await root.kv.range({ key: bytesOf(QUOTES) })).kvs[0]!.modRevision

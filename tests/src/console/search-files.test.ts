@@ -69,13 +69,11 @@ test('a folder is exported and imported again', { skip }, async (t) => {
   assert.equal(saved.suggestedFilename(), 'config.json')
   const path = join(folder, 'config.json')
   await saved.saveAs(path)
-  const { kvs } = JSON.parse(readFileSync(path, 'utf8')) as {
-    readonly kvs: readonly { readonly key: string }[]
-  }
-  assert.deepEqual(
-    kvs.map(({ key }) => Buffer.from(key, 'base64').toString()),
-    ['/config/bytes', '/config/color', '/config/size'],
-  )
+  assert.deepEqual((JSON.parse(readFileSync(path, 'utf8')) as { readonly keys: unknown }).keys, [
+    { key: '/config/bytes', value_base64: '/wA=' },
+    { key: '/config/color', value: 'blue' },
+    { key: '/config/size', value: '7' },
+  ])
   await etcd.delete('/config/bytes')
   await etcd.put('/config/color', 'green')
   await page.getByLabel('Import…').last().setInputFiles(path)
@@ -94,7 +92,7 @@ test('an invalid import file is rejected and changes nothing', { skip }, async (
   writeFileSync(path, '{"colors":{"sky":"blue"}}')
   const { page, etcd } = await open(t, { '/a': 'x' }, { path: '#/keys?folder=', width: 360 })
   await page.getByLabel('Import…').last().setInputFiles(path)
-  await page.getByText(/^The file has no keys/).waitFor()
+  await page.getByText(/^The file cannot be imported: line 1: expected an export/).waitFor()
   await assertReadable(page)
   assert.equal(await etcd.count(), 1)
 })

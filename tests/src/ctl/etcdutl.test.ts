@@ -168,7 +168,7 @@ void test("errors have etcd's words, and the log names the program", async (t) =
       128,
       /^Command "save" is deprecated, .*\nError: In order to download snapshot use/,
     ],
-    [['snapshot', 'restore', file], 1, new RegExp(`^${unset}[^]*\\n${unset}$`.replaceAll(/[()]/g, '\\$&'))],
+    [['defrag'], 1, new RegExp(`^${unset}[^]*\\n${unset}$`.replaceAll(/[()]/g, '\\$&'))],
   ] as const) {
     const run = await runTool(utl, ...words)
     assert.match(run.stderr, error)

@@ -78,7 +78,7 @@ function asText(value: Uint8Array | string): string {
 }
 
 /** A shell filter that hex-escapes its input for use in a double-quoted word of `etcdctl txn`. */
-export const TO_ESCAPES = String.raw`od -An -v -tx1 | tr -d ' \n' | sed 's/../\\x&/g'`
+const TO_ESCAPES = String.raw`od -An -v -tx1 | tr -d ' \n' | sed 's/../\\x&/g'`
 
 /** Without this guard, a missing file would write an empty value. */
 const IF_FILE = 'test -r FILE &&'

@@ -1,11 +1,11 @@
 import type { VNode } from 'preact'
+import { childOf } from '@etcd-ts/client/key-tools'
 import { CopyButton } from '../parts/copy-button.tsx'
 import { Icon } from '../parts/icon.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
 import { keysRouteTo } from '../route/location.ts'
 import { addressOf, type KeysRoute } from '../route/route.ts'
 import { words } from '../words/words.ts'
-import { childOf } from './tree/children.ts'
 
 /** The name of a key or folder as breadcrumbs. An empty `path` is the whole keyspace. */
 export function PathTitle({ path, api }: { readonly path: string; readonly api?: KeysRoute['api'] }): VNode {

@@ -128,7 +128,7 @@ function suggestions(entries: readonly CommandEntry[], word: string): string {
   const typed = word.toLowerCase()
   const near = oldestOf(
     entries.filter(
-      ({ name }) => name !== 'help' && (name.startsWith(typed) || editDistance(typed, name) <= 2),
+      ({ name }) => !/^(help$|__)/.test(name) && (name.startsWith(typed) || editDistance(typed, name) <= 2),
     ),
   )
   if (near.length === 0) return ''

@@ -60,7 +60,9 @@ type Row = readonly [left: string, right: string]
 
 /** Subcommands and their summaries, sorted by name. With `deep`, each group is replaced by its subcommands. */
 async function commandRows(command: Command, deep: boolean, prefix: string): Promise<Row[]> {
-  const entries = (command.commands ?? []).toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const entries = (command.commands ?? [])
+    .filter((entry) => entry.isHidden !== true)
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const rows = entries.map(async (entry): Promise<Row[]> => {
     const child = await entry.load()
     const name = `${prefix}${child.name}`

@@ -14,6 +14,9 @@ export const root: Command = {
     { name: 'del', load: async () => (await import('./del.ts')).del },
     { name: 'txn', load: async () => (await import('./txn.ts')).txn },
     { name: 'compaction', load: async () => (await import('./compaction.ts')).compaction },
+    { name: 'ls', load: async () => (await import('./keys/ls.ts')).ls, isNewer: true },
+    { name: 'export', load: async () => (await import('./keys/export.ts')).exportCommand, isNewer: true },
+    { name: 'import', load: async () => (await import('./keys/import.ts')).importCommand, isNewer: true },
     { name: 'history', load: async () => (await import('./history.ts')).history, isNewer: true },
     { name: 'diff', load: async () => (await import('./diff.ts')).diff, isNewer: true },
     { name: 'undo', load: async () => (await import('./undo.ts')).undo, isNewer: true },
@@ -47,6 +50,12 @@ export const root: Command = {
     {
       name: 'completion',
       load: async () => (await import('./completion/completion.ts')).completionOf('etcdctl'),
+    },
+    {
+      name: '__keys',
+      load: async () => (await import('./completion/keys.ts')).completeKeys,
+      isNewer: true,
+      isHidden: true,
     },
   ],
 }

@@ -1,7 +1,9 @@
+import { createWriteStream, openSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
+import type { Writable } from 'node:stream'
 import { ApiError, milliseconds } from '@etcd-ts/api'
 import type { Client } from '@etcd-ts/client'
-import { checkDigest, writeFileFrom } from '@etcd-ts/data-dir'
+import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
 import { systemDisk } from '@etcd-ts/platform'
 import type { Command, Invocation } from '../cli/command.ts'
 import { callErrorText } from '../connection/call-error.ts'
@@ -22,10 +24,16 @@ export const save: Command = {
   short: 'Saves a snapshot of a member to a file, or runs a continuous backup',
   notes:
     'Downloads to <filename>.part and renames the file once its checksum has been verified. From cluster version 3.6\n' +
-    'on, also prints the storage version of the snapshot.\n\n' +
+    'on, also prints the storage version of the snapshot. A FIFO or a device is written directly, as with --stdout.\n\n' +
     'With --every, runs a continuous backup into the directory <filename> until interrupted: periodic snapshots plus\n' +
     'every change in between. `snapshot restore` can then restore any revision or point in time.',
   flags: [
+    {
+      name: 'stdout',
+      type: 'bool',
+      newer: true,
+      usage: 'write the snapshot to standard output instead of a file',
+    },
     {
       name: 'every',
       type: 'duration',
@@ -52,20 +60,27 @@ export const save: Command = {
 
 async function run(invocation: Invocation): Promise<void> {
   const { args, flags, io } = invocation
-  const [path] = args
+  if (flags.bool('stdout') && (args.length > 0 || flags.changed('every')))
+    throw badArguments('--stdout takes neither a file name nor --every')
+  const path = flags.bool('stdout') ? '/dev/stdout' : args[0]
   if (!path || args.length > 1) throw badArguments('snapshot save expects one argument')
   if (flags.changed('every')) return keep(invocation, path)
   for (const name of ['keep', 'metrics-file']) {
     if (flags.changed(name)) throw badArguments(`--${name} needs --every`)
   }
+  if (/^\/(dev\/stdout|(dev|proc\/self)\/fd\/1)$/.test(path)) {
+    if (process.stdout.isTTY) throw badArguments('a snapshot is binary: redirect it to a pipe or a file')
+    return stream(invocation, path, () => process.stdout)
+  }
   if (systemDisk.stat(path)?.kind === 'directory') {
     const text = `${path} is a directory: specify a file, or add --every=1h for a continuous backup`
     throw new ExitError(ExitCode.Interrupted, text)
   }
+  if (systemDisk.exists(path) && !statSync(path).isFile())
+    return stream(invocation, path, () => createWriteStream(path, { fd: openSync(path, 'w') }))
   const session = await openSession(invocation)
   const part = `${path}.part`
-  // A transfer can take long, so `--command-timeout` applies only if it is set explicitly.
-  const limit = flags.changed('command-timeout') ? AbortSignal.timeout(session.timeoutMs) : undefined
+  const limit = limitOf(invocation, session)
   const signal = AbortSignal.any([interruption(), ...(limit ? [limit] : [])])
   let versionLine = ''
   const onVersion = (version: string): void => {
@@ -73,7 +88,6 @@ async function run(invocation: Invocation): Promise<void> {
   }
   try {
     await writeFileFrom(systemDisk, part, databaseOf(session, io, { signal, onVersion }))
-    checkDigest(part)
     systemDisk.rename(part, path)
     await systemDisk.syncDirectory(dirname(path))
   } catch (error) {
@@ -81,6 +95,29 @@ async function run(invocation: Invocation): Promise<void> {
     throw new ExitError(ExitCode.Interrupted, failureText(error, part, limit), { cause: error })
   }
   io.out(`Snapshot saved at ${path}\n${versionLine}`)
+}
+
+/** Writes the snapshot at the pace of its reader, and nothing else to standard output. */
+async function stream(invocation: Invocation, path: string, open: () => Writable): Promise<void> {
+  const { io } = invocation
+  const session = await openSession(invocation, { readPassword: (prompt) => io.readSecret(prompt, 'err') })
+  const limit = limitOf(invocation, session)
+  try {
+    // Opened before connecting, so that the reader of a FIFO sees its end if the member is down.
+    const output = open().on('error', () => undefined) // the callback of the write gets the error too
+    for await (const chunk of databaseOf(session, io, limit ? { signal: limit } : {}))
+      await new Promise<void>((resolve, reject) =>
+        output.write(chunk, (error) => (error ? reject(error) : resolve())),
+      )
+  } catch (error) {
+    const text = `the snapshot is incomplete: ${failureText(error, path, limit)}`
+    throw new ExitError(ExitCode.Interrupted, text, { cause: error })
+  }
+}
+
+/** A transfer can take long, so `--command-timeout` applies only if it is set explicitly. */
+function limitOf({ flags }: Invocation, session: Session): AbortSignal | undefined {
+  return flags.changed('command-timeout') ? AbortSignal.timeout(session.timeoutMs) : undefined
 }
 
 /** Runs a continuous backup into a directory until SIGINT or SIGTERM. */
@@ -150,7 +187,7 @@ async function* databaseOf(
   const report = (message: string): void => {
     logLine(io, 'info', message, { endpoint, size: humanSize(sizeBytes), 'db-size': humanSize(dbSize) })
   }
-  for await (const blob of client.maintenance.snapshot(endpoint, options)) {
+  for await (const blob of withCheckedDigest(client.maintenance.snapshot(endpoint, options))) {
     yield blob
     sizeBytes += blob.length
     if (performance.now() - reportedMs < REPORT_EVERY_MS) continue

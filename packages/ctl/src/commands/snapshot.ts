@@ -9,7 +9,7 @@ export const snapshot: Command = {
   commands: [
     { name: 'save', load: async () => (await import('./snapshot-save.ts')).save },
     { name: 'restore', load: loadRestore },
-    { name: 'status', load: () => Promise.resolve(status) },
+    { name: 'status', load: loadStatus },
   ],
 }
 
@@ -24,12 +24,16 @@ async function loadRestore(): Promise<Command> {
   }
 }
 
-const status: Command = {
-  name: 'status',
-  use: 'status <filename>',
-  short: 'Shows the hash, revision, key count and size of a snapshot file',
-  async run(invocation) {
-    applyEnvironment(invocation.flags, invocation.globals, invocation.io)
-    await (await import('../files/snapshot-status.ts')).printSnapshotStatus(invocation)
-  },
+async function loadStatus(): Promise<Command> {
+  const { printSnapshotStatus, statusFlags } = await import('../files/snapshot-status.ts')
+  return {
+    name: 'status',
+    use: 'status <filename>',
+    short: 'Shows the hash, revision, key count and size of a snapshot file',
+    flags: statusFlags,
+    async run(invocation) {
+      applyEnvironment(invocation.flags, invocation.globals, invocation.io)
+      await printSnapshotStatus(invocation)
+    },
+  }
 }

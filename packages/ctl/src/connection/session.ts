@@ -36,8 +36,13 @@ export interface Access {
   readonly prefix?: string
 }
 
+export interface SessionOptions extends EnvironmentOptions {
+  /** Replaces the password prompt, for a command whose standard input or output carries data. */
+  readonly readPassword?: (prompt: string) => Promise<string>
+}
+
 /** Reads the global flags and their environment variables. @throws ExitError if they are invalid */
-export async function openSession(invocation: Invocation, options?: EnvironmentOptions): Promise<Session> {
+export async function openSession(invocation: Invocation, options?: SessionOptions): Promise<Session> {
   const { flags, globals, io, hints } = invocation
   applyEnvironment(flags, globals, io, options)
   const debug = flags.bool('debug')
@@ -49,7 +54,8 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
   const endpoints = await endpointsOf(flags)
   checkFileFlags(flags)
   const token = flags.text('auth-jwt-token')
-  const credentials = token === '' ? await credentialsOf(invocation, 'Password: ') : { token }
+  const credentials =
+    token === '' ? await credentialsOf(invocation, 'Password: ', '', options?.readPassword) : { token }
   const format = formatOf(flags)
   const tls = await readTls(flags, { skipVerify: flags.bool('insecure-skip-tls-verify') })
   const timeoutMs = milliseconds(flags.integer('command-timeout'))
@@ -159,6 +165,7 @@ async function credentialsOf(
   { flags, io }: Invocation,
   prompt: string,
   prefix = '',
+  readPassword = (text: string): Promise<string> => io.readSecret(text),
 ): Promise<Credentials | undefined> {
   const user = flags.text(`${prefix}user`)
   if (user === '') return undefined
@@ -169,7 +176,7 @@ async function credentialsOf(
       ? [user, given]
       : colon >= 0
         ? [user.slice(0, colon), user.slice(colon + 1)]
-        : [user, await io.readSecret(prompt)]
+        : [user, await readPassword(prompt)]
   // If either is empty, etcdctl sends no credentials and the server treats the request as unauthenticated.
   return name === '' || password === '' ? undefined : { name, password }
 }

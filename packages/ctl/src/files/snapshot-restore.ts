@@ -17,12 +17,13 @@ import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
 import { warnOfLaterEntries } from './later-entries.ts'
+import { inputFlags, inputName, streamedInput } from './snapshot-input.ts'
 import { loggerOf } from '../connection/logger.ts'
 
 /** The flags of `snapshot restore` in both etcdctl and etcdutl. */
 export const restoreFlags: readonly FlagSpec[] = [
   ...pointInTimeFlags,
-  { name: 'data-dir', type: 'string', usage: 'data directory to create' },
+  { name: 'data-dir', type: 'string', usage: 'data directory to create (default: NAME.etcd)' },
   { name: 'wal-dir', type: 'string', usage: 'WAL directory to create, if separate' },
   {
     name: 'initial-cluster',
@@ -43,11 +44,7 @@ export const restoreFlags: readonly FlagSpec[] = [
     usage: "this member's peer URLs",
   },
   { name: 'name', type: 'string', default: 'default', usage: "this member's name" },
-  {
-    name: 'skip-hash-check',
-    type: 'bool',
-    usage: 'accept a file without a checksum, such as a database copied from a data directory',
-  },
+  ...inputFlags,
   {
     name: 'bump-revision',
     type: 'uint',
@@ -73,11 +70,9 @@ export const restoreFlags: readonly FlagSpec[] = [
  *
  * @throws ExitError
  */
-export async function restoreFromFile({ args, flags, io }: Invocation): Promise<void> {
-  const [snapshot] = args
-  if (snapshot === undefined || args.length > 1) {
-    throw badArguments('snapshot restore requires exactly one argument')
-  }
+export async function restoreFromFile(invocation: Invocation): Promise<void> {
+  const { flags, io } = invocation
+  const snapshot = inputName(invocation)
   const bumpRevision = Number(flags.integer('bump-revision'))
   if (bumpRevision > 0 !== flags.bool('mark-compacted')) {
     throw badArguments('--mark-compacted required if --revision-bump > 0')
@@ -88,6 +83,7 @@ export async function restoreFromFile({ args, flags, io }: Invocation): Promise<
     const members = await membersOf(flags, io)
     await warnOfLaterEntries(snapshot, io)
     const options = {
+      content: streamedInput(snapshot, invocation),
       dataDir: dataDir === '' ? `${name}.etcd` : dataDir,
       walDir: flags.text('wal-dir'),
       memberId: memberNamed(name, members).id,

@@ -1,35 +1,74 @@
-import { stat } from 'node:fs/promises'
-import { type DatabaseFacts, checkDigest, inspectDatabase } from '@etcd-ts/data-dir'
+import { mkdtempSync, rmSync, statSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { type DatabaseFacts, checkDigest, checkFirstRevision, inspectDatabase } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { printBackupStatus } from '../backups/backup-directory.ts'
 import type { Invocation } from '../cli/command.ts'
+import type { FlagSpec } from '../cli/flags.ts'
 import { logLine } from '../connection/environment.ts'
 import { display, formatOf } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
 import { humanSize } from '../output/size.ts'
 import { table } from '../output/table.ts'
-import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
+import { ExitCode, ExitError } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
 import { warnOfLaterEntries } from './later-entries.ts'
+import { inputFlags, inputName, streamedInput } from './snapshot-input.ts'
 
 const REPORT_EVERY_MS = 1000
 /** A database consists of whole sectors. A saved snapshot has a checksum after them. */
 const SECTOR_BYTES = 512
 
+export const statusFlags: readonly FlagSpec[] = inputFlags.map((flag) => ({ ...flag, newer: true }))
+
 /** Implements `snapshot status` for both etcdctl and etcdutl. @throws ExitError */
-export async function printSnapshotStatus({ args, flags, io }: Invocation): Promise<void> {
-  const [path] = args
-  if (path === undefined || args.length > 1) {
-    throw badArguments('snapshot status requires exactly one argument')
-  }
-  const found = await stat(path).catch((error: unknown) => {
+export async function printSnapshotStatus(invocation: Invocation): Promise<void> {
+  const path = inputName(invocation)
+  try {
+    const content = streamedInput(path, invocation)
+    if (content) await withCopy(content, (copy) => printFileStatus(copy, invocation))
+    else if (statSync(path).isDirectory())
+      await printBackupStatus(path, formatOf(invocation.flags), invocation.io)
+    else await printFileStatus(path, invocation)
+  } catch (error) {
+    if (error instanceof ExitError) throw error
     throw new ExitError(ExitCode.Error, fileErrorText(error), { cause: error })
-  })
+  }
+}
+
+/** A database needs random access. The copy holds the cluster's secrets, so a signal removes it too. */
+async function withCopy(
+  content: AsyncIterable<Uint8Array>,
+  use: (path: string) => Promise<void>,
+): Promise<void> {
+  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP']
+  const remove = (): void => {
+    rmSync(directory, { recursive: true, force: true })
+    process.off('exit', remove)
+    for (const name of signals) process.off(name, onSignal)
+  }
+  const onSignal = (name: NodeJS.Signals): void => {
+    remove()
+    process.kill(process.pid, name)
+  }
+  for (const name of signals) process.on(name, onSignal)
+  const directory = mkdtempSync(join(tmpdir(), 'etcd-snapshot-'))
+  process.on('exit', remove)
+  try {
+    const path = join(directory, 'snapshot')
+    await writeFile(path, content)
+    await use(path)
+  } finally {
+    remove()
+  }
+}
+
+async function printFileStatus(path: string, { flags, io }: Invocation): Promise<void> {
   const format = formatOf(flags)
-  if (found.isDirectory()) return printBackupStatus(path, format, io)
   const { hash, revision, rows, sizeBytes, version } = await factsOf(path, io)
-  if (found.size % SECTOR_BYTES !== 0) warnOfChecksum(path, io)
   await warnOfLaterEntries(path, io)
   const headings = ['hash', 'revision', 'total keys', 'total size']
   const cells = [hash.toString(16), String(revision), String(rows), humanSize(sizeBytes)]
@@ -48,18 +87,17 @@ export async function printSnapshotStatus({ args, flags, io }: Invocation): Prom
       fieldLine('Size', sizeBytes) +
       (version === undefined ? '' : `"Version" : ${version}\n`),
   })
+  try {
+    if (!flags.bool('skip-hash-check') && !isMemberDatabase(path)) checkDigest(path)
+    checkFirstRevision(revision)
+  } catch (error) {
+    throw new ExitError(ExitCode.Error, `a restore will fail: ${fileErrorText(error)}`, { cause: error })
+  }
 }
 
-/** etcd's `snapshot status` ignores the checksum, so the output and the exit code do not depend on it. */
-function warnOfChecksum(path: string, io: Io): void {
-  try {
-    checkDigest(path)
-  } catch (error) {
-    logLine(io, 'warn', 'the checksum cannot be verified, so a restore will fail', {
-      path,
-      error: fileErrorText(error),
-    })
-  }
+/** The database in a data directory is not a backup, and never has a checksum. */
+function isMemberDatabase(path: string): boolean {
+  return resolve(path).endsWith(join('/member', 'snap', 'db')) && statSync(path).size % SECTOR_BYTES === 0
 }
 
 async function factsOf(path: string, io: Io): Promise<DatabaseFacts> {

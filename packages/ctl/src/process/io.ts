@@ -12,6 +12,6 @@ export interface Io {
   readAll(): Promise<Uint8Array>
   /** Reads a line without its terminator, which the last line may lack. Returns undefined at EOF. */
   readLine(): Promise<string | undefined>
-  /** Prints `prompt` and reads a trimmed line. A terminal does not echo it. */
-  readSecret(prompt: string): Promise<string>
+  /** Prints `prompt`, by default to standard output, and reads a trimmed line. A terminal does not echo it. */
+  readSecret(prompt: string, stream?: 'out' | 'err'): Promise<string>
 }

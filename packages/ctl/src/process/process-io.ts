@@ -46,16 +46,16 @@ export class ProcessIo implements Io {
     return this.#input
   }
 
-  async readSecret(prompt: string): Promise<string> {
+  async readSecret(prompt: string, stream: 'out' | 'err' = 'out'): Promise<string> {
     const { stdin } = process
     // Disable echo before printing the prompt, since input may follow it immediately.
     if (stdin.isTTY) stdin.setRawMode(true)
     try {
-      this.out(prompt)
+      this[stream](prompt)
       return (stdin.isTTY ? await readKeys() : ((await this.readLine()) ?? '')).trim()
     } finally {
       if (stdin.isTTY) stdin.setRawMode(false)
-      this.out('\n')
+      this[stream]('\n')
     }
   }
 }

@@ -35,10 +35,10 @@ export class MemoryIo implements Io {
     return this.#input.readLine()
   }
 
-  async readSecret(prompt: string): Promise<string> {
-    this.out(prompt)
+  async readSecret(prompt: string, stream: 'out' | 'err' = 'out'): Promise<string> {
+    this[stream](prompt)
     const line = await this.readLine()
-    this.out('\n')
+    this[stream]('\n')
     return (line ?? '').trim()
   }
 }

@@ -23,10 +23,32 @@ export function checkDigest(path: string): void {
     for (let at = 0; at < sizeBytes; at += CHUNK_BYTES) {
       hash.update(chunk.subarray(0, file.readAt(chunk.subarray(0, sizeBytes - at), at)))
     }
-    const actual = hash.digest()
-    if (!actual.equals(expected))
-      throw new Error(`expected sha256 [${expected.join(' ')}], got [${actual.join(' ')}]`)
+    compareDigests(expected, hash.digest())
   } finally {
     file.close()
   }
+}
+
+/**
+ * Passes a snapshot on, and holds its SHA-256 back until that is verified.
+ *
+ * @throws Error if it does not match
+ */
+export async function* withCheckedDigest(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256')
+  let tail = Buffer.alloc(0)
+  for await (const chunk of chunks) {
+    const bytes = Buffer.concat([tail, chunk])
+    const body = bytes.subarray(0, -DIGEST_BYTES)
+    tail = bytes.subarray(body.length)
+    hash.update(body)
+    yield body
+  }
+  compareDigests(tail, hash.digest())
+  yield tail
+}
+
+function compareDigests(expected: Buffer, actual: Buffer): void {
+  if (!actual.equals(expected))
+    throw new Error(`expected sha256 [${expected.join(' ')}], got [${actual.join(' ')}]`)
 }

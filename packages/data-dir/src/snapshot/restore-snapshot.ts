@@ -1,4 +1,4 @@
-import { rename, rm, stat } from 'node:fs/promises'
+import { rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
 import { hexId, quote } from '@etcd-ts/api'
 import { type RowEditor, writeConsistentIndex } from '@etcd-ts/backend'
@@ -19,6 +19,8 @@ import { MEMBER_DRAFT, fillNewDirectory } from './new-directory.ts'
 export interface RestoreOptions {
   /** A file from `snapshot save`, or a database from a data directory. */
   readonly snapshot: string
+  /** The bytes of a snapshot that cannot be read in place, such as a pipe. `snapshot` is then only its name. */
+  readonly content?: AsyncIterable<Uint8Array> | undefined
   /** Must be missing or empty. */
   readonly dataDir: string
   /** A separate WAL directory, which must not exist; empty for the default location. */
@@ -62,20 +64,24 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
 
 /** The body of `restoreSnapshot`. Must run inside `fillNewDirectory`. */
 export async function restoreMember(options: RestoreOptions): Promise<void> {
-  const { snapshot, dataDir, walDir, skipHashCheck, logger } = options
+  const { snapshot, content, dataDir, walDir, skipHashCheck, logger } = options
   const target = dataPaths(dataDir, walDir)
   if (walDir !== '' && systemDisk.exists(walDir)) throw new Error(`wal-dir ${quote(walDir)} exists`)
   const places = { path: snapshot, 'data-dir': dataDir, 'wal-dir': target.wal, 'snap-dir': target.snap }
   logger.info('restoring snapshot', places)
-  if (!skipHashCheck) checkDigest(snapshot)
-  else if ((await stat(snapshot)).size === 0) throw new Error(`${snapshot} is empty`)
   const member = join(dataDir, MEMBER_DRAFT)
   const snap = join(member, 'snap')
   const walInMember = relative(target.member, target.wal)
   const wal = walInMember.split(sep)[0] === '..' ? target.wal : join(member, walInMember)
   const draft = { dataDir, member, wal, snap, db: join(snap, 'db') }
   makeDurableDirectory(systemDisk, snap)
-  await fill(draft, options)
+  // A database needs random access. The copy goes here because /tmp is often small, or in memory.
+  const file = content ? join(member, 'snapshot') : snapshot
+  if (content) await writeFile(file, content, { mode: 0o600 })
+  if (!skipHashCheck) checkDigest(file)
+  else if ((await stat(file)).size === 0) throw new Error(`${snapshot} is empty`)
+  await fill(draft, { ...options, snapshot: file })
+  if (content) await rm(file)
   for (const { id, peerUrls } of options.members) {
     logger.info('added member', {
       'cluster-id': hexId(clusterIdOf(options.members.map((member) => member.id))),
@@ -107,9 +113,7 @@ async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
     prepare: options.prepare,
     change(copy) {
       replaceMembers(copy, members)
-      const first = copy.revision() + bumpRevision
-      if (first > REVISION_MAX)
-        throw new Error(`revision ${first} is too high: a cluster can start at ${REVISION_MAX} at most`)
+      checkFirstRevision(copy.revision() + bumpRevision)
       if (bumpRevision === 0) return
       const revision = copy.skipRevisions(bumpRevision)
       logger.info('marking revision compacted', { revision, 'bump-amount': bumpRevision })
@@ -120,6 +124,12 @@ async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
       logger.info('restoring snapshot', { ...progress })
     },
   })
+}
+
+/** @throws Error if a restored cluster cannot start at this revision */
+export function checkFirstRevision(revision: number): void {
+  if (revision > REVISION_MAX)
+    throw new Error(`revision ${revision} is too high: a cluster can start at ${REVISION_MAX} at most`)
 }
 
 function replaceMembers(rows: RowEditor, members: readonly Member[]): void {

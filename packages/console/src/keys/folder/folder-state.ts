@@ -1,6 +1,6 @@
+import { wireRange } from '@etcd-ts/client/key-tools'
 import { changesBetween, type KeyChange, prefix, type Undone, undoChanges } from '@etcd-ts/client/web'
 import { request } from '../../session/session.ts'
-import { wireRange } from '../paged-keys.ts'
 
 export interface FolderState {
   readonly keys: number

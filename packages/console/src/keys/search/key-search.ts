@@ -1,9 +1,10 @@
+import { pagesOf } from '@etcd-ts/client/key-tools'
 import { signal } from '@preact/signals'
 import { textOf } from '@etcd-ts/api'
 import { type Keys, prefix } from '@etcd-ts/client/web'
 import { endOf } from '../../access/key-order.ts'
 import { type RangeSet, within } from '../../access/access.ts'
-import { pagedKeys } from '../paged-keys.ts'
+import { PAGE_BYTES, target } from '../target.ts'
 import type { Row } from '../tree/key-tree.ts'
 import { type Criteria, matcherOf, needsValues } from './criteria.ts'
 
@@ -60,7 +61,10 @@ export class KeySearch {
     const wanted = this.#found.length + PAGE_FOUND
     const matches = matcherOf(this.#criteria)
     for (const part of within(this.#ranges, this.#left)) {
-      for await (const pairs of pagedKeys(part, { keysOnly: !needsValues(this.#criteria) })) {
+      for await (const pairs of pagesOf(target, part, {
+        pageBytes: PAGE_BYTES,
+        keysOnly: !needsValues(this.#criteria),
+      })) {
         if (over.aborted) return false
         const last = pairs.at(-1)
         if (last !== undefined) this.#left = { from: endOf(last.key), to: this.#left.to }

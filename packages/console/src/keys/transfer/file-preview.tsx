@@ -1,26 +1,36 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { textOf } from '@etcd-ts/api'
+import {
+  applyImport,
+  type Change,
+  checkFile,
+  FileError,
+  ImportError,
+  type Plan,
+  planImport,
+  planRevision,
+} from '@etcd-ts/client/key-tools'
 import { writeFileCommands } from '../../commands/transfer-commands.ts'
 import { notify } from '../../parts/notices.ts'
 import { PlainText } from '../../parts/plain-text.tsx'
 import { Progress } from '../../parts/progress.tsx'
 import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
-import { commandTarget, request } from '../../session/session.ts'
+import { commandTarget } from '../../session/session.ts'
 import { count } from '../../words/amounts.ts'
 import { failureText } from '../../words/failure.ts'
 import { words } from '../../words/words.ts'
-import { type Difference, differencesOf, writeFrom } from './differences.ts'
-import { PairsFileError } from './pairs-file.ts'
+import { target } from '../target.ts'
 
 /** At most this many differences are listed, although all are counted. */
 const LISTED_MAX = 200
 
+type Kind = keyof typeof words.differenceTypes
+
 interface Preview {
-  readonly revision: number
-  readonly pairs: number
-  readonly counts: Readonly<Record<Difference['type'], number>>
-  readonly listed: readonly Difference[]
+  readonly plan: Plan
+  readonly counts: Readonly<Record<Kind, number>>
+  readonly listed: readonly Change[]
 }
 
 export function FilePreview({ file, onEnd }: { readonly file: File; readonly onEnd: () => void }): VNode {
@@ -36,30 +46,34 @@ export function FilePreview({ file, onEnd }: { readonly file: File; readonly onE
     try {
       await work(signal)
     } catch (error) {
-      setFailure(error instanceof PairsFileError ? words.noPairsFile(error.message) : failureText(error))
+      if (error !== signal.reason) setFailure(importFailureText(error))
     }
     setStep(undefined)
   }
   useEffect(() => {
-    void run(async (signal) => {
-      const preview = await compare(file, setStep, signal)
-      if (preview.pairs === 0 && !signal.aborted) throw new PairsFileError('')
-      if (!signal.aborted) setPreview(preview)
-    })
+    void run(async (signal) => setPreview(await compare(file, setStep, signal)))
     return () => over.current.abort()
   }, [file])
   const write = (): Promise<void> =>
     run(async (signal) => {
-      let pairs = 0
-      const { revision } = preview!
-      const onStep = (more: number): void => setStep((pairs += more))
-      const { restored, refused, expired } = await writeFrom(file, { revision, withNewer }, onStep, signal)
-      notify({ text: words.fileWritten(restored, count(restored), refused, expired) })
-      if (!signal.aborted) onEnd()
+      const settled = { created: 0, changed: 0, deleted: 0, expired: 0, conflict: 0 }
+      try {
+        await applyImport(preview!.plan, {
+          withNewer,
+          signal,
+          onKeys: setStep,
+          onSettled: (_, result) => settled[result]++,
+        })
+      } finally {
+        const written = settled.created + settled.changed
+        notify({ text: words.fileWritten(written, count(written), settled.conflict, settled.expired) })
+      }
+      onEnd()
     })
-  const { counts, listed = [], pairs } = preview ?? {}
-  const differing = counts === undefined ? 0 : counts.created + counts.changed + counts.newer
-  const writable = counts === undefined ? 0 : differing - (withNewer ? 0 : counts.newer)
+  const { counts, listed = [], plan } = preview ?? {}
+  const pairs = plan?.file.count
+  const differing = counts === undefined ? 0 : counts.created + counts.changed + counts.newer + counts.expired
+  const writable = counts === undefined ? 0 : counts.created + counts.changed + (withNewer ? counts.newer : 0)
   return (
     <div class="file-preview">
       <h3>
@@ -97,7 +111,7 @@ export function FilePreview({ file, onEnd }: { readonly file: File; readonly onE
           )}
           <ul class="differences">
             {listed.map((difference) => (
-              <DifferingKey key={textOf(difference.there.key)} difference={difference} />
+              <DifferingKey key={textOf(difference.key)} difference={difference} />
             ))}
           </ul>
           {differing > listed.length && <p class="aside">{words.andMore}</p>}
@@ -120,34 +134,57 @@ export function FilePreview({ file, onEnd }: { readonly file: File; readonly onE
 
 /** @param onStep called with the number of pairs compared so far */
 async function compare(file: File, onStep: (pairs: number) => void, signal: AbortSignal): Promise<Preview> {
-  const { revision } = await request((etcd) => etcd.txn({}))
-  const counts = { created: 0, changed: 0, newer: 0 }
-  const listed: Difference[] = []
-  let pairs = 0
-  for await (const { differences, compared } of differencesOf(file, revision)) {
-    if (signal.aborted) break
-    for (const { type } of differences) counts[type]++
-    listed.push(...differences.slice(0, LISTED_MAX - listed.length))
-    onStep((pairs += compared))
+  const onKeys = (done: number): void => {
+    signal.throwIfAborted()
+    onStep(done)
   }
-  return { revision, pairs, counts, listed }
+  const checked = await checkFile(() => chunksOf(file), onKeys)
+  const plan = { target, file: checked, revision: await planRevision(target), prunes: false }
+  const counts = { created: 0, changed: 0, newer: 0, expired: 0 }
+  const listed: Change[] = []
+  for await (const { changes, done } of planImport(plan)) {
+    for (const change of changes) counts[kindOf(change)]++
+    listed.push(...changes.slice(0, LISTED_MAX - listed.length))
+    onKeys(done)
+  }
+  return { plan, counts, listed }
+}
+
+const CHUNK_BYTES = 256 * 1024
+
+async function* chunksOf(file: Blob): AsyncGenerator<Uint8Array, void, undefined> {
+  for (let at = 0; at < file.size; at += CHUNK_BYTES)
+    yield new Uint8Array(await file.slice(at, at + CHUNK_BYTES).arrayBuffer())
+}
+
+/** The console does not prune, so there are no deletions. */
+function kindOf({ type, isNewer }: Change): Kind {
+  return isNewer ? 'newer' : (type as Kind)
+}
+
+function importFailureText(error: unknown): string {
+  if (error instanceof FileError) return words.invalidFile(error.message)
+  if (!(error instanceof ImportError)) return failureText(error)
+  const { cause, changes } = error
+  return `${words.importStopped(changes[0]!.wanted!.line, cause.outcome === 'unknown' ? changes.length : 0)} ${failureText(cause)}`
 }
 
 const SAMPLE_MAX = 60
 
-function DifferingKey({ difference }: { readonly difference: Difference }): VNode {
-  const { type, there, here } = difference
+function DifferingKey({ difference }: { readonly difference: Change }): VNode {
+  const { key, wanted, stored } = difference
+  const type = kindOf(difference)
   return (
     <li>
       <span class={`change-type ${type}`}>{words.differenceTypes[type]}</span>
-      <PlainText text={textOf(there.key)} />
+      <PlainText text={textOf(key)} />
       <span class="aside">
-        {here && (
+        {stored && (
           <>
-            <Sample value={here.value} /> →{' '}
+            <Sample value={stored.value} /> →{' '}
           </>
         )}
-        <Sample value={there.value} />
+        <Sample value={wanted!.value} />
       </span>
     </li>
   )

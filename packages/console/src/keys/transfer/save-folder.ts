@@ -1,7 +1,5 @@
-import { prefix } from '@etcd-ts/client/web'
-import { request } from '../../session/session.ts'
-import { pagedKeys, wireRange } from '../paged-keys.ts'
-import { fileEnd, fileStart, pairText } from './pairs-file.ts'
+import { exportKeys } from '@etcd-ts/client/key-tools'
+import { PAGE_BYTES, target } from '../target.ts'
 
 export interface Steps {
   readonly done: number
@@ -14,20 +12,14 @@ export async function readIntoFile(
   onStep: (steps: Steps) => void,
   signal: AbortSignal,
 ): Promise<Blob | undefined> {
-  const keys = prefix(path)
-  const { header, count } = await request((_, { core }) =>
-    core.kv.range({ ...wireRange(keys), countOnly: true }),
-  )
   // Browsers spill large blobs to disk, so the export need not fit in memory.
-  const parts: BlobPart[] = [fileStart(header!)]
-  let done = 0
-  for await (const pairs of pagedKeys(keys, { keysOnly: false, revision: header!.revision })) {
+  const parts: Blob[] = []
+  for await (const { text, done, total } of exportKeys(target, path, { pageBytes: PAGE_BYTES })) {
     if (signal.aborted) return undefined
-    if (pairs.length > 0) parts.push(new Blob([done > 0 ? ',' : '', pairs.map(pairText).join(',')]))
-    done += pairs.length
-    onStep({ done, total: count })
+    parts.push(new Blob([text]))
+    onStep({ done, total })
   }
-  return new Blob([...parts, fileEnd(count)], { type: 'application/json' })
+  return new Blob(parts, { type: 'application/json' })
 }
 
 export function fileNameOf(path: string): string {

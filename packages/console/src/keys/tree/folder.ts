@@ -1,6 +1,6 @@
 import { bytesOf, compareBytes } from '@etcd-ts/api'
+import type { Child, Children } from '@etcd-ts/client/key-tools'
 import { compareKeys } from '../../access/key-order.ts'
-import type { Child, Children } from './children.ts'
 
 /** Watch events can add this many children beyond the loaded ones. The rest is left to pagination. */
 const ADDED_MAX = 1000

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { textOf } from '@etcd-ts/api'
+import { type Children, type FolderPart, readChildren } from '@etcd-ts/client/key-tools'
 import { type Keys, prefix } from '@etcd-ts/client/web'
 import { compareKeys } from '../../access/key-order.ts'
-import { type Children, type FolderPart, readChildren } from './children.ts'
 import { KeyTree } from './key-tree.ts'
 
 /** A sorted keyspace that counts its reads. */

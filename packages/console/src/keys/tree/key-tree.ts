@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
+import { type Children, childOf, type FolderPart } from '@etcd-ts/client/key-tools'
 import { prefix } from '@etcd-ts/client/web'
-import { type Children, childOf, type FolderPart } from './children.ts'
 import { Folder } from './folder.ts'
 
 export interface TreeSource {

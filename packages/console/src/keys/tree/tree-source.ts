@@ -1,7 +1,7 @@
+import { readChildren } from '@etcd-ts/client/key-tools'
 import { type Keys, prefix } from '@etcd-ts/client/web'
 import { type RangeSet, within } from '../../access/access.ts'
 import { request } from '../../session/session.ts'
-import { readChildren } from './children.ts'
 import type { TreeSource } from './key-tree.ts'
 
 /** Stays below the default `--max-txn-ops` of 128. */

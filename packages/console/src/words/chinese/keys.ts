@@ -68,12 +68,13 @@ export const keys: typeof english = {
   export: '导出',
   import: '导入……',
   stepsDone: (done, total) => (total === undefined ? `${done} 个键` : `${done} / ${total} 个键`),
-  noPairsFile: (found) =>
-    `文件中没有键，或文件不完整${found === '' ? '' : `（“${found}”附近）`}。请选择由本页面或“etcdctl get --prefix KEY -w json”导出的文件。`,
+  invalidFile: (cause) => `无法导入该文件：${cause}`,
+  importStopped: (line, unknown) =>
+    `导入在第 ${line} 行停止。${unknown > 0 ? `其后的 ${unknown} 项更改可能已生效。` : ''}`,
   fileIsSame: '文件中的所有键均已存在，且值相同。',
   fileWould: (created, changed, same) => `新增：${created}。更新：${changed}。不变：${same}。`,
   replaceNewer: (_newer, text) => `同时覆盖导出后被修改过的 ${text} 个键`,
-  differenceTypes: { created: '新增', changed: '更新', newer: '冲突' },
+  differenceTypes: { created: '新增', changed: '更新', newer: '冲突', expired: '租约已过期' },
   writeKeys: (_keys, text) => `导入 ${text} 个键`,
   fileWritten: (_keys, text, changed, expired) =>
     [

@@ -70,14 +70,15 @@ export const keys = {
   import: 'Import…',
   stepsDone: (done: string, total: string | undefined) =>
     total === undefined ? `${done} keys` : `${done} of ${total} keys`,
-  noPairsFile: (found: string) =>
-    `The file has no keys or is incomplete${found === '' ? '' : ` (near “${found}”)`}. Choose a file exported by this page or by “etcdctl get --prefix KEY -w json”.`,
+  invalidFile: (cause: string) => `The file cannot be imported: ${cause}`,
+  importStopped: (line: number, unknown: number) =>
+    `The import stopped at line ${line}.${unknown > 0 ? ` Of the next changes, ${unknown} may have been made.` : ''}`,
   fileIsSame: 'All keys in the file already exist with the same values.',
   fileWould: (created: string, changed: string, same: string) =>
     `New: ${created}. Changed: ${changed}. Unchanged: ${same}.`,
   replaceNewer: (newer: number, text: string) =>
     `Also overwrite ${text} ${newer === 1 ? 'key' : 'keys'} modified after the export`,
-  differenceTypes: { created: 'new', changed: 'changed', newer: 'conflict' },
+  differenceTypes: { created: 'new', changed: 'changed', newer: 'conflict', expired: 'lease expired' },
   writeKeys: (keys: number, text: string) => (keys === 1 ? 'Import 1 key' : `Import ${text} keys`),
   fileWritten: (keys: number, text: string, changed: number, expired: number) =>
     [

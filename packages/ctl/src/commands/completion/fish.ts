@@ -4,10 +4,11 @@ export function fishScript({ places, globals }: Choices, { program, descriptions
   const about = (choice: Choice): string => (descriptions ? ` -d ${quoted(choice.about)}` : '')
   const flag = (choice: Choice): string =>
     `-l ${choice.word.slice(2)}${choice.hasValue ? ' -r' : ''}${about(choice)}`
-  const lines = places.flatMap(({ path, commands, flags }) => {
+  const lines = places.flatMap(({ path, commands, flags, takesKey }) => {
     const when = `complete -c ${program} -n ${quoted(`test (__${program}_at) = "${path}"`)}`
     return [
       ...commands.map((choice) => `${when} -f -a ${choice.word}${about(choice)}`),
+      ...(takesKey ? [`${when} -f -a '(__${program}_keys)'`] : []),
       ...flags.map((choice) => `${when} ${flag(choice)}`),
     ]
   })
@@ -23,6 +24,12 @@ function __${program}_at
     end
   end
   echo "$at"
+end
+function __${program}_keys
+  set -l words (commandline -opc)
+  set -l current (commandline -ct | string unescape)
+  string match -q -- '-*' "$current"; and return
+  type -q -- $words[1]; and $words[1] __keys --current="$current" -- $words[2..-1] 2>/dev/null
 end
 ${[...anywhere, ...lines].join('\n')}
 `

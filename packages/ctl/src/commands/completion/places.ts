@@ -14,6 +14,7 @@ export interface Place {
   readonly commands: readonly Choice[]
   /** Excludes the global flags. */
   readonly flags: readonly Choice[]
+  readonly takesKey: boolean
 }
 
 export interface Choices {
@@ -22,6 +23,12 @@ export interface Choices {
   /** Flags that are valid at any position. */
   readonly globals: readonly Choice[]
 }
+
+/** The commands that take a key or a prefix, with the number of arguments before it. */
+export const KEY_POSITIONS: ReadonlyMap<string, number> = new Map([
+  ...'get put del watch ls export history undo du lock elect'.split(' ').map((name) => [name, 0] as const),
+  ['diff', 2],
+])
 
 const HELP: Choice = { word: '--help', about: 'print help', hasValue: false }
 
@@ -39,6 +46,7 @@ async function walk(command: Command, path: string, inherited: readonly Choice[]
     path,
     commands: children.map(({ name, short }) => ({ word: name, about: short, hasValue: false })),
     flags: [...flagChoices(command.flags), ...shared],
+    takesKey: KEY_POSITIONS.has(path),
   }
   const below = await Promise.all(
     children.map((child) => walk(child, `${path} ${child.name}`.trim(), shared)),

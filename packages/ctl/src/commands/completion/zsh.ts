@@ -4,16 +4,16 @@ export function zshScript({ places, globals }: Choices, { program, descriptions 
   const items = (choices: readonly Choice[]): string =>
     choices.map(({ word, about }) => quoted(descriptions ? `${word}:${about}` : word)).join(' ')
   const paths = places.slice(1).map(({ path }) => `      '${path}') at=$step ;;`)
-  const cases = places.map(({ path, commands, flags }) => {
+  const cases = places.map(({ path, commands, flags, takesKey }) => {
     return `    '${path}')
       commands=(${items(commands)})
-      flags+=(${items(flags)})
+      flags+=(${items(flags)})${takesKey ? ' takes_key=1' : ''}
       ;;`
   })
   return `#compdef ${program}
 _${program}() {
-  local at= step word
-  local -a commands flags
+  local at= takes_key= step word
+  local -a commands flags keys
   flags=(${items(globals)})
   for word in "\${(@)words[2,CURRENT-1]}"; do
     step=\${at:+$at }$word
@@ -28,6 +28,12 @@ ${cases.join('\n')}
     _describe flag flags
   elif (( $#commands )); then
     _describe command commands
+  elif [[ -n $takes_key ]]; then
+    word=$compstate[quote]$PREFIX$compstate[quote]
+    keys=(\${(f)"$(\${~words[1]} __keys --current="\${(Q)word}" -- "\${(@Q)words[2,CURRENT-1]}" 2>/dev/null)"})
+    compadd -S '' -- \${(M)keys:#*/}
+    compadd -- \${keys:#*/}
+    (( $#keys )) || _default
   else
     _default
   fi

@@ -1,6 +1,6 @@
 import type { Command } from '../../cli/command.ts'
 import { restoreFlags, restoreFromFile } from '../../files/snapshot-restore.ts'
-import { printSnapshotStatus } from '../../files/snapshot-status.ts'
+import { printSnapshotStatus, statusFlags } from '../../files/snapshot-status.ts'
 import { badArguments } from '../../process/exit.ts'
 
 export const snapshot: Command = {
@@ -18,7 +18,7 @@ const restore: Command = {
   name: 'restore',
   use: 'restore <filename> --data-dir {output dir} [options]',
   short: 'Restores a snapshot or a continuous backup into a new data directory',
-  flags: restoreFlags.map((flag) => (flag.name === 'data-dir' ? { ...flag, required: true } : flag)),
+  flags: restoreFlags,
   run: restoreFromFile,
 }
 
@@ -37,5 +37,6 @@ const status: Command = {
   name: 'status',
   use: 'status <filename>',
   short: 'Shows the hash, revision, key count and size of a snapshot file',
+  flags: statusFlags,
   run: printSnapshotStatus,
 }

@@ -1,7 +1,6 @@
 /** Presents the flat v3 keyspace as a tree, with `/` as the separator. */
 import { bytesOf } from '@etcd-ts/api'
-import { type Keys, prefix } from '@etcd-ts/client/web'
-import { endOf } from '../../access/key-order.ts'
+import { type Keys, prefix } from '../etcd/keys.ts'
 
 /** A key or a folder. A folder is a prefix that ends with a slash. */
 export interface Child {
@@ -57,7 +56,7 @@ export async function readChildren(
     }
     const last = children.at(-1)
     if (keys.length < keysMax || last === undefined) return { children, next: undefined }
-    const end = last.isFolder ? prefix(last.path).to : endOf(last.path)
+    const end = last.isFolder ? prefix(last.path).to : bytesOf(`${last.path}\0`)
     if (end === undefined) return { children, next: undefined }
     next = end
     keysMax = Math.min(Math.max(KEYS_MIN, 2 * (children.length - before)), KEYS_MAX)

@@ -1,0 +1,115 @@
+/** An import reads its file twice: all of it is checked before any of it is compared or written. */
+import { compareBytes } from '@etcd-ts/api'
+import {
+  entryOf,
+  EXAMPLE,
+  type FileEntry,
+  type FileHeader,
+  headerOf,
+  integerField,
+  isBinary,
+  notBase64,
+} from './file-format.ts'
+import { excerpt, FileError, objectsOf } from './json-objects.ts'
+import { KeyLines } from './key-lines.ts'
+
+/** Reads a file from its start. It must yield the same bytes each time, or throw. */
+export type FileSource = () => AsyncIterable<Uint8Array>
+
+/** A file that is complete and valid. */
+export interface KeyFile extends FileHeader {
+  readonly source: FileSource
+  readonly count: number
+  readonly keys: KeyLines
+  readonly largest: FileEntry | undefined
+}
+
+/** The default of `--max-txn-ops`. */
+const BATCH_KEYS = 128
+/** A third of the default of `--max-request-bytes`. */
+const BATCH_BYTES = 512 * 1024
+
+/** @param onKeys called with the number of keys so far; it may throw to cancel @throws FileError */
+export async function checkFile(source: FileSource, onKeys: (count: number) => void): Promise<KeyFile> {
+  const keys = new KeyLines()
+  let header: FileHeader | undefined
+  let clusterId: bigint | undefined
+  let count = 0
+  // The prefix may follow the keys. If the lowest and the highest key have it, all do.
+  let lowest: FileEntry | undefined
+  let highest: FileEntry | undefined
+  let largest: FileEntry | undefined
+  let binary: FileEntry | undefined
+  let countBefore = 0
+  for await (const objects of objectsOf(source())) {
+    for (const object of objects) {
+      if (header) throw new FileError(object.line, 'more follows the end of the export; import one at a time')
+      const entry = entryOf(object)
+      if (entry) {
+        const { key, line } = entry
+        const earlier = keys.add(key, line)
+        if (earlier)
+          throw new FileError(line, `the key ${excerpt(key)} is also on line ${earlier}; remove one`)
+        count++
+        if (!lowest || compareBytes(key, lowest.key) < 0) lowest = entry
+        if (!highest || compareBytes(key, highest.key) > 0) highest = entry
+        if (!largest || sizeOf(entry) > sizeOf(largest)) largest = entry
+        if (object.parent === 'kvs' && isBinary(key)) binary = entry
+      } else if (object.fields.has('keys')) {
+        header = headerOf(object)
+      } else if (object.parent === 'header') {
+        clusterId = integerField(object, 'cluster_id')
+      } else {
+        // A response with more entries than it counts has been edited: a copied entry with a typed key.
+        if (binary && count - countBefore > (integerField(object, 'count') ?? Infinity))
+          throw notBase64(binary.line, 'key')
+        countBefore = count
+        binary = undefined
+      }
+    }
+    onKeys(count)
+  }
+  if (count === 0 && !header) throw new FileError(1, `the file has no keys; expected ${EXAMPLE}`)
+  for (const entry of [lowest, highest]) if (entry && header?.prefix) checkPrefix(entry, header.prefix)
+  return { clusterId, ...header, source, count, keys, largest }
+}
+
+function checkPrefix({ key, line }: FileEntry, prefix: Uint8Array): void {
+  if (compareBytes(key.subarray(0, prefix.length), prefix) === 0) return
+  throw new FileError(
+    line,
+    `the key ${excerpt(key)} is outside the file's "prefix" ${excerpt(prefix)}; correct either`,
+  )
+}
+
+export async function* entriesOf({ source }: KeyFile): AsyncGenerator<readonly FileEntry[]> {
+  for await (const objects of objectsOf(source()))
+    yield objects.map(entryOf).filter((entry) => entry !== undefined)
+}
+
+type Pair = Pick<FileEntry, 'key' | 'value'>
+
+/** Regroups pairs into batches that each fit into one transaction under the default limits. */
+export async function* batchesOf<Item extends Pair>(
+  parts: AsyncIterable<readonly Item[]>,
+): AsyncGenerator<readonly Item[]> {
+  let batch: Item[] = []
+  let bytes = 0
+  for await (const part of parts) {
+    for (const item of part) {
+      if (batch.length === BATCH_KEYS || (batch.length > 0 && bytes + sizeOf(item) > BATCH_BYTES)) {
+        yield batch
+        batch = []
+        bytes = 0
+      }
+      batch.push(item)
+      bytes += sizeOf(item)
+    }
+  }
+  if (batch.length > 0) yield batch
+}
+
+/** A transaction names each key three times: in its compare and in both branches. */
+function sizeOf({ key, value }: Pair): number {
+  return 3 * key.length + value.length
+}

@@ -1,0 +1,39 @@
+import { exportKeys } from '@etcd-ts/client/key-tools'
+import type { Command, Invocation } from '../../cli/command.ts'
+import { openSession } from '../../connection/session.ts'
+import { checkFormat } from '../../output/display.ts'
+import { ExitCode, ExitError, badArguments } from '../../process/exit.ts'
+import { isCompacted, progressLog, revisionOf, targetOf } from './common.ts'
+
+export const exportCommand: Command = {
+  name: 'export',
+  use: 'export [options] [prefix]',
+  short: 'Prints the keys under a prefix as a file for import',
+  notes:
+    'The output is JSON with one key per line, all from one revision. Only binary data is encoded, as base64.',
+  flags: [{ name: 'rev', type: 'int64', usage: 'revision to export; 0: the current one' }],
+  run,
+}
+
+async function run(invocation: Invocation): Promise<void> {
+  const { args, flags, io } = invocation
+  if (args.length > 1)
+    throw badArguments('export command takes at most one argument as prefix; use > FILE to save it')
+  const revision = revisionOf(flags)
+  const session = await openSession(invocation, { readPassword: (prompt) => io.readSecret(prompt, 'err') })
+  checkFormat(session.format, { simple: () => '', json: () => '' })
+  const report = progressLog(io, 'exporting')
+  try {
+    for await (const { text, done, total } of exportKeys(await targetOf(session), args[0] ?? '', {
+      revision,
+    })) {
+      io.out(text)
+      await io.flush()
+      report(done, total)
+    }
+  } catch (error) {
+    if (!isCompacted(error)) throw error
+    const text = 'the revision has been compacted, so the export is incomplete; export the current revision'
+    throw new ExitError(ExitCode.Error, text, { cause: error })
+  }
+}

@@ -1,0 +1,174 @@
+import { quote } from '@etcd-ts/api'
+import {
+  applyImport,
+  type Change,
+  checkFile,
+  FileError,
+  ImportError,
+  type Plan,
+  planImport,
+  planRevision,
+  type Settled,
+} from '@etcd-ts/client/key-tools'
+import type { Command, Invocation } from '../../cli/command.ts'
+import { callErrorText } from '../../connection/call-error.ts'
+import { onlyArgument } from '../../connection/client-command.ts'
+import { openSession, type Session } from '../../connection/session.ts'
+import { rereadable } from '../../files/rereadable.ts'
+import { checkFormat } from '../../output/display.ts'
+import { ExitCode, ExitError, badArguments } from '../../process/exit.ts'
+import { fileErrorText } from '../../process/file-error.ts'
+import { interruption } from '../../process/interruption.ts'
+import type { Io } from '../../process/io.ts'
+import { isCompacted, progressLog, revisionOf, shownKey, targetOf } from './common.ts'
+
+const MARKS: Readonly<Record<Settled, string>> = {
+  created: '+',
+  changed: '~',
+  deleted: '-',
+  expired: '!',
+  conflict: '!',
+}
+const SKIPPED: Partial<Record<Settled, string>> = {
+  expired: ' (skipped: its lease does not exist)',
+  conflict: ' (skipped: modified after the plan)',
+}
+const SAMPLE_BYTES = 40
+
+export const importCommand: Command = {
+  name: 'import',
+  use: 'import [options] <filename>',
+  short: 'Writes the keys of an exported file',
+  notes:
+    'Without --apply, prints the plan and changes nothing. Keys that are modified after the plan are not overwritten,\n' +
+    'and keys whose lease does not exist are not written. The file name - is standard input.',
+  flags: [
+    { name: 'apply', type: 'bool', usage: 'make the changes' },
+    {
+      name: 'prune',
+      type: 'bool',
+      usage: "delete the keys under the file's prefix that are not in the file",
+    },
+    { name: 'rev', type: 'int64', usage: 'revision of the plan that you reviewed; 0: make a new plan' },
+  ],
+  run,
+}
+
+async function run(invocation: Invocation): Promise<void> {
+  const { args, flags, io } = invocation
+  const path = onlyArgument(args, 'import command needs one argument: a file, or - for standard input')
+  const revision = revisionOf(flags)
+  const readPassword = (): never => {
+    throw badArguments('standard input holds the file, so give the password in ETCDCTL_PASSWORD')
+  }
+  const session = await openSession(invocation, path === '-' ? { readPassword } : {})
+  checkFormat(session.format, { simple: () => '' })
+  const prunes = flags.bool('prune')
+  try {
+    const file = await checkFile(rereadable(path), progressLog(io, 'checking the file'))
+    if (prunes && file.prefix === undefined)
+      throw badArguments('--prune needs a file with a "prefix", as `etcdctl export` writes it')
+    const target = await targetOf(session)
+    const plan = { target, file, prunes, revision: revision || (await planRevision(target)) }
+    await (flags.bool('apply') ? apply : show)(plan, session, io)
+  } catch (error) {
+    if (error instanceof ExitError) throw error
+    const code = error instanceof FileError ? ExitCode.InvalidInput : ExitCode.Error
+    throw new ExitError(code, failureText(error), { cause: error })
+  }
+}
+
+async function show(plan: Plan, session: Session, io: Io): Promise<void> {
+  const { file, revision } = plan
+  const counts = { created: 0, changed: 0, deleted: 0, expired: 0 }
+  const report = progressLog(io, 'comparing')
+  for await (const { changes, done } of planImport(plan)) {
+    for (const { type } of changes) counts[type]++
+    io.out(changes.map((change) => `${lineOf(change, change.type, session)}${detailsOf(change)}\n`).join(''))
+    await io.flush()
+    report(done, file.count)
+  }
+  const { created, changed, deleted, expired } = counts
+  const rest = `${expired} to skip, ${file.count - created - changed - expired} unchanged`
+  io.err(`Plan: ${created} to create, ${changed} to change, ${deleted} to delete, ${rest}\n`)
+  if (created + changed + deleted > 0) io.err(`To make these changes, add: --apply --rev=${revision}\n`)
+}
+
+async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
+  const { file, revision } = plan
+  const counts = { created: 0, changed: 0, deleted: 0, expired: 0, conflict: 0 }
+  const report = progressLog(io, 'importing')
+  const signal = interruption()
+  const lines: string[] = []
+  const print = (): void => io.out(lines.splice(0).join(''))
+  const summarize = (): void => {
+    const { created, changed, deleted, expired, conflict } = counts
+    io.err(`${created} created, ${changed} changed, ${deleted} deleted, ${expired + conflict} skipped\n`)
+  }
+  // The process exits as soon as its output is closed, as by `| head`.
+  const onExit = (): void => {
+    summarize()
+    io.err(`Error: standard output was closed. To continue, repeat the command with --rev=${revision}\n`)
+  }
+  process.on('exit', onExit)
+  try {
+    await applyImport(plan, {
+      withNewer: true,
+      signal,
+      onSettled(change, result) {
+        counts[result]++
+        lines.push(`${lineOf(change, result, session)}\n`)
+      },
+      onKeys(done) {
+        print()
+        report(done, file.count)
+        return io.flush()
+      },
+    })
+  } catch (error) {
+    if (error instanceof FileError) throw error
+    const isUnknown = error instanceof ImportError && error.cause.outcome === 'unknown'
+    if (isUnknown) lines.push(...error.changes.map(({ key }) => `? ${shownKey(key, session)}\n`))
+    const text = [
+      error === signal.reason ? 'interrupted' : failureText(error),
+      'The import is incomplete: only the listed changes were made.',
+      isUnknown && `Of the ${error.changes.length} marked with ?, either all or none were made.`,
+      !isCompacted(error) && `To continue, repeat the command with --rev=${revision}`,
+    ]
+    throw new ExitError(ExitCode.Error, text.filter(Boolean).join('\n'), { cause: error })
+  } finally {
+    print()
+    process.off('exit', onExit)
+    summarize()
+  }
+  if (counts.conflict === 0) return
+  const text = `${counts.conflict} of the keys changed after the plan; review a new plan, without --apply and --rev`
+  throw new ExitError(ExitCode.Error, text)
+}
+
+function failureText(error: unknown): string {
+  if (isCompacted(error)) return 'the revision of the plan has been compacted; make a new plan, without --rev'
+  if (error instanceof ImportError) {
+    const { key, wanted } = error.changes[0]!
+    return `${error.message}, in the transaction that starts at ${quote(key)}${wanted ? ` (line ${wanted.line})` : ''}`
+  }
+  return error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)
+}
+
+function lineOf({ key, isNewer }: Change, result: Settled, session: Session): string {
+  return `${MARKS[result]} ${shownKey(key, session)}${SKIPPED[result] ?? (isNewer ? ' (modified after the export)' : '')}`
+}
+
+/** The old and the new value. Long ones are shown from shortly before their first difference. */
+function detailsOf({ type, stored, wanted }: Change): string {
+  if (wanted === undefined || type === 'expired') return ''
+  let same = 0
+  while (same < wanted.value.length && wanted.value[same] === stored?.value[same]) same++
+  const from = same < SAMPLE_BYTES ? 0 : same - SAMPLE_BYTES / 2
+  const samples = (stored ? [stored, wanted] : [wanted]).map(({ value, lease }) => {
+    const text =
+      quote(value.subarray(from, from + SAMPLE_BYTES)) + (value.length > from + SAMPLE_BYTES ? '...' : '')
+    return `${from > 0 ? '...' : ''}${text}${lease === 0n ? '' : ` (lease ${lease.toString(16)})`}`
+  })
+  return `: ${samples.join(' -> ')}`
+}

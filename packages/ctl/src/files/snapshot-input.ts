@@ -1,0 +1,104 @@
+/** Where `snapshot restore` and `snapshot status` read from: a file, a gzip file, a pipe or standard input. */
+import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:fs'
+import { pipeline } from 'node:stream'
+import { createGunzip } from 'node:zlib'
+import type { Invocation } from '../cli/command.ts'
+import type { FlagSpec } from '../cli/flags.ts'
+import { onlyArgument } from '../connection/client-command.ts'
+import { logLine } from '../connection/environment.ts'
+import { humanSize } from '../output/size.ts'
+import { badArguments } from '../process/exit.ts'
+import type { Io } from '../process/io.ts'
+
+type Chunks = AsyncIterable<Uint8Array>
+
+const GZIP_MAGIC = Buffer.from('1f8b', 'hex')
+/** Of bbolt and of LMDB, in either byte order. Each follows the header of the first page. */
+const DATABASE_MAGIC = /edda0ced|ed0cdaed|dec0efbe|beefc0de/
+const HEAD_BYTES = 64
+const REPORT_EVERY_MS = 1000
+
+export const inputFlags: readonly FlagSpec[] = [
+  {
+    name: 'skip-hash-check',
+    type: 'bool',
+    usage: 'accept a file without a checksum, such as a database copied from a data directory',
+  },
+  {
+    name: 'stdin',
+    type: 'bool',
+    newer: true,
+    usage: 'read the snapshot from standard input instead of a file',
+  },
+]
+
+/** The file argument, or a name for standard input. @throws ExitError */
+export function inputName({ args, flags, command }: Invocation): string {
+  if (!flags.bool('stdin'))
+    return onlyArgument(args, `snapshot ${command.name} requires exactly one argument`)
+  if (args.length > 0) throw badArguments('--stdin takes no file name')
+  if (process.stdin.isTTY) throw badArguments('--stdin needs a pipe or a redirected file')
+  return '/dev/stdin'
+}
+
+/** The decompressed snapshot, or undefined if `path` can be read in place. @throws a file system error */
+export function streamedInput(path: string, { flags, io }: Invocation): Chunks | undefined {
+  if (flags.bool('stdin')) return unpacked(() => process.stdin, path, io)
+  const found = statSync(path, { throwIfNoEntry: false })
+  if (!found && path === '-') throw new Error('there is no file named -; use --stdin for standard input')
+  if (!found || found.isDirectory() || (found.isFile() && !isGzipFile(path))) return undefined
+  return unpacked(() => createReadStream(path), path, io)
+}
+
+function isGzipFile(path: string): boolean {
+  const head = Buffer.alloc(GZIP_MAGIC.length)
+  const descriptor = openSync(path, 'r')
+  try {
+    readSync(descriptor, head, 0, head.length, 0)
+    return head.equals(GZIP_MAGIC)
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+async function* unpacked(open: () => Chunks, path: string, io: Io): Chunks {
+  let input = await peek(open())
+  if (input.head.indexOf(GZIP_MAGIC) === 0) input = await peek(gunzipped(input.chunks, path))
+  if (input.head.length === 0) throw new Error(`${path} is empty`)
+  // Checked now, so that the wrong stream does not fill the disk first.
+  if (!DATABASE_MAGIC.test(input.head.toString('hex', 0, HEAD_BYTES)))
+    throw new Error(`${path} is not a snapshot; decrypt or unpack it first (only gzip is built in)`)
+  let sizeBytes = 0
+  let reportedMs = performance.now()
+  for await (const chunk of input.chunks) {
+    yield chunk
+    sizeBytes += chunk.length
+    if (performance.now() - reportedMs < REPORT_EVERY_MS) continue
+    reportedMs = performance.now()
+    logLine(io, 'info', 'receiving snapshot', { path, size: humanSize(sizeBytes) })
+  }
+}
+
+async function* gunzipped(chunks: Chunks, path: string): Chunks {
+  try {
+    yield* pipeline(chunks, createGunzip({ chunkSize: 256 * 1024 }), () => undefined) // the iteration throws the error
+  } catch (error) {
+    throw new Error(`cannot decompress ${path}: ${(error as Error).message}`, { cause: error })
+  }
+}
+
+/** Reads the first bytes of a stream. `chunks` includes them. */
+async function peek(stream: Chunks): Promise<{ readonly head: Buffer; readonly chunks: Chunks }> {
+  const iterator = stream[Symbol.asyncIterator]()
+  let head = Buffer.alloc(0)
+  while (head.length < HEAD_BYTES) {
+    const next = await iterator.next()
+    if (next.done === true) break
+    head = Buffer.concat([head, next.value])
+  }
+  async function* chunks(): Chunks {
+    yield head
+    yield* { [Symbol.asyncIterator]: () => iterator }
+  }
+  return { head, chunks: chunks() }
+}

@@ -1,0 +1,226 @@
+// `etcdctl ls`, `export`, `import` and key completion, on servers of this project and of etcd.
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { bytesOf, shellWord, textOf } from '@etcd-ts/api'
+import { Client, prefixEnd } from '@etcd-ts/client'
+import { exportKeys } from '@etcd-ts/client/key-tools'
+import {
+  ClientLink,
+  SeededRandom,
+  type ServerOptions,
+  ServerProcess,
+  etcdReleases,
+  findEtcd,
+  firstSeed,
+  freeAfter,
+  longCase,
+  makeTempDir,
+  ourCtlCommand,
+  ourServer,
+  repositoryRoot,
+  skipWithout,
+} from '@etcd-ts/testkit'
+import { runTool, runWell } from './run-tool.ts'
+
+const ETCDCTL = shellWord(join(repositoryRoot, 'bin', 'etcdctl'))
+
+async function start(t: TestContext, options: ServerOptions) {
+  const server = await ServerProcess.start(t, options)
+  const client = await Client.connect({ endpoints: [server.endpoint] })
+  freeAfter(t, () => client.close())
+  const ctl = [...ourCtlCommand(), `--endpoints=${server.endpoint}`]
+  const path = join(makeTempDir(t), 'keys.json')
+  return {
+    server,
+    client,
+    ctl,
+    path,
+    put: (key: string, value = '', lease = 0n) =>
+      client.kv.put({ key: bytesOf(key), value: bytesOf(value), lease }),
+    stored: async (prefix: string): Promise<Record<string, string>> => {
+      const { kvs } = await client.kv.range({ key: bytesOf(prefix), rangeEnd: prefixEnd(bytesOf(prefix)) })
+      return Object.fromEntries(kvs.map(({ key, value }) => [textOf(key), textOf(value)]))
+    },
+    write: (prefix: string, pairs: Record<string, string>): void => {
+      const keys = Object.entries(pairs).map(([key, value]) => JSON.stringify({ key, value }))
+      writeFileSync(path, `{"prefix": "${prefix}", "keys": [${keys.join(',\n')}]}`)
+    },
+    shell: (script: string) =>
+      runTool(['bash', '-c'], `ctl() { ${ctl.map(shellWord).join(' ')} "$@"; }; ${script}`),
+  }
+}
+
+const numbered = (prefix: string, length: number): Record<string, string> =>
+  Object.fromEntries(Array.from({ length }, (_, i) => [`${prefix}${1000 + i}`, 'x']))
+
+for (const release of [undefined, ...etcdReleases]) {
+  const program = release ? findEtcd(release)?.server : ourServer()
+  const options = {
+    skip: skipWithout(program, `etcd ${release}`) ?? false,
+    ...longCase(release === '3.5' || release === '3.6'),
+  }
+  void test(`the key commands on ${release ?? 'etcd-ts'}, with low limits`, options, async (t) => {
+    const flags = ['--max-txn-ops=50', '--max-request-bytes=100000']
+    const { client, ctl, path, put, stored, write, shell } = await start(t, { program: program!, flags })
+
+    await t.test('ls shows one level, details and a tree, and escapes keys', async () => {
+      for (const key of ['/l/a', '/l/a/b/c', '/l/a/d', '/l/a0', '/l/\x1b\udcff/e']) await put(key, 'abc')
+      assert.equal(await runWell(ctl, 'ls'), '/l/\n')
+      assert.equal(
+        await runWell(ctl, 'ls', '/l/', '--tree', '--depth=2'),
+        '"/l/\\x1b\\xff/"\n  e\n/l/a\n/l/a/\n  b/\n  d\n/l/a0\n',
+      )
+      assert.equal(
+        (await runWell(ctl, 'ls', '-l', '/l/a')).replace(/ +/g, ' '),
+        ' KEYS BYTES REVISION LEASE NAME\n - 3 2 - /l/a\n 2 - - - /l/a/\n - 3 5 - /l/a0\n',
+      )
+    })
+
+    await t.test('random binary keys survive an export, an edit and an import from a pipe', async () => {
+      const random = new SeededRandom(firstSeed)
+      const text = (max: number): string => textOf(random.bytes(random.below(max)))
+      await Promise.all(
+        Array.from({ length: 400 }, () => put(`/r/${text(20)}`, text(random.pick([3, 20_000])))),
+      )
+      await put('/r/color', 'light blue')
+      const before = await stored('/r/')
+      writeFileSync(path, await runWell(ctl, 'export', '/r/', '--max-recv-bytes=200000'))
+      await client.kv.deleteRange({ key: bytesOf('/r/'), rangeEnd: bytesOf('/r/\udcf0') })
+      await Promise.all([put('/r/extra'), put('/r0')])
+      const { code, stderr } = await shell(`sed 's/light blue/red/' ${path} | ctl import - --prune --apply`)
+      assert.equal(code, 0, stderr)
+      assert.deepEqual(await stored('/r'), { ...before, '/r/color': 'red', '/r0': '' })
+    })
+
+    await t.test('a plan changes nothing, and later writes survive it', async () => {
+      for (const name of 'bcdef') await put(`/p/${name}`, 'old')
+      write('/p/', { '/p/a': 'new', '/p/b': 'new', '/p/c': 'new', '/p/d': 'old' })
+      const plan = await runTool(ctl, 'import', path, '--prune')
+      assert.equal(
+        plan.stdout,
+        '+ /p/a: "new"\n~ /p/b: "old" -> "new"\n~ /p/c: "old" -> "new"\n- /p/e\n- /p/f\n',
+      )
+      const later = { '/p/a': 'mine', '/p/b': 'mine', '/p/d': 'mine', '/p/e': 'mine', '/p/g': 'mine' }
+      for (const key of Object.keys(later)) await put(key, 'mine')
+      const run = await runTool(ctl, 'import', path, '--prune', ...plan.stderr.match(/--\S+/g)!)
+      assert.match(run.stderr, /^0 created, 1 changed, 1 deleted, 3 skipped\n/)
+      assert.equal(run.code, 1)
+      assert.deepEqual(await stored('/p/'), { ...later, '/p/c': 'new' })
+    })
+
+    await t.test('a key keeps its lease, and is skipped if that is gone', async () => {
+      for (const ID of [26n, 27n]) await put(`/t/${ID}`, '', (await client.lease.grant({ ID, TTL: 600n })).ID)
+      writeFileSync(path, await runWell(ctl, 'export', '/t/'))
+      await client.kv.deleteRange({ key: bytesOf('/t/26') })
+      await client.lease.revoke({ ID: 27n })
+      assert.equal(
+        await runWell(ctl, 'import', path, '--apply'),
+        '! /t/27 (skipped: its lease does not exist)\n+ /t/26\n',
+      )
+      await client.lease.revoke({ ID: 26n })
+      assert.deepEqual(await stored('/t/'), {})
+    })
+
+    await t.test('a value that is too large, or a truncated file, changes nothing', async () => {
+      await put('/s/kept')
+      for (const size of [150_000, 1_000_000, 3_000_000]) {
+        write('/s/', { ...numbered('/s/', 200), '/s/large': 'x'.repeat(size) })
+        assert.match(
+          (await runTool(ctl, 'import', path, '--apply')).stderr,
+          /line 201: .* exceeds --max-request-bytes/,
+        )
+      }
+      assert.equal((await shell(`ctl import <(head -n 150 ${path}) --prune --apply`)).code, 3)
+      assert.deepEqual(await stored('/s/'), { '/s/kept': '' })
+    })
+
+    await t.test('an export has one revision, and fails if that is compacted', async () => {
+      const [whole, cut] = [0, 1].map(() => exportKeys((send) => send(client), '/r/', {}))
+      await Promise.all([whole!.next(), cut!.next(), cut!.next()])
+      const { revision } = (await put('/r/later')).header!
+      for await (const { text } of whole!) assert.ok(!text.includes('/r/later'))
+      await client.kv.compact({ revision: BigInt(revision) })
+      await assert.rejects(cut!.next(), { reason: 'compacted' })
+    })
+  })
+}
+
+void test('failures, prompts and completion', async (t) => {
+  const { server, client, ctl, path, put, stored, write, shell } = await start(t, {
+    flags: ['--bcrypt-cost=4'],
+  })
+
+  await t.test(
+    'a transaction without a response is reported as unknown, and the import can continue',
+    async () => {
+      const pairs = { ...numbered('/u/', 300), '/u/1000': 'the largest value', '/u/1130': 'UNANSWERED' }
+      write('/u/', pairs)
+      const link = await ClientLink.start(t, server.clientPort)
+      link.dropAnswerTo(/UNANSWERED/)
+      const { code, stdout, stderr } = await runTool(
+        ourCtlCommand(),
+        `--endpoints=${link.endpoint}`,
+        '--command-timeout=2s',
+        '--keepalive-time=0',
+        'import',
+        path,
+        '--apply',
+      )
+      assert.equal(code, 1)
+      assert.equal(
+        stdout,
+        Object.keys(await stored('/u/'))
+          .map((key, i) => `${i < 128 ? '+' : '?'} ${key}\n`)
+          .join(''),
+      )
+      await runWell(ctl, 'import', path, '--apply', /--rev=\d+/.exec(stderr)![0])
+      assert.deepEqual(await stored('/u/'), pairs)
+    },
+  )
+
+  await t.test('bash completes keys to words that it reads back unchanged', async () => {
+    const key = `/c/a:b '"$(echo x)\`!*é'`
+    for (const name of [key, '/c/d/e', '/c/\x1b']) await put(name)
+    const complete = async (typed: string, current: string): Promise<string> => {
+      const line = shellWord(`etcdctl --endpoints=${server.endpoint} get ${typed}`)
+      return (
+        await shell(`source <(ctl completion bash); COMP_LINE=${line} COMP_POINT=999 COMP_WORDS=(etcdctl get x) COMP_CWORD=2
+        _etcdctl ${ETCDCTL} ${shellWord(current)}
+        for word in "\${COMPREPLY[@]}"; do eval echo ${shellWord(typed.slice(0, -current.length))}"$word"; done`)
+      ).stdout
+    }
+    assert.equal(await complete('/c/', '/c/'), `${key}\n/c/d/\n`)
+    assert.equal(await complete('/c/a:b\\ ', 'b\\ '), `${key}\n`)
+    assert.equal(await complete("'/c/a", '/c/a'), `${key}\n`)
+  })
+
+  await client.auth.roleAdd({ name: 'some' })
+  for (const [permType, key, end] of [
+    [0, '/d', '/e'],
+    [2, '/d/', '/d/1200'],
+  ] as const)
+    await client.auth.roleGrantPermission({
+      name: 'some',
+      perm: { permType, key: bytesOf(key), rangeEnd: bytesOf(end) },
+    })
+  for (const name of ['root', 'some']) {
+    await client.auth.userAdd({ name, password: 'pw' })
+    await client.auth.userGrantRole({ user: name, role: name })
+  }
+  await client.auth.authEnable()
+
+  await t.test(
+    'a denied import lists exactly what it wrote, and a prompt stays out of an export',
+    async () => {
+      write('/d/', numbered('/d/', 400))
+      const { stdout, stderr } = await runTool(ctl, '--user=some:pw', 'import', path, '--apply')
+      assert.match(stderr, /^128 created.*\nError: .*permission denied.*"\/d\/1128" \(line 129\)/)
+      const { keys } = JSON.parse((await shell('echo pw | ctl --user=some export /d/')).stdout) as {
+        keys: { key: string }[]
+      }
+      assert.equal(stdout, keys.map(({ key }) => `+ ${key}\n`).join(''))
+    },
+  )
+})
