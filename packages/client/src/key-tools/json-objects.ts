@@ -126,7 +126,7 @@ class Parser {
     WORD.lastIndex = at
     const [word] = WORD.exec(text)!
     if (at + word.length === text.length && (!isLast || this.#open.length > 0)) return undefined
-    if (/^-?\d+$/.test(word)) this.#value(new JsonNumber(word))
+    if (/^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(word)) this.#value(new JsonNumber(word))
     else if (/^(true|false|null)$/.test(word)) this.#value(JSON.parse(word) as boolean | null)
     else this.#fail(`unexpected ${quote(word)}: the file must be JSON, with text in straight double quotes`)
     return at + word.length

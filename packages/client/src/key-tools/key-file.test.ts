@@ -85,7 +85,7 @@ for (const [line, cause] of [
   ['{"key": "/b"}', '"value" is missing'],
   ['{"key": "", "value": ""}', 'empty'],
   ['{"key": "/b", "vaule": ""}', 'unknown field "vaule"'],
-  ['{"key": "/b", "value": 5}', 'must be a string'],
+  ['{"key": "/b", "value": 0.5}', 'must be a string'],
   ['{"key": "/b", "value": {"key": "YQ=="}}', 'must be a string'],
   ['{"key": "/b", "value": "", "value": "x"}', 'twice'],
   ['{"key": "/b", "value": "", "value_base64": ""}', 'not both'],

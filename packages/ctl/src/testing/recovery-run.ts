@@ -231,7 +231,7 @@ class RecoveryRun {
     const { db } = dataPaths(image)
     const copy = this.#bench.path('db')
     await rewriteDatabase(copy, { source: db })
-    const command = this.#random.pick([['hashkv'], ['snapshot', 'status']])
+    const command = this.#random.pick([['hashkv'], ['snapshot', 'status', '--skip-hash-check']])
     const [found, opened] = [
       await this.#json<object>(...command, db),
       await this.#json<object>(...command, copy),
