@@ -19,18 +19,18 @@ const FOLLOWED = /^(client\/|server\/dist\/embedded\/|platform\/dist\/tls\/diale
 const sections = {
   'Etcd and stores':
     'etcd/etcd etcd/store etcd/calls etcd/keys. etcd/entry etcd/key-op etcd/update etcd/requests etcd/listing etcd/codecs',
-  Transactions: 'etcd/txn etcd/transaction options/foreign-words',
+  Transactions: 'etcd/txn/txn etcd/txn/ options/foreign-words',
   Watches: 'etcd/watch etcd/live-map',
   'Leases, locks and elections': 'etcd/lease etcd/acquire etcd/lock etcd/election',
-  Administration: 'etcd/members etcd/maintenance etcd/users etcd/roles',
+  Administration: 'etcd/admin/members etcd/admin/maintenance etcd/admin/users etcd/admin/roles',
   Errors: 'etcd/errors etcd/invalid-value',
   Recipes: 'recipes/',
-  Connections: 'tokens sockets/ platform/ clock options/settings',
+  Connections: 'core/tokens core/sockets/ platform/ core/clock options/settings',
   'Low-level client':
-    'client. transport-client caller kv watch/ lease/ cluster maintenance auth errors grpc/',
-  'Low-level locks and elections': 'concurrency/',
-  Diagnostics: 'diagnostics',
-  'History and permissions': 'history/ allowing-roles',
+    'core/client. core/transport-client core/caller core/retry core/services/kv core/watch/ core/lease/ core/services/cluster core/services/maintenance core/services/auth core/errors grpc/',
+  'Low-level locks and elections': 'core/concurrency/',
+  Diagnostics: 'core/services/diagnostics diagnostics/',
+  'History and permissions': 'history/ core/services/allowing-roles',
   Browsers: 'web/etcd web/',
   'Embedded members':
     'server/dist/embedded/start-member server/dist/embedded/embedded-member server/dist/log data-dir/',

@@ -1,6 +1,6 @@
 import { etcdts, quote } from '@etcd-ts/api'
-import type { CallOptions } from '../caller.ts'
-import type { TransportClient } from '../transport-client.ts'
+import type { CallOptions } from '../core/caller.ts'
+import type { TransportClient } from '../core/transport-client.ts'
 import { type Load, loadOf, perSecond } from './history.ts'
 
 /** A client as a member sees it. */

@@ -1,7 +1,7 @@
 /** Asks one endpoint for its facts, by the best means that work. */
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
-import { sleep } from '../clock.ts'
-import type { TransportClient } from '../transport-client.ts'
+import { sleep } from '../core/clock.ts'
+import type { TransportClient } from '../core/transport-client.ts'
 import { factsOfMetrics, factsOfReport, factsOfStatus } from './member-facts.ts'
 import type { HttpPage, MemberFacts, RoundTrip } from './member-facts.ts'
 

@@ -1,7 +1,7 @@
 /** Gathers the facts of all members, and looks again while a finding may be a passing state. */
 import type { etcdserverpb } from '@etcd-ts/api'
-import { sleep } from '../clock.ts'
-import type { TransportClient } from '../transport-client.ts'
+import { sleep } from '../core/clock.ts'
+import type { TransportClient } from '../core/transport-client.ts'
 import { type Details, highest } from './cluster-view.ts'
 import { detailsOf } from './doctor-details.ts'
 import { isTimeout, isV2Open, listMembers, visit, wallMs } from './doctor-visit.ts'

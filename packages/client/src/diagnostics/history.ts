@@ -1,6 +1,6 @@
 import type { etcdts } from '@etcd-ts/api'
-import type { CallOptions } from '../caller.ts'
-import type { TransportClient } from '../transport-client.ts'
+import type { CallOptions } from '../core/caller.ts'
+import type { TransportClient } from '../core/transport-client.ts'
 
 /** The rate and latency of one kind of operation. */
 export interface Timing {

@@ -1,9 +1,9 @@
 import { ApiError, type etcdserverpb, etcdts, joinBytes, mvccpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
-import type { CallOptions } from '../caller.ts'
-import { RpcError } from '../errors.ts'
-import { type KvClient, prefixEnd } from '../kv.ts'
-import type { DiagnosticsClient } from '../diagnostics.ts'
+import type { CallOptions } from '../core/caller.ts'
+import { RpcError } from '../core/errors.ts'
+import { type KvClient, prefixEnd } from '../core/services/kv.ts'
+import type { DiagnosticsClient } from '../core/services/diagnostics.ts'
 import { UsageTally } from './usage-tally.ts'
 
 /** The options of `usageOf`. `timeoutMs` applies to each request. */

@@ -2,13 +2,13 @@
  * Acquires locks and leaderships in the same queue as etcd's Go client, `etcdctl lock` and `etcdctl elect`. Each
  * contender has a key NAME/LEASE attached to its lease, and the oldest key wins.
  */
-import { Contender, type QueuePosition } from '../concurrency/contender.ts'
-import { withAnySignal } from '../async.ts'
+import { Contender, type QueuePosition } from '../core/concurrency/contender.ts'
+import { withAnySignal } from '../core/async.ts'
 import { LIMITS } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
 import { EtcdError } from './errors.ts'
 import { Lease } from './lease.ts'
-import type { Claim } from './txn-types.ts'
+import type { Claim } from './txn/txn-types.ts'
 
 /** The options of calls that wait to acquire something: locks, elections and recipes. */
 export interface AcquireOptions extends Limits {

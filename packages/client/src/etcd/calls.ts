@@ -1,9 +1,9 @@
 import { ApiError } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
-import type { CallOptions, ExtraRetries } from '../caller.ts'
-import { type Clock, deadlineOf, factorBetween, sleep, TIMER_MS_MAX } from '../clock.ts'
-import { withAnySignal } from '../async.ts'
-import type { TransportClient } from '../transport-client.ts'
+import type { CallOptions, ExtraRetries } from '../core/caller.ts'
+import { type Clock, deadlineOf, factorBetween, sleep, TIMER_MS_MAX } from '../core/clock.ts'
+import { withAnySignal } from '../core/async.ts'
+import type { TransportClient } from '../core/transport-client.ts'
 import { errorOf, EtcdError, withUnknownOutcome, type Reason } from './errors.ts'
 import { withUnavailable } from './unavailable.ts'
 

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import { sleep } from '../clock.ts'
-import { CompactedError } from '../watch/watch-types.ts'
+import { sleep } from '../core/clock.ts'
+import { CompactedError } from '../core/watch/watch-types.ts'
 import type { Calls } from './calls.ts'
 
 const { FilterType } = etcdserverpb

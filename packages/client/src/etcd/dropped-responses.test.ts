@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Code, GrpcError } from '@etcd-ts/grpc/call'
-import { clientError } from '../errors.ts'
+import { clientError } from '../core/errors.ts'
 import { errorOf } from './errors.ts'
 
 for (const [message, outcome] of [

@@ -1,6 +1,6 @@
 import { type etcdserverpb, textOf } from '@etcd-ts/api'
-import { ownerRange } from '../concurrency/contender.ts'
-import { observeLeaders } from '../concurrency/leaders.ts'
+import { ownerRange } from '../core/concurrency/contender.ts'
+import { observeLeaders } from '../core/concurrency/leaders.ts'
 import { checkLimits, LIMITS, optionsShape } from '../options/shape.ts'
 import type { Limits } from './calls.ts'
 import { type AcquireOptions, acquire, type Acquired } from './acquire.ts'
@@ -10,8 +10,8 @@ import { type InvalidValueOptions, reportInvalid } from './invalid-value.ts'
 import type { Key } from './keys.ts'
 import type { Scope } from './keyspace.ts'
 import type { Found } from './requests.ts'
-import { txn } from './txn.ts'
-import type { Claim } from './txn-types.ts'
+import { txn } from './txn/txn.ts'
+import type { Claim } from './txn/txn-types.ts'
 
 const PROCLAIM = optionsShape<Limits>('proclaim', LIMITS, ['ttl'])
 

@@ -1,7 +1,7 @@
 import { ApiError, type ErrorReason } from '@etcd-ts/api'
 import { Code, GrpcError } from '@etcd-ts/grpc/call'
-import { RpcError } from '../errors.ts'
-import type { UnavailableEndpoint } from '../sockets/endpoint-problem.ts'
+import { RpcError } from '../core/errors.ts'
+import type { UnavailableEndpoint } from '../core/sockets/endpoint-problem.ts'
 import type { Entry, Missing } from './entry.ts'
 
 /**

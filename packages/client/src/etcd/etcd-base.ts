@@ -3,12 +3,12 @@ import { checkArgument, checkLimits, LIMITS, optionsShape, WRITE_WORDS } from '.
 import type { Calls, Limits } from './calls.ts'
 import { text } from './codecs.ts'
 import { revoke } from './lease.ts'
-import { Maintenance } from './maintenance.ts'
-import { Members } from './members.ts'
-import { Roles } from './roles.ts'
+import { Maintenance } from './admin/maintenance.ts'
+import { Members } from './admin/members.ts'
+import { Roles } from './admin/roles.ts'
 import { rootKeyspace } from './keyspace.ts'
 import { Store } from './store.ts'
-import { Users } from './users.ts'
+import { Users } from './admin/users.ts'
 
 /** The state of a lease. */
 export interface TimeToLive {

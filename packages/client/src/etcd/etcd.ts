@@ -1,9 +1,9 @@
-import { Client, CLIENT_SETTINGS, type ClientOptions } from '../client.ts'
+import { Client, CLIENT_SETTINGS, type ClientOptions } from '../core/client.ts'
 import { isRecord } from '../options/kinds.ts'
 import type { WithoutHosts } from '../options/settings.ts'
 import { settingsShape } from '../options/shape.ts'
-import { parseEndpoint } from '../sockets/endpoint.ts'
-import { TransportClient } from '../transport-client.ts'
+import { parseEndpoint } from '../core/sockets/endpoint.ts'
+import { TransportClient } from '../core/transport-client.ts'
 import { EtcdBase } from './etcd-base.ts'
 import { Calls, TIMEOUT_MS } from './calls.ts'
 

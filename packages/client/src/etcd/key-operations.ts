@@ -19,8 +19,8 @@ import {
   listRequest,
 } from './requests.ts'
 import type { Scope } from './keyspace.ts'
-import type { Claim, Condition, ResultsOf, Step } from './txn-types.ts'
-import { txn } from './txn.ts'
+import type { Claim, Condition, ResultsOf, Step } from './txn/txn-types.ts'
+import { txn } from './txn/txn.ts'
 
 /** The options of `get` and `exists`. */
 export interface GetOptions extends ReadOptions, Limits {}

@@ -3,7 +3,7 @@
  * cannot turn an operation on one key into one on many.
  */
 import { bytesOf, EMPTY, isOpenEnd } from '@etcd-ts/api'
-import { prefixEnd } from '../kv.ts'
+import { prefixEnd } from '../core/services/kv.ts'
 
 /** A single key: a string, which is encoded as UTF-8, or bytes. */
 export type Key = string | Uint8Array

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Clock, defaultClock, type Timer } from '../clock.ts'
+import { type Clock, defaultClock, type Timer } from '../core/clock.ts'
 import { StubStore } from '../testing/stub-store.ts'
 import { EtcdError } from './errors.ts'
 import { Etcd } from './etcd.ts'

@@ -1,6 +1,6 @@
 import { textOf } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
-import type { KeptLease } from '../lease/kept-lease.ts'
+import type { KeptLease } from '../core/lease/kept-lease.ts'
 import { secondsOf } from '../options/numbers.ts'
 import { checkLimits } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'

@@ -1,7 +1,7 @@
 import { ApiError, mvccpb } from '@etcd-ts/api'
-import { factorBetween, sleep, wallMsOf } from '../clock.ts'
+import { factorBetween, sleep, wallMsOf } from '../core/clock.ts'
 import { checkArgument, checkLimits } from '../options/shape.ts'
-import { CompactedError, type Watcher } from '../watch/watch-types.ts'
+import { CompactedError, type Watcher } from '../core/watch/watch-types.ts'
 import type { Limits } from './calls.ts'
 import { ChangeReader } from './change-reader.ts'
 import { type Entry, missing } from './entry.ts'
@@ -13,7 +13,7 @@ import { Listing } from './listing.ts'
 import type { Found } from './requests.ts'
 import type { Scope } from './keyspace.ts'
 import { jsonOf } from './to-json.ts'
-import { txn } from './txn.ts'
+import { txn } from './txn/txn.ts'
 import { type Changes, openWatcher } from './watch.ts'
 
 /**

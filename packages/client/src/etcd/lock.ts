@@ -4,7 +4,7 @@ import type { Limits } from './calls.ts'
 import { type AcquireOptions, acquire, type Acquired } from './acquire.ts'
 import type { Key } from './keys.ts'
 import type { Scope } from './keyspace.ts'
-import type { Claim } from './txn-types.ts'
+import type { Claim } from './txn/txn-types.ts'
 
 const NOTHING = new Uint8Array()
 

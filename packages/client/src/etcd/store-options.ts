@@ -6,7 +6,7 @@ import type { DeleteAllOptions, DeleteOptions, GetOptions, PutOptions } from './
 import type { ListingOptions } from './listing.ts'
 import type { LiveOptions } from './live-map.ts'
 import { LIST_FIELDS, READ_FIELDS, WRITE_FIELDS } from './requests.ts'
-import type { TxnOptions } from './txn-types.ts'
+import type { TxnOptions } from './txn/txn-types.ts'
 import type { UpdateOptions } from './update.ts'
 import type { StoreWatchOptions } from './watch.ts'
 

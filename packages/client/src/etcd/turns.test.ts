@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SimClock } from '@etcd-ts/platform'
-import { Client } from '../client.ts'
+import { Client } from '../core/client.ts'
 import { Calls } from './calls.ts'
 import { takeTurn, type Turn } from './turns.ts'
 

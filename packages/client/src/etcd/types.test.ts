@@ -5,7 +5,7 @@ import { Etcd, type EtcdOptions } from './etcd.ts'
 import { everything, prefix } from './keys.ts'
 import type { Lock } from './lock.ts'
 import type { Store } from './store.ts'
-import type { Condition, Step, Txn, TxnResult } from './txn-types.ts'
+import type { Condition, Step, Txn, TxnResult } from './txn/txn-types.ts'
 
 // Compile-time checks of the public types. Nothing here runs.
 

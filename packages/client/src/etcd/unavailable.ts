@@ -1,6 +1,6 @@
 /** Adds to an error which endpoints cannot serve requests, and why. */
-import { unavailableText } from '../sockets/unavailable-text.ts'
-import type { TransportClient } from '../transport-client.ts'
+import { unavailableText } from '../core/sockets/unavailable-text.ts'
+import type { TransportClient } from '../core/transport-client.ts'
 import { EtcdError, type Reason } from './errors.ts'
 
 /**

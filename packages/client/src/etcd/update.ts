@@ -9,7 +9,7 @@ import type { Key } from './keys.ts'
 import type { Keyspace, Scope } from './keyspace.ts'
 import type { Found, WriteOptions } from './requests.ts'
 import { takeTurn, type Turn } from './turns.ts'
-import { unchanged } from './txn.ts'
+import { unchanged } from './txn/txn.ts'
 
 /** The options of `update`. */
 export interface UpdateOptions extends Pick<Guards, 'holding'>, Limits {

@@ -1,5 +1,5 @@
 import { etcdserverpb, mvccpb } from '@etcd-ts/api'
-import { CompactedError, type Watcher, type WatchOptions } from '../watch/watch-types.ts'
+import { CompactedError, type Watcher, type WatchOptions } from '../core/watch/watch-types.ts'
 import { type Entry, type Missing, missing } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import { type InvalidValueError, type InvalidValueOptions, reportInvalid } from './invalid-value.ts'

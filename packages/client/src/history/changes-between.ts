@@ -1,5 +1,5 @@
 import { compareBytes, type mvccpb } from '@etcd-ts/api'
-import type { KvClient } from '../kv.ts'
+import type { KvClient } from '../core/services/kv.ts'
 import { type KeyRange, keyValuesAt } from './key-values-at.ts'
 
 /** A key whose value or lease differs between two revisions. */

@@ -1,7 +1,7 @@
 import { mvccpb } from '@etcd-ts/api'
-import { sleep } from '../clock.ts'
-import type { TransportClient } from '../transport-client.ts'
-import { CompactedError, type Watcher } from '../watch/watch-types.ts'
+import { sleep } from '../core/clock.ts'
+import type { TransportClient } from '../core/transport-client.ts'
+import { CompactedError, type Watcher } from '../core/watch/watch-types.ts'
 import { type KeyRange, keyValuesAt } from './key-values-at.ts'
 
 type HistoryClient = Pick<TransportClient, 'kv' | 'watch' | 'clock'>

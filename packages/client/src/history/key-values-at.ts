@@ -1,5 +1,5 @@
 import { joinBytes, type mvccpb } from '@etcd-ts/api'
-import type { KvClient } from '../kv.ts'
+import type { KvClient } from '../core/services/kv.ts'
 
 /** A single `key`, or the range `[key, rangeEnd)`. */
 export interface KeyRange {

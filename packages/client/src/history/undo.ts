@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import type { KvClient } from '../kv.ts'
-import type { LeaseClient } from '../lease/lease-client.ts'
+import type { KvClient } from '../core/services/kv.ts'
+import type { LeaseClient } from '../core/lease/lease-client.ts'
 import type { KeyChange } from './changes-between.ts'
 
 const { CompareResult, CompareTarget } = etcdserverpb

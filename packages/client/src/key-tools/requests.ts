@@ -1,8 +1,8 @@
 import type { etcdserverpb, mvccpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
 import { errorOf, withUnknownOutcome } from '../etcd/errors.ts'
-import type { KvClient } from '../kv.ts'
-import type { LeaseClient } from '../lease/lease-client.ts'
+import type { KvClient } from '../core/services/kv.ts'
+import type { LeaseClient } from '../core/lease/lease-client.ts'
 
 /** Sends one request to a cluster. The owner adds its timeout, or a prompt to authenticate. */
 export type Target = <Response>(

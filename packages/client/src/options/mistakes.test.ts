@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runInNewContext } from 'node:vm'
-import { Client } from '../client.ts'
+import { Client } from '../core/client.ts'
 import { json } from '../etcd/codecs.ts'
 import { missing } from '../etcd/entry.ts'
 import { Etcd } from '../etcd/etcd.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Client } from '../client.ts'
+import { Client } from '../core/client.ts'
 import { Etcd, type EtcdOptions } from '../etcd/etcd.ts'
 
 const endpoints = ['127.0.0.1:2379']

@@ -17,7 +17,7 @@ import { EtcdError } from '../etcd/errors.ts'
 import { prefix } from '../etcd/keys.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
-import type { Claim, Condition, Step, Txn } from '../etcd/txn-types.ts'
+import type { Claim, Condition, Step, Txn } from '../etcd/txn/txn-types.ts'
 import { idOf, type Ready } from './queue-order.ts'
 
 const REASON_LENGTH_MAX = 1_000

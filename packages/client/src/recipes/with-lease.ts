@@ -3,7 +3,7 @@ import type { AcquireOptions } from '../etcd/acquire.ts'
 import { EtcdError } from '../etcd/errors.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
-import { withAnySignal } from '../async.ts'
+import { withAnySignal } from '../core/async.ts'
 
 /**
  * Runs `work` with a dedicated lease. If the lease is lost or a write has an unknown outcome, starts again with a new

@@ -1,8 +1,8 @@
 import type { TestContext } from 'node:test'
 import { etcdserverpb, mvccpb } from '@etcd-ts/api'
 import type { StreamCall } from '@etcd-ts/grpc'
-import { Client } from '../client.ts'
-import type { Clock } from '../clock.ts'
+import { Client } from '../core/client.ts'
+import type { Clock } from '../core/clock.ts'
 import { failWith, StubMember, type Handler } from './stub-member.ts'
 
 const { KVService, LeaseService, WatchService, SortOrder } = etcdserverpb

@@ -1,9 +1,9 @@
-import type { FailedAttempt } from '../caller.ts'
-import { type Clock, defaultClock } from '../clock.ts'
+import type { FailedAttempt } from '../core/caller.ts'
+import { type Clock, defaultClock } from '../core/clock.ts'
 import { COMMON_SETTINGS } from '../options/settings.ts'
 import { type Fields, settingsShape } from '../options/shape.ts'
-import type { Credentials } from '../tokens.ts'
-import { TransportClient, type TransportClientOptions } from '../transport-client.ts'
+import type { Credentials } from '../core/tokens.ts'
+import { TransportClient, type TransportClientOptions } from '../core/transport-client.ts'
 import { WebTransport } from './web-transport.ts'
 
 /** The options of `Client` in a browser. */

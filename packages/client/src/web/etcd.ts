@@ -2,7 +2,7 @@ import { EtcdBase } from '../etcd/etcd-base.ts'
 import { Calls, TIMEOUT_MS } from '../etcd/calls.ts'
 import type { WithoutHosts } from '../options/settings.ts'
 import { settingsShape } from '../options/shape.ts'
-import { TransportClient } from '../transport-client.ts'
+import { TransportClient } from '../core/transport-client.ts'
 import { Client, CLIENT_SETTINGS, type ClientOptions } from './client.ts'
 
 /** The options of `Etcd` in a browser. */

@@ -12,9 +12,9 @@ import {
   type Transport,
   type TransportStream,
 } from '@etcd-ts/grpc/call'
-import { type Clock, TIMER_MS_MAX } from '../clock.ts'
-import { withAnySignal } from '../async.ts'
-import type { EndpointProblem, UnavailableEndpoint } from '../sockets/endpoint-problem.ts'
+import { type Clock, TIMER_MS_MAX } from '../core/clock.ts'
+import { withAnySignal } from '../core/async.ts'
+import type { EndpointProblem, UnavailableEndpoint } from '../core/sockets/endpoint-problem.ts'
 import { errorIn, GatewayMethod } from './gateway-method.ts'
 import { WebStream } from './web-stream.ts'
 

@@ -1,0 +1,317 @@
+/**
+ * Sends the requests of all services: attaches the auth token, retries where that is safe, and converts gRPC statuses
+ * to errors.
+ */
+import { ApiError, type Codec } from '@etcd-ts/api'
+import {
+  Code,
+  GrpcError,
+  MetadataList,
+  type CallOptions as TransportOptions,
+  type Transport,
+} from '@etcd-ts/grpc/call'
+import { AuthRetry, type Deadline, isAuthProblem, type RenewOptions, type TokenSource } from './auth-retry.ts'
+import { CallStream, type StreamHandlers, type StreamMethod } from './call-stream.ts'
+import {
+  type Random,
+  type Clock,
+  deadlineOf,
+  defaultRandom,
+  defaultClock,
+  factorBetween,
+  sleep,
+  TIMER_MS_MAX,
+} from './clock.ts'
+import { clientError, statusText } from './errors.ts'
+import { checkMessage } from '../options/messages.ts'
+import { LIMITS, settingsShape } from '../options/shape.ts'
+
+/** The options of a unary call of `Client`. */
+export interface CallOptions {
+  /** Timeout for the whole call in milliseconds, including connecting, retries and backoff. Default: none. */
+  readonly timeoutMs?: number
+  /** Cancels the call, which then rejects with `contextCanceled`. */
+  readonly signal?: AbortSignal
+  /** Makes a member without a leader reject the request with `noLeader` instead of waiting for one. Default: false. */
+  readonly requireLeader?: boolean
+  /** @internal */
+  readonly extraRetries?: ExtraRetries | undefined
+}
+
+const CALL_OPTIONS = settingsShape<CallOptions>(
+  { ...LIMITS, requireLeader: 'flag', extraRetries: 'any' },
+  'the options of a call',
+)
+
+/** Lets `Etcd` retry failures that `Client` reports to its caller. */
+export interface ExtraRetries {
+  /** Whether the request is idempotent although its method is not, such as a transaction that only reads. */
+  readonly isRepeatable: boolean
+  /** Backs off and resolves if the request should be sent again. Otherwise rejects, which ends the call. */
+  backOff(error: unknown): Promise<void>
+}
+
+/**
+ * The options of a streaming call. With `requireLeader`, the member also closes the stream when it loses its leader.
+ */
+export type StreamOptions = Pick<CallOptions, 'signal' | 'requireLeader'>
+
+/** A unary gRPC method, as the api package declares it. */
+export interface UnaryMethod<Init, Response> {
+  readonly path: string
+  readonly request: Pick<Codec<unknown, Init>, 'name' | 'fields' | 'encode'>
+  readonly response: { decode(bytes: Uint8Array): Response }
+}
+
+/**
+ * Whether a request that failed with Unavailable may be retried. `repeatable`: always, because it is idempotent.
+ * `once`: only if the transport guarantees that no member has processed it. `movable`: as `once`, but like a
+ * `repeatable` request it also moves on from a silent member.
+ */
+export type RetryPolicy = 'repeatable' | 'movable' | 'once'
+
+/** A failed attempt of a call. It is reported whether or not a retry follows. */
+export interface FailedAttempt {
+  /** The name of the client or endpoint, for logs. */
+  readonly target: string
+  /** The number of the attempt, starting at 0. */
+  readonly attempt: number
+  /** The gRPC status, formatted by `statusText`. */
+  readonly text: string
+}
+
+const ATTEMPTS_MAX = 100
+const PAUSE_MS = 25
+
+/** The transport and retry options of `TransportClient`. */
+export interface CallerOptions {
+  /** Sends encoded gRPC requests. It reports a failure by rejecting with a `GrpcError`. */
+  readonly transport: Transport
+  /** @internal */
+  readonly tokens: TokenSource
+  /** The value of `FailedAttempt.target`. Default: empty. */
+  readonly target?: string
+  /** Called after every failed attempt. */
+  readonly onRetry?: ((attempt: FailedAttempt) => void) | undefined
+  /** How many attempts follow each other without backoff; usually a majority of the endpoints. Default: 1. */
+  readonly quorum?: number
+  /**
+   * If false, only requests with a stale auth token are retried, and watchers and keep-alives fail when their stream
+   * breaks. Default: true.
+   */
+  readonly retries?: boolean
+  /** The clock for timeouts, backoff and lease renewals. Default: the system clock. */
+  readonly clock?: Clock
+  /** The source of jitter for backoff. Default: `Math.random`. */
+  readonly random?: Random
+}
+
+export class Caller {
+  readonly clock: Clock
+  readonly retries: boolean
+  readonly #transport: Transport
+  readonly #tokens: TokenSource
+  readonly #target: string
+  readonly #onRetry: ((attempt: FailedAttempt) => void) | undefined
+  readonly #quorum: number
+  readonly #random: Random
+  #metadata: KnownMetadata = { token: undefined }
+
+  constructor(options: CallerOptions) {
+    this.clock = options.clock ?? defaultClock
+    this.retries = options.retries ?? true
+    this.#transport = options.transport
+    this.#tokens = options.tokens
+    this.#target = options.target ?? ''
+    this.#onRetry = options.onRetry
+    this.#quorum = options.quorum ?? 1
+    this.#random = options.random ?? defaultRandom
+  }
+
+  /**
+   * Sends a unary request, with retries. This is the client's only retry loop for unary calls.
+   *
+   * @throws ApiError for etcd's errors, including timeout and cancellation; RpcError for any other status
+   */
+  async call<Init, Response>(
+    method: UnaryMethod<Init, Response>,
+    request: Init,
+    policy: RetryPolicy,
+    callOptions: CallOptions = {},
+  ): Promise<Response> {
+    const { timeoutMs = Infinity, signal, requireLeader = false, extraRetries } = callOptions
+    // `Etcd` has checked its own arguments.
+    if (extraRetries === undefined) {
+      checkMessage(method.request, request)
+      CALL_OPTIONS.check(callOptions)
+    }
+    const bytes = method.request.encode(request)
+    const { clock } = this
+    const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : deadlineOf(clock, timeoutMs)
+    const persists = extraRetries !== undefined
+    const call: Call = {
+      policy,
+      signal,
+      requireLeader,
+      persists,
+      deadlineAtMs,
+      failures: 0,
+      authRetry: undefined,
+    }
+    const movable = policy !== 'once' || extraRetries?.isRepeatable === true
+    for (;;) {
+      let token: string | undefined
+      try {
+        if (this.#tokens.isFirstMissing) await this.#tokens.renew(this.#remaining(call))
+        token = this.#tokens.token
+        const options = this.#transportOptions(call, movable, deadlineAtMs - clock.monotonicMs())
+        return method.response.decode(await this.#transport.unary(method.path, bytes, options))
+      } catch (error) {
+        await this.#prepareRetry(call, error, token).catch((failure: unknown) => {
+          if (extraRetries === undefined) throw failure
+          call.failures = 0
+          call.authRetry = undefined
+          return extraRetries.backOff(failure)
+        })
+      }
+    }
+  }
+
+  /**
+   * Renews the token or backs off, so that a failed request can be sent again.
+   *
+   * @param token the one that the request carried
+   * @throws the call's error if the request must not be retried
+   */
+  async #prepareRetry(call: Call, error: unknown, token: string | undefined): Promise<void> {
+    const failure = clientError(error)
+    if (!(error instanceof GrpcError)) throw failure
+    const attempt = call.failures++
+    this.#onRetry?.({ target: this.#target, attempt, text: statusText(error.code, error.message) })
+    if (isAuthProblem(failure)) {
+      call.authRetry ??= this.authRetry()
+      if (await call.authRetry.allows(failure, this.#remaining(call), { token })) return
+    }
+    const isRetryable = mayRetry(error, call.policy) || (this.#quorum > 1 && isFromLearner(failure))
+    if (!this.retries || call.failures >= ATTEMPTS_MAX || !isRetryable) throw failure
+    // Fail over without delay until a majority of the endpoints has been tried.
+    if (call.failures % this.#quorum === 0) await this.#pause(this.#remaining(call))
+  }
+
+  #remaining({ deadlineAtMs, signal, persists }: Call): RenewOptions {
+    return { timeoutMs: deadlineAtMs - this.clock.monotonicMs(), signal, persists }
+  }
+
+  /**
+   * Opens a stream, waiting for a connection if necessary. A broken stream is not reopened here: only its owner knows
+   * where to resume, and whether to renew the token (`authRetry`).
+   *
+   * @param handlers may be called before this resolves, if the connection closes immediately
+   * @param options `movable`: the owner resumes a broken stream, so it may be ended when its member falls silent
+   * @throws ApiError or RpcError if `signal` aborts or the client is closed before the stream is open
+   */
+  async stream<Init, Response>(
+    method: StreamMethod<Init, Response>,
+    handlers: StreamHandlers<Response>,
+    {
+      signal,
+      requireLeader = false,
+      movable = false,
+      onSilent,
+    }: StreamOptions & Pick<TransportOptions, 'movable' | 'onSilent'> = {},
+  ): Promise<CallStream<Init, Response>> {
+    const stream = new CallStream(method, handlers)
+    try {
+      if (this.#tokens.isFirstMissing) await this.#tokens.renew({ signal, persists: movable && this.retries })
+      const options = { ...this.#transportOptions({ signal, requireLeader }, movable), onSilent }
+      stream.onOpen(await this.#transport.stream(method.path, stream, options))
+    } catch (error) {
+      throw clientError(error)
+    }
+    return stream
+  }
+
+  /**
+   * Creates the token-renewal state for one request. Owners of streams need it, because streams are not retried here.
+   */
+  authRetry(): AuthRetry {
+    return new AuthRetry(this.#tokens, (deadline) => this.#pause(deadline))
+  }
+
+  /**
+   * Waits with exponential backoff and jitter before a stream is reopened. Resolves early if `signal` aborts.
+   *
+   * @param failures the number of streams that have broken since the last response
+   */
+  async backOff(failures: number, pauseMaxMs: number, signal: AbortSignal): Promise<void> {
+    const pauseMs = Math.min(PAUSE_MS * 2 ** failures, pauseMaxMs)
+    await sleep(this.clock, pauseMs * factorBetween(0.5, 1, this.#random), signal)
+  }
+
+  /** Hot path: assigns properties one by one, which is cheaper than conditional spreads. */
+  #transportOptions(
+    { signal, requireLeader }: Pick<Call, 'signal' | 'requireLeader'>,
+    movable: boolean,
+    deadlineMs = Infinity,
+  ): TransportOptions {
+    const options: { -readonly [Name in keyof TransportOptions]: TransportOptions[Name] } = {}
+    options.movable = movable && this.retries
+    const metadata = this.#metadataFor(requireLeader)
+    if (metadata !== undefined) options.metadata = metadata
+    if (signal !== undefined) options.signal = signal
+    if (deadlineMs < Infinity) options.deadlineMs = deadlineMs
+    return options
+  }
+
+  /** Cached per token, so that calls share one encoded list. */
+  #metadataFor(requireLeader: boolean): MetadataList | undefined {
+    const { token } = this.#tokens
+    if (token === undefined && !requireLeader) return undefined
+    if (token !== this.#metadata.token) this.#metadata = { token }
+    const known = this.#metadata
+    if (!requireLeader) return (known.plain ??= MetadataList.from({ token: token! }))
+    return (known.withLeader ??= MetadataList.from({
+      ...(token !== undefined && { token }),
+      hasleader: 'true',
+    }))
+  }
+
+  /**
+   * Waits between two attempts.
+   *
+   * @throws ApiError if the deadline passes or the signal aborts
+   */
+  async #pause({ timeoutMs = Infinity, signal }: Deadline): Promise<void> {
+    const pauseMs = PAUSE_MS * factorBetween(0.9, 1.1, this.#random)
+    if (!(await sleep(this.clock, Math.min(pauseMs, timeoutMs), signal)))
+      throw new ApiError('contextCanceled', { cause: signal?.reason })
+    if (timeoutMs <= pauseMs) throw new ApiError('contextDeadlineExceeded')
+  }
+}
+
+interface KnownMetadata {
+  readonly token: string | undefined
+  plain?: MetadataList
+  withLeader?: MetadataList
+}
+
+/** The state of one unary call across its attempts. */
+interface Call {
+  readonly policy: RetryPolicy
+  readonly signal: AbortSignal | undefined
+  readonly requireLeader: boolean
+  /** Whether the call retries until its deadline, as those of `Etcd` do. */
+  readonly persists: boolean
+  readonly deadlineAtMs: number
+  failures: number
+  authRetry: AuthRetry | undefined
+}
+
+function mayRetry(error: GrpcError, policy: RetryPolicy): boolean {
+  return error.code === Code.Unavailable && (policy === 'repeatable' || error.unprocessed)
+}
+
+/** A learner rejects the request without executing it, so another member may be tried. */
+function isFromLearner(error: Error): boolean {
+  return error instanceof ApiError && error.reason === 'notSupportedForLearner'
+}

@@ -1,0 +1,239 @@
+import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
+import { test, type TestContext } from 'node:test'
+import { etcdserverpb, healthpb } from '@etcd-ts/api'
+import { SimClock } from '@etcd-ts/platform'
+import { Etcd } from '../../etcd/etcd.ts'
+import { everything } from '../../etcd/keys.ts'
+import { type Handler, StubMember } from '../../testing/stub-member.ts'
+
+const { KVService, LeaseService, WatchService, AuthService } = etcdserverpb
+const { Check } = healthpb.HealthService
+const header = { revision: 7 }
+
+/** Stub members and a client in simulated time. Emits the name of each request that a member receives. */
+class Scene extends EventEmitter {
+  readonly clock = new SimClock()
+  readonly requests: { readonly name: string; readonly member: number }[] = []
+  readonly endpoints: string[] = []
+  etcd!: Etcd
+  /** Which responses are held back until `release`. */
+  holds: (member: number, name: string) => boolean = () => false
+  #held: (() => void)[] = []
+
+  /** Resolves once the client has used every member. */
+  static async start(t: TestContext, size: number): Promise<Scene> {
+    const scene = new Scene()
+    // First, because it revokes leases at the members.
+    t.after(() => scene.etcd.close())
+    for (let member = 0; member < size; member++) await scene.#addMember(t, member)
+    scene.etcd = new Etcd({ endpoints: scene.endpoints, clock: scene.clock, timeoutMs: Infinity })
+    while (new Set(scene.membersOf('range')).size < size) await scene.etcd.get('a')
+    scene.requests.length = 0
+    return scene
+  }
+
+  /** The members that have received requests of this name, in order. */
+  membersOf(name: string): number[] {
+    return this.requests.filter((request) => request.name === name).map(({ member }) => member)
+  }
+
+  /** Silences the member that receives the next request of this name, and resolves when it has. */
+  async silenceAt(name: string): Promise<number> {
+    let silent: number | undefined
+    this.holds = (member, received) => member === (silent ??= received === name ? member : undefined)
+    await once(this, name)
+    return silent!
+  }
+
+  release(): void {
+    this.holds = () => false
+    for (const respond of this.#held.splice(0)) respond()
+  }
+
+  async #addMember(t: TestContext, member: number): Promise<void> {
+    const receive = (name: string, respond: () => void): void => {
+      this.requests.push({ name, member })
+      if (this.holds(member, name)) this.#held.push(respond)
+      else respond()
+      this.emit(name)
+    }
+    const unary = (name: string, response: Uint8Array): Handler => {
+      return (call) => receive(name, () => call.respond(response))
+    }
+    const { Range, Put, Txn } = KVService
+    const { LeaseGrant, LeaseRevoke, LeaseKeepAlive } = LeaseService
+    const { Authenticate } = AuthService
+    const { Watch } = WatchService
+    const responses = [{ response: { case: 'responseRange', value: {} } } as const]
+    const stub = await StubMember.start(
+      t,
+      {
+        [Check.path]: unary('check', Check.response.encode({})),
+        [Range.path]: unary('range', Range.response.encode({ header })),
+        [Put.path]: unary('put', Put.response.encode({ header })),
+        [Txn.path]: unary('txn', Txn.response.encode({ header, succeeded: true, responses })),
+        [Authenticate.path]: unary('authenticate', Authenticate.response.encode({ token: 'token' })),
+        [LeaseGrant.path]: unary('grant', LeaseGrant.response.encode({ ID: 1n, TTL: 2n })),
+        [LeaseRevoke.path]: (call) => call.respond(LeaseRevoke.response.encode({})),
+      },
+      {
+        [Watch.path]: (call) => {
+          call.onMessage = () =>
+            receive('watch', () => call.write(Watch.response.encode({ header, created: true })))
+        },
+        [LeaseKeepAlive.path]: (call) => {
+          call.onMessage = () =>
+            receive('renew', () => call.write(LeaseKeepAlive.response.encode({ ID: 1n, TTL: 2n })))
+        },
+      },
+    )
+    this.endpoints.push(stub.endpoint)
+  }
+
+  /** Resolves once the client has set a timer of at most `delayMs`, which is its backoff, and fires it. */
+  async backOff(delayMs: number): Promise<void> {
+    while ((this.clock.untilNextMs() ?? Infinity) > delayMs) await new Promise(setImmediate)
+    await this.clock.advance(delayMs)
+  }
+}
+
+for (const { name, request, read } of [
+  { name: 'a get', request: 'range', read: (etcd: Etcd) => etcd.get('a') },
+  {
+    name: 'a serializable get',
+    request: 'range',
+    read: (etcd: Etcd) => etcd.get('a', { serializable: true }),
+  },
+  {
+    name: 'a transaction that only reads',
+    request: 'txn',
+    read: (etcd: Etcd) => etcd.txn({ do: [{ get: 'a' }] }),
+  },
+]) {
+  void test(`${name} leaves a silent member within a second`, async (t) => {
+    const scene = await Scene.start(t, 3)
+    const result = read(scene.etcd)
+    await scene.silenceAt(request)
+    await scene.clock.advance(1_000)
+    await result
+    assert.equal(scene.membersOf(request).length, 2)
+  })
+}
+
+void test('a write stays with a silent member, which later calls avoid until it responds', async (t) => {
+  const scene = await Scene.start(t, 2)
+  const { etcd } = scene
+  const put = etcd.put('a', '1')
+  const silent = await scene.silenceAt('put')
+  // One read goes to each member. The second completes when the silence is detected.
+  await etcd.get('a')
+  const stuck = etcd.get('a')
+  await once(scene, 'range')
+  await scene.clock.advance(1_000)
+  await stuck
+  for (let i = 0; i < 3; i++) await etcd.put('b', '2')
+  assert.deepEqual(scene.membersOf('put'), [silent, 1 - silent, 1 - silent, 1 - silent])
+
+  scene.release()
+  assert.deepEqual(await put, { revision: 7 })
+  while (scene.membersOf('range').at(-1) !== silent) await etcd.get('a')
+})
+
+void test('an idle watch leaves a silent member within two seconds', async (t) => {
+  const scene = await Scene.start(t, 2)
+  await scene.etcd.watch('a').ready
+  const [silent] = scene.membersOf('watch')
+  scene.holds = (member) => member === silent
+  await scene.clock.advance(1_750)
+  await Promise.all([once(scene, 'watch'), scene.backOff(25)])
+  assert.deepEqual(scene.membersOf('watch'), [silent, 1 - silent!])
+})
+
+void test('a live map is stale within four seconds if its only member is silent, and keeps its stream', async (t) => {
+  const scene = await Scene.start(t, 1)
+  const map = await scene.etcd.live(everything)
+  scene.holds = () => true
+  await scene.clock.advance(3_750)
+  assert.equal(map.stale?.reason, 'disconnected')
+  scene.release()
+  while (map.stale !== undefined) await scene.etcd.get('a')
+  assert.equal(scene.membersOf('watch').length, 1)
+})
+
+void test('a lease of two seconds is renewed elsewhere before it is lost', async (t) => {
+  const scene = await Scene.start(t, 2)
+  const lease = await scene.etcd.lease(2)
+  await Promise.all([scene.silenceAt('renew'), scene.clock.advance(600)])
+  await scene.clock.advance(900)
+  await Promise.all([once(scene, 'renew'), scene.backOff(25)])
+  assert.equal(new Set(scene.membersOf('renew')).size, 2)
+  assert.equal(lease.signal.aborted, false)
+})
+
+void test('a slow read stays with a member that responds to other calls', async (t) => {
+  const scene = await Scene.start(t, 2)
+  scene.holds = (_, name) => name === 'range'
+  const read = scene.etcd.get('a')
+  await once(scene, 'range')
+  for (let i = 0; i < 10; i++) {
+    await scene.clock.advance(500)
+    await Promise.all([scene.etcd.put('a', '1'), scene.etcd.put('a', '2')])
+  }
+  scene.release()
+  await read
+  assert.equal(scene.membersOf('range').length, 1)
+})
+
+for (const size of [1, 3]) {
+  void test(`while ${size} of ${size} members are silent, a read waits and each gets one check`, async (t) => {
+    const scene = await Scene.start(t, size)
+    scene.holds = () => true
+    const read = scene.etcd.get('a')
+    await once(scene, 'range')
+    await scene.clock.advance(60_000)
+    while (scene.membersOf('check').length < size) await once(scene, 'check')
+    const late = assert.rejects(
+      scene.etcd.within({ timeoutMs: 1 }, (signal) => scene.etcd.get('a', { signal })),
+      {
+        reason: 'unavailable',
+        unavailable: scene.endpoints.map((endpoint) => ({ endpoint, kind: 'silent' })),
+      },
+    )
+    await scene.clock.advance(1)
+    await late
+    assert.equal(scene.membersOf('check').length, size)
+    scene.release()
+    await read
+  })
+}
+
+void test('an authentication leaves a silent member', async (t) => {
+  const scene = await Scene.start(t, 2)
+  const { endpoints, clock } = scene
+  const connected = new EventEmitter()
+  const etcd = new Etcd({
+    endpoints,
+    clock,
+    timeoutMs: Infinity,
+    dialTimeoutMs: Infinity,
+    credentials: { username: 'ada', password: 'secret' },
+    onConnection: ({ endpoint, state }) => connected.emit(`${state} ${endpoint}`),
+  })
+  t.after(() => etcd.close())
+  const put = etcd.put('a', '1')
+  const connections = endpoints.map((endpoint) => once(connected, `connected ${endpoint}`))
+  await Promise.all([scene.silenceAt('authenticate'), ...connections])
+  // Late frames of the HTTP/2 handshake count as a sign of life, so the number of ticks varies.
+  while (scene.membersOf('authenticate').length < 2) {
+    await clock.advance(250)
+    await new Promise(setImmediate)
+  }
+  await put
+})
+
+void test('a client without open calls has no timer', async (t) => {
+  const scene = await Scene.start(t, 3)
+  await scene.clock.advance(250)
+  assert.equal(scene.clock.untilNextMs(), undefined)
+})
