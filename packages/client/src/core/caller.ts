@@ -25,6 +25,7 @@ import {
 import { clientError, statusText } from './errors.ts'
 import { checkMessage } from '../options/messages.ts'
 import { LIMITS, settingsShape } from '../options/shape.ts'
+import { FAILOVER_ONLY, type RetryPolicy } from './retry-policy.ts'
 
 /** The options of a unary call of `Client`. */
 export interface CallOptions {
@@ -35,21 +36,15 @@ export interface CallOptions {
   /** Makes a member without a leader reject the request with `noLeader` instead of waiting for one. Default: false. */
   readonly requireLeader?: boolean
   /** @internal */
-  readonly extraRetries?: ExtraRetries | undefined
+  readonly retryPolicy?: RetryPolicy | undefined
+  /** The caller has validated the request and these options. @internal */
+  readonly isChecked?: boolean
 }
 
 const CALL_OPTIONS = settingsShape<CallOptions>(
-  { ...LIMITS, requireLeader: 'flag', extraRetries: 'any' },
+  { ...LIMITS, requireLeader: 'flag', retryPolicy: 'any', isChecked: 'any' },
   'the options of a call',
 )
-
-/** Lets `Etcd` retry failures that `Client` reports to its caller. */
-export interface ExtraRetries {
-  /** Whether the request is idempotent although its method is not, such as a transaction that only reads. */
-  readonly isRepeatable: boolean
-  /** Backs off and resolves if the request should be sent again. Otherwise rejects, which ends the call. */
-  backOff(error: unknown): Promise<void>
-}
 
 /**
  * The options of a streaming call. With `requireLeader`, the member also closes the stream when it loses its leader.
@@ -68,7 +63,7 @@ export interface UnaryMethod<Init, Response> {
  * `once`: only if the transport guarantees that no member has processed it. `movable`: as `once`, but like a
  * `repeatable` request it also moves on from a silent member.
  */
-export type RetryPolicy = 'repeatable' | 'movable' | 'once'
+export type Idempotence = 'repeatable' | 'movable' | 'once'
 
 /** A failed attempt of a call. It is reported whether or not a retry follows. */
 export interface FailedAttempt {
@@ -80,7 +75,6 @@ export interface FailedAttempt {
   readonly text: string
 }
 
-const ATTEMPTS_MAX = 100
 const PAUSE_MS = 25
 
 /** The transport and retry options of `TransportClient`. */
@@ -136,29 +130,27 @@ export class Caller {
   async call<Init, Response>(
     method: UnaryMethod<Init, Response>,
     request: Init,
-    policy: RetryPolicy,
+    idempotence: Idempotence,
     callOptions: CallOptions = {},
   ): Promise<Response> {
-    const { timeoutMs = Infinity, signal, requireLeader = false, extraRetries } = callOptions
-    // `Etcd` has checked its own arguments.
-    if (extraRetries === undefined) {
+    const { timeoutMs = Infinity, signal, requireLeader = false, retryPolicy = FAILOVER_ONLY } = callOptions
+    if (callOptions.isChecked !== true) {
       checkMessage(method.request, request)
       CALL_OPTIONS.check(callOptions)
     }
     const bytes = method.request.encode(request)
     const { clock } = this
     const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : deadlineOf(clock, timeoutMs)
-    const persists = extraRetries !== undefined
     const call: Call = {
-      policy,
+      idempotence,
       signal,
       requireLeader,
-      persists,
+      attemptsMax: retryPolicy.attemptsMax ?? Infinity,
       deadlineAtMs,
       failures: 0,
       authRetry: undefined,
     }
-    const movable = policy !== 'once' || extraRetries?.isRepeatable === true
+    const movable = idempotence !== 'once' || retryPolicy.isRepeatable
     for (;;) {
       let token: string | undefined
       try {
@@ -168,10 +160,8 @@ export class Caller {
         return method.response.decode(await this.#transport.unary(method.path, bytes, options))
       } catch (error) {
         await this.#prepareRetry(call, error, token).catch((failure: unknown) => {
-          if (extraRetries === undefined) throw failure
-          call.failures = 0
           call.authRetry = undefined
-          return extraRetries.backOff(failure)
+          return retryPolicy.backOff(failure)
         })
       }
     }
@@ -181,7 +171,7 @@ export class Caller {
    * Renews the token or backs off, so that a failed request can be sent again.
    *
    * @param token the one that the request carried
-   * @throws the call's error if the request must not be retried
+   * @throws the call's error unless the request can simply fail over
    */
   async #prepareRetry(call: Call, error: unknown, token: string | undefined): Promise<void> {
     const failure = clientError(error)
@@ -192,14 +182,14 @@ export class Caller {
       call.authRetry ??= this.authRetry()
       if (await call.authRetry.allows(failure, this.#remaining(call), { token })) return
     }
-    const isRetryable = mayRetry(error, call.policy) || (this.#quorum > 1 && isFromLearner(failure))
-    if (!this.retries || call.failures >= ATTEMPTS_MAX || !isRetryable) throw failure
+    const isRetryable = mayFailOver(error, call.idempotence) || (this.#quorum > 1 && isFromLearner(failure))
+    if (!this.retries || call.failures >= call.attemptsMax || !isRetryable) throw failure
     // Fail over without delay until a majority of the endpoints has been tried.
     if (call.failures % this.#quorum === 0) await this.#pause(this.#remaining(call))
   }
 
-  #remaining({ deadlineAtMs, signal, persists }: Call): RenewOptions {
-    return { timeoutMs: deadlineAtMs - this.clock.monotonicMs(), signal, persists }
+  #remaining({ deadlineAtMs, signal, attemptsMax }: Call): RenewOptions {
+    return { timeoutMs: deadlineAtMs - this.clock.monotonicMs(), signal, persists: attemptsMax === Infinity }
   }
 
   /**
@@ -297,18 +287,17 @@ interface KnownMetadata {
 
 /** The state of one unary call across its attempts. */
 interface Call {
-  readonly policy: RetryPolicy
+  readonly idempotence: Idempotence
   readonly signal: AbortSignal | undefined
   readonly requireLeader: boolean
-  /** Whether the call retries until its deadline, as those of `Etcd` do. */
-  readonly persists: boolean
+  readonly attemptsMax: number
   readonly deadlineAtMs: number
   failures: number
   authRetry: AuthRetry | undefined
 }
 
-function mayRetry(error: GrpcError, policy: RetryPolicy): boolean {
-  return error.code === Code.Unavailable && (policy === 'repeatable' || error.unprocessed)
+function mayFailOver(error: GrpcError, idempotence: Idempotence): boolean {
+  return error.code === Code.Unavailable && (idempotence === 'repeatable' || error.unprocessed)
 }
 
 /** A learner rejects the request without executing it, so another member may be tried. */

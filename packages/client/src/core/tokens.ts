@@ -4,8 +4,9 @@ import type { Deadline, RenewOptions, TokenSource } from './auth-retry.ts'
 import type { AuthClient } from './services/auth.ts'
 import { type Clock, deadlineOf, sleep, type Timer, TIMER_MS_MAX } from './clock.ts'
 import { RpcError } from './errors.ts'
+import { isTransient } from './retry-policy.ts'
 
-/** The pause after an authentication has failed for a reason that may pass. */
+/** The pause after an authentication has failed with a transient error. */
 const PAUSE_MS = 100
 
 /** A user name and password, or an auth token obtained elsewhere. `name` is an alias of `username`. */
@@ -63,7 +64,7 @@ export class Tokens implements TokenSource {
         try {
           return await within(this.#renewal, remaining(), clock)
         } catch (error) {
-          if (!persists || !mayPass(error)) throw error
+          if (!persists || !mayAuthenticateLater(error)) throw error
         }
         // This throws once the caller's own time is up. Such an error has no status from a member, so a write that has
         // waited here counts as not applied.
@@ -90,17 +91,10 @@ export class Tokens implements TokenSource {
 }
 
 /** Whether an authentication has failed because of the cluster's state, and not because of the credentials. */
-export function mayPass(error: unknown): boolean {
-  if (error instanceof RpcError) return error.code === Code.Unavailable
-  if (!(error instanceof ApiError)) return false
+export function mayAuthenticateLater(error: unknown): boolean {
+  if (error instanceof RpcError) return isTransient(error)
   // Cancelled comes from a member that is shutting down.
-  if (
-    error.code === Code.Unavailable ||
-    error.code === Code.DeadlineExceeded ||
-    error.code === Code.Cancelled
-  )
-    return true
-  return error.reason === 'proposalDropped' || error.reason === 'tooManyRequests'
+  return error instanceof ApiError && (isTransient(error) || error.code === Code.Cancelled)
 }
 
 /**

@@ -30,7 +30,7 @@ export interface TransportClientOptions extends Omit<CallerOptions, 'tokens'> {
   readonly authTimeoutMs?: number
   /** How many unread bytes a watcher buffers before it applies backpressure to its stream. Default: 1 MiB. */
   readonly watchBufferBytes?: number
-  /** Alias of `random`. */
+  /** @deprecated Use `random`. */
   readonly chance?: Random
   /** Implements `TransportClient.unavailableEndpoints`. Default: none is known. */
   readonly unavailableEndpoints?: () => readonly UnavailableEndpoint[]
@@ -70,7 +70,7 @@ export class TransportClient {
   readonly clock: Clock
   /** The source of jitter for backoff. */
   readonly random: Random
-  /** Alias of `random`. */
+  /** @deprecated Use `random`. */
   readonly chance: Random
   /** The configured endpoints; empty if the transport has none. */
   readonly endpoints: readonly string[]

@@ -85,13 +85,13 @@ async function enqueue(
   signal: AbortSignal,
 ): Promise<QueuePosition> {
   const limits = { signal, timeoutMs: Infinity }
-  const position = await calls.repeatable(limits, ({ extraRetries }) =>
-    contender.enter(value, signal, extraRetries),
+  const position = await calls.repeatable(limits, ({ retryPolicy }) =>
+    contender.enter(value, signal, retryPolicy),
   )
   lease.endWith(contender.key, position.createRevision)
   if (waits && !position.isFirst)
-    await calls.repeatable(limits, ({ extraRetries }) =>
-      contender.waitForTurn(position, signal, extraRetries),
+    await calls.repeatable(limits, ({ retryPolicy }) =>
+      contender.waitForTurn(position, signal, retryPolicy),
     )
   return position
 }

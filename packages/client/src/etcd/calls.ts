@@ -1,10 +1,11 @@
 import { ApiError } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
-import type { CallOptions, ExtraRetries } from '../core/caller.ts'
+import type { CallOptions } from '../core/caller.ts'
+import { isTransient, type RetryPolicy } from '../core/retry-policy.ts'
 import { type Clock, deadlineOf, factorBetween, sleep, TIMER_MS_MAX } from '../core/clock.ts'
 import { withAnySignal } from '../core/async.ts'
 import type { TransportClient } from '../core/transport-client.ts'
-import { errorOf, EtcdError, withUnknownOutcome, type Reason } from './errors.ts'
+import { errorOf, EtcdError, withUnknownOutcome } from './errors.ts'
 import { withUnavailable } from './unavailable.ts'
 
 /** The cancellation and timeout options that every call of `Etcd` accepts. */
@@ -36,9 +37,6 @@ type Effect<Response> = 'repeatable' | 'once' | ((response: Response) => boolean
 export const TIMEOUT_MS = 10_000
 const PAUSE_FIRST_MS = 25
 const PAUSE_MAX_MS = 500
-
-/** Errors that are worth retrying although their status is not Unavailable. */
-const TRANSIENT: ReadonlySet<Reason> = new Set(['proposalDropped', 'tooManyRequests'])
 
 /** The statuses that unavailable endpoints may explain. */
 const UNANSWERED: ReadonlySet<number> = new Set([Code.Unavailable, Code.DeadlineExceeded, Code.Cancelled])
@@ -169,8 +167,8 @@ export class Calls {
     try {
       response = await attempt(
         signal === undefined
-          ? { timeoutMs, requireLeader, extraRetries: retry }
-          : { timeoutMs, requireLeader, extraRetries: retry, signal },
+          ? { timeoutMs, requireLeader, isChecked: true, retryPolicy: retry }
+          : { timeoutMs, requireLeader, isChecked: true, retryPolicy: retry, signal },
       )
     } catch (cause) {
       throw retry.record(cause)
@@ -202,7 +200,7 @@ export class Calls {
 }
 
 /** The retry policy of one `Etcd` call: exponential backoff on transient errors, until the call's deadline. */
-class Retries implements ExtraRetries {
+class Retries implements RetryPolicy {
   /** The latest failure. Once any attempt has had an unknown outcome, so has every later failure. */
   last: EtcdError | undefined
   readonly #calls: Calls
@@ -230,10 +228,9 @@ class Retries implements ExtraRetries {
 
   async backOff(cause: unknown): Promise<void> {
     const { clock, core } = this.#calls
-    const { code, reason, outcome } = this.record(cause)
-    const isTransient = code === Code.Unavailable || TRANSIENT.has(reason)
-    const isSafe = this.#effect !== 'once' || outcome === 'failed'
-    if (!isTransient || !isSafe || clock.monotonicMs() + this.#pauseMs >= this.#deadlineAtMs) throw cause
+    const error = this.record(cause)
+    const isSafe = this.#effect !== 'once' || error.outcome === 'failed'
+    if (!isTransient(error) || !isSafe || clock.monotonicMs() + this.#pauseMs >= this.#deadlineAtMs) throw cause
     const pauseMs = this.#pauseMs * factorBetween(0.5, 1, core.random)
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS)
     if (!(await this.#calls.waiting({ signal: this.#signal }, (signal) => sleep(clock, pauseMs, signal))))

@@ -1,6 +1,6 @@
 import { textOf } from '@etcd-ts/api'
-import { Code } from '@etcd-ts/grpc/call'
 import type { KeptLease } from '../core/lease/kept-lease.ts'
+import { isTransient } from '../core/retry-policy.ts'
 import { secondsOf } from '../options/numbers.ts'
 import { checkLimits } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
@@ -14,9 +14,6 @@ import { EtcdError } from './errors.ts'
 const MARGIN = 0.1
 const MARGIN_MAX_MS = 1_000
 const CLOSE_TIMEOUT_MS = 2_000
-
-/** The statuses of a request that reached no member in time. */
-const TRANSIENT: ReadonlySet<number> = new Set([Code.Unavailable, Code.DeadlineExceeded])
 
 /**
  * A lease that the client renews automatically. Its keys are deleted together when it is revoked, or when it expires
@@ -88,7 +85,7 @@ export class Lease implements AsyncDisposable {
       await revoke(this.#calls, this.id, { signal, timeoutMs: timeoutMs ?? this.ttl * 1000 })
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
-      const isExpired = timeoutMs === undefined && TRANSIENT.has(error.code)
+      const isExpired = timeoutMs === undefined && isTransient(error)
       // Closing the client revokes the lease.
       if (!isExpired && error.reason !== 'closed') throw error
     } finally {

@@ -210,7 +210,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     })
   }
 
-  /** Alias of `waitForRevision`. */
+  /** @deprecated Use `waitForRevision`. */
   reached(revision: number, limits?: Limits): Promise<void> {
     return this.waitForRevision(revision, limits)
   }

@@ -43,7 +43,7 @@ export class Registration implements AsyncDisposable {
     await Promise.all(Array.from(this.#leases, (lease) => lease.revoke(limits)))
   }
 
-  /** Alias of `deregister`. */
+  /** @deprecated Use `deregister`. */
   withdraw(limits?: Limits): Promise<void> {
     return this.deregister(limits)
   }

@@ -1,4 +1,4 @@
-import { Code } from '@etcd-ts/grpc/call'
+import { isTransient } from '../core/retry-policy.ts'
 import type { Limits } from '../etcd/calls.ts'
 import { EtcdError, type Reason } from '../etcd/errors.ts'
 import { textOfError } from '../etcd/invalid-value.ts'
@@ -39,7 +39,6 @@ const SURVIVED_REASONS: ReadonlySet<Reason> = new Set([
   'leaseNotFound',
   'closed',
 ])
-const SURVIVED_CODES: ReadonlySet<number> = new Set([Code.Unavailable, Code.DeadlineExceeded])
 
 /**
  * A claimed task. It is held until `done`, `release` or `deadLetter` is called, or it is lost. Like a lock, it needs
@@ -104,7 +103,7 @@ export class Task<Value> implements Claim, AsyncDisposable {
     }
   }
 
-  /** Alias of `release`. */
+  /** @deprecated Use `release`. */
   giveBack(options?: ReleaseOptions): Promise<void> {
     return this.release(options)
   }
@@ -158,5 +157,5 @@ export function outOfAttempts(maxAttempts: number): string {
 }
 
 function isSurvived(error: unknown): boolean {
-  return error instanceof EtcdError && (SURVIVED_REASONS.has(error.reason) || SURVIVED_CODES.has(error.code))
+  return error instanceof EtcdError && (SURVIVED_REASONS.has(error.reason) || isTransient(error))
 }

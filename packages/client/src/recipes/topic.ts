@@ -34,7 +34,7 @@ export interface TopicOptions extends InvalidValueOptions {
    * the last message processed.
    */
   readonly consumer?: string | undefined
-  /** Alias of `consumer`. */
+  /** @deprecated Use `consumer`. */
   readonly reader?: string | undefined
   /** Cancels the read, whose iteration then throws. */
   readonly signal?: AbortSignal | undefined

@@ -81,7 +81,7 @@ export class Client extends TransportClient {
     this.#transport.setEndpoints(endpoints)
   }
 
-  /** Alias of `setEndpoints`. */
+  /** @deprecated Use `setEndpoints`. */
   useEndpoints(endpoints: readonly string[]): void {
     this.setEndpoints(endpoints)
   }

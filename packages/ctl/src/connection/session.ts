@@ -148,12 +148,12 @@ async function readFiles(
   cert: string,
   key: string,
   cacert: string,
-): Promise<Pick<TlsOptions, 'certificate' | 'key' | 'authorities'>> {
+): Promise<Pick<TlsOptions, 'certificate' | 'key' | 'ca'>> {
   const { readCaBundle, readKeyPair } = await import('./tls-files.ts')
   try {
     return {
       ...(cert !== '' && readKeyPair(cert, key)),
-      ...(cacert !== '' && { authorities: readCaBundle(cacert, { mayHoldKeys: true }) }),
+      ...(cacert !== '' && { ca: readCaBundle(cacert, { mayHoldKeys: true }) }),
     }
   } catch (error) {
     throw badArguments(messageOf(error))

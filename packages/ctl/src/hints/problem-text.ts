@@ -30,7 +30,7 @@ export function problemText(
     refused: [`nothing is listening on ${at}`, `Start the member, or check ${address}.`],
     unreachable: [`cannot connect to ${at}`, `Check ${address}, the network and its firewalls.`],
     unknownCa:
-      tls?.authorities === undefined
+      tls?.ca === undefined
         ? [`the certificate of ${at} is signed by an unknown CA`, `Pass the cluster's CA with ${ca}.`]
         : [`the certificate of ${at} is not signed by the CA in ${ca}`, "Pass the cluster's CA instead."],
     wrongHost: [

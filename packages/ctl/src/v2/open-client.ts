@@ -123,12 +123,12 @@ async function transportOf(call: Call): Promise<TransportOptions> {
   if ((cert === '') !== (key === '')) {
     throw new Error(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`)
   }
-  const authorities = ca === '' ? undefined : readCaBundle(ca)
+  const bundle = ca === '' ? undefined : readCaBundle(ca)
   const { domain, insecure } = discoveryOf(call)
   const totalMs = milliseconds(call.globals.integer('total-timeout'))
   return {
     ...(cert !== '' && readKeyPair(cert, key)),
-    ...(authorities && { authorities }),
+    ...(bundle && { ca: bundle }),
     ...(domain !== '' && !insecure && { serverName: domain }),
     dialTimeoutMs: totalMs === 0 ? DIAL_TIMEOUT_MS : Math.min(totalMs, DIAL_TIMEOUT_MS),
   }

@@ -34,13 +34,13 @@ async function ask(url: string, options: Partial<TransportOptions> = {}): Promis
 void test('the client certificate is presented on request', async (t) => {
   const port = await startMember(t, { requestCert: true, rejectUnauthorized: false, ca: CERTIFICATE })
   const url = `https://127.0.0.1:${port}`
-  assert.equal(await ask(url, { authorities: CERTIFICATE }), 'false')
-  assert.equal(await ask(url, { authorities: CERTIFICATE, certificate: CERTIFICATE, key: KEY }), 'true')
+  assert.equal(await ask(url, { ca: CERTIFICATE }), 'false')
+  assert.equal(await ask(url, { ca: CERTIFICATE, certificate: CERTIFICATE, key: KEY }), 'true')
 })
 
 void test('a member that requires a certificate sends an alert', async (t) => {
   const port = await startMember(t, { requestCert: true, ca: CERTIFICATE, maxVersion: 'TLSv1.2' })
-  await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: CERTIFICATE }), {
+  await assert.rejects(ask(`https://127.0.0.1:${port}`, { ca: CERTIFICATE }), {
     message: 'remote error: tls: handshake failure',
     isConnection: false,
   })
@@ -48,7 +48,7 @@ void test('a member that requires a certificate sends an alert', async (t) => {
 
 void test('a certificate from an unknown CA', async (t) => {
   const port = await startMember(t)
-  await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: testdata('stranger.crt') }), {
+  await assert.rejects(ask(`https://127.0.0.1:${port}`, { ca: testdata('stranger.crt') }), {
     message: 'x509: certificate signed by unknown authority',
     isConnection: false,
   })
@@ -59,14 +59,14 @@ void test('NODE_TLS_REJECT_UNAUTHORIZED does not disable verification', async (t
   const name = 'NODE_TLS_REJECT_UNAUTHORIZED'
   process.env[name] = '0'
   t.after(() => delete process.env[name])
-  await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: testdata('stranger.crt') }), {
+  await assert.rejects(ask(`https://127.0.0.1:${port}`, { ca: testdata('stranger.crt') }), {
     message: 'x509: certificate signed by unknown authority',
   })
 })
 
 void test('a certificate of another name', async (t) => {
   const port = await startMember(t)
-  const options = { authorities: CERTIFICATE, serverName: 'etcd.example' }
+  const options = { ca: CERTIFICATE, serverName: 'etcd.example' }
   await assert.rejects(ask(`https://127.0.0.1:${port}`, options), {
     message: 'x509: certificate is valid for localhost, not etcd.example',
     isConnection: false,

@@ -26,9 +26,9 @@ export interface ClientTlsOptions {
   readonly serverName?: string | undefined
   /** Accepts any server certificate. Insecure. Default: false. */
   readonly skipVerify?: boolean | undefined
-  /** Alias of `ca`. */
+  /** @deprecated Use `ca`. */
   readonly authorities?: string | Uint8Array | undefined
-  /** Alias of `cert`. */
+  /** @deprecated Use `cert`. */
   readonly certificate?: string | Uint8Array | undefined
 }
 

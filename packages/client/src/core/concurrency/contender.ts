@@ -6,7 +6,7 @@
  * by create revision, and the oldest key is the owner.
  */
 import { ApiError, bytesOf, etcdserverpb, joinBytes, mvccpb } from '@etcd-ts/api'
-import type { ExtraRetries } from '../caller.ts'
+import type { RetryPolicy } from '../retry-policy.ts'
 import { prefixEnd } from '../services/kv.ts'
 import type { TransportClient } from '../transport-client.ts'
 import { CompactedError } from '../watch/watch-types.ts'
@@ -69,7 +69,7 @@ export class Contender {
   }
 
   /** Joins the queue by creating the key, unless it already exists. Idempotent. `retry` is for use by `Etcd`. */
-  async enter(value: Uint8Array, signal?: AbortSignal, retry?: ExtraRetries): Promise<QueuePosition> {
+  async enter(value: Uint8Array, signal?: AbortSignal, retry?: RetryPolicy): Promise<QueuePosition> {
     const range = (value: etcdserverpb.RangeRequestInit): etcdserverpb.RequestOpInit => {
       return { request: { case: 'requestRange', value } }
     }
@@ -80,7 +80,7 @@ export class Contender {
         success: [{ request: { case: 'requestPut', value: put } }, range(ownerRange(this.#name))],
         failure: [range({ key: this.key }), range(ownerRange(this.#name))],
       },
-      { extraRetries: retry, ...(signal && { signal }) },
+      { retryPolicy: retry, ...(signal && { signal }) },
     )
     const pairs = responses.map(({ response }) => {
       return response?.case === 'responseRange' ? response.value.kvs[0] : undefined
@@ -101,7 +101,7 @@ export class Contender {
   async waitForTurn(
     { createRevision }: QueuePosition,
     signal: AbortSignal,
-    retry?: ExtraRetries,
+    retry?: RetryPolicy,
   ): Promise<etcdserverpb.ResponseHeader> {
     const ahead = {
       ...ownerRange(this.#name),
@@ -109,14 +109,14 @@ export class Contender {
       sortOrder: SortOrder.DESCEND,
     }
     for (;;) {
-      const { kvs, header } = await this.#client.kv.range(ahead, { signal, extraRetries: retry })
+      const { kvs, header } = await this.#client.kv.range(ahead, { signal, retryPolicy: retry })
       const [before] = kvs
       if (before === undefined) break
       await this.#deletion(before.key, header!.revision + 1, signal).catch(
         (error: unknown) => retry?.backOff(error) ?? Promise.reject(error),
       )
     }
-    const { kvs, header } = await this.#client.kv.range({ key: this.key }, { signal, extraRetries: retry })
+    const { kvs, header } = await this.#client.kv.range({ key: this.key }, { signal, retryPolicy: retry })
     if (kvs[0]?.createRevision !== createRevision) throw new ApiError('sessionExpired')
     return header!
   }

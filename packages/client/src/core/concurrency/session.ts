@@ -17,7 +17,7 @@ export interface SessionOptions extends Pick<CallOptions, 'signal'> {
 const TTL_SECONDS = 60n
 
 /** The options of `CallOptions` that sessions, mutexes and elections accept without naming them. */
-const CALL_WORDS = ['requireLeader', 'extraRetries']
+const CALL_WORDS = ['requireLeader', 'retryPolicy', 'isChecked']
 const OPEN = optionsShape<SessionOptions>(
   'Session.open',
   { signal: 'signal', ttlSeconds: 'number', leaseId: 'any' },

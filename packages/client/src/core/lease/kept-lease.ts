@@ -16,7 +16,7 @@ export interface KeepAliveOptions {
    * `Infinity`.
    */
   readonly retryTimeoutMs?: number
-  /** Alias of `retryTimeoutMs`. */
+  /** @deprecated Use `retryTimeoutMs`. */
   readonly patienceMs?: number
   /** Treats the lease as lost this many milliseconds before it could expire. Default: 0. */
   readonly marginMs?: number

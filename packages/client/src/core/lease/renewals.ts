@@ -4,7 +4,7 @@ import { isAuthProblem } from '../auth-retry.ts'
 import type { CallStream } from '../call-stream.ts'
 import type { Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
-import { mayPass } from '../tokens.ts'
+import { mayAuthenticateLater } from '../tokens.ts'
 import { withResolver } from '../async.ts'
 import { type KeepAliveOptions, type KeptLease, RenewedLease, type Renewer } from './kept-lease.ts'
 
@@ -129,7 +129,7 @@ export class Renewals implements Renewer {
       try {
         return !(await this.#caller.authRetry().allows(error, { signal: this.#stop.signal }))
       } catch (failure) {
-        return !mayPass(failure) // if final, the original rejection is reported
+        return !mayAuthenticateLater(failure) // if final, the original rejection is reported
       }
     }
     return (error instanceof ApiError || error instanceof RpcError) && FINAL.has(error.code)
