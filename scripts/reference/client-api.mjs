@@ -25,7 +25,7 @@ const sections = {
   Administration: 'etcd/admin/members etcd/admin/maintenance etcd/admin/users etcd/admin/roles',
   Errors: 'etcd/errors etcd/invalid-value',
   Recipes: 'recipes/',
-  Connections: 'core/tokens core/sockets/ platform/ core/clock options/settings',
+  Connections: 'core/tokens core/log core/call-trace core/sockets/ platform/ core/clock options/settings',
   'Low-level client':
     'core/client. core/transport-client core/caller core/retry core/services/kv core/watch/ core/lease/ core/services/cluster core/services/maintenance core/services/auth core/errors grpc/',
   'Low-level locks and elections': 'core/concurrency/',
@@ -187,6 +187,7 @@ function docOf(node) {
   return comment
     .replace(/^\/\*\*|\*\/$/g, '')
     .replace(/^ *\* ?/gm, '')
+    .replace('@deprecated', '**Deprecated.**')
     .trim()
 }
 

@@ -3,11 +3,17 @@ export { TransportClient, type TransportClientOptions } from './core/transport-c
 export { GrpcError } from '@etcd-ts/grpc/call'
 export { RpcError, statusText } from './core/errors.ts'
 export { prefixEnd, type KvClient } from './core/services/kv.ts'
-export { LeaseExpiredError, type Granted, type KeepAliveOptions, type KeptLease } from './core/lease/kept-lease.ts'
+export {
+  LeaseExpiredError,
+  type Granted,
+  type KeepAliveOptions,
+  type KeptLease,
+} from './core/lease/kept-lease.ts'
 export type { LeaseClient } from './core/lease/lease-client.ts'
 export type { AuthClient } from './core/services/auth.ts'
 export { allowingRoles, type RolePermissions } from './core/services/allowing-roles.ts'
 export type { CallOptions, FailedAttempt, StreamOptions } from './core/caller.ts'
+export type { Logger } from './core/log.ts'
 export type { Clock, Timer } from './core/clock.ts'
 export type { ClusterClient } from './core/services/cluster.ts'
 export { leaseHolders, mergeActivity } from './diagnostics/activity.ts'
@@ -25,7 +31,12 @@ export { usageOf, type UsageOptions } from './diagnostics/usage.ts'
 export type { MaintenanceClient } from './core/services/maintenance.ts'
 export type { EndpointProblem, UnavailableEndpoint } from './core/sockets/endpoint-problem.ts'
 export type { Credentials } from './core/tokens.ts'
-export { CompactedError, type Watcher, type WatchOptions, type WatchRequest } from './core/watch/watch-types.ts'
+export {
+  CompactedError,
+  type Watcher,
+  type WatchOptions,
+  type WatchRequest,
+} from './core/watch/watch-types.ts'
 export { type KeyChange, type Revisions, changesBetween } from './history/changes-between.ts'
 export { historyOf } from './history/history-of.ts'
 export type { KeyRange } from './history/key-values-at.ts'

@@ -1,6 +1,7 @@
 export * from './exports.ts'
 export { Client, type ClientOptions } from './core/client.ts'
 export { parseEndpoint, type Endpoint } from './core/sockets/endpoint.ts'
+export type { CallTrace } from './core/call-trace.ts'
 export type { CallReport } from './core/sockets/call-channel.ts'
 export { isSecure, type TlsOptions } from './core/sockets/dial.ts'
 export { probeEndpoint, type ProbeOptions } from './core/sockets/probe.ts'

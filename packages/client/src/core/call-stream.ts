@@ -23,6 +23,7 @@ export interface StreamHandlers<Response> {
 
 /** A stream that `Caller.stream` has opened. */
 export class CallStream<Init, Response> implements StreamListener {
+  readonly #endTrace: ((error: Error | undefined) => void) | undefined
   readonly #method: StreamMethod<Init, Response>
   readonly #handlers: StreamHandlers<Response>
   /** Undefined until the transport has opened the stream, which may be after the first response. */
@@ -30,7 +31,12 @@ export class CallStream<Init, Response> implements StreamListener {
   /** The error from a response that could not be decoded. */
   #failure: Error | undefined
 
-  constructor(method: StreamMethod<Init, Response>, handlers: StreamHandlers<Response>) {
+  constructor(
+    method: StreamMethod<Init, Response>,
+    handlers: StreamHandlers<Response>,
+    endTrace?: (error: Error | undefined) => void,
+  ) {
+    this.#endTrace = endTrace
     this.#method = method
     this.#handlers = handlers
   }
@@ -81,6 +87,8 @@ export class CallStream<Init, Response> implements StreamListener {
   }
 
   onEnd(error: GrpcError | undefined): void {
-    this.#handlers.onEnd(this.#failure ?? (error && clientError(error)))
+    const failure = this.#failure ?? (error && clientError(error))
+    this.#endTrace?.(failure)
+    this.#handlers.onEnd(failure)
   }
 }

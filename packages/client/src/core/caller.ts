@@ -12,6 +12,7 @@ import {
 } from '@etcd-ts/grpc/call'
 import { AuthRetry, type Deadline, isAuthProblem, type RenewOptions, type TokenSource } from './auth-retry.ts'
 import { CallStream, type StreamHandlers, type StreamMethod } from './call-stream.ts'
+import { type CallTrace, traceCall, type TraceChannel, traceStream, withTrace } from './call-trace.ts'
 import {
   type Random,
   type Clock,
@@ -23,6 +24,7 @@ import {
   TIMER_MS_MAX,
 } from './clock.ts'
 import { clientError, statusText } from './errors.ts'
+import { Log, type Logger } from './log.ts'
 import { checkMessage } from '../options/messages.ts'
 import { LIMITS, settingsShape } from '../options/shape.ts'
 import { FAILOVER_ONLY, type RetryPolicy } from './retry-policy.ts'
@@ -87,6 +89,10 @@ export interface CallerOptions {
   readonly target?: string
   /** Called after every failed attempt. */
   readonly onRetry?: ((attempt: FailedAttempt) => void) | undefined
+  /** See `ClientOptions.logger`. */
+  readonly logger?: Logger | undefined
+  /** @internal */
+  readonly channels?: Readonly<Record<'call' | 'stream', TraceChannel>>
   /** How many attempts follow each other without backoff; usually a majority of the endpoints. Default: 1. */
   readonly quorum?: number
   /**
@@ -103,6 +109,8 @@ export interface CallerOptions {
 export class Caller {
   readonly clock: Clock
   readonly retries: boolean
+  readonly log: Log
+  readonly #channels: CallerOptions['channels']
   readonly #transport: Transport
   readonly #tokens: TokenSource
   readonly #target: string
@@ -114,6 +122,8 @@ export class Caller {
   constructor(options: CallerOptions) {
     this.clock = options.clock ?? defaultClock
     this.retries = options.retries ?? true
+    this.log = new Log(options.logger)
+    this.#channels = options.channels
     this.#transport = options.transport
     this.#tokens = options.tokens
     this.#target = options.target ?? ''
@@ -123,15 +133,30 @@ export class Caller {
   }
 
   /**
-   * Sends a unary request, with retries. This is the client's only retry loop for unary calls.
+   * Sends a unary request, with retries.
    *
    * @throws ApiError for etcd's errors, including timeout and cancellation; RpcError for any other status
    */
-  async call<Init, Response>(
+  call<Init, Response>(
+    method: UnaryMethod<Init, Response>,
+    request: Init,
+    idempotence: Idempotence,
+    options?: CallOptions,
+  ): Promise<Response> {
+    const channel = this.#channels?.call
+    if (channel?.isSubscribed() !== true) return this.#call(method, request, idempotence, options)
+    return traceCall(channel, method.path, request, (trace) =>
+      this.#call(method, request, idempotence, options, trace),
+    )
+  }
+
+  /** The client's only retry loop for unary calls. */
+  async #call<Init, Response>(
     method: UnaryMethod<Init, Response>,
     request: Init,
     idempotence: Idempotence,
     callOptions: CallOptions = {},
+    trace?: CallTrace,
   ): Promise<Response> {
     const { timeoutMs = Infinity, signal, requireLeader = false, retryPolicy = FAILOVER_ONLY } = callOptions
     if (callOptions.isChecked !== true) {
@@ -157,7 +182,9 @@ export class Caller {
         if (this.#tokens.isFirstMissing) await this.#tokens.renew(this.#remaining(call))
         token = this.#tokens.token
         const options = this.#transportOptions(call, movable, deadlineAtMs - clock.monotonicMs())
-        return method.response.decode(await this.#transport.unary(method.path, bytes, options))
+        return method.response.decode(
+          await this.#transport.unary(method.path, bytes, withTrace(options, trace)),
+        )
       } catch (error) {
         await this.#prepareRetry(call, error, token).catch((failure: unknown) => {
           call.authRetry = undefined
@@ -210,12 +237,15 @@ export class Caller {
       onSilent,
     }: StreamOptions & Pick<TransportOptions, 'movable' | 'onSilent'> = {},
   ): Promise<CallStream<Init, Response>> {
-    const stream = new CallStream(method, handlers)
+    const channel = this.#channels?.stream
+    const traced = channel?.isSubscribed() === true ? traceStream(channel, method.path) : undefined
+    const stream = new CallStream(method, handlers, traced?.end)
     try {
       if (this.#tokens.isFirstMissing) await this.#tokens.renew({ signal, persists: movable && this.retries })
       const options = { ...this.#transportOptions({ signal, requireLeader }, movable), onSilent }
-      stream.onOpen(await this.#transport.stream(method.path, stream, options))
+      stream.onOpen(await this.#transport.stream(method.path, stream, withTrace(options, traced?.trace)))
     } catch (error) {
+      traced?.end(clientError(error))
       throw clientError(error)
     }
     return stream

@@ -2,9 +2,11 @@ import { USER_AGENT } from '@etcd-ts/api'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import type { FailedAttempt } from './caller.ts'
 import { type Clock, defaultRandom, defaultClock, TIMER_MS_MAX } from './clock.ts'
+import { Log, type Logger } from './log.ts'
 import { COMMON_SETTINGS } from '../options/settings.ts'
 import { type Fields, settingsShape } from '../options/shape.ts'
 import type { BalancerOptions, ConnectionEvent } from './sockets/balancer.ts'
+import { traceChannel } from './sockets/call-channel.ts'
 import type { TlsOptions } from './sockets/dial.ts'
 import { SocketTransport } from './sockets/socket-transport.ts'
 import type { Credentials } from './tokens.ts'
@@ -39,6 +41,11 @@ export interface ClientOptions {
   readonly maxSendBytes?: number | undefined
   /** The largest response in bytes. Default: 2 GiB - 1. */
   readonly maxReceiveBytes?: number | undefined
+  /**
+   * Receives a line for each reconnection, failover, lost lease and skipped value. Default: only what no error reports,
+   * such as a skipped value, goes to `console.warn`.
+   */
+  readonly logger?: Logger | undefined
   /** Called after every failed attempt. */
   readonly onRetry?: ((attempt: FailedAttempt) => void) | undefined
   /** Called with a log line when a connection attempt succeeds or fails. */
@@ -146,6 +153,8 @@ export class Client extends TransportClient {
       target: `endpoint://client-${clientName()}/${endpoints[0]}`,
       quorum: Math.floor(endpoints.length / 2) + 1,
       onRetry: options.onRetry,
+      logger: options.logger,
+      channels: { call: traceChannel('etcd-ts:call'), stream: traceChannel('etcd-ts:stream') },
       authTimeoutMs: dialTimeoutMs,
       ...(credentials && { credentials }),
     })
@@ -172,6 +181,7 @@ function socketOptions(options: ClientOptions, clock: Clock, dialTimeoutMs: numb
   return {
     clock,
     healthChecks,
+    log: new Log(options.logger),
     timeoutMs: Math.min(dialTimeoutMs, TIMER_MS_MAX),
     ...(tls && { tls }),
     ...(onLog && { onLog }),

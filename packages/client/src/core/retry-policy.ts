@@ -29,5 +29,10 @@ interface Failure {
 
 /** Whether the cluster's present state caused the failure, so that the same request may succeed later. */
 export function isTransient({ code, reason }: Failure): boolean {
-  return code === Code.Unavailable || code === Code.DeadlineExceeded || reason === 'proposalDropped' || reason === 'tooManyRequests'
+  return (
+    code === Code.Unavailable ||
+    code === Code.DeadlineExceeded ||
+    reason === 'proposalDropped' ||
+    reason === 'tooManyRequests'
+  )
 }

@@ -7,6 +7,7 @@ import { type Random, type Clock, defaultRandom, defaultClock, type Timer } from
 import { ClusterClient } from './services/cluster.ts'
 import { KvClient } from './services/kv.ts'
 import { LeaseClient } from './lease/lease-client.ts'
+import type { Log } from './log.ts'
 import { DiagnosticsClient } from './services/diagnostics.ts'
 import { MaintenanceClient } from './services/maintenance.ts'
 import type { UnavailableEndpoint } from './sockets/endpoint-problem.ts'
@@ -76,6 +77,8 @@ export class TransportClient {
   readonly endpoints: readonly string[]
   /** Returns the endpoints that were unable to serve requests when they were last tried. Sends nothing. */
   readonly unavailableEndpoints: () => readonly UnavailableEndpoint[]
+  /** @internal */
+  readonly log: Log
   protected readonly tokens: Tokens
   readonly #watches: WatchClient
   readonly #onClose: (() => void) | undefined
@@ -91,6 +94,7 @@ export class TransportClient {
     const auth = (): AuthClient => new AuthClient(new Caller({ ...options, tokens: noToken }))
     this.tokens = new Tokens(credentials, auth, authTimeoutMs, clock, options.warnLater)
     const caller = new Caller({ ...options, tokens: this.tokens })
+    this.log = caller.log
     const callers = new Map<string, Caller>()
     const callerAt = (endpoint: string): Caller => {
       if (transportAt === undefined) return caller

@@ -90,8 +90,6 @@ async function enqueue(
   )
   lease.endWith(contender.key, position.createRevision)
   if (waits && !position.isFirst)
-    await calls.repeatable(limits, ({ retryPolicy }) =>
-      contender.waitForTurn(position, signal, retryPolicy),
-    )
+    await calls.repeatable(limits, ({ retryPolicy }) => contender.waitForTurn(position, signal, retryPolicy))
   return position
 }

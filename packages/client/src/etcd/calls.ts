@@ -230,7 +230,8 @@ class Retries implements RetryPolicy {
     const { clock, core } = this.#calls
     const error = this.record(cause)
     const isSafe = this.#effect !== 'once' || error.outcome === 'failed'
-    if (!isTransient(error) || !isSafe || clock.monotonicMs() + this.#pauseMs >= this.#deadlineAtMs) throw cause
+    if (!isTransient(error) || !isSafe || clock.monotonicMs() + this.#pauseMs >= this.#deadlineAtMs)
+      throw cause
     const pauseMs = this.#pauseMs * factorBetween(0.5, 1, core.random)
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS)
     if (!(await this.#calls.waiting({ signal: this.#signal }, (signal) => sleep(clock, pauseMs, signal))))

@@ -108,7 +108,9 @@ export async function* leaders<Read, Written>(
     calls.repeatable({ signal, timeoutMs: Infinity }, (options) => calls.core.kv.range(request, options))
   try {
     for await (const { kvs } of observeLeaders(calls.core, space.keyOf(name), signal && { signal }, range)) {
-      const entry = space.validEntryOf(kvs[0]!, (error) => reportInvalid(error, { onInvalid }))
+      const entry = space.validEntryOf(kvs[0]!, (error) =>
+        reportInvalid(error, { onInvalid }, calls.core.log),
+      )
       if (entry !== undefined) yield entry
     }
   } catch (error) {

@@ -1,4 +1,5 @@
 /** How a stored value that its codec rejects is reported. */
+import type { Log } from '../core/log.ts'
 import { EtcdError, type Outcome } from './errors.ts'
 
 /** A stored value that the store's codec rejects. Its `reason` is `invalidValue`, and its `cause` the codec's error. */
@@ -44,24 +45,18 @@ export function afterWrite<Result>(decode: () => Result): Result {
 export interface InvalidValueOptions {
   /**
    * Called for each value that is skipped because the codec rejects it. If it throws, its error is logged and reading
-   * goes on. Default: `console.warn`.
+   * goes on. Default: a warning to the client's `logger`, or to the console.
    */
   readonly onInvalid?: ((error: InvalidValueError) => unknown) | undefined
 }
 
-/** The default of `onInvalid`. */
-export function warnInvalid({ fullKey, revision, cause }: InvalidValueError): void {
-  console.warn(`etcd-ts: skipped the value of ${locationOf(fullKey, revision)}: ${textOfError(cause)}`)
-}
-
-/** Calls `onInvalid` or its default. Never throws. */
-export function reportInvalid(
-  error: InvalidValueError,
-  { onInvalid = warnInvalid }: InvalidValueOptions,
-): void {
-  new Promise((resolve) => resolve(onInvalid(error))).catch((failure: unknown) => {
-    warnInvalid(error)
-    console.warn('etcd-ts: onInvalid failed:', failure)
+/** Calls `onInvalid`, or logs the value without one. Never throws. */
+export function reportInvalid(error: InvalidValueError, { onInvalid }: InvalidValueOptions, log: Log): void {
+  const warn = (): void =>
+    log.warn(`skipped the value of ${locationOf(error.fullKey, error.revision)}: ${textOfError(error.cause)}`)
+  new Promise((resolve) => resolve((onInvalid ?? warn)(error))).catch((failure: unknown) => {
+    warn()
+    log.warn(`onInvalid failed: ${failure instanceof Error ? failure.stack : textOfError(failure)}`)
   })
 }
 

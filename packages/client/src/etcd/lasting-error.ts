@@ -1,4 +1,5 @@
 /** What background work, which has no caller to throw to, does about a failure. */
+import type { Log } from '../core/log.ts'
 import { Code } from '@etcd-ts/grpc/call'
 import { EtcdError } from './errors.ts'
 
@@ -20,8 +21,8 @@ export function isLasting(error: unknown): boolean {
 }
 
 /** Logs that background work has given up, unless that is because something was closed. */
-export function warnStopped(what: string, error: unknown): void {
-  if (!isClosed(error)) console.warn(`etcd-ts: ${what}: ${String(error)}`)
+export function warnStopped(log: Log, what: string, error: unknown): void {
+  if (!isClosed(error)) log.warn(`${what}: ${String(error)}`)
 }
 
 export function isClosed(error: unknown): boolean {

@@ -58,7 +58,8 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
    * @throws EtcdError `compacted` if the revision is compacted before the last page is read
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<Entry<Value>, void, undefined> {
-    const skip = (error: InvalidValueError): void => reportInvalid(error, this.#options)
+    const skip = (error: InvalidValueError): void =>
+      reportInvalid(error, this.#options, this.#scope.calls.core.log)
     for await (const page of this.#pages(() => this.#options, skip)) yield* page
   }
 
@@ -71,7 +72,7 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
         // Reported at the end, because the listing may restart.
         const skipped: InvalidValueError[] = []
         for await (const page of this.#pages(limits, (error) => skipped.push(error))) pages.push(page)
-        for (const error of skipped) reportInvalid(error, this.#options)
+        for (const error of skipped) reportInvalid(error, this.#options, this.#scope.calls.core.log)
         return pages.flat()
       } catch (error) {
         // The caller has seen no entry yet, so the listing can restart at a newer revision.

@@ -244,7 +244,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     const unreported = skipped.filter(({ key, revision }) => this.#invalid.get(key) !== revision)
     this.#invalid = new Map(skipped.map(({ key, revision }) => [key, revision]))
     this.#moveTo(listing.revision!)
-    for (const error of unreported) reportInvalid(error, this.#options)
+    for (const error of unreported) reportInvalid(error, this.#options, this.#scope.calls.core.log)
   }
 
   /** Watches from the map's revision on, and keeps `stale` up to date. */
@@ -347,7 +347,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     }
     this.#moveTo(Math.max(this.#revision, events.at(-1)?.kv!.modRevision ?? progress))
     // Only now, so that `onInvalid` never sees half of a transaction in the map.
-    for (const error of skipped) reportInvalid(error, this.#options)
+    for (const error of skipped) reportInvalid(error, this.#options, this.#scope.calls.core.log)
   }
 
   #put(entry: Entry<Value>): void {
@@ -427,7 +427,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   #end(error: EtcdError): void {
     if (this.signal.aborted) return
     this.#markStale(isClosed(error) ? 'closed' : 'failed', error)
-    warnStopped('a live map is no longer updated', error)
+    warnStopped(this.#scope.calls.core.log, 'a live map is no longer updated', error)
     this.#ended.abort(error)
     for (const wake of this.#waiting) wake()
     for (const reader of this.#readers) reader.wake()

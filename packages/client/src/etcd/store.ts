@@ -1,3 +1,4 @@
+import type { Log } from '../core/log.ts'
 import { checkArgument } from '../options/shape.ts'
 import { countOf } from '../options/numbers.ts'
 import type { Calls, Limits } from './calls.ts'
@@ -47,6 +48,11 @@ export class Store<Read = string, Written = string | Uint8Array> {
   /** @internal Use `at`. */
   constructor(calls: Calls, space: Keyspace<Read, Written>) {
     this.#scope = { calls, space }
+  }
+
+  /** @internal For the recipes. */
+  get clientLog(): Log {
+    return this.#scope.calls.core.log
   }
 
   /**

@@ -130,7 +130,7 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   async *#follow(): AsyncGenerator<Changes<Value>, undefined> {
     const { calls, space } = this.#scope
     const { progress, signal } = this.#options
-    const skip = (error: InvalidValueError): void => reportInvalid(error, this.#options)
+    const skip = (error: InvalidValueError): void => reportInvalid(error, this.#options, calls.core.log)
     for (;;) {
       try {
         for await (const { header, events } of this.#watcher) {

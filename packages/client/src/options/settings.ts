@@ -17,6 +17,7 @@ export const COMMON_SETTINGS = {
   endpoints: 'array',
   credentials: CREDENTIALS,
   onRetry: 'function',
+  logger: 'any',
   clock: 'any',
 } as const
 

@@ -184,8 +184,8 @@ export class Queue<Read, Written> {
       if (!isDenied || this.#policy.maxAttempts < Infinity) throw error
       const taken = await this.#keys.take(tasks, lease, false, limits)
       if (!this.#hasWarned)
-        console.warn(
-          "etcd-ts: a queue counts no attempts, because the user may not write the queue's whole prefix",
+        this.#store.clientLog.warn(
+          "a queue counts no attempts, because the user may not write the queue's whole prefix",
         )
       this.#hasWarned = true
       return taken
@@ -202,7 +202,7 @@ export class Queue<Read, Written> {
       return created === 0 ? undefined : new Task(this.#keys, taken, value as Read, this.#policy)
     } catch (error) {
       if (!(error instanceof InvalidValueError)) throw error
-      reportInvalid(error, this.#reporting)
+      reportInvalid(error, this.#reporting, this.#store.clientLog)
       return this.#skip(taken, `invalid value: ${textOfError(error.cause)}`, limits)
     }
   }
@@ -213,8 +213,8 @@ export class Queue<Read, Written> {
     } catch (error) {
       if (!(error instanceof EtcdError && IMMOVABLE.has(error.reason))) throw error
       // It stays claimed, and so out of the way, with this lease.
-      console.warn(
-        `etcd-ts: skipped the task ${taken.id}, which cannot become a dead letter: ${error.message}`,
+      this.#store.clientLog.warn(
+        `skipped the task ${taken.id}, which cannot become a dead letter: ${error.message}`,
       )
     }
     return undefined

@@ -67,7 +67,8 @@ export class Registration implements AsyncDisposable {
         lease = await this.#replace(lease)
       } catch (error) {
         if (signal.aborted || !isLasting(error)) continue
-        warnStopped(`the service ${JSON.stringify(this.#instance.name)} is no longer registered`, error)
+        const { store, name } = this.#instance
+        warnStopped(store.clientLog, `the service ${JSON.stringify(name)} is no longer registered`, error)
         this.#over.abort(error)
       }
     }

@@ -1,12 +1,7 @@
 import type { Limits } from '../etcd/calls.ts'
 import { type Codec, text } from '../etcd/codecs.ts'
 import { EtcdError } from '../etcd/errors.ts'
-import {
-  InvalidValueError,
-  type InvalidValueOptions,
-  reportInvalid,
-  warnInvalid,
-} from '../etcd/invalid-value.ts'
+import { InvalidValueError, type InvalidValueOptions, reportInvalid } from '../etcd/invalid-value.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
 import { withToJson } from '../etcd/to-json.ts'
@@ -100,7 +95,9 @@ export class Topic<Read, Written> {
    */
   async *read(options: TopicOptions = {}): AsyncGenerator<Message<Read>, void, undefined> {
     READ.check(options)
-    const { reader, consumer = reader, signal, onInvalid = warnInvalid } = options
+    const { reader, consumer = reader, signal } = options
+    const onInvalid = (error: InvalidValueError): void =>
+      reportInvalid(error, options, this.#messages.clientLog)
     const from = countOf('from', options.from ?? 0, 0)
     let last = await this.#offsetOf(consumer, signal, onInvalid)
     if (last === undefined) {
@@ -117,14 +114,14 @@ export class Topic<Read, Written> {
   async #offsetOf(
     consumer: string | undefined,
     signal: AbortSignal | undefined,
-    onInvalid: TopicOptions['onInvalid'],
+    report: (error: InvalidValueError) => void,
   ): Promise<number | undefined> {
     if (consumer === undefined) return undefined
     try {
       return (await this.#offsets.get(consumer, { signal })).value
     } catch (error) {
       if (!(error instanceof InvalidValueError)) throw error
-      reportInvalid(error, { onInvalid })
+      report(error)
       // Delivery is at least once, so the consumer starts again with the oldest message.
       return 0
     }
@@ -147,7 +144,7 @@ export class Topic<Read, Written> {
   async *#after(
     last: number,
     signal: AbortSignal | undefined,
-    report: NonNullable<TopicOptions['onInvalid']>,
+    report: (error: InvalidValueError) => void,
   ): AsyncGenerator<Message<Read>, void, undefined> {
     // After a compaction, the listing includes older messages, and the watch repeats newer ones.
     const onInvalid: typeof report = (error) => error.revision > last && report(error)

@@ -1,5 +1,6 @@
 import type { FailedAttempt } from '../core/caller.ts'
 import { type Clock, defaultClock } from '../core/clock.ts'
+import { Log, type Logger } from '../core/log.ts'
 import { COMMON_SETTINGS } from '../options/settings.ts'
 import { type Fields, settingsShape } from '../options/shape.ts'
 import type { Credentials } from '../core/tokens.ts'
@@ -17,6 +18,11 @@ export interface ClientOptions {
   readonly credentials?: Credentials | undefined
   /** Called with the new endpoint after a failover. */
   readonly onEndpoint?: ((endpoint: string) => void) | undefined
+  /**
+   * Receives a line for each reconnection, failover, lost lease and skipped value. Default: only what no error reports,
+   * such as a skipped value, goes to `console.warn`.
+   */
+  readonly logger?: Logger | undefined
   /** Called after every failed attempt. */
   readonly onRetry?: ((attempt: FailedAttempt) => void) | undefined
   /** The clock for timeouts, backoff and lease renewals. Default: the browser's clock. */
@@ -40,8 +46,12 @@ export class Client extends TransportClient {
    */
   static create(options: ClientOptions = {}): Client {
     SETTINGS.check(options)
-    const { clock = defaultClock, credentials, onEndpoint, onRetry } = options
+    const { clock = defaultClock, credentials, logger, onRetry } = options
     const { endpoints = [new URL('..', location.href).href] } = options
+    const onEndpoint = (endpoint: string): void => {
+      new Log(logger).event('warn', `failing over to ${endpoint}`)
+      options.onEndpoint?.(endpoint)
+    }
     const transport = new WebTransport(endpoints, { clock, onEndpoint })
     const transports = [transport]
     return new Client(transport, {
@@ -59,6 +69,7 @@ export class Client extends TransportClient {
       target: transport.endpoint,
       quorum: Math.floor(endpoints.length / 2) + 1,
       onRetry,
+      logger,
       ...(credentials && { credentials }),
     })
   }

@@ -18,6 +18,8 @@ export interface CallOptions {
   readonly movable?: boolean
   /** Called if the transport finds that the server has been silent for seconds. The call stays open. */
   readonly onSilent?: (() => void) | undefined
+  /** Called with the `host:port` that a transport with several endpoints has chosen. */
+  readonly onEndpoint?: ((endpoint: string) => void) | undefined
 }
 
 /** Makes calls without retrying. An error's `unprocessed` flag tells the caller when a retry is safe. */

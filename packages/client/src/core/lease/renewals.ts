@@ -55,6 +55,10 @@ export class Renewals implements Renewer {
   add(leaseId: bigint, options: KeepAliveOptions): KeptLease {
     const lease = new RenewedLease(leaseId, options, this, this.#caller.clock)
     this.#leases.add(lease)
+    void lease.ended.then(
+      (error) =>
+        error && this.#caller.log.event('warn', `lost the lease ${leaseId.toString(16)}: ${error.message}`),
+    )
     if (!lease.isTtlKnown) this.onDue(lease)
     return lease
   }

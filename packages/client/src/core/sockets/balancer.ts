@@ -1,6 +1,7 @@
 import { errorReason } from '@etcd-ts/api'
 import { Code, GrpcClient, GrpcError, type GrpcClientOptions } from '@etcd-ts/grpc'
 import { type Clock, defaultRandom, type Timer, factorBetween } from '../clock.ts'
+import { Log } from '../log.ts'
 import { dial, type DialOptions } from './dial.ts'
 import type { EndpointProblem, UnavailableEndpoint } from './endpoint-problem.ts'
 import { authorityOf, parseEndpoint, type Endpoint } from './endpoint.ts'
@@ -21,6 +22,7 @@ export interface BalancerOptions extends DialOptions {
   readonly grpc: Omit<GrpcClientOptions, 'connect' | 'authority'>
   /** Called with a log line when a connection attempt succeeds or fails. */
   readonly onLog?: (text: string) => void
+  readonly log?: Log
   readonly onConnection?: (event: ConnectionEvent) => void
   /** A failed connection attempt fails the waiting calls with Unavailable, and the next call dials again. Default: false. */
   readonly failFast?: boolean
@@ -55,6 +57,7 @@ interface Link {
   readonly client: GrpcClient
   readonly health: Health
   dialing: boolean
+  wasConnected: boolean
   /** Set if the latest connection attempt has failed. */
   failure: Failure | undefined
   /** Set while the endpoint is avoided. */
@@ -68,7 +71,8 @@ interface Link {
 export class Balancer {
   #links: readonly Link[] = []
   readonly #newLink: (text: string) => Link
-  readonly #log: (text: string) => void
+  readonly #onLog: (text: string) => void
+  readonly #log: Log
   readonly #onConnection: BalancerOptions['onConnection']
   readonly #clock: Clock
   readonly #failsFast: boolean
@@ -86,16 +90,26 @@ export class Balancer {
 
   constructor(
     endpoints: readonly string[],
-    { grpc, onLog, onConnection, failFast = false, healthChecks = false, ...options }: BalancerOptions,
+    {
+      grpc,
+      log = new Log(),
+      onLog,
+      onConnection,
+      failFast = false,
+      healthChecks = false,
+      ...options
+    }: BalancerOptions,
   ) {
     this.#failsFast = failFast
-    this.#log = onLog ?? (() => undefined)
+    this.#onLog = onLog ?? (() => undefined)
+    this.#log = log
     this.#onConnection = onConnection
     this.#clock = options.clock
     this.#tls = options.tls
     if (healthChecks) {
       this.#healthChecks = new HealthChecks({
         clock: options.clock,
+        log,
         members: () => this.#links.map(({ health }) => health),
         dial: () => this.#dialMissing(),
       })
@@ -104,7 +118,14 @@ export class Balancer {
       const endpoint = parseEndpoint(text)
       const connect = () => dial(endpoint, options)
       const client = new GrpcClient({ ...grpc, connect, authority: authorityOf(endpoint) })
-      return { endpoint, client, health: new Health(client), dialing: false, failure: undefined }
+      return {
+        endpoint,
+        client,
+        health: new Health(client),
+        dialing: false,
+        wasConnected: false,
+        failure: undefined,
+      }
     }
     this.setEndpoints(endpoints)
   }
@@ -194,7 +215,7 @@ export class Balancer {
       const unavailable = this.unavailableEndpoints()
       if (this.#hasWarned || unavailable.length === 0) return
       this.#hasWarned = true
-      console.warn(`etcd-ts: still waiting for an endpoint: ${unavailableText(unavailable)}`)
+      this.#log.warn(`still waiting for an endpoint: ${unavailableText(unavailable)}`)
     })
   }
 
@@ -246,7 +267,9 @@ export class Balancer {
         link.failure = undefined
         this.#hasWarned = false
         if (!this.#links.includes(link)) return
-        this.#log(`connected to ${endpoint}`)
+        this.#onLog(`connected to ${endpoint}`)
+        this.#log.event('info', `${link.wasConnected ? 'reconnected' : 'connected'} to ${endpoint}`)
+        link.wasConnected = true
         this.#onConnection?.({ endpoint, state: 'connected' })
         for (const { resolve, stop } of this.#takeWaiters()) {
           stop()
@@ -256,7 +279,7 @@ export class Balancer {
       (error: unknown) => {
         if (!this.#links.includes(link)) return
         this.#lastError = `last connection error: ${(error as Error).message}`
-        this.#log(`cannot connect to ${endpoint}: ${(error as Error).message}`)
+        this.#onLog(`cannot connect to ${endpoint}: ${(error as Error).message}`)
         if (this.#closed) return
         void this.#recordFailure(link, (error as Error).message)
         this.#onConnection?.({ endpoint, state: 'failed' })
@@ -278,6 +301,8 @@ export class Balancer {
   async #recordFailure(link: Link, message: string): Promise<void> {
     if (link.failure?.message !== message) {
       const detail = /desc = "(?:transport: )?(.*)"$/s.exec(message)?.[1] ?? message
+      if (link.failure === undefined)
+        this.#log.event('warn', `cannot connect to ${link.endpoint.text}: ${detail}`)
       link.failure = { message, problem: { kind: 'unreachable', detail }, isProbed: false }
     }
     const { failure } = link

@@ -1,9 +1,10 @@
 /**
- * Publishes calls on the `etcd-ts:call` channel of `node:diagnostics_channel`, so that tracing and metrics need no
+ * Publishes calls through `node:diagnostics_channel`, so that tracing and metrics need no
  * changes to the application.
  */
-import { channel } from 'node:diagnostics_channel'
+import { channel, tracingChannel } from 'node:diagnostics_channel'
 import { Code, GrpcError } from '@etcd-ts/grpc'
+import type { CallTrace, TraceChannel } from '../call-trace.ts'
 
 /**
  * The message on the diagnostics channel `etcd-ts:call`. One is published for each unary attempt that was sent to a
@@ -34,5 +35,20 @@ export async function reported<Response>(
   } catch (error) {
     callChannel.publish(reportOf(error instanceof GrpcError ? error.code : Code.Unknown))
     throw error
+  }
+}
+
+export function traceChannel(name: string): TraceChannel {
+  const tracing = tracingChannel<unknown, CallTrace>(name)
+  const { start, end, asyncStart, asyncEnd, error } = tracing
+  return {
+    // `tracing.hasSubscribers` requires Node 20.13.
+    isSubscribed: () =>
+      start.hasSubscribers ||
+      end.hasSubscribers ||
+      asyncStart.hasSubscribers ||
+      asyncEnd.hasSubscribers ||
+      error.hasSubscribers,
+    trace: (trace, work) => tracing.tracePromise(work, trace),
   }
 }

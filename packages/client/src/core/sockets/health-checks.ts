@@ -11,6 +11,7 @@
 import { healthpb } from '@etcd-ts/api'
 import { Code, type GrpcClient, MetadataList } from '@etcd-ts/grpc'
 import type { Clock, Timer } from '../clock.ts'
+import type { Log } from '../log.ts'
 
 /** Time is counted in ticks of one timer, so that a stall of this process counts as one tick at most. */
 const TICK_MS = 250
@@ -70,6 +71,7 @@ export class Health {
 
 export interface HealthChecksOptions {
   readonly clock: Clock
+  readonly log: Log
   /** The current members. */
   readonly members: () => readonly Health[]
   /** Dials the members that are disconnected. */
@@ -125,14 +127,16 @@ export class HealthChecks {
     const onEnd = (): void => {
       member.isChecking = false
       member.reset()
-      if (client.connected) for (const suspect of suspects) if (suspect.isOverdue) leave(suspect)
+      if (client.connected)
+        for (const suspect of suspects) if (suspect.isOverdue) leave(suspect, this.#options.log)
     }
     client.unary(healthpb.HealthService.Check.path, new Uint8Array(), CHECK_OPTIONS).then(onEnd, onEnd)
   }
 }
 
 /** The connection stays open, because the member may yet respond to the writes that it has been sent. */
-function leave(member: Health): void {
+function leave(member: Health, log: Log): void {
+  if (!member.isSilent) log.event('warn', `${member.client.authority} does not respond; failing over`)
   member.isSilent = true
   const status = { code: Code.Unavailable, message: `no response from ${member.client.authority}` }
   for (const call of member.client.openCalls()) if (call.options.movable === true) call.giveUp(status)

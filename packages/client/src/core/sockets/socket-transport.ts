@@ -30,7 +30,9 @@ export class SocketTransport implements Transport {
   unary(path: string, request: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     if (options.signal !== undefined) allowListeners(options.signal)
     const client = callChannel.hasSubscribers ? undefined : this.#balancer.ready()
-    return client === undefined ? this.#unary(path, request, options) : client.unary(path, request, options)
+    if (client === undefined) return this.#unary(path, request, options)
+    options.onEndpoint?.(client.authority)
+    return client.unary(path, request, options)
   }
 
   /** The slow path: waits for a connection, and reports to the diagnostics channel. */
@@ -40,6 +42,7 @@ export class SocketTransport implements Transport {
     const client = await this.#balancer.pick(deadlineMs, signal)
     const spentMs = this.#clock.monotonicMs() - startMs
     const left = deadlineMs === Infinity ? options : { ...options, deadlineMs: deadlineMs - spentMs }
+    options.onEndpoint?.(client.authority)
     const call = client.unary(path, request, left)
     if (!callChannel.hasSubscribers) return call
     return reported(call, (code) => {
@@ -54,6 +57,7 @@ export class SocketTransport implements Transport {
     // The streams that were waiting ahead of this one may have filled the connection.
     do client = await this.#balancer.pick(Infinity, options.signal)
     while (!client.connected)
+    options.onEndpoint?.(client.authority)
     const stream = client.stream(path, options)
     this.#clientOf.set(stream, client)
     stream.onMessage = (message) => listener.onMessage(message)

@@ -98,6 +98,11 @@ export class WatchStream implements WatcherOwner {
         for (const watcher of this.#queue) watcher.end(error)
         return
       }
+      if (this.#failures === 0)
+        this.#options.caller.log.event(
+          'info',
+          `resuming watches after their stream ended${error ? `: ${error.message}` : ''}`,
+        )
       // `signal` aborts when the last watcher ends.
       await this.#options.caller.backOff(this.#failures++, PAUSE_MAX_MS, signal)
     }
