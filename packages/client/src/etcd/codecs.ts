@@ -1,4 +1,5 @@
 import { bytesOf, textOf } from '@etcd-ts/api'
+import { updatedJson } from './json-update.ts'
 
 /**
  * Converts a store's values to bytes and back. `Written` is the type that `put` takes and `Read` the type that `get`
@@ -9,6 +10,8 @@ export interface Codec<Read, Written = Read> {
   encode(value: Written): Uint8Array
   /** Decodes stored bytes. `bytes` is a view into a shared buffer: copy whatever the result keeps. */
   decode(bytes: Uint8Array): Read
+  /** Replaces `encode` when `update` changes an existing value. @internal */
+  encodeUpdate?(value: Written, stored: Uint8Array): Uint8Array
 }
 
 /**
@@ -42,21 +45,48 @@ export function json<Value>(): Codec<Value>
  * const users = etcd.at('/users/', json(z.object({ name: z.string(), born: z.coerce.date() })))
  * ```
  *
- * The schema's input is stored. Defaults and transformations are applied when it is read.
+ * The schema's input is stored. Defaults and transformations are applied when it is read. A value that could not be
+ * read back, such as that of `z.date()`, is rejected. `update` leaves what its function did not change as it is stored,
+ * including fields that the schema does not know, and fails where it cannot.
  */
 export function json<Read, Written>(schema: StandardSchema<Written, Read>): Codec<Read, Written>
 export function json(schema?: StandardSchema<unknown, unknown>): Codec<unknown> {
-  const check = schema === undefined ? (value: unknown) => value : (value: unknown) => checked(schema, value)
-  return {
-    encode(value) {
-      check(value)
-      const written = JSON.stringify(value) as string | undefined
-      if (written === undefined)
-        throw new TypeError(`cannot serialize a value of type ${typeof value} as JSON`)
-      return bytesOf(written)
-    },
-    decode: (value) => check(JSON.parse(textOf(value))),
+  if (schema === undefined)
+    return {
+      encode: (value) => bytesOf(serialize(value)),
+      decode: (value): unknown => JSON.parse(textOf(value)),
+    }
+  const read = (input: unknown): unknown => checked(schema, input)
+  const encode = (value: unknown): Uint8Array => {
+    const written = serialize(value)
+    try {
+      read(JSON.parse(written))
+    } catch (cause) {
+      read(value)
+      throw new TypeError(
+        `as JSON, the value could not be read back (${(cause as Error).message}); use a schema that accepts JSON, such as z.coerce.date() instead of z.date()`,
+        { cause },
+      )
+    }
+    return bytesOf(written)
   }
+  const codec: Codec<unknown> = {
+    encode(value) {
+      read(value)
+      return encode(value)
+    },
+    decode: (value) => read(JSON.parse(textOf(value))),
+  }
+  // Not enumerable, so that a codec such as `{ ...json(schema), encode }` does not inherit it.
+  return Object.defineProperty(codec, 'encodeUpdate', {
+    value: (value: unknown, stored: Uint8Array) => encode(updatedJson(read, textOf(stored), value)),
+  })
+}
+
+function serialize(value: unknown): string {
+  const written = JSON.stringify(value) as string | undefined
+  if (written === undefined) throw new TypeError(`cannot serialize a value of type ${typeof value} as JSON`)
+  return written
 }
 
 /** The part of Standard Schema version 1 (https://standardschema.dev) that `json` uses. */

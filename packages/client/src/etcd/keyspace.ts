@@ -69,10 +69,13 @@ export class Keyspace<Read, Written> {
     return textOf(this.prefix.length === 0 ? key : key.subarray(this.prefix.length))
   }
 
-  /** @throws EtcdError `invalidValue` if the codec rejects the value */
-  encode(key: Key, value: Written): Uint8Array {
+  /**
+   * @param stored the value from which `update` has derived this one
+   * @throws EtcdError `invalidValue` if the codec rejects the value
+   */
+  encode(key: Key, value: Written, stored?: Uint8Array): Uint8Array {
     try {
-      return this.#codec.encode(value)
+      return (stored && this.#codec.encodeUpdate?.(value, stored)) ?? this.#codec.encode(value)
     } catch (cause) {
       const name = typeof key === 'string' ? key : textOf(key)
       throw new EtcdError('invalidValue', `cannot write ${JSON.stringify(name)}: ${textOfError(cause)}`, {

@@ -42,7 +42,7 @@ export async function update<Read, Written>(
       const entry = decoded(space, name, state)
       const changed = await change(entry.value, entry)
       if (changed === undefined) return entry
-      const put = { put: key, value: space.encode(key, changed), lease }
+      const put = { put: key, value: space.encode(key, changed, state.value), lease }
       if (turn === undefined) {
         turn = await takeTurn(calls, textOf(space.keyOf(key)), limits())
         if (turn.latest !== undefined && turn.latest.revision !== state.revision) {

@@ -1,0 +1,128 @@
+// What `put` accepts can be read back, and `update` changes only what its function changed.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Etcd, type StandardSchema, json } from '@etcd-ts/client'
+import { ServerProcess, freeAfter } from '@etcd-ts/testkit'
+import { type } from 'arktype'
+import * as v from 'valibot'
+import { z } from 'zod'
+
+interface Job {
+  name: string
+  wait: number
+  tries?: number | undefined
+  steps: { n: number }[]
+}
+
+const toMs = (seconds: number): number => seconds * 1000
+const libraries = {
+  Zod: {
+    date: z.date(),
+    ms: z.number().transform(toMs),
+    parsed: z.string().transform(Number),
+    job: z.object({
+      name: z.string().trim(),
+      wait: z.number().transform(toMs),
+      tries: z.number().default(3),
+      steps: z.array(z.object({ n: z.number() })),
+    }),
+  },
+  Valibot: {
+    date: v.date(),
+    ms: v.pipe(v.number(), v.transform(toMs)),
+    parsed: v.pipe(v.string(), v.transform(Number)),
+    job: v.object({
+      name: v.pipe(v.string(), v.trim()),
+      wait: v.pipe(v.number(), v.transform(toMs)),
+      tries: v.optional(v.number(), 3),
+      steps: v.array(v.object({ n: v.number() })),
+    }),
+  },
+  ArkType: {
+    date: type('Date'),
+    ms: type('number').pipe(toMs),
+    parsed: type('string.numeric.parse'),
+    job: type({
+      '+': 'delete',
+      name: 'string.trim',
+      wait: type('number').pipe(toMs),
+      tries: 'number = 3',
+      steps: type({ '+': 'delete', n: 'number' }).array(),
+    }),
+  },
+}
+
+const [a, b] = [
+  { n: 1, newer: 'a' },
+  { n: 2, newer: 'b' },
+]
+const stored = { name: 'x', wait: 5, steps: [a, b], newer: { deep: true } }
+/** What the function changes, and what then changes in the store or the error. */
+const changes: [(job: Job) => Partial<Job>, object][] = [
+  [() => ({}), {}],
+  [() => ({ name: 'y' }), { name: 'y' }],
+  [() => ({ name: ' y ' }), { name: ' y ' }],
+  [() => ({ tries: 4 }), { tries: 4 }],
+  [({ wait }) => ({ wait: wait / 1000, name: 'y' }), { name: 'y' }],
+  [({ steps }) => ({ steps: steps.toReversed() }), { steps: [b, a] }],
+  [({ steps }) => ({ steps: steps.slice(1) }), { steps: [b] }],
+  [({ steps }) => ({ steps: [{ n: 0 }, ...steps] }), { steps: [{ n: 0 }, a, b] }],
+  [({ steps }) => ({ steps: steps.with(1, { n: 9 }) }), { steps: [a, { ...b, n: 9 }] }],
+  [({ steps }) => ({ steps: steps.map(({ n }) => ({ n: -n })) }), /elements of steps would lose fields/],
+  [({ wait }) => ({ wait: wait + 1000 }), /transforms wait.*without a schema/],
+  [() => ({ name: 7 as never }), /name: /],
+]
+
+void test('json(schema)', async (t) => {
+  const etcd = new Etcd((await ServerProcess.start(t)).endpoint)
+  freeAfter(t, () => etcd.close())
+  const raw = etcd.at('', json())
+  const storeOf = <Value>(schema: StandardSchema<unknown, unknown>) =>
+    etcd.at('', json(schema as StandardSchema<unknown, Value>))
+  const check = async <Value>(
+    schema: StandardSchema<unknown, unknown>,
+    from: unknown,
+    change: (value: Value) => unknown,
+    to: unknown,
+  ) => {
+    await raw.put('k', from)
+    const updating = storeOf<Value>(schema).update('k', (value) => change(value!))
+    if (to instanceof RegExp)
+      await assert.rejects(updating, { reason: 'invalidValue', outcome: 'failed', message: to })
+    else await updating
+    assert.deepEqual((await raw.get('k')).value, to instanceof RegExp ? from : to)
+  }
+
+  for (const [name, { date, ms, parsed, job }] of Object.entries(libraries)) {
+    await t.test(name, async () => {
+      await assert.rejects(storeOf(date).put('date', new Date()), /could not be read back.*coerce/)
+      assert.equal(await etcd.exists('date'), false)
+      await check(ms, 5, (same) => same, 5)
+      await check<number>(ms, 5, (wait) => 2 * wait, /transforms the value/)
+      await check<number>(parsed, '5', (n) => String(n + 1), '6')
+      for (const [change, to] of changes) {
+        const expected = to instanceof RegExp ? to : { ...stored, ...to }
+        await check<Job>(job, stored, (value) => ({ ...value, ...change(value) }), expected)
+        await check<Job>(job, stored, (value) => Object.assign(value, change(value)), expected)
+      }
+    })
+  }
+
+  await t.test('schemas that coerce, sort or rename, and removed fields', async () => {
+    const day = z.object({ at: z.coerce.date(), note: z.string().optional() })
+    await check<{ at: Date }>(day, { at: '2020-01-01', note: 'x' }, ({ at }) => ({ at }), {
+      at: '2020-01-01',
+    })
+    await check(day, { at: 1 }, () => ({ at: new Date(0) }), { at: '1970-01-01T00:00:00.000Z' })
+    const sorted = z.array(z.string()).transform((names) => names.toSorted())
+    await check<string[]>(sorted, ['b', 'a'], (names) => names.slice(1), ['b'])
+    const renamed = z.object({ user_id: z.number() }).transform(({ user_id }) => ({ id: user_id }))
+    await check<{ id: number }>(renamed, { user_id: 1 }, ({ id }) => ({ user_id: id + 1 }), { user_id: 2 })
+    await check(renamed, { user_id: 1 }, () => ({ id: 2 }), /transforms id/)
+    await etcd.put('k', '{"at":1,"id":9007199254740993}')
+    await assert.rejects(
+      storeOf(day).update('k', (same) => same),
+      /9007199254740993 would be rounded/,
+    )
+  })
+})
