@@ -111,8 +111,7 @@ void test('a logger of pino hears of failovers, reconnections, lost leases and s
     })
 
   await etcd.put('a', '{')
-  for (const client of [etcd, broken])
-    assert.equal((await client.at('', json()).live(everything)).size, 0)
+  for (const client of [etcd, broken]) assert.equal((await client.at('', json()).live(everything)).size, 0)
   await logs(40, 'skipped the value of')
   await (await etcd.lease(600)).revoke()
   const { id } = await etcd.lease(3)

@@ -18,7 +18,7 @@ export interface RetryPolicy {
 export const FAILOVER_ONLY: RetryPolicy = {
   isRepeatable: false,
   attemptsMax: 100,
-  backOff: (error) => Promise.reject(error as Error),
+  backOff: (error) => Promise.reject(error),
 }
 
 /** An error of either client. */

@@ -1,5 +1,5 @@
 /**
- * The entry point `etcd-ts/otel`. It imports only types from the client, and hears of calls through Node's tracing
+ * The entry point `etcd-ts/otel`. It shares no state with the client, and hears of calls through Node's tracing
  * channels, so it covers every copy of the client in the process.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
@@ -14,6 +14,7 @@ import {
   trace,
 } from '@opentelemetry/api'
 import type { CallTrace } from '../core/call-trace.ts'
+import { defaultClock } from '../core/clock.ts'
 
 /** The options of `instrument`. */
 export interface InstrumentOptions {
@@ -50,7 +51,7 @@ export function instrument({ recordKeys = false }: InstrumentOptions = {}): () =
     if (recordKeys && call.key !== undefined)
       span.setAttribute('etcd.key', Buffer.from(call.key).toString('utf8', 0, KEY_BYTES_MAX))
     propagation.inject(trace.setSpan(context.active(), span), call.metadata)
-    open.set(call, { span, startMs: performance.now() })
+    open.set(call, { span, startMs: defaultClock.monotonicMs() })
   }
   const end = (call: CallTrace, isUnary: boolean): void => {
     const started = open.get(call)
@@ -58,7 +59,7 @@ export function instrument({ recordKeys = false }: InstrumentOptions = {}): () =
     const attributes = attributesOf(call)
     if (call.error !== undefined) started.span.setStatus({ code: SpanStatusCode.ERROR })
     started.span.setAttributes(attributes).end()
-    if (isUnary) durations.record((performance.now() - started.startMs) / 1000, attributes)
+    if (isUnary) durations.record((defaultClock.monotonicMs() - started.startMs) / 1000, attributes)
   }
 
   const listeners = ['call', 'stream'].flatMap((kind): [string, (call: unknown) => void][] => [
