@@ -35,7 +35,7 @@ export async function fill(cluster: ClusterProcess): Promise<bigint> {
   await cluster.call(KVService.Put, { key: other, value: last })
   await cluster.settled()
   // Hash waits for a commit. Until that is synced, a member serves the rows from memory.
-  for (const { grpc } of cluster.members) await grpc.call(MaintenanceService.Hash, {})
+  for (const { grpc, isUp } of cluster.members) if (isUp) await grpc.call(MaintenanceService.Hash, {})
   return BigInt(header!.revision)
 }
 
