@@ -1,6 +1,6 @@
 // In the commands that etcd's tools lack, keys, values and names stay text.
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Client } from '@etcd-ts/client'
@@ -25,7 +25,16 @@ const RUNS: Readonly<Record<string, readonly string[]>> = {
   'etcdctl diff': ['1 0'],
   'etcdctl doctor': ['', '-w json'],
   'etcdctl du': ['', '-w table', '-w fields'],
+  'etcdctl export': ['# writes it in base64', String.raw`"$(echo "$T" | tr -d '\33\7\10')"`],
   'etcdctl history': ['--prefix ""', '--prefix "" -w table', '--prefix "" -w fields'],
+  'etcdctl import': [
+    'keys.json --prune',
+    'keys.json --apply',
+    '<(sed s/MARK/x/ keys.json)',
+    '<(echo "$T")',
+    '"$T"',
+  ],
+  'etcdctl ls': ['', '-l --tree'],
   'etcdctl lease prune': ['--idle=0s # prints only numbers'],
   'etcdctl top': ['--once', '--once -w json'],
   'etcdctl undo': ['--prefix "$T"', '--prefix "" --rev=1'],
@@ -74,6 +83,10 @@ void test('no command passes escape codes on', async (t) => {
   await client.auth.roleGrantPermission({ name: TEXT, perm: { key: Buffer.from('k') } })
   await client.auth.userAdd({ name: TEXT, options: { noPassword: true } })
   await client.auth.userGrantRole({ user: TEXT, role: TEXT })
+  writeFileSync(
+    join(directory, 'keys.json'),
+    JSON.stringify({ prefix: TEXT, keys: [{ key: TEXT, value: TEXT }] }),
+  )
   for (const [command, runs] of Object.entries(RUNS)) {
     if (command.startsWith('etcdctl'))
       await client.kv.put({ key: Buffer.from(`${TEXT}/${TEXT}`), value: Buffer.from(TEXT) })

@@ -1,13 +1,15 @@
-// `etcdctl ls`, `export`, `import` and key completion, on servers of this project and of etcd.
+// `etcdctl ls`, `export` and `import`, on servers of this project and of etcd.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { bytesOf, shellWord, textOf } from '@etcd-ts/api'
 import { Client, prefixEnd } from '@etcd-ts/client'
-import { exportKeys } from '@etcd-ts/client/key-tools'
+import { applyImport, checkFile, exportKeys, planRevision, type Target } from '@etcd-ts/client/key-tools'
 import {
   ClientLink,
+  ClusterProcess,
   SeededRandom,
   type ServerOptions,
   ServerProcess,
@@ -19,12 +21,9 @@ import {
   makeTempDir,
   ourCtlCommand,
   ourServer,
-  repositoryRoot,
   skipWithout,
 } from '@etcd-ts/testkit'
 import { runTool, runWell } from './run-tool.ts'
-
-const ETCDCTL = shellWord(join(repositoryRoot, 'bin', 'etcdctl'))
 
 async function start(t: TestContext, options: ServerOptions) {
   const server = await ServerProcess.start(t, options)
@@ -132,6 +131,9 @@ for (const release of [undefined, ...etcdReleases]) {
           /line 201: .* exceeds --max-request-bytes/,
         )
       }
+      // It fits into a put, but not into the transaction, which repeats the key.
+      write('/s/', { ...numbered('/s/', 200), [`/s/${'k'.repeat(1000)}`]: 'x'.repeat(97_500) })
+      assert.equal((await runTool(ctl, 'import', path, '--apply')).code, 3)
       assert.equal((await shell(`ctl import <(head -n 150 ${path}) --prune --apply`)).code, 3)
       assert.deepEqual(await stored('/s/'), { '/s/kept': '' })
     })
@@ -147,7 +149,7 @@ for (const release of [undefined, ...etcdReleases]) {
   })
 }
 
-void test('failures, prompts and completion', async (t) => {
+void test('failures and prompts', async (t) => {
   const { server, client, ctl, path, put, stored, write, shell } = await start(t, {
     flags: ['--bcrypt-cost=4'],
   })
@@ -180,20 +182,23 @@ void test('failures, prompts and completion', async (t) => {
     },
   )
 
-  await t.test('bash completes keys to words that it reads back unchanged', async () => {
-    const key = `/c/a:b '"$(echo x)\`!*é'`
-    for (const name of [key, '/c/d/e', '/c/\x1b']) await put(name)
-    const complete = async (typed: string, current: string): Promise<string> => {
-      const line = shellWord(`etcdctl --endpoints=${server.endpoint} get ${typed}`)
-      return (
-        await shell(`source <(ctl completion bash); COMP_LINE=${line} COMP_POINT=999 COMP_WORDS=(etcdctl get x) COMP_CWORD=2
-        _etcdctl ${ETCDCTL} ${shellWord(current)}
-        for word in "\${COMPREPLY[@]}"; do eval echo ${shellWord(typed.slice(0, -current.length))}"$word"; done`)
-      ).stdout
-    }
-    assert.equal(await complete('/c/', '/c/'), `${key}\n/c/d/\n`)
-    assert.equal(await complete('/c/a:b\\ ', 'b\\ '), `${key}\n`)
-    assert.equal(await complete("'/c/a", '/c/a'), `${key}\n`)
+  await t.test('an import prints the revision that undoes it', async () => {
+    await put('/v/a', 'old')
+    write('/v/', { '/v/b': 'new' })
+    const { stderr } = await runTool(ctl, 'import', path, '--prune', '--apply')
+    await runWell(ctl, 'undo', '--prefix', '/v/', '--apply', `--rev=${/import: (\d+)/.exec(stderr)![1]}`)
+    assert.deepEqual(await stored('/v/'), { '/v/a': 'old' })
+  })
+
+  await t.test('errors give no false advice', async () => {
+    write('/w/', numbered('/w/', 300))
+    for (const [script, error] of [
+      [`ctl import ${path} --apply --rev=99999`, /^Error: --rev is above the current revision.*\n$/],
+      [`ctl import ${path} --apply 1< ${path}`, /^128 created[^]*missing from the list/],
+      [`TMPDIR=${path} ctl import - < ${path}`, /set TMPDIR/],
+      [`ulimit -f 1; ctl import - < ${path}`, /set TMPDIR/],
+    ] as const)
+      assert.match((await shell(script)).stderr, error)
   })
 
   await client.auth.roleAdd({ name: 'some' })
@@ -223,4 +228,46 @@ void test('failures, prompts and completion', async (t) => {
       assert.equal(stdout, keys.map(({ key }) => `+ ${key}\n`).join(''))
     },
   )
+})
+
+void test('imports into a cluster', async (t) => {
+  const cluster = await ClusterProcess.start(t, { links: true })
+  const targetOf = (members: readonly { readonly endpoint: string }[], timeoutMs: number): Target => {
+    const client = Client.create({ endpoints: members.map(({ endpoint }) => endpoint) })
+    freeAfter(t, () => client.close())
+    return (send) => send(client, { timeoutMs })
+  }
+  const keys = Object.entries(numbered('/f/', 1000)).map(([key, value]) => ({ key, value }))
+  const file = await checkFile(
+    () => Readable.from([bytesOf(JSON.stringify({ keys }))]),
+    () => undefined,
+  )
+
+  await t.test('a member that may be behind does not supply the revision of a plan', async () => {
+    const [follower] = await cluster.followers()
+    cluster.isolate(follower!)
+    await assert.rejects(planRevision(targetOf([follower!], 1000), file).finally(() => cluster.heal()))
+  })
+
+  await t.test('each change is made and reported once across a failover', async () => {
+    await cluster.settled()
+    const leader = await cluster.leader()
+    const target = targetOf(cluster.members, 30_000)
+    const revision = await planRevision(target, file)
+    const results: string[] = []
+    await applyImport(
+      { target, file, revision, prunes: false },
+      {
+        withNewer: true,
+        signal: t.signal,
+        onSettled: ({ key }, result) => results.push(`${result} ${textOf(key)}`),
+        onKeys: (done) => void (done === 256 && leader.server.kill()),
+      },
+    )
+    assert.deepEqual(
+      results,
+      keys.map(({ key }) => `created ${key}`),
+    )
+    assert.equal(await planRevision(target, file), revision + Math.ceil(keys.length / 128))
+  })
 })

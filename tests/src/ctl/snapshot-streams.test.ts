@@ -78,6 +78,11 @@ for (const [program, skip] of [
 
     await t.test('a save fails if its reader or its connection does', async () => {
       assert.equal((await runTool(bash, `${save} --stdout | head -c 1`)).code, 5)
+      for (const output of ['fifo', '--stdout > fifo']) {
+        const { code, stderr } = await runTool(bash, `exec 3<> fifo; ${save} --command-timeout=1s ${output}`)
+        assert.match(stderr, /deadline exceeded/, 'the reader never reads')
+        assert.equal(code, 5)
+      }
       const link = await ClientLink.start(t, server.clientPort)
       link.cutNextAfter('answers', 500_000)
       assert.equal(

@@ -98,6 +98,38 @@ procedure('backup and restore', ['backup: Backup', 'backup: Restore'], async (t,
 })
 
 procedure(
+  'a snapshot through pipes',
+  ['backup: Pipes and compression'],
+  async (t, pipes) => {
+    const folder = makeTempDir(t, 'operations')
+    const servers = serversOf(await ClusterProcess.start(t))
+    await clientOf(t, servers[0]!).call(KVService.Put, pair)
+    assert.match(await type(pipes, folder, servers), /^\w+, 2, /)
+    const restored = await ServerProcess.start(t, { dataDir: `${folder}/restored.etcd` })
+    assert.equal(await valueOf(clientOf(t, restored)), 'value')
+  },
+  { skip: skipWithout(findProgram('zstd'), 'zstd') ?? skip },
+)
+
+procedure(
+  'listing, export and import',
+  ['keys: Listing', 'keys: Export', 'keys: Import'],
+  async (t, list, save, load) => {
+    const folder = makeTempDir(t, 'operations')
+    const cluster = await ClusterProcess.start(t)
+    const paste = (text: string): Promise<string> => type(text, folder, serversOf(cluster))
+    await cluster.call(KVService.Put, { key: Buffer.from('/config/a/b') })
+    assert.match(await paste(list + save), /^\/config\/\n.*NAME\n +1 .*\n\/config\/a\/\n {2}b\n$/)
+    const { header } = await cluster.call(KVService.Put, { key: Buffer.from('/config/c') })
+    assert.equal(
+      await paste(load.replace('--rev=12', `--rev=${header!.revision}`)),
+      '- /config/c (modified after the export)\n'.repeat(2),
+    )
+    assert.equal(await paste('etcdctl ls /config/'), '/config/a/\n')
+  },
+)
+
+procedure(
   'continuous backup',
   ['backup: Continuous backup', 'backup: Continuous backup 2', 'backup: Point-in-time recovery'],
   async (t, save, status, restore) => {

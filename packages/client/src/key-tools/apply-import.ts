@@ -66,8 +66,14 @@ async function checkLargest(plan: Plan): Promise<void> {
   const { key, value, line } = largest
   try {
     const [change] = await compare(plan, [largest])
-    if (change === undefined || change.type === 'expired') return
-    await repeatableTxn(plan.target, { failure: [operationOf(change)] })
+    if (change === undefined) return
+    // Every mod revision is above -1. The compare and the read make this as large as the real transaction.
+    const targetUnion = { case: 'modRevision', value: -1n } as const
+    await repeatableTxn(plan.target, {
+      compare: [{ key, target: CompareTarget.MOD, result: CompareResult.GREATER, targetUnion }],
+      success: [getOperation(key)],
+      failure: [operationOf(change)],
+    })
   } catch (error) {
     if (!isTooLarge(error)) throw error
     const limit = 'exceeds --max-request-bytes of the member or the client'

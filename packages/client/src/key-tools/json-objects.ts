@@ -33,10 +33,12 @@ interface Open {
   readonly line: number
   readonly parent: string | undefined
   readonly fields: Map<string, Value> | undefined
+  /** `#room` at its start. */
+  readonly room: number
 }
 
 /** These bound the memory, whatever the file holds. */
-const STRING_LENGTH_MAX = 32 * 1024 * 1024
+const STRINGS_LENGTH_MAX = 32 * 1024 * 1024
 const DEPTH_MAX = 8
 const FIELDS_MAX = 16
 
@@ -64,6 +66,8 @@ class Parser {
   readonly #open: Open[] = []
   #closed: JsonObject[] = []
   #line = 1
+  /** How many more characters the strings of all open objects may have. */
+  #room = STRINGS_LENGTH_MAX
   /** The field whose value comes next. */
   #name: string | undefined
   #needsColon = false
@@ -82,7 +86,7 @@ class Parser {
       at = end
     }
     this.#rest = text.slice(at)
-    this.#retryLength = Math.min(2 * this.#rest.length, STRING_LENGTH_MAX)
+    this.#retryLength = Math.min(2 * this.#rest.length, this.#room)
     if (isLast && (this.#open.length > 0 || this.#rest !== ''))
       this.#fail('the file ends early: it is truncated, or a closing quote or bracket is missing')
     return this.#closed
@@ -134,8 +138,9 @@ class Parser {
 
   #string(text: string, at: number): number | undefined {
     const end = closingQuote(text, at)
-    if ((end ?? text.length) - at > STRING_LENGTH_MAX) this.#fail('a string exceeds the limit of 32 MiB')
+    if ((end ?? text.length) - at > this.#room) this.#fail('an entry exceeds the limit of 32 MiB')
     if (end === undefined) return undefined
+    this.#room -= end - at
     let value = text.slice(at + 1, end)
     if (NOT_PLAIN.test(value)) value = this.#unescape(value)
     const fields = this.#open.at(-1)?.fields
@@ -177,13 +182,14 @@ class Parser {
     const parent = this.#name ?? this.#open.at(-1)?.parent
     this.#value(isObject ? OBJECT : LIST)
     if (this.#open.length === DEPTH_MAX) this.#fail('nested too deeply: this is not an export of keys')
-    this.#open.push({ line: this.#line, parent, fields: isObject ? new Map() : undefined })
+    this.#open.push({ line: this.#line, parent, fields: isObject ? new Map() : undefined, room: this.#room })
   }
 
   #end(bracket: string): void {
     const open = this.#open.pop()
     if (this.#name !== undefined) this.#fail(`the field ${excerpt(this.#name)} has no value`)
     if (open === undefined || bracket !== (open.fields ? '}' : ']')) this.#fail(`unexpected "${bracket}"`)
+    this.#room = open.room
     if (open.fields) this.#closed.push(open as JsonObject)
   }
 

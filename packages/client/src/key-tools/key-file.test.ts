@@ -132,6 +132,13 @@ test('endless input is rejected at a limit', async () => {
   }
 })
 
+test('the size limit covers all strings of the open objects, and only those', async () => {
+  const large = 'x'.repeat(17 * 1024 * 1024)
+  await assert.rejects(read(`{"a": "${large}", "b": {"${large}"`, 1 << 20), /limit of 32 MiB/)
+  const keys = ['a', 'b'].map((key) => ({ key, value: large }))
+  assert.equal((await read(JSON.stringify({ keys }), 1 << 20)).length, 2)
+})
+
 test('similar keys are told apart as their table grows', () => {
   const keys = new KeyLines()
   for (let i = 1; i < 200_000; i += 2) assert.equal(keys.add(bytesOf(`/k/${i}`), i), undefined)

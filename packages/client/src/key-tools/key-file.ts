@@ -21,6 +21,7 @@ export interface KeyFile extends FileHeader {
   readonly source: FileSource
   readonly count: number
   readonly keys: KeyLines
+  readonly lowest: FileEntry | undefined
   readonly largest: FileEntry | undefined
 }
 
@@ -71,7 +72,7 @@ export async function checkFile(source: FileSource, onKeys: (count: number) => v
   }
   if (count === 0 && !header) throw new FileError(1, `the file has no keys; expected ${EXAMPLE}`)
   for (const entry of [lowest, highest]) if (entry && header?.prefix) checkPrefix(entry, header.prefix)
-  return { clusterId, ...header, source, count, keys, largest }
+  return { clusterId, ...header, source, count, keys, lowest, largest }
 }
 
 function checkPrefix({ key, line }: FileEntry, prefix: Uint8Array): void {

@@ -2,7 +2,7 @@ import { compareBytes, type mvccpb } from '@etcd-ts/api'
 import { prefix } from '../etcd/keys.ts'
 import type { FileEntry } from './file-format.ts'
 import { batchesOf, entriesOf, type KeyFile } from './key-file.ts'
-import { pagesOf } from './pages.ts'
+import { pagesOf, wireRange } from './pages.ts'
 import { foundBy, getOperation, halvesOf, isTooLarge, repeatableTxn, type Target } from './requests.ts'
 
 /** Determines the changes of an import, so that they can be computed again instead of being kept in memory. */
@@ -35,9 +35,11 @@ export interface PlanPart {
   readonly done: number
 }
 
-/** The current revision. An empty transaction needs no permission. @throws ApiError, RpcError */
-export async function planRevision(target: Target): Promise<number> {
-  return (await target(({ kv }, options) => kv.txn({}, options))).header!.revision
+/** The cluster's current revision. It reads a key that the import needs permission for anyway. @throws ApiError, RpcError */
+export async function planRevision(target: Target, file: KeyFile): Promise<number> {
+  // An empty transaction would not do: it is serializable, so a member that is behind responds with its own revision.
+  const { key } = wireRange(prefix(file.lowest?.key ?? file.prefix ?? ''))
+  return (await target(({ kv }, options) => kv.range({ key, countOnly: true }, options))).header!.revision
 }
 
 /** Yields the changes in the order of the file, and then the deletions. @throws EtcdError, ApiError, RpcError */

@@ -1,4 +1,5 @@
 import { createWriteStream, openSync, statSync } from 'node:fs'
+import { Socket } from 'node:net'
 import { dirname } from 'node:path'
 import type { Writable } from 'node:stream'
 import { ApiError, milliseconds } from '@etcd-ts/api'
@@ -12,7 +13,7 @@ import { type Session, openSession } from '../connection/session.ts'
 import { humanSize } from '../output/size.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
-import { interruption } from '../process/interruption.ts'
+import { interruption, unlessInterrupted } from '../process/interruption.ts'
 import type { Io } from '../process/io.ts'
 
 const REPORT_EVERY_MS = 1000
@@ -77,7 +78,7 @@ async function run(invocation: Invocation): Promise<void> {
     throw new ExitError(ExitCode.Interrupted, text)
   }
   if (systemDisk.exists(path) && !statSync(path).isFile())
-    return stream(invocation, path, () => createWriteStream(path, { fd: openSync(path, 'w') }))
+    return stream(invocation, path, () => openDevice(path))
   const session = await openSession(invocation)
   const part = `${path}.part`
   const limit = limitOf(invocation, session)
@@ -105,14 +106,23 @@ async function stream(invocation: Invocation, path: string, open: () => Writable
   try {
     // Opened before connecting, so that the reader of a FIFO sees its end if the member is down.
     const output = open().on('error', () => undefined) // the callback of the write gets the error too
-    for await (const chunk of databaseOf(session, io, limit ? { signal: limit } : {}))
-      await new Promise<void>((resolve, reject) =>
-        output.write(chunk, (error) => (error ? reject(error) : resolve())),
-      )
+    const copy = async (): Promise<void> => {
+      for await (const chunk of databaseOf(session, io, limit ? { signal: limit } : {}))
+        await new Promise<void>((resolve, reject) =>
+          output.write(chunk, (error) => (error ? reject(error) : resolve())),
+        )
+    }
+    await (limit ? unlessInterrupted(copy(), limit) : copy())
   } catch (error) {
     const text = `the snapshot is incomplete: ${failureText(error, path, limit)}`
     throw new ExitError(ExitCode.Interrupted, text, { cause: error })
   }
+}
+
+function openDevice(path: string): Writable {
+  const fd = openSync(path, 'w')
+  // A file stream would block a thread on a full FIFO, and the process could not exit.
+  return statSync(path).isFIFO() ? new Socket({ fd, readable: false }) : createWriteStream(path, { fd })
 }
 
 /** A transfer can take long, so `--command-timeout` applies only if it is set explicitly. */

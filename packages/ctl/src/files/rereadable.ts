@@ -3,6 +3,7 @@ import { createReadStream, fstatSync, openSync, readSync, statSync, unlinkSync, 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { FileSource } from '@etcd-ts/client/key-tools'
+import { fileErrorText } from '../process/file-error.ts'
 
 const CHUNK_BYTES = 32 * 1024
 
@@ -17,16 +18,25 @@ export function rereadable(path: string): FileSource {
   if (found?.isDirectory()) throw new Error(`${path} is a directory: specify a file`)
   if (found?.isFile()) return sourceOf(openSync(path, 'r'))
   const name = join(tmpdir(), `etcdctl-${randomUUID()}`)
-  const descriptor = openSync(name, 'wx+', 0o600)
+  const descriptor = copying(() => openSync(name, 'wx+', 0o600))
   unlinkSync(name)
   let copy: FileSource | undefined
   return async function* () {
     if (copy) return yield* copy()
     for await (const chunk of (found ? createReadStream(path) : process.stdin) as AsyncIterable<Buffer>) {
-      writeFileSync(descriptor, chunk)
+      copying(() => writeFileSync(descriptor, chunk))
       yield chunk
     }
     copy = sourceOf(descriptor)
+  }
+}
+
+function copying<Result>(step: () => Result): Result {
+  try {
+    return step()
+  } catch (cause) {
+    const text = `cannot copy the input to ${tmpdir()} (${fileErrorText(cause)}); set TMPDIR, or specify a file`
+    throw new Error(text, { cause })
   }
 }
 

@@ -139,7 +139,7 @@ async function compare(file: File, onStep: (pairs: number) => void, signal: Abor
     onStep(done)
   }
   const checked = await checkFile(() => chunksOf(file), onKeys)
-  const plan = { target, file: checked, revision: await planRevision(target), prunes: false }
+  const plan = { target, file: checked, revision: await planRevision(target, checked), prunes: false }
   const counts = { created: 0, changed: 0, newer: 0, expired: 0 }
   const listed: Change[] = []
   for await (const { changes, done } of planImport(plan)) {

@@ -3,6 +3,7 @@ import { find, flagsOf } from '../../cli/execute.ts'
 import { openSession } from '../../connection/session.ts'
 import { targetOf } from '../keys/common.ts'
 import { KeyLevels } from '../keys/key-levels.ts'
+import { splitLine, textToAppend } from './bash-line.ts'
 import { KEY_POSITIONS } from './places.ts'
 
 /** The shell is blocked meanwhile. */
@@ -30,7 +31,10 @@ export const completeKeys: Command = {
     ])
     // Otherwise the shell would insert a prefix that only the first keys share.
     if (!isComplete && found.length > 0) found.push(current)
-    for (const key of found) io.out(`${line ? escaped(key.slice(current.length), line.quote) : key}\n`)
+    for (const key of found) {
+      const text = line ? textToAppend(key, line) : key
+      if (text !== undefined) io.out(`${text}\n`)
+    }
   },
 }
 
@@ -42,27 +46,11 @@ async function collect(invocation: Invocation, current: string, found: string[])
   const session = await openSession({ ...invocation, flags }, { readPassword: () => Promise.resolve('') })
   for await (const children of new KeyLevels(await targetOf(session)).under(current)) {
     // Control characters and invalid UTF-8 cannot be shown or typed safely in every shell.
-    found.push(...children.map((child) => child.path).filter((key) => !/[\p{C}\p{Zl}\p{Zp}]/u.test(key)))
+    // A leading - makes a flag, and fish does not escape a leading ~.
+    found.push(
+      ...children.map((child) => child.path).filter((key) => !/^[-~]|[\p{C}\p{Zl}\p{Zp}]/u.test(key)),
+    )
     if (found.length >= CANDIDATES_MAX) return false
   }
   return true
-}
-
-/** Splits a line as sh does, but expands nothing. `quote` is the one that is open at its end, or empty. */
-function splitLine(line: string): { readonly words: readonly string[]; readonly quote: string } {
-  const words = ['']
-  let quote = ''
-  const parts = /(\s+)|'([^']*)('?)|"((?:\\.|[^"])*)("?)|\\?(.)/gs
-  for (const [, space, single, singleEnd, double, doubleEnd, plain] of line.trimStart().matchAll(parts)) {
-    words.push(space ? '' : words.pop()! + (single ?? plain ?? double!.replace(/\\([$`"\\])/g, '$1')))
-    quote = singleEnd === '' ? "'" : doubleEnd === '' ? '"' : ''
-  }
-  return { words, quote }
-}
-
-function escaped(text: string, quote: string): string {
-  if (quote === '') return text.replace(/[^\w@%+=:,./\u0080-\uffff-]/g, '\\$&')
-  const inside = text.replace(quote === '"' ? /["$`\\!]/g : /'/g, `${quote}\\$&${quote}`)
-  // Bash closes the quote, unless the text ends with one.
-  return inside.endsWith(quote) ? inside + quote : inside
 }

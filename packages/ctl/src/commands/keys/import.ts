@@ -10,6 +10,7 @@ import {
   planRevision,
   type Settled,
 } from '@etcd-ts/client/key-tools'
+import { printable } from '@etcd-ts/platform/terminal'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { callErrorText } from '../../connection/call-error.ts'
 import { onlyArgument } from '../../connection/client-command.ts'
@@ -69,12 +70,15 @@ async function run(invocation: Invocation): Promise<void> {
     if (prunes && file.prefix === undefined)
       throw badArguments('--prune needs a file with a "prefix", as `etcdctl export` writes it')
     const target = await targetOf(session)
-    const plan = { target, file, prunes, revision: revision || (await planRevision(target)) }
+    const current = await planRevision(target, file)
+    if (revision > current)
+      throw badArguments(`--rev is above the current revision, ${current}; is the plan from another cluster?`)
+    const plan = { target, file, prunes, revision: revision || current }
     await (flags.bool('apply') ? apply : show)(plan, session, io)
   } catch (error) {
     if (error instanceof ExitError) throw error
     const code = error instanceof FileError ? ExitCode.InvalidInput : ExitCode.Error
-    throw new ExitError(code, failureText(error), { cause: error })
+    throw new ExitError(code, printable(failureText(error)), { cause: error })
   }
 }
 
@@ -100,7 +104,16 @@ async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
   const report = progressLog(io, 'importing')
   const signal = interruption()
   const lines: string[] = []
-  const print = (): void => io.out(lines.splice(0).join(''))
+  const resume = `To continue, repeat the command with --rev=${revision}`
+  const outputFailure = (cause: string): string =>
+    `cannot write to standard output (${cause}), so some changes are missing from the list.\n${resume}`
+  const print = (): void => {
+    try {
+      io.out(lines.splice(0).join(''))
+    } catch (cause) {
+      throw new ExitError(ExitCode.Error, outputFailure(fileErrorText(cause)), { cause })
+    }
+  }
   const summarize = (): void => {
     const { created, changed, deleted, expired, conflict } = counts
     io.err(`${created} created, ${changed} changed, ${deleted} deleted, ${expired + conflict} skipped\n`)
@@ -108,7 +121,7 @@ async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
   // The process exits as soon as its output is closed, as by `| head`.
   const onExit = (): void => {
     summarize()
-    io.err(`Error: standard output was closed. To continue, repeat the command with --rev=${revision}\n`)
+    io.err(`Error: ${outputFailure('it was closed')}\n`)
   }
   process.on('exit', onExit)
   try {
@@ -126,21 +139,23 @@ async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
       },
     })
   } catch (error) {
-    if (error instanceof FileError) throw error
+    if (error instanceof FileError || error instanceof ExitError) throw error
     const isUnknown = error instanceof ImportError && error.cause.outcome === 'unknown'
     if (isUnknown) lines.push(...error.changes.map(({ key }) => `? ${shownKey(key, session)}\n`))
+    print()
     const text = [
       error === signal.reason ? 'interrupted' : failureText(error),
       'The import is incomplete: only the listed changes were made.',
       isUnknown && `Of the ${error.changes.length} marked with ?, either all or none were made.`,
-      !isCompacted(error) && `To continue, repeat the command with --rev=${revision}`,
+      !isCompacted(error) && resume,
     ]
     throw new ExitError(ExitCode.Error, text.filter(Boolean).join('\n'), { cause: error })
   } finally {
-    print()
     process.off('exit', onExit)
     summarize()
   }
+  if (counts.created + counts.changed + counts.deleted > 0)
+    io.err(`Revision before the import: ${revision}\n`)
   if (counts.conflict === 0) return
   const text = `${counts.conflict} of the keys changed after the plan; review a new plan, without --apply and --rev`
   throw new ExitError(ExitCode.Error, text)
