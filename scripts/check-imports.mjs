@@ -38,7 +38,18 @@ const allowed = {
 
 /** The directories of a package, highest layer first. In a package that is not listed, they only have to be acyclic. */
 const layers = {
-  client: ['otel', 'web', 'recipes', 'key-tools', 'diagnostics', 'history', 'etcd', 'core', 'options'],
+  client: [
+    'testing',
+    'otel',
+    'web',
+    'recipes',
+    'key-tools',
+    'diagnostics',
+    'history',
+    'etcd',
+    'core',
+    'options',
+  ],
   server: [
     'embedded',
     'proxy',

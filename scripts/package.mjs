@@ -7,7 +7,7 @@ import { root, setup } from './setup.mjs'
 /** Maps each declaration file in `dist` to its entry point, relative to `packages`. */
 const modules = {
   'client/index.d.ts': 'client/dist/index.d.ts',
-  'client/web.d.mts': 'client/dist/web/index.d.ts',
+  'client/web.d.mts': 'client/dist/web.d.ts',
   'server.d.ts': 'server/dist/embedded/index.d.ts',
 }
 

@@ -41,7 +41,7 @@ const client = {
 }
 
 const webClient = {
-  'client/web': 'client/dist/web/index.js',
+  'client/web': 'client/dist/web.js',
 }
 
 /**

@@ -10,7 +10,7 @@ import { root } from '../setup.mjs'
 const ts = createRequire(import.meta.url)('typescript')
 const packages = join(root, 'packages')
 
-const entries = ['client/dist/index.d.ts', 'client/dist/web/index.d.ts', 'server/dist/embedded/index.d.ts']
+const entries = ['client/dist/index.d.ts', 'client/dist/web.d.ts', 'server/dist/embedded/index.d.ts']
 
 /** Types that a public signature mentions are listed even if they are not exported, provided that they are declared here. */
 const FOLLOWED = /^(client\/|server\/dist\/embedded\/|platform\/dist\/tls\/dialer)/

@@ -7,7 +7,7 @@ import { buildSync } from 'esbuild'
 import { WebSocket } from 'ws'
 
 const { outputFiles } = buildSync({
-  entryPoints: [join(repositoryRoot, 'packages/client/dist/web/index.js')],
+  entryPoints: [join(repositoryRoot, 'packages/client/dist/web.js')],
   bundle: true,
   platform: 'browser',
   format: 'iife',

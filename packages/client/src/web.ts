@@ -1,0 +1,4 @@
+/** The entry point for browsers: `etcd-ts/web` and `@etcd-ts/client/web`. */
+export * from './exports.ts'
+export { Client, type ClientOptions } from './web/client.ts'
+export { Etcd, type EtcdOptions } from './web/etcd.ts'

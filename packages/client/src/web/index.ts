@@ -1,4 +1,0 @@
-/** The entry point for browsers: `etcd-ts/web` and `@etcd-ts/client/web`. */
-export * from '../exports.ts'
-export { Client, type ClientOptions } from './client.ts'
-export { Etcd, type EtcdOptions } from './etcd.ts'
