@@ -7,18 +7,20 @@ async function send(_mail: string, { signal }: { signal: AbortSignal }): Promise
 
 const etcd = new Etcd('localhost:2379')
 
-const mails = new Queue(etcd.at('/outbox/'), { maxAttempts: 2, retryDelaySeconds: (attempt) => 2 ** attempt })
+const mails = new Queue(etcd.at('/outbox/'), { maxAttempts: 2 })
 await mails.add('to nobody')
+await mails.add('a reminder', { delaySeconds: 3600 }) // returns the task's ID
 
-for (let i = 0; i < 2; i++) {
-  const task = await mails.take() // the second call waits for two seconds
-  try {
-    await send(task.value, { signal: task.signal })
-    await task.done()
-  } catch (reason) {
-    await task.release({ reason })
-  }
-}
+const stop = new AbortController()
+process.once('SIGTERM', () => stop.abort())
+await mails.work(
+  async (task) => {
+    if (task.attempt === 2) stop.abort() // ends this example
+    await send(task.value, { signal: task.signal }) // the task is retried if this throws
+  },
+  { concurrency: 4, signal: stop.signal },
+)
+console.log(await mails.count()) // { ready: 0, delayed: 1, held: 0, dead: 1 }
 
 for (const { id, value, reason } of await mails.deadLetters()) {
   console.log(`${value}: ${reason}`) // to nobody: no such address

@@ -81,8 +81,15 @@ export type {
 
 export { Barrier } from './recipes/barrier.ts'
 export { leastLoaded, type Picker, roundRobin, weighted } from './recipes/pickers.ts'
-export { type AddOptions, type DeadLetter, Queue, type QueueOptions } from './recipes/queue.ts'
-export type { ReleaseOptions, Task } from './recipes/task.ts'
+export {
+  type AddOptions,
+  type DeadLetter,
+  Queue,
+  type QueueCounts,
+  type QueueOptions,
+} from './recipes/queue/queue.ts'
+export type { ReleaseOptions, Task } from './recipes/queue/task.ts'
+export type { WorkOptions } from './recipes/queue/work.ts'
 export { type Permit, Semaphore } from './recipes/semaphore.ts'
 export type { Registration } from './recipes/registration.ts'
 export { type Discovery, Services } from './recipes/services.ts'

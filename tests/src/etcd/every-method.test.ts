@@ -111,7 +111,10 @@ onServers('every method', ({ connect, storeFor }) => {
           ),
         },
       ],
-      [queue, { add: ['a'], take: [], deadLetters: [], requeue: ['a'], discard: ['a'] }],
+      [
+        queue,
+        { add: ['a'], take: [], work: [String], count: [], deadLetters: [], requeue: ['a'], discard: ['a'] },
+      ],
       [await queue.take(), { done: [], release: [], giveBack: [], deadLetter: ['a'], toJSON: null }],
       [services, { register: ['a', 'b'], discover: [undefined] }],
       [await services.register('a', 'b'), { deregister: [], withdraw: [] }],

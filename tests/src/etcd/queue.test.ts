@@ -229,10 +229,10 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
     const [etcd, store] = [connect(t), storeFor(t)]
     const link = await ClientLink.start(t, server().clientPort)
     const queue = new Queue(connect(t, { endpoints: link.endpoint }).at(`/${t.name}/`))
-    // The worker deletes this key between reading the queue and watching it.
+    // The worker deletes this key after it has read the queue.
     await store.put('attempts/gone', '')
     const waiting = queue.take(LONG)
-    await until('the worker to wait', async () => (await store.count()) === 0)
+    await until('the worker to wait', async () => (await kinds(store)).join() === 'waiting')
     link.stall()
     link.cut()
     await new Queue(store).add('a')

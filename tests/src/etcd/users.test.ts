@@ -47,6 +47,10 @@ onServers('users and roles', (setup) => {
     await assert.rejects(new Queue(ada.at('/queue/'), { maxAttempts: 2 }).take(), {
       reason: 'permissionDenied',
     })
+    await assert.rejects(new Queue(ada.at('/queue/'), { maxAttempts: 2 }).work(String), {
+      reason: 'permissionDenied',
+    })
+    await assert.rejects(queue.add('later', { delaySeconds: 60 }), { reason: 'permissionDenied' })
     await (await queue.take({ ttl: 100_000 })).release()
     await (await queue.take({ ttl: 100_000 })).done()
     assert.deepEqual([await root.count(prefix('/queue/')), warn.mock.callCount()], [0, 1])

@@ -2,14 +2,19 @@ import { EtcdError } from '../etcd/errors.ts'
 import type { PutOptions } from '../etcd/key-operations.ts'
 import type { Store } from '../etcd/store.ts'
 
+/** 128 random bits in hexadecimal. */
+export function randomName(): string {
+  const parts = crypto.getRandomValues(new Uint32Array(4))
+  return Array.from(parts, (part) => part.toString(16).padStart(8, '0')).join('')
+}
+
 /** Puts a value exactly once, under a random key. */
 export async function putNew<Read, Written>(
   store: Store<Read, Written>,
   value: Written,
   options: Omit<PutOptions, 'ifRevision'>,
+  name = randomName(),
 ): Promise<void> {
-  const parts = crypto.getRandomValues(new Uint32Array(4))
-  const name = Array.from(parts, (part) => part.toString(16).padStart(8, '0')).join('')
   try {
     // The condition makes the put safe to retry after an unknown outcome.
     await store.put(name, value, { ...options, ifRevision: 0 })

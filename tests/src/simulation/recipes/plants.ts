@@ -45,9 +45,10 @@ function unconditional(text: string): ClientPlant {
   })
 }
 
-/** Diverts the puts of transactions from the keys with a prefix to other keys. */
-function misplacing(prefix: string): ClientPlant {
+/** Diverts the puts of transactions that mention `text` from the keys with a prefix to other keys. */
+function misplacing(prefix: string, text = ''): ClientPlant {
   return sending(Txn, (request) => {
+    if (!textOf(request).includes(text)) return request
     const txn = Txn.request.decode(request)
     for (const { request: step } of txn.success) {
       if (step?.case === 'requestPut' && textOf(step.value.key).startsWith(prefix))
@@ -140,7 +141,8 @@ export const plants: Readonly<Record<string, readonly [ClientPlant, Scenario, Re
     /opened for 2/,
   ],
   'attempts that are not counted': [misplacing('/jobs/attempts/'), queue, /was claimed \d+ times/],
-  'retries without a delay': [misplacing('/jobs/delayed/'), queue, /before its delay/],
+  'tasks that are added without their delay': [misplacing('/jobs/delayed/'), queue, /ahead of its start/],
+  'retries without a delay': [misplacing('/jobs/delayed/', '/jobs/taken/'), queue, /before its delay/],
   'dead letters that are not stored': [misplacing('/jobs/dead/'), queue, /neither done nor dead/],
   'watches that drop deletions': [missing(({ type }) => type === DELETE), live, /the map has .* at/],
   'watches that fall silent': [

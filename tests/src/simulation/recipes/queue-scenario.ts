@@ -1,4 +1,5 @@
-import { Queue, type Task } from '@etcd-ts/client'
+import { isDeepStrictEqual } from 'node:util'
+import { Queue, type QueueCounts, type Task } from '@etcd-ts/client'
 import { HistoryError } from '@etcd-ts/testkit'
 import { Claims } from './claims.ts'
 import { Ledger } from './ledger.ts'
@@ -8,11 +9,13 @@ import type { SimClient } from './sim-client.ts'
 
 const ATTEMPTS_MAX = 3
 const DELAY_SECONDS = 2
+const CONCURRENCY = 2
 
 /**
  * A task has one worker at a time, and leaves the queue only because a worker has done it, or as a dead letter after
  * its last attempt. Attempts are counted, retries are delayed, a dead letter stays until it is requeued, and a malformed
- * task holds up no other.
+ * task holds up no other. A task that is added with a delay is not taken early, the counts are those of one revision,
+ * and `work` survives every fault, keeps to its concurrency, and returns only after its handlers.
  */
 export async function queue(sim: RecipeSimulation): Promise<void> {
   const { history } = sim
@@ -20,11 +23,20 @@ export async function queue(sim: RecipeSimulation): Promise<void> {
   const queueOf = ({ etcd }: SimClient): Queue<number, number> =>
     new Queue(etcd.at('/jobs/', numbers), options)
   const ledger = new Ledger()
+  /** By value, the earliest time for the first attempt. */
+  const startsMs = new Map<number, number>()
   let isDraining = false
   sim.start(1, async (client) => {
     await client.idleUntil(() => !isDraining && history.list('/jobs/tasks/').length < 4)
     const queue = queueOf(client)
-    await ledger.attempt((id) => queue.add(id))
+    await ledger.attempt(async (value) => {
+      const delaySeconds = value % 3 === 2 ? DELAY_SECONDS : 0
+      startsMs.set(value, sim.nowMs + 1000 * delaySeconds)
+      const id = await queue.add(value, { delaySeconds })
+      if (history.puts(`/jobs/tasks/${id}`)[0]?.value !== String(value))
+        throw new HistoryError(`task ${value} does not have the ID ${id}`)
+    })
+    checkCounts(sim, history.revision, await queue.count())
     await client.idle(800)
     const [letter] = client.random.chance(0.2) ? await queue.deadLetters() : []
     if (letter !== undefined) await queue.requeue(letter.id)
@@ -35,15 +47,22 @@ export async function queue(sim: RecipeSimulation): Promise<void> {
   sim.onRevision((revision) => checkDepartures(sim, revision, done))
   /** By task ID, the earliest time for its next attempt. */
   const dueMs = new Map<string, number>()
-  sim.start(3, async (client) => {
+  /** Returns whether the attempt has succeeded. */
+  const attempt = async (client: SimClient, task: Task<number>): Promise<boolean> => {
+    checkAttempt(sim, task, dueMs.get(task.id))
+    if (history.appliedMs(task.revision) < startsMs.get(task.value)!)
+      throw new HistoryError(`task ${task.value} was taken ahead of its start`)
+    await claims.hold(client, task, task.id)
+    // Of four tasks, one always fails, and one fails at first.
+    if (task.value % 4 === 0 || (task.value % 4 === 1 && task.attempt === 1)) return false
+    done.add(task.value)
+    return true
+  }
+  sim.start(1, (client) => workForAWhile(sim, client, queueOf(client), (task) => attempt(client, task)))
+  sim.start(2, async (client) => {
     const task = await queueOf(client).take({ ttl: TTL })
     try {
-      checkAttempt(sim, task, dueMs.get(task.id))
-      await claims.hold(client, task, task.id)
-      // Of four tasks, one always fails, and one fails at first.
-      if (task.value % 4 === 0 || (task.value % 4 === 1 && task.attempt === 1)) return
-      done.add(task.value)
-      await task.done()
+      if (await attempt(client, task)) await task.done()
     } finally {
       const startMs = sim.nowMs
       const taken = history.get(`/jobs/taken/${task.id}`, task.revision)!
@@ -71,6 +90,42 @@ export async function queue(sim: RecipeSimulation): Promise<void> {
       .map(({ key, value }) => [key, Number(value)]),
   )
   ledger.check([...added.values()])
+}
+
+async function workForAWhile(
+  sim: RecipeSimulation,
+  client: SimClient,
+  queue: Queue<number, number>,
+  attempt: (task: Task<number>) => Promise<boolean>,
+): Promise<void> {
+  const fail = (error: unknown): void => sim.cluster.fail(error)
+  let running = 0
+  const handler = async (task: Task<number>): Promise<void> => {
+    if (++running > CONCURRENCY) fail(new HistoryError(`${client.name} runs ${running} handlers`))
+    let hasSucceeded = false
+    // `work` would take a failed check for a failed attempt.
+    await sim.tolerate(client, async () => void (hasSucceeded = await attempt(task))).catch(fail)
+    running--
+    if (!hasSucceeded) throw new Error('failed')
+  }
+  const stop = new AbortController()
+  void client.idle(10_000).then(() => stop.abort())
+  await queue.work(handler, { concurrency: CONCURRENCY, ttl: TTL, signal: stop.signal }).catch(fail)
+  if (running > 0 || (client.isOpen && !stop.signal.aborted))
+    throw new HistoryError(`the loop of ${client.name} has returned early`)
+}
+
+/** The counts must be those of a revision since `from`. */
+function checkCounts({ history }: RecipeSimulation, from: number, counts: QueueCounts): void {
+  for (let revision = from; revision <= history.revision; revision++) {
+    const stored = { ready: 0, delayed: 0, held: 0, dead: history.list('/jobs/dead/', revision).length }
+    for (const { key } of history.list('/jobs/tasks/', revision)) {
+      const has = (kind: string): boolean => history.get(key.replace('tasks', kind), revision) !== undefined
+      stored[has('taken') ? 'held' : has('delayed') ? 'delayed' : 'ready']++
+    }
+    if (isDeepStrictEqual(stored, counts)) return
+  }
+  throw new HistoryError(`the queue never had the counts ${JSON.stringify(counts)}`)
 }
 
 function checkDepartures(sim: RecipeSimulation, revision: number, done: ReadonlySet<number>): void {

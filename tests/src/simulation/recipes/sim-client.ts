@@ -41,6 +41,7 @@ export class SimClient {
       },
       clock,
       random: this.random.fork(),
+      logger: { info: () => undefined, warn: (line) => cluster.note(`${name} logs: ${line}`) },
       onClose: () => transport.close(),
     })
     this.etcd = new Etcd(this.core)

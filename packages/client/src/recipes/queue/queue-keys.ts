@@ -6,21 +6,31 @@
  * | `tasks/ID` | until the task is done or dead | the task |
  * | `taken/ID` | while a worker holds the task, on its lease | empty |
  * | `attempts/ID` | from the first attempt on | the number of attempts |
- * | `delayed/ID` | until the task may be retried, on a lease that is not renewed | empty |
+ * | `delayed/ID` | until the task may be taken, on a lease that is not renewed | empty |
  * | `dead/ID`, `reasons/ID` | while the task is a dead letter | the task, and the reason as text |
+ * | `waiting/LEASE`, or `taken/waiting/LEASE` if that is denied | while a worker waits, on its lease | empty |
  *
  * Workers of earlier versions know only `tasks/` and `taken/`, which alone decide who holds a task.
  */
 import { Code } from '@etcd-ts/grpc/call'
-import type { Limits } from '../etcd/calls.ts'
-import { EtcdError } from '../etcd/errors.ts'
-import { prefix } from '../etcd/keys.ts'
-import type { Lease } from '../etcd/lease.ts'
-import type { Store } from '../etcd/store.ts'
-import type { Claim, Condition, Step, Txn } from '../etcd/txn/txn-types.ts'
-import { idOf, type Ready } from './queue-order.ts'
+import type { Limits } from '../../etcd/calls.ts'
+import { EtcdError, type Reason } from '../../etcd/errors.ts'
+import { prefix } from '../../etcd/keys.ts'
+import type { Lease } from '../../etcd/lease.ts'
+import type { Store } from '../../etcd/store.ts'
+import type { Claim, Condition, Step, Txn } from '../../etcd/txn/txn-types.ts'
+import { idOf, type Ready } from './queue-state.ts'
 
 const REASON_LENGTH_MAX = 1_000
+/** The tasks in one transaction. Claiming each uses four of the 128 operations that a member allows by default. */
+export const BATCH = 30
+
+/** The tasks that a worker should try to claim, in order. */
+export interface Offer {
+  readonly tasks: readonly Ready[]
+  /** The key with which the worker waits. */
+  readonly waiter: string
+}
 
 /** A task that this worker has claimed. */
 export interface Taken {
@@ -60,19 +70,24 @@ export class QueueKeys {
    * transaction spares competing workers a request for each task that another has won.
    */
   async take(
-    tasks: readonly Ready[],
+    { tasks, waiter }: Offer,
     lease: Lease,
     isCounted: boolean,
     limits: Limits,
   ): Promise<Taken | undefined> {
     const claims = tasks.reduceRight<Txn<string> | undefined>(
-      (others, { id, attempts, countedAt }) => ({
+      (others, { id, created, attempts, countedAt }) => ({
         if: [
-          { key: `tasks/${id}`, exists: true },
+          { key: `tasks/${id}`, created },
+          { key: `delayed/${id}`, exists: false },
           { key: `taken/${id}`, exists: false },
           { key: `attempts/${id}`, revision: countedAt },
         ],
-        do: [{ put: `taken/${id}`, value: '', lease }, ...(isCounted ? [count(id, attempts + 1)] : [])],
+        do: [
+          { put: `taken/${id}`, value: '', lease },
+          { delete: waiter },
+          ...(isCounted ? [count(id, attempts + 1)] : []),
+        ],
         else: others === undefined ? [] : [{ txn: others }],
       }),
       undefined,
@@ -105,6 +120,27 @@ export class QueueKeys {
       txn: { if: [{ key: `taken/${id}`, lease }], do: [count(id, attempts)] },
     }))
     if (steps.length > 0) await this.#store.txn({ do: steps })
+  }
+
+  /** Deletes the counters of tasks that no longer exist. */
+  async forgetAttempts(ids: readonly string[], limits: Limits): Promise<void> {
+    for (const batch of batchesOf(ids)) {
+      const { results } = await this.#store.txn(
+        {
+          if: batch.map((id) => ({ key: `tasks/${id}`, exists: false })),
+          do: batch.map((id) => ({ delete: `attempts/${id}` })),
+        },
+        limits,
+      )
+      // Another worker is ahead.
+      if (results.every(({ deleted }) => deleted === 0)) return
+    }
+  }
+
+  /** Deletes the keys of waiting workers. */
+  async evict(waiters: readonly string[], limits: Limits): Promise<void> {
+    for (const batch of batchesOf(waiters))
+      await this.#store.txn({ do: batch.map((key) => ({ delete: key })) }, limits)
   }
 
   /** Ends the task's lease when the task or its claim is deleted. */
@@ -236,6 +272,17 @@ function held({ id, revision }: Taken): Condition<string> {
 
 function count(id: string, attempts: number): Step<string> {
   return attempts === 0 ? { delete: `attempts/${id}` } : { put: `attempts/${id}`, value: String(attempts) }
+}
+
+function* batchesOf<Item>(items: readonly Item[]): Generator<readonly Item[], void, undefined> {
+  for (let i = 0; i < items.length; i += BATCH) yield items.slice(i, i + BATCH)
+}
+
+/** A rejection handler that turns the errors with these reasons into undefined. */
+export function ignoring(...reasons: readonly Reason[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof EtcdError && reasons.includes(error.reason))) throw error
+  }
 }
 
 /** Whether a write may have been applied, and there is time left to find out. */
