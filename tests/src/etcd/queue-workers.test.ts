@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test, type TestContext } from 'node:test'
 import { Etcd, everything, prefix, Queue, type Store, text } from '@etcd-ts/client'
-import { eventually, ServerProcess } from '@etcd-ts/testkit'
+import { ClientLink, eventually, ServerProcess } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
 /** No lease expires on a slow machine. */
@@ -64,7 +64,7 @@ void test('a task wakes one of 50 idle workers', async (t) => {
   await Promise.all([etcd.close(), ...workers])
 })
 
-onServers('queue workers', ({ connect, storeFor }) => {
+onServers('queue workers', ({ connect, storeFor, server }) => {
   void test('a delayed task keeps its ID and its place, and each task is counted once', async (t) => {
     const store = storeFor(t)
     const queue = new Queue(store)
@@ -78,6 +78,18 @@ onServers('queue workers', ({ connect, storeFor }) => {
     await connect(t).revoke((await store.get(`delayed/${id}`)).lease)
     const task = await queue.take(LONG)
     assert.deepEqual([task.id, task.value, task.attempt], [id, 'later', 1])
+  })
+
+  void test('add succeeds if an outage lasts longer than the delay', async (t) => {
+    const store = storeFor(t)
+    const link = await ClientLink.start(t, server().clientPort)
+    const queue = new Queue(connect(t, { endpoints: link.endpoint }).at(`/${t.name}/`))
+    link.dropAnswerTo(/delayed\/\w{32}/)
+    const adding = queue.add('a', { delaySeconds: 10_000 })
+    await untilCount(store, 'delayed/', 1)
+    await connect(t).revoke((await store.list().all())[0]!.lease)
+    link.cut()
+    assert.equal(await adding, (await queue.take(LONG)).id)
   })
 
   void test('work keeps to its concurrency, and finishes its tasks when it is stopped', async (t) => {

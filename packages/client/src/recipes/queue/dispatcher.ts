@@ -16,10 +16,10 @@ import { WAITING, WAITING_RESTRICTED } from './queue-state.ts'
 
 /** How long the second worker leaves a ready task to the first. Each doubling of the position adds as much again. */
 const PATIENCE_MS = 500
-/** How long an unused cache is kept. Its watch keeps the process alive, and a queue has no `close`. */
+/** How long an unused cache is kept. A queue has no `close` that could end its watch. */
 const LINGER_MS_MIN = 250
-const LINGER_MS_MAX = 10_000
-const LINGER_MS_PER_TASK = 1
+const LINGER_MS_MAX = 60_000
+const LINGER_MS_PER_TASK = 10
 
 export class Dispatcher {
   readonly #store: Store

@@ -143,8 +143,11 @@ export class Queue<Read, Written> {
       )
     const id = randomName()
     // The delay comes first, so that no worker sees the task without it. On its own it has no effect, and expires.
-    if (delay > 0)
-      await putNew(this.#store.at('delayed/', text), '', { holding, ttl: delay, signal, timeoutMs }, id)
+    if (delay > 0) {
+      const timed = { holding, ttl: delay, signal, timeoutMs }
+      // If its lease has expired during an outage, the delay is over.
+      await putNew(this.#store.at('delayed/', text), '', timed, id).catch(ignoring('leaseNotFound'))
+    }
     await putNew(this.#store.at('tasks/'), value, { holding, ttl, lease, signal, timeoutMs }, id)
     return id
   }
