@@ -173,4 +173,20 @@ onServers('recipes', ({ connect, storeFor }) => {
     await registrations[1]!.withdraw()
     assert.equal(await store.count(), 0)
   })
+
+  void test('a release is not cancelled by its own signal, or by one that follows it', async (t) => {
+    const store = storeFor(t)
+    for (const pass of [(own: AbortSignal) => own, (own: AbortSignal) => AbortSignal.any([own])]) {
+      const registration = await new Services(store).register('service', '')
+      await registration.deregister({ signal: pass(registration.signal) })
+      const lock = await store.lock('lock')
+      const lease = await store.lease(60)
+      await new Topic(store).publish('', { lease, holding: lock })
+      await lease.revoke({ signal: pass(lease.signal) })
+      await lock.unlock({ signal: pass(lock.signal) })
+      const leadership = await store.campaign('election', '')
+      await leadership.resign({ signal: pass(leadership.signal) })
+      assert.deepEqual(await store.list().all(), [])
+    }
+  })
 })

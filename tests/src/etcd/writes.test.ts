@@ -4,7 +4,18 @@ import { EtcdError, type PutOptions } from '@etcd-ts/client'
 import { cutEverywhere } from './cuts.ts'
 import { onServers } from './on-servers.ts'
 
-onServers('writes over connections that are cut', ({ storeFor, server }) => {
+onServers('writes over connections that are cut', ({ connect, storeFor, server }) => {
+  void test('an oversized response leaves the outcome unknown, and an oversized request fails', async (t) => {
+    const store = storeFor(t)
+    const limited = connect(t, { maxReceiveBytes: 1000, maxSendBytes: 1000 }).at(`/${t.name}/`)
+    const [large, reason] = ['x'.repeat(2000), 'resourceExhausted']
+    await store.put('a', large)
+    await assert.rejects(limited.get('a'), { reason, outcome: 'failed' })
+    await assert.rejects(limited.put('a', 'new', { previous: true }), { reason, outcome: 'unknown' })
+    await assert.rejects(limited.put('a', large), { reason, outcome: 'failed' })
+    assert.equal((await store.get('a')).value, 'new')
+  })
+
   /**
    * Puts one key per cut position.
    * @returns the outcome that the client saw, and how often the key was written

@@ -89,6 +89,8 @@ export class SimCluster {
   readonly founders: readonly Node[]
   /** Ids of members whose removal was acknowledged. */
   readonly removedIds = new Set<bigint>()
+  /** Whether `replaceHosts` has been called. */
+  isRestored = false
   readonly #options: ClusterOptions
   readonly #flags: readonly string[]
   readonly #walSegmentBytes: number
@@ -307,6 +309,16 @@ export class SimCluster {
     const line = `${this.clock.monotonicMs()} ${text}`
     this.journal.push(line)
     this.#options.trace?.(line)
+  }
+
+  /** Kills all members, and gives each the host at its index in `hosts`. Terms may repeat from then on. */
+  replaceHosts(hosts: readonly SimHost[]): void {
+    for (const [index, node] of this.nodes.entries()) {
+      this.end(node, 'kill')
+      node.host = hosts[index]!
+    }
+    this.#leaders.clear()
+    this.isRestored = true
   }
 
   /** Starts the initial members. */

@@ -19,6 +19,21 @@ export async function withAnySignal<Result>(
   }
 }
 
+/**
+ * Calls `stop`, which may abort a resource's `own` signal, and returns the signal for the request that releases the
+ * resource. That is `given`, unless it is `own` or aborts with it: a release must not cancel itself.
+ */
+export function signalForRelease(
+  given: AbortSignal | undefined,
+  own: AbortSignal,
+  stop: () => void,
+): AbortSignal | undefined {
+  const wasAborted = given?.aborted
+  stop()
+  const followsOwn = given?.aborted === true && (!wasAborted || given.reason === own.reason)
+  return followsOwn ? undefined : given
+}
+
 /** A subset of `Promise.withResolvers`, which Node 20 lacks. */
 export function withResolver<Value>(): {
   readonly promise: Promise<Value>

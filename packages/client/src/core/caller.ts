@@ -28,6 +28,7 @@ import { Log, type Logger } from './log.ts'
 import { checkMessage } from '../options/messages.ts'
 import { LIMITS, settingsShape } from '../options/shape.ts'
 import { FAILOVER_ONLY, type RetryPolicy } from './retry-policy.ts'
+import { Timeline } from './timeline.ts'
 
 /** The options of a unary call of `Client`. */
 export interface CallOptions {
@@ -118,6 +119,7 @@ export class Caller {
   readonly #quorum: number
   readonly #random: Random
   #metadata: KnownMetadata = { token: undefined }
+  #timeline = new Timeline()
 
   constructor(options: CallerOptions) {
     this.clock = options.clock ?? defaultClock
@@ -130,6 +132,12 @@ export class Caller {
     this.#onRetry = options.onRetry
     this.#quorum = options.quorum ?? 1
     this.#random = options.random ?? defaultRandom
+  }
+
+  /** The cluster's current timeline, as far as the client knows. */
+  get timeline(): Timeline {
+    while (this.#timeline.restored !== undefined) this.#timeline = this.#timeline.restored.timeline
+    return this.#timeline
   }
 
   /**
@@ -182,9 +190,13 @@ export class Caller {
         if (this.#tokens.isFirstMissing) await this.#tokens.renew(this.#remaining(call))
         token = this.#tokens.token
         const options = this.#transportOptions(call, movable, deadlineAtMs - clock.monotonicMs())
-        return method.response.decode(
+        const { timeline } = this
+        const seen = timeline.revision
+        const response = method.response.decode(
           await this.#transport.unary(method.path, bytes, withTrace(options, trace)),
         )
+        timeline.observe(method.path, request, response, seen, this.log)
+        return response
       } catch (error) {
         await this.#prepareRetry(call, error, token).catch((failure: unknown) => {
           call.authRetry = undefined

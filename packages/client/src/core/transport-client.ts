@@ -11,6 +11,7 @@ import type { Log } from './log.ts'
 import { DiagnosticsClient } from './services/diagnostics.ts'
 import { MaintenanceClient } from './services/maintenance.ts'
 import type { UnavailableEndpoint } from './sockets/endpoint-problem.ts'
+import type { Timeline } from './timeline.ts'
 import { Tokens, type Credentials } from './tokens.ts'
 import { WatchClient } from './watch/watch-client.ts'
 import { checkMessage } from '../options/messages.ts'
@@ -80,6 +81,7 @@ export class TransportClient {
   /** @internal */
   readonly log: Log
   protected readonly tokens: Tokens
+  readonly #caller: Caller
   readonly #watches: WatchClient
   readonly #onClose: (() => void) | undefined
 
@@ -94,6 +96,7 @@ export class TransportClient {
     const auth = (): AuthClient => new AuthClient(new Caller({ ...options, tokens: noToken }))
     this.tokens = new Tokens(credentials, auth, authTimeoutMs, clock, options.warnLater)
     const caller = new Caller({ ...options, tokens: this.tokens })
+    this.#caller = caller
     this.log = caller.log
     const callers = new Map<string, Caller>()
     const callerAt = (endpoint: string): Caller => {
@@ -113,6 +116,11 @@ export class TransportClient {
     this.diagnostics = new DiagnosticsClient(caller, callerAt)
     this.auth = new AuthClient(caller)
     this.#watches = new WatchClient(caller, options.watchBufferBytes)
+  }
+
+  /** @internal */
+  get timeline(): Timeline {
+    return this.#caller.timeline
   }
 
   /** Watches a key or range. Throws only a TypeError for a misspelt field: other errors are reported by iterating the watcher. */

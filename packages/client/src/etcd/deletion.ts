@@ -41,6 +41,7 @@ export async function deletionOf(
         signal,
         requireLeader: true,
         noGap: true,
+        timeline: calls.core.timeline,
       })) {
         if (events.length > 0) return true
       }

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { constants, createServer } from 'node:http2'
+import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { Code, GrpcError } from '@etcd-ts/grpc/call'
 import { clientError } from '../core/errors.ts'
 import { errorOf } from './errors.ts'
+import { Etcd } from './etcd.ts'
 
 for (const [message, outcome] of [
   ['the client has read nothing of its response for too long', 'unknown'],
@@ -10,11 +14,25 @@ for (const [message, outcome] of [
     'the client does not read, and there is no memory for another response that waits for it; the write has been applied',
     'unknown',
   ],
+  ['grpc: trying to send message larger than max (9 vs. 8)', 'unknown'],
+  ['grpc: received message larger than max (9 vs. 8)', 'failed'],
   ['etcdserver: the disk of member 8e9e05c52164694d is full', 'failed'],
 ] as const) {
   void test(`a write has the outcome ${outcome} after: ${message}`, () => {
     const error = clientError(new GrpcError(Code.ResourceExhausted, message))
     assert.equal(errorOf(error, true, undefined).outcome, outcome)
     assert.equal(errorOf(error, false, undefined).outcome, 'failed')
+  })
+}
+
+for (const code of ['FLOW_CONTROL_ERROR', 'ENHANCE_YOUR_CALM', 'INADEQUATE_SECURITY'] as const) {
+  void test(`a write has an unknown outcome after a stream reset with ${code}`, async (t) => {
+    const server = createServer().on('stream', (stream) =>
+      stream.on('error', () => undefined).close(constants[`NGHTTP2_${code}`]),
+    )
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const etcd = new Etcd(`127.0.0.1:${(server.address() as AddressInfo).port}`)
+    t.after(() => etcd.close().then(() => void server.close()))
+    await assert.rejects(etcd.put('a', ''), { outcome: 'unknown', message: new RegExp(code) })
   })
 }

@@ -134,8 +134,12 @@ const REJECTION_CODES: ReadonlySet<number> = new Set([
   Code.Unauthenticated,
 ])
 
-/** The exception: a member drops the response to an applied write with `ResourceExhausted` if the client does not read. */
-const DROPPED_RESPONSE = /^the client (?:has read nothing|does not read)/
+/**
+ * The exception: a member drops the response to an applied write with `ResourceExhausted` if the client does not read,
+ * or if the response is too large to send.
+ */
+const DROPPED_RESPONSE =
+  /^(?:the client (?:has read nothing|does not read)|grpc: trying to send message larger)/
 
 /** Errors with the same guarantee, but a less specific status code. */
 const REJECTION_REASONS: ReadonlySet<Reason> = new Set([
@@ -171,7 +175,7 @@ export function errorOf(error: unknown, changes: boolean, signal: AbortSignal | 
 function isRejection({ code, cause }: ApiError | RpcError, reason: Reason): boolean {
   // Without a status from a member, the call ended before it was sent or while backing off after a rejection.
   if (!(cause instanceof GrpcError) || cause.unprocessed) return true
-  if (DROPPED_RESPONSE.test(cause.message)) return false
+  if (cause.isLocal || DROPPED_RESPONSE.test(cause.message)) return false
   // A member may report NOSPACE after it has applied the write.
   return (REJECTION_CODES.has(code) && reason !== 'noSpace') || REJECTION_REASONS.has(reason)
 }

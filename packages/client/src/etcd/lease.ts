@@ -1,4 +1,5 @@
 import { textOf } from '@etcd-ts/api'
+import { signalForRelease } from '../core/async.ts'
 import type { KeptLease } from '../core/lease/kept-lease.ts'
 import { isTransient } from '../core/retry-policy.ts'
 import { secondsOf } from '../options/numbers.ts'
@@ -78,9 +79,7 @@ export class Lease implements AsyncDisposable {
   async revoke(limits: Limits = {}): Promise<void> {
     checkLimits('revoke', limits)
     const { timeoutMs } = limits
-    // The lease's own signal aborts right here, which must not cancel the request.
-    const signal = limits.signal === this.signal ? undefined : limits.signal
-    this.#stop()
+    const signal = signalForRelease(limits.signal, this.signal, () => this.#stop())
     try {
       await revoke(this.#calls, this.id, { signal, timeoutMs: timeoutMs ?? this.ttl * 1000 })
     } catch (error) {
@@ -105,11 +104,18 @@ export class Lease implements AsyncDisposable {
 
   /** @internal Use `Store.claim`. */
   endWith(key: Uint8Array, revision: number): void {
-    void deletionOf(this.#calls, key, revision, this.signal).then((isDeleted) => {
-      if (!isDeleted || this.signal.aborted) return
-      this.#abort.abort(new EtcdError('lost', `the key ${JSON.stringify(textOf(key))} was deleted`))
+    const lose = (why: string): void => {
+      if (this.signal.aborted) return
+      this.#abort.abort(new EtcdError('lost', why))
       // Best effort: the lease is no longer renewed, so it expires otherwise.
       this.revoke().catch(() => undefined)
+    }
+    if (this.signal.aborted) return
+    // Even if the snapshot has the key, what its holder has written since is gone.
+    const leaveTimeline = this.#calls.core.timeline.onRestored(({ message }) => lose(message))
+    void this.#kept.ended.then(leaveTimeline)
+    void deletionOf(this.#calls, key, revision, this.signal).then((isDeleted) => {
+      if (isDeleted) lose(`the key ${JSON.stringify(textOf(key))} was deleted`)
     })
   }
 

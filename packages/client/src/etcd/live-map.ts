@@ -1,7 +1,8 @@
 import { ApiError, mvccpb } from '@etcd-ts/api'
 import { factorBetween, sleep, wallMsOf } from '../core/clock.ts'
 import { checkArgument, checkLimits } from '../options/shape.ts'
-import { CompactedError, type Watcher } from '../core/watch/watch-types.ts'
+import type { Timeline } from '../core/timeline.ts'
+import { isGap, type Watcher } from '../core/watch/watch-types.ts'
 import type { Limits } from './calls.ts'
 import { ChangeReader } from './change-reader.ts'
 import { type Entry, missing } from './entry.ts'
@@ -30,7 +31,7 @@ export interface Staleness {
   /**
    * - `disconnected`: the connection was lost, or the member stopped responding;
    * - `noLeader`: the member has no leader;
-   * - `catchingUp`: the map is fetching the changes that it missed, or reloading after a compaction;
+   * - `catchingUp`: the map is fetching the changes that it missed, or reloading after a compaction or restore;
    * - `failed`: a member has refused the map, for example with `permissionDenied`. This is final;
    * - `closed`: the map or its client was closed. This is final.
    */
@@ -74,12 +75,15 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   readonly #waiting = new Set<() => void>()
   readonly #ended = new AbortController()
   #revision = 0
+  /** The timeline in which the last load began. */
+  #timeline: Timeline
   #stale: Staleness | undefined
 
   private constructor(scope: Scope<Value, never>, keys: Keys, options: InvalidValueOptions) {
     this.#scope = scope
     this.#keys = keys
     this.#options = options
+    this.#timeline = scope.calls.core.timeline
   }
 
   /** @internal Use `Store.live`. */
@@ -232,17 +236,19 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   async #load({ signal, timeoutMs }: Limits): Promise<void> {
     const skipped: InvalidValueError[] = []
     const onInvalid = (error: InvalidValueError): unknown => skipped.push(error)
+    const { timeline } = this.#scope.calls.core
     const listing = new Listing(this.#scope, this.#keys, { signal, timeoutMs, onInvalid })
     const entries = await listing.all()
     const gone = new Set(this.#entries.keys())
     for (const entry of entries) {
       gone.delete(entry.key)
-      const isKnown = entry.revision <= this.#revision && entry.revision === this.entry(entry.key).revision
+      const isKnown = timeline === this.#timeline && entry.revision === this.entry(entry.key).revision
       if (!isKnown) this.#put(entry)
     }
     for (const key of gone) this.#delete(key)
     const unreported = skipped.filter(({ key, revision }) => this.#invalid.get(key) !== revision)
     this.#invalid = new Map(skipped.map(({ key, revision }) => [key, revision]))
+    this.#timeline = timeline
     this.#moveTo(listing.revision!)
     for (const error of unreported) reportInvalid(error, this.#options, this.#scope.calls.core.log)
   }
@@ -255,12 +261,16 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
       this.#markStale(error?.reason === 'noLeader' ? 'noLeader' : 'disconnected', error)
     }
     const onCreated = (): void => {
-      if (this.#stale !== undefined) void this.#catchUp(watcher)
+      if (this.#stale !== undefined) void this.#catchUp()
     }
-    const onSilent = (): void => void this.#catchUp(watcher, 'disconnected')
+    const onSilent = (): void => void this.#catchUp('disconnected')
     const options = { from: this.#revision + 1, signal }
-    const watcher = openWatcher(this.#scope, this.#keys, options, { onInterrupted, onCreated, onSilent })
-    return watcher
+    return openWatcher(this.#scope, this.#keys, options, {
+      onInterrupted,
+      onCreated,
+      onSilent,
+      timeline: this.#timeline,
+    })
   }
 
   /** Applies watch events until the map ends, and reloads it whenever a watcher cannot go on. Never rejects. */
@@ -271,9 +281,11 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
         try {
           for await (const { header, events } of watcher) this.#apply(events, header!.revision)
         } catch (error) {
-          if (!(error instanceof CompactedError)) throw error
+          if (!isGap(error)) throw error
         }
         this.#markStale('catchingUp')
+        // A restored cluster reuses revisions, so the map's own say nothing about it.
+        if (this.#timeline.restored !== undefined) this.#revision = 0
         while (!(await this.#tryTo(() => this.#load({ signal, timeoutMs: Infinity }))))
           signal.throwIfAborted()
       }
@@ -286,11 +298,10 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
    * Clears `stale` once the map has everything that was written before now. That a member has created the watcher does
    * not show this: the missed events are yet to come, and the member itself may be behind. Never rejects.
    */
-  async #catchUp(watcher: Watcher, reason: Staleness['reason'] = 'catchingUp'): Promise<void> {
+  async #catchUp(reason: Staleness['reason'] = 'catchingUp'): Promise<void> {
     this.#markStale(reason)
     const { signal } = this
     const stale = this.#stale
-    const known = this.#revision
     let target: number | undefined
     const check = async (): Promise<void> => {
       const revision = await this.#skipAhead({ signal })
@@ -300,11 +311,6 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     for (let pollMs = POLL_FIRST_MS; this.#stale === stale && !signal.aborted; pollMs *= 2) {
       await this.#tryTo(check)
       if (target === undefined || this.#stale !== stale) continue
-      if (target < known) {
-        // The cluster was restored from a snapshot and reuses revisions, so the map's own say nothing about it.
-        this.#revision = 0
-        return watcher.cancel()
-      }
       if (this.#revision < target) await this.#advance(target, Math.min(pollMs, POLL_MAX_MS), signal)
       if (this.#revision >= target && this.#stale === stale) this.#stale = undefined
     }

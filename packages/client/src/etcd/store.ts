@@ -1,4 +1,5 @@
 import type { Log } from '../core/log.ts'
+import type { Timeline } from '../core/timeline.ts'
 import { checkArgument } from '../options/shape.ts'
 import { countOf } from '../options/numbers.ts'
 import type { Calls, Limits } from './calls.ts'
@@ -321,6 +322,11 @@ export class Store<Read = string, Written = string | Uint8Array> {
     const claim = { key: this.#scope.space.keyOf(key), created: countOf('revision', revision, 1) }
     lease.endWith(claim.key, claim.created)
     return { claim }
+  }
+
+  /** @internal For recipes that keep revisions. */
+  get timeline(): Timeline {
+    return this.#scope.calls.core.timeline
   }
 
   // ---- locks and elections

@@ -1,5 +1,6 @@
 import { etcdserverpb, mvccpb } from '@etcd-ts/api'
-import { CompactedError, type Watcher, type WatchOptions } from '../core/watch/watch-types.ts'
+import { RestoredError, type Timeline } from '../core/timeline.ts'
+import { isGap, type Watcher, type WatchOptions } from '../core/watch/watch-types.ts'
 import { type Entry, type Missing, missing } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import { type InvalidValueError, type InvalidValueOptions, reportInvalid } from './invalid-value.ts'
@@ -31,8 +32,9 @@ export interface Changes<Value> {
   /** One event per key, in the order of the writes. Empty for a progress notification or a gap. */
   readonly events: readonly Change<Value>[]
   /**
-   * True if changes up to this revision were compacted before they could be delivered. List the keys again to recover
-   * the state. The watch continues with the next revision.
+   * True if changes up to this revision were compacted before they could be delivered, or if the cluster was restored
+   * from a snapshot, in which case `revision` may be lower than before. List the keys again to recover the state. The
+   * watch continues with the next revision.
    */
   readonly gap: boolean
 }
@@ -56,7 +58,8 @@ export type Change<Value> = (
  *
  * The watch starts when it is created, not when it is first read. It resumes automatically after lost connections,
  * member failures and leader changes. A slow consumer applies backpressure and misses nothing, unless the history is
- * compacted, which is reported as a `gap`. Leaving the loop or closing the client cancels the watch.
+ * compacted or the cluster is restored, which is reported as a `gap`.
+ * Leaving the loop or closing the client cancels the watch.
  *
  * A put whose value the codec rejects is left out and reported to `onInvalid`: the key's earlier value is then out of
  * date.
@@ -67,6 +70,7 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   readonly #options: StoreWatchOptions
   readonly #changes: AsyncGenerator<Changes<Value>, undefined>
   #watcher: Watcher
+  #timeline: Timeline
   /** Resolves once a member has created the watch. Every later change will be delivered. */
   readonly ready: Promise<void>
 
@@ -74,6 +78,7 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
     this.#scope = scope
     this.#keys = keys
     this.#options = options
+    this.#timeline = scope.calls.core.timeline
     this.#watcher = this.#open(options.from)
     this.ready = this.#watcher.created
     this.#changes = this.#follow()
@@ -124,7 +129,12 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   #open(from: number | undefined): Watcher {
     // Not a spread, which would miss a `signal` that is a getter.
     const { only, previous, signal } = this.#options
-    return openWatcher(this.#scope, this.#keys, { from, only, previous, signal })
+    return openWatcher(
+      this.#scope,
+      this.#keys,
+      { from, only, previous, signal },
+      { timeline: this.#timeline },
+    )
   }
 
   async *#follow(): AsyncGenerator<Changes<Value>, undefined> {
@@ -139,11 +149,12 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
         }
         return undefined
       } catch (error) {
-        if (!(error instanceof CompactedError)) {
+        if (!isGap(error)) {
           if (calls.isClosed) return undefined
           throw calls.errorOf(error, signal)
         }
-        const revision = error.compactRevision
+        if (error instanceof RestoredError) this.#timeline = error.timeline
+        const revision = error instanceof RestoredError ? error.revision : error.compactRevision
         this.#watcher = this.#open(revision + 1)
         yield { revision, events: [], gap: true }
       }
@@ -156,7 +167,7 @@ export function openWatcher(
   { calls, space }: Scope<unknown, never>,
   keys: Key | Keys,
   { from, only, previous, signal }: StoreWatchOptions,
-  listeners?: Pick<WatchOptions, 'onInterrupted' | 'onCreated' | 'onSilent'>,
+  options: Pick<WatchOptions, 'timeline' | 'onInterrupted' | 'onCreated' | 'onSilent'>,
 ): Watcher {
   // A literal that starts with a spread would get a hidden class of its own, for 400 bytes per watcher.
   const { key, rangeEnd } = space.selectionOf(keys)
@@ -171,7 +182,7 @@ export function openWatcher(
       progressNotify: true,
       filters: only && [only === 'put' ? FilterType.NODELETE : FilterType.NOPUT],
     },
-    { requireLeader: true, noGap: true, ...(signal && { signal }), ...listeners },
+    { requireLeader: true, noGap: true, ...(signal && { signal }), ...options },
   )
 }
 

@@ -28,7 +28,7 @@ export async function repeatableTxn(
       return await target(({ kv }, options) => kv.txn(request, options))
     } catch (cause) {
       const error = errorOf(cause, true, undefined)
-      if (error.outcome === 'failed' || attempt === ATTEMPTS_MAX)
+      if (error.outcome === 'failed' || isTooLarge(error) || attempt === ATTEMPTS_MAX)
         throw attempt === 1 ? error : withUnknownOutcome(error)
     }
   }

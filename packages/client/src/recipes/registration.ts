@@ -1,3 +1,4 @@
+import { signalForRelease } from '../core/async.ts'
 import type { Limits } from '../etcd/calls.ts'
 import { EtcdError } from '../etcd/errors.ts'
 import { isLasting, warnStopped } from '../etcd/lasting-error.ts'
@@ -39,8 +40,12 @@ export class Registration implements AsyncDisposable {
   /** Removes the registration, unless another instance has taken over the name. */
   async deregister(limits?: Limits): Promise<void> {
     checkLimits('deregister', limits)
-    this.#over.abort(new EtcdError('lost', 'the service was deregistered'))
-    await Promise.all(Array.from(this.#leases, (lease) => lease.revoke(limits)))
+    const signal = signalForRelease(limits?.signal, this.signal, () =>
+      this.#over.abort(new EtcdError('lost', 'the service was deregistered')),
+    )
+    await Promise.all(
+      Array.from(this.#leases, (lease) => lease.revoke({ signal, timeoutMs: limits?.timeoutMs })),
+    )
   }
 
   /** @deprecated Use `deregister`. */

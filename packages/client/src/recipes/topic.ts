@@ -2,6 +2,7 @@ import type { Limits } from '../etcd/calls.ts'
 import { type Codec, text } from '../etcd/codecs.ts'
 import { EtcdError } from '../etcd/errors.ts'
 import { InvalidValueError, type InvalidValueOptions, reportInvalid } from '../etcd/invalid-value.ts'
+import type { PutOptions } from '../etcd/key-operations.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
 import { withToJson } from '../etcd/to-json.ts'
@@ -36,16 +37,16 @@ export interface TopicOptions extends InvalidValueOptions {
 }
 
 /** The options of `Topic.publish`. */
-export interface PublishOptions extends Limits {
+export interface PublishOptions extends Limits, Pick<PutOptions, 'lease' | 'holding'> {
   /** Deletes the message after this many seconds. Default: it is kept. */
   readonly ttl?: number | undefined
 }
 
-const PUBLISH = optionsShape<PublishOptions>('publish', { ...LIMITS, ttl: 'number' }, [
-  'lease',
-  'holding',
-  'previous',
-])
+const PUBLISH = optionsShape<Omit<PublishOptions, 'lease' | 'holding'>>(
+  'publish',
+  { ...LIMITS, ttl: 'number' },
+  ['lease', 'holding', 'previous'],
+)
 const READ = optionsShape<TopicOptions>('read', {
   from: 'number',
   consumer: 'string',
@@ -91,7 +92,7 @@ export class Topic<Read, Written> {
   /**
    * Yields messages until the loop is left. For a named `consumer`, delivery is at least once: a message's offset is
    * committed when the next message is requested. A message that the codec rejects is skipped and reported to
-   * `onInvalid`.
+   * `onInvalid`. After the cluster is restored from a snapshot, messages may be delivered again.
    */
   async *read(options: TopicOptions = {}): AsyncGenerator<Message<Read>, void, undefined> {
     READ.check(options)
@@ -99,26 +100,42 @@ export class Topic<Read, Written> {
     const onInvalid = (error: InvalidValueError): void =>
       reportInvalid(error, options, this.#messages.clientLog)
     const from = countOf('from', options.from ?? 0, 0)
-    let last = await this.#offsetOf(consumer, signal, onInvalid)
+    let last = await this.#offsetOf(consumer, { signal }, onInvalid)
     if (last === undefined) {
       last = from === 0 ? await this.#newest(signal) : from - 1
       // Commit the start offset now, so that a consumer that stops before its first message misses nothing.
       await this.#commit(consumer, last, signal)
     }
-    for await (const message of this.#after(last, signal, onInvalid)) {
-      yield withToJson(message)
-      await this.#commit(consumer, message.revision, signal)
+    for (let start = last; ;) {
+      const { timeline } = this.#messages
+      let isOffsetValid = true
+      for await (const message of this.#after(last, signal, onInvalid)) {
+        yield withToJson(message)
+        if (timeline.restored !== undefined) break
+        await this.#commit(consumer, message.revision, signal)
+        // The commit may have put a revision of the old cluster into the restored one.
+        isOffsetValid = timeline.restored === undefined
+      }
+      if (timeline.restored === undefined) return
+      // New messages reuse revisions from the snapshot's on, which is unknown. An offset in the snapshot precedes it.
+      if (start >= timeline.restored.revision) start = 0
+      last =
+        (isOffsetValid
+          ? await this.#offsetOf(consumer, { signal, timeoutMs: Infinity }, onInvalid)
+          : undefined) ?? start
+      start = Math.min(start, last)
+      await this.#commit(consumer, last, signal)
     }
   }
 
   async #offsetOf(
     consumer: string | undefined,
-    signal: AbortSignal | undefined,
+    limits: Limits,
     report: (error: InvalidValueError) => void,
   ): Promise<number | undefined> {
     if (consumer === undefined) return undefined
     try {
-      return (await this.#offsets.get(consumer, { signal })).value
+      return (await this.#offsets.get(consumer, limits)).value
     } catch (error) {
       if (!(error instanceof InvalidValueError)) throw error
       report(error)
@@ -141,6 +158,7 @@ export class Topic<Read, Written> {
     }
   }
 
+  /** Yields the messages after `last`, until the cluster is restored or the client is closed. */
   async *#after(
     last: number,
     signal: AbortSignal | undefined,
@@ -148,8 +166,10 @@ export class Topic<Read, Written> {
   ): AsyncGenerator<Message<Read>, void, undefined> {
     // After a compaction, the listing includes older messages, and the watch repeats newer ones.
     const onInvalid: typeof report = (error) => error.revision > last && report(error)
+    const { timeline } = this.#messages
     const watch = this.#messages.watch(everything, { from: last + 1, only: 'put', signal, onInvalid })
     for await (const { revision, events, gap } of watch) {
+      if (timeline.restored !== undefined) return
       if (gap) {
         // The events were compacted, but the messages still exist as keys.
         const messages = this.#messages.list(everything, {

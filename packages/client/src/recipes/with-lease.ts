@@ -1,6 +1,7 @@
 import type { Limits } from '../etcd/calls.ts'
 import type { AcquireOptions } from '../etcd/acquire.ts'
 import { EtcdError } from '../etcd/errors.ts'
+import { isLasting } from '../etcd/lasting-error.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
 import { withAnySignal } from '../core/async.ts'
@@ -26,9 +27,7 @@ export function withLease<Read, Written, Result>(
           return work(lease, { signal, timeoutMs: Infinity })
         })
       } catch (error) {
-        const isInDoubt =
-          error instanceof EtcdError && (error.outcome === 'unknown' || error.reason === 'leaseNotFound')
-        const startsAgain = !signal.aborted && (isInDoubt || lease.signal.aborted)
+        const startsAgain = !signal.aborted && (isInDoubt(error) || lease.signal.aborted)
         // Best effort: if no member is reachable, the lease expires.
         const revoke = (): Promise<void> => lease.revoke().catch(() => undefined)
         void (signal.aborted && onCancel !== undefined ? onCancel(lease).then(revoke, revoke) : revoke())
@@ -38,4 +37,11 @@ export function withLease<Read, Written, Result>(
       }
     }
   })
+}
+
+/** Whether a write or its lease may be missing, for a reason that another attempt need not meet again. */
+function isInDoubt(error: unknown): boolean {
+  if (!(error instanceof EtcdError) || isLasting(error) || error.message.includes('larger than max'))
+    return false
+  return error.outcome === 'unknown' || error.reason === 'leaseNotFound'
 }

@@ -77,7 +77,10 @@ export function errorIn(text: string, authority: string, httpStatus = 0): GrpcEr
   }
   const detail = `${authority} responded${httpStatus === 0 ? '' : ` with status ${httpStatus}`}: ${text.trim().slice(0, 200)}`
   const fallback = httpStatus === 404 ? Code.Unimplemented : Code.Unknown
-  return new GrpcError(BAD_GATEWAY.has(httpStatus) ? Code.Unavailable : fallback, detail, { authority })
+  return new GrpcError(BAD_GATEWAY.has(httpStatus) ? Code.Unavailable : fallback, detail, {
+    authority,
+    isLocal: true,
+  })
 }
 
 function parsed(text: string): JsonValue | undefined {

@@ -12,6 +12,11 @@ export interface GrpcErrorOptions {
    * false.
    */
   readonly unprocessed?: boolean
+  /**
+   * True if the client's transport chose the status, for example for an oversized response or a stream reset. Its code
+   * then says nothing about what the server did. Default: false.
+   */
+  readonly isLocal?: boolean
   /** Host and port of the server that was called. */
   readonly authority?: string
   readonly cause?: unknown
@@ -25,6 +30,7 @@ export class GrpcError extends Error implements Status {
   declare readonly authority?: string
   readonly metadata: Metadata
   readonly unprocessed: boolean
+  readonly isLocal: boolean
 
   constructor(code: number, message: string, options: GrpcErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
@@ -33,6 +39,7 @@ export class GrpcError extends Error implements Status {
     if (options.authority !== undefined) this.authority = options.authority
     this.metadata = options.metadata ?? MetadataList.empty
     this.unprocessed = options.unprocessed ?? false
+    this.isLocal = options.isLocal ?? false
   }
 }
 

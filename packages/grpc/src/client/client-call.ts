@@ -17,12 +17,20 @@ export interface CallListener {
   onDrain?: (() => void) | undefined
   /**
    * The final event, also for status OK. `unprocessed` means that the server is known not to have processed the call.
+   * `isLocal` means that the status is not one that the server sent.
    */
-  onEnd?: ((status: Status, trailers: Metadata, unprocessed: boolean) => void) | undefined
+  onEnd?: ((status: Status, trailers: Metadata, unprocessed: boolean, isLocal: boolean) => void) | undefined
 }
 
 const CANCELLED: Status = { code: Code.Cancelled, message: 'context canceled' }
 const DEADLINE_EXCEEDED: Status = { code: Code.DeadlineExceeded, message: 'context deadline exceeded' }
+
+function tooLarge(sizeBytes: number, bytesMax: number): Status {
+  return {
+    code: Code.ResourceExhausted,
+    message: `trying to send message larger than max (${sizeBytes} vs. ${bytesMax})`,
+  }
+}
 
 /** A client-side call. It has no stream id while it is queued behind the server's SETTINGS_MAX_CONCURRENT_STREAMS. */
 export class ClientCall extends MessageStream implements CallStream {
@@ -68,10 +76,7 @@ export class ClientCall extends MessageStream implements CallStream {
     if (this.ended || this.#halfClosed) return true
     const { sender, settings } = this.connection
     if (end - start > settings.sendBytesMax) {
-      this.#stop({
-        code: Code.ResourceExhausted,
-        message: `trying to send message larger than max (${end - start} vs. ${settings.sendBytesMax})`,
-      })
+      this.#stop(tooLarge(end - start, settings.sendBytesMax))
       return true
     }
     this.awaitsResponse = true
@@ -81,7 +86,8 @@ export class ClientCall extends MessageStream implements CallStream {
   /** Sends the call's only message, with END_STREAM. */
   writeLast(bytes: Uint8Array): void {
     if (this.ended) return
-    if (bytes.length > this.connection.settings.sendBytesMax) this.write(bytes, 0, bytes.length)
+    const { sendBytesMax } = this.connection.settings
+    if (bytes.length > sendBytesMax) this.#stop(tooLarge(bytes.length, sendBytesMax), true)
     else {
       this.#halfClosed = true
       this.awaitsResponse = true
@@ -227,6 +233,6 @@ export class ClientCall extends MessageStream implements CallStream {
     this.connection.settings.deadlines.remove(this)
     if (this.#onAbort !== undefined) this.options.signal!.removeEventListener('abort', this.#onAbort)
     this.dropMessages()
-    this.#listener.onEnd?.(status, trailers, unprocessed)
+    this.#listener.onEnd?.(status, trailers, unprocessed, status !== this.#finalStatus?.status)
   }
 }

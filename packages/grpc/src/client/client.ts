@@ -186,7 +186,7 @@ export class GrpcClient {
     const connection = failure === undefined ? this.#use() : undefined
     if (connection === undefined) {
       const status = failure ?? closedError()
-      queueMicrotask(() => listener.onEnd?.(status, MetadataList.empty, true))
+      queueMicrotask(() => listener.onEnd?.(status, MetadataList.empty, true, true))
       return undefined
     }
     const call = new ClientCall(connection, path, options, listener)
@@ -252,8 +252,8 @@ class UnaryListener implements CallListener {
     this.#response ??= Uint8Array.prototype.slice.call(message)
   }
 
-  onEnd(status: Status, trailers: Metadata, unprocessed: boolean): void {
-    if (status.code !== Code.Ok) this.#reject(this.#errorOf(status, trailers, unprocessed))
+  onEnd(status: Status, trailers: Metadata, unprocessed: boolean, isLocal: boolean): void {
+    if (status.code !== Code.Ok) this.#reject(this.#errorOf(status, trailers, unprocessed, isLocal))
     else if (this.#response === undefined)
       this.#reject(
         new GrpcError(
@@ -264,10 +264,16 @@ class UnaryListener implements CallListener {
     else this.#resolve(this.#response)
   }
 
-  #errorOf({ code, message, details }: Status, metadata: Metadata, unprocessed: boolean): GrpcError {
+  #errorOf(
+    { code, message, details }: Status,
+    metadata: Metadata,
+    unprocessed: boolean,
+    isLocal: boolean,
+  ): GrpcError {
     return new GrpcError(code, message, {
       metadata,
       unprocessed,
+      isLocal,
       authority: this.#authority,
       ...(details === undefined ? {} : { details }),
     })

@@ -119,6 +119,11 @@ export class SimBackendFile {
     return tableOf(this.#file.durable, bucket).map(({ key, value }) => [key.slice(), value.slice()])
   }
 
+  /** An independent file with the same rows. */
+  copy(): SimBackendFile {
+    return new SimBackendFile(this.#options, { ...this.#file })
+  }
+
   /** Ends the process. @returns the file for the next one */
   end(random: Random): SimBackendFile {
     this.#isDead = true

@@ -65,6 +65,19 @@ export class SimHost {
     return this.#process === undefined && this.#disk.list('/').length > 0
   }
 
+  /** Another host with the same files, which are not synced. No process may be running. */
+  copy(): SimHost {
+    const host = new SimHost(this.#random.fork(), { clock: this.clock })
+    const copy = (path: string): void => {
+      if (this.#disk.stat(path)!.kind === 'file') return host.#disk.writeFile(path, this.#disk.readFile(path))
+      host.#disk.makeDirectory(path)
+      for (const name of this.#disk.list(path)) copy(`${path}/${name}`)
+    }
+    copy('/')
+    host.#backend = this.#backend.copy()
+    return host
+  }
+
   /** Starts a process; the one before it must have ended. */
   start(faults: SimFaults = () => undefined, time: SimTime = {}): SimProcess {
     if (this.#process !== undefined) throw new Error('a process is running')

@@ -4,6 +4,7 @@ import { Code, GrpcError } from '@etcd-ts/grpc'
 import { barrier, election, lock, semaphore } from './claim-scenarios.ts'
 import { queue } from './queue-scenario.ts'
 import type { Scenario } from './recipe-simulation.ts'
+import { restore } from './restore-scenario.ts'
 import type { ClientPlant } from './sim-client.ts'
 import { transact, update } from './update-scenarios.ts'
 import { live, services, topic } from './watch-scenarios.ts'
@@ -153,6 +154,14 @@ export const plants: Readonly<Record<string, readonly [ClientPlant, Scenario, Re
     missing(({ type, kv }) => type === PUT && kv!.modRevision % 3 === 0),
     topic,
     /got message/,
+  ],
+  'clients that cannot confirm a restore': [
+    receiving(Range, (response) => {
+      const range = Range.response.decode(response)
+      return Range.response.encode({ ...range, header: { ...range.header, clusterId: 0n } })
+    }),
+    restore,
+    /the new value at the watch/,
   ],
   'services that do not come back': [misplacing('/services/'), services, /the registered services/],
   'retries after an unknown outcome': [retrying, update, /was applied/, 'lost response', 'lost response'],

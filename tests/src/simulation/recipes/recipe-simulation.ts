@@ -1,7 +1,7 @@
 /** Runs programs that use the client against a simulated cluster, under every kind of fault. */
 import { EtcdError, type InvalidValueOptions, type Reason } from '@etcd-ts/client'
 import { Code } from '@etcd-ts/grpc'
-import { HistoryError, type SeededRandom, trace } from '@etcd-ts/testkit'
+import { HistoryError, type SeededRandom, type SimHost, trace } from '@etcd-ts/testkit'
 import { SimCluster } from '../sim-cluster.ts'
 import { type Fault, outages, type Tampering, tamperingFaults } from './faults.ts'
 import { type ClientPlant, SimClient } from './sim-client.ts'
@@ -27,6 +27,12 @@ export type Step = (client: SimClient) => Promise<void>
 
 /** Starts programs, calls `disturb`, and checks a recipe's promise. @throws HistoryError if it is broken */
 export type Scenario = (sim: RecipeSimulation) => Promise<void>
+
+/** The data of all members at one moment. */
+interface Snapshot {
+  readonly hosts: readonly SimHost[]
+  readonly revision: number
+}
 
 export class RecipeSimulation {
   readonly cluster: SimCluster
@@ -151,6 +157,24 @@ export class RecipeSimulation {
     this.#calmSinceMs = this.nowMs
     for (const [kind, fault] of tamperings) await cluster.settle(`a ${kind}`, this.#inject(kind, fault))
     await cluster.pass(REACTION_MS + 100)
+  }
+
+  /** Stops all members, copies their data, and starts them again. */
+  async snapshot(): Promise<Snapshot> {
+    const { cluster } = this
+    for (const node of cluster.nodes) cluster.end(node, 'kill')
+    const snapshot = { hosts: cluster.nodes.map(({ host }) => host.copy()), revision: this.history.revision }
+    await cluster.rejoin()
+    return snapshot
+  }
+
+  /** Takes the cluster back to a snapshot. It keeps its ID. */
+  async restore({ hosts, revision }: Snapshot): Promise<void> {
+    this.cluster.replaceHosts(hosts)
+    this.history.rewind(revision)
+    await this.cluster.pass(this.random.between(100, 2000))
+    await this.cluster.rejoin()
+    this.#calmSinceMs = this.nowMs
   }
 
   /** Whether the clients have been connected for `REACTION_MS` since a revision was applied. */

@@ -6,10 +6,11 @@ import * as claimScenarios from './claim-scenarios.ts'
 import { plants } from './plants.ts'
 import { queue } from './queue-scenario.ts'
 import { RecipeSimulation, type Scenario } from './recipe-simulation.ts'
+import { restore } from './restore-scenario.ts'
 import * as updateScenarios from './update-scenarios.ts'
 import * as watchScenarios from './watch-scenarios.ts'
 
-const scenarios = { ...claimScenarios, queue, ...watchScenarios, ...updateScenarios }
+const scenarios = { ...claimScenarios, queue, ...watchScenarios, ...updateScenarios, restore }
 const tried = seeds({ ci: 1, local: 1 })
 
 /** What the faults must have caused, or the promises were not put to the test, and a scenario that can show it. */

@@ -1,6 +1,6 @@
 import { type Clock, Etcd, type Timer, TransportClient } from '@etcd-ts/client'
 import type { Transport } from '@etcd-ts/grpc'
-import { type SeededRandom, SimHost, type SimProcess } from '@etcd-ts/testkit'
+import { HistoryError, type SeededRandom, SimHost, type SimProcess } from '@etcd-ts/testkit'
 import type { SimCluster } from '../sim-cluster.ts'
 import { SimTransport } from './sim-transport.ts'
 
@@ -38,6 +38,13 @@ export class SimClient {
         unary: transport.unary.bind(transport),
         stream: transport.stream.bind(transport),
         ...plant?.(transport),
+      },
+      logger: {
+        info: () => undefined,
+        warn(text) {
+          if (text.includes('was restored') && !cluster.isRestored)
+            cluster.fail(new HistoryError(`${name} had a false alarm: ${text}`))
+        },
       },
       clock,
       random: this.random.fork(),

@@ -64,6 +64,11 @@ export class StoreHistory {
     }
   }
 
+  /** Forgets the revisions after `revision`. */
+  rewind(revision: number): void {
+    this.#states.length = revision + 1
+  }
+
   /** The revisions from `first` to the current one. */
   revisions(first: number): number[] {
     return [...this.#states.keys()].slice(first)

@@ -9,7 +9,7 @@ import { ApiError, bytesOf, etcdserverpb, joinBytes, mvccpb } from '@etcd-ts/api
 import type { RetryPolicy } from '../retry-policy.ts'
 import { prefixEnd } from '../services/kv.ts'
 import type { TransportClient } from '../transport-client.ts'
-import { CompactedError } from '../watch/watch-types.ts'
+import { isGap } from '../watch/watch-types.ts'
 
 const { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } = etcdserverpb
 const { EventType } = mvccpb
@@ -133,16 +133,16 @@ export class Contender {
     throw error
   }
 
-  /** Resolves when `key` is deleted at or after `startRevision`, or when a compaction may have hidden its deletion. */
+  /** Resolves when `key` is deleted at or after `startRevision`, or when a compaction or restore may hide that. */
   async #deletion(key: Uint8Array, startRevision: number, signal: AbortSignal): Promise<void> {
     const request = { key, startRevision: BigInt(startRevision), filters: [FilterType.NOPUT] }
-    const options = { signal, requireLeader: true, noGap: true }
+    const options = { signal, requireLeader: true, noGap: true, timeline: this.#client.timeline }
     try {
       for await (const { events } of this.#client.watch(request, options)) {
         if (events.some(({ type }) => type === EventType.DELETE)) return
       }
     } catch (error) {
-      if (!(error instanceof CompactedError)) throw error
+      if (!isGap(error)) throw error
     }
   }
 }

@@ -1,7 +1,7 @@
 import { ApiError, compareBytes, etcdserverpb, mvccpb } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
 import type { TransportClient } from '../transport-client.ts'
-import { CompactedError } from '../watch/watch-types.ts'
+import { isGap, type WatchOptions } from '../watch/watch-types.ts'
 import { ownerRange, queueOf } from './contender.ts'
 
 const { FilterType, RangeResponse } = etcdserverpb
@@ -37,19 +37,22 @@ export async function* observeLeaders(
   range = (request: etcdserverpb.RangeRequestInit): Promise<etcdserverpb.RangeResponse> =>
     client.kv.range(request, options),
 ): AsyncGenerator<etcdserverpb.RangeResponse, never> {
-  const watchOptions = { ...options, requireLeader: true, noGap: true }
   let shown: mvccpb.KeyValue | undefined
   for (;;) {
     const read = await range(ownerRange(name))
-    const found = read.kvs.length > 0 ? read : await firstCandidate(client, name, read, options)
+    const watchOptions = { ...options, requireLeader: true, timeline: client.timeline }
+    const found = read.kvs.length > 0 ? read : await firstCandidate(client, name, read, watchOptions)
     const leader = found?.kvs[0]
     if (found === undefined || leader === undefined) continue
-    // After a compaction, the read may return a value that was already yielded.
+    // After a compaction or restore, the read may return a value that was already yielded.
     if (!isSame(leader, shown)) yield RangeResponse.create({ header: found.header, kvs: [leader] })
     shown = leader
     const request = { key: leader.key, startRevision: BigInt(found.header!.revision + 1) }
     try {
-      changes: for await (const { header, events } of client.watch(request, watchOptions)) {
+      changes: for await (const { header, events } of client.watch(request, {
+        ...watchOptions,
+        noGap: true,
+      })) {
         for (const { type, kv } of events) {
           if (type === EventType.DELETE) break changes
           // Like etcd's Go client, keep the other fields of the first read.
@@ -58,25 +61,29 @@ export async function* observeLeaders(
         }
       }
     } catch (error) {
-      if (!(error instanceof CompactedError)) throw error
+      if (!isGap(error)) throw error
     }
   }
 }
 
 function isSame(one: mvccpb.KeyValue, other: mvccpb.KeyValue | undefined): boolean {
-  return one.modRevision === other?.modRevision && compareBytes(one.key, other.key) === 0
+  return (
+    one.modRevision === other?.modRevision &&
+    compareBytes(one.key, other.key) === 0 &&
+    compareBytes(one.value, other.value) === 0
+  )
 }
 
 /**
  * Waits for the first candidate.
  *
- * @returns undefined if a compaction may have hidden it
+ * @returns undefined if a compaction or restore may have hidden it
  */
 async function firstCandidate(
   client: TransportClient,
   name: Uint8Array,
   { header }: etcdserverpb.RangeResponse,
-  options: Pick<CallOptions, 'signal'>,
+  options: WatchOptions,
 ): Promise<etcdserverpb.RangeResponse | undefined> {
   const request = {
     ...queueOf(name),
@@ -84,14 +91,14 @@ async function firstCandidate(
     filters: [FilterType.NODELETE],
   }
   try {
-    for await (const { header, events } of client.watch(request, { ...options, requireLeader: true })) {
+    for await (const { header, events } of client.watch(request, options)) {
       const kv = events[0]?.kv
       // The response may contain later candidates too, so report the revision of this event.
       if (kv !== undefined)
         return RangeResponse.create({ header: { ...header, revision: kv.modRevision }, kvs: [kv] })
     }
   } catch (error) {
-    if (!(error instanceof CompactedError)) throw error
+    if (!isGap(error)) throw error
   }
   return undefined
 }

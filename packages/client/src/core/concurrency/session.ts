@@ -1,7 +1,7 @@
 import { ApiError } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
 import type { KeptLease } from '../lease/kept-lease.ts'
-import { withAnySignal } from '../async.ts'
+import { signalForRelease, withAnySignal } from '../async.ts'
 import { TIMER_MS_MAX } from '../clock.ts'
 import { LIMITS, optionsShape, type Shape } from '../../options/shape.ts'
 import type { TransportClient } from '../transport-client.ts'
@@ -96,10 +96,13 @@ export class Session {
    */
   async close(limits: Pick<CallOptions, 'signal' | 'timeoutMs'> = {}): Promise<void> {
     CLOSE.check(limits)
-    const { timeoutMs = Number(this.#ttlSeconds) * 1000, ...options } = limits
-    this.orphan()
+    const { timeoutMs = Number(this.#ttlSeconds) * 1000, signal: given, ...options } = limits
+    const signal = signalForRelease(given, this.lost, () => this.orphan())
     try {
-      await this.client.lease.revoke({ ID: this.leaseId }, { timeoutMs, ...options })
+      await this.client.lease.revoke(
+        { ID: this.leaseId },
+        { timeoutMs, ...options, ...(signal && { signal }) },
+      )
     } catch (error) {
       if (!(error instanceof ApiError && error.reason === 'leaseNotFound')) throw error
     }

@@ -5,12 +5,15 @@ import type { CallStream } from '../call-stream.ts'
 import type { Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
 import { withResolver } from '../async.ts'
+import { isTransient } from '../retry-policy.ts'
+import { probeOf } from '../timeline.ts'
 import { CompactedError, type WatchOptions, type WatchRequest } from './watch-types.ts'
 import { BufferedWatcher, type WatcherOwner } from './watcher.ts'
 
 type WatchResponse = etcdserverpb.WatchResponse
 
 const { Watch } = etcdserverpb.WatchService
+const { Range } = etcdserverpb.KVService
 
 /** The watch ID of responses that belong to no single watcher. */
 const NO_WATCHER = -1n
@@ -27,6 +30,13 @@ export interface WatchStreamOptions extends Pick<
   readonly onIdle?: () => void
   /** Takes over a watcher whose slow consumer would block the others. Default: the stream is paused for it. */
   readonly onSlow?: (watcher: BufferedWatcher) => void
+}
+
+/** A read in flight that tells a restored cluster from a member that lags. */
+interface Probe {
+  readonly abort: AbortController
+  /** The responses that wait for the result. The stream is paused meanwhile. */
+  readonly held: [response: WatchResponse, sizeBytes: number][]
 }
 
 /**
@@ -51,6 +61,9 @@ export class WatchStream implements WatcherOwner {
   #progressWanted = false
   /** The number of streams that have broken since the last response. */
   #failures = 0
+  /** The timeline's revision when the stream was opened; undefined once the member has been compared with it. */
+  #seen: number | undefined
+  #probe: Probe | undefined
 
   constructor(options: WatchStreamOptions) {
     this.#options = options
@@ -67,6 +80,7 @@ export class WatchStream implements WatcherOwner {
     this.#queue.add(watcher)
     for (const slow of this.#full) this.#moveAway(slow)
     if (options.signal !== undefined) watcher.endOn(options.signal)
+    watcher.endOnRestore()
     this.#advance()
     return watcher
   }
@@ -126,10 +140,13 @@ export class WatchStream implements WatcherOwner {
     } catch (error) {
       return clientError(error)
     }
-    this.#stream.pause(this.#full.size > 0)
+    this.#seen = caller.timeline.revision
+    this.#updatePause()
     this.#advance()
     const error = await ended
     this.#stream = undefined
+    this.#probe?.abort.abort()
+    this.#probe = undefined
     for (const watcher of this.#watchers.values()) {
       watcher.onStreamLost(error)
       if (this.#options.resume === false) watcher.end()
@@ -166,6 +183,10 @@ export class WatchStream implements WatcherOwner {
     }
   }
 
+  #updatePause(): void {
+    this.#stream?.pause(this.#full.size > 0 || this.#probe !== undefined)
+  }
+
   #cancelId(watchId: bigint): void {
     if (this.#cancelled.has(watchId)) return
     this.#cancelled.add(watchId)
@@ -176,6 +197,8 @@ export class WatchStream implements WatcherOwner {
 
   #onResponse(response: WatchResponse, sizeBytes: number): void {
     this.#failures = 0
+    if (response.created && !response.canceled) this.#checkTimeline(response)
+    if (this.#probe !== undefined) return void this.#probe.held.push([response, sizeBytes])
     const watcher = this.#watchers.get(response.watchId)
     if (response.created) {
       this.#onCreated(response)
@@ -188,6 +211,40 @@ export class WatchStream implements WatcherOwner {
     } else {
       this.#cancelId(response.watchId)
     }
+  }
+
+  /** A restore breaks every stream, so one check for each stream is enough. */
+  #checkTimeline({ header }: WatchResponse): void {
+    const [watcher, seen] = [this.#creating, this.#seen]
+    if (watcher?.timeline === undefined || seen === undefined || header === undefined) return
+    this.#seen = undefined
+    if (this.#options.caller.timeline.contradiction(header, seen) !== undefined) void this.#runProbe(watcher)
+  }
+
+  /** Holds responses back during a read, whose response ends the timeline if there was a restore. Never rejects. */
+  async #runProbe(watcher: BufferedWatcher): Promise<void> {
+    const { caller } = this.#options
+    const probe: Probe = { abort: new AbortController(), held: [] }
+    const { signal } = probe.abort
+    this.#probe = probe
+    this.#updatePause()
+    for (let failures = 0; !signal.aborted; failures++) {
+      try {
+        await caller.call(Range, probeOf(watcher.createRequest.key), 'repeatable', {
+          signal,
+          requireLeader: true,
+        })
+        break
+      } catch (error) {
+        // A read that is rejected proves nothing, so the watchers continue.
+        if (!(error instanceof ApiError || error instanceof RpcError) || !isTransient(error)) break
+        await caller.backOff(failures, PAUSE_MAX_MS, signal)
+      }
+    }
+    if (signal.aborted) return
+    this.#probe = undefined
+    for (const held of probe.held) this.#onResponse(...held)
+    this.#updatePause()
   }
 
   #onCreated(response: WatchResponse): void {
@@ -260,7 +317,7 @@ export class WatchStream implements WatcherOwner {
     if (full && this.#count > 1 && this.#moveAway(watcher)) return
     if (full) this.#full.add(watcher)
     else this.#full.delete(watcher)
-    this.#stream?.pause(this.#full.size > 0)
+    this.#updatePause()
   }
 
   /**
@@ -272,7 +329,7 @@ export class WatchStream implements WatcherOwner {
     const { onSlow } = this.#options
     if (onSlow === undefined) return false
     this.#full.delete(watcher)
-    this.#stream?.pause(this.#full.size > 0)
+    this.#updatePause()
     this.onEnded(watcher)
     watcher.onStreamLost()
     onSlow(watcher)

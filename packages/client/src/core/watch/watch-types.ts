@@ -1,4 +1,5 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
+import { RestoredError, type Timeline } from '../timeline.ts'
 
 /**
  * Selects the keys to watch (`key` or `[key, rangeEnd)`) and the first revision. A `startRevision` of 0 watches
@@ -35,6 +36,8 @@ export interface WatchOptions {
    * open, because resuming it could run into a compaction.
    */
   readonly onSilent?: () => void
+  /** @internal The timeline of `startRevision`. When it ends, the watcher fails with `RestoredError`. */
+  readonly timeline?: Timeline
 }
 
 /**
@@ -81,4 +84,9 @@ export class CompactedError extends ApiError {
     this.compactRevision = compactRevision
     this.header = header
   }
+}
+
+/** @internal Whether a watcher has missed changes, so that its owner must read the keys again. */
+export function isGap(error: unknown): error is CompactedError | RestoredError {
+  return error instanceof CompactedError || error instanceof RestoredError
 }

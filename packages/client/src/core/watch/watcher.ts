@@ -1,6 +1,7 @@
 import { ApiError, type etcdserverpb, type mvccpb } from '@etcd-ts/api'
 import type { AuthRetry } from '../auth-retry.ts'
 import { withResolver } from '../async.ts'
+import type { Timeline } from '../timeline.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
 type WatchResponse = etcdserverpb.WatchResponse
@@ -44,6 +45,7 @@ export class BufferedWatcher implements Watcher {
   readonly #options: WatchOptions
   readonly #resolveCreated: () => void
   #signal: AbortSignal | undefined
+  #leaveTimeline: (() => void) | undefined
   /** The first revision that has not been delivered. Without a start revision, it is 0 until the watcher is created. */
   #nextRevision: bigint
   /** Whether the next create request must fail if any event from `#nextRevision` on may have been compacted. */
@@ -75,7 +77,16 @@ export class BufferedWatcher implements Watcher {
     return this.#over
   }
 
+  get timeline(): Timeline | undefined {
+    return this.#options.timeline
+  }
+
   // ---- called by the stream
+
+  /** Makes the watcher fail when its timeline ends. */
+  endOnRestore(): void {
+    if (!this.#over) this.#leaveTimeline = this.timeline?.onRestored((error) => this.end(error))
+  }
 
   /** The request that creates the watcher on the current stream, starting at the first undelivered revision. */
   get createRequest(): etcdserverpb.WatchCreateRequestInit {
@@ -91,6 +102,7 @@ export class BufferedWatcher implements Watcher {
     this.#mustDetectGap = true
     // Pin the start revision now, so that no event is missed if the stream breaks before the first one.
     if (this.#nextRevision === 0n) this.#nextRevision = BigInt(header?.revision ?? 0) + 1n
+    this.#advanceTimeline(header)
     this.#resolveCreated()
     this.#options.onCreated?.()
   }
@@ -105,7 +117,14 @@ export class BufferedWatcher implements Watcher {
     if (whole.events.length > 0 && !this.#dropKnown(whole.events)) return
     const revision = BigInt(whole.events.at(-1)?.kv?.modRevision ?? whole.header?.revision ?? 0)
     if (revision >= this.#nextRevision) this.#nextRevision = revision + 1n
+    this.#advanceTimeline(whole.header)
     this.#deliver(whole, before + sizeBytes)
+  }
+
+  /** Records the revision that the watcher relies on. A start revision alone may be in the future. */
+  #advanceTimeline(header: etcdserverpb.ResponseHeader | undefined): void {
+    if (header !== undefined)
+      this.timeline?.advance(header.clusterId, Math.min(header.revision, Number(this.#nextRevision) - 1))
   }
 
   /**
@@ -229,6 +248,7 @@ export class BufferedWatcher implements Watcher {
     this.#over = true
     this.#error = error
     this.#signal?.removeEventListener('abort', this.#onAbort)
+    this.#leaveTimeline?.()
     this.owner.onEnded(this)
     this.#resolveCreated()
     this.#dismissReaders()
