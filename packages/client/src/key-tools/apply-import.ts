@@ -95,7 +95,8 @@ async function write(target: Target, changes: readonly Change[], options: ApplyO
     const error = cause as EtcdError
     const isExpired = error.reason === 'leaseNotFound'
     if (isExpired && changes.length === 1) return onSettled(changes[0]!, 'expired')
-    const canSplit = changes.length > 1 && error.outcome === 'failed' && (isExpired || isTooLarge(error))
+    // An oversized response leaves the outcome unknown, but the conditions make the halves safe to send.
+    const canSplit = changes.length > 1 && (isTooLarge(error) || (isExpired && error.outcome === 'failed'))
     if (!canSplit) throw new ImportError(error, changes)
     for (const half of halvesOf(changes)) await write(target, half, options)
     return
