@@ -3,6 +3,7 @@ export { type PairSink, type RangeEnding, hasFilter, isInKeyOrder } from './read
 export type { KeyRange } from './index/leaf-ranges.ts'
 export type { LeaseIndex } from './lease-index.ts'
 export { PackedPairs } from './rows/packed-pairs.ts'
+export { isTombstoneKey } from './rows/revision-key.ts'
 export type {
   Change,
   DeleteRangeResult,

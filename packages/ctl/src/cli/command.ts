@@ -20,6 +20,8 @@ export interface Command {
   readonly commands?: readonly CommandEntry[]
   /** Set on a root command to use the help layout of etcdutl instead of that of etcdctl 3.4. */
   readonly hasPlainHelp?: true
+  /** Set on a group whose subcommands are arguments in etcd 3.7. */
+  readonly needsSubcommand?: true
   readonly noArguments?: true
   readonly run?: (invocation: Invocation) => Promise<void>
 }

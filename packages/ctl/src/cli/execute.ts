@@ -6,6 +6,7 @@ import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { FlagSet, type FlagSpec } from './flags.ts'
 import { pathOf, type Command, type CommandEntry } from './command.ts'
+import { type Style, outputVersionFlag, styleOf } from '../output/style.ts'
 
 /** A resolved command: the path from the root to it, and the remaining arguments. */
 export interface Found {
@@ -17,9 +18,11 @@ const HELP: FlagSpec = { name: 'help', short: 'h', type: 'bool', usage: '' }
 
 /** @throws ExitError for everything but success */
 export async function execute(root: Command, args: readonly string[], io: Io, hints?: Hints): Promise<void> {
+  const style = styleIn(args, io)
+  const repeats = root.hasPlainHelp === true || style.repeatsUsageError
   const found = await find(root, args).catch((error: unknown) => {
     io.err(`Error: ${messageOf(error)}\nRun '${root.name} --help' for usage.\n`)
-    throw new ExitError(ExitCode.Error, messageOf(error), { cause: error })
+    throw new ExitError(ExitCode.Error, repeats ? messageOf(error) : '', { cause: error })
   })
   const command = found.path.at(-1)!
   const flags = flagsOf(found.path)
@@ -29,8 +32,15 @@ export async function execute(root: Command, args: readonly string[], io: Io, hi
     if (command.noArguments === true && rest.length > 0) {
       throw new Error(`unknown command ${quote(rest[0]!)} for "${pathOf(found.path)}"`)
     }
+    if (command.needsSubcommand === true && style.enforcesSubcommand && !flags.bool('help')) {
+      throw new Error(
+        rest.length === 1
+          ? `invalid argument ${quote(rest[0]!)} for "${pathOf(found.path)}"`
+          : `accepts 1 arg(s), received ${rest.length}`,
+      )
+    }
   } catch (error) {
-    return usageError(found.path, messageOf(error), io)
+    return usageError(found.path, messageOf(error), io, repeats)
   }
   if (flags.bool('help') || !command.run) {
     io.out(await helpOf(found.path))
@@ -41,13 +51,26 @@ export async function execute(root: Command, args: readonly string[], io: Io, hi
   )
   if (missing.length > 0) {
     const names = missing.map(({ name }) => quote(name)).toSorted()
-    return usageError(found.path, `required flag(s) ${names.join(', ')} not set`, io)
+    return usageError(found.path, `required flag(s) ${names.join(', ')} not set`, io, repeats)
   }
   // A group's flag overrides its variable instead of conflicting with it, because earlier builds accepted both.
   const globals = found.path.flatMap((owner) =>
     (owner.sharedFlags ?? []).filter(({ name }) => owner === root || !flags.changed(name)),
   )
   await command.run({ args: rest, flags, globals, command, root, io, hints })
+}
+
+/** The style of a command line that may be invalid, so that parsing it would stop before `--output-version`. */
+function styleIn(args: readonly string[], io: Io): Style {
+  const { name } = outputVersionFlag
+  const flags = new FlagSet()
+  flags.add([outputVersionFlag])
+  for (const [at, arg] of args.entries()) {
+    if (arg === '--') break
+    if (arg === `--${name}`) flags.set(name, args[at + 1] ?? '')
+    else if (arg.startsWith(`--${name}=`)) flags.parse([arg])
+  }
+  return styleOf(flags, io)
 }
 
 export async function helpOf(path: readonly Command[]): Promise<string> {
@@ -57,12 +80,12 @@ export async function helpOf(path: readonly Command[]): Promise<string> {
 }
 
 /** Prints a flag error and the command's usage. */
-async function usageError(path: readonly Command[], text: string, io: Io): Promise<never> {
+async function usageError(path: readonly Command[], text: string, io: Io, repeats: boolean): Promise<never> {
   io.err(`Error: ${text}\n`)
   if (path[0]?.hasPlainHelp === true) io.err(await (await import('./plain-help.ts')).plainUsageOf(path))
-  else io.out(await helpOf(path))
+  else io[repeats ? 'out' : 'err'](await helpOf(path))
   io.err('\n')
-  throw new ExitError(ExitCode.Error, text)
+  throw new ExitError(ExitCode.Error, repeats ? text : '')
 }
 
 export function flagsOf(path: readonly Command[]): FlagSet {

@@ -2,7 +2,8 @@ import { etcdserverpb } from '@etcd-ts/api'
 import { type Command, entriesOf } from '../cli/command.ts'
 import { clientCommand, noArguments } from '../connection/client-command.ts'
 import { messageViews, type Views } from '../output/display.ts'
-import { fieldLine, headerFields } from '../output/fields.ts'
+import { headerFields, idField } from '../output/fields.ts'
+import type { Style } from '../output/style.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 
 const { AlarmResponse, AlarmType } = etcdserverpb
@@ -12,7 +13,7 @@ const list = clientCommand({
   use: 'list',
   short: 'Lists the active alarms',
   parse: noArguments('alarm list command accepts no arguments'),
-  call: async ({ client, session }) => alarmViews(await client.maintenance.alarms(session)),
+  call: async ({ client, session }) => alarmViews(await client.maintenance.alarms(session), session.style),
 })
 
 const disarm = clientCommand({
@@ -20,27 +21,27 @@ const disarm = clientCommand({
   use: 'disarm',
   short: 'Clears all alarms',
   parse: noArguments('alarm disarm command accepts no arguments'),
-  call: async ({ client, session }) => alarmViews(await client.maintenance.disarmAll(session)),
+  call: async ({ client, session }) => alarmViews(await client.maintenance.disarmAll(session), session.style),
 })
 
-function alarmViews(response: etcdserverpb.AlarmResponse): Views {
+function alarmViews(response: etcdserverpb.AlarmResponse, style: Style): Views {
   return {
     ...messageViews(AlarmResponse, response),
     simple: () =>
       response.alarms
-        .map(({ memberID, alarm }) => `${memberPart(memberID)}alarm:${alarmName(alarm)} \n`)
+        .map(({ memberID, alarm }) => `${memberPart(memberID)}alarm:${alarmName(alarm)}${style.alarmLineEnd}`)
         .join(''),
-    fields: () => alarmFields(response),
+    fields: () => alarmFields(response, style),
   }
 }
 
-function alarmFields({ header, alarms }: etcdserverpb.AlarmResponse): string {
+function alarmFields({ header, alarms }: etcdserverpb.AlarmResponse, style: Style): string {
   // Members before 3.5 send no header. etcdctl exits with the same code in that case.
   if (!header) throw new ExitError(ExitCode.BadConnection, 'the response has no header to print as fields')
   const lines = alarms.map(({ memberID, alarm }) => {
-    return `${fieldLine('MemberID', memberID)}"AlarmType" : ${alarmName(alarm)}\n\n`
+    return `${idField('MemberID', memberID, style)}"AlarmType" : ${alarmName(alarm)}\n\n`
   })
-  return headerFields(header) + lines.join('')
+  return headerFields(header, style) + lines.join('')
 }
 
 /** The member of an alarm in protobuf's text format, which omits zeros. */

@@ -76,8 +76,12 @@ const status = clientCommand({
     return {
       ...messageViews(etcdserverpb.AuthStatusResponse, response),
       simple: () => `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`,
-      fields: () =>
-        headerFields(header) + fieldLine('Enabled', enabled) + fieldLine('AuthRevision', authRevision),
+      ...(session.style.hasExtraFields && {
+        fields: () =>
+          headerFields(header, session.style) +
+          fieldLine('Enabled', enabled) +
+          fieldLine('AuthRevision', authRevision),
+      }),
     }
   },
 })

@@ -4,6 +4,7 @@ import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { openSession } from '../connection/session.ts'
 import { memberEndpoints, warnOfOtherMember } from './endpoint/member-endpoints.ts'
+import { styleOf } from '../output/style.ts'
 
 export const defrag: Command = {
   name: 'defrag',
@@ -19,7 +20,8 @@ export const defrag: Command = {
 async function run(invocation: Invocation): Promise<void> {
   const { flags, io } = invocation
   const directory = flags.text('data-dir')
-  if (directory !== '') return (await import('../files/defrag-directory.ts')).defragDirectory(directory)
+  if (directory !== '')
+    return (await import('../files/defrag-directory.ts')).defragDirectory(directory, styleOf(flags, io))
   const session = await openSession(invocation)
   const endpoints = await memberEndpoints(session, flags)
   const client = await session.connect()
@@ -27,16 +29,16 @@ async function run(invocation: Invocation): Promise<void> {
   for (const target of endpoints) {
     const { endpoint } = target
     const started = process.hrtime.bigint()
+    const took = (): string => formatDuration(process.hrtime.bigint() - started)
     try {
       await client.maintenance.defragment(endpoint, session)
-      const took = formatDuration(process.hrtime.bigint() - started)
-      io.out(`Finished defragmenting etcd member[${endpoint}]. took ${took}\n`)
+      io.out(`Finished defragmenting etcd member[${endpoint}]. took ${took()}\n`)
       if (target.memberId === undefined) continue
       // etcd's response to Defragment has no header.
       const status = await client.maintenance.status(endpoint, session).catch(() => undefined)
       warnOfOtherMember(io, target, status?.header)
     } catch (error) {
-      io.err(`Failed to defragment etcd member[${endpoint}] (${callErrorText(error)})\n`)
+      io.err(`${session.style.defragFailure(endpoint, took())} (${callErrorText(error)})\n`)
       failures.push(error)
     }
   }

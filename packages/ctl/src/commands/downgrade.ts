@@ -48,7 +48,9 @@ async function requestDowngrade(
   display(invocation.io, session.format, {
     ...messageViews(DowngradeResponse, response),
     simple: () => `Downgrade ${action.toLowerCase()} success, cluster version ${response.version}\n`,
-    fields: () => headerFields(response.header) + fieldLine('Version', response.version),
+    ...(session.style.hasExtraFields && {
+      fields: () => headerFields(response.header, session.style) + fieldLine('Version', response.version),
+    }),
   })
 }
 

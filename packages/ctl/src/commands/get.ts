@@ -7,6 +7,7 @@ import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { display, messageViews } from '../output/display.ts'
 import { fieldLine, headerFields, keyValueFields } from '../output/fields.ts'
 import { pairLines } from '../output/pairs.ts'
+import type { Style } from '../output/style.ts'
 import { type Session, openSession } from '../connection/session.ts'
 
 const { RangeResponse, SortOrder, SortTarget } = etcdserverpb
@@ -94,7 +95,7 @@ async function run(invocation: Invocation): Promise<void> {
   display(io, session.format, {
     ...messageViews(RangeResponse, response),
     simple: () => simple(response.kvs),
-    fields: () => rangeFields(response),
+    fields: () => rangeFields(response, session.style),
   })
 }
 
@@ -215,10 +216,10 @@ export function keyRange(
   return end === undefined ? { key: bytes } : { key: bytes, rangeEnd: bytesOf(end) }
 }
 
-export function rangeFields(response: etcdserverpb.RangeResponse): string {
-  const pairs = response.kvs.map((kv) => keyValueFields(kv)).join('')
+export function rangeFields(response: etcdserverpb.RangeResponse, style: Style): string {
+  const pairs = response.kvs.map((kv) => keyValueFields(kv, style)).join('')
   return (
-    headerFields(response.header) +
+    headerFields(response.header, style) +
     pairs +
     fieldLine('More', response.more) +
     fieldLine('Count', response.count)

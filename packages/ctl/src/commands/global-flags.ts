@@ -1,4 +1,5 @@
 import type { FlagSpec } from '../cli/flags.ts'
+import { outputVersionFlag } from '../output/style.ts'
 
 /** The global flags. Each has an environment variable: `--dial-timeout` is `ETCDCTL_DIAL_TIMEOUT`. */
 export const globalFlags: readonly FlagSpec[] = [
@@ -16,6 +17,7 @@ export const globalFlags: readonly FlagSpec[] = [
     default: 'simple',
     usage: 'output format: simple, json, protobuf, table or fields',
   },
+  outputVersionFlag,
   { name: 'hex', type: 'bool', usage: 'print bytes as \\xNN, and member IDs in JSON as hexadecimal' },
   {
     name: 'dial-timeout',

@@ -6,6 +6,7 @@ import { display } from '../output/display.ts'
 import { eventFields, eventsJson, typeName } from '../output/events.ts'
 import { keyText, valueText } from '../output/safe-text.ts'
 import { table } from '../output/table.ts'
+import { defaultStyle } from '../output/style.ts'
 import { badArguments } from '../process/exit.ts'
 import { checkRangeFlags, keyRange } from './get.ts'
 
@@ -41,7 +42,7 @@ async function run(invocation: Invocation): Promise<void> {
     table: () => table(['revision', 'change', 'key', 'value', 'version', 'lease'], events.map(cellsOf)),
     json: () => `{"events":${eventsJson(events)}}\n`,
     protobuf: () => etcdserverpb.WatchResponse.encode({ events }),
-    fields: () => events.map(eventFields).join(''),
+    fields: () => events.map((event) => eventFields(event, defaultStyle)).join(''),
   })
 }
 

@@ -5,9 +5,10 @@ import { type Command, entriesOf } from '../cli/command.ts'
 import { callErrorText } from '../connection/call-error.ts'
 import { clientCommand, onlyArgument } from '../connection/client-command.ts'
 import { display, type Views } from '../output/display.ts'
-import { fieldLine, headerFields } from '../output/fields.ts'
+import { fieldLine, headerFields, leaseField } from '../output/fields.ts'
 import { messageJson, textJson } from '../output/json.ts'
 import { hexLease } from '../output/lease-id.ts'
+import type { Style } from '../output/style.ts'
 import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
 
 const { LeaseRevokeResponse, ResponseHeader } = etcdserverpb
@@ -25,10 +26,10 @@ const grant = clientCommand({
       throw new ExitError(ExitCode.Error, message, { cause: error })
     })
     const { header, ID, TTL, error } = response
-    return leaseViews(header, {
+    return leaseViews(header, session.style, {
       simple: `lease ${hexLease(ID)} granted with TTL(${TTL}s)\n`,
       json: `"ID":${ID},"TTL":${TTL},"Error":${textJson(error)}`,
-      fields: fieldLine('ID', ID) + fieldLine('TTL', TTL),
+      fields: leaseField('ID', ID, session.style) + fieldLine('TTL', TTL),
     })
   },
 })
@@ -54,7 +55,7 @@ const revoke = clientCommand({
     return {
       simple: () => `lease ${hexLease(leaseId)} revoked\n`,
       json: () => `${messageJson(LeaseRevokeResponse, response)}\n`,
-      fields: () => headerFields(response.header),
+      fields: () => headerFields(response.header, session.style),
       protobuf: () => failProtobuf(response),
     }
   },
@@ -79,17 +80,17 @@ const timetolive = clientCommand({
   short: 'Shows the remaining TTL of a lease',
   flags: [{ name: 'keys', type: 'bool', usage: 'also print the keys attached to the lease' }],
   parse: ({ args }) => leaseIdOf(args, 'lease timetolive command needs lease ID as argument'),
-  async call({ client, flags }, leaseId) {
+  async call({ client, session, flags }, leaseId) {
     const withKeys = flags.bool('keys')
     const response = await orBadConnection(client.lease.timeToLive({ ID: leaseId, keys: withKeys }))
     const { header, ID, TTL, grantedTTL, keys } = response
     const encoded = keys.map((key) => `"${Buffer.from(key).toString('base64')}"`)
     const keysJson = keys.length === 0 ? 'null' : `[${encoded.join(',')}]`
-    return leaseViews(header, {
+    return leaseViews(header, session.style, {
       simple: bytesOf(simpleLine(response, withKeys)),
       json: `"id":${ID},"ttl":${TTL},"granted-ttl":${grantedTTL},"keys":${keysJson}`,
       fields: [
-        fieldLine('ID', ID),
+        leaseField('ID', ID, session.style),
         fieldLine('TTL', TTL),
         fieldLine('GrantedTTL', grantedTTL),
         ...keys.map((key) => fieldLine('Key', key)),
@@ -113,13 +114,13 @@ const list = clientCommand({
   short: 'Lists all leases',
   // As in etcdctl, arguments are ignored.
   parse: () => undefined,
-  async call({ client }) {
+  async call({ client, session }) {
     const { header, leases } = await orBadConnection(client.lease.list())
     const lines = leases.map(({ ID }) => `${hexLease(ID)}\n`)
-    return leaseViews(header, {
+    return leaseViews(header, session.style, {
       simple: `found ${leases.length} leases\n${lines.join('')}`,
       json: `"leases":[${leases.map(({ ID }) => `{"id":${ID}}`).join(',')}]`,
-      fields: leases.map(({ ID }) => fieldLine('ID', ID)).join(''),
+      fields: leases.map(({ ID }) => leaseField('ID', ID, session.style)).join(''),
     })
   },
 })
@@ -132,10 +133,10 @@ const keepAlive = clientCommand({
   parse: ({ args }) => leaseIdOf(args, 'lease keep-alive command needs lease ID as argument'),
   async call({ client, session, flags, io }, leaseId) {
     const show = ({ header, ID, TTL }: Renewal): void => {
-      const views = leaseViews(header, {
+      const views = leaseViews(header, session.style, {
         simple: `lease ${hexLease(ID)} keepalived with TTL(${TTL})\n`,
         json: `"ID":${ID},"TTL":${TTL}`,
-        fields: fieldLine('ID', ID) + fieldLine('TTL', TTL),
+        fields: leaseField('ID', ID, session.style) + fieldLine('TTL', TTL),
       })
       display(io, session.format, views)
     }
@@ -193,13 +194,14 @@ interface LeaseViews {
 /** The output formats of a lease response. The protobuf format has only the header. */
 function leaseViews(
   header: etcdserverpb.ResponseHeader | undefined,
+  style: Style,
   { simple, json, fields }: LeaseViews,
 ): Views {
   const headerJson = messageJson(ResponseHeader, header ?? {}).slice(1, -1)
   return {
     simple: () => simple,
     json: () => `{${headerJson}${headerJson === '' ? '' : ','}${json}}\n`,
-    fields: () => headerFields(header) + fields,
+    fields: () => headerFields(header, style) + fields,
     protobuf: () => ResponseHeader.encode(header ?? {}),
   }
 }

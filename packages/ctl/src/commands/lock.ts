@@ -77,11 +77,11 @@ async function run(invocation: Invocation): Promise<void> {
   await mutex.unlock()
 }
 
-export function rangeViews(response: etcdserverpb.RangeResponse, { hex }: Session): Views {
+export function rangeViews(response: etcdserverpb.RangeResponse, { hex, style }: Session): Views {
   return {
     ...messageViews(RangeResponse, response),
     simple: () => pairLines(response.kvs, { hex }),
-    fields: () => rangeFields(response),
+    fields: () => rangeFields(response, style),
   }
 }
 

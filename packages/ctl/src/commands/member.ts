@@ -8,9 +8,9 @@ import { clientCommand, onlyArgument } from '../connection/client-command.ts'
 import { logLine } from '../connection/environment.ts'
 import { openSession, type Session } from '../connection/session.ts'
 import { display, messageViews, type Views } from '../output/display.ts'
-import { fieldLine, headerFields } from '../output/fields.ts'
+import { fieldLine, headerFields, idField } from '../output/fields.ts'
 import { messageJson } from '../output/json.ts'
-import { table } from '../output/table.ts'
+import type { Style } from '../output/style.ts'
 import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 
@@ -42,7 +42,7 @@ const add = clientCommand({
     const memberId = response.member?.ID ?? 0n
     return changeViews(session, MemberAddResponse, response, {
       memberId,
-      change: 'added to',
+      change: response.member?.isLearner === true ? session.style.learnerAdded : 'added to',
       more: [
         '',
         `ETCD_NAME=${quote(name)}`,
@@ -126,8 +126,9 @@ const list = clientCommand({
     return {
       ...memberViews(MemberListResponse, response, session.hex),
       simple: () => rows.map((cells) => `${cells.join(', ')}\n`).join(''),
-      table: () => table(['ID', 'status', 'name', 'peer addrs', 'client addrs', 'is learner'], rows),
-      fields: () => memberFields(response),
+      table: () =>
+        session.style.table(['ID', 'status', 'name', 'peer addrs', 'client addrs', 'is learner'], rows),
+      fields: () => memberFields(response, session.style),
     }
   },
 })
@@ -137,10 +138,10 @@ function row({ ID, name, peerURLs, clientURLs, isLearner }: etcdserverpb.Member)
   return [ID.toString(16), state, name, peerURLs.join(','), clientURLs.join(','), String(isLearner)]
 }
 
-function memberFields(response: etcdserverpb.MemberListResponse): string {
+function memberFields(response: etcdserverpb.MemberListResponse, style: Style): string {
   const members = response.members.map((member) => {
     return [
-      fieldLine('ID', member.ID),
+      idField('ID', member.ID, style),
       fieldLine('Name', member.name),
       ...member.peerURLs.map((url) => fieldLine('PeerURL', url)),
       ...member.clientURLs.map((url) => fieldLine('ClientURL', url)),
@@ -148,7 +149,7 @@ function memberFields(response: etcdserverpb.MemberListResponse): string {
       '\n',
     ].join('')
   })
-  return headerFields(response.header) + members.join('')
+  return headerFields(response.header, style) + members.join('')
 }
 
 const promote: Command = {

@@ -5,6 +5,7 @@ import { clientCommand } from '../connection/client-command.ts'
 import { messageViews } from '../output/display.ts'
 import { headerFields, keyValueFields } from '../output/fields.ts'
 import { pairLines } from '../output/pairs.ts'
+import type { Style } from '../output/style.ts'
 import { badArguments } from '../process/exit.ts'
 
 const { PutResponse } = etcdserverpb
@@ -36,7 +37,7 @@ export const put = clientCommand({
     return {
       ...messageViews(PutResponse, response),
       simple: () => putLines(response, session.hex),
-      fields: () => putFields(response),
+      fields: () => putFields(response, session.style),
     }
   },
 })
@@ -84,6 +85,9 @@ export function putLines(response: etcdserverpb.PutResponse, hex: boolean): Uint
   return Buffer.concat([Buffer.from('OK\n'), pairLines(pairs, { hex })])
 }
 
-export function putFields(response: etcdserverpb.PutResponse): string {
-  return headerFields(response.header) + (response.prevKv ? keyValueFields(response.prevKv, 'Prev') : '')
+export function putFields(response: etcdserverpb.PutResponse, style: Style): string {
+  return (
+    headerFields(response.header, style) +
+    (response.prevKv ? keyValueFields(response.prevKv, style, 'Prev') : '')
+  )
 }

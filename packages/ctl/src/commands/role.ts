@@ -3,6 +3,7 @@ import { type Command, entriesOf } from '../cli/command.ts'
 import { clientCommand, noArguments, oneArgument } from '../connection/client-command.ts'
 import { doneViews, messageViews, type Views } from '../output/display.ts'
 import { fieldLine, headerFields } from '../output/fields.ts'
+import type { Style } from '../output/style.ts'
 import { badArguments } from '../process/exit.ts'
 import { permissionKeys, permissionRange, rangeFlags, rangeText } from './permission-range.ts'
 
@@ -19,7 +20,7 @@ const add = clientCommand({
   parse: oneArgument('role add command requires role name as its argument'),
   async call({ client, session }, name) {
     const response = await client.auth.roleAdd({ name }, session)
-    return doneViews(etcdserverpb.AuthRoleAddResponse, response, `Role ${name} created`)
+    return doneViews(etcdserverpb.AuthRoleAddResponse, response, session.style, `Role ${name} created`)
   },
 })
 
@@ -30,7 +31,7 @@ const deleteRole = clientCommand({
   parse: oneArgument('role delete command requires role name as its argument'),
   async call({ client, session }, role) {
     const response = await client.auth.roleDelete({ role }, session)
-    return doneViews(etcdserverpb.AuthRoleDeleteResponse, response, `Role ${role} deleted`)
+    return doneViews(etcdserverpb.AuthRoleDeleteResponse, response, session.style, `Role ${role} deleted`)
   },
 })
 
@@ -40,17 +41,17 @@ const get = clientCommand({
   short: 'Prints the permissions of a role',
   parse: oneArgument('role get command requires role name as its argument'),
   async call({ client, session }, role) {
-    return roleViews(role, await client.auth.roleGet({ role }, session))
+    return roleViews(role, await client.auth.roleGet({ role }, session), session.style)
   },
 })
 
 /** The permissions of `role`. */
-export function roleViews(role: string, response: etcdserverpb.AuthRoleGetResponse): Views {
+export function roleViews(role: string, response: etcdserverpb.AuthRoleGetResponse, style: Style): Views {
   return {
     ...messageViews(etcdserverpb.AuthRoleGetResponse, response),
     simple: () =>
       bytesOf(roleLines(role, role === 'root' && response.perm.length === 0 ? [EVERYTHING] : response.perm)),
-    fields: () => headerFields(response.header) + response.perm.map(permissionFields).join(''),
+    fields: () => headerFields(response.header, style) + response.perm.map(permissionFields).join(''),
   }
 }
 
@@ -82,7 +83,8 @@ const list = clientCommand({
     return {
       ...messageViews(etcdserverpb.AuthRoleListResponse, response),
       simple: () => roles.map((role) => `${role}\n`).join(''),
-      fields: () => `${headerFields(header)}"Roles" :${roles.map((role) => ` ${quote(role)}`).join('')}\n`,
+      fields: () =>
+        `${headerFields(header, session.style)}"Roles" :${roles.map((role) => ` ${quote(role)}`).join('')}\n`,
     }
   },
 })
@@ -106,7 +108,12 @@ const grantPermission = clientCommand({
   },
   async call({ client, session }, request) {
     const response = await client.auth.roleGrantPermission(request, session)
-    return doneViews(etcdserverpb.AuthRoleGrantPermissionResponse, response, `Role ${request.name} updated`)
+    return doneViews(
+      etcdserverpb.AuthRoleGrantPermissionResponse,
+      response,
+      session.style,
+      `Role ${request.name} updated`,
+    )
   },
 })
 
@@ -127,7 +134,7 @@ const revokePermission = clientCommand({
     const response = await client.auth.roleRevokePermission({ role, ...range }, session)
     const keys = range.rangeEnd.length === 0 ? `key ${key}` : `range ${rangeText(key, range.rangeEnd)}`
     const line = `Permission of ${keys} is revoked from role ${role}`
-    return doneViews(etcdserverpb.AuthRoleRevokePermissionResponse, response, line)
+    return doneViews(etcdserverpb.AuthRoleRevokePermissionResponse, response, session.style, line)
   },
 })
 

@@ -10,6 +10,7 @@ import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { type Session, openSession } from '../connection/session.ts'
 import { humanSize } from '../output/size.ts'
+import { styleOf } from '../output/style.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import { interruption } from '../process/interruption.ts'
@@ -63,7 +64,7 @@ async function run(invocation: Invocation): Promise<void> {
   if (flags.bool('stdout') && (args.length > 0 || flags.changed('every')))
     throw badArguments('--stdout takes neither a file name nor --every')
   const path = flags.bool('stdout') ? '/dev/stdout' : args[0]
-  if (!path || args.length > 1) throw badArguments('snapshot save expects one argument')
+  if (!path || args.length > 1) throw badArguments(styleOf(flags, io).snapshotSaveUsage)
   if (flags.changed('every')) return keep(invocation, path)
   for (const name of ['keep', 'metrics-file']) {
     if (flags.changed(name)) throw badArguments(`--${name} needs --every`)

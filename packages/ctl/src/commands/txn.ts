@@ -7,9 +7,10 @@ import type { Io } from '../process/io.ts'
 import { display, messageViews } from '../output/display.ts'
 import { fieldLine, headerFields } from '../output/fields.ts'
 import { pairLines } from '../output/pairs.ts'
+import type { Style } from '../output/style.ts'
 import { openSession } from '../connection/session.ts'
 import { parseCompare, splitWords } from './txn-grammar.ts'
-import { del, deleteFields, deleteLines, deleteRequest } from './del.ts'
+import { del, deleteFields, deleteLines, deleteRequest, warnOfRange } from './del.ts'
 import { get, rangeFields, rangeRequest } from './get.ts'
 import { put, putFields, putLines, putRequest } from './put.ts'
 
@@ -51,15 +52,19 @@ async function run(invocation: Invocation): Promise<void> {
   prompt('compares:')
   const compare = await readSection(lines, (line) => Promise.resolve(parseCompare(line)))
   prompt('success requests (get, put, del):')
-  const success = await readSection(lines, (line) => parseOperation(line, io))
+  const success = await readSection(lines, (line) => parseOperation(line, io, session.style))
   prompt('failure requests (get, put, del):')
-  const failure = await readSection(lines, (line) => parseOperation(line, io), { isLast: true })
+  const failure = await readSection(lines, (line) => parseOperation(line, io, session.style), {
+    isLast: true,
+  })
   // As in etcdctl, this request has no timeout.
   const response = await client.kv.txn({ compare, success, failure })
+  const views = messageViews(TxnResponse, response)
   display(io, session.format, {
-    ...messageViews(TxnResponse, response),
+    ...views,
+    json: () => session.style.txnJson(views.json()),
     simple: () => txnLines(response, session.hex),
-    fields: () => txnFields(response),
+    fields: () => txnFields(response, session.style),
   })
 }
 
@@ -79,7 +84,7 @@ async function readSection<Item>(
   }
 }
 
-async function parseOperation(line: string, io: Io): Promise<etcdserverpb.RequestOpInit> {
+async function parseOperation(line: string, io: Io, style: Style): Promise<etcdserverpb.RequestOpInit> {
   const words = splitWords(line)
   if (words.length < 2) throw new ExitError(ExitCode.InvalidInput, `invalid txn compare request: ${line}`)
   const invalid = new ExitError(ExitCode.InvalidInput, `invalid txn request: ${line}`)
@@ -99,7 +104,11 @@ async function parseOperation(line: string, io: Io): Promise<etcdserverpb.Reques
   }
   if (flags.bool('help')) throw invalid
   if (command === get) return { request: { case: 'requestRange', value: rangeRequest(flags, args) } }
-  if (command === del) return { request: { case: 'requestDeleteRange', value: deleteRequest(flags, args) } }
+  if (command === del) {
+    const value = deleteRequest(flags, args)
+    await warnOfRange({ flags, args, io }, style)
+    return { request: { case: 'requestDeleteRange', value } }
+  }
   // Standard input holds the rest of the transaction, so `put` cannot read its value from there.
   const value = await putRequest(flags, args, () => Promise.resolve(new Uint8Array()))
   return { request: { case: 'requestPut', value } }
@@ -117,14 +126,16 @@ function txnLines(txnResponse: etcdserverpb.TxnResponse, hex: boolean): Uint8Arr
   return Buffer.concat(parts)
 }
 
-function txnFields(txnResponse: etcdserverpb.TxnResponse): string {
+function txnFields(txnResponse: etcdserverpb.TxnResponse, style: Style): string {
   const operations = txnResponse.responses.map(({ response }) => {
-    if (response?.case === 'responseRange') return rangeFields(response.value)
-    if (response?.case === 'responsePut') return putFields(response.value)
-    if (response?.case === 'responseDeleteRange') return deleteFields(response.value)
-    return response?.case === 'responseTxn' ? txnFields(response.value) : ''
+    if (response?.case === 'responseRange') return rangeFields(response.value, style)
+    if (response?.case === 'responsePut') return putFields(response.value, style)
+    if (response?.case === 'responseDeleteRange') return deleteFields(response.value, style)
+    return response?.case === 'responseTxn' ? txnFields(response.value, style) : ''
   })
   return (
-    headerFields(txnResponse.header) + fieldLine('Succeeded', txnResponse.succeeded) + operations.join('')
+    headerFields(txnResponse.header, style) +
+    fieldLine('Succeeded', txnResponse.succeeded) +
+    operations.join('')
   )
 }

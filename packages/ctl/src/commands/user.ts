@@ -49,7 +49,12 @@ const add = clientCommand({
   parse: newUser,
   async call({ client, session }, request) {
     const response = await client.auth.userAdd(request, session)
-    return doneViews(etcdserverpb.AuthUserAddResponse, response, `User ${request.name} created`)
+    return doneViews(
+      etcdserverpb.AuthUserAddResponse,
+      response,
+      session.style,
+      `User ${request.name} created`,
+    )
   },
 })
 
@@ -119,7 +124,7 @@ const deleteUser = clientCommand({
   parse: oneArgument('user delete command requires user name as its argument'),
   async call({ client, session }, name) {
     const response = await client.auth.userDelete({ name }, session)
-    return doneViews(etcdserverpb.AuthUserDeleteResponse, response, `User ${name} deleted`)
+    return doneViews(etcdserverpb.AuthUserDeleteResponse, response, session.style, `User ${name} deleted`)
   },
 })
 
@@ -141,7 +146,7 @@ const get = clientCommand({
     io.out(`User: ${name}\n`)
     for (const role of response.roles) {
       io.out('\n')
-      display(io, session.format, roleViews(role, await client.auth.roleGet({ role }, session)))
+      display(io, session.format, roleViews(role, await client.auth.roleGet({ role }, session), session.style))
     }
   },
 })
@@ -171,7 +176,7 @@ const passwd = clientCommand({
   },
   async call({ client, session }, request) {
     const response = await client.auth.userChangePassword(request, session)
-    return doneViews(etcdserverpb.AuthUserChangePasswordResponse, response, 'Password updated')
+    return doneViews(etcdserverpb.AuthUserChangePasswordResponse, response, session.style, 'Password updated')
   },
 })
 
@@ -190,7 +195,7 @@ const grantRole = clientCommand({
   async call({ client, session }, { user, role }) {
     const response = await client.auth.userGrantRole({ user, role }, session)
     const line = `Role ${role} is granted to user ${user}`
-    return doneViews(etcdserverpb.AuthUserGrantRoleResponse, response, line)
+    return doneViews(etcdserverpb.AuthUserGrantRoleResponse, response, session.style, line)
   },
 })
 
@@ -202,7 +207,7 @@ const revokeRole = clientCommand({
   async call({ client, session }, { user: name, role }) {
     const response = await client.auth.userRevokeRole({ name, role }, session)
     const line = `Role ${role} is revoked from user ${name}`
-    return doneViews(etcdserverpb.AuthUserRevokeRoleResponse, response, line)
+    return doneViews(etcdserverpb.AuthUserRevokeRoleResponse, response, session.style, line)
   },
 })
 

@@ -106,7 +106,7 @@ async function watchLines(
   } finally {
     for (const watcher of watchers) watcher.cancel()
   }
-  throw new ExitError(ExitCode.InvalidInput, 'Error reading watch request line: EOF')
+  throw new ExitError(ExitCode.InvalidInput, session.style.watchInputEnded)
 }
 
 interface TypedWatch {
@@ -165,13 +165,13 @@ async function follow(watcher: Watcher, { program }: WatchWords, session: Sessio
   }
 }
 
-function show(response: etcdserverpb.WatchResponse, { format, hex }: Session, io: Io): void {
+function show(response: etcdserverpb.WatchResponse, { format, hex, style }: Session, io: Io): void {
   const { header, events } = response
   display(io, format, {
     simple: () => Buffer.concat(events.map((event) => eventLines(event, hex))),
     json: () => `${watchJson(response, eventsJson(events))}\n`,
     protobuf: () => WatchResponse.encode({ ...response, watchId: 0n }),
-    fields: () => headerFields(header) + events.map(eventFields).join(''),
+    fields: () => headerFields(header, style) + events.map((event) => eventFields(event, style)).join(''),
   })
 }
 
@@ -186,9 +186,10 @@ function showEnd(error: unknown, session: Session, io: Io): void {
   const end = WatchResponse.create({ header, compactRevision, canceled: true })
   display(io, session.format, {
     simple: () => '',
-    json: () => `${watchJson(end, compactRevision === undefined ? 'null' : '[]')}\n`,
+    json: () =>
+      `${watchJson(end, compactRevision === undefined ? 'null' : session.style.compactedEventsJson)}\n`,
     protobuf: () => WatchResponse.encode({ ...end, header: header ?? {} }),
-    fields: () => headerFields(header),
+    fields: () => headerFields(header, session.style),
   })
 }
 

@@ -7,9 +7,11 @@ import type { FlagSet } from '../cli/flags.ts'
 import { applyEnvironment, logLine, variableOf, type EnvironmentOptions } from './environment.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { type Format, formatOf } from '../output/display.ts'
+import { type Style, outputVersionFlag, styleOf } from '../output/style.ts'
 
 export interface Session {
   readonly format: Format
+  readonly style: Style
   /** Whether bytes, and IDs in JSON, are printed in hexadecimal. */
   readonly hex: boolean
   /** `--command-timeout`, which applies to each request. */
@@ -48,7 +50,7 @@ export async function openSession(invocation: Invocation, options?: SessionOptio
   const debug = flags.bool('debug')
   if (debug) {
     for (const flag of globals.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-      io.err(`${variableOf(flag)}=${flags.shown(flag)}\n`)
+      if (flag !== outputVersionFlag) io.err(`${variableOf(flag)}=${flags.shown(flag)}\n`)
     }
   }
   const endpoints = await endpointsOf(flags)
@@ -68,6 +70,7 @@ export async function openSession(invocation: Invocation, options?: SessionOptio
   }
   return {
     format,
+    style: styleOf(flags, io, flags.bool('hex')),
     hex: flags.bool('hex'),
     timeoutMs,
     endpoints,

@@ -10,6 +10,7 @@ import {
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
+import type { Style } from '../output/style.ts'
 
 /**
  * Defragments the database of a stopped member.
@@ -19,12 +20,12 @@ import { fileErrorText } from '../process/file-error.ts'
  */
 export async function defragDirectory(
   directory: string,
+  style: Style,
   onDiscarded?: (line: string) => void,
 ): Promise<void> {
   const paths = dataPaths(directory)
   await access(ownDatabase(paths)).catch((error: unknown) => {
-    const text = `cannot open database at ${paths.db} (${fileErrorText(error)})`
-    throw new ExitError(ExitCode.BadConnection, text, { cause: error })
+    throw style.missingDatabase(directory, paths.db, fileErrorText(error))
   })
   const lock = lockMember(paths)
   try {

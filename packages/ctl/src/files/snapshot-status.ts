@@ -11,7 +11,7 @@ import { logLine } from '../connection/environment.ts'
 import { display, formatOf } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
 import { humanSize } from '../output/size.ts'
-import { table } from '../output/table.ts'
+import { type Style, styleOf } from '../output/style.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
@@ -68,22 +68,25 @@ async function withCopy(
 
 async function printFileStatus(path: string, { flags, io }: Invocation): Promise<void> {
   const format = formatOf(flags)
-  const { hash, revision, rows, sizeBytes, version } = await factsOf(path, io)
+  const style = styleOf(flags, io)
+  const facts = await factsOf(path, io, style)
+  const { hash, revision, sizeBytes, version = style.missingVersion } = facts
+  const keys = facts.liveKeys ?? facts.rows
   await warnOfLaterEntries(path, io)
   const headings = ['hash', 'revision', 'total keys', 'total size']
-  const cells = [hash.toString(16), String(revision), String(rows), humanSize(sizeBytes)]
+  const cells = [hash.toString(16), String(revision), String(keys), humanSize(sizeBytes)]
   if (version !== undefined) {
     headings.push('version')
     cells.push(version)
   }
   display(io, format, {
     simple: () => `${cells.join(', ')}\n`,
-    table: () => table(headings, [cells]),
-    json: () => `${JSON.stringify({ hash, revision, totalKey: rows, totalSize: sizeBytes, version })}\n`,
+    table: () => style.table(headings, [cells]),
+    json: () => `${JSON.stringify({ hash, revision, totalKey: keys, totalSize: sizeBytes, version })}\n`,
     fields: () =>
       fieldLine('Hash', hash) +
       fieldLine('Revision', revision) +
-      fieldLine('Keys', rows) +
+      fieldLine('Keys', keys) +
       fieldLine('Size', sizeBytes) +
       (version === undefined ? '' : `"Version" : ${version}\n`),
   })
@@ -100,14 +103,18 @@ function isMemberDatabase(path: string): boolean {
   return resolve(path).endsWith(join('/member', 'snap', 'db')) && statSync(path).size % SECTOR_BYTES === 0
 }
 
-async function factsOf(path: string, io: Io): Promise<DatabaseFacts> {
+async function factsOf(path: string, io: Io, style: Style): Promise<DatabaseFacts> {
   let reportedMs = performance.now()
   try {
-    return await inspectDatabase(path, (rows) => {
-      if (performance.now() - reportedMs < REPORT_EVERY_MS) return
-      reportedMs = performance.now()
-      logLine(io, 'info', 'reading', { path, rows })
-    })
+    return await inspectDatabase(
+      path,
+      (rows) => {
+        if (performance.now() - reportedMs < REPORT_EVERY_MS) return
+        reportedMs = performance.now()
+        logLine(io, 'info', 'reading', { path, rows })
+      },
+      style,
+    )
   } catch (error) {
     throw new ExitError(ExitCode.Error, messageOf(error), { cause: error })
   }

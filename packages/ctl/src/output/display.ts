@@ -4,6 +4,7 @@ import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { messageJson } from './json.ts'
 import { headerFields } from './fields.ts'
+import type { Style } from './style.ts'
 
 const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'] as const
 export type Format = (typeof FORMATS)[number]
@@ -46,10 +47,10 @@ interface Done {
 }
 
 /** Shows `line` in the simple format, and the header of the response in the others. */
-export function doneViews(codec: AnyCodec, response: Done, line: string): Views {
+export function doneViews(codec: AnyCodec, response: Done, style: Style, line: string): Views {
   return {
     ...messageViews(codec, response),
     simple: () => bytesOf(`${line}\n`),
-    fields: () => headerFields(response.header),
+    fields: () => headerFields(response.header, style),
   }
 }

@@ -2,6 +2,7 @@ import { mvccpb } from '@etcd-ts/api'
 import { keyValueFields } from './fields.ts'
 import { messageJson } from './json.ts'
 import { pairLines } from './pairs.ts'
+import type { Style } from './style.ts'
 
 const { Event, EventType } = mvccpb
 
@@ -15,9 +16,9 @@ export function eventLines({ type, kv, prevKv }: mvccpb.Event, hex: boolean): Ui
   return Buffer.concat([Buffer.from(`${typeName(type)}\n`), pairLines(pairs, { hex })])
 }
 
-export function eventFields({ type, kv, prevKv }: mvccpb.Event): string {
-  const pair = kv === undefined ? '' : keyValueFields(kv)
-  return `"Type" : ${typeName(type)}\n${prevKv === undefined ? '' : keyValueFields(prevKv, 'Prev')}${pair}`
+export function eventFields({ type, kv, prevKv }: mvccpb.Event, style: Style): string {
+  const pair = kv === undefined ? '' : keyValueFields(kv, style)
+  return `"Type" : ${typeName(type)}\n${prevKv === undefined ? '' : keyValueFields(prevKv, style, 'Prev')}${pair}`
 }
 
 export function eventsJson(events: readonly mvccpb.Event[]): string {

@@ -1,4 +1,5 @@
 /** The `table` format: centred headings in capitals, right-aligned cells, and long cells on several lines. */
+import { terminalWidth } from './terminal-width.ts'
 
 const CELL_WIDTH_MAX = 30
 /** The penalty for a line that exceeds the width. */
@@ -18,6 +19,24 @@ export function table(headings: readonly string[], rows: readonly (readonly stri
     }).join('')
   })
   return rule + head + rule + body.join('') + rule
+}
+
+/** The table of etcd 3.7: box-drawing characters, and cells that are trimmed and break only at newlines. */
+export function boxTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+  const lines = rows.flatMap((row) => {
+    const cells = row.map((cell) => cell.trim().split('\n'))
+    const height = Math.max(...cells.map((parts) => parts.length))
+    return Array.from({ length: height }, (_, i) => cells.map((parts) => parts[i] ?? ''))
+  })
+  const widths = headings.map((_, i) =>
+    Math.max(...[headings, ...lines].map((cells) => terminalWidth(cells[i]!))),
+  )
+  const rule = (joint: string): string => widths.map((width) => '─'.repeat(width + 2)).join(joint)
+  const boxed = (cells: readonly string[]): string =>
+    `│ ${cells.map((cell, i) => ' '.repeat(widths[i]! - terminalWidth(cell)) + cell).join(' │ ')} │\n`
+  const head = boxed(headings.map((heading, i) => centre(heading.toUpperCase(), widths[i]!)))
+  const body = lines.length === 0 ? '' : `├${rule('┼')}┤\n${lines.map(boxed).join('')}`
+  return `┌${rule('┬')}┐\n${head}${body}└${rule('┴')}┘\n`
 }
 
 function line(cells: readonly string[]): string {

@@ -4,6 +4,7 @@ import { fieldLine, headerFields } from './fields.ts'
 import { hexBytes } from './pairs.ts'
 import { humanSize } from './size.ts'
 import { table } from './table.ts'
+import { defaultStyle } from './style.ts'
 
 /** Lays out rows whose last cell is a name. */
 type Layout = (headings: readonly string[], rows: readonly (readonly string[])[]) => string
@@ -69,7 +70,7 @@ function usageFields(usage: etcdts.UsageResponse): string {
     fieldLine('LiveBytes', row.liveBytes) +
     (historyUnknown ? '' : fieldLine('HistoryBytes', row.historyBytes))
   return (
-    headerFields(usage.header) +
+    headerFields(usage.header, defaultStyle) +
     fieldLine('PrefixesOmitted', usage.prefixesOmitted) +
     fieldLine('KeysOmitted', usage.keysOmitted) +
     fieldLine('Restricted', usage.restricted) +

@@ -1,4 +1,5 @@
 import type { Command } from '../cli/command.ts'
+import { outputVersionFlag } from '../output/style.ts'
 
 export const root: Command = {
   name: 'etcdutl',
@@ -13,6 +14,7 @@ export const root: Command = {
       default: 'simple',
       usage: 'output format: fields, json, protobuf, simple or table',
     },
+    outputVersionFlag,
     {
       name: 'timeout',
       type: 'duration',

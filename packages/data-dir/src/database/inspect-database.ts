@@ -1,4 +1,6 @@
+import { mvccpb } from '@etcd-ts/api'
 import { BackendError, BboltReader, bucketNames, openDataFile } from '@etcd-ts/backend'
+import { isTombstoneKey } from '@etcd-ts/mvcc'
 import { crc32c, systemDisk } from '@etcd-ts/platform'
 import { formatOf } from './copy-database.ts'
 import { VERSION_ROW } from '../storage-version.ts'
@@ -8,6 +10,8 @@ export interface DatabaseFacts {
   readonly hash: number
   readonly revision: number
   readonly rows: number
+  /** The number of keys at `revision`, if they were counted. */
+  readonly liveKeys: number | undefined
   readonly sizeBytes: number
   /** The storage version, such as `3.6.0`. Releases before 3.6 record none. */
   readonly version: string | undefined
@@ -17,16 +21,25 @@ export interface DatabaseFacts {
  * Reads a whole database or snapshot file of either format, verifying its structure.
  *
  * @param onRows called periodically with the number of rows read
+ * @param options `countsLiveKeys` holds every live key in memory
  * @throws Error with etcd's text if the file is not a database or is corrupt; a file system error
  */
 export async function inspectDatabase(
   path: string,
   onRows: (rows: number) => void = () => undefined,
+  { countsLiveKeys = false } = {},
 ): Promise<DatabaseFacts> {
-  const sum = new RowSum(onRows)
+  const sum = new RowSum(onRows, countsLiveKeys)
   try {
     const sizeBytes = formatOf(path) === 'etcd' ? sumBbolt(path, sum) : await sumDataFile(path, sum)
-    return { hash: sum.hash, revision: sum.revision, rows: sum.rows, sizeBytes, version: sum.version }
+    return {
+      hash: sum.hash,
+      revision: sum.revision,
+      rows: sum.rows,
+      liveKeys: sum.liveKeys?.size,
+      sizeBytes,
+      version: sum.version,
+    }
   } catch (error) {
     if (!(error instanceof BackendError)) throw error
     const text =
@@ -44,10 +57,12 @@ class RowSum {
   revision = 0
   rows = 0
   version: string | undefined
+  readonly liveKeys: Set<string> | undefined
   #bucket = ''
   readonly #onRows: (rows: number) => void
 
-  constructor(onRows: (rows: number) => void) {
+  constructor(onRows: (rows: number) => void, countsLiveKeys: boolean) {
+    this.liveKeys = countsLiveKeys ? new Set() : undefined
     this.#onRows = onRows
   }
 
@@ -60,6 +75,11 @@ class RowSum {
     this.hash = crc32c(value, 0, value.length, crc32c(key, 0, key.length, this.hash))
     if (this.#bucket === 'key' && key.length >= 8) {
       this.revision = Number(Buffer.from(key.buffer, key.byteOffset, 8).readBigUInt64BE())
+      if (this.liveKeys) {
+        const name = Buffer.from(mvccpb.KeyValue.decode(value).key).toString('latin1')
+        if (isTombstoneKey(key)) this.liveKeys.delete(name)
+        else this.liveKeys.add(name)
+      }
     } else if (this.#bucket === 'meta' && VERSION_ROW.equals(key)) {
       this.version = Buffer.from(value).toString()
     }

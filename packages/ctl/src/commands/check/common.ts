@@ -36,14 +36,14 @@ export function connectMany(session: Session, count: number): Promise<Client[]> 
 }
 
 /** Rejects a prefix that already has keys, because the cleanup would delete them too. @throws ExitError */
-export async function checkPrefixUnused(client: Client, prefix: string): Promise<void> {
+export async function checkPrefixUnused(client: Client, prefix: string, hintQuote = ''): Promise<void> {
   const { kvs } = await client.kv.range({ ...rangeOf(prefix), limit: 1n })
   if (kvs.length === 0) return
   // An empty prefix stays unquoted, as in etcd: a pasted hint must not delete every key.
   const word = prefix === '' ? '' : `${prefix.startsWith('-') ? '-- ' : ''}${shellWord(prefix)}`
   throw new ExitError(
     ExitCode.InvalidInput,
-    `prefix ${quote(prefix)} has keys. Delete with etcdctl del --prefix ${word} first`,
+    `prefix ${quote(prefix)} has keys. Delete with ${hintQuote}etcdctl del --prefix ${word}${hintQuote} first`,
   )
 }
 

@@ -41,7 +41,7 @@ async function run(invocation: Invocation): Promise<void> {
   const prefix = flags.text('prefix')
   const session = await openSession(invocation)
   const clients = await connectMany(session, load.clients)
-  await checkPrefixUnused(clients[0]!, prefix)
+  await checkPrefixUnused(clients[0]!, prefix, session.style.perfHintQuote)
   const progress = new Progress(io, SECONDS)
   const report = await runLoad(clients, {
     prefix,

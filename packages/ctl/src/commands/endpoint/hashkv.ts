@@ -5,7 +5,7 @@ import { ExitCode, ExitError } from '../../process/exit.ts'
 import { display } from '../../output/display.ts'
 import { fieldLine, headerFields } from '../../output/fields.ts'
 import { messageJson, textJson } from '../../output/json.ts'
-import { table } from '../../output/table.ts'
+import type { Style } from '../../output/style.ts'
 import { openSession } from '../../connection/session.ts'
 import { memberEndpoints, warnOfOtherMember } from './member-endpoints.ts'
 
@@ -44,9 +44,9 @@ async function run(invocation: Invocation): Promise<void> {
   }
   display(io, session.format, {
     simple: () => results.map((result) => `${row(result).join(', ')}\n`).join(''),
-    table: () => table(['endpoint', 'hash', 'hash revision'], results.map(row)),
+    table: () => session.style.table(['endpoint', 'hash', 'hash revision'], results.map(row)),
     json: () => `[${results.map(hashJson).join(',')}]\n`,
-    fields: () => results.map(hashFields).join(''),
+    fields: () => results.map((result) => hashFields(result, session.style)).join(''),
   })
   if (failures.length > 0)
     throw new ExitError(ExitCode.Error, callErrorText(failures.at(-1)), {
@@ -62,9 +62,9 @@ function hashJson({ endpoint, response }: Hash): string {
   return `{"Endpoint":${textJson(endpoint)},"HashKV":${messageJson(etcdserverpb.HashKVResponse, response)}}`
 }
 
-function hashFields({ endpoint, response }: Hash): string {
+function hashFields({ endpoint, response }: Hash, style: Style): string {
   return [
-    headerFields(response.header),
+    headerFields(response.header, style),
     fieldLine('Endpoint', endpoint),
     fieldLine('Hash', response.hash),
     fieldLine('HashRevision', response.hashRevision),

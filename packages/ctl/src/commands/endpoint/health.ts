@@ -6,7 +6,6 @@ import type { Io } from '../../process/io.ts'
 import { display } from '../../output/display.ts'
 import { fieldLine } from '../../output/fields.ts'
 import { textJson } from '../../output/json.ts'
-import { table } from '../../output/table.ts'
 import { openSession, type Session } from '../../connection/session.ts'
 import { type MemberEndpoint, memberEndpoints, otherMemberText } from './member-endpoints.ts'
 
@@ -51,7 +50,7 @@ async function run(invocation: Invocation): Promise<void> {
     json: () => `[${results.map(healthJson).join(',')}]\n`,
     fields: () => results.map(healthFields).join(''),
     table: () =>
-      table(
+      session.style.table(
         ['endpoint', 'health', 'took', 'error'],
         results.map(({ endpoint, healthy, took, error }) => [endpoint, String(healthy), took, error]),
       ),

@@ -6,7 +6,7 @@ import { display } from '../../output/display.ts'
 import { fieldLine, headerFields } from '../../output/fields.ts'
 import { messageJson, textJson } from '../../output/json.ts'
 import { humanSize } from '../../output/size.ts'
-import { table } from '../../output/table.ts'
+import type { Style } from '../../output/style.ts'
 import { openSession } from '../../connection/session.ts'
 import { memberEndpoints, warnOfOtherMember } from './member-endpoints.ts'
 
@@ -65,11 +65,13 @@ async function run(invocation: Invocation): Promise<void> {
       io.err(`Failed to get the status of endpoint ${endpoint} (${callErrorText(error)})\n`)
     }
   }
+  const { statusColumns } = session.style
+  const rows = results.map(row).map(statusColumns)
   display(io, session.format, {
-    simple: () => results.map((result) => `${row(result).join(', ')}\n`).join(''),
-    table: () => table(HEADINGS, results.map(row)),
+    simple: () => rows.map((cells) => `${cells.join(', ')}\n`).join(''),
+    table: () => session.style.table(statusColumns(HEADINGS), rows),
     json: () => `[${results.map(statusJson).join(',')}]\n`,
-    fields: () => results.map(statusFields).join(''),
+    fields: () => results.map((result) => statusFields(result, session.style)).join(''),
   })
   if (failures.length > 0) throw new ExitError(ExitCode.Error, '', { cause: new AggregateError(failures) })
 }
@@ -100,9 +102,9 @@ function statusJson({ endpoint, response }: Status): string {
   return `{"Endpoint":${textJson(endpoint)},"Status":${messageJson(etcdserverpb.StatusResponse, response)}}`
 }
 
-function statusFields({ endpoint, response }: Status): string {
+function statusFields({ endpoint, response }: Status, style: Style): string {
   return [
-    headerFields(response.header),
+    headerFields(response.header, style),
     fieldLine('Version', response.version),
     fieldLine('StorageVersion', response.storageVersion),
     fieldLine('DBSize', response.dbSize),

@@ -1,4 +1,5 @@
 /** Plain columns that fit a width. */
+import { terminalWidth } from '../../output/terminal-width.ts'
 
 export interface Column<Row> {
   readonly heading: string
@@ -18,7 +19,7 @@ const TEXT_WIDTH_MAX = 80
 export function columns<Row>(all: readonly Column<Row>[], rows: readonly Row[], width: number): string[] {
   let shown = all.map((column) => {
     const cells = [column.heading, ...rows.map((row) => cut(column.cell(row), TEXT_WIDTH_MAX))]
-    return { ...column, cells, width: Math.max(...cells.map(widthOf)) }
+    return { ...column, cells, width: Math.max(...cells.map(terminalWidth)) }
   })
   const total = (textWidthMax = Infinity): number =>
     shown.reduce(
@@ -35,7 +36,7 @@ export function columns<Row>(all: readonly Column<Row>[], rows: readonly Row[], 
       if (!isText) return cells[at]!.padStart(width)
       const room = Math.min(width, textWidthMax)
       const text = cut(cells[at]!, room)
-      return text + ' '.repeat(room - widthOf(text))
+      return text + ' '.repeat(room - terminalWidth(text))
     })
     return cut(cells.join(GAP).trimEnd(), width)
   })
@@ -43,17 +44,11 @@ export function columns<Row>(all: readonly Column<Row>[], rows: readonly Row[], 
 
 /** Shortens `text` to `width` terminal cells, with an ellipsis. */
 export function cut(text: string, width: number): string {
-  if (widthOf(text) <= width) return text
+  if (terminalWidth(text) <= width) return text
   let kept = ''
   for (const character of text) {
-    if (widthOf(kept + character) >= width) break
+    if (terminalWidth(kept + character) >= width) break
     kept += character
   }
   return `${kept}…`
-}
-
-const WIDE = /[\p{sc=Han}\p{sc=Hangul}\u3000-\u30ff\uff01-\uff60\p{Emoji_Presentation}]/gu
-
-function widthOf(text: string): number {
-  return Array.from(text).length + (text.match(WIDE)?.length ?? 0)
 }

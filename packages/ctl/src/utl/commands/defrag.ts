@@ -1,6 +1,7 @@
 import type { Command } from '../../cli/command.ts'
 import { defragDirectory } from '../../files/defrag-directory.ts'
 import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
+import { styleOf } from '../../output/style.ts'
 
 export const defrag: Command = {
   name: 'defrag',
@@ -19,6 +20,10 @@ export const defrag: Command = {
     const dataDir = flags.text('data-dir')
     const print = (line: string): void => io.out(`discarded: ${line}\n`)
     await waitUntilStopped(flags, dataDir)
-    await defragDirectory(dataDir, flags.bool('discard-corrupt-revisions') ? print : undefined)
+    await defragDirectory(
+      dataDir,
+      styleOf(flags, io),
+      flags.bool('discard-corrupt-revisions') ? print : undefined,
+    )
   },
 }

@@ -3,7 +3,7 @@ import type { Command, Invocation } from '../../cli/command.ts'
 import { warnOfLaterEntries } from '../../files/later-entries.ts'
 import { display, formatOf } from '../../output/display.ts'
 import { fieldLine } from '../../output/fields.ts'
-import { table } from '../../output/table.ts'
+import { styleOf } from '../../output/style.ts'
 import { ExitCode, ExitError } from '../../process/exit.ts'
 import { fileErrorText } from '../../process/file-error.ts'
 
@@ -32,7 +32,7 @@ async function run({ args, flags, io }: Invocation): Promise<void> {
   const cells = [hash, revision, compactRevision].map(String)
   display(io, format, {
     simple: () => `${cells.join(', ')}\n`,
-    table: () => table(['hash', 'hash revision', 'compact revision'], [cells]),
+    table: () => styleOf(flags, io).table(['hash', 'hash revision', 'compact revision'], [cells]),
     json: () => `${JSON.stringify({ hash, hashRevision: revision, compactRevision })}\n`,
     fields: () =>
       fieldLine('Hash', hash) +
