@@ -53,9 +53,10 @@ function spawned([program, ...args]: readonly string[], step?: OutputCase): Prom
 
 const real: Side = (tool, args, step) => spawned([release![tool], ...args], step)
 
-/** Runs in this process unless it needs a signal, because hundreds of start-ups would take minutes. */
+/** Runs in this process, to save hundreds of start-ups, except for commands whose streams only an exit ends. */
 const ours: Side = async (tool, args, step) => {
-  if (step?.until) return spawned([...ourCtlCommand(), SETTING, ...args], step)
+  if (/^(watch|lock|elect) /.test(step?.line ?? ''))
+    return spawned([...ourCtlCommand(), SETTING, ...args], step)
   const io = new MemoryIo({ ETCDCTL_OUTPUT_VERSION: '3.7' }, step?.stdin)
   const chunks: Buffer[] = []
   io.out = (chunk) => void chunks.push(Buffer.from(chunk))
@@ -222,7 +223,10 @@ void suite('the output of 3.7', { skip: skipWithout(release, 'etcd 3.7') ?? fals
             rmSync(DIR, { recursive: true })
             cpSync(original, DIR, { recursive: true })
             results.push(
-              comparable(step, await side('etcdutl', wordsOf(step, { DIR, DATA: server.dataDir }))),
+              comparable(
+                step,
+                await side('etcdutl', wordsOf(step, { DIR, DATA: server.dataDir, VERSION: version })),
+              ),
             )
           }
           return results

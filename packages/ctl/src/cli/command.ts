@@ -20,8 +20,8 @@ export interface Command {
   readonly commands?: readonly CommandEntry[]
   /** Set on a root command to use the help layout of etcdutl instead of that of etcdctl 3.4. */
   readonly hasPlainHelp?: true
-  /** Set on a group whose subcommands are arguments in etcd 3.7. */
-  readonly needsSubcommand?: true
+  /** etcd 3.7 requires exactly one argument. For a group, that is a subcommand. */
+  readonly oneArgument?: true
   readonly noArguments?: true
   readonly run?: (invocation: Invocation) => Promise<void>
 }

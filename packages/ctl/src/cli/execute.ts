@@ -32,12 +32,9 @@ export async function execute(root: Command, args: readonly string[], io: Io, hi
     if (command.noArguments === true && rest.length > 0) {
       throw new Error(`unknown command ${quote(rest[0]!)} for "${pathOf(found.path)}"`)
     }
-    if (command.needsSubcommand === true && style.enforcesSubcommand && !flags.bool('help')) {
-      throw new Error(
-        rest.length === 1
-          ? `invalid argument ${quote(rest[0]!)} for "${pathOf(found.path)}"`
-          : `accepts 1 arg(s), received ${rest.length}`,
-      )
+    if (command.oneArgument === true && style.checksOneArgument && !flags.bool('help')) {
+      if (rest.length !== 1) throw new Error(`accepts 1 arg(s), received ${rest.length}`)
+      if (!command.run) throw new Error(`invalid argument ${quote(rest[0]!)} for "${pathOf(found.path)}"`)
     }
   } catch (error) {
     return usageError(found.path, messageOf(error), io, repeats)

@@ -37,7 +37,8 @@ function alarmViews(response: etcdserverpb.AlarmResponse, style: Style): Views {
 
 function alarmFields({ header, alarms }: etcdserverpb.AlarmResponse, style: Style): string {
   // Members before 3.5 send no header. etcdctl exits with the same code in that case.
-  if (!header) throw new ExitError(ExitCode.BadConnection, 'the response has no header to print as fields')
+  if (!header && style.alarmFieldsNeedHeader)
+    throw new ExitError(ExitCode.BadConnection, 'the response has no header to print as fields')
   const lines = alarms.map(({ memberID, alarm }) => {
     return `${idField('MemberID', memberID, style)}"AlarmType" : ${alarmName(alarm)}\n\n`
   })

@@ -2,7 +2,7 @@ import { createWriteStream, openSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Writable } from 'node:stream'
 import { ApiError, milliseconds } from '@etcd-ts/api'
-import type { Client } from '@etcd-ts/client'
+import { type Client, statusText } from '@etcd-ts/client'
 import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
 import { systemDisk } from '@etcd-ts/platform'
 import type { Command, Invocation } from '../cli/command.ts'
@@ -93,7 +93,12 @@ async function run(invocation: Invocation): Promise<void> {
     await systemDisk.syncDirectory(dirname(path))
   } catch (error) {
     if (systemDisk.exists(part)) systemDisk.unlink(part)
-    throw new ExitError(ExitCode.Interrupted, failureText(error, part, limit), { cause: error })
+    const showsCode =
+      session.style.showsSnapshotErrorCode &&
+      error instanceof ApiError &&
+      error.message.startsWith('etcdserver:')
+    const text = showsCode ? statusText(error.code, error.message) : failureText(error, part, limit)
+    throw new ExitError(ExitCode.Interrupted, text, { cause: error })
   }
   io.out(`Snapshot saved at ${path}\n${versionLine}`)
 }

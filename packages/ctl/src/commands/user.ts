@@ -146,7 +146,11 @@ const get = clientCommand({
     io.out(`User: ${name}\n`)
     for (const role of response.roles) {
       io.out('\n')
-      display(io, session.format, roleViews(role, await client.auth.roleGet({ role }, session), session.style))
+      display(
+        io,
+        session.format,
+        roleViews(role, await client.auth.roleGet({ role }, session), session.style),
+      )
     }
   },
 })

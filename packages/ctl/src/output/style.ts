@@ -28,6 +28,13 @@ export const defaultStyle = {
   hasExtraFields: true,
   txnJson: (json: string): string => json,
   compactedEventsJson: '[]',
+  /** The JSON of `endpoint status` and `endpoint hashkv` if no endpoint responds. */
+  noEndpointsJson: '[]',
+  alarmFieldsNeedHeader: true,
+  /** Whether `snapshot save` prints a member's error with its gRPC code. */
+  showsSnapshotErrorCode: false,
+  /** Whether `hashkv` and `migrate` report a missing database as a failed `stat`. */
+  statsDatabase: false,
   learnerAdded: 'added to',
   alarmLineEnd: ' \n',
   /** Whether `del KEY RANGE_END` warns and waits, unless `--range` is set. */
@@ -38,8 +45,8 @@ export const defaultStyle = {
   missingVersion: undefined as string | undefined,
   /** Whether etcdctl prints the usage to standard output after a usage error, and then repeats the error. */
   repeatsUsageError: true,
-  /** Whether `completion` without a known shell is an error. */
-  enforcesSubcommand: false,
+  /** Whether a wrong argument of `completion` or `hashkv` is a usage error. */
+  checksOneArgument: false,
   defragFailure: (endpoint: string, _took: string): string => `Failed to defragment etcd member[${endpoint}]`,
   watchInputEnded: 'Error reading watch request line: EOF',
   /** Surrounds the command that `check perf` suggests. */
@@ -64,13 +71,17 @@ function style37(hex: boolean): Style {
     txnJson: (json) =>
       json.replaceAll(/"Response\w+":/g, (name) => name.replaceAll(/\B[A-Z]/g, '_$&').toLowerCase()),
     compactedEventsJson: 'null',
+    noEndpointsJson: 'null',
+    alarmFieldsNeedHeader: false,
+    showsSnapshotErrorCode: true,
+    statsDatabase: true,
     learnerAdded: 'added as learner to',
     alarmLineEnd: '\n',
     warnsOfRangeDelete: true,
     countsLiveKeys: true,
     missingVersion: '',
     repeatsUsageError: false,
-    enforcesSubcommand: true,
+    checksOneArgument: true,
     defragFailure: (endpoint, took) => `Failed to defragment etcd member[${endpoint}]. took ${took}.`,
     watchInputEnded: 'error reading watch request line: EOF',
     perfHintQuote: "'",

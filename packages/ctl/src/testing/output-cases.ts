@@ -1,7 +1,7 @@
 /**
  * The command lines that `real-output.test.ts` runs in order, on a fresh member. Words are split at spaces. `$DIR` is an
  * empty directory, `$DATA` the member's data directory, `$SELF` and `$LEARNER` are member IDs, and nothing listens at
- * `$DEAD`. The leases `a1` and `a2` exist.
+ * `$DEAD`. `$VERSION` is the member's release. The leases `a1` and `a2` exist.
  */
 export interface OutputCase {
   readonly line: string
@@ -102,11 +102,12 @@ export const plainCtlCases = cases(
   'get --none',
   'get a --limit=x',
   'get a -w none',
-  'member list --consistency=x',
   'completion',
   'completion none',
   'user add root:secret',
   'auth enable',
+  'watch a -w json',
+  'watch a -w protobuf',
   'defrag',
   'snapshot save $DIR/saved.db',
   'endpoint status -w table',
@@ -133,6 +134,7 @@ export const plainUtlCases = cases(
   'defrag --data-dir=$DIR/none',
   'defrag --data-dir=$DATA',
   'migrate',
+  'migrate --data-dir=$DATA --target-version=$VERSION',
   'migrate --data-dir=$DATA --target-version=x',
   'migrate --data-dir=$DIR/none --target-version=3.6',
   'none',

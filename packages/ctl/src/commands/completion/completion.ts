@@ -21,7 +21,7 @@ export function completionOf(program: string): Command {
     use: 'completion',
     short: 'Generates a shell completion script',
     long: 'The help of each subcommand explains how to load its script.',
-    needsSubcommand: true,
+    oneArgument: true,
     commands: scripts.map(([name, script, use]) => ({
       name,
       load: () => Promise.resolve(commandOf(name, script, use.replace('PROGRAM', program))),

@@ -45,7 +45,8 @@ async function run(invocation: Invocation): Promise<void> {
   display(io, session.format, {
     simple: () => results.map((result) => `${row(result).join(', ')}\n`).join(''),
     table: () => session.style.table(['endpoint', 'hash', 'hash revision'], results.map(row)),
-    json: () => `[${results.map(hashJson).join(',')}]\n`,
+    json: () =>
+      results.length === 0 ? `${session.style.noEndpointsJson}\n` : `[${results.map(hashJson).join(',')}]\n`,
     fields: () => results.map((result) => hashFields(result, session.style)).join(''),
   })
   if (failures.length > 0)

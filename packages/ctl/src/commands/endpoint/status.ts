@@ -70,7 +70,10 @@ async function run(invocation: Invocation): Promise<void> {
   display(io, session.format, {
     simple: () => rows.map((cells) => `${cells.join(', ')}\n`).join(''),
     table: () => session.style.table(statusColumns(HEADINGS), rows),
-    json: () => `[${results.map(statusJson).join(',')}]\n`,
+    json: () =>
+      results.length === 0
+        ? `${session.style.noEndpointsJson}\n`
+        : `[${results.map(statusJson).join(',')}]\n`,
     fields: () => results.map((result) => statusFields(result, session.style)).join(''),
   })
   if (failures.length > 0) throw new ExitError(ExitCode.Error, '', { cause: new AggregateError(failures) })

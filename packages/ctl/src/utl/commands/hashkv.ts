@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs'
 import { hashKvOf } from '@etcd-ts/data-dir'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { warnOfLaterEntries } from '../../files/later-entries.ts'
@@ -12,6 +13,7 @@ export const hashkv: Command = {
   use: 'hashkv <filename>',
   short: 'Shows a hash of the keys and their history in a database or snapshot file',
   flags: [{ name: 'rev', type: 'int64', usage: 'highest revision to include (default: all revisions)' }],
+  oneArgument: true,
   run,
 }
 
@@ -21,6 +23,8 @@ async function run({ args, flags, io }: Invocation): Promise<void> {
     throw new ExitError(ExitCode.Error, `accepts 1 arg(s), received ${args.length}`)
   }
   const format = formatOf(flags)
+  const style = styleOf(flags, io)
+  if (style.statsDatabase) statSync(path)
   const { hash, revision, compactRevision } = await hashKvOf(path, flags.integer('rev')).catch(
     (error: unknown) => {
       // mvcc errors start with "etcdserver:", although no server is involved here.
@@ -32,7 +36,7 @@ async function run({ args, flags, io }: Invocation): Promise<void> {
   const cells = [hash, revision, compactRevision].map(String)
   display(io, format, {
     simple: () => `${cells.join(', ')}\n`,
-    table: () => styleOf(flags, io).table(['hash', 'hash revision', 'compact revision'], [cells]),
+    table: () => style.table(['hash', 'hash revision', 'compact revision'], [cells]),
     json: () => `${JSON.stringify({ hash, hashRevision: revision, compactRevision })}\n`,
     fields: () =>
       fieldLine('Hash', hash) +

@@ -1,9 +1,11 @@
+import { statSync } from 'node:fs'
 import { quote, parseVersion } from '@etcd-ts/api'
-import { dataPaths, migrateDatabase } from '@etcd-ts/data-dir'
+import { dataPaths, migrateDatabase, ownDatabase } from '@etcd-ts/data-dir'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { loggerOf } from '../../connection/logger.ts'
 import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 import { badArguments } from '../../process/exit.ts'
+import { styleOf } from '../../output/style.ts'
 
 const MINOR_MIN = 4
 
@@ -33,6 +35,7 @@ export const migrate: Command = {
 async function run({ flags, io }: Invocation): Promise<void> {
   const minor = targetMinor(flags.text('target-version'))
   const paths = dataPaths(flags.text('data-dir'), flags.text('wal-dir'))
+  if (styleOf(flags, io).statsDatabase) statSync(ownDatabase(paths))
   await waitUntilStopped(flags, paths.dataDir)
   // Imported lazily, because the server takes longer to load than all of etcdutl.
   const { replayCluster } = await import('@etcd-ts/server')
