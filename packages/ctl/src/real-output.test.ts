@@ -183,7 +183,7 @@ void suite('the output of 3.7', { skip: skipWithout(release, 'etcd 3.7') ?? fals
 
   for (const format of FORMATS) {
     void test(`etcdctl -w ${format}`, (t) => compareCtl(t, ctlCases, ['-w', format]))
-    void test(`etcdctl -w ${format} --hex`, longCase(format !== 'fields'), (t) =>
+    void test(`etcdctl -w ${format} --hex`, longCase(format === 'simple' || format === 'table'), (t) =>
       compareCtl(t, ctlCases, ['-w', format, '--hex']),
     )
   }

@@ -1,16 +1,15 @@
 import { type AnyCodec, bytesOf, type etcdserverpb } from '@etcd-ts/api'
-import type { FlagSet } from '../cli/flags.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { messageJson } from './json.ts'
 import { headerFields } from './fields.ts'
-import type { Style } from './style.ts'
+import type { Style, TextFlags } from './style.ts'
 
 const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'] as const
 export type Format = (typeof FORMATS)[number]
 
 /** The format that `--write-out` selects. @throws ExitError if it is unknown */
-export function formatOf(flags: FlagSet): Format {
+export function formatOf(flags: TextFlags): Format {
   const format = FORMATS.find((name) => name === flags.text('write-out'))
   if (format === undefined) throw new ExitError(ExitCode.BadFeature, 'unsupported output format')
   return format

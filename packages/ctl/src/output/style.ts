@@ -3,18 +3,22 @@
  * read these properties, and never test for a release.
  */
 import { quote } from '@etcd-ts/api'
-import type { FlagSet, FlagSpec } from '../cli/flags.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { hexLease } from './lease-id.ts'
 import { boxTable, table } from './table.ts'
 
-export const outputVersionFlag: FlagSpec = {
+/** The parsed flags of a command line. */
+export interface TextFlags {
+  text(name: string): string
+}
+
+export const outputVersionFlag = {
   name: 'output-version',
   type: 'string',
   newer: true,
   usage: '3.7: print what the tools of etcd 3.7 print (also ETCDCTL_OUTPUT_VERSION)',
-}
+} as const
 
 export const defaultStyle = {
   table,
@@ -95,7 +99,7 @@ function style37(hex: boolean): Style {
 }
 
 /** The style that the flag or else the variable selects, in both tools. @throws ExitError if it is unknown */
-export function styleOf(flags: FlagSet, { env }: Io, hex = false): Style {
+export function styleOf(flags: TextFlags, { env }: Io, hex = false): Style {
   const version = flags.text(outputVersionFlag.name) || (env['ETCDCTL_OUTPUT_VERSION'] ?? '')
   if (version === '') return defaultStyle
   if (version === '3.7') return style37(hex)
