@@ -25,7 +25,7 @@ export const del = clientCommand({
       name: 'range',
       type: 'bool',
       newer: true,
-      usage: 'with --output-version=3.7: delete a range without a warning and a delay',
+      usage: 'with --output-version: delete a range without a warning and a delay',
     },
   ],
   parse: ({ flags, args }) => deleteRequest(flags, args),
