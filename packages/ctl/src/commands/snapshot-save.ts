@@ -3,7 +3,7 @@ import { Socket } from 'node:net'
 import { dirname } from 'node:path'
 import type { Writable } from 'node:stream'
 import { ApiError, milliseconds } from '@etcd-ts/api'
-import type { Client } from '@etcd-ts/client'
+import { type Client, statusText } from '@etcd-ts/client'
 import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
 import { systemDisk } from '@etcd-ts/platform'
 import type { Command, Invocation } from '../cli/command.ts'
@@ -11,6 +11,7 @@ import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { type Session, openSession } from '../connection/session.ts'
 import { humanSize } from '../output/size.ts'
+import { styleOf } from '../output/style.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import { interruption, unlessInterrupted } from '../process/interruption.ts'
@@ -64,7 +65,7 @@ async function run(invocation: Invocation): Promise<void> {
   if (flags.bool('stdout') && (args.length > 0 || flags.changed('every')))
     throw badArguments('--stdout takes neither a file name nor --every')
   const path = flags.bool('stdout') ? '/dev/stdout' : args[0]
-  if (!path || args.length > 1) throw badArguments('snapshot save expects one argument')
+  if (!path || args.length > 1) throw badArguments(styleOf(flags, io).snapshotSaveUsage)
   if (flags.changed('every')) return keep(invocation, path)
   for (const name of ['keep', 'metrics-file']) {
     if (flags.changed(name)) throw badArguments(`--${name} needs --every`)
@@ -93,7 +94,12 @@ async function run(invocation: Invocation): Promise<void> {
     await systemDisk.syncDirectory(dirname(path))
   } catch (error) {
     if (systemDisk.exists(part)) systemDisk.unlink(part)
-    throw new ExitError(ExitCode.Interrupted, failureText(error, part, limit), { cause: error })
+    const showsCode =
+      session.style.showsSnapshotErrorCode &&
+      error instanceof ApiError &&
+      error.message.startsWith('etcdserver:')
+    const text = showsCode ? statusText(error.code, error.message) : failureText(error, part, limit)
+    throw new ExitError(ExitCode.Interrupted, text, { cause: error })
   }
   io.out(`Snapshot saved at ${path}\n${versionLine}`)
 }
