@@ -136,7 +136,10 @@ void suite('advice', { concurrency: 4, skip: skipLong }, () => {
           async () => (await client.lease.timeToLive(used)).TTL < 3600 - 32 || undefined,
         )
         const [preview, ...commands] = new Set(commandsIn(advice))
-        assert.match(await shell(preview!), /\d{5} leases without keys would be revoked/)
+        assert.match(
+          await shell(preview!),
+          /\d{5} leases without keys would be revoked[^]*live session.*--idle=1800s/,
+        )
         assert.ok((await client.lease.list()).leases.length > 10_000)
         for (const command of commands) await shell(command)
         assert.deepEqual(
@@ -174,6 +177,31 @@ void suite('advice', { concurrency: 4, skip: skipLong }, () => {
       [['notes'], 'mine'],
     )
     assert.equal((await client.kv.range({ ...APP, revision: 2n })).count, 1)
+  })
+
+  void test('an undo discards no history for values that it does not write, or for a corrupt file', async (t) => {
+    const { ctl, client, directory, ...store } = await stage(t, ourServer(), 1)
+    const lease = await client.lease.grant({ TTL: 600n })
+    await client.kv.put({ key: Buffer.from('leased'), value: VALUE, lease: lease.ID })
+    await client.lease.revoke(lease)
+    await store.fillAndDelete(10)
+    const undo = (key: string, code = 0) => ctl(`undo ${key} --rev=2 --apply --make-room saved`, code)
+    assert.match(await undo('mistyped'), /^0 keys restored/)
+    assert.match(await undo('churn'), /^1 key restored/)
+    assert.match(await undo('leased'), /1 key skipped: lease expired/)
+    const path = join(directory, 'saved')
+    const intact = readFileSync(path, 'utf8')
+    for (const corrupt of [
+      intact.split('\n')[0]!,
+      intact.slice(0, 1000),
+      intact.replace('"before"', '"b"'),
+      intact.replace(/"value":"/, '$&typed text!'),
+    ]) {
+      writeFileSync(path, corrupt)
+      assert.match(await undo('leased', 1), /saved: line 2 is (missing|invalid)/)
+    }
+    assert.equal((await client.kv.range({ ...APP, revision: 1n })).count, 0)
+    assert.equal((await client.maintenance.alarms()).alarms.length, 1)
   })
 
   void test('an undo that fails after its compaction continues from its file', withEtcd, async (t) => {

@@ -108,3 +108,13 @@ void test('top names the hot key, and the prefixes of du can be pasted into del'
     assert.equal((await paste(lines.join('\n'), makeTempDir(t))).stdout, '1\n'.repeat(keys.length))
   }
 })
+
+void test('history prints ordinary text as it is', async (t) => {
+  const { endpoint } = await ServerProcess.start(t)
+  const client = Client.create({ endpoints: [endpoint] })
+  freeAfter(t, () => client.close())
+  const values = ['a\n\tb\n', 'a\r\nb\r', '\ufeff"键" \\ 👩\u200d💻', 'שלום\u200f!']
+  for (const value of values) await client.kv.put({ key: Buffer.from('k'), value: Buffer.from(value) })
+  const printed = await runWell(ourCtlCommand(), `--endpoints=${endpoint}`, 'history', 'k')
+  for (const value of values) assert.ok(printed.includes(`\nk\n${value}\n`), JSON.stringify(value))
+})

@@ -3,7 +3,16 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Client, Mutex, Session } from '@etcd-ts/client'
-import { ClientLink, ServerProcess, freeAfter, longCase, ourCtlCommand } from '@etcd-ts/testkit'
+import {
+  ClientLink,
+  ClusterProcess,
+  ServerProcess,
+  findEtcd,
+  skipWithout,
+  freeAfter,
+  longCase,
+  ourCtlCommand,
+} from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { inTerminal, skipWithoutTerminal } from './in-terminal.ts'
 import { RunningCtl } from './running-ctl.ts'
@@ -95,6 +104,14 @@ for (const { program, options } of [
       }
     })
 
+    await t.test('after a signal, child processes have time to clean up', async () => {
+      const holder = await hold(
+        `(trap 'sleep 2; echo cleaned; exit' TERM; sleep 300 & echo ready; wait) & wait`,
+      )
+      await holder.end('SIGTERM')
+      assert.match(holder.stdout, /cleaned/)
+    })
+
     await t.test('--keep-running lets the command finish', async () => {
       const holder = await hold(FAMILY, [`--endpoints=${endpoint}`, '--keep-running'])
       await revoke(holder)
@@ -128,3 +145,33 @@ for (const { program, options } of [
       },
     )
   })
+
+// A follower of etcd keeps waiting for the former leader's response to a renewal.
+const etcd = findEtcd('3.7')?.server
+void test(
+  'a command outlasts a paused leader, whatever the order of the endpoints',
+  { skip: skipWithout(etcd, 'etcd 3.7') ?? false, ...longCase() },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { program: etcd!, size: 3 })
+    const { endpoints } = cluster
+    const script = `trap 'sleep 13 && echo survived; kill $!' USR2; sleep 300 & echo ready; wait`
+    const holders = endpoints.map((_, at) => {
+      const rotated = [...endpoints.slice(at), ...endpoints.slice(0, at)]
+      return new RunningCtl(t, ourCtlCommand(), [
+        `--endpoints=${rotated.join(',')}`,
+        'lock',
+        `lock${at}`,
+        '--ttl=13',
+        '--',
+        'sh',
+        '-c',
+        script,
+      ])
+    })
+    for (const holder of holders) await holder.printed('ready')
+    const { server } = await cluster.leader()
+    server.pause()
+    await Promise.all(holders.map((holder) => holder.end('SIGUSR2')))
+    for (const { stdout, stderr } of holders) assert.match(stdout, /survived/, stderr)
+  },
+)

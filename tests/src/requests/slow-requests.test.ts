@@ -107,7 +107,10 @@ void test('only a unary call that exceeds --warning-unary-request-duration is lo
   for (const [duration, count] of Object.entries({ '1ns': 1, '1h': 0 })) {
     const server = await ServerProcess.start(t, { flags: [`--warning-unary-request-duration=${duration}`] })
     await fetch(`${server.clientUrl}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' })
+    for (const path of ['lock/lock', 'election/campaign'])
+      await fetch(`${server.clientUrl}/v3/${path}`, { method: 'POST', body: `{"name":"${btoa(path)}"}` })
     await server.stop()
+    assert.doesNotMatch(server.log.lines.join('\n'), /request stats.*(Lock|Campaign)/)
     const line =
       /"request stats","time spent":".+s","remote":"127.0.0.1","response type":"\/etcdserverpb.KV\/Put","request size":3/
     assert.equal(server.log.lines.filter((text) => line.test(text)).length, count)

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { Session } from 'node:inspector/promises'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import { Client } from '@etcd-ts/client'
+import { startMember } from '@etcd-ts/server'
 import { ServerProcess, eventually, findProgram, freeAfter, longCase, makeTempDir } from '@etcd-ts/testkit'
 import { Profile } from 'pprof-format'
 
@@ -66,6 +68,17 @@ void test('--enable-pprof', async (t) => {
     await server.restart()
     assert.equal((await get('heap')).status, 404)
   })
+})
+
+void test("an embedded member's heap profile outlasts that of its application", async (t) => {
+  const member = await startMember({ enablePprof: true })
+  freeAfter(t, () => member.close())
+  const session = new Session()
+  session.connect()
+  await session.post('HeapProfiler.startSampling')
+  await session.post('HeapProfiler.stopSampling')
+  session.disconnect()
+  assert.equal((await fetch(`${member.endpoints[0]}/debug/pprof/heap`)).status, 200)
 })
 
 // Go compiles the tool when it is first used.

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { connect, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { ClusterProcess, findEtcd, ourServer } from '@etcd-ts/testkit'
+import { ClusterProcess, findEtcd, freeAfter, makeTempDir, ourServer } from '@etcd-ts/testkit'
 import { skipWithoutReceiver as skip, startReceiver, treeOf } from './receiver.ts'
 
 const { KVService: kv, LeaseService: leases, WatchService } = etcdserverpb
@@ -110,6 +113,27 @@ void test('spans have the names and attributes of etcd 3.7', { skip }, async (t)
   )
   assert.equal(ours!.length, 14)
   assert.deepEqual(ours, theirs)
+})
+
+void test('the collector may be at a Unix socket', { skip }, async (t) => {
+  const receiver = await startReceiver(t)
+  const path = `${makeTempDir(t)}/otlp`
+  const port = Number(receiver.address.split(':')[1])
+  const relay = createServer((socket) =>
+    pipeline(socket, connect(port, '127.0.0.1'), socket, () => undefined),
+  )
+  await once(relay.listen(path), 'listening')
+  freeAfter(t, () => void relay.close())
+  for (const program of [findEtcd('3.7')!.server, ourServer()])
+    for (const scheme of ['unix:', 'unix://']) {
+      const flags = ['--enable-distributed-tracing', `--distributed-tracing-address=${scheme}${path}`]
+      const { grpc } = await (
+        await ClusterProcess.start(t, { size: 1, program, flags, env: receiver.env })
+      ).leader()
+      const trace = newTrace()
+      await grpc.call(kv.Put, put, trace)
+      await receiver.trace(trace.id)
+    }
 })
 
 for (const rate of [0, 1_000_000]) {

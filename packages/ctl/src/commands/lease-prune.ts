@@ -54,7 +54,13 @@ async function run(invocation: Invocation): Promise<void> {
   })
   // A warning would report each lease that has expired meanwhile.
   const client = await session.connect(undefined, { warns: false })
-  const { leases } = await client.lease.list(session)
+  const { leases } = await client.lease.list(session).catch((error: unknown) => {
+    if (!(error instanceof ApiError && error.reason === 'permissionDenied')) throw error
+    throw new ExitError(
+      ExitCode.Error,
+      `${error.message}: some leases have keys that this user may not read; use the root role`,
+    )
+  })
   const visit = async (ID: bigint): Promise<void> => {
     const lease = await emptyLease(client, ID, session.timeoutMs)
     if (lease === undefined) return
@@ -78,6 +84,14 @@ async function run(invocation: Invocation): Promise<void> {
   }
   progress?.erase()
   io.out(view())
+  // A client renews at a third of the TTL, so only a lease past half of it is known to be abandoned.
+  const early = pruned.filter(({ idleSeconds, ttlSeconds }) => idleSeconds < ttlSeconds / 2)
+  if (!applied && early.length > 0) {
+    const ttlMax = early.reduce((max, { ttlSeconds }) => Math.max(max, ttlSeconds), 0)
+    io.err(
+      `Warning: ${early.length} of these may belong to a live session that has not missed a renewal; --idle=${Math.ceil(ttlMax / 2)}s spares them\n`,
+    )
+  }
   if (skipped > 0)
     io.err(
       `${counted(skipped, 'lease')} without keys skipped: granted or renewed in the last ${idleMs / 1000}s (see --idle)\n`,

@@ -10,6 +10,8 @@ import type { ProgramFailure } from '../process/run-program.ts'
 
 /** The command gets SIGTERM this long before the lease can expire, and SIGKILL half as long before. */
 const MARGIN = { ttlShare: 1 / 4, msMax: 20_000 }
+/** The time from SIGTERM to SIGKILL for the processes that a signalled command leaves behind, while the lock is held. */
+const CLEAN_UP_MS = 30_000
 const RETRY_MS = 1000
 const TYPED: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT']
 const TERMINATING: readonly NodeJS.Signals[] = [...TYPED, 'SIGTERM', 'SIGHUP']
@@ -48,17 +50,20 @@ export async function runGuarded(
   try {
     const exited = run((pid) => (child = { pid, tree: new ProcessTree(pid, variable) }))
     const loss = await Promise.race([
-      // After a pause of this process, the exit may be noticed before the expiry.
-      exited.then(() => (lease.live ? undefined : NOT_RENEWED)),
+      exited.then(async () => {
+        // A shell that dies of a signal leaves its children running.
+        if (isSignalled && !over.signal.aborted) await child?.tree.terminate(CLEAN_UP_MS)
+        // After a pause of this process, the exit may be noticed before the expiry.
+        return lease.live ? undefined : NOT_RENEWED
+      }),
       firstAborted([lease.lost]).then(({ reason }) =>
         reason instanceof LeaseExpiredError ? NOT_RENEWED : callErrorText(reason),
       ),
       deletionOf(holder, mutex, over.signal).then(() => 'its key was deleted, or its lease revoked'),
     ])
-    // A shell that dies of a signal leaves its children running.
-    const survivors =
-      child && (loss !== undefined || isSignalled) ? await child.tree.terminate(marginMs / 2) : []
     if (loss === undefined) return await exited
+    over.abort()
+    const survivors = (await child?.tree.terminate(marginMs / 2)) ?? []
     const outcome =
       survivors.length === 0
         ? 'the command was terminated'

@@ -29,7 +29,8 @@ export const lock: Command = {
     'then exits with 1. If etcdctl itself is paused or killed, only the fencing token protects the next holder.',
     '',
     'SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1 and SIGUSR2 are passed on to the command. In the foreground of a terminal,',
-    'SIGINT and SIGQUIT are not, because the terminal sends them to the command too.',
+    'SIGINT and SIGQUIT are not, because the terminal sends them to the command too. Processes that the command leaves',
+    'behind after one of the first four get SIGTERM, and SIGKILL after 30s; the lock is held until then.',
   ].join('\n'),
   flags: [
     {
@@ -56,7 +57,9 @@ async function run(invocation: Invocation): Promise<void> {
   }
   const interrupted = interruption()
   const session = await unlessInterrupted(openSession(invocation), interrupted)
-  const client = await unlessInterrupted(session.connect(), interrupted)
+  // The TTL allows for two renewals that time out, and a paused leader could take both: one of them through a follower.
+  const healthChecks = program.length > 0 && !flags.bool('keep-running')
+  const client = await unlessInterrupted(session.connect(undefined, { healthChecks }), interrupted)
   const ttlSeconds = flags.integer('ttl')
   const holder = await LeaseSession.open(client, {
     signal: interrupted,

@@ -1,8 +1,8 @@
 /**
- * The file that holds the values of an undo while the store does not. Its first line identifies the undo, and each
- * further line is a `SavedChange` as JSON. It gets its name only once it is complete and synced.
+ * The file that holds the values of an undo while the store does not. Its first line identifies the undo, its last
+ * is `END`, and each other line is a `SavedChange` as JSON. It gets its name only once it is complete and synced.
  */
-import { createReadStream } from 'node:fs'
+import { createReadStream, rmSync } from 'node:fs'
 import { open, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { mvccpb } from '@etcd-ts/api'
@@ -13,12 +13,14 @@ import { Input } from '../process/input.ts'
 /** Bytes are in base64, and the lease ID is decimal. */
 interface SavedChange {
   readonly key: string
-  /** What to restore; absent if the key is to be deleted. */
-  readonly before: { readonly value: string; readonly lease: string } | undefined
+  /** What to restore; null if the key is to be deleted. */
+  readonly before: { readonly value: string; readonly lease: string } | null
   /** The key's mod revision when it was saved; 0 if it did not exist. */
   readonly modRevision: number
 }
 
+const END = '{"end":true}'
+const SIGNALS = ['SIGHUP', 'SIGINT', 'SIGTERM'] as const
 const CHUNK_CHARS = 1 << 16
 
 export async function saveChanges(
@@ -30,11 +32,18 @@ export async function saveChanges(
   const file = await open(partial, 'wx', 0o600).catch((cause: unknown) => {
     throw new Error(`${fileErrorText(cause)}; give --make-room a file in a writable directory`, { cause })
   })
+  // The values may be secrets, and no later run would remove this file.
+  const onSignal = (signal: NodeJS.Signals): void => {
+    rmSync(partial, { force: true })
+    process.kill(process.pid, signal)
+  }
+  for (const signal of SIGNALS) process.once(signal, onSignal)
   try {
     await writeFile(file, chunksOf(heading, changes))
     await file.sync()
     await rename(partial, path)
   } finally {
+    for (const signal of SIGNALS) process.off(signal, onSignal)
     await file.close()
     await rm(partial, { force: true })
   }
@@ -51,7 +60,7 @@ async function* chunksOf(heading: string, changes: AsyncIterable<KeyChange>): As
   for await (const { key, before, after } of changes) {
     const saved: SavedChange = {
       key: base64(key),
-      before: before && { value: base64(before.value), lease: String(before.lease) },
+      before: before ? { value: base64(before.value), lease: String(before.lease) } : null,
       modRevision: after?.modRevision ?? 0,
     }
     chunk += `${JSON.stringify(saved)}\n`
@@ -59,25 +68,49 @@ async function* chunksOf(heading: string, changes: AsyncIterable<KeyChange>): As
     yield chunk
     chunk = ''
   }
-  yield chunk
+  yield `${chunk}${END}\n`
 }
 
-/** Of `after`, only the mod revision is known. @throws Error unless the file starts with `heading` */
+/** Of `after`, only the mod revision is known. @throws Error unless the file starts with `heading` and is intact */
 export async function* savedChanges(path: string, heading: string): AsyncGenerator<KeyChange> {
   const chunks = createReadStream(path)[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>
   const input = new Input(async () => (await chunks.next()).value)
   if ((await input.readLine()) !== heading)
     throw new Error(`${path} exists, and is not from this undo; give --make-room another file name`)
-  for (let line = await input.readLine(); line !== undefined; line = await input.readLine()) {
+  for (let number = 2; ; number++) {
+    const line = await input.readLine()
+    if (line === END) return
+    const change = parseChange(line ?? '')
+    if (change === undefined)
+      throw new Error(
+        `${path}: line ${number} is ${line === undefined ? 'missing' : 'invalid'}; use an intact copy, or another file name if --rev is not compacted yet`,
+      )
+    yield change
+  }
+}
+
+function parseChange(line: string): KeyChange | undefined {
+  try {
     const { key, before, modRevision } = JSON.parse(line) as SavedChange
-    yield {
-      key: Buffer.from(key, 'base64'),
+    if (!Number.isSafeInteger(modRevision)) return undefined
+    return {
+      key: fromBase64(key),
       before:
-        before &&
-        mvccpb.KeyValue.create({ value: Buffer.from(before.value, 'base64'), lease: BigInt(before.lease) }),
+        before === null
+          ? undefined
+          : mvccpb.KeyValue.create({ value: fromBase64(before.value), lease: BigInt(before.lease) }),
       after: mvccpb.KeyValue.create({ modRevision }),
     }
+  } catch {
+    return undefined // not JSON, or a field is missing or malformed
   }
+}
+
+/** `Buffer.from` alone would skip the characters that are not base64. */
+function fromBase64(text: string): Uint8Array {
+  const bytes = Buffer.from(text, 'base64')
+  if (base64(bytes) !== text) throw new Error('invalid base64')
+  return bytes
 }
 
 export function base64(bytes: Uint8Array): string {

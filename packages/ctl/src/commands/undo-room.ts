@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { ApiError, compareBytes, etcdserverpb, hexId, type mvccpb } from '@etcd-ts/api'
 import { changesBetween, diagnose, undoChanges } from '@etcd-ts/client'
-import type { KeyChange, KeyRange, MemberFacts, Undone } from '@etcd-ts/client'
+import type { Client, KeyChange, KeyRange, MemberFacts, Undone } from '@etcd-ts/client'
 import { callErrorText } from '../connection/call-error.ts'
 import type { Connected } from '../connection/client-command.ts'
 import { pageFetcher } from '../connection/http-page.ts'
@@ -25,9 +25,9 @@ const LARGER_QUOTA = 'Delete other keys, or restart the members with a larger --
 
 interface Plan {
   readonly changes: () => AsyncIterable<KeyChange>
-  keys: number
-  /** What the restored values take. */
-  bytes: number
+  readonly keys: number
+  /** The size of the values that remain to be written. */
+  readonly bytes: number
 }
 
 export function isNoSpace(error: unknown): error is ApiError {
@@ -52,15 +52,14 @@ export async function undoMakingRoom(
   io.err(`${existsSync(path) ? 'Continuing from' : 'Saving the values to'} ${path}\n`)
   if (!existsSync(path))
     await saveChanges(path, heading, ifFitting(connected, changesBetween(client.kv, range, { from })))
-  const plan: Plan = { changes: () => savedChanges(path, heading), keys: 0, bytes: 0 }
-  for await (const { key, before } of plan.changes()) {
-    plan.keys++
-    plan.bytes += sizeOf(key, before)
-  }
+  const plan = await planOf(client, () => savedChanges(path, heading))
   const undone = await restoreInStages(connected, plan, from).catch((error: unknown) => {
     const lines = [
       callErrorText(error),
       ...(isNoSpace(error) ? [LARGER_QUOTA] : []),
+      ...(error instanceof ApiError && error.reason === 'permissionDenied'
+        ? ['--make-room requires the root role.']
+        : []),
       `Keep ${path}, which may have the only copy of the values. Run this command again to continue.`,
     ]
     throw new ExitError(ExitCode.Error, lines.join('\n'))
@@ -68,6 +67,23 @@ export async function undoMakingRoom(
   if (undone.restored === plan.keys) await rm(path)
   else io.err(`The values of the skipped keys remain in ${path}\n`)
   return undone
+}
+
+/** No history is discarded for keys that are already restored, or will be skipped. */
+async function planOf(client: Client, changes: Plan['changes']): Promise<Plan> {
+  const plan = { changes, keys: 0, bytes: 0 }
+  let leases: ReadonlySet<bigint> | undefined
+  for await (const batch of batchesOf(changes())) {
+    plan.keys += batch.length
+    for (const { key, before } of (await compareWithStore(client, batch)).pending) {
+      if (before?.lease) {
+        leases ??= new Set((await client.lease.list()).leases.map(({ ID }) => ID))
+        if (!leases.has(before.lease)) continue
+      }
+      plan.bytes += sizeOf(key, before)
+    }
+  }
+  return plan
 }
 
 /** Passes the changes on. @throws ExitError at their end if no compaction could make room, which etcd does not tell */
@@ -95,7 +111,10 @@ async function restoreInStages(connected: Connected, plan: Plan, from: bigint): 
     const members = await membersOf(connected)
     // The members have the same data, but some may still be compacting.
     const usedBytes = Math.min(...members.map(({ countedBytes }) => countedBytes))
-    if (members.some(({ quotaBytes = Infinity }) => usedBytes + plan.bytes > FULL_SHARE * quotaBytes))
+    if (
+      plan.bytes > 0 &&
+      members.some(({ quotaBytes = Infinity }) => usedBytes + plan.bytes > FULL_SHARE * quotaBytes)
+    )
       continue
     const { isFull, ...undone } = await restore(connected, plan)
     if (!isFull) return undone
@@ -124,29 +143,33 @@ async function compact(connected: Connected, revision: bigint): Promise<void> {
   }
 }
 
-/** Clears the NOSPACE alarm, and writes until the store is full. Keys that have their old value count as restored. */
+/** Clears the NOSPACE alarm if there are values to write, and writes until the store is full. */
 async function restore(
   { client, session, io }: Connected,
   plan: Plan,
 ): Promise<Undone & { isFull: boolean }> {
   for (const alarm of (await client.maintenance.alarms(session)).alarms)
-    if (alarm.alarm === etcdserverpb.AlarmType.NOSPACE) await client.maintenance.disarm(alarm, session)
+    if (plan.bytes > 0 && alarm.alarm === etcdserverpb.AlarmType.NOSPACE)
+      await client.maintenance.disarm(alarm, session)
   const total = { restored: 0, refused: 0, expired: 0, isFull: false }
   const progress = io.errIsTerminal && plan.keys > BATCH_KEYS ? new Progress(io, plan.keys, 'err') : undefined
   let leases: Promise<etcdserverpb.LeaseLeasesResponse> | undefined
   const writer = { kv: client.kv, lease: { list: () => (leases ??= client.lease.list()) } }
   try {
-    for await (const batch of batchesOf(plan.changes())) {
-      const reads = await Promise.all(batch.map(({ key }) => client.kv.range({ key })))
-      const pending: KeyChange[] = []
-      for (const [at, change] of batch.entries()) {
-        const [current] = reads[at]!.kvs
-        if (isSame(current, change.before)) total.restored++
-        else if ((current?.modRevision ?? 0) === change.after?.modRevision) pending.push(change)
-        else total.refused++
+    for await (let batch of batchesOf(plan.changes())) {
+      // A concurrent write to one key fails the transaction for the others too.
+      for (let isRaced = true; isRaced;) {
+        const { pending, restored, refused } = await compareWithStore(client, batch)
+        total.restored += restored
+        const undone = await undoChanges(writer, pending)
+        isRaced = undone.refused > 0
+        total.refused += refused
+        if (isRaced) batch = pending
+        else {
+          total.restored += undone.restored
+          total.expired += undone.expired
+        }
       }
-      const undone = await undoChanges(writer, pending)
-      for (const count of ['restored', 'refused', 'expired'] as const) total[count] += undone[count]
       progress?.show(total.restored + total.refused + total.expired)
     }
   } catch (error) {
@@ -157,6 +180,22 @@ async function restore(
   }
   if (total.isFull) io.err(`The store is full after ${total.restored} of ${counted(plan.keys, 'key')}\n`)
   return total
+}
+
+/** Counts the keys that have their old value, and those that have changed since they were saved. The rest is pending. */
+async function compareWithStore(
+  client: Client,
+  batch: readonly KeyChange[],
+): Promise<{ pending: KeyChange[]; restored: number; refused: number }> {
+  const reads = await Promise.all(batch.map(({ key }) => client.kv.range({ key })))
+  const pending: KeyChange[] = []
+  let restored = 0
+  for (const [at, change] of batch.entries()) {
+    const [current] = reads[at]!.kvs
+    if (isSame(current, change.before)) restored++
+    else if ((current?.modRevision ?? 0) === change.after?.modRevision) pending.push(change)
+  }
+  return { pending, restored, refused: batch.length - pending.length - restored }
 }
 
 async function* batchesOf(changes: AsyncIterable<KeyChange>): AsyncGenerator<KeyChange[]> {

@@ -27,6 +27,8 @@ export interface ConnectOptions {
   readonly warns?: boolean
   /** Leaves logging in to the first request, for a command that goes on if that fails. Default: false */
   readonly defersLogin?: boolean
+  /** As in `ClientOptions`. Default: false */
+  readonly healthChecks?: boolean
 }
 
 export interface Access {
@@ -68,12 +70,13 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
     tls,
     async connect(
       chosen = endpoints,
-      { access = { tls, credentials }, warns = true, defersLogin = false } = {},
+      { access = { tls, credentials }, warns = true, defersLogin = false, healthChecks = false } = {},
     ) {
       const { Client } = await import('@etcd-ts/client')
       try {
         return await Client[defersLogin ? 'create' : 'connect']({
           ...base,
+          healthChecks,
           ...hints?.follow(access.tls, access.prefix ?? '', warns),
           ...(warns && (debug || hints === undefined) && { onRetry: logAttempt }),
           ...(access.tls && { tls: access.tls }),

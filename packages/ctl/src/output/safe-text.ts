@@ -9,10 +9,10 @@ export function keyText(key: Uint8Array, hex: boolean): string {
   return isPlain(text) ? text : quote(key)
 }
 
-/** Like `keyText`, but a value may have tabs and several lines. */
+/** Like `keyText`, but a value may have tabs, several lines, and the direction marks of Arabic and Hebrew. */
 export function valueText(value: Uint8Array, hex: boolean): string {
   const text = textOf(hex ? hexBytes(value) : value)
-  return isPlain(text.replace(/\t|\r?\n/g, '')) ? text : quote(value)
+  return isPlain(text.replace(/[\t\n\u061c\u200e\u200f]|\r(?=\n|$)/g, '')) ? text : quote(value)
 }
 
 /** `textOf` turns the bytes that are not UTF-8 into lone surrogates. */

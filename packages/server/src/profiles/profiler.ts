@@ -12,7 +12,9 @@ const HEAP_INTERVAL_BYTES = 512 * 1024
 // A session within the process opens no debugging port.
 const session = new Session()
 session.connect()
-const heapSampling = session.post('HeapProfiler.startSampling', { samplingInterval: HEAP_INTERVAL_BYTES })
+const sampleHeap = (): Promise<void> =>
+  session.post('HeapProfiler.startSampling', { samplingInterval: HEAP_INTERVAL_BYTES })
+void sampleHeap()
 let isProfilingCpu = false
 
 /** Samples the stack while `wait` runs. @returns undefined at once if another CPU profile is in progress */
@@ -43,7 +45,8 @@ export async function cpuProfile(wait: () => Promise<unknown>): Promise<Buffer |
 
 /** The objects on the JavaScript heap, by the stack that allocated them. */
 export async function heapProfile(): Promise<Buffer> {
-  await heapSampling
+  // A debugger, or an application that embeds the member, may have stopped the sampler. If not, this has no effect.
+  await sampleHeap()
   const { profile } = await session.post('HeapProfiler.getSamplingProfile')
   return encodeProfile({
     root: profile.head,

@@ -1,4 +1,4 @@
-import { formatDuration, nanoseconds } from '@etcd-ts/api'
+import { formatDuration, nanoseconds, v3electionpb, v3lockpb } from '@etcd-ts/api'
 import type { CallContext } from '@etcd-ts/grpc'
 import type { Clock } from '@etcd-ts/platform'
 import { addressOf } from '../auth/requesters.ts'
@@ -6,6 +6,8 @@ import type { Logger } from '../log/index.ts'
 
 /** On an overloaded member every request is slow. */
 const LINES_PER_SECOND = 10
+/** These wait for another client, which says nothing about the member. */
+const WAITING: string[] = [v3lockpb.LockService.Lock.path, v3electionpb.ElectionService.Campaign.path]
 
 export interface SlowRequestLogParts {
   readonly clock: Clock
@@ -28,6 +30,7 @@ export class SlowRequestLog {
   }
 
   #warn(call: CallContext, requestBytes: number, tookMs: number): void {
+    if (WAITING.includes(call.path)) return
     const { clock, logger } = this.#parts
     if (clock.monotonicMs() >= this.#secondEndMs) {
       this.#secondEndMs = clock.monotonicMs() + 1000

@@ -1,3 +1,5 @@
+import { resolve } from 'node:path'
+import { credentials } from '@grpc/grpc-js'
 import { ExportResultCode } from '@opentelemetry/core'
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-grpc'
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources'
@@ -33,9 +35,15 @@ export function createProvider(
 
 /** Warns once for each outage of the collector. */
 function exporterTo(address: string, logger: Logger): SpanExporter {
-  // As in etcd, HOST:PORT means no TLS, and the host may be empty.
-  const target = address.replace(/^dns:\/*/, '').replace(/^:/, 'localhost:')
-  const exporter = new OTLPTraceExporter({ url: target.includes('://') ? target : `http://${target}` })
+  // As in etcd, the address is a gRPC target without TLS, and its host may be empty.
+  const url = address
+    .replace(/^dns:\/*/, '')
+    .replace(/^:/, 'localhost:')
+    .replace(/^unix:(?:\/\/)?(.*)/, (_, path: string) => `unix://${resolve(path)}`)
+  const exporter = new OTLPTraceExporter({
+    url: url.includes('://') ? url : `http://${url}`,
+    ...(!url.startsWith('https://') && { credentials: credentials.createInsecure() }),
+  })
   let isFailing = false
   return {
     export: (spans, done) =>

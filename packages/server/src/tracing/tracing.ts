@@ -123,6 +123,9 @@ export class Tracing {
 
   /** Sends the remaining spans. It never rejects: the exporter logs its failures. */
   async close(): Promise<void> {
-    await Promise.race([this.#provider.shutdown().catch(() => undefined), this.#ports.clock.sleep(FLUSH_MS)])
+    const flushed = new AbortController()
+    const onFlushed = (): void => flushed.abort()
+    this.#provider.shutdown().then(onFlushed, onFlushed)
+    await this.#ports.clock.sleep(FLUSH_MS, flushed.signal)
   }
 }
