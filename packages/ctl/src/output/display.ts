@@ -1,15 +1,15 @@
 import { type AnyCodec, bytesOf, type etcdserverpb } from '@etcd-ts/api'
-import type { FlagSet } from '../cli/flags.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { messageJson } from './json.ts'
 import { headerFields } from './fields.ts'
+import type { Style, TextFlags } from './style.ts'
 
 const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'] as const
 export type Format = (typeof FORMATS)[number]
 
 /** The format that `--write-out` selects. @throws ExitError if it is unknown */
-export function formatOf(flags: FlagSet): Format {
+export function formatOf(flags: TextFlags): Format {
   const format = FORMATS.find((name) => name === flags.text('write-out'))
   if (format === undefined) throw new ExitError(ExitCode.BadFeature, 'unsupported output format')
   return format
@@ -46,10 +46,10 @@ interface Done {
 }
 
 /** Shows `line` in the simple format, and the header of the response in the others. */
-export function doneViews(codec: AnyCodec, response: Done, line: string): Views {
+export function doneViews(codec: AnyCodec, response: Done, style: Style, line: string): Views {
   return {
     ...messageViews(codec, response),
     simple: () => bytesOf(`${line}\n`),
-    fields: () => headerFields(response.header),
+    fields: () => headerFields(response.header, style),
   }
 }
