@@ -7,9 +7,11 @@ import type { FlagSet } from '../cli/flags.ts'
 import { applyEnvironment, logLine, variableOf, type EnvironmentOptions } from './environment.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { type Format, formatOf } from '../output/display.ts'
+import { type Style, outputVersionFlag, styleOf } from '../output/style.ts'
 
 export interface Session {
   readonly format: Format
+  readonly style: Style
   /** Whether bytes, and IDs in JSON, are printed in hexadecimal. */
   readonly hex: boolean
   /** `--command-timeout`, which applies to each request. */
@@ -27,6 +29,8 @@ export interface ConnectOptions {
   readonly warns?: boolean
   /** Leaves logging in to the first request, for a command that goes on if that fails. Default: false */
   readonly defersLogin?: boolean
+  /** As in `ClientOptions`. Default: false */
+  readonly healthChecks?: boolean
 }
 
 export interface Access {
@@ -48,7 +52,7 @@ export async function openSession(invocation: Invocation, options?: SessionOptio
   const debug = flags.bool('debug')
   if (debug) {
     for (const flag of globals.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-      io.err(`${variableOf(flag)}=${flags.shown(flag)}\n`)
+      if (flag !== outputVersionFlag) io.err(`${variableOf(flag)}=${flags.shown(flag)}\n`)
     }
   }
   const endpoints = await endpointsOf(flags)
@@ -68,18 +72,20 @@ export async function openSession(invocation: Invocation, options?: SessionOptio
   }
   return {
     format,
+    style: styleOf(flags, io, flags.bool('hex')),
     hex: flags.bool('hex'),
     timeoutMs,
     endpoints,
     tls,
     async connect(
       chosen = endpoints,
-      { access = { tls, credentials }, warns = true, defersLogin = false } = {},
+      { access = { tls, credentials }, warns = true, defersLogin = false, healthChecks = false } = {},
     ) {
       const { Client } = await import('@etcd-ts/client')
       try {
         return await Client[defersLogin ? 'create' : 'connect']({
           ...base,
+          healthChecks,
           ...hints?.follow(access.tls, access.prefix ?? '', warns),
           ...(warns && (debug || hints === undefined) && { onRetry: logAttempt }),
           ...(access.tls && { tls: access.tls }),
