@@ -5,6 +5,7 @@ import { isLasting, warnStopped } from '../etcd/lasting-error.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
 import { checkLimits } from '../options/shape.ts'
+import { wait } from './wait.ts'
 
 /** The pause between attempts to register again. It doubles until a registration has lasted for `PAUSE_MAX_MS`. */
 const PAUSE_FIRST_MS = 50
@@ -62,11 +63,11 @@ export class Registration implements AsyncDisposable {
   async #keep(lease: Lease): Promise<void> {
     const { signal } = this
     for (let pauseMs = 0; ; pauseMs = Math.min(2 * pauseMs || PAUSE_FIRST_MS, PAUSE_MAX_MS)) {
-      await this.#wait({ signal: lease.signal, timeoutMs: PAUSE_MAX_MS })
+      await wait(this.#instance.store, { signal: lease.signal, timeoutMs: PAUSE_MAX_MS })
       if (!lease.signal.aborted) pauseMs = 0
-      await this.#wait({ signal: lease.signal })
+      await wait(this.#instance.store, { signal: lease.signal })
       // Instances have different lease IDs, which keeps them from retrying in lockstep.
-      await this.#wait({ signal, timeoutMs: pauseMs * (1 - Number(lease.id % 17n) / 32) })
+      await wait(this.#instance.store, { signal, timeoutMs: pauseMs * (1 - Number(lease.id % 17n) / 32) })
       if (signal.aborted) return
       try {
         lease = await this.#replace(lease)
@@ -120,12 +121,5 @@ export class Registration implements AsyncDisposable {
     // Best effort: the lease is no longer renewed, so it expires otherwise.
     await lease.revoke().catch(() => undefined)
     this.#leases.delete(lease)
-  }
-
-  /** Resolves on timeout, when `signal` aborts, or when the client is closed. */
-  #wait(limits: Limits): Promise<unknown> {
-    return this.#instance.store.within(limits, async (signal) => {
-      if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
-    })
   }
 }

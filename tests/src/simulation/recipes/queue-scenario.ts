@@ -47,8 +47,10 @@ export async function queue(sim: RecipeSimulation): Promise<void> {
   sim.onRevision((revision) => checkDepartures(sim, revision, done))
   /** By task ID, the earliest time for its next attempt. */
   const dueMs = new Map<string, number>()
+  const delivered: Task<number>[] = []
   /** Returns whether the attempt has succeeded. */
   const attempt = async (client: SimClient, task: Task<number>): Promise<boolean> => {
+    delivered.push(task)
     checkAttempt(sim, task, dueMs.get(task.id))
     if (history.appliedMs(task.revision) < startsMs.get(task.value)!)
       throw new HistoryError(`task ${task.value} was taken ahead of its start`)
@@ -81,6 +83,10 @@ export async function queue(sim: RecipeSimulation): Promise<void> {
   await sim.progress('another task', () => ledger.acknowledged.length)
   isDraining = true
   await sim.until('an empty queue', () => history.list('/jobs/tasks/').length === 0)
+
+  for (const { id, value, revision } of delivered)
+    if (isTakenBack(history, id, revision))
+      throw new HistoryError(`an attempt of task ${value} was not counted`)
 
   // An `add` that is retried after its task was done adds it again, under the same key.
   const added = new Map(
@@ -163,7 +169,19 @@ function checkAttempt(
   if (isEarly && attempt > 1) throw new HistoryError(`task ${value} was retried before its delay had passed`)
 }
 
-/** How often a task was claimed after revision `from`, up to `to`. */
+/** How often a task was claimed after revision `from`, up to `to`, without the claims that were taken back. */
 function attemptsOf({ history }: RecipeSimulation, id: string, from: number, to: number): number {
-  return history.puts(`/jobs/taken/${id}`).filter(({ created }) => created > from && created <= to).length
+  return history
+    .puts(`/jobs/taken/${id}`)
+    .filter(({ created }) => created > from && created <= to && !isTakenBack(history, id, created)).length
+}
+
+/** Whether the counter went down during a claim, as it does when `take` is cancelled before it has delivered the task. */
+function isTakenBack(history: RecipeSimulation['history'], id: string, claimed: number): boolean {
+  const last = (history.deletion(`/jobs/taken/${id}`, claimed) ?? history.revision + 1) - 1
+  const countAt = (revision: number): number =>
+    Number(history.get(`/jobs/attempts/${id}`, revision)?.value ?? 0)
+  const createdAt = (revision: number): number | undefined =>
+    history.get(`/jobs/tasks/${id}`, revision)?.created
+  return createdAt(last) === createdAt(claimed) && countAt(last) < countAt(claimed)
 }

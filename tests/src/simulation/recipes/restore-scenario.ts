@@ -1,5 +1,5 @@
 /** A cluster that loses its recent history while its clients keep running. */
-import { everything, Semaphore, Services, Topic } from '@etcd-ts/client'
+import { everything, Queue, Semaphore, Services, Topic } from '@etcd-ts/client'
 import { HistoryError } from '@etcd-ts/testkit'
 import type { RecipeSimulation } from './recipe-simulation.ts'
 import type { SimClient } from './sim-client.ts'
@@ -37,6 +37,8 @@ export async function restore(sim: RecipeSimulation): Promise<void> {
     async reader({ etcd }, show) {
       for await (const { value } of new Topic(etcd.at('/news/')).read({ from: 1 })) show(value)
     },
+    worker: ({ etcd }, show) =>
+      new Queue(etcd.at('/jobs/')).work(({ value }) => show(value), { ttl: HELD.ttl }),
     async consumer({ etcd }, show) {
       for await (const { value } of new Topic(etcd.at('/news/')).read({ from: 1, consumer: 'c' })) show(value)
     },
@@ -50,6 +52,7 @@ export async function restore(sim: RecipeSimulation): Promise<void> {
   const announce = async (value: string): Promise<void> => {
     await write(operator.etcd.put('/config/a', value))
     await write(new Topic(operator.etcd.at('/news/')).publish(value))
+    await write(new Queue(operator.etcd.at('/jobs/')).add(value))
     for (const name of Object.keys(readers))
       await sim.until(`the ${value} value at the ${name}`, () => shown.get(name) === value)
   }
@@ -60,6 +63,9 @@ export async function restore(sim: RecipeSimulation): Promise<void> {
     for await (const _ of etcd.watch(everything, { from: 1_000_000 })) alarm('watch from a future revision')
   })
   await announce('saved')
+  // The restore brings back the key of this idle worker, and a lease that nobody renews.
+  await sim.until('an idle worker', () => history.list('/jobs/waiting/').length > 0)
+  const { lease } = history.list('/jobs/waiting/')[0]!
   const snapshot = await sim.snapshot()
 
   for (let i = 0; i < LOST_WRITES; i++) await write(operator.etcd.put('/other', ''))
@@ -85,7 +91,13 @@ export async function restore(sim: RecipeSimulation): Promise<void> {
   )
   // Watches resume on each member in turn, before the isolated one notices that it has no leader.
   for (let i = 0; i < 2 * cluster.nodes.length; i++) {
-    void operator.etcd.put('/config/a', 'ahead', { timeoutMs: 100 }).catch(() => undefined)
+    // A write that has timed out may be applied later, and must not replace the next value.
+    void operator.etcd
+      .txn(
+        { if: [{ key: '/config/a', not: { value: 'lost' } }], do: [{ put: '/config/a', value: 'ahead' }] },
+        { timeoutMs: 100 },
+      )
+      .catch(() => undefined)
     await cluster.pass(80)
     for (const { transport } of sim.clients) transport.reset()
   }
@@ -94,6 +106,7 @@ export async function restore(sim: RecipeSimulation): Promise<void> {
 
   await sim.restore(snapshot)
   await announce('new')
+  await write(operator.etcd.revoke(lease))
   for (const name of Object.keys(holders)) await sim.until(`a new ${name}`, () => heldAgain.has(name))
   await sim.until('the service', () => history.get('/services/a') !== undefined)
 }

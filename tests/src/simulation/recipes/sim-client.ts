@@ -48,7 +48,6 @@ export class SimClient {
       },
       clock,
       random: this.random.fork(),
-      logger: { info: () => undefined, warn: (line) => cluster.note(`${name} logs: ${line}`) },
       onClose: () => transport.close(),
     })
     this.etcd = new Etcd(this.core)
