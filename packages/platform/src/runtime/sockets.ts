@@ -9,6 +9,8 @@ interface Handle {
   readonly reading?: boolean
   readStart(): void
   readStop(): void
+  /** Only for TCP. @returns an error number, or 0 */
+  getpeername?(address: object): number
 }
 
 interface Internals {
@@ -31,4 +33,19 @@ export function resumeReading(socket: Socket): void {
 /** The connection that carries a TLS socket. For any other socket, the socket itself. */
 export function underlyingSocket(socket: Socket): Socket {
   return (socket as Internals)._parent ?? socket
+}
+
+/**
+ * Destroys a TLS socket whose peer has reset the connection without Node noticing. Node ignores the failure of a write
+ * that TLS itself makes, such as that of a session ticket. No later write completes then, and the socket never closes.
+ * Call it after the handshake.
+ */
+export function destroyWhenReset(socket: Socket): void {
+  const check = (): void => {
+    // `remoteAddress` is cached.
+    if (((underlyingSocket(socket) as Internals)._handle?.getpeername?.({}) ?? 0) !== 0) socket.destroy()
+  }
+  // TLS writes after it has emitted its events.
+  setImmediate(check)
+  socket.once('end', () => setImmediate(check))
 }

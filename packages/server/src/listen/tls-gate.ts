@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { type Server, type TLSSocket, createServer } from 'node:tls'
 import { messageOf } from '@etcd-ts/platform'
-import { underlyingSocket } from '@etcd-ts/platform/sockets'
+import { destroyWhenReset, underlyingSocket } from '@etcd-ts/platform/sockets'
 import { CertificateError, TrustedCas } from '@etcd-ts/platform/tls'
 import { setVerifiedNames } from '../auth/common-name.ts'
 import { BAD_CERTIFICATE_HEADER, peerErrorText } from '../peer/dial-error.ts'
@@ -60,6 +60,7 @@ export class TlsGate {
     server.on('secureConnection', (socket) => {
       // An HTTP/1.1 client may half-close before it has read the response.
       socket.allowHalfOpen = true
+      destroyWhenReset(socket)
       void this.#admit(socket)
     })
     server.on('tlsClientError', (error, socket) => {
