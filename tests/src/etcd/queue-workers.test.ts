@@ -156,11 +156,84 @@ onServers('queue workers', ({ connect, storeFor, server }) => {
     assert.equal(await queue.add('b'), (await second).id)
   })
 
+  void test('work survives whatever a handler throws', async (t) => {
+    const etcd = connect(t, { logger: { info: String, warn: String } })
+    const store = etcd.at(`/${t.name}/`)
+    const queue = new Queue(store, { maxAttempts: 1 })
+    const thrown: unknown[] = [
+      undefined,
+      Symbol(),
+      Object.create(null),
+      Object.assign(new Error(), { message: 1n }),
+    ]
+    for (const index of thrown.keys()) await queue.add(String(index))
+    await Promise.all([
+      queue.work(({ value }) => {
+        throw thrown[Number(value)]
+      }, LONG),
+      untilCount(store, 'dead/', thrown.length).then(() => etcd.close()),
+    ])
+  })
+
+  void test('a task that was handled is done after an outage that outlasts the request timeout', async (t) => {
+    const link = await ClientLink.start(t, server().clientPort)
+    const etcd = connect(t, { endpoints: link.endpoint, timeoutMs: 1_000 })
+    const direct = new Queue(storeFor(t))
+    await direct.add('a')
+    const stop = new AbortController()
+    const timeOut = () => etcd.get('key').catch(() => undefined)
+    await new Queue(etcd.at(`/${t.name}/`), { maxAttempts: 1 }).work(
+      async () => {
+        stop.abort()
+        link.stall()
+        link.cut()
+        await timeOut()
+        void timeOut()
+          .then(timeOut)
+          .then(() => link.heal())
+      },
+      { ...LONG, signal: stop.signal },
+    )
+    assert.deepEqual(await direct.count(), EMPTY)
+  })
+
+  void test('a task above maxReceiveBytes fails only the worker that reaches it, and is kept', async (t) => {
+    const store = storeFor(t)
+    const queue = new Queue(connect(t, { maxReceiveBytes: 20_000 }).at(`/${t.name}/`))
+    const large = 'x'.repeat(50_000)
+    await queue.add('keeps the watch open')
+    await queue.take(LONG)
+    const waiting = queue.take(LONG)
+    await untilCount(store, 'waiting/', 1)
+    await queue.add(large, { delaySeconds: 10_000 })
+    assert.equal(await queue.add('small'), (await waiting).id)
+    const id = await queue.add(large)
+    await assert.rejects(queue.work(String, LONG), { reason: 'resourceExhausted' })
+    const task = await new Queue(store).take(LONG)
+    assert.deepEqual([task.id, task.attempt], [id, 2])
+  })
+
+  void test('a signal that is derived from a task does not cancel the end of that task', async (t) => {
+    const queue = new Queue(storeFor(t))
+    for (const method of ['done', 'deadLetter', 'release'] as const) {
+      await queue.add(method)
+      const task = await queue.take(LONG)
+      await assert.rejects(task.done({ signal: AbortSignal.abort() }), { reason: 'contextCanceled' })
+      const limits = { signal: AbortSignal.any([task.signal]) }
+      await (method === 'deadLetter' ? task.deadLetter('no', limits) : task[method](limits))
+      await assert.rejects(task.done(limits), { reason: 'lost' })
+      await assert.rejects(task.deadLetter('no', limits), { reason: 'lost' })
+      await task.release(limits)
+    }
+    assert.deepEqual(await queue.count(), { ...EMPTY, ready: 1, dead: 1 })
+  })
+
   void test('wrong arguments are rejected before anything is written', async (t) => {
     const store = storeFor(t)
     const queue = new Queue(store)
     await assert.rejects(queue.add('', { delaySeconds: -1 }), /^RangeError: delaySeconds must be/)
     await assert.rejects(queue.add('', { delaySeconds: 60, ttl: 30 }), /^RangeError: ttl must be greater/)
+    await assert.rejects(queue.add('', { delaySeconds: 1, ttl: 2 }), /^RangeError: ttl must be greater/)
     await assert.rejects(queue.work({} as never), /^TypeError: the handler must be/)
     for (const concurrency of [0, 1.5, 1001, Infinity])
       await assert.rejects(queue.work(String, { concurrency }), /^RangeError: concurrency must be/)

@@ -61,7 +61,12 @@ export function reportInvalid(error: InvalidValueError, { onInvalid }: InvalidVa
 }
 
 export function textOfError(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
+  try {
+    return String(error instanceof Error ? error.message : error)
+  } catch {
+    // Applications can throw anything, such as an object without a prototype.
+    return 'an error that cannot be converted to a string'
+  }
 }
 
 function locationOf(key: string, revision: number): string {

@@ -20,6 +20,11 @@ export function isLasting(error: unknown): boolean {
   return isClosed(error) || error.reason === 'invalidValue' || REFUSALS.has(error.code)
 }
 
+/** Whether a message exceeded a size limit of gRPC, such as `maxReceiveBytes`. */
+export function isOversized(error: unknown): boolean {
+  return error instanceof EtcdError && error.message.includes('larger than max')
+}
+
 /** Logs that background work has given up, unless that is because something was closed. */
 export function warnStopped(log: Log, what: string, error: unknown): void {
   if (!isClosed(error)) log.warn(`${what}: ${String(error)}`)

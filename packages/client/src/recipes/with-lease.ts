@@ -1,7 +1,7 @@
 import type { Limits } from '../etcd/calls.ts'
 import type { AcquireOptions } from '../etcd/acquire.ts'
 import { EtcdError } from '../etcd/errors.ts'
-import { isLasting } from '../etcd/lasting-error.ts'
+import { isLasting, isOversized } from '../etcd/lasting-error.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
 import { withAnySignal } from '../core/async.ts'
@@ -41,7 +41,6 @@ export function withLease<Read, Written, Result>(
 
 /** Whether a write or its lease may be missing, for a reason that another attempt need not meet again. */
 function isInDoubt(error: unknown): boolean {
-  if (!(error instanceof EtcdError) || isLasting(error) || error.message.includes('larger than max'))
-    return false
+  if (!(error instanceof EtcdError) || isLasting(error) || isOversized(error)) return false
   return error.outcome === 'unknown' || error.reason === 'leaseNotFound'
 }

@@ -1,5 +1,6 @@
 import type { Limits } from '../../etcd/calls.ts'
 import { everything, prefix } from '../../etcd/keys.ts'
+import { isOversized } from '../../etcd/lasting-error.ts'
 import type { Store } from '../../etcd/store.ts'
 import { QueueState, TASK_LISTS, WAITING } from './queue-state.ts'
 
@@ -24,7 +25,9 @@ export class QueueCache {
     this.#store = store
     void this.#follow(isRestricted)
       .catch((error: unknown) => {
-        if (!this.isClosed) this.#failure = error
+        // Events carry the tasks' values. The next cache gets past them, because it lists only keys.
+        const isGap = this.revision > 0 && isOversized(error)
+        if (!this.isClosed && !isGap) this.#failure = error
       })
       .then(() => this.close())
   }

@@ -71,6 +71,9 @@ export interface DeadLetter<Value> {
 /** Why a task may be impossible to move: it is near the request size limit, or the user may not write dead letters. */
 const IMMOVABLE: ReadonlySet<Reason> = new Set(['requestTooLarge', 'resourceExhausted', 'permissionDenied'])
 
+/** The minimum TTL of a cluster with the default election timeout. */
+const DELAY_SECONDS_MIN = 2
+
 const QUEUE = dataShape<QueueOptions>('the options of Queue', {
   maxAttempts: 'number',
   retryDelaySeconds: 'any',
@@ -137,9 +140,10 @@ export class Queue<Read, Written> {
     ADD.check(options)
     const { holding, ttl, lease, signal, timeoutMs } = options
     const delay = Math.ceil(secondsOf('delaySeconds', options.delaySeconds ?? 0))
-    if (delay > 0 && ttl !== undefined && ttl <= delay)
+    const rounded = Math.max(delay, DELAY_SECONDS_MIN)
+    if (delay > 0 && ttl !== undefined && ttl <= rounded)
       throw new RangeError(
-        `ttl must be greater than the delay of ${delay} s, or the task expires before it is ready`,
+        `ttl must be greater than the delay, which lasts ${rounded} s, or the task expires before it is ready`,
       )
     const id = randomName()
     // The delay comes first, so that no worker sees the task without it. On its own it has no effect, and expires.
@@ -167,7 +171,8 @@ export class Queue<Read, Written> {
    *
    * @param handler if it returns, the task is done. If it throws, the error is logged and the task is released, to be
    *   retried as the queue's options say. It may also end the task itself, for example with `deadLetter`
-   * @throws EtcdError if retrying cannot help, such as `permissionDenied`; the running handlers finish first
+   * @throws EtcdError if retrying cannot help, such as `permissionDenied`, or `resourceExhausted` for a task that is
+   *   larger than the client's `maxReceiveBytes`; the running handlers finish first
    */
   async work(handler: (task: Task<Read>) => unknown, options: WorkOptions = {}): Promise<void> {
     checkArgument('the handler', 'function', handler)

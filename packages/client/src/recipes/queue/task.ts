@@ -81,8 +81,7 @@ export class Task<Value> implements Claim, AsyncDisposable {
    */
   async done(options?: Limits): Promise<void> {
     DONE.check(options)
-    const limits = this.#limitsOf(options)
-    await this.#end(await this.#keys.remove(this.#taken, limits), limits)
+    await this.#end((limits) => this.#keys.remove(this.#taken, limits), options)
   }
 
   /**
@@ -91,15 +90,15 @@ export class Task<Value> implements Claim, AsyncDisposable {
    */
   async release(options: ReleaseOptions = {}): Promise<void> {
     RELEASE.check(options)
-    const { reason, delaySeconds } = options
-    const limits = this.#limitsOf(options)
+    const { reason, delaySeconds, signal, timeoutMs } = options
     const seconds = delaySeconds === undefined ? undefined : secondsOf('delaySeconds', delaySeconds)
     try {
-      if (!this.signal.aborted) await this.#recordFailure(reason, seconds, limits)
+      if (!this.signal.aborted)
+        await this.#write((limits) => this.#recordFailure(reason, seconds, limits), options)
     } catch (error) {
       if (!isSurvived(error)) throw error
     } finally {
-      await this.#taken.lease.revoke(limits)
+      await this.#taken.lease.revoke({ signal, timeoutMs })
     }
   }
 
@@ -116,8 +115,7 @@ export class Task<Value> implements Claim, AsyncDisposable {
    */
   async deadLetter(reason: unknown, options?: Limits): Promise<void> {
     DEAD_LETTER.check(options)
-    const limits = this.#limitsOf(options)
-    await this.#end(await this.#keys.bury(this.#taken, textOfError(reason), limits), limits)
+    await this.#end((limits) => this.#keys.bury(this.#taken, textOfError(reason), limits), options)
   }
 
   /** For `JSON.stringify`: `id`, `value`, `attempt` and `revision`. */
@@ -130,9 +128,22 @@ export class Task<Value> implements Claim, AsyncDisposable {
     return this.release()
   }
 
-  /** Ending the task aborts its own signal, which must not cancel that very call. */
-  #limitsOf({ signal, timeoutMs }: Limits = {}): Limits {
-    return { signal: signal === this.signal ? undefined : signal, timeoutMs }
+  /** Ending the task aborts its signal and those derived from it, which must not cancel that very write. */
+  async #write<Result>(
+    write: (limits: Limits) => Promise<Result>,
+    { signal, timeoutMs }: Limits,
+  ): Promise<Result> {
+    const cancel = new AbortController()
+    const forward = (): void => {
+      if (signal?.aborted === true && signal.reason !== this.signal.reason) cancel.abort(signal.reason)
+    }
+    forward()
+    signal?.addEventListener('abort', forward)
+    try {
+      return await write({ signal: cancel.signal, timeoutMs })
+    } finally {
+      signal?.removeEventListener('abort', forward)
+    }
   }
 
   async #recordFailure(reason: unknown, delaySeconds: number | undefined, limits: Limits): Promise<void> {
@@ -145,8 +156,9 @@ export class Task<Value> implements Claim, AsyncDisposable {
     if (seconds > 0) await this.#keys.delay(this, seconds, limits)
   }
 
-  async #end(wasHeld: boolean, limits: Limits): Promise<void> {
-    await this.#taken.lease.revoke(limits)
+  async #end(write: (limits: Limits) => Promise<boolean>, { signal, timeoutMs }: Limits = {}): Promise<void> {
+    const wasHeld = await this.#write(write, { signal, timeoutMs })
+    await this.#taken.lease.revoke({ signal, timeoutMs })
     if (!wasHeld) throw new EtcdError('lost', 'the task is no longer held by this worker')
   }
 }

@@ -1,9 +1,10 @@
 /** The loop of `Queue.work`. */
 import { Code } from '@etcd-ts/grpc/call'
+import { isTransient } from '../../core/retry-policy.ts'
 import type { AcquireOptions } from '../../etcd/acquire.ts'
 import { EtcdError } from '../../etcd/errors.ts'
 import { textOfError } from '../../etcd/invalid-value.ts'
-import { isClosed, isLasting } from '../../etcd/lasting-error.ts'
+import { isClosed, isLasting, isOversized } from '../../etcd/lasting-error.ts'
 import type { Store } from '../../etcd/store.ts'
 import { countOf } from '../../options/numbers.ts'
 import { wait } from '../wait.ts'
@@ -15,7 +16,10 @@ export interface WorkOptions {
   readonly concurrency?: number | undefined
   /** How many seconds after this process dies its tasks are delivered again. Default: 10. */
   readonly ttl?: number | undefined
-  /** Stops the loop gracefully: it takes no more tasks, and finishes those that it holds. */
+  /**
+   * Stops the loop gracefully: it takes no more tasks, and finishes those that it holds. During an outage, that can
+   * last until their leases have expired.
+   */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -98,19 +102,27 @@ class Slot<Value> {
     const { store, handler } = this.#worker
     try {
       await handler(task)
-      if (!task.signal.aborted) await task.done()
+      await acknowledge(task)
     } catch (reason) {
-      try {
-        const [id, text] = [task.id, textOfError(reason)].map((each) => JSON.stringify(each))
-        store.clientLog.warn(`attempt ${task.attempt} of the task ${id} failed: ${text}`)
-      } finally {
-        await task.release({ reason })
-      }
+      const [id, text] = [task.id, textOfError(reason)].map((each) => JSON.stringify(each))
+      store.clientLog.warn(`attempt ${task.attempt} of the task ${id} failed: ${text}`)
+      await task.release({ reason })
+    }
+  }
+}
+
+/** Keeps trying while the task is held, or a timeout would turn finished work into a failed attempt. */
+async function acknowledge(task: Task<unknown>): Promise<void> {
+  while (!task.signal.aborted) {
+    try {
+      await task.done()
+    } catch (error) {
+      if (!(error instanceof EtcdError && isTransient(error))) throw error
     }
   }
 }
 
 /** `OutOfRange` means that the TTL is too large. */
 function isFatal(error: EtcdError): boolean {
-  return isLasting(error) || error.code === Code.OutOfRange
+  return isLasting(error) || isOversized(error) || error.code === Code.OutOfRange
 }
