@@ -108,6 +108,49 @@ void test('json(schema)', async (t) => {
     })
   }
 
+  await t.test('an invalid result is not stored as null', async () => {
+    await check(z.number().nullable(), 1, () => NaN, /NaN/)
+    await check(z.object({ at: z.coerce.date() }), { at: 1 }, () => ({ at: new Date(NaN) }), /at: /)
+  })
+
+  await t.test('schemas that return instances, or make up a field on each read', async () => {
+    const shape = z.object({ name: z.string(), wait: z.number() })
+    class Timer {
+      name: string
+      wait: number
+      constructor({ name, wait }: z.infer<typeof shape>) {
+        this.name = name
+        this.wait = toMs(wait)
+      }
+    }
+    let reads = 0
+    for (const schema of [
+      shape.transform((job) => new Timer(job)),
+      shape.transform((job) => ({ ...job, wait: toMs(job.wait), reads: reads++ })),
+    ]) {
+      await check<Timer>(schema, stored, (job) => Object.assign(job, { wait: 6000 }), /transforms wait/)
+      await storeOf<Timer>(schema).update('k', (job) => Object.assign(job!, { name: 'y' }))
+      const { value } = await raw.get('k')
+      assert.deepEqual({ ...(value as object), reads }, { ...stored, name: 'y', reads })
+    }
+  })
+
+  await t.test('elements that cannot be told apart keep their unknown fields', async () => {
+    const steps = z.array(z.object({ n: z.number() }))
+    const rest = (all: unknown[]) => all.slice(1)
+    await check(steps, [a, { ...b, n: a.n }], rest, /would lose fields/)
+    await check(steps, [b, a, { n: a.n }], rest, [a, { n: a.n }])
+    await check(z.array(z.object({ n: z.coerce.bigint() })), [a, b], rest, [b])
+    await check(steps, [a, a], rest, [a])
+    await check(steps.transform(rest), [a, a, b], rest, /would lose fields/)
+    await check(
+      steps.transform((all) => all.slice(-2)),
+      [{ n: 1 }, { n: 2 }, { n: 3 }],
+      rest,
+      [{ n: 3 }],
+    )
+  })
+
   await t.test('schemas that coerce, sort or rename, and removed fields', async () => {
     const day = z.object({ at: z.coerce.date(), note: z.string().optional() })
     await check<{ at: Date }>(day, { at: '2020-01-01', note: 'x' }, ({ at }) => ({ at }), {
@@ -119,10 +162,12 @@ void test('json(schema)', async (t) => {
     const renamed = z.object({ user_id: z.number() }).transform(({ user_id }) => ({ id: user_id }))
     await check<{ id: number }>(renamed, { user_id: 1 }, ({ id }) => ({ user_id: id + 1 }), { user_id: 2 })
     await check(renamed, { user_id: 1 }, () => ({ id: 2 }), /transforms id/)
-    await etcd.put('k', '{"at":1,"id":9007199254740993}')
-    await assert.rejects(
-      storeOf(day).update('k', (same) => same),
-      /9007199254740993 would be rounded/,
-    )
+    for (const id of [2n ** 53n + 1n, 2n ** 128n]) {
+      await etcd.put('k', `{"at":1,"id":${id}}`)
+      await assert.rejects(
+        storeOf(day).update('k', (same) => same),
+        new RegExp(`${id} would be rounded`),
+      )
+    }
   })
 })

@@ -58,11 +58,12 @@ export function json(schema?: StandardSchema<unknown, unknown>): Codec<unknown> 
     }
   const read = (input: unknown): unknown => checked(schema, input)
   const encode = (value: unknown): Uint8Array => {
+    // JSON has null for NaN and for an invalid date, so the check below could pass them.
+    read(value)
     const written = serialize(value)
     try {
       read(JSON.parse(written))
     } catch (cause) {
-      read(value)
       throw new TypeError(
         `as JSON, the value could not be read back (${(cause as Error).message}); use a schema that accepts JSON, such as z.coerce.date() instead of z.date()`,
         { cause },
@@ -71,10 +72,7 @@ export function json(schema?: StandardSchema<unknown, unknown>): Codec<unknown> 
     return bytesOf(written)
   }
   const codec: Codec<unknown> = {
-    encode(value) {
-      read(value)
-      return encode(value)
-    },
+    encode,
     decode: (value) => read(JSON.parse(textOf(value))),
   }
   // Not enumerable, so that a codec such as `{ ...json(schema), encode }` does not inherit it.

@@ -19,14 +19,13 @@ export function updatedJson(read: (input: unknown) => unknown, text: string, aft
   // Read anew, because the function, or the schema itself, may have modified its argument.
   const before = read(JSON.parse(text))
   const reread = (input: unknown): unknown => attempt(() => read(JSON.parse(JSON.stringify(input))))
-  const asInput = reread(after)
   const merged = merge(stored, before, after, [])
   let wrong: Path | undefined
   // A schema that sorts or restructures its input defeats the merge.
   for (const candidate of hasUnknownFields(stored, before) ? [merged] : [merged, after]) {
     const result = reread(candidate)
     if (result === INVALID) continue
-    wrong = wrongPart([result, after, before, asInput, reread(result)], [])
+    wrong = wrongPart([result, after, before, reread(after), reread(result), reread(candidate)], [])
     if (wrong === undefined) return checkIntegers(text, candidate)
   }
   // The caller reports why the schema rejects it.
@@ -37,24 +36,30 @@ export function updatedJson(read: (input: unknown) => unknown, text: string, aft
 }
 
 function merge(stored: unknown, before: unknown, after: unknown, path: Path): unknown {
-  if (isPlain(stored) && isPlain(before) && isPlain(after)) {
+  const [from, to] = [fieldsOf(before), fieldsOf(after)]
+  if (isPlain(stored) && from !== undefined && to !== undefined) {
     const mergeField = (name: string): unknown =>
-      merge(at(stored, name), at(before, name), at(after, name), [...path, name])
+      merge(at(stored, name), at(from, name), at(to, name), [...path, name])
     return Object.fromEntries(
-      namesOf(stored, after)
+      namesOf(stored, to)
         .map((name) => [name, mergeField(name)])
         .filter(([, value]) => value !== undefined),
     )
   }
   if (isSame(before, after)) return stored
-  const areArrays = Array.isArray(stored) && Array.isArray(before) && Array.isArray(after)
-  return areArrays && stored.length === before.length ? mergeArrays(stored, before, after, path) : after
+  if (!(Array.isArray(stored) && Array.isArray(before) && Array.isArray(after))) return after
+  if (stored.length === before.length) return mergeArrays(stored, before, after, path)
+  // The schema filters the array, so indexes do not tell which stored element is which.
+  const known = Object.fromEntries(before.flatMap((element) => Object.entries(fieldsOf(element) ?? {})))
+  if (before.length > 0 && stored.some((element) => hasUnknownFields(element, known))) throw lossError(path)
+  return after
 }
 
 /** An unchanged element is found wherever it has moved, and a changed one by its index. */
 function mergeArrays(stored: unknown[], before: unknown[], after: unknown[], path: Path): unknown[] {
-  const textOf = (element: unknown): unknown => attempt(() => JSON.stringify(element))
-  const sources = after.map((element, i) => (i < before.length && isSame(before[i], element) ? i : undefined))
+  const textOf = (element: unknown): unknown => attempt(() => JSON.stringify(element, asText))
+  const isResized = after.length !== before.length
+  const sources = after.map((element, i) => (!isResized && isSame(before[i], element) ? i : undefined))
   const byText = new Map<unknown, number[]>()
   for (let i = before.length - 1; i >= 0; i--) {
     const text = textOf(before[i])
@@ -65,17 +70,41 @@ function mergeArrays(stored: unknown[], before: unknown[], after: unknown[], pat
   const gone = new Set([...byText.values()].flat())
   const added = [...after.keys()].filter((i) => sources[i] === undefined)
   const isClear = added.length === 0 || (added.length === 1 && gone.size === 1 && gone.has(added[0]!))
-  if (!isClear && [...gone].some((i) => hasUnknownFields(stored[i], before[i])))
-    throw new TypeError(
-      `changed elements of ${nameOf(path)} would lose fields that the schema does not know; let the schema keep unknown fields, ${ADVICE}`,
-    )
+  const hasUnknown = (i: number): boolean => hasUnknownFields(stored[i], before[i])
+  if (!isClear && [...gone].some(hasUnknown)) throw lossError(path)
+  // Of two elements that differ only in unknown fields, the function may have removed either.
+  const keptTexts = new Set(after.map(textOf))
+  const isAmbiguous = (text: unknown, i: number): boolean => {
+    const [twin = i] = byText.get(text)!
+    return keptTexts.has(text) && !isSame(stored[i], stored[twin]) && [i, twin].some(hasUnknown)
+  }
+  if (isResized && before.map(textOf).some(isAmbiguous)) throw lossError(path)
   return after.map((element, i) => {
     const source = sources[i] ?? (gone.has(i) ? i : undefined)
     return source === undefined ? element : merge(stored[source], before[source], element, [...path, i])
   })
 }
 
-function hasUnknownFields(stored: unknown, output: unknown): boolean {
+/** Lets `JSON.stringify` tell apart what schemas commonly return, and ignore the order of fields. */
+function asText(_name: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return `${value}n`
+  if (isPlain(value))
+    return Object.fromEntries(
+      Object.keys(value)
+        .toSorted()
+        .map((name) => [name, value[name]]),
+    )
+  return value instanceof Map || value instanceof Set ? [...value] : value
+}
+
+function lossError(path: Path): TypeError {
+  return new TypeError(
+    `changed elements of ${nameOf(path)} would lose fields that the schema does not know; let the schema keep unknown fields, ${ADVICE}`,
+  )
+}
+
+function hasUnknownFields(stored: unknown, read: unknown): boolean {
+  const output = fieldsOf(read) ?? read
   if (!areAlike(stored, output)) return false
   return Object.entries(stored).some(
     ([name, value]) => !Object.hasOwn(output as Fields, name) || hasUnknownFields(value, at(output, name)),
@@ -86,14 +115,16 @@ function hasUnknownFields(stored: unknown, output: unknown): boolean {
  * Finds a part of `result` that the function may not have meant. It may differ from `after` only where the function has
  * plainly returned input for the schema: nothing, another type, the stored value, or something to be normalized.
  *
- * @param parts `asInput` is the schema's output for `after`, and `twice` that for `result`
+ * @param parts `asInput` is the schema's output for `after`, `twice` that for `result`, and `again` a second `result`
  */
 function wrongPart(parts: readonly unknown[], path: Path): Path | undefined {
-  const [result, after, before, asInput, twice] = parts
+  // The fields of an instance may not be all of its state, so they count only if they are valid input.
+  const views = parts[3] === INVALID ? parts : parts.map((part) => fieldsOf(part) ?? part)
+  const [result, after, before, asInput, twice, again] = views
   if (areAlike(result, after)) {
     for (const name of namesOf(result, after as Fields)) {
       const wrong = wrongPart(
-        parts.map((part) => at(part, name)),
+        views.map((part) => at(part, name)),
         [...path, name],
       )
       if (wrong !== undefined) return wrong
@@ -103,20 +134,24 @@ function wrongPart(parts: readonly unknown[], path: Path): Path | undefined {
   if (isSame(result, after)) return undefined
   if (asInput === INVALID || (result === undefined) !== (asInput === undefined)) return path
   if (typeof result !== typeof after || typeof result === 'object') return undefined
+  // The schema makes this up on each read, for example from the clock.
+  if (result !== again) return undefined
   const isNormalized = twice === INVALID ? typeof result === 'string' : result === twice
   return result === asInput && (result === before || isNormalized) ? undefined : path
 }
 
 /** Programs in other languages write integers that `JSON.parse` rounds. */
 function checkIntegers(text: string, value: unknown): unknown {
-  const integersIn = (json: string): string[] =>
+  const numbersIn = (json: string): string[] =>
     json
       .replace(/\\./g, '')
       .replace(/"[^"]*"/g, '')
-      .match(/(?<![\d.])\d{16,}(?![\d.e])/gi) ?? []
-  const rounded = integersIn(text).filter((digits) => String(Number(digits)) !== digits)
+      .match(/\d[\d.e+-]*/gi) ?? []
+  const rounded = numbersIn(text).filter(
+    (digits) => /^\d{16,}$/.test(digits) && String(Number(digits)) !== digits,
+  )
   if (rounded.length === 0) return value
-  const kept = new Set(integersIn(JSON.stringify(value)))
+  const kept = new Set(numbersIn(JSON.stringify(value)))
   const lost = rounded.find((digits) => kept.has(String(Number(digits))))
   if (lost !== undefined)
     throw new TypeError(`the stored integer ${lost} would be rounded; update the value as text`)
@@ -148,6 +183,14 @@ function isSame(one: unknown, other: unknown): boolean {
 /** Whether both are arrays, or both plain objects. */
 function areAlike(one: unknown, other: unknown): one is Fields {
   return (Array.isArray(one) && Array.isArray(other)) || (isPlain(one) && isPlain(other))
+}
+
+/** The fields that JSON has of a plain object, or of an instance of a class that has any. */
+function fieldsOf(value: unknown): Fields | undefined {
+  if (isPlain(value)) return value
+  if (Object.prototype.toString.call(value) !== '[object Object]') return undefined
+  const fields = (value as { toJSON?: () => unknown }).toJSON?.() ?? { ...(value as Fields) }
+  return isPlain(fields) && Object.keys(fields).length > 0 ? fields : undefined
 }
 
 function isPlain(value: unknown): value is Fields {
