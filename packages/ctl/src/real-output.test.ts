@@ -249,6 +249,11 @@ void test('an unknown output version is rejected, as a flag and as a variable', 
   }
 })
 
+void test('the value of another flag is not taken for the flag', async () => {
+  for (const flag of ['--password', '-w'])
+    assert.equal(await etcdctl(['get', flag, '--output-version=x', '--help'], new MemoryIo()), 0)
+})
+
 void test('the flag applies to a usage error that precedes it', async () => {
   for (const setting of [[SETTING], SETTING.split('=')]) {
     const io = new MemoryIo()

@@ -18,14 +18,16 @@ const HELP: FlagSpec = { name: 'help', short: 'h', type: 'bool', usage: '' }
 
 /** @throws ExitError for everything but success */
 export async function execute(root: Command, args: readonly string[], io: Io, hints?: Hints): Promise<void> {
-  const style = styleIn(args, io)
-  const repeats = root.hasPlainHelp === true || style.repeatsUsageError
+  const repeatsIn = (style: Style): boolean => root.hasPlainHelp === true || style.repeatsUsageError
   const found = await find(root, args).catch((error: unknown) => {
+    const repeats = repeatsIn(styleIn(args, flagsOf([root]), io))
     io.err(`Error: ${messageOf(error)}\nRun '${root.name} --help' for usage.\n`)
     throw new ExitError(ExitCode.Error, repeats ? messageOf(error) : '', { cause: error })
   })
   const command = found.path.at(-1)!
   const flags = flagsOf(found.path)
+  const style = styleIn(found.args, flags, io)
+  const repeats = repeatsIn(style)
   let rest: string[]
   try {
     rest = flags.parse(found.args)
@@ -58,16 +60,16 @@ export async function execute(root: Command, args: readonly string[], io: Io, hi
 }
 
 /** The style of a command line that may be invalid, so that parsing it would stop before `--output-version`. */
-function styleIn(args: readonly string[], io: Io): Style {
-  const { name } = outputVersionFlag
-  const flags = new FlagSet()
-  flags.add([outputVersionFlag])
-  for (const [at, arg] of args.entries()) {
-    if (arg === '--') break
-    if (arg === `--${name}`) flags.set(name, args[at + 1] ?? '')
-    else if (arg.startsWith(`--${name}=`)) flags.parse([arg])
+function styleIn(args: readonly string[], flags: FlagSet, io: Io): Style {
+  const flag = `--${outputVersionFlag.name}`
+  let version = ''
+  for (let at = 0; at < args.length && args[at] !== '--'; at++) {
+    const arg = args[at]!
+    if (arg === flag) version = args[++at] ?? ''
+    else if (arg.startsWith(`${flag}=`)) version = arg.slice(flag.length + 1)
+    else if (flags.takesValue(arg)) at++
   }
-  return styleOf(flags, io)
+  return styleOf({ text: () => version }, io)
 }
 
 export async function helpOf(path: readonly Command[]): Promise<string> {

@@ -86,6 +86,12 @@ export class FlagSet {
     return spec?.type === 'bool'
   }
 
+  /** Whether `arg` is a known `--name` or `-n` that consumes the next argument. */
+  takesValue(arg: string): boolean {
+    const spec = arg.startsWith('--') ? this.#specs.get(arg.slice(2)) : this.#shorts.get(arg.slice(1))
+    return arg.startsWith('-') && spec !== undefined && spec.type !== 'bool'
+  }
+
   /** Parses and sets a flag. For a list, the first call replaces the default and later calls append. @throws Error */
   set(name: string, text: string): void {
     const spec = this.#specOf(name)
