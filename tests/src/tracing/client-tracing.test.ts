@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { subscribe } from 'node:diagnostics_channel'
 import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
-import { type CallTrace, Etcd, everything, json } from '@etcd-ts/client'
+import { type CallTrace, Client, Etcd, everything, json } from '@etcd-ts/client'
 import { instrument } from '@etcd-ts/client/otel'
 import { ClusterProcess, OutputLog, ServerProcess, eventually, freeAfter } from '@etcd-ts/testkit'
 import { metrics, trace } from '@opentelemetry/api'
@@ -89,6 +89,10 @@ void test(
       'metadata',
       'endpoint',
     ])
+    const client = Client.create({ endpoints: [server.endpoint] })
+    freeAfter(t, () => client.close())
+    await client.kv.range({ key: 5 as never }).catch(() => undefined)
+    assert.equal(seen!.key, undefined)
   },
 )
 
@@ -114,6 +118,11 @@ void test('a logger of pino hears of failovers, reconnections, lost leases and s
   for (const client of [etcd, broken]) assert.equal((await client.at('', json()).live(everything)).size, 0)
   await logs(40, 'skipped the value of')
   await (await etcd.lease(600)).revoke()
+  await etcd.revoke((await etcd.lease(600)).id)
+  const closing = Client.create({ endpoints, logger: pino(output) })
+  const { ended } = closing.lease.keepAlive((await closing.lease.grant({ TTL: 600n })).ID)
+  closing.close()
+  await ended
   const { id } = await etcd.lease(3)
   await broken.revoke(id)
   await logs(40, `lost the lease ${id.toString(16)}`)

@@ -54,7 +54,9 @@ export function traceStream(
 }
 
 function newTrace(path: string, request?: unknown): CallTrace {
-  return { path, key: firstKeyOf(request ?? {}), metadata: {}, endpoint: undefined }
+  // The request has not been validated yet, and a subscriber that throws ends the process.
+  const key = firstKeyOf(request ?? {})
+  return { path, key: ArrayBuffer.isView(key) ? key : undefined, metadata: {}, endpoint: undefined }
 }
 
 function firstKeyOf({

@@ -76,7 +76,7 @@ export interface Renewer {
   onDue(lease: RenewedLease): void
   /** The response to a renewal is overdue. */
   onOverdue(lease: RenewedLease): void
-  onEnded(lease: RenewedLease): void
+  onEnded(lease: RenewedLease, error: Error | undefined): void
 }
 
 /** Tracks when a lease must be renewed and until when its owner can rely on it. */
@@ -202,7 +202,7 @@ export class RenewedLease implements KeptLease {
     this.#over = true
     this.#renewTimer?.cancel()
     this.#expiryTimer?.cancel()
-    this.#renewer.onEnded(this)
+    this.#renewer.onEnded(this, error)
     this.#resolveEnded(error)
     if (error !== undefined) this.#lost.abort(error)
   }

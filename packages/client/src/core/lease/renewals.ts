@@ -55,17 +55,17 @@ export class Renewals implements Renewer {
   add(leaseId: bigint, options: KeepAliveOptions): KeptLease {
     const lease = new RenewedLease(leaseId, options, this, this.#caller.clock)
     this.#leases.add(lease)
-    void lease.ended.then(
-      (error) =>
-        error && this.#caller.log.event('warn', `lost the lease ${leaseId.toString(16)}: ${error.message}`),
-    )
     if (!lease.isTtlKnown) this.onDue(lease)
     return lease
   }
 
-  /** Reports that the lease no longer exists. */
+  /** Reports that this client has revoked the lease. */
   onGone(leaseId: bigint): void {
-    for (const lease of this.#leases) if (lease.id === leaseId) lease.lose(new ApiError('leaseNotFound'))
+    for (const lease of this.#leases) {
+      if (lease.id !== leaseId) continue
+      this.#leases.delete(lease)
+      lease.lose(new ApiError('leaseNotFound'))
+    }
   }
 
   // ---- leases
@@ -80,8 +80,11 @@ export class Renewals implements Renewer {
     if (this.#sent.some((sent) => sent.lease === lease)) this.#stream?.cancel()
   }
 
-  onEnded(lease: RenewedLease): void {
-    this.#leases.delete(lease)
+  onEnded(lease: RenewedLease, error: Error | undefined): void {
+    const isRevoked = !this.#leases.delete(lease)
+    const isClosed = (error instanceof ApiError || error instanceof RpcError) && error.code === Code.Cancelled
+    if (error !== undefined && !isRevoked && !isClosed)
+      this.#caller.log.event('warn', `lost the lease ${lease.id.toString(16)}: ${error.message}`)
     this.#due.delete(lease)
     if (this.#leases.size > 0) return
     this.#onIdle()
