@@ -18,7 +18,7 @@ export class Feed {
   readonly newest = signal<readonly KeyEvent[]>([])
   /** The latest events of each key, which reach further back. */
   readonly log = new ChangeLog()
-  /** Incremented when events were lost to compaction, in which case cached data may be stale. */
+  /** Incremented when events were lost to a compaction or restore, in which case cached data may be stale. */
   readonly gaps = signal(0)
   readonly #etcd: Etcd
   readonly #abort = new AbortController()
@@ -58,7 +58,11 @@ export class Feed {
     const from = Math.max(1, now - REVISIONS_BEFORE)
     try {
       for await (const { revision, events, gap } of this.#etcd.watch(keys, { from, signal })) {
-        if (gap && revision > now) this.gaps.value++
+        // A gap before `now` is history that was already compacted, unless a restore has set the revision back.
+        if (gap && (revision > now || (await this.#revision(keys)) < now)) {
+          this.gaps.value++
+          now = Math.min(now, revision)
+        }
         this.#add(events.map((event) => keyEventOf(event, revision, now)))
       }
     } catch (error) {
