@@ -5,12 +5,13 @@ import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
-import { Etcd } from '@etcd-ts/client'
+import { Barrier, Etcd, everything } from '@etcd-ts/client'
 import {
   ClientLink,
   eventually,
   findEtcd,
   makeTempDir,
+  ourCtlCommand,
   ourServer,
   ourUtlCommand,
   ServerProcess,
@@ -23,6 +24,22 @@ for (const [name, program, [utl, ...utlArguments]] of [
   ['etcd-ts', ourServer(), ourUtlCommand()],
   ['etcd 3.7', real?.server, real ? [real.etcdutl] : []],
 ] as const) {
+  const restore = async (server: ServerProcess, file: string, token: string): Promise<void> => {
+    await rm(server.dataDir, { recursive: true })
+    await promisify(execFile)(utl!, [
+      ...utlArguments,
+      'snapshot',
+      'restore',
+      file,
+      `--data-dir=${server.dataDir}`,
+      `--name=${server.name}`,
+      `--initial-cluster=${server.name}=${server.peerUrl}`,
+      `--initial-advertise-peer-urls=${server.peerUrl}`,
+      `--initial-cluster-token=${token}`,
+    ])
+    await server.start()
+  }
+
   void test(
     `clients notice that ${name} was restored`,
     { skip: skipWithout(program, name) ?? false },
@@ -58,19 +75,7 @@ for (const [name, program, [utl, ...utlArguments]] of [
 
         await server.kill()
         link.stall()
-        await rm(server.dataDir, { recursive: true })
-        await promisify(execFile)(utl!, [
-          ...utlArguments,
-          'snapshot',
-          'restore',
-          file,
-          `--data-dir=${server.dataDir}`,
-          `--name=${server.name}`,
-          `--initial-cluster=${server.name}=${server.peerUrl}`,
-          `--initial-advertise-peer-urls=${server.peerUrl}`,
-          `--initial-cluster-token=${token}`,
-        ])
-        await server.start()
+        await restore(server, file, token)
         let revision = 0
         for (let i = 0; i < writes; i++) ({ revision } = await operator.put('/config/a', 'missed'))
         link.heal()
@@ -85,6 +90,39 @@ for (const [name, program, [utl, ...utlArguments]] of [
         )
         await putAndSee('new')
       }
+    },
+  )
+
+  void test(
+    `watches and barriers go on after ${name} was restored with authentication`,
+    { skip: skipWithout(program, name) ?? false, timeout: 120_000 },
+    async (t) => {
+      const server = await ServerProcess.start(t, { program: program!, flags: ['--bcrypt-cost=4'] })
+      const connect = (): Etcd => {
+        const credentials = { username: 'root', password: 'secret' }
+        const etcd = new Etcd({ endpoints: server.endpoint, credentials, timeoutMs: 60_000 })
+        t.after(() => etcd.close())
+        return etcd
+      }
+      const [ctl, ...words] = ourCtlCommand()
+      for (const command of ['user add root:secret', 'user grant-role root root', 'auth enable'])
+        await promisify(execFile)(ctl!, [...words, `--endpoints=${server.endpoint}`, ...command.split(' ')])
+      const operator = connect()
+      const file = join(makeTempDir(t), 'snapshot.db')
+      await writeFile(file, operator.maintenance.snapshot())
+      // The tokens below get an index that the restored member does not reach.
+      await Promise.all(Array.from({ length: 200 }, () => operator.put('a', 'lost')))
+      const [idle, watch] = [connect(), connect().watch('a')]
+      await watch.ready
+      const wait = (): Promise<void> => new Barrier(connect().at('/barrier/'), 2).wait({ ttl: 600 })
+      const waiting = wait()
+      await idle.at('/barrier/').watch(everything, { from: 1 }).first()
+
+      await server.kill()
+      await restore(server, file, 'etcd-ts-test')
+      assert.equal((await watch.next()).value?.gap, true)
+      await Promise.all([waiting, wait()])
+      assert.equal(await idle.exists('a'), false)
     },
   )
 }

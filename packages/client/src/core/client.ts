@@ -2,6 +2,7 @@ import { USER_AGENT } from '@etcd-ts/api'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import type { FailedAttempt } from './caller.ts'
 import { type Clock, defaultRandom, defaultClock, TIMER_MS_MAX } from './clock.ts'
+import { replaceFutureToken } from './future-token.ts'
 import { Log, type Logger } from './log.ts'
 import { COMMON_SETTINGS } from '../options/settings.ts'
 import { type Fields, settingsShape } from '../options/shape.ts'
@@ -130,13 +131,19 @@ export class Client extends TransportClient {
     if (endpoints.length === 0) throw new Error('etcdclient: no available endpoints')
     const sockets = socketOptions(options, clock, dialTimeoutMs)
     const transports: SocketTransport[] = []
+    const closed = new AbortController()
+    const onReconnected = (): void => {
+      if (options.healthChecks !== true) return
+      // If the credentials are rejected or no member responds, the application's own calls fail too.
+      replaceFutureToken(client.auth, client.tokens, transports, closed.signal).catch(() => undefined)
+    }
     const transportTo = (endpoints: readonly string[]): SocketTransport => {
-      const transport = new SocketTransport(endpoints, sockets)
+      const transport = new SocketTransport(endpoints, { ...sockets, onReconnected })
       transports.push(transport)
       return transport
     }
     const transport = transportTo(endpoints)
-    return new Client({
+    const client: Client = new Client({
       endpoints,
       clock,
       transport,
@@ -147,6 +154,7 @@ export class Client extends TransportClient {
         return all.filter((one, at) => all.findIndex(({ endpoint }) => endpoint === one.endpoint) === at)
       },
       onClose: () => {
+        closed.abort()
         for (const transport of transports) transport.close()
       },
       // The format that etcd's Go client logs.
@@ -158,6 +166,7 @@ export class Client extends TransportClient {
       authTimeoutMs: dialTimeoutMs,
       ...(credentials && { credentials }),
     })
+    return client
   }
 }
 

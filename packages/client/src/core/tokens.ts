@@ -48,17 +48,23 @@ export class Tokens implements TokenSource {
     this.isFirstMissing = credentials !== undefined && 'password' in credentials
   }
 
+  /** Undefined without a password. */
+  get username(): string | undefined {
+    if (!this.#credentials || 'token' in this.#credentials) return undefined
+    const { username = '', name = username }: { username?: string; name?: string } = this.#credentials
+    return name
+  }
+
   async renew({ timeoutMs = Infinity, signal, persists = false }: RenewOptions): Promise<boolean> {
     const credentials = this.#credentials
     if (!credentials || 'token' in credentials) return false
-    const { username = '', name = username }: { username?: string; name?: string } = credentials
     const clock = this.#clock
     const endMs = deadlineOf(clock, timeoutMs)
     const remaining = (): Deadline => ({ timeoutMs: endMs - clock.monotonicMs(), signal })
     const warning = persists && timeoutMs > TIMER_MS_MAX ? this.#warnLater?.() : undefined
     try {
       for (;;) {
-        this.#renewal ??= this.#authenticate(name, credentials.password, persists).finally(() => {
+        this.#renewal ??= this.#authenticate(this.username!, credentials.password, persists).finally(() => {
           this.#renewal = undefined
         })
         try {

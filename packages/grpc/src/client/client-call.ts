@@ -107,7 +107,7 @@ export class ClientCall extends MessageStream implements CallStream {
   }
 
   giveUp(status: Status): void {
-    this.#stop(status, true)
+    this.#stop(status, this.options.movable === true)
   }
 
   get bufferedBytes(): number {

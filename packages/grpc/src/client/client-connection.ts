@@ -40,7 +40,7 @@ export interface OpenCall {
   readonly options: CallOptions
   /** Whether the call has sent a message since it last received one. */
   readonly awaitsResponse: boolean
-  /** Resets a `movable` call, and ends it with `status`. */
+  /** Resets the call, and ends it with `status`. A `movable` one counts as unprocessed. */
   giveUp(status: Status): void
 }
 

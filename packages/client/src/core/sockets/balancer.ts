@@ -23,6 +23,7 @@ export interface BalancerOptions extends DialOptions {
   /** Called with a log line when a connection attempt succeeds or fails. */
   readonly onLog?: (text: string) => void
   readonly log?: Log
+  readonly onReconnected?: () => void
   readonly onConnection?: (event: ConnectionEvent) => void
   /** A failed connection attempt fails the waiting calls with Unavailable, and the next call dials again. Default: false. */
   readonly failFast?: boolean
@@ -73,6 +74,7 @@ export class Balancer {
   readonly #newLink: (text: string) => Link
   readonly #onLog: (text: string) => void
   readonly #log: Log
+  readonly #onReconnected: BalancerOptions['onReconnected']
   readonly #onConnection: BalancerOptions['onConnection']
   readonly #clock: Clock
   readonly #failsFast: boolean
@@ -95,6 +97,7 @@ export class Balancer {
       log = new Log(),
       onLog,
       onConnection,
+      onReconnected,
       failFast = false,
       healthChecks = false,
       ...options
@@ -103,6 +106,7 @@ export class Balancer {
     this.#failsFast = failFast
     this.#onLog = onLog ?? (() => undefined)
     this.#log = log
+    this.#onReconnected = onReconnected
     this.#onConnection = onConnection
     this.#clock = options.clock
     this.#tls = options.tls
@@ -149,6 +153,10 @@ export class Balancer {
     const link = this.#links.find((each) => each.client === client)
     if (link !== undefined) link.avoidedUntilMs = this.#clock.monotonicMs() + durationMs
     return this.#links.some((each) => each.failure === undefined && !this.#isAvoided(each))
+  }
+
+  get clients(): GrpcClient[] {
+    return this.#links.map(({ client }) => client)
   }
 
   /** The endpoints that are known to be unable to serve requests. */
@@ -269,6 +277,7 @@ export class Balancer {
         if (!this.#links.includes(link)) return
         this.#onLog(`connected to ${endpoint}`)
         this.#log.event('info', `${link.wasConnected ? 'reconnected' : 'connected'} to ${endpoint}`)
+        if (link.wasConnected) this.#onReconnected?.()
         link.wasConnected = true
         this.#onConnection?.({ endpoint, state: 'connected' })
         for (const { resolve, stop } of this.#takeWaiters()) {

@@ -78,6 +78,11 @@ export class SocketTransport implements Transport {
     return this.#balancer.avoid(this.#clientOf.get(stream)!, durationMs)
   }
 
+  /** One for each endpoint. */
+  get clients(): GrpcClient[] {
+    return this.#balancer.clients
+  }
+
   /** The endpoints that are known to be unable to serve requests. */
   unavailableEndpoints(): UnavailableEndpoint[] {
     return this.#balancer.unavailableEndpoints()
