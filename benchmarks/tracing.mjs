@@ -1,6 +1,6 @@
 // What tracing and --enable-pprof cost a member: its start, its memory, and the CPU time of a put with 64 in flight.
 //
-// Usage: node benchmarks/tracing.mjs [OTHER_BUILD]      needs tests/etcd-3.7/bin/receiver, which .ci/run builds
+// Usage: node benchmarks/tracing.mjs [OTHER_BUILD...]   needs tests/etcd-3.7/bin/receiver, which .ci/run builds
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -20,7 +20,7 @@ process.on('exit', () => receiver.kill())
 
 const tracing = [ours, '--enable-distributed-tracing', `--distributed-tracing-address=${address}`]
 const servers = [
-  ...process.argv.slice(2).map((other) => new Server(other, [other])),
+  ...process.argv.slice(2).map((other, i) => new Server(`build ${i + 1}`, [other])),
   new Server('neither', [ours]),
   new Server('pprof', [ours, '--enable-pprof']),
   ...[0, 1, 100].map(
