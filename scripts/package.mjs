@@ -1,78 +1,116 @@
-// Adds type declarations to the bundles, and turns dist/client into the standalone package `@etcd-ts/client`. npm
-// runs this before it packs `etcd-ts`, and when the package is installed from its Git URL.
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+// Adds type declarations and the client's ES modules to the bundles, and turns dist/client into the standalone package
+// `@etcd-ts/client`. npm runs this before it packs `etcd-ts`, and when the package is installed from its Git URL.
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root, setup } from './setup.mjs'
 
-/** Maps each declaration file in `dist` to its entry point, relative to `packages`. */
-const modules = {
-  'client/index.d.ts': 'client/dist/index.d.ts',
-  'client/web.d.mts': 'client/dist/web.d.ts',
-  'server.d.ts': 'server/dist/embedded/index.d.ts',
+const packages = join(root, 'packages')
+const clientDirectory = join(root, 'dist', 'client')
+const external = [/^node:/, 'diagnostics_channel', '@etcd-ts/client', '@opentelemetry/api']
+
+/** The client's entry points for Node, by their published names. */
+function clientEntries(extension) {
+  const pathOf = (directory) => join(packages, 'client', 'dist', directory, `index.${extension}`)
+  return { index: pathOf('.'), diagnostics: pathOf('diagnostics'), otel: pathOf('otel') }
 }
 
-/**
- * Bundles each module's types into one file. The server's file imports the client's, because TypeScript treats two
- * declarations of a class with private fields as different types.
- */
-async function bundleTypes() {
-  const { rollup } = await import('rollup')
-  const { dts } = await import('rollup-plugin-dts')
-  const siblings = {
+/** Resolves the packages of this repository, by a condition of their `exports`. */
+function siblings(condition) {
+  return {
     name: 'siblings',
     resolveId(specifier) {
       const [, name, path] = /^@etcd-ts\/([^/]+)(.*)$/.exec(specifier) ?? []
       if (name === undefined) return undefined
-      const folder = join(root, 'packages', name)
-      const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-      return join(folder, exports[`.${path}`].types)
+      const { exports } = JSON.parse(readFileSync(join(packages, name, 'package.json'), 'utf8'))
+      const targets = exports[`.${path}`]
+      return join(packages, name, targets[condition] ?? targets.default)
     },
   }
-  for (const [file, path] of Object.entries(modules)) {
-    const types = await rollup({
-      input: join(root, 'packages', path),
-      plugins: [siblings, dts()],
-      // Otherwise the client's types would keep an `import 'node:tls'`, and need Node's types.
-      treeshake: { moduleSideEffects: false },
-      external: [/^node:/, 'diagnostics_channel', '@etcd-ts/client'],
-    })
-    await types.write({
-      file: join(root, 'dist', file),
-      format: 'es',
-      paths: { '@etcd-ts/client': './client/index.js' },
-      // Node 20 has `Symbol.asyncDispose`, but projects that target it do not list this library.
-      banner: '/// <reference lib="esnext.disposable" />',
-    })
-  }
+}
+
+/** Marks the diagnostics as deprecated in the main entry point only. Rollup would drop such comments from the source. */
+const movedDiagnostics = {
+  name: 'moved-diagnostics',
+  generateBundle(_options, { 'index.d.ts': main, 'diagnostics.d.ts': diagnostics }) {
+    const comment = '/** @deprecated Import it from `etcd-ts/diagnostics` or `@etcd-ts/client/diagnostics`. */'
+    const mark = (specifier) =>
+      diagnostics.exports.includes(specifier.split(' ').at(-1)) ? `\n${comment}\n${specifier}` : specifier
+    main.code = main.code.replace(/(?<=^export (?:type )?\{ ).*(?= \})/gm, (list) => list.split(', ').map(mark).join(', '))
+  },
+}
+
+/**
+ * Bundles type declarations. Entry points import what they share, because TypeScript treats two declarations of a class
+ * with private fields as different types.
+ */
+async function bundleTypes(input, output) {
+  const { rollup } = await import('rollup')
+  const { dts } = await import('rollup-plugin-dts')
+  const types = await rollup({
+    input,
+    plugins: [siblings('types'), dts()],
+    // Otherwise the client's types would keep an `import 'node:tls'`, and need Node's types.
+    treeshake: { moduleSideEffects: false },
+    external,
+  })
+  await types.write({
+    ...output,
+    paths: { '@etcd-ts/client': './client/index.js' },
+    // Node 20 has `Symbol.asyncDispose`, but projects that target it do not list this library.
+    banner: '/// <reference lib="esnext.disposable" />',
+  })
+}
+
+/**
+ * Writes the client as one ES module per source file, so that a bundler can leave out whole files. Bundlers select them by the
+ * `module` condition, for `import` and `require` alike, and runtimes load CommonJS for both: neither gets two copies of a class.
+ */
+async function writeModules() {
+  const { rollup } = await import('rollup')
+  const dir = join(clientDirectory, 'esm')
+  const modules = await rollup({
+    input: clientEntries('js'),
+    plugins: [siblings('node')],
+    treeshake: { moduleSideEffects: false },
+    external,
+  })
+  rmSync(dir, { recursive: true, force: true })
+  await modules.write({ dir, preserveModules: true, preserveModulesRoot: packages })
+  // The default import of a CommonJS module is the whole module.
+  writeFileSync(join(dir, 'main.js'), "export * from './index.js'\nexport * as default from './index.js'\n")
+  writeFileSync(join(dir, 'package.json'), '{"type":"module","sideEffects":false}\n')
 }
 
 /** Writes the manifest of the standalone client package, which has no dependencies. */
 function describeClient() {
-  const { version, license, engines, keywords } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const whole = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8').replaceAll('./dist/client/', './'))
+  const { version, license, engines, keywords, peerDependencies, peerDependenciesMeta } = whole
+  const withoutServer = (paths) =>
+    Object.fromEntries(Object.entries(paths).filter(([name]) => !/(server|testing)$/.test(name)))
   const manifest = {
     name: '@etcd-ts/client',
     version,
     description: 'The client of etcd-ts, for any etcd cluster',
     keywords,
     license,
+    type: 'commonjs',
     main: './index.js',
     types: './index.d.ts',
-    typesVersions: { '*': { web: ['./web.d.mts'] } },
-    exports: {
-      '.': { types: './index.d.ts', default: './index.js' },
-      './web': { types: './web.d.mts', default: './web.mjs' },
-      './index.js': './index.js',
-      './package.json': './package.json',
-    },
+    typesVersions: { '*': withoutServer(whole.typesVersions['*']) },
+    exports: { ...withoutServer(whole.exports), './index.js': whole.exports['.'] },
     engines,
+    peerDependencies,
+    peerDependenciesMeta,
     publishConfig: { access: 'public' },
   }
-  const folder = join(root, 'dist', 'client')
-  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`)
-  copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
-  copyFileSync(join(root, 'packages', 'client', 'README.md'), join(folder, 'README.md'))
+  writeFileSync(join(clientDirectory, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`)
+  copyFileSync(join(root, 'LICENSE'), join(clientDirectory, 'LICENSE'))
+  copyFileSync(join(packages, 'client', 'README.md'), join(clientDirectory, 'README.md'))
 }
 
 await setup()
-await bundleTypes()
+await bundleTypes(clientEntries('d.ts'), { dir: clientDirectory, chunkFileNames: 'shared.d.ts', plugins: [movedDiagnostics] })
+await bundleTypes(join(packages, 'client/dist/web.d.ts'), { file: join(clientDirectory, 'web.d.mts') })
+await bundleTypes(join(packages, 'server/dist/embedded/index.d.ts'), { file: join(root, 'dist', 'server.d.ts') })
+await writeModules()
 describeClient()

@@ -38,7 +38,12 @@ const addons = {
 
 const client = {
   'client/index': 'client/dist/index.js',
+  'client/diagnostics': 'client/dist/diagnostics/index.js',
+  'client/otel': 'client/dist/otel/index.js',
 }
+
+/** Node 20 defines the symbol only in its main context. Jest 30 adds it to the contexts of tests like this, but Jest 29 does not. */
+const DEFINE_ASYNC_DISPOSE = `'use strict';\nSymbol.asyncDispose ??= Symbol.for('nodejs.asyncDispose');`
 
 const webClient = {
   'client/web': 'client/dist/web.js',
@@ -60,7 +65,12 @@ export async function bundlePrograms(root) {
   ])
   // Users step through the client in their debugger, and bundle it for runtimes other than Node.
   const readable = { minifyWhitespace: false, sourcemap: false, banner: {}, define: {} }
-  await bundle(build, root, client, readable)
+  await bundle(build, root, client, {
+    ...readable,
+    banner: { js: DEFINE_ASYNC_DISPOSE },
+    external: ['@opentelemetry/api'],
+    plugins: [sharedDiagnostics],
+  })
   const forBrowsers = {
     platform: 'browser',
     format: 'esm',
@@ -148,6 +158,16 @@ const publishedClient = {
     )
     onResolve({ filter: /.*/, namespace }, () => ({ path, external: true }))
     onLoad({ filter: /.*/, namespace }, () => lazyModule(path, ['Etcd', 'GrpcError', 'TransportClient']))
+  },
+}
+
+/** The main bundle exports the diagnostics too, and a second copy would not recognize its errors. */
+const sharedDiagnostics = {
+  name: 'shared-diagnostics',
+  setup({ initialOptions: { entryPoints }, onResolve }) {
+    onResolve({ filter: /^\./ }, ({ importer }) =>
+      importer === entryPoints['client/diagnostics'] ? { path: './index.js', external: true } : undefined,
+    )
   },
 }
 

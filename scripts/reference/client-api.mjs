@@ -10,7 +10,12 @@ import { root } from '../setup.mjs'
 const ts = createRequire(import.meta.url)('typescript')
 const packages = join(root, 'packages')
 
-const entries = ['client/dist/index.d.ts', 'client/dist/web.d.ts', 'server/dist/embedded/index.d.ts']
+/** The entry points whose names the reference marks with their module. */
+const subpaths = {
+  'client/dist/diagnostics/index.d.ts': 'etcd-ts/diagnostics',
+  'client/dist/otel/index.d.ts': 'etcd-ts/otel',
+}
+const entries = ['client/dist/index.d.ts', 'client/dist/web.d.ts', 'server/dist/embedded/index.d.ts', ...Object.keys(subpaths)]
 
 /** Types that a public signature mentions are listed even if they are not exported, provided that they are declared here. */
 const FOLLOWED = /^(client\/|server\/dist\/embedded\/|platform\/dist\/tls\/dialer)/
@@ -31,6 +36,8 @@ const sections = {
   'Low-level locks and elections': 'core/concurrency/',
   Diagnostics: 'core/services/diagnostics diagnostics/',
   'History and permissions': 'history/ core/services/allowing-roles',
+  OpenTelemetry: 'otel/',
+  'Deprecated names': 'former-names',
   Browsers: 'web/etcd web/',
   'Embedded members':
     'server/dist/embedded/start-member server/dist/embedded/embedded-member server/dist/log data-dir/',
@@ -48,7 +55,7 @@ const pages = [
   {
     file: 'connections.md',
     title: 'Connections and errors',
-    sections: ['Errors', 'Connections', 'Browsers'],
+    sections: ['Errors', 'Connections', 'OpenTelemetry', 'Browsers'],
   },
   {
     file: 'diagnostics.md',
@@ -58,7 +65,7 @@ const pages = [
   {
     file: 'low-level.md',
     title: 'The low-level client',
-    sections: ['Low-level client', 'Low-level locks and elections'],
+    sections: ['Low-level client', 'Low-level locks and elections', 'Deprecated names'],
   },
   {
     file: 'embedding.md',
@@ -71,8 +78,10 @@ const INTRODUCTION = `# Client API
 
 | module | exports |
 | --- | --- |
-| \`etcd-ts\`, \`@etcd-ts/client\` | everything below, except for embedded members and test clusters |
+| \`etcd-ts\`, \`@etcd-ts/client\` | everything below, except for what the last three rows list |
 | \`etcd-ts/web\`, \`@etcd-ts/client/web\` | the same, except for the names marked Node only; \`Etcd\` and \`Client\` are those under [Browsers](client/connections.md#browsers) |
+| \`etcd-ts/diagnostics\`, \`@etcd-ts/client/diagnostics\` | the [diagnostics](client/diagnostics.md#diagnostics). Importing them from the main module is deprecated. Browsers import them from \`etcd-ts/web\`, which lacks the types \`HotKey\` and \`ClientCount\` |
+| \`etcd-ts/otel\`, \`@etcd-ts/client/otel\` | [spans and metrics](client/connections.md#opentelemetry); needs \`@opentelemetry/api\` |
 | \`etcd-ts/server\`, \`etcd-ts/testing\` | [embedded members and test clusters](client/embedding.md); the two modules are identical |
 
 The tutorials on the [client](../tutorial/client.md) and on [embedding](../tutorial/embedding.md) show these APIs in use. Types such as
@@ -126,7 +135,10 @@ function resolve(file, name) {
 }
 
 function exportsOf(file) {
-  return file.statements.filter(ts.isExportDeclaration).flatMap((statement) => {
+  return file.statements.flatMap((statement) => {
+    if (ts.getCombinedModifierFlags(statement) & ts.ModifierFlags.Export)
+      return [{ name: nameOf(statement), node: statement, isValue: true }]
+    if (!ts.isExportDeclaration(statement)) return []
     if (statement.exportClause === undefined) return exportsOf(targetOf(statement))
     return statement.exportClause.elements.map(({ name, isTypeOnly }) => ({
       name: name.text,
@@ -234,12 +246,11 @@ function linkTo({ node }, prefix) {
   return `[${code(nameOf(node))}](${prefix}#${anchor})`
 }
 
-function notesOf({ node, names, entries: exporters }) {
-  const aliases = [...names].filter((name) => name !== nameOf(node))
+function notesOf({ names, entries: exporters }) {
   return [
     names.size === 0 && 'Cannot be imported: it appears only in signatures.',
     exporters.size === 1 && exporters.has(entries[0]) && 'Node only.',
-    aliases.length > 0 && `Also exported as ${aliases.map(code).join(', ')}.`,
+    ...[...exporters].map((entry) => entry in subpaths && `Import it from ${code(subpaths[entry])}.`),
   ].filter(Boolean)
 }
 

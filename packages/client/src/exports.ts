@@ -1,4 +1,5 @@
 /** The exports that the Node and browser entry points share. */
+export type * from './former-names.ts'
 export { TransportClient, type TransportClientOptions } from './core/transport-client.ts'
 export { GrpcError } from '@etcd-ts/grpc/call'
 export { RpcError, statusText } from './core/errors.ts'
@@ -18,7 +19,7 @@ export type { Clock, Timer } from './core/clock.ts'
 export type { ClusterClient } from './core/services/cluster.ts'
 export { leaseHolders, mergeActivity } from './diagnostics/activity.ts'
 export type { Activity, BusyClient, ClientIdentity, HotPrefix, LeaseHolder } from './diagnostics/activity.ts'
-export type { ClientCount, HotKey, MemberLoad, SlowRequest, WatchingClient } from './diagnostics/activity.ts'
+export type { MemberLoad, SlowRequest, WatchingClient } from './diagnostics/activity.ts'
 export { diagnose, type DiagnoseOptions, type Diagnosis } from './diagnostics/doctor.ts'
 export type { FetchPage } from './diagnostics/doctor-visit.ts'
 export type { ClusterFacts, ExaminedMember, ExpiringCertificate } from './diagnostics/finding-types.ts'
@@ -40,9 +41,9 @@ export {
 export { type KeyChange, type Revisions, changesBetween } from './history/changes-between.ts'
 export { historyOf } from './history/history-of.ts'
 export type { KeyRange } from './history/key-values-at.ts'
-export { type UndoResult, type UndoResult as Undone, undoChanges } from './history/undo.ts'
+export { type UndoResult, undoChanges } from './history/undo.ts'
 export { Session, type SessionOptions } from './core/concurrency/session.ts'
-export { Contender, type QueuePosition, type QueuePosition as Place } from './core/concurrency/contender.ts'
+export { Contender, type QueuePosition } from './core/concurrency/contender.ts'
 export { Mutex } from './core/concurrency/mutex.ts'
 export { Election, proclaim, resign, type LeaderKey } from './core/concurrency/election.ts'
 export { leaderOf, observeLeaders } from './core/concurrency/leaders.ts'
@@ -60,7 +61,7 @@ export { ConflictError, EtcdError, type Outcome, type Reason } from './etcd/erro
 export { InvalidValueError, type InvalidValueOptions } from './etcd/invalid-value.ts'
 export type { Limits } from './etcd/calls.ts'
 export type { Lease } from './etcd/lease.ts'
-export type { AcquireOptions, AcquireOptions as ContestOptions } from './etcd/acquire.ts'
+export type { AcquireOptions } from './etcd/acquire.ts'
 export type { Leadership } from './etcd/election.ts'
 export type { LiveMap, LiveOptions, Staleness } from './etcd/live-map.ts'
 export type { Lock } from './etcd/lock.ts'
@@ -76,7 +77,6 @@ export type {
   Changes,
   Watch,
   StoreWatchOptions,
-  StoreWatchOptions as WatchFrom,
 } from './etcd/watch.ts'
 
 export { Barrier } from './recipes/barrier.ts'

@@ -7,7 +7,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
-  symlinkSync,
+  symlinkSync,unlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
@@ -22,6 +22,7 @@ import {
   skipWithout,
   skipLong,
 } from '@etcd-ts/testkit'
+import { runtimesSuite } from './runtimes.ts'
 
 const consoleFolder = join(repositoryRoot, 'dist', 'console')
 const withoutPages = existsSync(consoleFolder) ? false : 'built without the console'
@@ -58,6 +59,7 @@ function readJson<Content>(...path: string[]): Content {
 let whole: PackReport
 let client: PackReport
 let server: ServerProcess
+const tarballs = (): string[] => [whole, client].map(({ filename }) => join(packed, filename))
 
 before(async () => {
   // npm builds the modules first, by the script `prepare`.
@@ -65,7 +67,7 @@ before(async () => {
   client = pack('./dist/client')
   mkdirSync(project)
   writeFileSync(join(project, 'package.json'), '{ "private": true }')
-  npm(['install', '--prefer-offline', '--ignore-scripts', join(packed, whole.filename)])
+  npm(['install', '--prefer-offline', '--ignore-scripts', ...tarballs()])
   server = await ServerProcess.start(scope, {
     program: {
       title: 'the installed etcd',
@@ -86,7 +88,7 @@ void test('the packages hold what they need and nothing else', () => {
   )
   assert.deepEqual(
     paths(whole).filter(
-      (path) => !console.test(path) && !/^(docs|examples|dist\/addons)\/|\.js\.map$/.test(path),
+      (path) => !console.test(path) && !/^(docs|examples|dist\/addons|dist\/client\/esm)\/|\.js\.map$/.test(path),
     ),
     [
       'ARCHITECTURE.md',
@@ -105,9 +107,9 @@ void test('the packages hold what they need and nothing else', () => {
       'bin/program.js',
       'bin/system.js',
       'dist/THIRD-PARTY-NOTICES.txt',
-      'dist/client/index.d.ts',
-      'dist/client/index.js',
-      'dist/client/web.d.mts',
+      'dist/client/diagnostics.d.ts','dist/client/diagnostics.js','dist/client/index.d.ts',
+      'dist/client/index.js','dist/client/otel.d.ts','dist/client/otel.js',
+      'dist/client/shared.d.ts','dist/client/web.d.mts',
       'dist/client/web.mjs',
       'dist/closer-worker.js',
       'dist/data-dir.js',
@@ -117,20 +119,20 @@ void test('the packages hold what they need and nothing else', () => {
       'dist/etcdutl.js',
       'dist/export-worker.js',
       'dist/package.json',
-      'dist/rewrite-worker.js',
+      'dist/profiler.js','dist/rewrite-worker.js',
       'dist/server.d.ts',
       'dist/server.js',
-      'dist/stack-trace.js',
+      'dist/stack-trace.js','dist/tracing.js',
       'package.json',
     ],
   )
-  assert.deepEqual(paths(client), [
+  assert.deepEqual(paths(client).filter((path) => !path.startsWith('esm/')), [
     'LICENSE',
     'README.md',
-    'index.d.ts',
-    'index.js',
+    'diagnostics.d.ts','diagnostics.js','index.d.ts',
+    'index.js','otel.d.ts','otel.js',
     'package.json',
-    'web.d.mts',
+    'shared.d.ts','web.d.mts',
     'web.mjs',
   ])
 })
@@ -180,8 +182,31 @@ void test('a build for browsers takes the client from the package', () => {
 void test('the client alone needs no other package and no script', () => {
   const path = join(repositoryRoot, 'dist', 'client', 'package.json')
   const manifest = JSON.parse(readFileSync(path, 'utf8')) as object
-  for (const field of ['dependencies', 'optionalDependencies', 'peerDependencies', 'scripts'])
+  for (const field of ['dependencies', 'optionalDependencies', 'scripts'])
     assert.ok(!(field in manifest), field)
+  assert.ok(!existsSync(join(project, 'node_modules', '@opentelemetry')), 'the peer is optional')
+})
+
+void test("the otel entry point uses the application's OpenTelemetry API", (t) => {
+  const link = join(project, 'node_modules', '@opentelemetry')
+  symlinkSync(join(repositoryRoot, 'node_modules', '@opentelemetry'), link)
+  t.after(() => unlinkSync(link))
+  for (const name of ['etcd-ts', '@etcd-ts/client']) {
+    const source = `
+      import { trace } from '@opentelemetry/api'
+      import { Etcd } from '${name}'
+      import { instrument } from '${name}/otel'
+      const span = trace.getTracer('').startSpan('')
+      trace.getTracer = () => ({ startSpan: (name) => (console.log(name), span) })
+      instrument()
+      const etcd = new Etcd(process.argv[2])
+      await etcd.put('traced', '')
+      await etcd.close()`
+    assert.equal(run('otel.mjs', source, [server.endpoint]), 'Put\n')
+    const stdin = { contents: source, resolveDir: project }
+    const { outputFiles } = buildSync({ stdin, bundle: true, platform: 'node', format: 'esm', write: false })
+    assert.equal(run('otel.mjs', outputFiles[0]!.text, [server.endpoint]), 'Put\n')
+  }
 })
 
 void test('no installed package has an install script, for which pnpm would fail', () => {
@@ -322,7 +347,7 @@ const skipRunners = skipWithout(existsSync(runners), 'Jest and Vitest (.ci/run i
 for (const { file, command, skip } of [
   { file: 'node.test.mjs', command: ['--test'], skip: skipLong },
   { file: 'vitest.test.mjs', command: ['node_modules/vitest/vitest.mjs', 'run'], skip: skipRunners },
-  { file: 'jest.test.cjs', command: ['node_modules/jest/bin/jest.js'], skip: skipRunners },
+  { file: 'jest.test.js', command: ['node_modules/jest/bin/jest.js'], skip: skipRunners },
 ]) {
   void test(`the example ${file} passes`, { skip }, () => {
     copyFileSync(join(repositoryRoot, 'examples', 'testing', file), join(project, file))
@@ -334,31 +359,7 @@ for (const { file, command, skip } of [
   })
 }
 
-void test('a program with the client bundles into one file', { skip: skipLong }, () => {
-  const source = `
-    import { Client } from 'etcd-ts'
-    const client = await Client.connect({ endpoints: [process.argv[2]] })
-    console.log((await client.maintenance.status(process.argv[2])).version)
-    client.close()`
-  writeFileSync(join(project, 'source.mjs'), source)
-  const { outputFiles } = buildSync({
-    absWorkingDir: project,
-    entryPoints: ['source.mjs'],
-    bundle: true,
-    platform: 'node',
-    format: 'esm',
-    banner: {
-      js: "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url)",
-    },
-    write: false,
-  })
-  const elsewhere = join(packed, 'bundled.mjs')
-  writeFileSync(elsewhere, outputFiles[0]!.contents)
-  assert.match(
-    execFileSync(process.execPath, [elsewhere, server.endpoint], { encoding: 'utf8' }),
-    /^3\.7\.\d+\n$/,
-  )
-})
+runtimesSuite(scope, project, tarballs)
 
 const tsc = join(repositoryRoot, 'node_modules', 'typescript', 'bin', 'tsc')
 /** The release whose `tsc --init` creates CommonJS projects, with a module resolution that ignores `exports`. */
@@ -376,6 +377,9 @@ for (const [module, moduleResolution, file, skip, compiler] of [
       import { Client, type ClientOptions, type Etcd } from 'etcd-ts'
       import { type EmbeddedMember, startMember } from 'etcd-ts/server'
       import { startCluster } from 'etcd-ts/testing'
+      import { usageOf } from 'etcd-ts/diagnostics'
+      export { instrument } from 'etcd-ts/otel'
+      export const examined: Parameters<typeof usageOf>[0] = Client.create({ endpoints: [] })
       export const options: ClientOptions = { endpoints: ['localhost:2379'] }
       export const answer: Promise<number> = Client.create(options).kv.range({ key: new Uint8Array(1) }).then(({ count }) => count)
       const read = async (etcd: Etcd): Promise<string | undefined> => (await etcd.get('color')).value

@@ -4,6 +4,7 @@ import { isTransient } from '../core/retry-policy.ts'
 import { secondsOf } from '../options/numbers.ts'
 import { checkLimits } from '../options/shape.ts'
 import type { Calls, Limits } from './calls.ts'
+import { deadlineSignal } from './deadline-signal.ts'
 import { deletionOf } from './deletion.ts'
 import { EtcdError } from './errors.ts'
 
@@ -145,24 +146,4 @@ export async function revoke(calls: Calls, id: bigint, limits?: Limits): Promise
   } catch (error) {
     if (!(error instanceof EtcdError && error.reason === 'leaseNotFound')) throw error
   }
-}
-
-/**
- * Makes `aborted` and `throwIfAborted` check a deadline first. After the process has stalled, application code may
- * run before the timer that would abort the signal.
- *
- * @param look aborts the signal if the deadline has passed
- */
-function deadlineSignal({ signal }: AbortController, look: () => void): AbortSignal {
-  Object.defineProperty(signal, 'aborted', {
-    get: () => {
-      look()
-      return Reflect.get(AbortSignal.prototype, 'aborted', signal)
-    },
-  })
-  signal.throwIfAborted = () => {
-    look()
-    AbortSignal.prototype.throwIfAborted.call(signal)
-  }
-  return signal
 }

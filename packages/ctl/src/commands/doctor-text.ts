@@ -2,13 +2,13 @@
 import { hexId } from '@etcd-ts/api'
 import type {
   ClientCount,
-  EndpointProblem,
   ExaminedMember,
   ExpiringCertificate,
   Finding,
   Remedy,
   SpaceFigures,
-} from '@etcd-ts/client'
+} from '@etcd-ts/client/diagnostics'
+import type { EndpointProblem } from '@etcd-ts/client'
 import { counted } from '../output/counted.ts'
 import { humanSize } from '../output/size.ts'
 

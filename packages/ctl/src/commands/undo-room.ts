@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { ApiError, compareBytes, etcdserverpb, hexId, type mvccpb } from '@etcd-ts/api'
 import { changesBetween, diagnose, undoChanges } from '@etcd-ts/client'
-import type { KeyChange, KeyRange, MemberFacts, Undone } from '@etcd-ts/client'
+import type { KeyChange, KeyRange, MemberFacts, UndoResult } from '@etcd-ts/client'
 import { callErrorText } from '../connection/call-error.ts'
 import type { Connected } from '../connection/client-command.ts'
 import { pageFetcher } from '../connection/http-page.ts'
@@ -40,7 +40,7 @@ export async function undoMakingRoom(
   range: KeyRange,
   from: bigint,
   path: string,
-): Promise<Undone> {
+): Promise<UndoResult> {
   const { client, session, io } = connected
   const { header } = await client.kv.range({ key: range.key, countOnly: true }, session)
   const heading = JSON.stringify({
@@ -89,7 +89,7 @@ async function* ifFitting(
 }
 
 /** Discards no history, then that before `from`, then all, until the values fit. */
-async function restoreInStages(connected: Connected, plan: Plan, from: bigint): Promise<Undone> {
+async function restoreInStages(connected: Connected, plan: Plan, from: bigint): Promise<UndoResult> {
   for (const revision of [undefined, from]) {
     if (revision !== undefined) await compact(connected, revision)
     const members = await membersOf(connected)
@@ -128,7 +128,7 @@ async function compact(connected: Connected, revision: bigint): Promise<void> {
 async function restore(
   { client, session, io }: Connected,
   plan: Plan,
-): Promise<Undone & { isFull: boolean }> {
+): Promise<UndoResult & { isFull: boolean }> {
   for (const alarm of (await client.maintenance.alarms(session)).alarms)
     if (alarm.alarm === etcdserverpb.AlarmType.NOSPACE) await client.maintenance.disarm(alarm, session)
   const total = { restored: 0, refused: 0, expired: 0, isFull: false }

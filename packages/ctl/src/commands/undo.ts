@@ -1,4 +1,4 @@
-import { type KeyChange, type KeyRange, type Undone, changesBetween, undoChanges } from '@etcd-ts/client'
+import { type KeyChange, type KeyRange, type UndoResult, changesBetween, undoChanges } from '@etcd-ts/client'
 import type { Command, Invocation } from '../cli/command.ts'
 import { callErrorText } from '../connection/call-error.ts'
 import type { Connected } from '../connection/client-command.ts'
@@ -69,7 +69,7 @@ async function run(invocation: Invocation): Promise<void> {
     }
     return
   }
-  let undone: Undone = { restored: 0, refused: 0, expired: 0 }
+  let undone: UndoResult = { restored: 0, refused: 0, expired: 0 }
   const views: Views = {
     simple: () => `${counted(undone.restored, 'key')} restored\n`,
     json: () => `${JSON.stringify(undone)}\n`,

@@ -68,7 +68,8 @@ function linkedCertificates(socket: TLSSocket): readonly Certificate[] {
   // Null once the connection has closed, and an empty object if there is no certificate. A root links to itself.
   let link: Partial<DetailedPeerCertificate> | null | undefined = socket.getPeerCertificate(true)
   for (; link?.raw !== undefined && !links.has(link); link = link.issuerCertificate) links.add(link)
-  return [...links].map(({ raw }) => parseCertificate(raw!))
+  // In Deno, `raw` is a plain Uint8Array.
+  return [...links].map(({ raw }) => parseCertificate(Buffer.from(raw!)))
 }
 
 /**

@@ -19,8 +19,8 @@ const SUITES_1_2 = [
   'AES128-SHA',
   'AES256-SHA',
 ].flatMap((cipher) => [`ECDHE-ECDSA-${cipher}`, `ECDHE-RSA-${cipher}`])
-/** Node 24 defaults to level 2, which rejects RSA keys below 2048 bits. Go accepts them. */
-const SECURITY_LEVEL = '@SECLEVEL=1'
+/** Node 24 defaults to level 2, which rejects RSA keys below 2048 bits. Go accepts them. Bun's BoringSSL has no levels. */
+const SECURITY_LEVEL = 'bun' in process.versions ? [] : ['@SECLEVEL=1']
 
 /**
  * @param serverKeyType for a listener, the `asymmetricKeyType` of its key
@@ -42,7 +42,7 @@ export function protocolOptions(protocol: TlsProtocol, serverKeyType?: string): 
     minVersion: suites.length === 0 ? 'TLSv1.3' : tlsMinVersion,
     maxVersion,
     // OpenSSL requires a TLS 1.2 cipher list even when that version is disabled.
-    ciphers: [...SUITES_1_3, ...(suites.length === 0 ? SUITES_1_2 : suites), SECURITY_LEVEL].join(':'),
+    ciphers: [...SUITES_1_3, ...(suites.length === 0 ? SUITES_1_2 : suites), ...SECURITY_LEVEL].join(':'),
     // Certificates are verified only after the first handshake, and renegotiation could replace them.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
   }

@@ -1,5 +1,5 @@
 import { wireRange } from '@etcd-ts/client/key-tools'
-import { changesBetween, type KeyChange, prefix, type Undone, undoChanges } from '@etcd-ts/client/web'
+import { changesBetween, type KeyChange, prefix, type UndoResult, undoChanges } from '@etcd-ts/client/web'
 import { request } from '../../session/session.ts'
 
 export interface FolderState {
@@ -53,7 +53,7 @@ export function findChanges(
  * Reverts the keys under `path` to the revision `from`, skipping those modified after `to`. @param to default: the
  * current revision
  */
-export function revertFolder(path: string, from: number, to?: number): Promise<Undone> {
+export function revertFolder(path: string, from: number, to?: number): Promise<UndoResult> {
   return request((_, { core }) =>
     undoChanges(core, changesBetween(core.kv, wireRange(prefix(path)), revisions(from, to))),
   )

@@ -1,0 +1,12 @@
+/** The entry point `etcd-ts/diagnostics`. The published types of `etcd-ts` mark these names as deprecated there. */
+export { leaseHolders, mergeActivity } from './activity.ts'
+export type { Activity, BusyClient, ClientIdentity, HotPrefix, LeaseHolder } from './activity.ts'
+export type { ClientCount, HotKey, MemberLoad, SlowRequest, WatchingClient } from './activity.ts'
+export { diagnose, type DiagnoseOptions, type Diagnosis } from './doctor.ts'
+export type { FetchPage } from './doctor-visit.ts'
+export type { ClusterFacts, ExaminedMember, ExpiringCertificate } from './finding-types.ts'
+export type { Finding, Problem, Remedy, SkippedCheck, SpaceFigures } from './finding-types.ts'
+export { FILLING_UP_SHARE } from './findings-space.ts'
+export type { CertificateFacts, HttpPage, MemberFacts } from './member-facts.ts'
+export { type Load, loadHistory, type Timing } from './history.ts'
+export { usageOf, type UsageOptions } from './usage.ts'
