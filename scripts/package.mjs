@@ -2,6 +2,7 @@
 // `@etcd-ts/client`. npm runs this before it packs `etcd-ts`, and when the package is installed from its Git URL.
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { root, setup } from './setup.mjs'
 
 const packages = join(root, 'packages')
@@ -28,14 +29,27 @@ function siblings(condition) {
   }
 }
 
-/** Marks the diagnostics as deprecated in the main entry point only. Rollup would drop such comments from the source. */
-const movedDiagnostics = {
-  name: 'moved-diagnostics',
-  generateBundle(_options, { 'index.d.ts': main, 'diagnostics.d.ts': diagnostics }) {
-    const comment = '/** @deprecated Import it from `etcd-ts/diagnostics` or `@etcd-ts/client/diagnostics`. */'
-    const mark = (specifier) =>
-      diagnostics.exports.includes(specifier.split(' ').at(-1)) ? `\n${comment}\n${specifier}` : specifier
-    main.code = main.code.replace(/(?<=^export (?:type )?\{ ).*(?= \})/gm, (list) => list.split(', ').map(mark).join(', '))
+const MOVED = '\n/** @deprecated Import it from `etcd-ts/diagnostics` or `@etcd-ts/client/diagnostics`. */\n'
+
+/**
+ * Adds what Rollup drops from the client's export lists: `type` before classes that are exported only as types, and the
+ * deprecation of the diagnostics in the main entry point.
+ */
+const annotatedExports = {
+  name: 'annotated-exports',
+  async generateBundle(_options, chunks) {
+    const main = chunks['index.d.ts'] ?? chunks['web.d.mts']
+    if (main === undefined) return
+    const values = await import(pathToFileURL(main.facadeModuleId.replace(/d\.ts$/, 'js')).href)
+    const moved = chunks['diagnostics.d.ts']?.exports ?? []
+    const annotate = (specifier) => {
+      const name = specifier.split(' ').at(-1)
+      return `${moved.includes(name) ? MOVED : ''}${name in values ? '' : 'type '}${specifier}`
+    }
+    main.code = main.code.replace(
+      /^export (?:type )?\{ (.*) \}/gm,
+      (_, list) => `export { ${list.split(', ').map(annotate).join(', ')} }`,
+    )
   },
 }
 
@@ -48,7 +62,7 @@ async function bundleTypes(input, output) {
   const { dts } = await import('rollup-plugin-dts')
   const types = await rollup({
     input,
-    plugins: [siblings('types'), dts()],
+    plugins: [siblings('types'), dts(), annotatedExports],
     // Otherwise the client's types would keep an `import 'node:tls'`, and need Node's types.
     treeshake: { moduleSideEffects: false },
     external,
@@ -109,7 +123,7 @@ function describeClient() {
 }
 
 await setup()
-await bundleTypes(clientEntries('d.ts'), { dir: clientDirectory, chunkFileNames: 'shared.d.ts', plugins: [movedDiagnostics] })
+await bundleTypes(clientEntries('d.ts'), { dir: clientDirectory, chunkFileNames: 'shared.d.ts' })
 await bundleTypes(join(packages, 'client/dist/web.d.ts'), { file: join(clientDirectory, 'web.d.mts') })
 await bundleTypes(join(packages, 'server/dist/embedded/index.d.ts'), { file: join(root, 'dist', 'server.d.ts') })
 await writeModules()

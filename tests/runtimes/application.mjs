@@ -1,6 +1,6 @@
 // The application that tests/src/package/runtimes.ts runs with every runtime, bundler and test runner.
 import assert from 'node:assert/strict'
-import whole, { ConflictError, Etcd, usageOf as formerUsageOf } from 'etcd-ts'
+import whole, { ConflictError, Etcd, probeEndpoint, usageOf as formerUsageOf } from 'etcd-ts'
 import { usageOf } from 'etcd-ts/diagnostics'
 import required from './required.cjs'
 
@@ -27,14 +27,11 @@ export async function main() {
   await etcd.put('large', large)
   assert.ok((await etcd.get('large')).value === large)
 
-  const rejects = async (change, message) => {
-    await using wrong = new Etcd({ ...options, ...change })
-    await assert.rejects(wrong.get('color'), message)
-  }
-  await Promise.all([
-    rejects({ tls: { ...options.tls, ca: otherCa } }, /unknown authority/),
-    rejects({ tls: { ...options.tls, serverName: 'other.example' } }, /not other\.example/),
-    rejects({ credentials: { username: 'root', password: 'wrong' } }, /authentication failed/),
-  ])
+  // A call would retry until its timeout.
+  const probe = (tls) => probeEndpoint(options.endpoints, { tls: { ...options.tls, ...tls }, signal: lock.signal })
+  assert.equal((await probe({ ca: otherCa })).kind, 'unknownCa')
+  assert.equal((await probe({ serverName: 'other.example' })).kind, 'wrongHost')
+  await using stranger = new Etcd({ ...options, credentials: { username: 'root', password: 'wrong' } })
+  await assert.rejects(stranger.get('color'), /authentication failed/)
   console.log('passed')
 }

@@ -1,6 +1,7 @@
 /** The installed package with each runtime, bundler and test runner, and before the package linters. */
 import assert from 'node:assert/strict'
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { createPrivateKey } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -8,7 +9,8 @@ import { test } from 'node:test'
 import { buildSync, transformSync } from 'esbuild'
 import { Etcd } from '@etcd-ts/client'
 import { type Scope, ServerProcess, freeAfter, longCase, makeTempDir, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
-import { chainSetUps, nameSetUps, validSetUp } from '../certificates/set-ups.ts'
+import { pem } from '../certificates/issue.ts'
+import { type SetUp, chainSetUps, nameSetUps, validSetUp } from '../certificates/set-ups.ts'
 import { type Accepted, acceptedByClient } from '../certificates/verdicts.ts'
 
 type Command = readonly [string, ...string[]]
@@ -26,11 +28,24 @@ const runtimes = {
   Deno: [join(tools, '@deno/linux-x64-glibc/deno'), 'run', '--allow-net', '--allow-read', '--allow-env'],
 } as const
 
+/** The same certificates on a server that lacks their key. Only the runtime can notice that, in the handshake's signature. */
+function withWrongKey(setUp: SetUp): SetUp[] {
+  const key = createPrivateKey(setUp.key)
+  if (key.asymmetricKeyType !== 'ec') return []
+  const bytes = key.export({ type: 'sec1', format: 'der' })
+  // Within the private number. OpenSSL compares only the public point with the certificate.
+  bytes[20]! ^= 1
+  return [{ ...setUp, name: `${setUp.name}, wrong key`, key: pem('EC PRIVATE KEY', bytes) }]
+}
+
 /** @param project has both packages installed once the earlier `before` hooks have run */
 export function runtimesSuite(scope: Scope, project: string, tarballs: () => readonly string[]): void {
   const env: NodeJS.ProcessEnv = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
-  const run = (...[program, ...args]: Command): string =>
-    execFileSync(program, args, { cwd: project, env, encoding: 'utf8', stdio: 'pipe', timeout: 120_000 })
+  const run = (...[program, ...args]: Command): string => {
+const { status, stdout, stderr, error } = spawnSync(program, args, { cwd: project, env, encoding: 'utf8', timeout: 120_000 })
+assert.equal(status, 0, `${error?.message ?? ''}${stdout}${stderr}`)
+return stdout
+}
   const write = (name: string, text: string): string => {
     writeFileSync(join(project, name), text)
     return join(project, name)
@@ -111,7 +126,8 @@ export function runtimesSuite(scope: Scope, project: string, tarballs: () => rea
 
   for (const version of ['TLSv1.2', 'TLSv1.3'] as const)
     void test(`Bun and Deno send nothing to a server that Node rejects, with ${version}`, withTools, async (t) => {
-      const setUps = [validSetUp(), ...chainSetUps(0, () => 0), ...nameSetUps()]
+      const genuine = [validSetUp(), ...chainSetUps(0, () => 0), ...nameSetUps()]
+const setUps = [...genuine, ...genuine.flatMap(withWrongKey)]
       write('cas.json', JSON.stringify(setUps.map(({ trusted }) => setUps[0]!.trusted + trusted)))
       const script = `
         const cas = require('./cas.json')
@@ -125,6 +141,7 @@ export function runtimesSuite(scope: Scope, project: string, tarballs: () => rea
           freeAfter(scope, () => void child.kill('SIGKILL'))
         }, version)
       const ofNode = await acceptedBy([node])
+      assert.ok(![...ofNode].some((name) => name.endsWith('wrong key')))
       for (const name of ['Bun', 'Deno'] as const) {
         const accepted = await acceptedBy(runtimes[name])
         assert.ok(accepted.has('valid'), name)
