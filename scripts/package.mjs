@@ -75,6 +75,15 @@ async function bundleTypes(input, output) {
   })
 }
 
+/** Destructuring a protobuf namespace keeps all its codecs in a bundle. Rollup turns a property access into a named import. */
+const namedCodecs = {
+  name: 'named-codecs',
+  transform: (code) =>
+    code.replace(/^const \{ ([\w, ]+) \} = (\w+pb|etcdts);$/gm, (_, names, namespace) =>
+      names.replace(/(\w+),?/g, `const $1 = ${namespace}.$1;`),
+    ),
+}
+
 /**
  * Writes the client as one ES module per source file, so that a bundler can leave out whole files. Bundlers select them by the
  * `module` condition, for `import` and `require` alike, and runtimes load CommonJS for both: neither gets two copies of a class.
@@ -84,7 +93,7 @@ async function writeModules() {
   const dir = join(clientDirectory, 'esm')
   const modules = await rollup({
     input: clientEntries('js'),
-    plugins: [siblings('node')],
+    plugins: [siblings('node'), namedCodecs],
     treeshake: { moduleSideEffects: false },
     external,
   })
@@ -97,7 +106,9 @@ async function writeModules() {
 
 /** Writes the manifest of the standalone client package, which has no dependencies. */
 function describeClient() {
-  const whole = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8').replaceAll('./dist/client/', './'))
+  const whole = JSON.parse(
+    readFileSync(join(root, 'package.json'), 'utf8').replaceAll('./dist/client/', './'),
+  )
   const { version, license, engines, keywords, peerDependencies, peerDependenciesMeta } = whole
   const withoutServer = (paths) =>
     Object.fromEntries(Object.entries(paths).filter(([name]) => !/(server|testing)$/.test(name)))
@@ -125,6 +136,8 @@ function describeClient() {
 await setup()
 await bundleTypes(clientEntries('d.ts'), { dir: clientDirectory, chunkFileNames: 'shared.d.ts' })
 await bundleTypes(join(packages, 'client/dist/web.d.ts'), { file: join(clientDirectory, 'web.d.mts') })
-await bundleTypes(join(packages, 'server/dist/embedded/index.d.ts'), { file: join(root, 'dist', 'server.d.ts') })
+await bundleTypes(join(packages, 'server/dist/embedded/index.d.ts'), {
+  file: join(root, 'dist', 'server.d.ts'),
+})
 await writeModules()
 describeClient()

@@ -7,7 +7,8 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
-  symlinkSync,unlinkSync,
+  symlinkSync,
+  unlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
@@ -88,7 +89,8 @@ void test('the packages hold what they need and nothing else', () => {
   )
   assert.deepEqual(
     paths(whole).filter(
-      (path) => !console.test(path) && !/^(docs|examples|dist\/addons|dist\/client\/esm)\/|\.js\.map$/.test(path),
+      (path) =>
+        !console.test(path) && !/^(docs|examples|dist\/addons|dist\/client\/esm)\/|\.js\.map$/.test(path),
     ),
     [
       'ARCHITECTURE.md',
@@ -107,9 +109,14 @@ void test('the packages hold what they need and nothing else', () => {
       'bin/program.js',
       'bin/system.js',
       'dist/THIRD-PARTY-NOTICES.txt',
-      'dist/client/diagnostics.d.ts','dist/client/diagnostics.js','dist/client/index.d.ts',
-      'dist/client/index.js','dist/client/otel.d.ts','dist/client/otel.js',
-      'dist/client/shared.d.ts','dist/client/web.d.mts',
+      'dist/client/diagnostics.d.ts',
+      'dist/client/diagnostics.js',
+      'dist/client/index.d.ts',
+      'dist/client/index.js',
+      'dist/client/otel.d.ts',
+      'dist/client/otel.js',
+      'dist/client/shared.d.ts',
+      'dist/client/web.d.mts',
       'dist/client/web.mjs',
       'dist/closer-worker.js',
       'dist/data-dir.js',
@@ -119,22 +126,32 @@ void test('the packages hold what they need and nothing else', () => {
       'dist/etcdutl.js',
       'dist/export-worker.js',
       'dist/package.json',
-      'dist/profiler.js','dist/rewrite-worker.js',
+      'dist/profiler.js',
+      'dist/rewrite-worker.js',
       'dist/server.d.ts',
       'dist/server.js',
-      'dist/stack-trace.js','dist/tracing.js',
+      'dist/stack-trace.js',
+      'dist/tracing.js',
       'package.json',
     ],
   )
-  assert.deepEqual(paths(client).filter((path) => !path.startsWith('esm/')), [
-    'LICENSE',
-    'README.md',
-    'diagnostics.d.ts','diagnostics.js','index.d.ts',
-    'index.js','otel.d.ts','otel.js',
-    'package.json',
-    'shared.d.ts','web.d.mts',
-    'web.mjs',
-  ])
+  assert.deepEqual(
+    paths(client).filter((path) => !path.startsWith('esm/')),
+    [
+      'LICENSE',
+      'README.md',
+      'diagnostics.d.ts',
+      'diagnostics.js',
+      'index.d.ts',
+      'index.js',
+      'otel.d.ts',
+      'otel.js',
+      'package.json',
+      'shared.d.ts',
+      'web.d.mts',
+      'web.mjs',
+    ],
+  )
 })
 
 void test('the README of each package links to nothing that the package lacks', () => {
@@ -158,7 +175,10 @@ void test('each bundle has its source map, and each package in it a licence noti
   const maps = readdirSync(dist)
     .filter((name) => name.endsWith('.js'))
     .map((name) => readFileSync(join(dist, `${name}.map`), 'utf8'))
-  const bundled = new Set(maps.flatMap((map) => map.match(/(?<=node_modules\/)(?:@[^/]+\/)?[^/]+/g) ?? []))
+  // A package's own source map may point to a hidden build directory beside it.
+  const bundled = new Set(
+    maps.flatMap((map) => map.match(/(?<=node_modules\/)(?:@[^/]+\/)?[^/@.][^/]*/g) ?? []),
+  )
   assert.ok(bundled.has('ws'))
   if (!withoutPages) bundled.add('preact')
   for (const name of bundled) assert.match(notices, new RegExp(`^${name} \\d+\\.\\d+.*\\n\\n.`, 'm'))

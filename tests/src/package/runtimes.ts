@@ -8,7 +8,15 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { buildSync, transformSync } from 'esbuild'
 import { Etcd } from '@etcd-ts/client'
-import { type Scope, ServerProcess, freeAfter, longCase, makeTempDir, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
+import {
+  type Scope,
+  ServerProcess,
+  freeAfter,
+  longCase,
+  makeTempDir,
+  repositoryRoot,
+  skipWithout,
+} from '@etcd-ts/testkit'
 import { pem } from '../certificates/issue.ts'
 import { type SetUp, chainSetUps, nameSetUps, validSetUp } from '../certificates/set-ups.ts'
 import { type Accepted, acceptedByClient } from '../certificates/verdicts.ts'
@@ -18,7 +26,10 @@ type Command = readonly [string, ...string[]]
 const tools = join(repositoryRoot, 'tests', 'runtimes', 'node_modules')
 const runners = join(repositoryRoot, 'tests', 'runners', 'node_modules')
 const long = longCase()
-const withTools = { ...long, skip: long.skip ?? skipWithout(existsSync(tools), 'tests/runtimes (.ci/run --long installs it)') ?? false }
+const withTools = {
+  ...long,
+  skip: long.skip ?? skipWithout(existsSync(tools), 'tests/runtimes (.ci/run --long installs it)') ?? false,
+}
 
 const node = process.execPath
 const runtimes = {
@@ -42,10 +53,15 @@ function withWrongKey(setUp: SetUp): SetUp[] {
 export function runtimesSuite(scope: Scope, project: string, tarballs: () => readonly string[]): void {
   const env: NodeJS.ProcessEnv = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
   const run = (...[program, ...args]: Command): string => {
-const { status, stdout, stderr, error } = spawnSync(program, args, { cwd: project, env, encoding: 'utf8', timeout: 120_000 })
-assert.equal(status, 0, `${error?.message ?? ''}${stdout}${stderr}`)
-return stdout
-}
+    const { status, stdout, stderr, error } = spawnSync(program, args, {
+      cwd: project,
+      env,
+      encoding: 'utf8',
+      timeout: 120_000,
+    })
+    assert.equal(status, 0, `${error?.message ?? ''}${stdout}${stderr}`)
+    return stdout
+  }
   const write = (name: string, text: string): string => {
     writeFileSync(join(project, name), text)
     return join(project, name)
@@ -53,7 +69,11 @@ return stdout
 
   const prepare = async (): Promise<void> => {
     const { trusted: ca, cert, key } = validSetUp()
-    const tls = { caFile: write('ca.crt', ca), certFile: write('own.crt', cert), keyFile: write('own.key', key) }
+    const tls = {
+      caFile: write('ca.crt', ca),
+      certFile: write('own.crt', cert),
+      keyFile: write('own.key', key),
+    }
     const server = await ServerProcess.start(scope, { tls, flags: ['--bcrypt-cost=4'] })
     const options = { endpoints: server.clientUrl, tls: { ca, cert, key } }
     const etcd = new Etcd(options)
@@ -79,7 +99,10 @@ return stdout
       assert.match(start(), /^ *passed$/m)
     })
 
-  for (const [format, extension] of [['esm', 'mjs'], ['cjs', 'cjs']] as const) {
+  for (const [format, extension] of [
+    ['esm', 'mjs'],
+    ['cjs', 'cjs'],
+  ] as const) {
     const file = `start.${extension}`
     testApplication(`on this Node as ${format}`, longCase(format === 'cjs'), () => run(node, file))
     for (const [name, [program, ...args]] of Object.entries(runtimes))
@@ -87,15 +110,35 @@ return stdout
 
     const bundlers: Record<string, (directory: string) => unknown> = {
       esbuild: (directory) =>
-        buildSync({ entryPoints: [join(project, 'start.mjs')], outfile: join(directory, file), bundle: true, minify: true, platform: 'node', format }),
+        buildSync({
+          entryPoints: [join(project, 'start.mjs')],
+          outfile: join(directory, file),
+          bundle: true,
+          minify: true,
+          platform: 'node',
+          format,
+        }),
       Vite: (outDir) => {
-        const build = { ssr: 'start.mjs', outDir, rollupOptions: { output: { format, entryFileNames: file } } }
-        const config = write('build.mjs', `export default ${JSON.stringify({ build, ssr: { noExternal: true } })}`)
+        const build = {
+          ssr: 'start.mjs',
+          outDir,
+          rollupOptions: { output: { format, entryFileNames: file } },
+        }
+        const config = write(
+          'build.mjs',
+          `export default ${JSON.stringify({ build, ssr: { noExternal: true } })}`,
+        )
         run(node, join(tools, 'vite/bin/vite.js'), 'build', '--config', config)
       },
       webpack: (path) => {
         const module = format === 'esm'
-        const config = { mode: 'production', target: 'node20', entry: './start.mjs', output: { path, filename: file, module }, experiments: { outputModule: module } }
+        const config = {
+          mode: 'production',
+          target: 'node20',
+          entry: './start.mjs',
+          output: { path, filename: file, module },
+          experiments: { outputModule: module },
+        }
         const script = `require(process.argv[1])(${JSON.stringify(config)}, (error, stats) => {
           if (error || stats.hasErrors() || stats.hasWarnings()) throw error ?? stats.toString()
         })`
@@ -111,7 +154,10 @@ return stdout
       })
   }
 
-  for (const [version, directory] of [[29, tools], [30, runners]] as const)
+  for (const [version, directory] of [
+    [29, tools],
+    [30, runners],
+  ] as const)
     testApplication(`under Jest ${version} on Node 20, with the example`, withTools, () => {
       write('jest-application.test.js', "test('main', require('./application.cjs').main, 60_000)")
       write('jest.test.js', readFileSync(join(repositoryRoot, 'examples/testing/jest.test.js'), 'utf8'))
@@ -120,51 +166,92 @@ return stdout
     })
 
   testApplication('under Vitest', withTools, () => {
-    const file = write('application.test.mjs', "import { main } from './application.mjs'\ntest('main', main, 60_000)")
-    return run(node, join(runners, 'vitest/vitest.mjs'), 'run', '--globals', '--disableConsoleIntercept', file)
+    const file = write(
+      'application.test.mjs',
+      "import { main } from './application.mjs'\ntest('main', main, 60_000)",
+    )
+    return run(
+      node,
+      join(runners, 'vitest/vitest.mjs'),
+      'run',
+      '--globals',
+      '--disableConsoleIntercept',
+      file,
+    )
   })
 
   for (const version of ['TLSv1.2', 'TLSv1.3'] as const)
-    void test(`Bun and Deno send nothing to a server that Node rejects, with ${version}`, withTools, async (t) => {
-      const genuine = [validSetUp(), ...chainSetUps(0, () => 0), ...nameSetUps()]
-const setUps = [...genuine, ...genuine.flatMap(withWrongKey)]
-      write('cas.json', JSON.stringify(setUps.map(({ trusted }) => setUps[0]!.trusted + trusted)))
-      const script = `
+    void test(
+      `Bun and Deno send nothing to a server that Node rejects, with ${version}`,
+      withTools,
+      async (t) => {
+        const genuine = [validSetUp(), ...chainSetUps(0, () => 0), ...nameSetUps()]
+        const setUps = [...genuine, ...genuine.flatMap(withWrongKey)]
+        write('cas.json', JSON.stringify(setUps.map(({ trusted }) => setUps[0]!.trusted + trusted)))
+        const script = `
         const cas = require('./cas.json')
         for (const [index, url] of process.argv.slice(2).entries())
           require('etcd-ts').Client.create({ endpoints: [url], tls: { ca: cas[index] }, dialTimeoutMs: 60_000 })
             .kv.range({ key: Uint8Array.of(1) }).catch(() => {})`
-      const file = write('dial.cjs', script)
-      const acceptedBy = ([program, ...args]: Command): Promise<Accepted> =>
-        acceptedByClient(setUps, '127.0.0.1', (scope, urls) => {
-          const child = spawn(program, [...args, file, ...urls], { cwd: project, env, stdio: ['ignore', 'ignore', 'inherit'] })
-          freeAfter(scope, () => void child.kill('SIGKILL'))
-        }, version)
-      const ofNode = await acceptedBy([node])
-      assert.ok(![...ofNode].some((name) => name.endsWith('wrong key')))
-      for (const name of ['Bun', 'Deno'] as const) {
-        const accepted = await acceptedBy(runtimes[name])
-        assert.ok(accepted.has('valid'), name)
-        assert.deepEqual([...accepted].filter((setUp) => !ofNode.has(setUp)), [], name)
-        const rejected = [...ofNode].filter((setUp) => !accepted.has(setUp))
-        t.diagnostic(`Node accepts ${ofNode.size} of ${setUps.length}. Of those, ${name} rejects: ${rejected.join('; ')}`)
-      }
-    })
+        const file = write('dial.cjs', script)
+        const acceptedBy = ([program, ...args]: Command): Promise<Accepted> =>
+          acceptedByClient(
+            setUps,
+            '127.0.0.1',
+            (scope, urls) => {
+              const child = spawn(program, [...args, file, ...urls], {
+                cwd: project,
+                env,
+                stdio: ['ignore', 'ignore', 'inherit'],
+              })
+              freeAfter(scope, () => void child.kill('SIGKILL'))
+            },
+            version,
+          )
+        const ofNode = await acceptedBy([node])
+        assert.ok(![...ofNode].some((name) => name.endsWith('wrong key')))
+        for (const name of ['Bun', 'Deno'] as const) {
+          const accepted = await acceptedBy(runtimes[name])
+          assert.ok(accepted.has('valid'), name)
+          assert.deepEqual(
+            [...accepted].filter((setUp) => !ofNode.has(setUp)),
+            [],
+            name,
+          )
+          const rejected = [...ofNode].filter((setUp) => !accepted.has(setUp))
+          t.diagnostic(
+            `Node accepts ${ofNode.size} of ${setUps.length}. Of those, ${name} rejects: ${rejected.join('; ')}`,
+          )
+        }
+      },
+    )
 
   void test('a bundle leaves out what the program does not import', (t) => {
     const bytesOf = (contents: string): number =>
-      buildSync({ stdin: { contents, resolveDir: project }, bundle: true, minify: true, platform: 'node', format: 'esm', write: false }).outputFiles[0]!.contents.length
+      buildSync({
+        stdin: { contents, resolveDir: project },
+        bundle: true,
+        minify: true,
+        platform: 'node',
+        format: 'esm',
+        write: false,
+      }).outputFiles[0]!.contents.length
     for (const name of ['etcd-ts', '@etcd-ts/client']) {
-      const [prefix, etcd, all] = ['{ prefix }', '{ Etcd }', '*'].map((names) => bytesOf(`export ${names} from '${name}'`))
+      const [prefix, etcd, all] = ['{ prefix }', '{ Etcd }', '*'].map((names) =>
+        bytesOf(`export ${names} from '${name}'`),
+      )
       t.diagnostic(`${name}, in bytes: prefix ${prefix}, Etcd ${etcd}, everything ${all}`)
       assert.ok(prefix! < all! / 10 && etcd! < all! * 0.95)
     }
   })
 
   void test('editors strike out the former names, and only those', () => {
-    const file = write('former.ts', `
+    const file = write(
+      'former.ts',
+      `
       import { Etcd, diagnose, type Finding, type Place, type QueuePosition } from 'etcd-ts'
-      import { usageOf, type HotKey, type Remedy } from 'etcd-ts/diagnostics'`)
+      import { usageOf, type HotKey, type Remedy } from 'etcd-ts/diagnostics'`,
+    )
     // TypeScript 7 has no such API.
     const typescript = createRequire(join(repositoryRoot, 'scripts', 'package.json')).resolve('typescript')
     const script = `
@@ -178,7 +265,12 @@ const setUps = [...genuine, ...genuine.flatMap(withWrongKey)]
   void test('publint and attw find nothing in either package', withTools, () => {
     for (const tarball of tarballs()) {
       run(node, join(tools, 'publint/src/cli.js'), '--strict', tarball)
-      const attw = [node, join(tools, '@arethetypeswrong/cli/dist/index.js'), tarball, '--no-definitely-typed'] as const
+      const attw = [
+        node,
+        join(tools, '@arethetypeswrong/cli/dist/index.js'),
+        tarball,
+        '--no-definitely-typed',
+      ] as const
       run(...attw, '--exclude-entrypoints', 'web')
       // Browsers have no `require`.
       run(...attw, '--profile', 'esm-only', '--entrypoints', 'web')
