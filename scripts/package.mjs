@@ -1,6 +1,6 @@
 // Adds type declarations and the client's ES modules to the bundles, and turns dist/client into the standalone package
 // `@etcd-ts/client`. npm runs this before it packs `etcd-ts`, and when the package is installed from its Git URL.
-import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { root, setup } from './setup.mjs'
@@ -99,8 +99,6 @@ async function writeModules() {
   })
   rmSync(dir, { recursive: true, force: true })
   await modules.write({ dir, preserveModules: true, preserveModulesRoot: packages })
-  // The default import of a CommonJS module is the whole module.
-  writeFileSync(join(dir, 'main.js'), "export * from './index.js'\nexport * as default from './index.js'\n")
   writeFileSync(join(dir, 'package.json'), '{"type":"module","sideEffects":false}\n')
 }
 
@@ -109,7 +107,7 @@ function describeClient() {
   const whole = JSON.parse(
     readFileSync(join(root, 'package.json'), 'utf8').replaceAll('./dist/client/', './'),
   )
-  const { version, license, engines, keywords, peerDependencies, peerDependenciesMeta } = whole
+  const { version, license, engines, keywords, imports, peerDependencies, peerDependenciesMeta } = whole
   const withoutServer = (paths) =>
     Object.fromEntries(Object.entries(paths).filter(([name]) => !/(server|testing)$/.test(name)))
   const manifest = {
@@ -123,12 +121,14 @@ function describeClient() {
     types: './index.d.ts',
     typesVersions: { '*': withoutServer(whole.typesVersions['*']) },
     exports: { ...withoutServer(whole.exports), './index.js': whole.exports['.'] },
+    imports,
     engines,
     peerDependencies,
     peerDependenciesMeta,
     publishConfig: { access: 'public' },
   }
   writeFileSync(join(clientDirectory, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`)
+  cpSync(join(root, 'modules'), join(clientDirectory, 'modules'), { recursive: true })
   copyFileSync(join(root, 'LICENSE'), join(clientDirectory, 'LICENSE'))
   copyFileSync(join(packages, 'client', 'README.md'), join(clientDirectory, 'README.md'))
 }

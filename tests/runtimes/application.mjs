@@ -1,12 +1,13 @@
 // The application that tests/src/package/runtimes.ts runs with every runtime, bundler and test runner.
 import assert from 'node:assert/strict'
-import whole, { ConflictError, Etcd, probeEndpoint, usageOf as formerUsageOf } from 'etcd-ts'
-import { usageOf } from 'etcd-ts/diagnostics'
+import whole, { ConflictError, Etcd, Queue, probeEndpoint, usageOf as formerUsageOf } from 'etcd-ts'
+import diagnostics, { usageOf } from 'etcd-ts/diagnostics'
 import required from './required.cjs'
 
 export async function main() {
   assert.equal(whole.Etcd, Etcd)
   assert.equal(required.Etcd, Etcd)
+  assert.equal(diagnostics.usageOf, usageOf)
   assert.equal(usageOf, formerUsageOf)
 
   const { options, otherCa } = JSON.parse(process.env.SETTINGS)
@@ -16,7 +17,10 @@ export async function main() {
   const lease = await etcd.lease(60)
   await etcd.put('color', 'blue', { lease })
   assert.equal((await watch.first()).events[0].value, 'blue')
-  await assert.rejects(etcd.put('color', 'red', { ifRevision: 0 }), (error) => error.constructor === ConflictError)
+  await assert.rejects(
+    etcd.put('color', 'red', { ifRevision: 0 }),
+    (error) => error.constructor === ConflictError && error.name === 'ConflictError',
+  )
   await lease.revoke()
   assert.match(lease.signal.reason.message, /was revoked/)
   assert.equal((await etcd.get('color')).value, undefined)
@@ -27,8 +31,16 @@ export async function main() {
   await etcd.put('large', large)
   assert.ok((await etcd.get('large')).value === large)
 
+  const queue = new Queue(etcd.at('queue/'))
+  const stop = new AbortController()
+  await queue.add('task')
+  await queue.work((task) => stop.abort(task.value), { signal: stop.signal })
+  assert.equal(stop.signal.reason, 'task')
+  assert.deepEqual(Object.values(await queue.count()), [0, 0, 0, 0])
+
   // A call would retry until its timeout.
-  const probe = (tls) => probeEndpoint(options.endpoints, { tls: { ...options.tls, ...tls }, signal: lock.signal })
+  const probe = (tls) =>
+    probeEndpoint(options.endpoints, { tls: { ...options.tls, ...tls }, signal: lock.signal })
   assert.equal((await probe({ ca: otherCa })).kind, 'unknownCa')
   assert.equal((await probe({ serverName: 'other.example' })).kind, 'wrongHost')
   await using stranger = new Etcd({ ...options, credentials: { username: 'root', password: 'wrong' } })

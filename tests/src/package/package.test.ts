@@ -132,6 +132,9 @@ void test('the packages hold what they need and nothing else', () => {
       'dist/server.js',
       'dist/stack-trace.js',
       'dist/tracing.js',
+      'modules/diagnostics.mjs',
+      'modules/index.mjs',
+      'modules/otel.mjs',
       'package.json',
     ],
   )
@@ -144,6 +147,9 @@ void test('the packages hold what they need and nothing else', () => {
       'diagnostics.js',
       'index.d.ts',
       'index.js',
+      'modules/diagnostics.mjs',
+      'modules/index.mjs',
+      'modules/otel.mjs',
       'otel.d.ts',
       'otel.js',
       'package.json',
@@ -207,6 +213,16 @@ void test('the client alone needs no other package and no script', () => {
   assert.ok(!existsSync(join(project, 'node_modules', '@opentelemetry')), 'the peer is optional')
 })
 
+void test('the client installs next to any version of the OpenTelemetry API', () => {
+  // npm enforces the range of an optional peer too, even if the application never imports `otel`.
+  const [api, application] = [makeTempDir(scope), makeTempDir(scope)]
+  writeFileSync(join(api, 'package.json'), '{ "name": "@opentelemetry/api", "version": "1.0.0" }')
+  writeFileSync(join(application, 'package.json'), '{ "private": true }')
+  npm(['install', '--offline', '--install-links', api, join(packed, client.filename)], application)
+  const installed = readJson<{ version: string }>(application, 'node_modules/@opentelemetry/api/package.json')
+  assert.equal(installed.version, '1.0.0')
+})
+
 void test("the otel entry point uses the application's OpenTelemetry API", (t) => {
   const link = join(project, 'node_modules', '@opentelemetry')
   symlinkSync(join(repositoryRoot, 'node_modules', '@opentelemetry'), link)
@@ -215,7 +231,8 @@ void test("the otel entry point uses the application's OpenTelemetry API", (t) =
     const source = `
       import { trace } from '@opentelemetry/api'
       import { Etcd } from '${name}'
-      import { instrument } from '${name}/otel'
+      import otel, { instrument } from '${name}/otel'
+      if (otel.instrument !== instrument) throw new Error('the default import differs')
       const span = trace.getTracer('').startSpan('')
       trace.getTracer = () => ({ startSpan: (name) => (console.log(name), span) })
       instrument()
@@ -348,6 +365,21 @@ void test('a program has a member of its own, from import and from require', () 
     const { startMember } = require('etcd-ts/server')
     ;(async () => {${body}})()`
   assert.equal(run('embedded.cjs', required), output)
+})
+
+void test("Node has one copy of the client when it loads a bundler's entry point, as under Vitest 2", () => {
+  const body = `
+    import assert from 'node:assert/strict'
+    import { createRequire } from 'node:module'
+    const require = createRequire(import.meta.url)
+    for (const name of ['etcd-ts', '@etcd-ts/client'])
+      for (const path of ['', '/diagnostics']) {
+        const { module } = require(name + '/package.json').exports['.' + path]
+        const imported = await import('./node_modules/' + name + '/' + module)
+        for (const [key, value] of Object.entries(require(name + path)))
+          assert.ok(imported[key] === value && imported.default[key] === value, key)
+      }`
+  assert.equal(run('one-copy.mjs', body), '')
 })
 
 void test('a test has a cluster of its own', () => {

@@ -1,0 +1,3 @@
+// See index.mjs.
+export * from '#diagnostics'
+export * as default from '#diagnostics'

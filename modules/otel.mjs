@@ -1,0 +1,3 @@
+// See index.mjs.
+export * from '#otel'
+export * as default from '#otel'
