@@ -188,11 +188,19 @@ export function runtimesSuite(scope: Scope, project: string, tarballs: () => rea
         const genuine = [validSetUp(), ...chainSetUps(0, () => 0), ...nameSetUps()]
         const setUps = [...genuine, ...genuine.flatMap(withWrongKey)]
         write('cas.json', JSON.stringify(setUps.map(({ trusted }) => setUps[0]!.trusted + trusted)))
+        // One at a time: a client that times out behind hundreds of handshakes would seem to have rejected its server.
         const script = `
         const cas = require('./cas.json')
-        for (const [index, url] of process.argv.slice(2).entries())
-          require('etcd-ts').Client.create({ endpoints: [url], tls: { ca: cas[index] }, dialTimeoutMs: 60_000 })
-            .kv.range({ key: Uint8Array.of(1) }).catch(() => {})`
+        ;(async () => {
+          for (const [index, url] of process.argv.slice(2).entries()) {
+            const logger = { info() {} }
+            const disconnected = new Promise((resolve) => (logger.warn = resolve))
+            const client = require('etcd-ts').Client.create({ endpoints: [url], tls: { ca: cas[index] }, dialTimeoutMs: 60_000, logger })
+            client.kv.range({ key: Uint8Array.of(1) }).catch(() => {})
+            await disconnected
+            client.close()
+          }
+        })()`
         const file = write('dial.cjs', script)
         const acceptedBy = ([program, ...args]: Command): Promise<Accepted> =>
           acceptedByClient(
