@@ -15,7 +15,12 @@ const subpaths = {
   'client/dist/diagnostics/index.d.ts': 'etcd-ts/diagnostics',
   'client/dist/otel/index.d.ts': 'etcd-ts/otel',
 }
-const entries = ['client/dist/index.d.ts', 'client/dist/web.d.ts', 'server/dist/embedded/index.d.ts', ...Object.keys(subpaths)]
+const entries = [
+  'client/dist/index.d.ts',
+  'client/dist/web.d.ts',
+  'server/dist/embedded/index.d.ts',
+  ...Object.keys(subpaths),
+]
 
 /** Types that a public signature mentions are listed even if they are not exported, provided that they are declared here. */
 const FOLLOWED = /^(client\/|server\/dist\/embedded\/|platform\/dist\/tls\/dialer)/

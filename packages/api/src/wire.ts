@@ -390,7 +390,10 @@ const SLAB_SHARE_BYTES_MAX = 4096
 let slab = new ArrayBuffer(SLAB_BYTES)
 let slabUsed = 0
 
+/** @throws TypeError if a field of the wrong type has made `size` no length. All later messages would overlap otherwise. */
 export function allocate(size: number): Uint8Array {
+  if (size >>> 0 !== size)
+    throw new TypeError('a field of the message has the wrong type; keys and values must be Uint8Arrays')
   if (size === 0) return EMPTY
   if (size > SLAB_SHARE_BYTES_MAX) return new Uint8Array(size)
   if (size > SLAB_BYTES - slabUsed) {

@@ -72,12 +72,7 @@ export type { DeleteAllOptions } from './etcd/key-operations.ts'
 export type { DeleteResult, Found, ListOptions, PutResult } from './etcd/requests.ts'
 export type { Transaction } from './etcd/txn/transaction.ts'
 export type { Claim, Condition, Facts, Step, Txn, TxnOptions, TxnResult } from './etcd/txn/txn-types.ts'
-export type {
-  Change,
-  Changes,
-  Watch,
-  StoreWatchOptions,
-} from './etcd/watch.ts'
+export type { Change, Changes, Watch, StoreWatchOptions } from './etcd/watch.ts'
 
 export { Barrier } from './recipes/barrier.ts'
 export { leastLoaded, type Picker, roundRobin, weighted } from './recipes/pickers.ts'

@@ -91,7 +91,7 @@ void test(
     ])
     const client = Client.create({ endpoints: [server.endpoint] })
     freeAfter(t, () => client.close())
-    await client.kv.range({ key: 5 as never }).catch(() => undefined)
+    await assert.rejects(client.kv.range({ key: 5 as never }), TypeError)
     assert.equal(seen!.key, undefined)
   },
 )

@@ -24,6 +24,10 @@ void test('--enable-pprof', async (t) => {
   const get = (name: string, init?: RequestInit) => fetch(`${server.clientUrl}/debug/pprof/${name}`, init)
 
   await t.test("profiles have samples in the server's functions", async () => {
+    // The heap is sampled at random, about every 512 KiB. The v2 store keeps these 20 MB on it.
+    const body = new URLSearchParams({ value: 'v'.repeat(100_000) })
+    for (let i = 0; i < 200; i++)
+      await (await fetch(`${server.clientUrl}/v2/keys/${i}`, { method: 'PUT', body })).text()
     for (const [name, unit] of Object.entries({ 'profile?seconds=1': 'nanoseconds', heap: 'bytes' })) {
       const response = await underLoad(server, get(name))
       const { sample, stringTable } = Profile.decode(gunzipSync(await response.arrayBuffer()))

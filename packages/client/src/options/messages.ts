@@ -53,7 +53,12 @@ function checkChoice(type: MessageType, property: string, choice: Choice): void 
   throw new TypeError(`"${property}" in ${type.name} must be { case, value }, where case is one of ${names}`)
 }
 
-function checkField({ codec, label }: Field, value: unknown): void {
+function checkField({ codec, label, kind, property }: Field, value: unknown): void {
+  // Letters would be encoded as zeros, which turns the range from 'a' to 'b' into that of all keys.
+  if (kind === 'bytes' && typeof value === 'string' && value !== '')
+    throw new TypeError(
+      `"${property}" must be a Uint8Array, not a string; use Buffer.from, or the class Etcd`,
+    )
   if (codec === undefined || label === 'map') return
   if (label !== 'repeated') return checkMessage(codec(), value)
   if (!Array.isArray(value))
