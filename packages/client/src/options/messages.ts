@@ -57,7 +57,7 @@ function checkField({ codec, label, kind, property }: Field, value: unknown): vo
   // Letters would be encoded as zeros, which turns the range from 'a' to 'b' into that of all keys.
   if (kind === 'bytes' && typeof value === 'string' && value !== '')
     throw new TypeError(
-      `"${property}" must be a Uint8Array, not a string; use Buffer.from, or the class Etcd`,
+      `"${property}" must be a Uint8Array, not a string; use TextEncoder, or the class Etcd`,
     )
   if (codec === undefined || label === 'map') return
   if (label !== 'repeated') return checkMessage(codec(), value)
