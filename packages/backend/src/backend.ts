@@ -147,8 +147,12 @@ export interface Backend extends RowReader {
    *   that follows this call. Each row becomes readable when it is produced
    */
   endChange(deferred?: DeferredTombstones): void
-  /** Like `get`, but returns a view that is valid until the next call to the backend. */
-  peek(bucket: Bucket, key: Uint8Array): Borrowed | undefined
+  /**
+   * Like `get`, but returns a view that is valid until the next call to the backend.
+   *
+   * @param readsAhead a hint that the rows just after this one will be read next. Default: false
+   */
+  peek(bucket: Bucket, key: Uint8Array, readsAhead?: boolean): Borrowed | undefined
 
   /** The hook runs just before each batch is closed, and its writes join that batch. */
   setCommitHook(hook: () => void): void

@@ -206,13 +206,13 @@ export class BufferedBackend implements Backend {
     removeBeginning(this)
   }
 
-  peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
+  peek(bucket: Bucket, key: Uint8Array, readsAhead?: boolean): Uint8Array | undefined {
     const index = bucketIndex[bucket]
     let pending = this.#current.find(index, key)
     for (let i = this.#waiting.length - 1; i >= 0 && pending === undefined; i--) {
       pending = this.#waiting[i]!.find(index, key)
     }
-    if (pending === undefined) return this.#store.peek(bucket, key)
+    if (pending === undefined) return this.#store.peek(bucket, key, readsAhead)
     if (pending.valueLength === REMOVED) return undefined
     return pending.bytes.subarray(pending.valueAt, pending.valueAt + pending.valueLength)
   }
@@ -267,12 +267,14 @@ export class BufferedBackend implements Backend {
   /** @param installed the value of `#installed` when the export was requested */
   async #pinExport(installed: number, options: ExportOptions): Promise<BboltExport> {
     const store = this.#store
-    if (store.pinExport === undefined) return exportSnapshot(store.snapshot())
+    if (store.exportBbolt === undefined) return exportSnapshot(store.snapshot())
     let measured: Promise<BboltExport> | undefined
     // No batch can be committed before this runs, but an `install` may have been queued first.
     await this.#exclusively(async () => {
       if (this.#installed !== installed) throw replaced()
-      measured = (await store.pinExport!(options)).measured
+      measured = store.exportBbolt!(options)
+      // It may reject before it is returned.
+      measured.catch(() => undefined)
     })
     return measured!
   }

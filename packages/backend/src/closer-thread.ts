@@ -1,4 +1,4 @@
-import { startLmdbThread } from './lmdb-thread.ts'
+import { startAddonThread } from './addon-thread.ts'
 
 /** Closing a file below this size is cheaper than starting a thread. */
 const THREAD_FILE_BYTES_MIN = 1024 * 1024
@@ -16,7 +16,7 @@ export interface Closer {
  */
 export async function openCloser(path: string, sizeBytes: number): Promise<Closer> {
   if (sizeBytes < THREAD_FILE_BYTES_MIN) return { close: () => undefined }
-  const worker = startLmdbThread(new URL('./closer-worker.js', import.meta.url), 'lmdb-closer', path)
+  const worker = startAddonThread(new URL('./closer-worker.js', import.meta.url), 'lmdb-closer', path)
   await new Promise((resolve, reject) => {
     worker.once('message', resolve)
     worker.once('error', reject)

@@ -2,12 +2,12 @@
 import { once } from 'node:events'
 import { parentPort } from 'node:worker_threads'
 import { LmdbFile, SHARED_MAP } from './lmdb-open.ts'
-import { lmdbTask, outsideLmdb } from './lmdb-thread.ts'
+import { threadTask, outsideAddons } from './addon-thread.ts'
 
 const port = parentPort!
-const file = new LmdbFile(lmdbTask<string>(), { readOnly: true, mapBytes: SHARED_MAP })
+const file = new LmdbFile(threadTask<string>(), { readOnly: true, mapBytes: SHARED_MAP })
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
 port.postMessage('open')
-void outsideLmdb(once(port, 'message'))
-  .then(() => file.root.close())
+void outsideAddons(once(port, 'message'))
+  .then(() => file.close())
   .finally(() => port.close())

@@ -4,6 +4,7 @@ import { statSync } from 'node:fs'
 import { type Bucket, bucketNames } from './buckets.ts'
 import type { BackendError } from './error.ts'
 import type { compareBytes } from './key-order.ts'
+import { Leaves } from './lmdb-leaves.ts'
 import { Flag, PageFile } from './lmdb-pages.ts'
 import { PagedBuckets, PagedRows } from './lmdb-rows.ts'
 import { UNFINISHED } from './unfinished-change.ts'
@@ -34,14 +35,14 @@ export function checkPages(path: string, { defersKeys = false, onCorruptRow }: C
   const pages = new PageFile(path)
   const reach = pageAccounts(pages)
   pages.onReached = reach
-  const buckets = new PagedBuckets(pages)
   try {
+    const buckets = new PagedBuckets(pages)
     for (const bucket of bucketNames) if (bucket !== 'key') checkRows(buckets, bucket, onCorruptRow)
     pages.onReached = undefined
     // Opening the file rolls an unfinished change back, before the caller can read any key.
     const skipsLeaves = defersKeys && !hasUnfinishedChange(buckets)
     pages.onReached = reach
-    if (skipsLeaves) Array.from(pages.runsOf(buckets.tableOf('key')), () => undefined)
+    if (skipsLeaves) for (const leaves = new Leaves(pages, buckets.tableOf('key')); leaves.next(););
     else checkRows(buckets, 'key', onCorruptRow)
     // A file without checksums is about to be rewritten, which discards its free list.
     if (buckets.digests !== undefined) checkFreeList(pages, reach)
@@ -63,7 +64,7 @@ function pageAccounts(pages: PageFile): (first: number, count: number) => void {
 }
 
 function checkRows(buckets: PagedBuckets, bucket: Bucket, onCorruptRow: CheckOptions['onCorruptRow']): void {
-  const row = buckets.rowsOf(bucket, { onCorruptRow })
+  const row = buckets.allRows(bucket, { onCorruptRow })
   let previous: Uint8Array | undefined
   while (row.next()) {
     if (buckets.digests !== undefined) continue
@@ -75,7 +76,7 @@ function checkRows(buckets: PagedBuckets, bucket: Bucket, onCorruptRow: CheckOpt
 }
 
 function hasUnfinishedChange(buckets: PagedBuckets): boolean {
-  const row = buckets.rowsOf('meta')
+  const row = buckets.allRows('meta')
   while (row.next()) if (UNFINISHED.equals(row.bytes.subarray(row.keyAt, row.valueAt))) return true
   return false
 }

@@ -142,7 +142,7 @@ for (const row of [0, 1]) {
       writeFileSync(path, file, { flag: 'r+' })
       backend.put('lease', Buffer.from('a new row'), valueOf(0))
       backend.put('lease', keyOf(first - 1 + row), valueOf(0))
-      await assert.rejects(backend.commit(), /lookup misses|do not ascend/)
+      await assert.rejects(backend.commit(), /has keys that belong elsewhere/)
     } finally {
       await backend.abandon()
     }

@@ -3,7 +3,8 @@
  * quarter full, so after a compaction most of the reclaimable space can be inside pages that are still in use.
  */
 import type { Bucket } from './buckets.ts'
-import { Flag, HEADER_BYTES, NODE_HEADER_BYTES, OFFSETS_END_AT, nodeAt, uint16 } from './lmdb-pages.ts'
+import { Branch } from './lmdb-leaves.ts'
+import { Flag, type PageFile, type PagedTable, HEADER_BYTES, NODE_HEADER_BYTES, OFFSETS_END_AT, nodeAt, uint16 } from './lmdb-pages.ts'
 import { openBuckets } from './lmdb-rows.ts'
 
 /** Approximate sample size, independent of the size of the table. */
@@ -27,7 +28,7 @@ export function leafDensity(path: string, bucket: Bucket): number {
     let free = capacity
     let leaves = 0
     let packedBytes = 0
-    for (const { page, weight } of pages.sampleOf(buckets.tableOf(bucket), SAMPLED_LEAVES)) {
+    for (const { page, weight } of sampleOf(pages, buckets.tableOf(bucket))) {
       let bytes = 0
       for (const size of nodeSizes(pages.read(page, 1))) {
         if (size > free) {
@@ -44,6 +45,30 @@ export function leafDensity(path: string, bucket: Bucket): number {
   } finally {
     pages.close()
   }
+}
+
+/** A sampled page, which represents `weight` pages of its level. */
+interface Sample {
+  readonly page: number
+  readonly weight: number
+}
+
+/** Returns about SAMPLED_LEAVES evenly spaced leaves of a table. */
+function sampleOf(pages: PageFile, table: PagedTable): Sample[] {
+  let samples: Sample[] = table.depth === 0 ? [] : [{ page: table.root, weight: 1 }]
+  for (let level = 1; level < table.depth; level++) {
+    const perBranch = Math.ceil(SAMPLED_LEAVES / samples.length)
+    samples = samples.flatMap(({ page, weight }) => {
+      const { children } = new Branch(pages, table, { page, low: undefined, high: undefined })
+      const length = Math.min(children.length, perBranch)
+      const step = children.length / length
+      return Array.from({ length }, (_, i) => ({
+        page: children[Math.floor((i + 0.5) * step)]!,
+        weight: weight * step,
+      }))
+    })
+  }
+  return samples
 }
 
 /** Returns the space that each row occupies in a leaf, in key order. */

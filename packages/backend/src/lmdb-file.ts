@@ -39,11 +39,15 @@ const KIND_AT = 18
 const META_KIND = 8
 const MAGIC_AT = 24
 const VERSION_AT = 28
+const MAP_SIZE_AT = 40
 const PAGE_SIZE_AT = 48
 const FREE_TABLE_AT = 48
 const FLAGS_AT = 52
+/** MDB_NOSUBDIR and MDB_INTEGERKEY. */
+const OWN_FLAGS = 0x4008
 /** MDB_FIXEDMAP and MDB_ENCRYPT. */
 const FOREIGN_FLAGS = 0x2001
+const FREE_ROOT_AT = 88
 const MAIN_TABLE_AT = 96
 const ROOT_AT = 136
 const LAST_PAGE_AT = 144
@@ -70,6 +74,11 @@ export const DIGESTS_KEY = Buffer.from('alarm\0')
 
 export function tableName(bucket: Bucket, hasChecksums: boolean): string {
   return hasChecksums ? `${bucket}.3` : bucket
+}
+
+/** The key of a table's record in the main table. lmdb-js NUL-terminates the name. */
+export function tableKey(bucket: Bucket, hasChecksums: boolean): Buffer {
+  return Buffer.from(`${tableName(bucket, hasChecksums)}\0`)
 }
 
 export function lockFileOf(path: string): string {
@@ -133,8 +142,8 @@ export function removeStrayLocks(path: string): void {
 export interface Head {
   readonly pageSize: number
   /** Table records. */
-  readonly freeTable: Buffer
-  readonly mainTable: Buffer
+  readonly freeTable: Uint8Array
+  readonly mainTable: Uint8Array
   readonly lastPage: number
   readonly transaction: number
 }
@@ -186,6 +195,24 @@ export function newestHead(file: number, path: string): Head {
     lastPage: Number(newest.readBigUInt64LE(LAST_PAGE_AT)),
     transaction,
   }
+}
+
+/** Encodes meta page 0 or 1 of a file without free pages. Both describe the same rows. */
+export function encodeMetaPage(page: number, head: Omit<Head, 'pageSize' | 'freeTable'>): Buffer {
+  const { mainTable, lastPage, transaction } = head
+  const bytes = Buffer.alloc(PAGE_BYTES)
+  bytes.writeUInt8(page)
+  bytes.writeUInt16LE(META_KIND, KIND_AT)
+  bytes.writeUInt32LE(LMDB_MAGIC, MAGIC_AT)
+  bytes.writeUInt32LE(LMDB_VERSION, VERSION_AT)
+  bytes.writeUIntLE((lastPage + 1) * PAGE_BYTES, MAP_SIZE_AT, 6)
+  bytes.writeUInt32LE(PAGE_BYTES, PAGE_SIZE_AT)
+  bytes.writeUInt16LE(OWN_FLAGS, FLAGS_AT)
+  bytes.writeBigUInt64LE(NO_PAGE, FREE_ROOT_AT)
+  bytes.set(mainTable, MAIN_TABLE_AT)
+  bytes.writeUIntLE(lastPage, LAST_PAGE_AT, 6)
+  bytes.writeUIntLE(transaction - ((transaction + page) % 2), TRANSACTION_AT, 6)
+  return bytes
 }
 
 export async function syncPath(path: string): Promise<void> {

@@ -1,21 +1,22 @@
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
+import { closeSync, openSync } from 'node:fs'
 import type { RootDatabase, Transaction } from 'lmdb'
+import { messageOf } from '@etcd-ts/platform'
 import type { RowCursor, RowVisitor } from './backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { type Digest, emptyDigests, encodeDigests } from './checksums.ts'
-import { type BackendError, isCorruptFile } from './error.ts'
+import { BackendError, type CorruptRow, corruptFile, isCorruptFile } from './error.ts'
 import { leafDensity } from './lmdb-density.ts'
 import { openEnvironment } from './lmdb-environment.ts'
-import { silenceFullDisk } from './lmdb-failures.ts'
+import { isCorruption, silenceFullDisk } from './lmdb-failures.ts'
 import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, reserveLockFile, tableName } from './lmdb-file.ts'
 import { noAddressSpace } from './lmdb-map.ts'
-import { TABLE_BYTES } from './lmdb-pages.ts'
+import { META_PAGES, TABLE_BYTES } from './lmdb-pages.ts'
 import { openBuckets } from './lmdb-rows.ts'
-import { LmdbView } from './lmdb-view.ts'
+import { LmdbView, type PageCursor } from './lmdb-view.ts'
 import { type Table, keyEncoder } from './lmdb-writing.ts'
 import type { StoreReader, StoreSnapshot } from './row-store.ts'
-
-const META_PAGES = 2
 
 const encoder = {
   encode: (value: Uint8Array): Uint8Array => value,
@@ -90,8 +91,9 @@ export class LmdbFile implements StoreReader {
   path: string
   /** Called when a read finds corruption, before it throws. */
   onCorrupt: (error: BackendError) => void = () => undefined
-  /** Reads the latest commit. */
-  readonly view = new LmdbView(this)
+  #descriptor: number | undefined
+  idleCursor: PageCursor | undefined
+  #latest: { readonly transaction: Transaction; readonly view: LmdbView } | undefined
   #snapshots = 0
   /** Set once the file has been replaced. It is then closed with its last snapshot. */
   #closer: Closer | undefined
@@ -112,6 +114,47 @@ export class LmdbFile implements StoreReader {
     this.tables = bucketNames.map((bucket) =>
       this.root.openDB<Uint8Array, Uint8Array>(tableName(bucket, this.hasChecksums), tableOptions),
     )
+    try {
+      this.#descriptor = openSync(path, 'r')
+    } catch (error) {
+      void this.root.close()
+      throw error
+    }
+  }
+
+  /** For reading pages. Unlike `path`, it still refers to this file after the file has been replaced. */
+  get descriptor(): number {
+    if (this.#descriptor === undefined) throw new BackendError('closed', 'the backend is closed')
+    return this.#descriptor
+  }
+
+  /**
+   * Reads the commit that was the latest at the first use since `refresh`. Without such a view, lmdb-js starts a read
+   * transaction in every event-loop iteration that reads, and wakes the thread a millisecond later to end it.
+   */
+  get view(): LmdbView {
+    if (this.#latest === undefined) {
+      const transaction = this.#pin()
+      this.#latest = { transaction, view: new LmdbView(this, transaction) }
+    }
+    return this.#latest.view
+  }
+
+  /** Makes `view` show the latest commit. */
+  refresh(): void {
+    this.#latest?.transaction.done()
+    this.#latest = undefined
+    this.root.resetReadTxn()
+  }
+
+  corrupt(what: string, row?: CorruptRow): BackendError {
+    const error = corruptFile(this.path, what, row)
+    this.onCorrupt(error)
+    return error
+  }
+
+  translate(error: unknown): unknown {
+    return isCorruption(error) ? this.corrupt(messageOf(error)) : error
   }
 
   /** Begins a read transaction, which keeps the pages of the latest commit from being reused. */
@@ -119,7 +162,7 @@ export class LmdbFile implements StoreReader {
     try {
       return this.root.useReadTransaction()
     } catch (error) {
-      throw this.view.translate(error)
+      throw this.translate(error)
     }
   }
 
@@ -151,7 +194,7 @@ export class LmdbFile implements StoreReader {
   /**
    * Dirties a few pages so that the free list is not empty. With an empty free list, lmdb-js 3.5.9 crashes in a
    * commit that frees more pages than one free-list entry holds: it searches for free pages in the entry that it is
-   * about to write. Only new files, and copies made by earlier versions, have an empty free list.
+   * about to write. Only new files and copies have an empty free list.
    *
    * @returns whether it wrote anything; the write is not synced
    */
@@ -163,6 +206,7 @@ export class LmdbFile implements StoreReader {
       table.putSync(SCRATCH_KEY, SCRATCH_KEY)
       table.removeSync(SCRATCH_KEY)
     })
+    this.refresh()
     return true
   }
 
@@ -183,7 +227,7 @@ export class LmdbFile implements StoreReader {
         buckets.pages.close()
         pinned.done()
       }
-      return buckets.rowsOf(bucket, { onClose })
+      return buckets.allRows(bucket, { onClose })
     } catch (error) {
       pinned.done()
       if (isCorruptFile(error)) this.onCorrupt(error)
@@ -216,7 +260,7 @@ export class LmdbFile implements StoreReader {
     try {
       return table.getStats() as FileStats
     } catch (error) {
-      throw this.view.translate(error)
+      throw this.translate(error)
     }
   }
 
@@ -267,6 +311,15 @@ export class LmdbFile implements StoreReader {
     const closer = this.#closer
     if (closer === undefined || this.#snapshots > 0) return
     // The file has not been written since it was replaced, so closing cannot fail.
-    void this.root.close().then(() => closer.close())
+    void this.close().then(() => closer.close())
+  }
+
+  async close(): Promise<void> {
+    if (this.#descriptor === undefined) return
+    this.refresh()
+    closeSync(this.#descriptor)
+    this.#descriptor = undefined
+    this.idleCursor = undefined
+    await this.root.close()
   }
 }

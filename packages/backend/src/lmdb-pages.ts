@@ -20,20 +20,20 @@ export const HEADER_BYTES = 24
 export const NODE_HEADER_BYTES = 8
 export const TABLE_BYTES = 48
 /** Offsets in a page header. */
-const TRANSACTION_AT = 8
-const KIND_AT = 18
+export const TRANSACTION_AT = 8
+export const KIND_AT = 18
 export const OFFSETS_END_AT = 20
-const NODES_START_AT = 22
+export const NODES_START_AT = 22
 /** In the first page of a long value, instead of the two above. */
-const PAGE_COUNT_AT = 20
+export const PAGE_COUNT_AT = 20
 
-const Kind = { branch: 1, leaf: 2, long: 4 } as const
+export const Kind = { branch: 1, leaf: 2, long: 4 } as const
 export const Flag = { long: 1, table: 2 } as const
 
-const META_PAGES = 2
+export const META_PAGES = 2
 const DEPTH_MAX = 32
-/** The maximum number of contiguous leaves in one read. */
-const LEAVES_PER_READ = 64
+/** The capacity of `PageFile.memory`. */
+export const READ_PAGES_MAX = 64
 
 /** A B-tree of rows. */
 export interface PagedTable {
@@ -51,10 +51,14 @@ export interface Subtree {
   readonly high: Uint8Array | undefined
 }
 
-/** A sampled leaf, which represents `weight` leaves of its table. */
-interface SampledLeaf {
-  readonly page: number
-  readonly weight: number
+/** What a `PageFile` can take over instead of creating its own. */
+export interface PageFileParts {
+  /** An open descriptor of the file. `close` must then not be called. */
+  readonly descriptor?: number
+  /** The commit to read. Default: the latest */
+  readonly head?: Head
+  /** That of another `PageFile` of the same file, which is no longer used. */
+  readonly memory?: Buffer | undefined
 }
 
 /**
@@ -78,24 +82,25 @@ export class PageFile {
   /** Called with each corruption that is found. */
   onCorrupt: ((error: BackendError) => void) | undefined
 
-  constructor(path: string) {
+  constructor(path: string, { descriptor, head, memory }: PageFileParts = {}) {
     this.#path = path
-    this.#file = openSync(path, 'r')
+    this.#file = descriptor ?? openSync(path, 'r')
     try {
-      this.head = newestHead(this.#file, path)
+      this.head = head ?? newestHead(this.#file, path)
     } catch (error) {
-      this.close()
+      if (descriptor === undefined) this.close()
       throw error
     }
     this.pageSize = this.head.pageSize
     this.filePages = Math.floor(fstatSync(this.#file).size / this.pageSize)
-    this.scratchAt = LEAVES_PER_READ * this.pageSize
-    this.memory = Buffer.allocUnsafeSlow(this.scratchAt + this.pageSize)
+    this.scratchAt = READ_PAGES_MAX * this.pageSize
+    this.memory = memory ?? Buffer.allocUnsafeSlow(this.scratchAt + this.pageSize)
     this.view = new DataView(this.memory.buffer)
   }
 
   /** Decodes a table record. @param flags what LMDB's flags for the order of keys must be */
-  tableOf(record: Buffer, flags = 0, compare = compareBytes): PagedTable {
+  tableOf(bytes: Uint8Array, flags = 0, compare = compareBytes): PagedTable {
+    const record = Buffer.from(bytes)
     const depth = record.readUInt16LE(6)
     const isEmpty = record.readBigInt64LE(40) === -1n
     if ((record[4]! & 0x7f) !== flags || depth > DEPTH_MAX || isEmpty !== (depth === 0))
@@ -104,64 +109,10 @@ export class PageFile {
     return { depth, root, rows: Number(record.readBigUInt64LE(32)), compare }
   }
 
-  /** Yields the leaves of a table in key order, in runs that are contiguous in the file. It does not read them. */
-  *runsOf(table: PagedTable): Generator<readonly Subtree[], void> {
-    if (table.depth === 0) return
-    this.#reach(table.root, 1)
-    const root = { page: table.root, low: undefined, high: undefined }
-    if (table.depth === 1) yield [root]
-    else yield* this.#runsBelow(table, root, table.depth - 1)
-  }
-
-  /** @param levels the height of `branch` above the leaves */
-  *#runsBelow(table: PagedTable, branch: Subtree, levels: number): Generator<readonly Subtree[], void> {
-    const children = this.#childrenOf(table, branch)
-    if (levels > 1) {
-      for (const child of children) yield* this.#runsBelow(table, child, levels - 1)
-      return
-    }
-    for (let i = 0; i < children.length;) {
-      const first = children[i]!.page
-      let count = 1
-      while (count < LEAVES_PER_READ && children[i + count]?.page === first + count) count++
-      yield children.slice(i, (i += count))
-    }
-  }
-
-  /** Yields about `count` evenly spaced leaves of a table. */
-  *sampleOf(table: PagedTable, count: number): Generator<SampledLeaf, void> {
-    if (table.depth > 0)
-      yield* this.#sampleBelow(table, { page: table.root, weight: 1 }, table.depth - 1, count)
-  }
-
-  *#sampleBelow(table: PagedTable, top: SampledLeaf, levels: number, count: number): Generator<SampledLeaf> {
-    if (levels === 0) {
-      yield top
-      return
-    }
-    const children = this.#childrenOf(table, { page: top.page, low: undefined, high: undefined })
-    const taken = Math.min(children.length, count)
-    const step = children.length / taken
-    for (let i = 0; i < taken; i++) {
-      const child = { page: children[Math.floor((i + 0.5) * step)]!.page, weight: top.weight * step }
-      yield* this.#sampleBelow(table, child, levels - 1, Math.ceil(count / taken))
-    }
-  }
-
-  #childrenOf({ compare }: PagedTable, { page, low, high }: Subtree): Subtree[] {
-    const bytes = new Uint8Array(this.read(page, 1))
-    const count = this.#checkNodes(page, 0, Kind.branch)
-    const nodes = Array.from({ length: count }, (_, i) => nodeAt(bytes, 0, i))
-    // The first key of a branch is not used: that child covers everything below the second key.
-    const bounds = [...nodes.map((node, i) => (i === 0 ? low : keyOf(bytes, node))), high]
-    return nodes.map((node, i) => {
-      const child = { page: this.memory.readUIntLE(node, 6), low: bounds[i], high: bounds[i + 1] }
-      const { low: from, high: to } = child
-      if (from !== undefined && to !== undefined && compare(from, 0, from.length, to, 0, to.length) >= 0)
-        throw this.corruptPage(page, 'has keys that do not ascend')
-      this.#reach(child.page, 1)
-      return child
-    })
+  /** Reads a branch to the start of `memory`, and verifies its layout. @returns its number of children */
+  readBranch(page: number): number {
+    this.read(page, 1)
+    return this.#checkNodes(page, 0, Kind.branch)
   }
 
   /** Verifies the leaf that has been read to `memory[at]`. @returns its number of rows */
@@ -221,7 +172,7 @@ export class PageFile {
     const count = uint64(this.view, at + 16)
     if (uint64(this.view, at + 8) > this.head.transaction || count * this.pageSize < HEADER_BYTES + length)
       throw this.corruptPage(leaf, 'has an invalid reference to a value')
-    this.#reach(first, count)
+    this.reach(first, count)
     return first
   }
 
@@ -248,7 +199,8 @@ export class PageFile {
     throw this.corruptPage(page, 'is cut off')
   }
 
-  #reach(first: number, count: number): void {
+  /** Verifies a reference to a run of pages. */
+  reach(first: number, count: number): void {
     const pages = Math.min(this.filePages, this.head.lastPage + 1)
     if (first < META_PAGES || first + count > pages)
       throw this.corruptPage(first, `is not among the ${pages} pages of the file`)
@@ -273,11 +225,6 @@ export class PageFile {
 /** Returns the offset of the `i`th node of the page at `bytes[at]`. */
 export function nodeAt(bytes: Uint8Array, at: number, i: number): number {
   return at + HEADER_BYTES + uint16(bytes, at + HEADER_BYTES + 2 * i)
-}
-
-function keyOf(bytes: Uint8Array, node: number): Uint8Array {
-  const keyAt = node + NODE_HEADER_BYTES
-  return bytes.subarray(keyAt, keyAt + uint16(bytes, node + 6))
 }
 
 export function uint16(bytes: Uint8Array, at: number): number {

@@ -60,7 +60,7 @@ export function openDataFile(path: string, { isUnused = false }: DataFileOptions
     sizeBytes: file.size(),
     hasChecksums: file.hasChecksums,
     async close() {
-      await file.root.close()
+      await file.close()
       removeTraces()
     },
   }

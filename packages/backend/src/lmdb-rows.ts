@@ -3,25 +3,27 @@
  * verifies nothing, and costs a native call and several allocations per row.
  */
 import { type Borrowed, endLoan } from '@etcd-ts/platform'
-import type { RowCursor } from './backend.ts'
+import type { RowCursor, RowVisitor } from './backend.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from './checksums.ts'
 import { type BackendError, corruptRow } from './error.ts'
 import { compareBytes } from './key-order.ts'
 import { hasIntactRows } from './leaf-checksums.ts'
-import { DIGESTS_KEY, tableName } from './lmdb-file.ts'
+import { DIGESTS_KEY, tableKey } from './lmdb-file.ts'
+import { Leaves } from './lmdb-leaves.ts'
 import {
   Flag,
   HEADER_BYTES,
   NODE_HEADER_BYTES,
   PageFile,
   type PagedTable,
-  type Subtree,
   TABLE_BYTES,
   nodeAt,
+  uint16,
 } from './lmdb-pages.ts'
+import type { StoreReader } from './row-store.ts'
 
-const NO_TABLE: PagedTable = { depth: 0, root: 0, rows: 0, compare: compareBytes }
+export const NO_TABLE: PagedTable = { depth: 0, root: 0, rows: 0, compare: compareBytes }
 
 export interface PagedRowsOptions {
   /** The table's bucket, and the digest that its rows must add up to. Omitted if the rows have no checksums. */
@@ -32,15 +34,18 @@ export interface PagedRowsOptions {
   readonly onClose?: () => void
 }
 
-/** A cursor over a table. `next` throws BackendError `corruptFile`; at the end, if rows are missing or stale. */
+/**
+ * A cursor over a table. Its methods throw BackendError `corruptFile`. So does `next` at the end if rows are missing or
+ * stale, unless it has skipped any.
+ */
 export class PagedRows implements RowCursor {
   readonly #pages: PageFile
+  /** That of `#pages`. Asking a buffer for it is a call into C++. */
+  readonly #memory: ArrayBufferLike
   readonly #table: PagedTable
   readonly #options: PagedRowsOptions
-  readonly #runs: Iterator<readonly Subtree[], void>
-  /** The current run of leaves, the position of the current leaf in it, and its offset in the memory of `#pages`. */
-  #run: readonly Subtree[] = []
-  #leaf = 0
+  readonly #leaves: Leaves
+  /** The offset of the current leaf in the memory of `#pages`. */
   #leafAt = 0
   /** The position of the next row in the leaf, and the leaf's number of rows. */
   #row = 0
@@ -48,6 +53,7 @@ export class PagedRows implements RowCursor {
   /** If not, its rows are verified one by one, to find the corrupt ones. */
   #isLeafIntact = false
   #skipped = 0
+  #hasSought = false
   readonly #seen = new Digest()
   /** Reused for every row whose value is on overflow pages. */
   #longRow = new Uint8Array(0)
@@ -61,15 +67,75 @@ export class PagedRows implements RowCursor {
 
   constructor(pages: PageFile, table: PagedTable, options: PagedRowsOptions = {}) {
     this.#pages = pages
+    this.#memory = pages.memory.buffer
     this.#table = table
     this.#options = options
-    this.#runs = pages.runsOf(table)
+    this.#leaves = new Leaves(pages, table)
+  }
+
+  /** Moves to the row with `key`. @returns its value, which is valid until the next call */
+  peek(key: Uint8Array): Borrowed | undefined {
+    this.#seek(key)
+    return this.next() && this.#compareCurrent(key) === 0 ? this.#viewOf(this.valueAt, this.end) : undefined
+  }
+
+  /** Only a new cursor can scan from an empty key. @see RowReader.scan */
+  scan(from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
+    if (from.length > 0) this.#seek(from)
+    while (this.next() && (to === undefined || this.#compareCurrent(to) < 0)) {
+      // A caller that continues from such a row would never finish.
+      if (this.#compareCurrent(from) < 0)
+        throw this.#pages.corruptPage(this.#leaves.current!.page, 'has keys that do not ascend')
+      if (!visit(this.#viewOf(this.keyAt, this.valueAt), this.#viewOf(this.valueAt, this.end))) return
+    }
+  }
+
+  #compareCurrent(key: Uint8Array): number {
+    return compareBytes(this.bytes, this.keyAt, this.valueAt - this.keyAt, key, 0, key.length)
+  }
+
+  /** A faster `bytes.subarray`. */
+  #viewOf(at: number, end: number): Borrowed {
+    return new Uint8Array(this.flags === Flag.long ? this.#longRow.buffer : this.#memory, at, end - at)
+  }
+
+  /** Makes `next` continue with the first row at or above `key`. This is cheapest just ahead of the current row. */
+  #seek(key: Uint8Array): void {
+    this.#hasSought = true
+    if (this.#row < this.#rows && this.#compare(this.#row, key) === 0) return
+    const leaves = this.#leaves
+    const isInLeaf = this.keyAt < this.end && this.#compare(this.#row - 1, key) <= 0 && this.#covers(key)
+    // The current row may be returned again, so its loan does not end.
+    this.keyAt = this.end
+    if (isInLeaf) this.#row--
+    else if (leaves.seek(key)) this.#enterLeaf()
+    while (this.#row < this.#rows && this.#compare(this.#row, key) < 0) this.#row++
+    const low = leaves.current?.low
+    if (this.#row > 0 || low === undefined || this.#compare(0, key) === 0) return
+    // Branches have no checksums, and a wrong key in one leads a lookup past intact rows. The leaf before shows that.
+    leaves.seek(low, true)
+    this.#enterLeaf()
+    this.#row = this.#rows
+  }
+
+  #covers(key: Uint8Array): boolean {
+    const { high } = this.#leaves.current!
+    return high === undefined || this.#table.compare(key, 0, key.length, high, 0, high.length) < 0
+  }
+
+  /** Compares the key of a row in the current leaf with `key`. */
+  #compare(row: number, key: Uint8Array): number {
+    const { memory } = this.#pages
+    const node = nodeAt(memory, this.#leafAt, row)
+    return this.#table.compare(memory, node + NODE_HEADER_BYTES, uint16(memory, node + 6), key, 0, key.length)
   }
 
   next(): boolean {
     do {
       endLoan(this.bytes, this.keyAt, this.end)
-      if (this.#row === this.#rows && !this.#nextLeaf()) return this.#finish()
+      if (this.#row < this.#rows) continue
+      if (!this.#leaves.next()) return this.#finish()
+      this.#enterLeaf()
     } while (!this.#readRow())
     return true
   }
@@ -104,34 +170,26 @@ export class PagedRows implements RowCursor {
   #skip(bucket: number): false {
     const { bytes, keyAt, valueAt, end } = this
     const row = corruptRow(bucketNames[bucket]!, bytes.subarray(keyAt, valueAt), bytes.subarray(valueAt, end))
-    const error = this.#pages.corruptPage(this.#run[this.#leaf]!.page, 'has a row with a wrong checksum', row)
+    const error = this.#pages.corruptPage(this.#leaves.current!.page, 'has a row with a wrong checksum', row)
     if (this.#options.onCorruptRow === undefined) throw error
     this.#options.onCorruptRow(error)
     this.#skipped++
     return false
   }
 
-  #nextLeaf(): boolean {
+  #enterLeaf(): void {
     const pages = this.#pages
-    if (++this.#leaf >= this.#run.length) {
-      const { done, value: run } = this.#runs.next()
-      if (done === true) return false
-      pages.read(run[0]!.page, run.length)
-      this.#run = run
-      this.#leaf = 0
-    }
-    this.#leafAt = this.#leaf * pages.pageSize
+    this.#leafAt = this.#leaves.read()
     this.#row = 0
-    this.#rows = pages.checkLeaf(this.#table, this.#run[this.#leaf]!, this.#leafAt)
+    this.#rows = pages.checkLeaf(this.#table, this.#leaves.current!, this.#leafAt)
     const bucket = this.#options.checksums?.bucket
     this.#isLeafIntact = bucket !== undefined && hasIntactRows(pages, this.#leafAt, this.#rows, bucket)
-    return true
   }
 
   /** Copies the current row, whose value is on overflow pages, to `#longRow`. */
   #readLong(length: number): DataView {
     const pages = this.#pages
-    const first = pages.longValueAt(this.#run[this.#leaf]!.page, this.valueAt, length)
+    const first = pages.longValueAt(this.#leaves.current!.page, this.valueAt, length)
     const key = pages.memory.subarray(this.keyAt, this.valueAt)
     // The page header is read in front of the value, and then overwritten by the key.
     const valueAt = Math.max(key.length, HEADER_BYTES)
@@ -151,6 +209,7 @@ export class PagedRows implements RowCursor {
 
   #finish(): false {
     this.keyAt = this.end
+    if (this.#hasSought) return false
     const { checksums } = this.#options
     const rows = this.#seen.count + this.#skipped
     if (checksums !== undefined) {
@@ -170,21 +229,16 @@ export class PagedRows implements RowCursor {
 }
 
 /** The buckets of a data file, read from its pages. */
-export class PagedBuckets {
+export class PagedBuckets implements StoreReader {
   readonly pages: PageFile
   /** By bucket index. Undefined if the file is in a format without checksums. */
   readonly digests: readonly Digest[] | undefined
   readonly #tables = new Map<string, PagedTable>()
 
-  /** @throws BackendError `corruptFile`, `foreignFile`. `pages` is then closed */
+  /** @throws BackendError `corruptFile`, `foreignFile` */
   constructor(pages: PageFile) {
     this.pages = pages
-    try {
-      this.digests = this.#readMainTable()
-    } catch (error) {
-      pages.close()
-      throw error
-    }
+    this.digests = this.#readMainTable()
   }
 
   #readMainTable(): Digest[] | undefined {
@@ -199,26 +253,40 @@ export class PagedBuckets {
         throw pages.corrupt('its list of tables is invalid, or is from a later release')
       this.#tables.set(key.toString('latin1'), pages.tableOf(value))
     }
-    // lmdb-js NUL-terminates table names. A crash can leave a new file with only some of its tables.
-    const names = bucketNames.map((bucket) => `${tableName(bucket, digests !== undefined)}\0`)
+    // A crash can leave a new file with only some of its tables.
+    const names = bucketNames.map((bucket) => tableKey(bucket, digests !== undefined).toString())
     if ([...this.#tables.keys()].some((name) => !names.includes(name)))
       throw pages.corrupt('it has a table with an unknown name')
     return digests
   }
 
   tableOf(bucket: Bucket): PagedTable {
-    return this.#tables.get(`${tableName(bucket, this.digests !== undefined)}\0`) ?? NO_TABLE
+    return this.#tables.get(tableKey(bucket, this.digests !== undefined).toString()) ?? NO_TABLE
   }
 
   /** Returns a cursor over a bucket. The cursors of a file share one buffer, so only one may be in use at a time. */
-  rowsOf(bucket: Bucket, options: Omit<PagedRowsOptions, 'checksums'> = {}): PagedRows {
+  allRows(bucket: Bucket, options: Omit<PagedRowsOptions, 'checksums'> = {}): PagedRows {
     const index = bucketIndex[bucket]
     const checksums = this.digests && { bucket: index, digest: this.digests[index]! }
     return new PagedRows(this.pages, this.tableOf(bucket), { ...options, checksums })
+  }
+
+  peek(bucket: Bucket, key: Uint8Array): Borrowed | undefined {
+    return this.allRows(bucket).peek(key)
+  }
+
+  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
+    this.allRows(bucket).scan(from, to, visit)
   }
 }
 
 /** Opens the file at `path` for reading its pages. The caller closes `pages`. */
 export function openBuckets(path: string): PagedBuckets {
-  return new PagedBuckets(new PageFile(path))
+  const pages = new PageFile(path)
+  try {
+    return new PagedBuckets(pages)
+  } catch (error) {
+    pages.close()
+    throw error
+  }
 }

@@ -2,7 +2,7 @@
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
-import type { Backend, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
+import type { Backend, BboltExport, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
 import { type Bucket, bucketNames } from './buckets.ts'
 import { BufferedBackend, type BufferedBackendOptions } from './buffered-backend.ts'
 import { type Closer, openCloser } from './closer-thread.ts'
@@ -16,6 +16,7 @@ import { LmdbFile } from './lmdb-open.ts'
 import { RowWriter } from './lmdb-writing.ts'
 import {
   lockFileOf,
+  newestHead,
   removeStrayLocks,
   removeTemporaryFiles,
   syncPath,
@@ -26,7 +27,6 @@ import { rewriteRows } from './rewrite-thread.ts'
 import { type PendingRow, REMOVED, type RowBatch } from './row-batch.ts'
 import {
   PAGE_OVERHEAD_MAX,
-  type PinnedExport,
   type RowStore,
   type StoreReplacement,
   type StoreSnapshot,
@@ -67,7 +67,7 @@ export function openLmdbBackend(options: LmdbBackendOptions): Backend {
  * Stores the rows of a backend in an LMDB file.
  *
  * Each commit is one LMDB transaction, which lmdb-js runs and syncs on its own thread before the promise resolves.
- * Reads run on the calling thread, directly from the memory map.
+ * Reads run on the calling thread.
  */
 export class LmdbStore implements RowStore {
   #path: string
@@ -85,11 +85,6 @@ export class LmdbStore implements RowStore {
   /** Computed on demand and cached until the next commit. */
   #size: number | undefined
   #reclaimableBytes: number | undefined
-  /**
-   * The view of the latest commit, for `peek`. Without one, lmdb-js starts a read transaction in every event-loop
-   * iteration that reads, and wakes the thread a millisecond later to end it.
-   */
-  #latest: StoreSnapshot | undefined
   /** Whether the last commit found the disk full. */
   #wasFull = false
   #isClosed = false
@@ -131,7 +126,7 @@ export class LmdbStore implements RowStore {
   }
 
   corrupt(what: string): BackendError {
-    return this.#file.view.corrupt(what)
+    return this.#file.corrupt(what)
   }
 
   /** Passes on an error of work that does not read through the map. */
@@ -143,7 +138,7 @@ export class LmdbStore implements RowStore {
   /** Verifies that the file is as the last commit left it. @returns a copy of its digests */
   #checkLatest(): Digest[] | undefined {
     if (this.#digests === undefined) return undefined
-    this.#file.root.resetReadTxn()
+    this.#file.refresh()
     const stored = this.#file.view.digests()
     if (!encodeDigests(stored).equals(encodeDigests(this.#digests)))
       throw this.corrupt('its last commit is lost')
@@ -154,9 +149,7 @@ export class LmdbStore implements RowStore {
     try {
       prepare()
       checkPages(path, { defersKeys: this.#defersKeys })
-      const file = this.#map(path)
-      if (file.seedFreeList() && this.#isSynced) syncPathNow(path)
-      return file
+      return this.#map(path)
     } catch (error) {
       if (error instanceof BackendError) throw error
       const cause = trueCause(path, error)
@@ -172,11 +165,18 @@ export class LmdbStore implements RowStore {
       wantedBytes: this.#wantedBytes,
       leavesRoomForCopy: path === this.#path,
     })
-    return new LmdbFile(path, { noSync: !this.#isSynced, mapBytes })
+    const file = new LmdbFile(path, { noSync: !this.#isSynced, mapBytes })
+    try {
+      if (file.seedFreeList() && this.#isSynced) syncPathNow(path)
+    } catch (error) {
+      void file.close()
+      throw error
+    }
+    return file
   }
 
-  peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    return (this.#latest ??= this.#live().snapshot()).peek(bucket, key)
+  peek(bucket: Bucket, key: Uint8Array, readsAhead?: boolean): Uint8Array | undefined {
+    return this.#live().view.peek(bucket, key, readsAhead)
   }
 
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
@@ -261,8 +261,7 @@ export class LmdbStore implements RowStore {
 
   /** Drops what is known about the latest commit. */
   #forgetLatest(): void {
-    this.#latest?.close()
-    this.#latest = undefined
+    this.#file.refresh()
     this.#size = undefined
     this.#reclaimableBytes = undefined
   }
@@ -293,22 +292,33 @@ export class LmdbStore implements RowStore {
       renameSync(temporary, this.#path)
     } catch (error) {
       closer?.close()
-      await next?.root.close()
+      await next?.close()
       removeTemporaryFiles(this.#path)
-      throw error
+      throw trueCause(temporary, error)
     }
     this.#useInstead(next, closer)
     await this.#settle(temporary, () => onStep('renamed'))
     onStep('finished')
   }
 
-  async pinExport(options: ExportOptions): Promise<PinnedExport> {
+  async exportBbolt(options: ExportOptions): Promise<BboltExport> {
     this.#checkLatest()
-    const thread = new ExportThread(this.#path, options, (error) => this.#reported(error))
+    const { path, descriptor } = this.#live()
+    const pinned = this.snapshot()
+    let thread: ExportThread
+    try {
+      const file = { path, descriptor, head: newestHead(descriptor, path) }
+      thread = new ExportThread(file, options, (error) => this.#reported(error))
+    } catch (error) {
+      pinned.close()
+      throw this.#reported(error)
+    }
     this.#exports.add(thread)
-    void thread.ended.then(() => this.#exports.delete(thread))
-    await thread.pinned
-    return thread
+    void thread.ended.then(() => {
+      pinned.close()
+      this.#exports.delete(thread)
+    })
+    return thread.measured
   }
 
   openReplacement(path: string): LmdbReplacement {
@@ -365,8 +375,7 @@ export class LmdbStore implements RowStore {
     for (const thread of this.#exports) thread.close(closed)
     await Promise.all([...this.#exports].map((thread) => thread.ended))
     this.#isClosed = true
-    this.#forgetLatest()
-    await this.#file.root.close()
+    await this.#file.close()
   }
 }
 
@@ -401,7 +410,7 @@ class LmdbReplacement implements StoreReplacement {
   async close(): Promise<void> {
     if (this.#isTaken) return
     this.#isTaken = true
-    await this.#file.root.close()
+    await this.#file.close()
     rmSync(lockFileOf(this.path), { force: true })
   }
 }

@@ -1,13 +1,16 @@
-/** Reads rows through LMDB's memory map, and verifies each before it is returned. */
-import type { RangeOptions, Transaction } from 'lmdb'
-import { type Borrowed, endLoan, messageOf } from '@etcd-ts/platform'
+/**
+ * Reads the rows of one commit, and verifies each before it is returned. Single rows are looked up through LMDB's memory
+ * map. Consecutive rows are read from their pages, which costs one system call and one CRC for many.
+ */
+import type { Transaction } from 'lmdb'
+import { type Borrowed, endLoan } from '@etcd-ts/platform'
 import type { RowVisitor } from './backend.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
-import { CHECKSUM_BYTES, Digest, checksumOf, decodeDigests } from './checksums.ts'
-import { type BackendError, type CorruptRow, corruptFile, corruptRow } from './error.ts'
-import { compareBytes } from './key-order.ts'
-import { isCorruption } from './lmdb-failures.ts'
-import { DIGESTS_KEY } from './lmdb-file.ts'
+import { CHECKSUM_BYTES, type Digest, checksumOf, decodeDigests } from './checksums.ts'
+import { type BackendError, type CorruptRow, corruptRow, isCorruptFile } from './error.ts'
+import { DIGESTS_KEY, tableKey } from './lmdb-file.ts'
+import { PageFile, TABLE_BYTES } from './lmdb-pages.ts'
+import { NO_TABLE, PagedRows } from './lmdb-rows.ts'
 import type { Table } from './lmdb-writing.ts'
 import type { StoreReader } from './row-store.ts'
 
@@ -18,18 +21,33 @@ import type { StoreReader } from './row-store.ts'
 const REREAD: ReadonlySet<Bucket> = new Set(['cluster', 'members', 'members_removed', 'meta'])
 const NO_BYTES = new Uint8Array(0)
 
+/** A cursor over a bucket in a view, and the memory into which it reads. */
+export interface PageCursor {
+  readonly view: LmdbView
+  readonly bucket: Bucket
+  readonly rows: PagedRows
+  readonly memory: Buffer
+}
+
 export interface ViewedFile {
   readonly path: string
+  readonly descriptor: number
+  /** The cursor that was used last, unless it is in use. The next read continues with it, or reuses its memory. */
+  idleCursor: PageCursor | undefined
   /** The main table. */
   readonly root: Table
   readonly tables: readonly Table[]
   readonly hasChecksums: boolean
   /** Called with each corruption before it is thrown. */
   onCorrupt(error: BackendError): void
+  /** Reports a corruption. @returns the error to throw */
+  corrupt(what: string, row?: CorruptRow): BackendError
+  /** Reports an error of LMDB if it means corruption. @returns the error to throw */
+  translate(error: unknown): unknown
 }
 
 interface ReadOptions {
-  readonly transaction?: Transaction
+  readonly transaction: Transaction
 }
 
 interface ValueBuffer extends Buffer {
@@ -57,23 +75,30 @@ export class LmdbView implements StoreReader {
   readonly #file: ViewedFile
   readonly #options: ReadOptions
 
-  /** @param transaction default: whichever commit is the latest in each event-loop iteration */
-  constructor(file: ViewedFile, transaction?: Transaction) {
+  constructor(file: ViewedFile, transaction: Transaction) {
     this.#file = file
-    this.#options = transaction === undefined ? {} : { transaction }
+    this.#options = { transaction }
   }
 
-  peek(bucket: Bucket, key: Uint8Array): Borrowed | undefined {
+  peek(bucket: Bucket, key: Uint8Array, readsAhead = false): Borrowed | undefined {
     const { tables, hasChecksums } = this.#file
     const index = bucketIndex[bucket]
     if (bucket !== 'key' && hasChecksums && REREAD.has(bucket))
       this.scan(bucket, NO_BYTES, undefined, () => true)
+    if (readsAhead) return this.#peekInPages(bucket, key)
     const found = this.#get(tables[index]!, key)
     if (found === undefined) return undefined
     const { bytes, memory, view, at } = found
     if (!hasChecksums) return new Uint8Array(memory, at, bytes.length)
     const length = this.#verify(bucket, key, view, at, at + bytes.length) - at
     return new Uint8Array(memory, at, length)
+  }
+
+  #peekInPages(bucket: Bucket, key: Uint8Array): Borrowed | undefined {
+    const cursor = this.#takeCursor(bucket, key)
+    const value = cursor.rows.peek(key)
+    this.#file.idleCursor = cursor
+    return value
   }
 
   /** Returns the checksum that is stored with a row, without verifying it. */
@@ -88,50 +113,41 @@ export class LmdbView implements StoreReader {
   digests(): Digest[] {
     const found = this.#get(this.#file.root, DIGESTS_KEY)
     const digests = found && decodeDigests(new Uint8Array(found.memory, found.at, found.bytes.length))
-    if (digests === undefined) throw this.corrupt('its digests are missing')
+    if (digests === undefined) throw this.#file.corrupt('its digests are missing')
     return digests
   }
 
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
-    const { tables, hasChecksums } = this.#file
-    const options: RangeOptions = { ...this.#options, start: from }
-    if (to !== undefined) options.end = to
-    const seen = new Digest()
-    let view: DataView = new DataView(NO_BYTES.buffer)
-    try {
-      if (from.length > 0) this.#checkLookup(bucket, from)
-      for (const { key, value } of tables[bucketIndex[bucket]]!.getRange(options)) {
-        // A caller that continues from such a row would never finish.
-        if (compareBytes(key, 0, key.length, from, 0, from.length) < 0)
-          throw this.corrupt(`the keys of the bucket ${bucket} do not ascend`)
-        let { length } = value
-        if (hasChecksums) {
-          const { buffer, byteOffset: at } = value
-          if (view.buffer !== buffer) view = new DataView(buffer)
-          const end = this.#verify(bucket, key, view, at, at + length)
-          seen.add(view.getUint32(end, true))
-          length = end - at
-        }
-        if (!visit(key, value.subarray(0, length))) return
-      }
-    } catch (error) {
-      throw this.translate(error)
-    }
-    const isWhole = hasChecksums && from.length === 0 && to === undefined
-    if (isWhole && !seen.equals(this.digests()[bucketIndex[bucket]]!))
-      throw this.corrupt(`rows of the bucket ${bucket} are missing or stale`)
+    const cursor = this.#takeCursor(bucket, from)
+    cursor.rows.scan(from, to, visit)
+    this.#file.idleCursor = cursor
   }
 
-  /** Branch pages have no checksums, and a wrong key in one leads a lookup past intact rows. The row before shows that. */
-  #checkLookup(bucket: Bucket, key: Uint8Array): void {
-    const table = this.#file.tables[bucketIndex[bucket]]!
-    if (this.#get(table, key) !== undefined) return
-    // The default `end` excludes keys that start with a zero byte.
-    const options = { ...this.#options, start: key, end: NO_BYTES, reverse: true, limit: 1 }
-    for (const before of table.getKeys(options)) {
-      if (compareBytes(before, 0, before.length, key, 0, key.length) >= 0)
-        throw this.corrupt(`a lookup misses rows of the bucket ${bucket}`)
+  /** A visitor may read too, so a cursor is not idle until its read has ended. After an error it is dropped. */
+  #takeCursor(bucket: Bucket, from: Uint8Array): PageCursor {
+    const idle = this.#file.idleCursor
+    this.#file.idleCursor = undefined
+    const continues = from.length > 0 && idle?.view === this && idle.bucket === bucket
+    return continues ? idle : this.#newCursor(bucket, idle?.memory)
+  }
+
+  #newCursor(bucket: Bucket, memory: Buffer | undefined): PageCursor {
+    const { path, descriptor, root, hasChecksums } = this.#file
+    let pages: PageFile
+    try {
+      pages = new PageFile(path, { descriptor, memory })
+    } catch (error) {
+      if (isCorruptFile(error)) this.#file.onCorrupt(error)
+      throw error
     }
+    pages.onCorrupt = (error) => this.#file.onCorrupt(error)
+    const index = bucketIndex[bucket]
+    const checksums = hasChecksums ? { bucket: index, digest: this.digests()[index]! } : undefined
+    const record = this.#get(root, tableKey(bucket, hasChecksums))
+    if (record !== undefined && record.bytes.length !== TABLE_BYTES)
+      throw this.#file.corrupt('its list of tables is invalid')
+    const table = record ? pages.tableOf(new Uint8Array(record.memory, record.at, TABLE_BYTES)) : NO_TABLE
+    return { view: this, bucket, rows: new PagedRows(pages, table, { checksums }), memory: pages.memory }
   }
 
   /** Verifies a row whose stored value is `view[at, end)`. @returns the offset of its checksum */
@@ -142,7 +158,7 @@ export class LmdbView implements StoreReader {
       checksumOf(bucketIndex[bucket], key, view, at, checksumAt) === view.getUint32(checksumAt, true)
     if (isRight) return checksumAt
     const row = corruptRow(bucket, key, new Uint8Array(view.buffer, at, end - at))
-    throw this.corrupt('a row has a wrong checksum', row)
+    throw this.#file.corrupt('a row has a wrong checksum', row)
   }
 
   /** @returns a value that is valid until the next read */
@@ -152,7 +168,7 @@ export class LmdbView implements StoreReader {
     try {
       bytes = (table as ReadableTable).getBinaryFast(key, this.#options)
     } catch (error) {
-      throw this.translate(error)
+      throw this.#file.translate(error)
     }
     if (bytes === undefined) return undefined
     if (lent?.bytes !== bytes) {
@@ -160,17 +176,5 @@ export class LmdbView implements StoreReader {
       lent = { bytes, memory, view: new DataView(memory), at }
     }
     return lent
-  }
-
-  /** Reports an error of LMDB if it means corruption. @returns the error to throw */
-  translate(error: unknown): unknown {
-    return isCorruption(error) ? this.corrupt(messageOf(error)) : error
-  }
-
-  /** Reports a corruption. @returns the error to throw */
-  corrupt(what: string, row?: CorruptRow): BackendError {
-    const error = corruptFile(this.#file.path, what, row)
-    this.#file.onCorrupt(error)
-    return error
   }
 }

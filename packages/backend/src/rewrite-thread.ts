@@ -7,7 +7,7 @@ import { type SentError, fromSent } from './bbolt/messages.ts'
 import { BackendError, isCorruptFile } from './error.ts'
 import { lockFileOf, syncPath, temporaryFileOf } from './lmdb-file.ts'
 import { openBuckets } from './lmdb-rows.ts'
-import { startLmdbThread } from './lmdb-thread.ts'
+import { startAddonThread } from './addon-thread.ts'
 
 export interface RewriteTask {
   /** Must not be written to until the task is done. */
@@ -26,8 +26,7 @@ export type RewriteMessage =
 
 /**
  * Copies all rows of a database into a new, densely packed data file on a worker thread. Resolves when the file's
- * content is durable and the worker has exited. The caller removes the lock file, and after a failure also the
- * target.
+ * content is durable and the worker has exited. After a failure, the caller removes the target.
  *
  * @returns a summary of the source if it is a bbolt file
  * @throws BackendError `foreignFile`, `corruptFile`, `keyTooLong`, `transferFailed`, or `closed` if the signal aborts
@@ -40,7 +39,7 @@ export function rewriteRows(
     const { signal } = options
     const closed = new BackendError('closed', 'the import was aborted')
     if (signal?.aborted === true) throw closed
-    const worker = startLmdbThread(new URL('./rewrite-worker.js', import.meta.url), 'lmdb-rewrite', task)
+    const worker = startAddonThread(new URL('./rewrite-worker.js', import.meta.url), 'lmdb-rewrite', task)
     const failed = `cannot write ${task.target}`
     let outcome: Imported | undefined | BackendError = new BackendError(
       'transferFailed',
@@ -73,7 +72,6 @@ export async function importBbolt(options: ImportOptions): Promise<Imported> {
   try {
     const task = { source, format: 'bbolt', target: temporary } as const
     const imported = await rewriteRows(task, options)
-    rmSync(lockFileOf(temporary), { force: true })
     renameSync(temporary, target)
     await syncPath(dirname(target))
     return imported!

@@ -4,8 +4,8 @@ import type { BackendError } from './error.ts'
 import type { RowBatch } from './row-batch.ts'
 
 export interface StoreReader {
-  /** Returns a view of the value that is valid until the next call to the store, or undefined. */
-  peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
+  /** @see Backend.peek */
+  peek(bucket: Bucket, key: Uint8Array, readsAhead?: boolean): Uint8Array | undefined
   /** @see RowReader.scan */
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
   /** Implemented if the store has something faster than repeated scans. @see RowReader.allRows */
@@ -22,11 +22,6 @@ export interface StoreReplacement extends StoreReader {
   close(): Promise<void>
 }
 
-/** An export whose rows are pinned, but whose size is not known yet. */
-export interface PinnedExport {
-  readonly measured: Promise<BboltExport>
-}
-
 /**
  * Upper bound on the ratio of page bytes to row bytes, for new rows. Rows of just over a third of a page reach it:
  * when a third one arrives, LMDB's split leaves the first alone on its page.
@@ -36,7 +31,7 @@ export const PAGE_OVERHEAD_MAX = 3
 /**
  * The durable storage under a `BufferedBackend`: LMDB, or a simulated disk in tests.
  *
- * The backend runs at most one of `commit`, `defragment`, `pinExport`, `install`, `moveTo` and `close` at a time.
+ * The backend runs at most one of `commit`, `defragment`, `exportBbolt`, `install`, `moveTo` and `close` at a time.
  */
 export interface RowStore extends StoreReader {
   /**
@@ -57,10 +52,10 @@ export interface RowStore extends StoreReader {
   reclaimableBytes(): number
   defragment(onStep: (step: DefragmentStep) => void, signal?: AbortSignal): Promise<void>
   /**
-   * Starts an export on another thread, and resolves when the rows are pinned. If not implemented, the backend
-   * exports a snapshot on the calling thread.
+   * Pins the rows before it returns, and exports them on another thread while commits go on. If not implemented, the
+   * backend exports a snapshot on the calling thread.
    */
-  pinExport?(options: ExportOptions): Promise<PinnedExport>
+  exportBbolt?(options: ExportOptions): Promise<BboltExport>
   /** Opens another data file, in addition to the store's own. @throws BackendError */
   openReplacement(path: string): StoreReplacement
   /**

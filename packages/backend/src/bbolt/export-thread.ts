@@ -1,9 +1,8 @@
 import type { Worker } from 'node:worker_threads'
 import type { BboltExport, ExportOptions } from '../backend.ts'
 import { BackendError } from '../error.ts'
-import { startLmdbThread } from '../lmdb-thread.ts'
-import type { PinnedExport } from '../row-store.ts'
-import { type ExportMessage, type ExportRequest, type ExportTask, fromSent } from './messages.ts'
+import { startAddonThread } from '../addon-thread.ts'
+import { type ExportMessage, type ExportRequest, type ExportTask, type PinnedFile, fromSent } from './messages.ts'
 
 /** How many chunks the worker may encode ahead of the consumer. */
 const CHUNKS_AHEAD = 16
@@ -24,12 +23,11 @@ function pending<T>(): Pending<T> {
   return { promise, ...settle }
 }
 
-/** Exports an LMDB file on a worker thread. The calling thread must also have the file open. */
-export class ExportThread implements PinnedExport {
+/** Exports an LMDB file on a worker thread. */
+export class ExportThread {
   readonly #worker: Worker
   readonly #lendsChunks: boolean
   readonly #onError: (error: BackendError) => void
-  readonly #pinned = pending<void>()
   readonly #measured = pending<BboltExport>()
   readonly #ended = pending<void>()
   /** Chunks received but not yet consumed. */
@@ -39,12 +37,12 @@ export class ExportThread implements PinnedExport {
   #wake: () => void = () => undefined
 
   /** @param onError receives an error of the worker before the consumer does */
-  constructor(path: string, options: ExportOptions, onError: (error: BackendError) => void) {
+  constructor(file: PinnedFile, options: ExportOptions, onError: (error: BackendError) => void) {
     const { lendsChunks = false, measuredBytesPerSecond = Infinity } = options
-    const task: ExportTask = { path, measuredBytesPerSecond }
+    const task: ExportTask = { file, measuredBytesPerSecond }
     this.#onError = onError
     this.#lendsChunks = lendsChunks
-    this.#worker = startLmdbThread(new URL('./export-worker.js', import.meta.url), 'bbolt-export', task)
+    this.#worker = startAddonThread(new URL('./export-worker.js', import.meta.url), 'bbolt-export', task)
     this.#worker.on('message', (message: ExportMessage) => this.#received(message))
     this.#worker.on('error', (cause) => {
       this.#fail(new BackendError('transferFailed', `the export failed: ${cause.message}`, { cause }))
@@ -55,16 +53,11 @@ export class ExportThread implements PinnedExport {
     })
   }
 
-  /** Resolves when later commits can no longer change the exported rows. */
-  get pinned(): Promise<void> {
-    return this.#pinned.promise
-  }
-
   get measured(): Promise<BboltExport> {
     return this.#measured.promise
   }
 
-  /** Resolves when the thread has closed the file. */
+  /** Resolves when the thread has exited. */
   get ended(): Promise<void> {
     return this.#ended.promise
   }
@@ -82,9 +75,6 @@ export class ExportThread implements PinnedExport {
 
   #received(message: ExportMessage): void {
     switch (message.kind) {
-      case 'pinned':
-        this.#pinned.resolve()
-        break
       case 'measured':
         this.#measured.resolve({
           sizeBytes: message.sizeBytes,
@@ -114,7 +104,6 @@ export class ExportThread implements PinnedExport {
     if (this.#state !== 'running') return
     this.#state = error
     this.#arrived.length = 0
-    this.#pinned.reject(error)
     this.#measured.reject(error)
     this.#wake()
   }

@@ -1,13 +1,9 @@
-/**
- * The worker of `ExportThread`, which encodes an LMDB file as a bbolt file. Its own read transaction pins the pages,
- * so later commits do not affect the export.
- */
+/** The worker of `ExportThread`, which encodes the pinned commit of an LMDB file as a bbolt file. */
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
-import type { Bucket } from '../buckets.ts'
-import { LmdbFile, SHARED_MAP } from '../lmdb-open.ts'
-import { type PagedBuckets, openBuckets } from '../lmdb-rows.ts'
-import { lmdbTask, outsideLmdb } from '../lmdb-thread.ts'
+import { PageFile } from '../lmdb-pages.ts'
+import { PagedBuckets } from '../lmdb-rows.ts'
+import { threadTask, outsideAddons } from '../addon-thread.ts'
 import { encodeBbolt, measureBbolt, sizeOf } from './encode.ts'
 import { type ExportMessage, type ExportRequest, type ExportTask, toSent } from './messages.ts'
 
@@ -15,16 +11,13 @@ import { type ExportMessage, type ExportRequest, type ExportTask, toSent } from 
 const STEP_BYTES = 4 * 1024 * 1024
 
 const port = parentPort!
-const { path, measuredBytesPerSecond } = lmdbTask<ExportTask>()
+const { file, measuredBytesPerSecond } = threadTask<ExportTask>()
 
 function send(message: ExportMessage, transfer: ArrayBuffer[] = []): void {
   port.postMessage(message, transfer)
 }
 
 async function run(): Promise<void> {
-  const file = new LmdbFile(path, { readOnly: true, mapBytes: SHARED_MAP })
-  const pinned = file.snapshot()
-  let buckets: PagedBuckets | undefined
   let isClosed = false
   let wanted = 0
   const spare: ArrayBuffer[] = []
@@ -37,20 +30,16 @@ async function run(): Promise<void> {
     }
     wake()
   })
-  try {
-    // Commits wait for `pinned`, so the newest root in the file is still that of the read transaction.
-    buckets = openBuckets(path)
-    const { pages } = buckets
-    let readBytes = 0
-    pages.onReached = (_, count) => (readBytes += count * pages.pageSize)
-    const view = { ...pinned, allRows: (bucket: Bucket) => buckets!.rowsOf(bucket) }
-    send({ kind: 'pinned' })
+  const pages = new PageFile(file.path, file)
+  let readBytes = 0
+  pages.onReached = (_, count) => (readBytes += count * pages.pageSize)
+  const view = new PagedBuckets(pages)
     const measuring = measureBbolt(view, () => readBytes >= STEP_BYTES)
     let measured = measuring.next()
     while (measured.done !== true) {
       const restMs = (1000 * readBytes) / measuredBytesPerSecond
       readBytes = 0
-      await outsideLmdb(restMs > 0 ? setTimeout(restMs) : setImmediate())
+      await outsideAddons(restMs > 0 ? setTimeout(restMs) : setImmediate())
       if (isClosed) return
       measured = measuring.next()
     }
@@ -59,7 +48,7 @@ async function run(): Promise<void> {
     const chunks = encodeBbolt(view, layout, spare)
     while (!isClosed) {
       if (wanted === 0) {
-        await outsideLmdb(new Promise<void>((resolve) => (wake = resolve)))
+        await outsideAddons(new Promise<void>((resolve) => (wake = resolve)))
         continue
       }
       const chunk = chunks.next()
@@ -69,13 +58,8 @@ async function run(): Promise<void> {
       }
       wanted--
       send({ kind: 'chunk', bytes: chunk.value }, [chunk.value.buffer as ArrayBuffer])
-      await outsideLmdb(setImmediate())
+      await outsideAddons(setImmediate())
     }
-  } finally {
-    buckets?.pages.close()
-    pinned.close()
-    await file.root.close()
-  }
 }
 
 run()

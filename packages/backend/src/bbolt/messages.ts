@@ -1,5 +1,6 @@
 /** The messages of the export worker, and the form in which any worker sends an error. */
 import { BackendError, type BackendErrorReason, type CorruptRow } from '../error.ts'
+import type { Head } from '../lmdb-file.ts'
 
 /** Structured cloning would drop an error's `reason` and `code`. */
 export interface SentError {
@@ -9,15 +10,21 @@ export interface SentError {
   readonly row: CorruptRow | undefined
 }
 
-export interface ExportTask {
+/** A data file whose commit `head` is pinned, and whose descriptor stays open, until the worker has exited. */
+export interface PinnedFile {
   readonly path: string
+  readonly descriptor: number
+  readonly head: Head
+}
+
+export interface ExportTask {
+  readonly file: PinnedFile
   /** @see ExportOptions.measuredBytesPerSecond */
   readonly measuredBytesPerSecond: number
 }
 
 /** Sent by the worker, in this order; an error may come at any time. It sends only as many chunks as were requested. */
 export type ExportMessage =
-  | { readonly kind: 'pinned' }
   | { readonly kind: 'measured'; readonly sizeBytes: number }
   | { readonly kind: 'chunk'; readonly bytes: Uint8Array }
   | { readonly kind: 'end' }

@@ -13,6 +13,29 @@ const NAME = Buffer.from('key')
 /** Rows of `meta` that differ between members with the same data. */
 const UNHASHED_META = new Set(['consistent_index', 'term', 'storageVersion', 'stateInDoubt'])
 
+const HASH_BUFFER_BYTES = 64 * 1024
+
+/** The CRC-32C of many short inputs. They are collected first, because the CRC of a long input is several times faster. */
+class RowHash {
+  readonly #buffer = new Uint8Array(HASH_BUFFER_BYTES)
+  #length = 0
+  #crc = 0
+
+  add(bytes: Uint8Array): void {
+    if (this.#length + bytes.length <= HASH_BUFFER_BYTES) {
+      this.#buffer.set(bytes, this.#length)
+      this.#length += bytes.length
+    } else {
+      this.#crc = crc32c(bytes, 0, bytes.length, this.value)
+      this.#length = 0
+    }
+  }
+
+  get value(): number {
+    return crc32c(this.#buffer, 0, this.#length, this.#crc)
+  }
+}
+
 /** Decides which rows at or below the compaction revision a hash covers. */
 export interface KeepRule {
   /** No row is kept. The hash then covers whatever the compaction left, readable or not. */
@@ -48,7 +71,7 @@ export class HistoryHash {
   readonly #compacted: number
   readonly #kept: KeepRule
   readonly #reader = new KeyValueReader()
-  #crc = crc32c(NAME)
+  readonly #hash = new RowHash()
   /** The number of rows up to the revision that were added, whether or not they were hashed. */
   rows = 0
 
@@ -57,6 +80,7 @@ export class HistoryHash {
     this.#revision = revision
     this.#compacted = compacted
     this.#kept = kept
+    this.#hash.add(NAME)
   }
 
   /** Adds a row of the bucket `key`. Rows must be added in key order. */
@@ -69,7 +93,8 @@ export class HistoryHash {
       if (isTombstone && main === this.#compacted) return
       if (!this.#isKept(main, isTombstone, key, value)) return
     }
-    this.#crc = crc32c(value, 0, value.length, crc32c(key, 0, key.length, this.#crc))
+    this.#hash.add(key)
+    this.#hash.add(value)
   }
 
   #isKept(main: number, isTombstone: boolean, key: Uint8Array, value: Uint8Array): boolean {
@@ -83,7 +108,7 @@ export class HistoryHash {
   }
 
   get value(): number {
-    return this.#crc
+    return this.#hash.value
   }
 }
 
@@ -97,15 +122,16 @@ export async function hashBackend(backend: Backend, scheduler: Scheduler): Promi
 }
 
 function* hashBuckets(reader: RowReader, limits: Limits): Task<number> {
-  let crc = 0
+  const hash = new RowHash()
   for (const bucket of bucketNames) {
-    crc = crc32c(Buffer.from(bucket), 0, bucket.length, crc)
+    hash.add(Buffer.from(bucket))
     yield* scanRows(reader, { bucket }, limits, (key, value) => {
       if (bucket === 'meta' && UNHASHED_META.has(Buffer.from(key).toString('latin1'))) return
-      crc = crc32c(value, 0, value.length, crc32c(key, 0, key.length, crc))
+      hash.add(key)
+      hash.add(value)
     })
   }
-  return crc
+  return hash.value
 }
 
 interface History {

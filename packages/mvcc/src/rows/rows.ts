@@ -18,6 +18,11 @@ const BUCKET = 'key'
 /** Larger ranges bypass the cache, so that a scan does not evict the hot rows. */
 export const CACHED_RANGE_ROWS_MAX = 1000
 
+/** Rows that are at most this many revisions, or positions in one revision, apart are probably on the same page. */
+const NEARBY_ROWS = 8
+/** The backend reads ahead after this many nearby rows in sequence. Keys that were written in order are read that way. */
+const NEARBY_READS_MIN = 4
+
 const reader = new KeyValueReader()
 
 /** Reads and writes the bucket `key` together with its index, so that the two always agree. */
@@ -27,6 +32,8 @@ export class Rows {
   readonly sizes: RevisionSizes
   readonly #cache: RowCache
   readonly #key = new Uint8Array(REVISION_BYTES)
+  /** The row that was last read from the backend, and how many reads in sequence have led to it. */
+  readonly #lastRead = { main: 0, sub: 0, nearbyReads: 0 }
   /** The `rowBytes` of all rows, committed or not. */
   bytes: number
 
@@ -100,10 +107,20 @@ export class Rows {
 
   #stored(id: number, main: number, sub: number): Uint8Array {
     writeRevisionKey(this.#key, 0, main, sub)
-    const row = this.backend.peek(BUCKET, this.#key)
+    const row = this.backend.peek(BUCKET, this.#key, this.#isSequential(main, sub))
     if (row !== undefined) return row
     const key = JSON.stringify(Buffer.from(this.index.keyOf(id)).toString())
     throw this.backend.corrupt(`revision ${main} of the key ${key} is missing`)
+  }
+
+  #isSequential(main: number, sub: number): boolean {
+    const last = this.#lastRead
+    const distance = main === last.main ? sub - last.sub : main - last.main + sub
+    const isNearby = main >= last.main && distance > 0 && distance <= NEARBY_ROWS
+    last.nearbyReads = isNearby ? last.nearbyReads + 1 : 0
+    last.main = main
+    last.sub = sub
+    return last.nearbyReads >= NEARBY_READS_MIN
   }
 
   /** Returns the encoded pair of a live key. */

@@ -8,7 +8,7 @@ interface Start {
   readonly state: Int32Array
 }
 
-/** Set while the thread is neither loading nor running LMDB's native code. */
+/** Set while the thread is neither loading nor running a native addon. */
 const IS_OUTSIDE = 0
 /** Set when the process is exiting. */
 const IS_EXITING = 1
@@ -22,14 +22,14 @@ const resourceLimits = { codeRangeSizeMb: 16 }
 const THREAD_BYTES = 192 * 1024 * 1024
 
 /**
- * Starts a worker thread that uses LMDB. The worker reads `task` with `lmdbTask()`.
+ * Starts a worker thread that uses a native addon, such as LMDB or the CRC. The worker reads `task` with `threadTask()`.
  *
  * Process exit terminates workers wherever they are, and terminating one inside a native addon crashes or hangs the
- * process. Exit therefore blocks until the worker is in `outsideLmdb`.
+ * process. Exit therefore blocks until the worker is in `outsideAddons`.
  *
  * @throws BackendError `noAddressSpace`
  */
-export function startLmdbThread(program: URL, name: string, task: unknown): Worker {
+export function startAddonThread(program: URL, name: string, task: unknown): Worker {
   const missingBytes = THREAD_BYTES - freeAddressSpace()
   if (missingBytes > 0) throw noAddressSpace('to start a thread', missingBytes)
   const state = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
@@ -47,17 +47,17 @@ export function startLmdbThread(program: URL, name: string, task: unknown): Work
   return worker
 }
 
-export function lmdbTask<Task>(): Task {
+export function threadTask<Task>(): Task {
   const { task, state } = workerData as Start
   process.once('exit', () => leaveLibrary(state))
   return task as Task
 }
 
 /**
- * Awaits `event` at a point where the thread can be terminated safely. No other code on the thread may use LMDB until
+ * Awaits `event` at a point where the thread can be terminated safely. No other code on the thread may use an addon until
  * it returns.
  */
-export async function outsideLmdb<T>(event: Promise<T>): Promise<T> {
+export async function outsideAddons<T>(event: Promise<T>): Promise<T> {
   const { state } = workerData as Start
   leaveLibrary(state)
   try {

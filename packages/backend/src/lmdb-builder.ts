@@ -1,0 +1,279 @@
+/**
+ * Writes a new, densely packed data file from rows in key order, without LMDB, whose every `put` is a native call and a
+ * lookup. `lmdb-pages.ts` and `lmdb-file.ts` describe the pages. Children precede their parents in the file.
+ */
+import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { CHECKSUM_BYTES, checksumAt, emptyDigests, encodeDigests } from './checksums.ts'
+import { compareBytes } from './key-order.ts'
+import { DIGESTS_KEY, PAGE_BYTES, encodeMetaPage, tableKey } from './lmdb-file.ts'
+import {
+  Flag,
+  HEADER_BYTES,
+  KIND_AT,
+  Kind,
+  META_PAGES,
+  NODES_START_AT,
+  NODE_HEADER_BYTES,
+  OFFSETS_END_AT,
+  PAGE_COUNT_AT,
+  TABLE_BYTES,
+  TRANSACTION_AT,
+  nodeAt,
+  uint16,
+} from './lmdb-pages.ts'
+
+const TRANSACTION = 1
+const OFFSET_BYTES = 2
+/** LMDB moves the value of a larger node to overflow pages, so that a leaf has room for two nodes. */
+const NODE_BYTES_MAX = (PAGE_BYTES - HEADER_BYTES) / 2 - OFFSET_BYTES
+const REFERENCE_BYTES = 24
+const WRITE_BYTES = 256 * 1024
+
+/** Writes `bytes` to the file at `position`. They are reused afterwards. */
+export type WriteAt = (bytes: Uint8Array, position: number) => void
+
+/** Appends pages to the file, many per write. */
+class Output {
+  readonly #writeAt: WriteAt
+  readonly #buffer = new Uint8Array(WRITE_BYTES)
+  #bufferedBytes = 0
+  nextPage = META_PAGES
+
+  constructor(writeAt: WriteAt) {
+    this.#writeAt = writeAt
+  }
+
+  /** Appends whole pages, and fills in the header of the first. @returns its number */
+  append(pages: Buffer, kind: number): number {
+    const first = this.nextPage
+    pages.writeUIntLE(first, 0, 6)
+    pages.writeUInt8(TRANSACTION, TRANSACTION_AT)
+    pages.writeUInt8(kind, KIND_AT)
+    if (this.#bufferedBytes + pages.length > WRITE_BYTES) this.flush()
+    if (pages.length > WRITE_BYTES) {
+      this.#writeAt(pages, first * PAGE_BYTES)
+    } else {
+      this.#buffer.set(pages, this.#bufferedBytes)
+      this.#bufferedBytes += pages.length
+    }
+    this.nextPage += pages.length / PAGE_BYTES
+    return first
+  }
+
+  flush(): void {
+    const position = this.nextPage * PAGE_BYTES - this.#bufferedBytes
+    this.#writeAt(this.#buffer.subarray(0, this.#bufferedBytes), position)
+    this.#bufferedBytes = 0
+  }
+}
+
+/** A leaf or branch that is being filled. */
+class NodePage {
+  readonly bytes = Buffer.alloc(PAGE_BYTES)
+  readonly view = new DataView(this.bytes.buffer)
+  count = 0
+  #nodesAt = PAGE_BYTES
+
+  /** @param length of a node's key and value */
+  hasRoom(length: number): boolean {
+    const offsetsEnd = HEADER_BYTES + OFFSET_BYTES * (this.count + 1)
+    return offsetsEnd + NODE_HEADER_BYTES + length + (length & 1) <= this.#nodesAt
+  }
+
+  /** Adds a node with the two numbers of its header. @returns the offset of the space for its value */
+  add(low: number, high: number, key: Uint8Array, valueLength: number): number {
+    const length = key.length + valueLength
+    const node = (this.#nodesAt -= NODE_HEADER_BYTES + length + (length & 1))
+    this.view.setUint16(HEADER_BYTES + OFFSET_BYTES * this.count++, node - HEADER_BYTES, true)
+    this.view.setUint32(node, low, true)
+    this.view.setUint16(node + 4, high, true)
+    this.view.setUint16(node + 6, key.length, true)
+    this.bytes.set(key, node + NODE_HEADER_BYTES)
+    return node + NODE_HEADER_BYTES + key.length
+  }
+
+  firstKey(): Uint8Array {
+    const keyAt = nodeAt(this.bytes, 0, 0) + NODE_HEADER_BYTES
+    return new Uint8Array(this.bytes.subarray(keyAt, keyAt + uint16(this.bytes, keyAt - 2)))
+  }
+
+  /** Whether `key` is above the key of the last node. */
+  endsBelow(key: Uint8Array): boolean {
+    if (this.count === 0) return true
+    const keyAt = this.#nodesAt + NODE_HEADER_BYTES
+    return compareBytes(this.bytes, keyAt, uint16(this.bytes, keyAt - 2), key, 0, key.length) < 0
+  }
+
+  /** Writes the page and empties it. @returns its number */
+  writeTo(output: Output, kind: number): number {
+    this.view.setUint16(OFFSETS_END_AT, OFFSET_BYTES * this.count, true)
+    this.view.setUint16(NODES_START_AT, this.#nodesAt - HEADER_BYTES, true)
+    const page = output.append(this.bytes, kind)
+    this.bytes.fill(0)
+    this.count = 0
+    this.#nodesAt = PAGE_BYTES
+    return page
+  }
+}
+
+/** A page that has been written, and the lowest key in or below it. */
+interface Child {
+  readonly page: number
+  readonly key: Uint8Array
+}
+
+/** The children of the branch that is being filled at one level, and the bytes that their nodes take at most. */
+interface OpenBranch {
+  readonly children: Child[]
+  bytes: number
+}
+
+const NO_KEY = new Uint8Array(0)
+
+function branchBytesOf({ key }: Child): number {
+  return OFFSET_BYTES + NODE_HEADER_BYTES + key.length + (key.length & 1)
+}
+
+/** Bulk-loads the B-tree of one table. */
+class TableBuilder {
+  readonly #output: Output
+  readonly #branchPage = new NodePage()
+  /** Lowest level first. */
+  readonly #branches: OpenBranch[] = []
+  readonly #counts = { branches: 0, leaves: 0, overflowPages: 0, rows: 0 }
+  readonly leaf = new NodePage()
+
+  constructor(output: Output) {
+    this.#output = output
+  }
+
+  /** Adds a row to `leaf`. @returns the offset there of the space for `spaceBytes` */
+  add(key: Uint8Array, valueLength: number, flags = 0, spaceBytes = valueLength): number {
+    if (!this.leaf.hasRoom(key.length + spaceBytes)) this.#writeLeaf()
+    this.#counts.rows++
+    return this.leaf.add(valueLength, flags, key, spaceBytes)
+  }
+
+  /** Adds a row whose value is on overflow pages. @param pages those pages, with the value after the header */
+  addLong(key: Uint8Array, valueLength: number, pages: Buffer): void {
+    const count = pages.length / PAGE_BYTES
+    pages.writeUInt32LE(count, PAGE_COUNT_AT)
+    const first = this.#output.append(pages, Kind.long)
+    this.#counts.overflowPages += count
+    const at = this.add(key, valueLength, Flag.long, REFERENCE_BYTES)
+    for (const [i, field] of [first, TRANSACTION, count].entries())
+      this.leaf.bytes.writeUIntLE(field, at + 8 * i, 6)
+  }
+
+  #writeLeaf(): void {
+    const key = this.leaf.firstKey()
+    this.#counts.leaves++
+    this.#addChild(0, { key, page: this.leaf.writeTo(this.#output, Kind.leaf) })
+  }
+
+  #addChild(level: number, child: Child): void {
+    const branch = (this.#branches[level] ??= { children: [], bytes: 0 })
+    if (HEADER_BYTES + branch.bytes + branchBytesOf(child) > PAGE_BYTES) {
+      // A branch must have two children, so the next one starts with the last of this one.
+      const last = branch.children.pop()!
+      this.#writeBranch(level)
+      branch.children.push(last)
+      branch.bytes = branchBytesOf(last)
+    }
+    branch.children.push(child)
+    branch.bytes += branchBytesOf(child)
+  }
+
+  #writeBranch(level: number): void {
+    const children = this.#branches[level]!.children.splice(0)
+    for (const [i, { page, key }] of children.entries())
+      this.#branchPage.add(page >>> 0, Math.floor(page / 2 ** 32), i === 0 ? NO_KEY : key, 0)
+    this.#counts.branches++
+    const page = this.#branchPage.writeTo(this.#output, Kind.branch)
+    this.#addChild(level + 1, { key: children[0]!.key, page })
+  }
+
+  /** Writes the open pages. @returns the table's record */
+  finish(): Buffer {
+    const record = Buffer.alloc(TABLE_BYTES)
+    if (this.leaf.count === 0) return record.fill(0xff, 40)
+    this.#writeLeaf()
+    // Only the level above the root has a single child.
+    let level = 0
+    while (this.#branches[level]!.children.length > 1) this.#writeBranch(level++)
+    const { branches, leaves, overflowPages, rows } = this.#counts
+    const root = this.#branches[level]!.children[0]!.page
+    record.writeUInt16LE(level + 1, 6)
+    for (const [i, field] of [branches, leaves, overflowPages, rows, root].entries())
+      record.writeUIntLE(field, 8 + 8 * i, 6)
+    return record
+  }
+}
+
+/** Its methods throw what `writeAt` throws. The file is valid once `finish` has returned. Its free list is empty. */
+export class DataFileBuilder {
+  readonly #writeAt: WriteAt
+  readonly #output: Output
+  /** By bucket index. */
+  readonly #tables: readonly TableBuilder[]
+  readonly #digests = emptyDigests()
+  /** Reused for every row whose value needs overflow pages. */
+  #longRow = Buffer.alloc(0)
+
+  constructor(writeAt: WriteAt) {
+    this.#writeAt = writeAt
+    this.#output = new Output(writeAt)
+    this.#tables = bucketNames.map(() => new TableBuilder(this.#output))
+  }
+
+  /** Appends a row to a bucket. @returns false, having added nothing, unless its key is above all others there */
+  add(bucket: Bucket, key: Uint8Array, value: Uint8Array): boolean {
+    const index = bucketIndex[bucket]
+    const table = this.#tables[index]!
+    if (!table.leaf.endsBelow(key)) return false
+    const length = value.length + CHECKSUM_BYTES
+    if (NODE_HEADER_BYTES + key.length + length > NODE_BYTES_MAX) {
+      table.addLong(key, length, this.#overflowPages(index, key, value))
+    } else {
+      const valueAt = table.add(key, length)
+      table.leaf.bytes.set(value, valueAt)
+      this.#seal(index, table.leaf.view, valueAt - key.length, valueAt + value.length)
+    }
+    return true
+  }
+
+  /** Writes the checksum of the row in `view[keyAt, end)` after it. */
+  #seal(bucket: number, view: DataView, keyAt: number, end: number): void {
+    const checksum = checksumAt(bucket, view, keyAt, end)
+    view.setUint32(end, checksum, true)
+    this.#digests[bucket]!.add(checksum)
+  }
+
+  #overflowPages(bucket: number, key: Uint8Array, value: Uint8Array): Buffer {
+    const usedBytes = HEADER_BYTES + value.length + CHECKSUM_BYTES
+    const end = key.length + Math.ceil(usedBytes / PAGE_BYTES) * PAGE_BYTES
+    if (this.#longRow.length < end) this.#longRow = Buffer.alloc(2 * end)
+    const row = this.#longRow
+    // The key stands in front of the value for the checksum, and is then overwritten by the page header.
+    const valueAt = key.length + HEADER_BYTES
+    row.set(key, HEADER_BYTES)
+    row.set(value, valueAt)
+    this.#seal(bucket, new DataView(row.buffer), HEADER_BYTES, valueAt + value.length)
+    return row.subarray(key.length, end).fill(0, 0, HEADER_BYTES).fill(0, usedBytes)
+  }
+
+  finish(): void {
+    const rows = bucketNames.map((bucket, index) => ({
+      key: tableKey(bucket, true),
+      value: this.#tables[index]!.finish(),
+      flags: Flag.table as number,
+    }))
+    rows.push({ key: DIGESTS_KEY, value: encodeDigests(this.#digests), flags: 0 })
+    const main = new TableBuilder(this.#output)
+    for (const { key, value, flags } of rows.toSorted((a, b) => a.key.compare(b.key)))
+      main.leaf.bytes.set(value, main.add(key, value.length, flags))
+    const head = { mainTable: main.finish(), lastPage: this.#output.nextPage - 1, transaction: TRANSACTION }
+    this.#output.flush()
+    for (let page = 0; page < META_PAGES; page++) this.#writeAt(encodeMetaPage(page, head), page * PAGE_BYTES)
+  }
+}
