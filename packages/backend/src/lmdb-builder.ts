@@ -22,7 +22,8 @@ import {
   uint16,
 } from './lmdb-pages.ts'
 
-const TRANSACTION = 1
+/** The file looks as if this transaction had written all of it. */
+const TRANSACTION = 2
 const OFFSET_BYTES = 2
 /** LMDB moves the value of a larger node to overflow pages, so that a leaf has room for two nodes. */
 const NODE_BYTES_MAX = (PAGE_BYTES - HEADER_BYTES) / 2 - OFFSET_BYTES
@@ -31,6 +32,13 @@ const WRITE_BYTES = 256 * 1024
 
 /** Writes `bytes` to the file at `position`. They are reused afterwards. */
 export type WriteAt = (bytes: Uint8Array, position: number) => void
+
+/** Encodes page numbers, counts and transaction ids, in 8 bytes each. */
+function encodeNumbers(numbers: readonly number[]): Buffer {
+  const bytes = Buffer.alloc(8 * numbers.length)
+  for (const [i, number] of numbers.entries()) bytes.writeUIntLE(number, 8 * i, 6)
+  return bytes
+}
 
 /** Appends pages to the file, many per write. */
 class Output {
@@ -161,8 +169,7 @@ class TableBuilder {
     const first = this.#output.append(pages, Kind.long)
     this.#counts.overflowPages += count
     const at = this.add(key, valueLength, Flag.long, REFERENCE_BYTES)
-    for (const [i, field] of [first, TRANSACTION, count].entries())
-      this.leaf.bytes.writeUIntLE(field, at + 8 * i, 6)
+    this.leaf.bytes.set(encodeNumbers([first, TRANSACTION, count]), at)
   }
 
   #writeLeaf(): void {
@@ -204,13 +211,12 @@ class TableBuilder {
     const { branches, leaves, overflowPages, rows } = this.#counts
     const root = this.#branches[level]!.children[0]!.page
     record.writeUInt16LE(level + 1, 6)
-    for (const [i, field] of [branches, leaves, overflowPages, rows, root].entries())
-      record.writeUIntLE(field, 8 + 8 * i, 6)
+    record.set(encodeNumbers([branches, leaves, overflowPages, rows, root]), 8)
     return record
   }
 }
 
-/** Its methods throw what `writeAt` throws. The file is valid once `finish` has returned. Its free list is empty. */
+/** Its methods throw what `writeAt` throws. The file is valid once `finish` has returned. */
 export class DataFileBuilder {
   readonly #writeAt: WriteAt
   readonly #output: Output
@@ -272,8 +278,18 @@ export class DataFileBuilder {
     const main = new TableBuilder(this.#output)
     for (const { key, value, flags } of rows.toSorted((a, b) => a.key.compare(b.key)))
       main.leaf.bytes.set(value, main.add(key, value.length, flags))
-    const head = { mainTable: main.finish(), lastPage: this.#output.nextPage - 1, transaction: TRANSACTION }
+    const tables = { mainTable: main.finish(), freeTable: this.#freeTable() }
+    const head = { ...tables, lastPage: this.#output.nextPage - 1, transaction: TRANSACTION }
     this.#output.flush()
     for (let page = 0; page < META_PAGES; page++) this.#writeAt(encodeMetaPage(page, head), page * PAGE_BYTES)
+  }
+
+  /** Writes a free list with one page, because an empty one can crash lmdb-js. @see LmdbFile.seedFreeList */
+  #freeTable(): Buffer {
+    const page = this.#output.append(Buffer.alloc(PAGE_BYTES), Kind.leaf)
+    const table = new TableBuilder(this.#output)
+    const entry = encodeNumbers([1, page])
+    table.leaf.bytes.set(entry, table.add(encodeNumbers([TRANSACTION]), entry.length))
+    return table.finish()
   }
 }

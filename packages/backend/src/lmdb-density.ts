@@ -4,7 +4,16 @@
  */
 import type { Bucket } from './buckets.ts'
 import { Branch } from './lmdb-leaves.ts'
-import { Flag, type PageFile, type PagedTable, HEADER_BYTES, NODE_HEADER_BYTES, OFFSETS_END_AT, nodeAt, uint16 } from './lmdb-pages.ts'
+import {
+  Flag,
+  type PageFile,
+  type PagedTable,
+  HEADER_BYTES,
+  NODE_HEADER_BYTES,
+  OFFSETS_END_AT,
+  nodeAt,
+  uint16,
+} from './lmdb-pages.ts'
 import { openBuckets } from './lmdb-rows.ts'
 
 /** Approximate sample size, independent of the size of the table. */

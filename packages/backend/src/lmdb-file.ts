@@ -47,7 +47,6 @@ const FLAGS_AT = 52
 const OWN_FLAGS = 0x4008
 /** MDB_FIXEDMAP and MDB_ENCRYPT. */
 const FOREIGN_FLAGS = 0x2001
-const FREE_ROOT_AT = 88
 const MAIN_TABLE_AT = 96
 const ROOT_AT = 136
 const LAST_PAGE_AT = 144
@@ -197,18 +196,18 @@ export function newestHead(file: number, path: string): Head {
   }
 }
 
-/** Encodes meta page 0 or 1 of a file without free pages. Both describe the same rows. */
-export function encodeMetaPage(page: number, head: Omit<Head, 'pageSize' | 'freeTable'>): Buffer {
-  const { mainTable, lastPage, transaction } = head
+/** Encodes meta page 0 or 1 of a new file. Both describe the same rows. */
+export function encodeMetaPage(page: number, head: Omit<Head, 'pageSize'>): Buffer {
+  const { freeTable, mainTable, lastPage, transaction } = head
   const bytes = Buffer.alloc(PAGE_BYTES)
   bytes.writeUInt8(page)
   bytes.writeUInt16LE(META_KIND, KIND_AT)
   bytes.writeUInt32LE(LMDB_MAGIC, MAGIC_AT)
   bytes.writeUInt32LE(LMDB_VERSION, VERSION_AT)
   bytes.writeUIntLE((lastPage + 1) * PAGE_BYTES, MAP_SIZE_AT, 6)
+  bytes.set(freeTable, FREE_TABLE_AT)
   bytes.writeUInt32LE(PAGE_BYTES, PAGE_SIZE_AT)
   bytes.writeUInt16LE(OWN_FLAGS, FLAGS_AT)
-  bytes.writeBigUInt64LE(NO_PAGE, FREE_ROOT_AT)
   bytes.set(mainTable, MAIN_TABLE_AT)
   bytes.writeUIntLE(lastPage, LAST_PAGE_AT, 6)
   bytes.writeUIntLE(transaction - ((transaction + page) % 2), TRANSACTION_AT, 6)

@@ -146,7 +146,8 @@ export class Leaves {
     if (page < this.#unusedPage || page >= this.#endPage) {
       const parent = this.#path.at(-1)
       let count = 1
-      while (count < this.#pagesPerRead && parent?.branch.children[parent.at + count] === page + count) count++
+      while (count < this.#pagesPerRead && parent?.branch.children[parent.at + count] === page + count)
+        count++
       this.#pages.read(page, count)
       this.#endPage = page + count
       this.#pagesPerRead = Math.min(2 * this.#pagesPerRead, READ_PAGES_MAX)

@@ -194,7 +194,7 @@ export class LmdbFile implements StoreReader {
   /**
    * Dirties a few pages so that the free list is not empty. With an empty free list, lmdb-js 3.5.9 crashes in a
    * commit that frees more pages than one free-list entry holds: it searches for free pages in the entry that it is
-   * about to write. Only new files and copies have an empty free list.
+   * about to write. Only new files, and copies made by earlier versions, have an empty free list.
    *
    * @returns whether it wrote anything; the write is not synced
    */

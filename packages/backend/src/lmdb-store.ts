@@ -25,12 +25,7 @@ import {
 } from './lmdb-file.ts'
 import { rewriteRows } from './rewrite-thread.ts'
 import { type PendingRow, REMOVED, type RowBatch } from './row-batch.ts'
-import {
-  PAGE_OVERHEAD_MAX,
-  type RowStore,
-  type StoreReplacement,
-  type StoreSnapshot,
-} from './row-store.ts'
+import { PAGE_OVERHEAD_MAX, type RowStore, type StoreReplacement, type StoreSnapshot } from './row-store.ts'
 
 /** Approximate upper bound on the page bytes that one row dirties, excluding the row itself. */
 const PAGE_BYTES_PER_ROW = 8 * 1024
@@ -149,7 +144,9 @@ export class LmdbStore implements RowStore {
     try {
       prepare()
       checkPages(path, { defersKeys: this.#defersKeys })
-      return this.#map(path)
+      const file = this.#map(path)
+      if (file.seedFreeList() && this.#isSynced) syncPathNow(path)
+      return file
     } catch (error) {
       if (error instanceof BackendError) throw error
       const cause = trueCause(path, error)
@@ -165,14 +162,7 @@ export class LmdbStore implements RowStore {
       wantedBytes: this.#wantedBytes,
       leavesRoomForCopy: path === this.#path,
     })
-    const file = new LmdbFile(path, { noSync: !this.#isSynced, mapBytes })
-    try {
-      if (file.seedFreeList() && this.#isSynced) syncPathNow(path)
-    } catch (error) {
-      void file.close()
-      throw error
-    }
-    return file
+    return new LmdbFile(path, { noSync: !this.#isSynced, mapBytes })
   }
 
   peek(bucket: Bucket, key: Uint8Array, readsAhead?: boolean): Uint8Array | undefined {
@@ -294,7 +284,7 @@ export class LmdbStore implements RowStore {
       closer?.close()
       await next?.close()
       removeTemporaryFiles(this.#path)
-      throw trueCause(temporary, error)
+      throw error
     }
     this.#useInstead(next, closer)
     await this.#settle(temporary, () => onStep('renamed'))

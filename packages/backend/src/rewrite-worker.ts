@@ -1,4 +1,5 @@
 /** The worker thread of `rewriteRows`. */
+import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
 import { systemDisk } from '@etcd-ts/platform'
 import { BboltRows, type Imported } from './bbolt/import.ts'
@@ -57,7 +58,8 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
   const progress = { rows: 0, bytes: 0, sourceBytes }
   const sync = async (): Promise<void> => {
     unsyncedBytes = 0
-    await outsideAddons(output.datasync())
+    output.datasyncNow()
+    await outsideAddons(setImmediate())
     if (isStopped) throw new BackendError('closed', 'the import was aborted')
     send({ kind: 'progress', progress })
   }

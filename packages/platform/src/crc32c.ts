@@ -14,8 +14,11 @@ const POLYNOMIAL = 0x82f63b78
 const VIEW_PAYS_FROM_BYTES = 512
 /** A call of the addon costs as much as 500 bytes of input. */
 const ADDON_PAYS_FROM_BYTES = 1024
-/** Loading the addon costs as much as this input, which most runs of the command-line tools never reach. */
-const LOADING_PAYS_FROM_BYTES = 4 << 20
+/**
+ * Loading the addon costs as much as this input while V8 has not compiled the tables' loop yet. Most runs of the
+ * command-line tools never reach it.
+ */
+const LOADING_PAYS_FROM_BYTES = 256 << 10
 
 type NativeCrc = (bytes: Uint8Array, seed: number) => number
 

@@ -2,7 +2,13 @@ import type { Worker } from 'node:worker_threads'
 import type { BboltExport, ExportOptions } from '../backend.ts'
 import { BackendError } from '../error.ts'
 import { startAddonThread } from '../addon-thread.ts'
-import { type ExportMessage, type ExportRequest, type ExportTask, type PinnedFile, fromSent } from './messages.ts'
+import {
+  type ExportMessage,
+  type ExportRequest,
+  type ExportTask,
+  type PinnedFile,
+  fromSent,
+} from './messages.ts'
 
 /** How many chunks the worker may encode ahead of the consumer. */
 const CHUNKS_AHEAD = 16

@@ -34,32 +34,32 @@ async function run(): Promise<void> {
   let readBytes = 0
   pages.onReached = (_, count) => (readBytes += count * pages.pageSize)
   const view = new PagedBuckets(pages)
-    const measuring = measureBbolt(view, () => readBytes >= STEP_BYTES)
-    let measured = measuring.next()
-    while (measured.done !== true) {
-      const restMs = (1000 * readBytes) / measuredBytesPerSecond
-      readBytes = 0
-      await outsideAddons(restMs > 0 ? setTimeout(restMs) : setImmediate())
-      if (isClosed) return
-      measured = measuring.next()
+  const measuring = measureBbolt(view, () => readBytes >= STEP_BYTES)
+  let measured = measuring.next()
+  while (measured.done !== true) {
+    const restMs = (1000 * readBytes) / measuredBytesPerSecond
+    readBytes = 0
+    await outsideAddons(restMs > 0 ? setTimeout(restMs) : setImmediate())
+    if (isClosed) return
+    measured = measuring.next()
+  }
+  const layout = measured.value
+  send({ kind: 'measured', sizeBytes: sizeOf(layout) })
+  const chunks = encodeBbolt(view, layout, spare)
+  while (!isClosed) {
+    if (wanted === 0) {
+      await outsideAddons(new Promise<void>((resolve) => (wake = resolve)))
+      continue
     }
-    const layout = measured.value
-    send({ kind: 'measured', sizeBytes: sizeOf(layout) })
-    const chunks = encodeBbolt(view, layout, spare)
-    while (!isClosed) {
-      if (wanted === 0) {
-        await outsideAddons(new Promise<void>((resolve) => (wake = resolve)))
-        continue
-      }
-      const chunk = chunks.next()
-      if (chunk.done === true) {
-        send({ kind: 'end' })
-        return
-      }
-      wanted--
-      send({ kind: 'chunk', bytes: chunk.value }, [chunk.value.buffer as ArrayBuffer])
-      await outsideAddons(setImmediate())
+    const chunk = chunks.next()
+    if (chunk.done === true) {
+      send({ kind: 'end' })
+      return
     }
+    wanted--
+    send({ kind: 'chunk', bytes: chunk.value }, [chunk.value.buffer as ArrayBuffer])
+    await outsideAddons(setImmediate())
+  }
 }
 
 run()
