@@ -75,7 +75,8 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
       values.get('auto-compaction-retention') || '0',
     ),
     compactionBatchLimit: values.get('compaction-batch-limit') || 1_000,
-    compactionSleepIntervalMs: Math.max(values.get('compaction-sleep-interval') || 10, 0),
+    // Half of etcd's default, because the scheduler adds rests of its own while the member is busy.
+    compactionSleepIntervalMs: Math.max(values.get('compaction-sleep-interval') || 5, 0),
     maxTxnOps: values.get('max-txn-ops'),
     maxRequestBytes: values.get('max-request-bytes'),
     maxClientMemoryBytes: values.get('max-client-memory-bytes'),

@@ -161,7 +161,7 @@ const tuning = group('Tuning', [
   flag('duration', 'scrub-interval', '1h', 'Pause between two verifications of the checksums of the database and the WAL, which read 32 MiB per second; 0 disables them.'),
   flag('duration', 'compact-hash-check-time', '1m', 'Interval at which the leader compares compaction hashes, if the CompactHashCheck gate is enabled.'),
   flag('int', 'compaction-batch-limit', '0', 'Maximum number of revisions deleted per compaction batch; 0 means 1000.'),
-  flag('duration', 'compaction-sleep-interval', '0s', 'Pause between compaction batches; 0 means 10ms.'),
+  flag('duration', 'compaction-sleep-interval', '0s', 'Pause between compaction batches; 0 means 5ms.'),
   flag('duration', 'watch-progress-notify-interval', '0s', 'Interval between progress notifications to idle watchers; 0 means 10m.'),
   flag('duration', 'warning-apply-duration', '100ms', 'Log a warning if applying a request takes longer than this.'),
   flag('duration', 'warning-unary-request-duration', '300ms', 'Log a warning if a unary request takes longer than this.'),

@@ -39,7 +39,7 @@ for (const { flag, value = '0', read, result } of [
   },
   { flag: 'backend-batch-limit', read: (config) => config.backendBatchLimit, result: 10_000 },
   { flag: 'compaction-batch-limit', read: (config) => config.compactionBatchLimit, result: 1_000 },
-  { flag: 'compaction-sleep-interval', read: (config) => config.compactionSleepIntervalMs, result: 10 },
+  { flag: 'compaction-sleep-interval', read: (config) => config.compactionSleepIntervalMs, result: 5 },
   {
     flag: 'compaction-sleep-interval',
     value: '-1s',
