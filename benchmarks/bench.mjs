@@ -278,14 +278,13 @@ if (includes('cluster')) {
   for (const cluster of clusters) await cluster.stop()
 }
 if (options.large || options.fair) {
-  const clusters = servers.map((server) => {
+  const newCluster = (server) => {
     const flags = [`--snapshot-count=${SNAPSHOT_COUNT}`, ...(hasV2(server) ? ['--enable-v2'] : [])]
     return Object.assign(new ClusterServer(server.name, [...server.command, ...flags]), {
       hasV2: hasV2(server),
     })
-  })
-  started.push(...clusters)
-  report.fair = { keys, rows: await measureFair(clusters, keys, options.only) }
+  }
+  report.fair = await measureFair(() => servers.map(newCluster), { keys, only: options.only, rounds })
 }
 if (options.big) {
   const big = servers.map((server) => new Server(server.name, server.command))

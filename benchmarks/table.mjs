@@ -71,7 +71,8 @@ const TYPICAL_METHOD =
   "The load comes from etcd's Go client, connected to all members, with 20,000 keys and random values of 2 KiB.\n" +
   'The *steady* load resembles that of Kubernetes: requests at random times, half gets and half guarded updates, one in\n' +
   '200 a list of 500 keys, and ten prefix watchers with previous values. CPU time is per request and for all members\n' +
-  'together, or a share of one core when idle. Memory is anonymous resident memory at the end of a round.'
+  'together, or a share of one core when idle. Memory is anonymous resident memory at the end of a round. A round takes\n' +
+  'at least 10 s at 200 requests per second, and 15 s at 10.'
 
 /** The warm loads without TLS that fit on a screen, with a row for each server. */
 function typicalSummary({ typical }) {
@@ -229,7 +230,8 @@ function largeRequests({ fair }) {
     `Three members hold ${count(fair.keys)} small keys. A client sends a small Put every 20 ms while the leader serves a\n` +
       'large request, and until all members have finished the work that it causes. *Slowest sync* is that of a separate\n' +
       'process that writes 4 KiB to the same disk every 20 ms. *Pause* is the longest event-loop pause of an etcd-ts\n' +
-      'member. RSS includes the mapped database. Each row runs once; etcd is missing where it lacks the API.',
+      `member. RSS includes the mapped database. Each figure is the median of ${fair.rounds} runs, each on a new cluster;\n` +
+      'failed Puts and elections are their sum. etcd is missing where it lacks the API.',
     table(head, fair.rows.map(fairCells)),
   ]
 }

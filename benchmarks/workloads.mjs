@@ -19,10 +19,14 @@ const AFTER_BURST_SECONDS = 60
 const FLAGS = [`--quota-backend-bytes=${16 * 2 ** 30}`]
 
 const fill = { name: 'first fill, 64 in flight', flags: { load: 'fill' } }
-const steady = [200, 1000].map((rate) => ({
+/** @param secondsMin the length of a round, which must hold enough requests for its figures to repeat */
+const steadyAt = (rate, secondsMin) => ({
   name: `steady, ${rate.toLocaleString('en-US')} per second`,
   flags: { load: 'steady', rate },
-}))
+  secondsMin,
+})
+const steady = [steadyAt(200, 10), steadyAt(1000)]
+const light = steadyAt(10, 15)
 const reads = [
   { name: 'get, 64 in flight', flags: { load: 'get' } },
   { name: 'list of 500, 8 in flight', flags: { load: 'list', 'in-flight': 8 } },
@@ -36,7 +40,7 @@ const largePut = {
 /** The loads of each setup run in this order on the same processes. */
 const setups = [
   { members: 1, loads: [...steady, ...reads, put, largePut] },
-  { members: 3, loads: [...steady, put, largePut] },
+  { members: 3, loads: [...steady, light, put, largePut] },
   { members: 3, tls: 'mutual', loads: [...steady, put] },
 ]
 
@@ -145,7 +149,7 @@ class Workloads {
     return { cores: (cluster.cpuSeconds() - before) / seconds, anonymousBytes: cluster.anonymousBytes() }
   }
 
-  async #round(cluster, { flags }, length = this.seconds) {
+  async #round(cluster, { flags, secondsMin = 0 }, length = Math.max(this.seconds, secondsMin)) {
     const endpoints = cluster.members.map(({ clientUrl }) => clientUrl).join()
     const all = { ...flags, endpoints, seconds: length, ...(cluster.tls && tlsFiles) }
     const args = Object.entries(all).map(([name, value]) => `-${name}=${value}`)

@@ -2,10 +2,14 @@
 // the members have finished all its work.
 import { etcdserverpb } from '@etcd-ts/api'
 import { fill } from '../fill.mjs'
+import { medianOf } from '../loads.mjs'
+import { started } from '../started.mjs'
 import { fairRow } from '../table.mjs'
 import { watchDisk } from './disk.mjs'
 import { fairRowsOf, valueOf } from './rows.mjs'
 
+/** Each takes minutes. */
+const ROUNDS_MAX = 3
 const PUT_EVERY_MS = 20
 const LOOK_EVERY_MS = 50
 /** The minimum duration of a row, and its timeout. */
@@ -69,29 +73,50 @@ async function measureRow(cluster, row, slowestSyncMs) {
   return { ...result, pauseMs: isKnown ? Math.max(...pauses) : undefined, elections }
 }
 
+/** Combines the results of one row's rounds. A failure in any of them shows. */
+function combined(rounds) {
+  const all = (field) => rounds.map((round) => round[field]).filter((value) => value !== undefined)
+  const median = (field) => [field, all(field).length === 0 ? undefined : medianOf(all(field))]
+  const sum = (field) => [field, all(field).length === 0 ? undefined : all(field).reduce((a, b) => a + b)]
+  return Object.fromEntries([
+    ...['slowestMs', 'syncMs', 'peakBytes', 'tookMs', 'pauseMs'].map(median),
+    ...['failedPuts', 'elections'].map(sum),
+    ...['isGivenUp', 'isKilled'].map((field) => [field, all(field).includes(true)]),
+  ])
+}
+
 /**
- * Measures one cluster at a time, because even an idle etcd runs its garbage collector every two minutes.
+ * Measures one cluster at a time, because even an idle etcd runs its garbage collector every two minutes. Each round
+ * has a new cluster, so V8 has not compiled the code of a large request yet, as is usual for such rare work.
  *
- * @returns a row for each large request whose name contains `only`, with the figures of each cluster
+ * @param newClusters returns a cluster of each kind that has not been started
+ * @returns `{ keys, rounds, rows }`, with a row for each large request whose name contains `only`
  */
-export async function measureFair(clusters, keys, only) {
+export async function measureFair(newClusters, { keys, only, rounds: wanted }) {
+  const rounds = Math.min(wanted, ROUNDS_MAX)
   const rows = fairRowsOf(keys).filter(({ name }) => name.includes(only))
   const results = rows.map(({ name }) => ({ name, results: {} }))
+  const measured = rows.map(() => ({}))
   const slowestSyncMs = watchDisk()
-  // Ours comes first, because a row is printed when it has these figures.
-  for (const cluster of clusters.toReversed()) {
-    process.stderr.write(`${keys} keys: ${cluster.name} ...\n`)
-    await cluster.start()
-    await fill(cluster, 'fair/', keys, { makeValue: valueOf })
-    for (const [i, row] of rows.entries()) {
-      if (cluster.isKilled || (await row.isOffered?.(cluster)) === false) continue
-      await row.prepare?.(cluster)
+  for (let round = 1; round <= rounds; round++) {
+    // Ours comes first, because a row is printed when it has these figures.
+    for (const cluster of newClusters().toReversed()) {
+      const { name } = cluster
+      process.stderr.write(`${keys} keys, round ${round} of ${rounds}: ${name} ...\n`)
+      started.push(cluster)
+      await cluster.start()
+      await fill(cluster, 'fair/', keys, { makeValue: valueOf })
+      for (const [i, row] of rows.entries()) {
+        if (cluster.isKilled || (await row.isOffered?.(cluster)) === false) continue
+        await row.prepare?.(cluster)
+        await cluster.calm()
+        measured[i][name] = [...(measured[i][name] ?? []), await measureRow(cluster, row, slowestSyncMs)]
+        results[i].results[name] = combined(measured[i][name])
+        if (results[i].results['etcd-ts'] !== undefined) process.stderr.write(`${fairRow(results[i])}\n`)
+      }
+      cluster.kill()
       await cluster.calm()
-      results[i].results[cluster.name] = await measureRow(cluster, row, slowestSyncMs)
-      if (results[i].results['etcd-ts'] !== undefined) process.stderr.write(`${fairRow(results[i])}\n`)
     }
-    cluster.kill()
-    await cluster.calm()
   }
-  return results
+  return { keys, rounds, rows: results }
 }
