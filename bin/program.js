@@ -8,6 +8,7 @@ const { Script } = require('node:vm')
 
 /** Like `load`, for a program that owns the process. */
 exports.loadMain = function loadMain(name) {
+  require('./exit.js').exitWithoutWaiting()
   process.on('uncaughtException', (error) => {
     if (error && error.code === 'ERR_UNSUPPORTED_SYSTEM') {
       console.error(error.message)

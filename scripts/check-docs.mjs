@@ -98,4 +98,4 @@ const problems = [
   ...unlistedPages().map((page) => `${page} is missing from docs/README.md`),
 ]
 for (const problem of problems) process.stderr.write(`${problem}\n`)
-process.exit(problems.length > 0 ? 1 : 0)
+process.exitCode = problems.length > 0 ? 1 : 0

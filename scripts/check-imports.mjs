@@ -212,4 +212,4 @@ const violations = workspaceFolders(root).flatMap((folder) => {
   ]
 })
 for (const violation of violations) process.stderr.write(`${violation}\n`)
-process.exit(violations.length > 0 ? 1 : 0)
+process.exitCode = violations.length > 0 ? 1 : 0

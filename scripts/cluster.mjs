@@ -6,8 +6,11 @@ import { join, relative, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
+import { exitWithoutWaiting } from '../bin/exit.js'
 import { painter, prefixOf, renderLine } from './cluster-log.mjs'
 import { root, setup } from './setup.mjs'
+
+exitWithoutWaiting()
 
 const USAGE = `npm run cluster [-- OPTIONS [-- FLAGS]]
 

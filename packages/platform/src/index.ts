@@ -18,7 +18,6 @@ export {
   makeDurableDirectory,
 } from './disk.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
-export { exitWithoutWaiting } from './runtime/exit.ts'
 export { releaseMemoryPeriodically, releaseMemorySoon } from './runtime/release-memory.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
 export { messageOf, systemTexts } from './error-texts.ts'

@@ -4,7 +4,6 @@ import {
   type SchedulerOptions,
   collectShortLivedBuffers,
   decodeText,
-  exitWithoutWaiting,
   messageOf,
   releaseMemoryPeriodically,
   systemClock,
@@ -18,6 +17,7 @@ import {
   parseProxyArguments,
   parseServerArguments,
 } from './config/index.ts'
+import { exitWhenFlushed } from './exit.ts'
 import { consoleNotice } from './frontend/console-notice.ts'
 import { type ServedMember, serveMember } from './frontend/serve-member.ts'
 import {
@@ -55,8 +55,7 @@ export async function runServer(
     logger.close()
     process.stdout.write(parsed.stdout)
     process.stderr.write(parsed.stderr)
-    process.exitCode = parsed.code
-    return
+    return exitWhenFlushed(parsed.code)
   }
   let logger: RootLogger
   try {
@@ -65,8 +64,7 @@ export async function runServer(
     logger = createLogger(defaultLogSettings, systemClock, 'etcdmain')
     logger.fatal('failed to open the log outputs', { error: messageOf(error) })
     logger.close()
-    process.exitCode = 1
-    return
+    return exitWhenFlushed(1)
   }
   writeNotes(logger, parsed.notes)
   const onReady = (addresses: readonly string[], consoleUrl: string | undefined): void => {
@@ -180,7 +178,7 @@ function hasTerminal(): boolean {
 
 /** Re-raises the signal, so that a supervisor sees the cause. PID 1 ignores default actions and exits instead. */
 function exitBySignal(signal: NodeJS.Signals): void {
-  if (process.pid === 1) exitWithoutWaiting(0)
+  if (process.pid === 1) process.exit(0)
   process.removeAllListeners(signal)
   process.kill(process.pid, signal)
 }

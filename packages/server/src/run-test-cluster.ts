@@ -1,6 +1,7 @@
 /** `etcd-test-cluster`: a cluster for tests in other languages, which exits together with its parent process. */
 import { parseArgs } from 'node:util'
 import { startCluster } from './embedded/start-cluster.ts'
+import { exitWhenFlushed } from './exit.ts'
 
 const HELP = `Usage: etcd-test-cluster [--members N]
 
@@ -16,15 +17,16 @@ Start it with a pipe as its standard input: the pipe closes when your process ex
   -h, --help    print this text
 `
 
-export async function runTestCluster(argv: readonly string[]): Promise<void> {
+export async function runTestCluster(argv: readonly string[]): Promise<never> {
   try {
     const { members, help } = readArguments(argv)
     if (help) process.stdout.write(HELP)
     else await runUntilEnd(members)
   } catch (error) {
     process.stderr.write(`etcd-test-cluster: ${(error as Error).message}\n`)
-    process.exitCode = 1
+    return exitWhenFlushed(1)
   }
+  return exitWhenFlushed(0)
 }
 
 function readArguments(argv: readonly string[]): { readonly members: number; readonly help: boolean } {
@@ -56,5 +58,4 @@ async function runUntilEnd(members: number): Promise<void> {
   if (!isEnding) process.stdout.write(`${JSON.stringify({ endpoints: cluster.endpoints })}\n`)
   await ended
   await cluster.close()
-  process.exit()
 }
