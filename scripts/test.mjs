@@ -9,7 +9,7 @@ import { root, setup, workspaceFolders } from './setup.mjs'
 import { isInQuickRun } from './testing/quick-run.mjs'
 import { Report } from './testing/report.mjs'
 import { runJobs } from './testing/schedule.mjs'
-import { runTestProcess } from './testing/test-process.mjs'
+import { runTestProcess, timeoutSecondsOf } from './testing/test-process.mjs'
 
 function testFilesIn(folder) {
   const found = []
@@ -137,8 +137,7 @@ const target = mkdtempSync(join(tmpdir(), 'etcd-ts-tests-'))
 process.on('exit', () => rmSync(target, { recursive: true, force: true }))
 // Test processes are detached from the terminal and do not get its signals. They are killed when this process exits.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1))
-// A scaled test may take any time.
-const timeoutSeconds = Number(process.env.ETCD_TS_TIMEOUT_SECONDS ?? (process.env.ETCD_TS_SCALE ? 0 : 300))
+const timeoutSeconds = timeoutSecondsOf(process.env)
 
 /** The jobs for the files that `isPart` selects. */
 function jobsOf(isPart, { concurrency, ...options }) {

@@ -7,6 +7,12 @@ const reporter = new URL('reporter.mjs', import.meta.url).href
 
 const POLLS_PER_TIMEOUT = 20
 
+/** The timeout of a test. A scaled test may take long, but a hung one must still end the run. */
+export function timeoutSecondsOf({ ETCD_TS_TIMEOUT_SECONDS: given, ETCD_TS_SCALE: scale }) {
+  if (given) return Number(given)
+  return scale ? 1800 * Math.max(1, Number(scale)) : 300
+}
+
 /** The running process groups. */
 const groups = new Set()
 process.on('exit', () => groups.forEach(killGroup))

@@ -15,8 +15,9 @@ interface Result {
 }
 
 const urlOf = (name: string): string => pathToFileURL(join(repositoryRoot, 'scripts', 'testing', name)).href
-const { runTestProcess } = (await import(urlOf('test-process.mjs'))) as {
+const { runTestProcess, timeoutSecondsOf } = (await import(urlOf('test-process.mjs'))) as {
   runTestProcess: (module: string, timeoutMs: number) => Promise<{ results: Result[] }>
+  timeoutSecondsOf: (env: Record<string, string>) => number
 }
 
 async function outcomesOf(t: TestContext, source: string, timeoutMs = 0): Promise<string[]> {
@@ -58,6 +59,13 @@ for (const { name, source, timeoutMs, outcomes } of [
     outcomes: ['failed: the process exited with SIGKILL'],
   },
   {
+    name: 'a process that waits for a hung child is a failure',
+    source: `import { execFileSync } from 'node:child_process'
+      execFileSync(process.execPath, ['-e', 'process.kill(process.pid, "SIGSTOP")'])`,
+    timeoutMs: 500,
+    outcomes: ['failed: the process timed out after 0.5 s (ETCD_TS_TIMEOUT_SECONDS)'],
+  },
+  {
     name: 'a process that does not end is a failure',
     source: 'for (;;);',
     timeoutMs: 100,
@@ -82,6 +90,16 @@ for (const [how, body] of [
     assert.fail('no timeout named the test')
   })
 }
+
+void test('every run has a timeout, unless it is turned off', () => {
+  const environments = [
+    {},
+    { ETCD_TS_SCALE: '0.5' },
+    { ETCD_TS_SCALE: '10' },
+    { ETCD_TS_TIMEOUT_SECONDS: '0' },
+  ]
+  assert.deepEqual(environments.map(timeoutSecondsOf), [300, 1800, 18_000, 0])
+})
 
 void test('a program that a test leaves behind is ended', async (t) => {
   const server = createServer().listen(0, '127.0.0.1')
