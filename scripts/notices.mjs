@@ -1,13 +1,13 @@
 // The licence notices of the packages that the programs and the console bundle. Their licences require that copies carry them.
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join, relative, resolve } from 'node:path'
 
 const HEADING =
   'etcd-ts bundles the following packages. Packages that npm installs beside it carry their own notices.'
 const RULE = `\n\n${'-'.repeat(80)}\n\n`
 
 /**
- * Writes dist/THIRD-PARTY-NOTICES.txt.
+ * Writes dist/THIRD-PARTY-NOTICES.txt, and the packages' directories to dist/bundled-packages.json for the bill of materials.
  *
  * @param inputs paths of all bundled files, as esbuild reports them
  * @throws Error if a package has no licence file
@@ -18,6 +18,8 @@ export function writeNotices(root, inputs) {
   )
   const notices = [...directories].map((directory) => noticeOf(resolve(directory))).toSorted()
   writeFileSync(join(root, 'dist', 'THIRD-PARTY-NOTICES.txt'), `${[HEADING, ...notices].join(RULE)}\n`)
+  const paths = [...directories].map((directory) => relative(root, directory)).toSorted()
+  writeFileSync(join(root, 'dist', 'bundled-packages.json'), `${JSON.stringify(paths)}\n`)
 }
 
 function noticeOf(directory) {

@@ -65,7 +65,7 @@ export async function bundlePrograms(root) {
   ])
   // Users step through the client in their debugger, and bundle it for runtimes other than Node.
   const readable = { minifyWhitespace: false, sourcemap: false, banner: {}, define: {} }
-  await bundle(build, root, client, {
+  const forNode = await bundle(build, root, client, {
     ...readable,
     banner: { js: DEFINE_ASYNC_DISPOSE },
     external: ['@opentelemetry/api'],
@@ -77,11 +77,11 @@ export async function bundlePrograms(root) {
     target: 'es2022',
     outExtension: { '.js': '.mjs' },
   }
-  await bundle(build, root, webClient, { ...readable, ...forBrowsers })
+  const forWeb = await bundle(build, root, webClient, { ...readable, ...forBrowsers })
   // esbuild's child process would otherwise live as long as this one, which may continue as a member.
   await stop()
   if (programs.some(({ isChanged }) => isChanged)) await runOnce(root)
-  return programs.flatMap(({ inputs }) => inputs)
+  return [...programs, forNode, forWeb].flatMap(({ inputs }) => inputs)
 }
 
 async function bundleAddons(build, root) {

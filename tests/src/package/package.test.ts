@@ -63,7 +63,7 @@ let server: ServerProcess
 const tarballs = (): string[] => [whole, client].map(({ filename }) => join(packed, filename))
 
 before(async () => {
-  // npm builds the modules first, by the script `prepare`.
+  // npm builds the modules first, by the script `prepack`.
   whole = pack('.')
   client = pack('./dist/client')
   mkdirSync(project)
@@ -104,6 +104,7 @@ void test('the packages hold what they need and nothing else', () => {
       'bin/etcd-test-cluster',
       'bin/etcdctl',
       'bin/etcdutl',
+      'bin/exit.js',
       'bin/package.json',
       'bin/process-name.js',
       'bin/program.js',
@@ -254,6 +255,15 @@ void test('no installed package has an install script, for which pnpm would fail
   assert.deepEqual(
     Object.keys(packages).filter((name) => packages[name]!.hasInstallScript),
     [],
+  )
+})
+
+void test('only the checkout has the script `prepare`, for which npm would warn', () => {
+  const hasPrepare = (...path: string[]): boolean =>
+    'prepare' in readJson<{ scripts: object }>(...path, 'package.json').scripts
+  assert.deepEqual(
+    [hasPrepare(repositoryRoot), hasPrepare(project, 'node_modules', 'etcd-ts')],
+    [true, false],
   )
 })
 

@@ -1,0 +1,114 @@
+# Publishes a release when its tag is pushed (CONTRIBUTING.md, "Making a release"). The job that runs the repository's code and its
+# dependencies can only read; each of the others can write to one place.
+name: release
+
+on:
+  push:
+    tags: ['v[0-9]+.[0-9]+.[0-9]+']
+
+permissions: {}
+
+concurrency: release
+
+jobs:
+  build:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    permissions:
+      contents: read
+    outputs:
+      image: ${{ steps.names.outputs.image }}
+      version: ${{ steps.names.outputs.version }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - id: names
+        run: |
+          echo "image=ghcr.io/${GITHUB_REPOSITORY,,}" >> "$GITHUB_OUTPUT"
+          echo "version=${GITHUB_REF_NAME#v}" >> "$GITHUB_OUTPUT"
+      # GitHub sets CI=true, which would make a missing program a failure.
+      - run: CI=false npm test
+      - run: npm run release -- --image "$IMAGE"
+        env:
+          IMAGE: ${{ steps.names.outputs.image }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: dist/release
+          if-no-files-found: error
+
+  image:
+    needs: build
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    environment: release
+    permissions:
+      contents: read
+      packages: write
+    env:
+      IMAGE: ${{ needs.build.outputs.image }}
+      VERSION: ${{ needs.build.outputs.version }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+          path: dist/release
+      - uses: docker/setup-qemu-action@v3
+      - uses: docker/setup-buildx-action@v3
+      - uses: docker/login-action@v3
+        with:
+          registry: ghcr.io
+          username: ${{ github.actor }}
+          password: ${{ github.token }}
+      - run: >
+          docker buildx build --push --platform linux/amd64,linux/arm64 --tag "$IMAGE:$VERSION"
+          --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
+      # helm uses Docker's credentials.
+      - run: helm push "dist/release/etcd-ts-chart-$VERSION.tgz" "oci://$IMAGE/charts"
+
+  # After the image, because a version on npm can never be replaced.
+  npm:
+    needs: [build, image]
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    environment: release
+    strategy:
+      fail-fast: false
+      # One job each, so that a failed one can be repeated alone.
+      matrix:
+        package: [etcd-ts, etcd-ts-client]
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          registry-url: https://registry.npmjs.org
+      - run: npm publish "./$TARBALL"
+        env:
+          TARBALL: ${{ matrix.package }}-${{ needs.build.outputs.version }}.tgz
+          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+
+  github:
+    needs: npm
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file RELEASE-NOTES.md ./*
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
