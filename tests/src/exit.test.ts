@@ -1,6 +1,6 @@
 // The programs exit without waiting for V8's threads, and still do what Node does at exit (bin/exit.js).
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, suite, test } from 'node:test'
@@ -51,6 +51,30 @@ void suite('exit', { skip: process.platform !== 'linux' && 'Linux only' }, () =>
     const { status, stderr } = runWithStuckCompiler(t, 'bin/etcd', ...flags)
     assert.equal(status, 1)
     assert.match(stderr, /"level":"fatal"/)
+  })
+
+  for (const program of programs) {
+    void test(`${program} waits for a slow reader of its output`, () => {
+      const outputOf = (script: string): string =>
+        execFileSync('sh', ['-c', script, process.execPath, join(repositoryRoot, program)], {
+          encoding: 'utf8',
+        })
+      const help = '"$0" "$1" --help 2>&1'
+      // The zeros fill the pipe, so the program has to buffer its text.
+      const late = outputOf(`{ head -c 65536 /dev/zero; ${help}; } | { sleep 1; tr -d '\\0'; }`)
+      // The order of the two streams may differ.
+      assert.equal(late.length, outputOf(help).length)
+    })
+  }
+
+  void test("an application that embeds a member keeps Node's exit", () => {
+    const source = `
+      const { reallyExit } = process
+      require(${JSON.stringify(join(repositoryRoot, 'bin', 'embedded.js'))}).startMember().then(async (member) => {
+        await member.close()
+        console.log(process.reallyExit === reallyExit)
+      })`
+    assert.equal(execFileSync(process.execPath, ['-e', source], { encoding: 'utf8' }), 'true\n')
   })
 
   void test('listeners run, and a CPU profile is written', (t) => {
