@@ -23,6 +23,7 @@ export function billOfMaterials(root) {
     properties: [{ name: 'etcd-ts:bundled', value: String(bundled.includes(path)) }],
   })
   // One version of a package may be installed at several paths.
+  /** @type {Map<string, string>} */
   const paths = new Map([...installed, ...bundled].map((path) => [referenceOf(path), path]))
   const dependency = (path, others) => ({
     ref: referenceOf(path),
