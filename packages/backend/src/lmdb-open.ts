@@ -6,14 +6,13 @@ import type { RowCursor, RowVisitor } from './backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { type Digest, emptyDigests, encodeDigests } from './checksums.ts'
-import { BackendError, type CorruptRow, corruptFile, isCorruptFile } from './error.ts'
+import { BackendError, type CorruptRow, corruptFile } from './error.ts'
 import { leafDensity } from './lmdb-density.ts'
 import { openEnvironment } from './lmdb-environment.ts'
 import { isCorruption, silenceFullDisk } from './lmdb-failures.ts'
 import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, reserveLockFile, tableName } from './lmdb-file.ts'
 import { noAddressSpace } from './lmdb-map.ts'
 import { META_PAGES, TABLE_BYTES } from './lmdb-pages.ts'
-import { openBuckets } from './lmdb-rows.ts'
 import { LmdbView, type PageCursor } from './lmdb-view.ts'
 import { type Table, keyEncoder } from './lmdb-writing.ts'
 import type { StoreReader, StoreSnapshot } from './row-store.ts'
@@ -219,35 +218,40 @@ export class LmdbFile implements StoreReader {
   }
 
   allRows(bucket: Bucket): RowCursor {
-    const pinned = this.#pin()
+    const { view, release } = this.#hold()
     try {
-      const buckets = openBuckets(this.path)
-      buckets.pages.onCorrupt = this.onCorrupt
-      const onClose = (): void => {
-        buckets.pages.close()
-        pinned.done()
-      }
-      return buckets.allRows(bucket, { onClose })
+      return view.allRows(bucket, release)
     } catch (error) {
-      pinned.done()
-      if (isCorruptFile(error)) this.onCorrupt(error)
+      release()
       throw error
     }
   }
 
   snapshot(): StoreSnapshot {
-    const transaction = this.#pin()
-    const view = new LmdbView(this, transaction)
-    this.#snapshots++
+    const { view, release } = this.#hold()
     return {
       peek: (bucket, key) => view.peek(bucket, key),
       scan: (bucket, from, to, visit) => view.scan(bucket, from, to, visit),
-      close: () => {
-        transaction.done()
-        this.#snapshots--
-        this.#closeIfDone()
-      },
+      close: release,
     }
+  }
+
+  /** Keeps the current `view` readable, past `refresh` and `retire`, until `release`. That is idempotent. */
+  #hold(): { readonly view: LmdbView; release(this: void): void } {
+    const { view } = this
+    const { transaction } = this.#latest!
+    // lmdb-js counts the users of a transaction, although its type declarations omit this method.
+    ;(transaction as Transaction & { use(): void }).use()
+    this.#snapshots++
+    let isHeld = true
+    const release = (): void => {
+      if (!isHeld) return
+      isHeld = false
+      transaction.done()
+      this.#snapshots--
+      this.#closeIfDone()
+    }
+    return { view, release }
   }
 
   /** @throws BackendError `noAddressSpace` if the map does not hold a file of `sizeBytes` */

@@ -53,8 +53,8 @@ export interface Subtree {
 
 /** What a `PageFile` can take over instead of creating its own. */
 export interface PageFileParts {
-  /** An open descriptor of the file. `close` must then not be called. */
-  readonly descriptor?: number
+  /** Has the file open, and is asked before each read, because it may close it. `close` must then not be called. */
+  readonly owner?: { readonly descriptor: number }
   /** The commit to read. Default: the latest */
   readonly head?: Head
   /** That of another `PageFile` of the same file, which is no longer used. */
@@ -67,7 +67,7 @@ export interface PageFileParts {
  */
 export class PageFile {
   readonly #path: string
-  readonly #file: number
+  readonly #file: { readonly descriptor: number }
   readonly head: Head
   readonly pageSize: number
   /** The number of whole pages in the file. Free pages at the end may never have been written. */
@@ -82,17 +82,17 @@ export class PageFile {
   /** Called with each corruption that is found. */
   onCorrupt: ((error: BackendError) => void) | undefined
 
-  constructor(path: string, { descriptor, head, memory }: PageFileParts = {}) {
+  constructor(path: string, { owner, head, memory }: PageFileParts = {}) {
     this.#path = path
-    this.#file = descriptor ?? openSync(path, 'r')
+    this.#file = owner ?? { descriptor: openSync(path, 'r') }
     try {
-      this.head = head ?? newestHead(this.#file, path)
+      this.head = head ?? newestHead(this.#file.descriptor, path)
     } catch (error) {
-      if (descriptor === undefined) this.close()
+      if (owner === undefined) this.close()
       throw error
     }
     this.pageSize = this.head.pageSize
-    this.filePages = Math.floor(fstatSync(this.#file).size / this.pageSize)
+    this.filePages = Math.floor(fstatSync(this.#file.descriptor).size / this.pageSize)
     this.scratchAt = READ_PAGES_MAX * this.pageSize
     this.memory = memory ?? Buffer.allocUnsafeSlow(this.scratchAt + this.pageSize)
     this.view = new DataView(this.memory.buffer)
@@ -192,7 +192,7 @@ export class PageFile {
 
   #readAt(page: number, view: DataView, at: number, length: number): void {
     try {
-      if (readSync(this.#file, view, at, length, page * this.pageSize) === length) return
+      if (readSync(this.#file.descriptor, view, at, length, page * this.pageSize) === length) return
     } catch (error) {
       throw errorCode(error) === 'EIO' ? this.corruptPage(page, 'cannot be read: input/output error') : error
     }
@@ -218,7 +218,7 @@ export class PageFile {
   }
 
   close(): void {
-    closeSync(this.#file)
+    closeSync(this.#file.descriptor)
   }
 }
 

@@ -1,11 +1,12 @@
 // Reading a data file while a member commits to it, or replaces it.
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { execFileSync, spawn } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { LmdbFile } from './lmdb-open.ts'
+import { setImmediate } from 'node:timers/promises'
+import type { RowReader } from './backend.ts'
 import { openDataFile } from './lmdb-reader.ts'
 
 function directory(t: TestContext): string {
@@ -14,18 +15,26 @@ function directory(t: TestContext): string {
   return dir
 }
 
-/** Commits the rows `[from, to)` in another process. */
-function commitRows(path: string, from: number, to: number): void {
+/** Returns Node's arguments for a process that runs `work` with a backend on `path`. */
+function writer(path: string, work: string): string[] {
   const script = `
     import { systemClock } from '${import.meta.resolve('@etcd-ts/platform')}'
     import { openLmdbBackend } from '${import.meta.resolve('./lmdb-store.js')}'
     const backend = openLmdbBackend({ path: process.argv[1], clock: systemClock, isSynced: false })
-    for (let i = ${from}; i < ${to}; i++) backend.put('key', Buffer.from('k' + i), Buffer.alloc(200))
+    const put = (from, to) => {
+      for (let i = from; i < to; i++) backend.put('key', Buffer.from('k' + i), Buffer.alloc(200))
+    }
+    ${work}
     await backend.close()`
-  execFileSync(process.execPath, ['--input-type=module', '-e', script, path])
+  return ['--input-type=module', '-e', script, path]
 }
 
-function countScanned(file: Pick<LmdbFile, 'scan'>): number {
+/** Commits the rows `[from, to)` in another process. */
+function commitRows(path: string, from: number, to: number): void {
+  execFileSync(process.execPath, writer(path, `put(${from}, ${to})`))
+}
+
+function countScanned(file: RowReader): number {
   let rows = 0
   file.scan('key', new Uint8Array(0), undefined, () => ++rows > 0)
   return rows
@@ -41,24 +50,30 @@ void test('a scan finds every row that allRows has found before it', async (t) =
     const cursor = file.allRows('key')
     while (cursor.next()) rows++
     cursor.close()
-    await new Promise((resolve) => setTimeout(resolve, 10))
     assert.equal(countScanned(file), rows)
   } finally {
     await file.close()
   }
 })
 
-void test('a file that is replaced while it is being opened is not reported as corrupt', async (t) => {
-  const dir = directory(t)
-  const [path, copy] = [join(dir, 'db'), join(dir, 'copy')]
-  commitRows(path, 0, 500)
-  commitRows(path, 0, 500)
-  commitRows(copy, 0, 500)
-  const verify = (): void => renameSync(copy, path)
-  const file = new LmdbFile(path, { readOnly: true, mapBytes: 1 << 26, verify })
-  try {
-    assert.equal(countScanned(file), 500)
-  } finally {
-    await file.close()
+void test('a file that is defragmented while it is being opened is not reported as corrupt', async (t) => {
+  const path = join(directory(t), 'db')
+  commitRows(path, 0, 2000)
+  // Each copy has a different layout.
+  const work = `for (let i = 0; i < 12; i++) {
+    backend.put('alarm', Buffer.of(1), Buffer.alloc(5000 * (i % 3)))
+    await backend.defragment()
+  }`
+  const child = spawn(process.execPath, writer(path, work), { stdio: 'inherit' })
+  t.after(() => child.kill('SIGKILL'))
+  while (child.exitCode === null && child.signalCode === null) {
+    const file = openDataFile(path)
+    try {
+      assert.equal(countScanned(file), 2000)
+    } finally {
+      await file.close()
+    }
+    await setImmediate()
   }
+  assert.equal(child.exitCode, 0)
 })

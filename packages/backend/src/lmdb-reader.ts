@@ -1,5 +1,14 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import { existsSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { RowReader } from './backend.ts'
@@ -28,11 +37,29 @@ export interface DataFileOptions {
 }
 
 /**
- * Verifies and opens a data file without modifying it or its directory. A member may be writing to it.
+ * Verifies and opens a data file without modifying it or its directory. A member may be writing to it: all reads show
+ * one commit.
  *
  * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile`, `noAddressSpace`, `openFailed`
  */
-export function openDataFile(path: string, { isUnused = false }: DataFileOptions = {}): DataFile {
+export function openDataFile(path: string, options: DataFileOptions = {}): DataFile {
+  // Opening uses the path several times, and the member's defragmentation may replace the file in between.
+  for (;;) {
+    const first = openSync(path, 'r')
+    const isReplaced = (): boolean => fstatSync(first).ino !== statSync(path).ino
+    try {
+      const file = openOnce(path, options)
+      if (!isReplaced()) return file
+      void file.close()
+    } catch (error) {
+      if (!isReplaced()) throw error
+    } finally {
+      closeSync(first)
+    }
+  }
+}
+
+function openOnce(path: string, { isUnused = false }: DataFileOptions): DataFile {
   const fileBytes = statSync(path).size
   // LMDB would crash when it tries to initialize the meta pages of a read-only file.
   if (fileBytes === 0) throw new BackendError('corruptFile', `${path} is empty`)

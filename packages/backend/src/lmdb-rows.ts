@@ -31,7 +31,7 @@ export interface PagedRowsOptions {
   /** Receives the error for a row with a wrong checksum, which is then skipped. Default: it is thrown. */
   readonly onCorruptRow?: ((error: BackendError) => void) | undefined
   /** Called by `close`. */
-  readonly onClose?: () => void
+  readonly onClose?: (() => void) | undefined
 }
 
 /**
@@ -110,12 +110,17 @@ export class PagedRows implements RowCursor {
     if (isInLeaf) this.#row--
     else if (leaves.seek(key)) this.#enterLeaf()
     while (this.#row < this.#rows && this.#compare(this.#row, key) < 0) this.#row++
-    const low = leaves.current?.low
-    if (this.#row > 0 || low === undefined || this.#compare(0, key) === 0) return
-    // Branches have no checksums, and a wrong key in one leads a lookup past intact rows. The leaf before shows that.
-    leaves.seek(low, true)
-    this.#enterLeaf()
-    this.#row = this.#rows
+    if (this.#row < this.#rows && this.#compare(this.#row, key) === 0) return
+    // A wrong key in a branch or a row can lead a lookup past its target. Verifying the row before shows that.
+    if (this.#row === 0) {
+      const low = leaves.current?.low
+      if (low === undefined) return
+      leaves.seek(low, true)
+      this.#enterLeaf()
+      this.#row = this.#rows
+    }
+    this.#row--
+    this.#readRow()
   }
 
   #covers(key: Uint8Array): boolean {

@@ -4,7 +4,7 @@
  */
 import type { Transaction } from 'lmdb'
 import { type Borrowed, endLoan } from '@etcd-ts/platform'
-import type { RowVisitor } from './backend.ts'
+import type { RowCursor, RowVisitor } from './backend.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
 import { CHECKSUM_BYTES, type Digest, checksumOf, decodeDigests } from './checksums.ts'
 import { type BackendError, type CorruptRow, corruptRow, isCorruptFile } from './error.ts'
@@ -12,7 +12,6 @@ import { DIGESTS_KEY, tableKey } from './lmdb-file.ts'
 import { PageFile, TABLE_BYTES } from './lmdb-pages.ts'
 import { NO_TABLE, PagedRows } from './lmdb-rows.ts'
 import type { Table } from './lmdb-writing.ts'
-import type { StoreReader } from './row-store.ts'
 
 /**
  * The buckets whose rows are overwritten, and read again while a member runs. A stale row has a valid checksum, so a
@@ -71,7 +70,7 @@ interface Lent {
 let lent: Lent | undefined
 
 /** Every method throws BackendError `corruptFile`. */
-export class LmdbView implements StoreReader {
+export class LmdbView {
   readonly #file: ViewedFile
   readonly #options: ReadOptions
 
@@ -123,6 +122,11 @@ export class LmdbView implements StoreReader {
     this.#file.idleCursor = cursor
   }
 
+  /** Returns a cursor with memory of its own, which other reads do not disturb. */
+  allRows(bucket: Bucket, onClose: () => void): RowCursor {
+    return this.#newCursor(bucket, undefined, onClose).rows
+  }
+
   /** A visitor may read too, so a cursor is not idle until its read has ended. After an error it is dropped. */
   #takeCursor(bucket: Bucket, from: Uint8Array): PageCursor {
     const idle = this.#file.idleCursor
@@ -131,11 +135,11 @@ export class LmdbView implements StoreReader {
     return continues ? idle : this.#newCursor(bucket, idle?.memory)
   }
 
-  #newCursor(bucket: Bucket, memory: Buffer | undefined): PageCursor {
-    const { path, descriptor, root, hasChecksums } = this.#file
+  #newCursor(bucket: Bucket, memory?: Buffer, onClose?: () => void): PageCursor {
+    const { path, root, hasChecksums } = this.#file
     let pages: PageFile
     try {
-      pages = new PageFile(path, { descriptor, memory })
+      pages = new PageFile(path, { owner: this.#file, memory })
     } catch (error) {
       if (isCorruptFile(error)) this.#file.onCorrupt(error)
       throw error
@@ -147,7 +151,12 @@ export class LmdbView implements StoreReader {
     if (record !== undefined && record.bytes.length !== TABLE_BYTES)
       throw this.#file.corrupt('its list of tables is invalid')
     const table = record ? pages.tableOf(new Uint8Array(record.memory, record.at, TABLE_BYTES)) : NO_TABLE
-    return { view: this, bucket, rows: new PagedRows(pages, table, { checksums }), memory: pages.memory }
+    return {
+      view: this,
+      bucket,
+      rows: new PagedRows(pages, table, { checksums, onClose }),
+      memory: pages.memory,
+    }
   }
 
   /** Verifies a row whose stored value is `view[at, end)`. @returns the offset of its checksum */

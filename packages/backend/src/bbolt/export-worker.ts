@@ -30,7 +30,7 @@ async function run(): Promise<void> {
     }
     wake()
   })
-  const pages = new PageFile(file.path, file)
+  const pages = new PageFile(file.path, { owner: file, head: file.head })
   let readBytes = 0
   pages.onReached = (_, count) => (readBytes += count * pages.pageSize)
   const view = new PagedBuckets(pages)
