@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { root, setup } from '../scripts/setup.mjs'
 import { chartOf } from './chart.mjs'
+import { replaceTable } from './replace-table.mjs'
 import { detailsOf, headlinesOf, summaryOf, tableOf, withoutNoise } from './table.mjs'
 
 const USAGE = `npm run bench [-- OPTIONS]
@@ -16,7 +17,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --baseline PATH bin/etcd of another build of etcd-ts, with which the typical loads are compared too
   --rounds N      rounds per load; the median is reported (default 7)
   --seconds S     approximate length of a round (default 1)
-  --only TEXT     only the loads, or rows of --fair, whose name contains TEXT
+  --only TEXT     only the loads, rows of --fair or runs of --scale whose name contains TEXT
   --typical-only  only the typical loads of etcd's Go client, which take about 15 minutes (at most three rounds, of at
                   least 5 s)
   --no-typical    without the typical loads
@@ -32,9 +33,11 @@ const USAGE = `npm run bench [-- OPTIONS]
   --large         add the latency of small writes during large requests, on three members
   --fair          the same, without the single-member loads
   --keys N        keys in the store for --fair (default 1000000)
-  --docs          write the results to docs/reference, README.md and benchmarks/results
+  --scale         only large stores, many watchers and leases, and distant members; see benchmarks/README.md
+  --docs          write the results to docs/reference, README.md and benchmarks/results; with --scale, to
+                  docs/operations/sizing.md and benchmarks/results
 
-The typical loads need Go, and the others h2load (Debian: nghttp2-client).
+The typical loads need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
 `
 
 const { values: options } = parseOptions({
@@ -62,6 +65,7 @@ const { values: options } = parseOptions({
     big: { type: 'boolean', default: false },
     fair: { type: 'boolean', default: false },
     keys: { type: 'string', default: '1000000' },
+    scale: { type: 'boolean', default: false },
     large: { type: 'boolean', default: false },
     docs: { type: 'boolean', default: false },
   },
@@ -83,6 +87,7 @@ const { findEtcd } = await import('./find-etcd.mjs')
 const { BareServer, ClusterServer, Server, isInstalled } = await import('./servers.mjs')
 const { measureFair } = await import('./fair/measure.mjs')
 const { SNAPSHOT_COUNT } = await import('./fair/rows.mjs')
+const { measureScale } = await import('./scale/measure.mjs')
 const { fill } = await import('./fill.mjs')
 const { measureClients } = await import('./clients.mjs')
 const { measureWorkloads } = await import('./workloads.mjs')
@@ -181,7 +186,7 @@ async function measureWithoutLeader(clusters) {
   )
 }
 
-if (!options['typical-only'] && !isInstalled('h2load'))
+if (!options['typical-only'] && !options.scale && !isInstalled('h2load'))
   fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
 const ours = new Server('etcd-ts', [join(root, 'bin', 'etcd')])
 const etcd = theirEtcd()
@@ -194,6 +199,11 @@ const report = {
   rounds,
   seconds,
   loads: [],
+}
+
+if (options.scale) {
+  const isComplete = await measureScale(servers, report, options).catch((error) => fail(error.message))
+  process.exit(isComplete ? 0 : 1)
 }
 
 const includes = (part) => options[part] || options[`${part}-only`]
@@ -320,16 +330,6 @@ function writeDocs() {
   replaceTable(join(root, 'docs', 'reference', 'performance.md'), summaryOf(all))
   replaceTable(join(root, 'docs', 'reference', 'measurements.md'), detailsOf(withoutNoise(all)))
   replaceTable(join(root, 'README.md'), headlinesOf(all))
-}
-
-/** Replaces the text between `<!-- bench -->` and `<!-- /bench -->` in a file. */
-function replaceTable(path, lines) {
-  if (lines === undefined) return
-  const text = readFileSync(path, 'utf8')
-  writeFileSync(
-    path,
-    text.replace(/(?<=<!-- bench -->\n)[\s\S]*(?=<!-- \/bench -->)/, () => `\n${lines}\n\n`),
-  )
 }
 
 /** Returns the etcd to compare the v2 API with: `server` if it has that API, otherwise the installed one. */

@@ -5,6 +5,9 @@ import { value } from './loads.mjs'
 
 const sameValue = () => value
 
+/** The k-th key that `fill` puts. */
+export const keyOf = (prefix, k) => Buffer.from(`${prefix}${String(k).padStart(8, '0')}`)
+
 /** Makes `count` requests with bounded concurrency. @param call receives the number of each request */
 export async function inParallel(count, inFlight, call) {
   let next = 0
@@ -18,32 +21,38 @@ export async function inParallel(count, inFlight, call) {
  * Puts `count` numbered keys under a prefix.
  *
  * @param lease the lease to attach them to; 0n for none
+ * @param leaseOf returns the lease of the k-th key, instead
  * @param perTxn keys per transaction
  */
 export async function fill(
   server,
   prefix,
   count,
-  { makeValue = sameValue, lease = 0n, perTxn = 100, inFlight = 8 } = {},
+  { makeValue = sameValue, lease = 0n, leaseOf = () => lease, perTxn = 100, inFlight = 8 } = {},
 ) {
   const client = server.client()
   await inParallel(Math.ceil(count / perTxn), inFlight, async (i) => {
     const success = []
     for (let k = i * perTxn; k < Math.min((i + 1) * perTxn, count); k++) {
-      const name = Buffer.from(`${prefix}${String(k).padStart(8, '0')}`)
-      success.push({ request: { case: 'requestPut', value: { key: name, value: makeValue(k), lease } } })
+      const put = { key: keyOf(prefix, k), value: makeValue(k), lease: leaseOf(k) }
+      success.push({ request: { case: 'requestPut', value: put } })
     }
     await client.unary('/etcdserverpb.KV/Txn', etcdserverpb.TxnRequest.encode({ success }))
   })
   client.close()
 }
 
-/** Grants leases that live for days. */
+/** Grants leases that live for days. @returns their ids */
 export async function grantLeases(server, count) {
   const client = server.client()
   const message = etcdserverpb.LeaseGrantRequest.encode({ TTL: 1_000_000n })
-  await inParallel(count, 256, () => client.unary('/etcdserverpb.Lease/LeaseGrant', message))
+  const ids = []
+  await inParallel(count, 256, async () => {
+    const response = await client.unary('/etcdserverpb.Lease/LeaseGrant', message)
+    ids.push(etcdserverpb.LeaseGrantResponse.decode(response).ID)
+  })
   client.close()
+  return ids
 }
 
 /** Puts `count` keys into one v2 directory. */

@@ -6,7 +6,7 @@ import { root, setup } from '../scripts/setup.mjs'
 
 await setup()
 const { etcdserverpb } = await import('@etcd-ts/api')
-const { fill, grantLeases } = await import('./fill.mjs')
+const { fill, grantLeases, keyOf } = await import('./fill.mjs')
 const { medianOf } = await import('./loads.mjs')
 const { Server } = await import('./servers.mjs')
 const { started } = await import('./started.mjs')
@@ -28,11 +28,9 @@ async function startServer() {
   return server
 }
 
-const keyOf = (i) => Buffer.from(`grow/${String(i).padStart(8, '0')}`)
-
 /** The requests, by number. Their keys are spread over the whole store. */
 function callsOn(keys) {
-  const anyKey = () => keyOf(Math.floor(Math.random() * keys))
+  const anyKey = () => keyOf('grow/', Math.floor(Math.random() * keys))
   const { PutRequest, RangeRequest, TxnRequest } = etcdserverpb
   const page = { rangeEnd: Buffer.from('grow0'), limit: 100n }
   return {
@@ -85,56 +83,16 @@ async function cost(server, name, call, connections = CONNECTIONS) {
 const residentOf = (server) => `${Math.round(server.residentBytes() / MEBIBYTE)} MiB`
 const print = (name, ...figures) => console.log(`  ${name.padEnd(32)} ${figures.join(', ')}`)
 
-/** Does `work` and prints how long it took, and what it cost. */
-async function timed(server, name, work) {
-  await server.longestPauseMs()
-  const began = performance.now()
-  const before = server.cpuSeconds()
-  await work()
-  const seconds = (performance.now() - began) / 1000
-  const pauseMs = await server.longestPauseMs()
-  const cpu = server.cpuSeconds() - before
-  print(
-    name,
-    `${seconds.toFixed(1)} s`,
-    `CPU time ${cpu.toFixed(1)} s`,
-    `longest pause ${pauseMs.toFixed(0)} ms`,
-    residentOf(server),
-  )
-}
-
-async function compact(server) {
-  const client = server.client()
-  const any = await client.unary(
-    '/etcdserverpb.KV/Range',
-    etcdserverpb.RangeRequest.encode({ key: keyOf(0) }),
-  )
-  const { revision } = etcdserverpb.RangeResponse.decode(any).header
-  const request = etcdserverpb.CompactionRequest.encode({ revision: BigInt(revision), physical: true })
-  await client.unary('/etcdserverpb.KV/Compact', request)
-  client.close()
-}
-
 async function withKeys(keys) {
   console.log(`${keys.toLocaleString('en')} keys`)
   const server = await startServer()
-  const filled = { perTxn: 5000, makeValue: () => value }
-  await timed(server, 'fill', () => fill(server, 'grow/', keys, filled))
+  await fill(server, 'grow/', keys, { perTxn: 5000, makeValue: () => value })
   for (const [name, call] of Object.entries(callsOn(keys))) await cost(server, name, call)
-  await timed(server, 'compaction', () => compact(server))
-  await server.stop()
-  const seconds = await server.start()
-  print(
-    'start',
-    `${seconds.toFixed(1)} s`,
-    `CPU time ${server.cpuSeconds().toFixed(1)} s`,
-    residentOf(server),
-  )
   await server.stop()
   server.remove()
 }
 
-/** Measures ten times as many watches, leases and connections: their own cost, and their effect on other requests. */
+/** Measures the effect of many watches, leases and connections on other requests. */
 async function withClients(times) {
   const { put, range } = callsOn(1000)
   console.log(`${times === 1 ? 'the usual' : `${times} times the usual`} watches, leases and connections`)
@@ -143,16 +101,13 @@ async function withClients(times) {
   await cost(server, `put, ${10 * times} connections`, put, 10 * times)
   await cost(server, `range, ${10 * times} connections`, range, 10 * times)
   const leases = 10_000 * times
-  await timed(server, `${leases.toLocaleString('en')} leases granted`, () => grantLeases(server, leases))
-  await cost(server, 'put', put)
+  await grantLeases(server, leases)
+  await cost(server, `put, ${leases.toLocaleString('en')} leases`, put)
   const count = 10_000 * times
   const watchers = new Watchers(count, () => undefined)
   const requestOf = (i) => creation({ key: Buffer.from(`idle/${i}`) })
-  const places = { streams: 20 * times, connections: 20, requestOf }
-  await timed(server, `${count.toLocaleString('en')} watches created`, () =>
-    watchers.open(server.port, places),
-  )
-  await cost(server, 'put', put)
+  await watchers.open(server.port, { streams: 20 * times, connections: 20, requestOf })
+  await cost(server, `put, ${count.toLocaleString('en')} watches too`, put)
   watchers.close()
   await server.stop()
   server.remove()

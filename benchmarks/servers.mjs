@@ -8,6 +8,7 @@ import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json, text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -103,11 +104,20 @@ export class Server {
     return `${this.tls === 'mutual' ? 'https' : 'http'}://127.0.0.1:${this.peerPort}`
   }
 
+  /** Where its peers connect: at `proxyPort`, if that is set. */
+  get advertisedPeerUrl() {
+    return this.proxyPort === undefined ? this.peerUrl : `http://127.0.0.1:${this.proxyPort}`
+  }
+
+  get dataDirectory() {
+    return join(this.folder, 'data')
+  }
+
   /** @returns the seconds until it was healthy */
   async start(name = 'bench', initialCluster) {
     await this.choosePorts()
     const client = this.clientUrl
-    const peer = this.peerUrl
+    const peer = this.advertisedPeerUrl
     const [program, ...before] = this.command
     const began = performance.now()
     this.child = spawn(
@@ -115,10 +125,10 @@ export class Server {
       [
         ...before,
         `--name=${name}`,
-        `--data-dir=${join(this.folder, 'data')}`,
+        `--data-dir=${this.dataDirectory}`,
         `--listen-client-urls=${client}`,
         `--advertise-client-urls=${client}`,
-        `--listen-peer-urls=${peer}`,
+        `--listen-peer-urls=${this.peerUrl}`,
         `--initial-advertise-peer-urls=${peer}`,
         `--initial-cluster=${initialCluster ?? `${name}=${peer}`}`,
         ...tlsFlags(this.tls),
@@ -129,10 +139,11 @@ export class Server {
     )
     let log = ''
     this.child.stderr.on('data', (chunk) => (log += chunk))
-    this.child.on('exit', (code) => {
-      if (!this.stopping) throw new Error(`${this.name} exited with ${code}:\n${log}`)
+    this.child.on('exit', (code, signal) => {
+      if (!this.stopping) throw new Error(`${this.name} exited with ${code ?? signal}:\n${log}`)
     })
-    while (!(await this.isHealthy())) await new Promise((resolve) => setTimeout(resolve, 5))
+    // Frequent checks would slow a long start down, so they keep to a precision of 1%.
+    while (!(await this.isHealthy())) await sleep(Math.max(5, (performance.now() - began) / 100))
     return (performance.now() - began) / 1000
   }
 
@@ -177,11 +188,17 @@ export class Server {
     return anonymousBytesOf(this.child.pid)
   }
 
+  /** The value of a metric without labels; undefined if the server does not have it. */
+  async metric(name) {
+    // Not with `fetch`: Node would compile its parser in the middle of the next measurement.
+    const found = new RegExp(`^${name} (\\S+)$`, 'm').exec(await text(await this.#get('/metrics')))
+    return found === null ? undefined : Number(found[1])
+  }
+
   /** Returns the longest event-loop pause since the previous call; undefined for etcd. */
   async longestPauseMs() {
-    // Not with `fetch`: Node would compile its parser in the middle of the next measurement.
-    const found = /^nodejs_eventloop_lag_max_seconds (\S+)$/m.exec(await text(await this.#get('/metrics')))
-    return found === null ? undefined : Number(found[1]) * 1000
+    const seconds = await this.metric('nodejs_eventloop_lag_max_seconds')
+    return seconds === undefined ? undefined : seconds * 1000
   }
 
   async memberId() {
@@ -248,7 +265,7 @@ export class ClusterServer {
   }
 
   startMember(member) {
-    const cluster = this.members.map(({ peerUrl }, i) => `m${i + 1}=${peerUrl}`).join()
+    const cluster = this.members.map(({ advertisedPeerUrl }, i) => `m${i + 1}=${advertisedPeerUrl}`).join()
     return member.start(`m${this.members.indexOf(member) + 1}`, cluster)
   }
 
@@ -269,7 +286,7 @@ export class ClusterServer {
     const { raftAppliedIndex } = await statusOf(this.leader)
     for (;;) {
       if ((await statusOf(member)).raftAppliedIndex >= raftAppliedIndex) return
-      await new Promise((resolve) => setTimeout(resolve, 20))
+      await sleep(20)
     }
   }
 
@@ -281,7 +298,7 @@ export class ClusterServer {
   async calm(load = CALM_LOAD) {
     for (let looks = 0; looks < CALM_LOOKS_MAX; looks++) {
       const before = this.isKilled ? 0 : this.cpuSeconds()
-      await new Promise((resolve) => setTimeout(resolve, CALM_LOOK_MS))
+      await sleep(CALM_LOOK_MS)
       const isCalm = this.isKilled
         ? this.members.every(({ child }) => child.signalCode !== null)
         : (this.cpuSeconds() - before) * 1000 < load * CALM_LOOK_MS
@@ -359,12 +376,14 @@ export class ClusterServer {
   }
 }
 
-export async function statusOf(server) {
+/** Makes one call on a connection of its own. @param method such as `etcdserverpb.KVService.Put` */
+export async function call(server, { path, request, response }, message = {}) {
   const client = server.client()
   try {
-    const answer = await client.unary('/etcdserverpb.Maintenance/Status', new Uint8Array())
-    return etcdserverpb.StatusResponse.decode(answer)
+    return response.decode(await client.unary(path, request.encode(message)))
   } finally {
     client.close()
   }
 }
+
+export const statusOf = (server) => call(server, etcdserverpb.MaintenanceService.Status)

@@ -1,0 +1,11 @@
+// The process of one run: one case at one size, with one product. It sends its parent a message for each step.
+import { cases } from './cases.mjs'
+import { fail } from './step.mjs'
+
+const { name, size, product, command } = JSON.parse(process.argv[2])
+const { sizes, measure } = cases.find((each) => each.name === name)
+
+process.on('uncaughtException', fail)
+process.on('disconnect', () => process.exit(1))
+await measure({ name: product, command }, sizes[size])
+process.exit()
