@@ -31,7 +31,10 @@ export async function measureScale(servers, { date, machine, etcd }, { only, doc
   // The smaller sizes come first, so that an interrupted benchmark has something of every case.
   const planned = [0, 1].flatMap((i) =>
     cases.flatMap(({ name, sizes }) =>
-      servers.map((server) => ({ server, run: { name, size: Object.keys(sizes)[i], product: server.name } })),
+      servers.map((server) => {
+        const [size, amount] = Object.entries(sizes)[i]
+        return { server, run: { name, size, amount, product: server.name } }
+      }),
     ),
   )
   const selected = planned.filter(({ run }) => labelOf(run).includes(only))

@@ -2,10 +2,10 @@
 import { cases } from './cases.mjs'
 import { fail } from './step.mjs'
 
-const { name, size, product, command } = JSON.parse(process.argv[2])
-const { sizes, measure } = cases.find((each) => each.name === name)
+const { name, amount, product, command } = JSON.parse(process.argv[2])
+const { measure } = cases.find((each) => each.name === name)
 
 process.on('uncaughtException', fail)
 process.on('disconnect', () => process.exit(1))
-await measure({ name: product, command }, sizes[size])
+await measure({ name: product, command }, amount)
 process.exit()

@@ -5,11 +5,11 @@ import { startProbe } from './probe.mjs'
 import { isRunning, watchUsage } from './usage.mjs'
 
 /** Covers a step and the preparation of the next. */
-const TIMEOUT_MS = 300_000
+const TIMEOUT_MS = 600_000
 const FAILURE_CHARACTERS_MAX = 100
 
 const send = promisify((message, done) => process.send(message, done))
-const timeout = setTimeout(() => fail(new Error(`no result after ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS)
+let timeout
 let current = 'preparation'
 let hasFailed = false
 
@@ -36,7 +36,8 @@ const leaderChangesOf = (members) =>
  */
 export async function step(name, cluster, work) {
   current = name
-  timeout.refresh()
+  clearTimeout(timeout)
+  timeout = setTimeout(() => fail(new Error(`no result after ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS)
   const members = cluster?.members.filter(isRunning) ?? []
   const changesBefore = await leaderChangesOf(members)
   const stopProbe = cluster && (await startProbe(cluster.port))
