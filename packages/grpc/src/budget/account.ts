@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { ReadQuota } from './read-quota.ts'
+import type { ReadTurns } from './read-turns.ts'
 import type { ResponseBudget } from './response-budget.ts'
 import { type Contention, WriteWindow } from './write-window.ts'
 
@@ -14,6 +15,7 @@ interface SharedBudget {
   readonly responses: ResponseBudget
   readonly contention: Contention
   readonly reads: ReadQuota
+  readonly turns: ReadTurns
   readonly usedBytes: number
   /** Counts and logs that a connection is made to give up memory. */
   reportEviction(account: Account): void

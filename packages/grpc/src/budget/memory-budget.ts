@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { underlyingSocket } from '@etcd-ts/platform/sockets'
 import { Account } from './account.ts'
 import { ReadQuota } from './read-quota.ts'
+import { ReadTurns } from './read-turns.ts'
 import { ResponseBudget } from './response-budget.ts'
 import { Contention } from './write-window.ts'
 
@@ -32,6 +33,7 @@ export class MemoryBudget {
   readonly responses: ResponseBudget
   readonly contention = new Contention()
   readonly reads = new ReadQuota()
+  readonly turns = new ReadTurns()
   usedBytes = 0
   /** How often a connection was made to give up memory. */
   evictions = 0

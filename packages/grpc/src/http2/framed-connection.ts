@@ -90,7 +90,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     this.output.onDrain = () => this.#onDrain()
     const onBytes = (chunk: Buffer): void => {
       account?.budget.reads.spend(socket, chunk.length)
-      this.onBytes(chunk)
+      this.onBytes(chunk, false)
     }
     if (isServer) readBorrowed(socket, onBytes)
     else socket.on('data', onBytes)
@@ -141,14 +141,16 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     return this.#framesLeft <= 0 && this.account?.budget.contention.isContended === true
   }
 
-  protected onBytes(chunk: Buffer): void {
+  /** @param hasWaited whether the connection has waited for this turn */
+  protected onBytes(chunk: Buffer, hasWaited: boolean): void {
     if (this.closed) return
     this.liveness.hasRead = true
     this.readAtMs = Math.floor(performance.now())
     // A TLS socket delivers the records that it has already decrypted, even while it is paused.
     if (this.#unread !== undefined) this.#unread = Buffer.concat([this.#unread, chunk])
     else {
-      const taken = this.#reader.push(chunk)
+      const isTurn = hasWaited || this.account?.budget.turns.admits(this.readAtMs) !== false
+      const taken = isTurn ? this.#reader.push(chunk) : 0
       if (taken < chunk.length) this.#yield(Buffer.from(chunk.subarray(taken)))
     }
     this.#chargeInput()
@@ -159,11 +161,11 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   #yield(unread: Buffer): void {
     this.#unread = unread
     this.socket.pause()
-    setImmediate(() => {
+    this.account!.budget.turns.wait(() => {
       const bytes = this.#unread!
       this.#unread = undefined
       this.#framesLeft = FRAMES_PER_TURN
-      this.onBytes(bytes)
+      this.onBytes(bytes, true)
       this.#resumeReading()
     })
   }

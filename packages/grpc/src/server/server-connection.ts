@@ -86,8 +86,8 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   // ---- the barrier, for the entries that are not events of the socket
 
-  protected override onBytes(chunk: Buffer): void {
-    this.#guard(() => super.onBytes(chunk))
+  protected override onBytes(chunk: Buffer, hasWaited: boolean): void {
+    this.#guard(() => super.onBytes(chunk, hasWaited))
   }
 
   override sweep(nowMs: number): void {
