@@ -236,6 +236,30 @@ void describe('watchers that are behind', () => {
     assert.deepEqual(receivers[0]!.got, ['a@2502'])
   })
 
+  void test('are served one receiver after the other', async (context) => {
+    const { clock, watch, put } = await open(context)
+    put('a', 'b')
+    const order: number[] = []
+    const receivers = [new Receiver(), new Receiver()]
+    for (const [i, to] of receivers.entries()) context.mock.method(to, 'send', () => order.push(i) > 0)
+    for (const key of ['a', 'b']) for (const to of receivers) watch(key, { start: 1, to })
+    while (clock.turn());
+    assert.deepEqual(order, [0, 0, 1, 1])
+  })
+
+  void test('at many different revisions share their reads of the history', async (context) => {
+    const { store, hub, clock, watch, put } = await open(context)
+    const spans = 60
+    // A span ends after 256 KiB, so each of these revisions is one.
+    for (let i = 0; i < spans; i++) store.put(putRequest('a', 'v'.repeat(256 * 1024)))
+    put('b')
+    const reads = context.mock.method(store, 'readChanges')
+    for (let start = spans; start > 0; start -= 2) watch('a', { start, to: new Receiver() })
+    while (clock.turn());
+    assert.equal(hub.behind, 0)
+    assert.ok(reads.mock.callCount() <= 2 * (spans + 1), `${reads.mock.callCount()} reads`)
+  })
+
   void test('read all of it, wherever a step ends', async (context) => {
     for (const count of [999, 1000, 1001, 1002]) {
       const { clock, receiver, watch, put } = await open(context)

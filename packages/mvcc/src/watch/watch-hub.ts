@@ -20,6 +20,7 @@ export interface WatchHubOptions {
 /** A span of history ends with the revision that reaches one of these limits. */
 const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
 const WATCHERS_PER_STEP = 16
+const ORDERED_PER_STEP = 1024
 /** An event takes memory in every range that it matches, so ranges per span and matches per delivery are bounded. */
 const RANGES_PER_SPAN_MAX = 2048
 const MATCHES_PER_DELIVERY_MAX = 2 ** 21
@@ -37,8 +38,8 @@ export const GRACE_MS = 3000
  *
  * Synced watchers get the changes of each event-loop iteration at its end. All others catch up from the store's
  * history, which is the only queue: those that start in the past, whose receiver was full, that did not fit into the
- * time slice, or whose store was replaced by a snapshot. They are served round-robin, and each span of history is
- * read once for all watchers that need it.
+ * time slice, or whose store was replaced by a snapshot. Spans of history are read alternately for the next of them
+ * and for the one furthest behind, and each serves all watchers that need it.
  *
  * etcd queues a synced watcher's events as they happen, so a compaction cannot lose them. To match that, compactions
  * here wait for a formerly synced watcher until it has caught up, its receiver has been full for `GRACE_MS`, or
@@ -313,12 +314,12 @@ export class WatchHub {
   }
 
   *#readHistory(): Task<void> {
-    let from = this.#firstWanted()
-    while (from !== undefined) {
+    let from = this.#nextWanted(false)
+    for (let spans = 1; from !== undefined; spans++) {
       yield* this.#readSpan(from)
       // A compaction may run during the yield, so choose the next revision only after it.
       if (this.#waiting.size > 0) yield
-      from = this.#firstWanted()
+      from = this.#nextWanted(spans % 2 === 0)
     }
     this.#history = undefined
   }
@@ -337,9 +338,9 @@ export class WatchHub {
     const rounds = new Map<WatchGroup, Round>()
     for (const { at, made } of found) yield* this.#matchHistory(at, made, rounds)
     let served = 0
-    for (const watcher of readers) {
-      const { group, next } = watcher
-      if (watcher.state !== 'waiting' || group === undefined || next >= to) continue
+    for (const watcher of yield* byReceiver(readers, to)) {
+      const { group } = watcher
+      if (watcher.state !== 'waiting' || group === undefined) continue
       if (++served % this.#watchersPerStep === 0) yield
       const round = rounds.get(group)
       const header = watcher.headerRevision(revision)
@@ -421,8 +422,11 @@ export class WatchHub {
   /**
    * Returns the next revision of the first waiting watcher that can make progress. Along the way, it cancels watchers
    * whose history is compacted, and syncs those that have caught up.
+   *
+   * @param isOldest selects the watcher that is furthest behind instead. It overtakes the others and takes them along,
+   *   whereas watchers that only take turns keep their distance, and each reads the same history again
    */
-  #firstWanted(): number | undefined {
+  #nextWanted(isOldest: boolean): number | undefined {
     const { revision, compactedRevision, retainedRevision } = this.#store
     let first: number | undefined
     for (const watcher of this.#waiting) {
@@ -432,8 +436,8 @@ export class WatchHub {
       } else if (watcher.next > revision) {
         this.#removeWaiting(watcher)
         this.#sync(watcher)
-      } else if (first === undefined && watcher.next <= this.#store.readableUntil(watcher.next)) {
-        first = watcher.next
+      } else if (first === undefined || (isOldest && watcher.next < first)) {
+        if (watcher.next <= this.#store.readableUntil(watcher.next)) first = watcher.next
       }
     }
     return first
@@ -571,6 +575,23 @@ export class WatchHub {
     watcher.state = 'held'
     this.#held.add(watcher)
   }
+}
+
+/**
+ * Returns the watchers that need revisions before `to`, with those of a receiver next to each other, so that one write
+ * to its socket carries all their events.
+ */
+function* byReceiver(watchers: readonly Watcher[], to: number): Task<Watcher[]> {
+  const lists = new Map<WatchReceiver, Watcher[]>()
+  for (let i = 0; i < watchers.length; i++) {
+    const watcher = watchers[i]!
+    if ((i + 1) % ORDERED_PER_STEP === 0) yield
+    if (watcher.next >= to) continue
+    const list = lists.get(watcher.receiver)
+    if (list === undefined) lists.set(watcher.receiver, [watcher])
+    else list.push(watcher)
+  }
+  return [...lists.values()].flat()
 }
 
 function hasMemoryFor(receiver: WatchReceiver, sizeBytes: number): boolean {
