@@ -260,6 +260,30 @@ void describe('watchers that are behind', () => {
     assert.ok(reads.mock.callCount() <= 2 * (spans + 1), `${reads.mock.callCount()} reads`)
   })
 
+  void test('near the present do not wait for those that are far behind', async (context) => {
+    const { store, hub, clock, receiver, watch, put } = await open(context)
+    for (let i = 0; i < 20; i++) store.put(putRequest('a', 'v'.repeat(256 * 1024)))
+    put('b')
+    const far = new Receiver()
+    for (let i = 0; i < 10; i++) watch('a', { start: 2, to: far })
+    watch('b', { start: store.revision })
+    clock.lookMs = 1
+    while (receiver.got.length === 0) assert.ok(clock.turn())
+    assert.ok(far.batches.length <= 3 * 10)
+    assert.ok(hub.behind >= 10)
+  })
+
+  void test('are not displaced by thousands of ranges that are less far behind', async (context) => {
+    const { store, hub, clock, watch, put } = await open(context)
+    // A span ends after 3,000 rows.
+    put(...Array.from({ length: 7000 }, () => 'z'))
+    for (let i = 0; i < 2100; i++) watch('x', { end: `x${i}`, start: 6500 })
+    for (let i = 0; i < 2100; i++) watch('y', { end: `y${i}`, start: 2 })
+    const reads = context.mock.method(store, 'readChanges')
+    while (clock.turn()) assert.ok(reads.mock.callCount() < 30)
+    assert.equal(hub.behind, 0)
+  })
+
   void test('read all of it, wherever a step ends', async (context) => {
     for (const count of [999, 1000, 1001, 1002]) {
       const { clock, receiver, watch, put } = await open(context)

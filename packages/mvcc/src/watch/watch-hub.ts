@@ -64,7 +64,7 @@ export class WatchHub {
   #history: AbortController | undefined
   /** The sequence number of the span of history being read. */
   #span = 0
-  /** Unsynced watchers, in the order in which they are served. */
+  /** Unsynced watchers that are not held. They stay here between spans: moving them would keep reallocating the set. */
   readonly #waiting = new Set<Watcher>()
   readonly #held: HeldWatchers
   readonly #pin: MovingPin
@@ -348,15 +348,19 @@ export class WatchHub {
         round === undefined ? undefined : yield* encodeFirstBatch(round, watcher, header, this.#readPrevKv)
       // The only possible change during the yields is that the watcher was removed.
       if ((watcher.state as WatcherState) !== 'waiting') continue
-      this.#removeWaiting(watcher)
       let left: number | undefined
       if (large !== undefined) left = this.#sendLarge(watcher, group, large)
       else if (round !== undefined) left = this.#send(watcher, group, round, header, batches)
       if (watcher.group === undefined) continue
       watcher.next = left ?? to
-      if (left !== undefined && watcher.receiver.isFull) this.#hold(watcher)
-      else if (watcher.next > this.#store.revision) this.#sync(watcher)
-      else this.#addWaiting(watcher)
+      watcher.waitsSinceSpan = this.#span
+      this.#pin.moved()
+      if (left !== undefined && watcher.receiver.isFull) {
+        this.#removeWaiting(watcher)
+        this.#hold(watcher)
+      } else if (watcher.next > this.#store.revision) {
+        this.#sync(watcher)
+      }
     }
   }
 
@@ -366,13 +370,19 @@ export class WatchHub {
     const span = ++this.#span
     const readers: Watcher[] = []
     let ranges = 0
-    for (const watcher of this.#waiting) {
-      if (watcher.next < from || watcher.next > last) continue
+    const select = (watcher: Watcher): void => {
       const group = watcher.group!
-      if (group.span !== span && group.end !== '' && ++ranges > RANGES_PER_SPAN_MAX) continue
+      if (group.span !== span && group.end !== '' && ++ranges > RANGES_PER_SPAN_MAX) return
       group.span = span
       readers.push(watcher)
     }
+    // The span may end before the later watchers, so they get only the ranges that are left.
+    const later: Watcher[] = []
+    for (const watcher of this.#waiting) {
+      if (watcher.next === from) select(watcher)
+      else if (watcher.next > from && watcher.next <= last) later.push(watcher)
+    }
+    for (const watcher of later) select(watcher)
     return readers
   }
 
@@ -420,27 +430,30 @@ export class WatchHub {
   readonly #isInSpan = ({ span }: WatchGroup): boolean => span === this.#span
 
   /**
-   * Returns the next revision of the first waiting watcher that can make progress. Along the way, it cancels watchers
-   * whose history is compacted, and syncs those that have caught up.
+   * Returns the next revision of the watcher that has waited longest and can make progress. Along the way, it cancels
+   * watchers whose history is compacted, and syncs those that have caught up.
    *
    * @param isOldest selects the watcher that is furthest behind instead. It overtakes the others and takes them along,
    *   whereas watchers that only take turns keep their distance, and each reads the same history again
    */
   #nextWanted(isOldest: boolean): number | undefined {
     const { revision, compactedRevision, retainedRevision } = this.#store
-    let first: number | undefined
+    let wanted: number | undefined
+    let rankMin = Infinity
     for (const watcher of this.#waiting) {
       if (watcher.next < (watcher.graceMs > 0 ? retainedRevision : compactedRevision)) {
         this.remove(watcher)
         watcher.receiver.compacted(watcher, compactedRevision)
       } else if (watcher.next > revision) {
-        this.#removeWaiting(watcher)
         this.#sync(watcher)
-      } else if (first === undefined || (isOldest && watcher.next < first)) {
-        if (watcher.next <= this.#store.readableUntil(watcher.next)) first = watcher.next
+      } else {
+        const rank = isOldest ? watcher.next : watcher.waitsSinceSpan
+        if (rank >= rankMin || watcher.next > this.#store.readableUntil(watcher.next)) continue
+        rankMin = rank
+        wanted = watcher.next
       }
     }
-    return first
+    return wanted
   }
 
   // ---- both
@@ -561,6 +574,7 @@ export class WatchHub {
 
   #addWaiting(watcher: Watcher): void {
     watcher.state = 'waiting'
+    watcher.waitsSinceSpan = this.#span
     this.#waiting.add(watcher)
     this.#schedule()
   }

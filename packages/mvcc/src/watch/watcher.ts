@@ -45,6 +45,8 @@ export class Watcher {
    * Positive while a formerly synced watcher is behind, and compactions wait for it: how much longer it may be held.
    */
   graceMs = 0
+  /** While it is waiting: the number of the span of history during which it was queued or last served. */
+  waitsSinceSpan = 0
   /** Cleared whenever events are sent. */
   isQuiet = true
   /** Set while the watcher is registered with the hub. */
