@@ -280,6 +280,7 @@ void describe('watchers that are behind', () => {
     for (let i = 0; i < 2100; i++) watch('x', { end: `x${i}`, start: 6500 })
     for (let i = 0; i < 2100; i++) watch('y', { end: `y${i}`, start: 2 })
     const reads = context.mock.method(store, 'readChanges')
+    clock.lookMs = 1
     while (clock.turn()) assert.ok(reads.mock.callCount() < 30)
     assert.equal(hub.behind, 0)
   })
