@@ -6,8 +6,8 @@ import type { Logger } from '../log/index.ts'
 /** One eighth of etcd's limit. A larger message of small entries would block the event loop for too long. */
 const MESSAGE_BYTES_MAX = 128 * 1024
 const INFLIGHT_MESSAGES_MAX = 512
-/** About as much as Linux lets a TCP connection have in flight. */
-const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
+/** Twice what Linux lets a TCP connection have in flight, so that a long link stays full while the follower syncs. */
+const CATCH_UP_BYTES_MAX = 8 * 1024 * 1024
 /** Same as etcd. A leader with this many unapplied bytes stops accepting proposals, which then wait and time out. */
 const UNAPPLIED_BYTES_MAX = 1024 * 1024 * 1024
 
