@@ -9,7 +9,7 @@ const WINDOW_BYTES = 4 * 2 ** 20
 const { roundTripMs, routes } = JSON.parse(process.argv[2])
 
 /** Timers of the same duration fire in order, so the bytes and the end stay in order too. */
-const afterOneWay = (action) => setTimeout(action, roundTripMs / 2)
+const afterOneWay = (action) => setTimeout(() => action(), roundTripMs / 2)
 
 function forward(from, to) {
   let inFlightBytes = 0

@@ -59,7 +59,8 @@ function tableOf({ title, sizes }, runs, products) {
 }
 
 export function tablesOf(results) {
-  const distinct = (field) => [...new Set(results.flatMap((result) => result[field] ?? []))].sort()
+  const distinct = (field) =>
+    [...new Set(results.flatMap((result) => result[field] ?? []))].sort((a, b) => a.localeCompare(b))
   const products = distinct('product')
   const etcd = distinct('etcd').join(' or ').replaceAll(' Version:', '')
   const order = products.map((product) => (product === 'etcd' ? etcd : product)).join(' / ')
