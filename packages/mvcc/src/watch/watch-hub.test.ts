@@ -236,6 +236,55 @@ void describe('watchers that are behind', () => {
     assert.deepEqual(receivers[0]!.got, ['a@2502'])
   })
 
+  void test('are served one receiver after the other', async (context) => {
+    const { clock, watch, put } = await open(context)
+    put('a', 'b')
+    const order: number[] = []
+    const receivers = [new Receiver(), new Receiver()]
+    for (const [i, to] of receivers.entries()) context.mock.method(to, 'send', () => order.push(i) > 0)
+    for (const key of ['a', 'b']) for (const to of receivers) watch(key, { start: 1, to })
+    while (clock.turn());
+    assert.deepEqual(order, [0, 0, 1, 1])
+  })
+
+  void test('at many different revisions share their reads of the history', async (context) => {
+    const { store, hub, clock, watch, put } = await open(context)
+    const spans = 60
+    // A span ends after 256 KiB, so each of these revisions is one.
+    for (let i = 0; i < spans; i++) store.put(putRequest('a', 'v'.repeat(256 * 1024)))
+    put('b')
+    const reads = context.mock.method(store, 'readChanges')
+    for (let start = spans; start > 0; start -= 2) watch('a', { start, to: new Receiver() })
+    while (clock.turn());
+    assert.equal(hub.behind, 0)
+    assert.ok(reads.mock.callCount() <= 2 * (spans + 1), `${reads.mock.callCount()} reads`)
+  })
+
+  void test('near the present do not wait for those that are far behind', async (context) => {
+    const { store, hub, clock, receiver, watch, put } = await open(context)
+    for (let i = 0; i < 20; i++) store.put(putRequest('a', 'v'.repeat(256 * 1024)))
+    put('b')
+    const far = new Receiver()
+    for (let i = 0; i < 10; i++) watch('a', { start: 2, to: far })
+    watch('b', { start: store.revision })
+    clock.lookMs = 1
+    while (receiver.got.length === 0) assert.ok(clock.turn())
+    assert.ok(far.batches.length <= 3 * 10)
+    assert.ok(hub.behind >= 10)
+  })
+
+  void test('are not displaced by thousands of ranges that are less far behind', async (context) => {
+    const { store, hub, clock, watch, put } = await open(context)
+    // A span ends after 3,000 rows.
+    put(...Array.from({ length: 7000 }, () => 'z'))
+    for (let i = 0; i < 2100; i++) watch('x', { end: `x${i}`, start: 6500 })
+    for (let i = 0; i < 2100; i++) watch('y', { end: `y${i}`, start: 2 })
+    const reads = context.mock.method(store, 'readChanges')
+    clock.lookMs = 1
+    while (clock.turn()) assert.ok(reads.mock.callCount() < 30)
+    assert.equal(hub.behind, 0)
+  })
+
   void test('read all of it, wherever a step ends', async (context) => {
     for (const count of [999, 1000, 1001, 1002]) {
       const { clock, receiver, watch, put } = await open(context)
