@@ -24,7 +24,7 @@ export interface ClusterOptions {
   /** Whether peer traffic goes through proxies that can block and delay it. Default: false. */
   readonly links?: boolean
   readonly token?: string
-  /** As in `ServerOptions`. Only for clusters without links. */
+  /** As in `ServerOptions`. */
   readonly tls?: TlsFiles
 }
 
@@ -36,8 +36,8 @@ export interface JoinOptions {
   readonly flags?: readonly string[]
   readonly learner?: boolean
   /**
-   * A removed member whose name and URLs the new one reuses, but not its data directory. Only for clusters without
-   * links.
+   * A removed member whose name and URLs the new one reuses, but not its data directory. With links, it gets a new
+   * proxy and thus a new peer URL.
    */
   readonly replaces?: ClusterMember
 }
@@ -69,7 +69,7 @@ export class ClusterProcess {
     this.#scope = scope
     this.#options = options
     this.token = options.token ?? 'etcd-ts-test'
-    this.#links = options.links === true ? new PeerLinks() : undefined
+    this.#links = options.links === true ? new PeerLinks(options.tls) : undefined
   }
 
   /** Creates the members of a new cluster without starting them. */
@@ -370,7 +370,7 @@ export class ClusterProcess {
     })
     if (this.#links === undefined) return { server, peerUrl: server.peerUrl }
     const port = await reservePort(this.#scope)
-    return { server, peerUrl: `http://127.0.0.1:${port}` }
+    return { server, peerUrl: `${new URL(server.peerUrl).protocol}//127.0.0.1:${port}` }
   }
 
   async #admit(

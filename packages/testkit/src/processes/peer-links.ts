@@ -1,4 +1,7 @@
+import { readFileSync } from 'node:fs'
 import { type Server, type Socket, connect, createServer } from 'node:net'
+import { type SecureContextOptions, connect as connectTls, createServer as createTlsServer } from 'node:tls'
+import type { TlsFiles } from '../clients/grpc-client.ts'
 import { PeerRequestScanner } from './peer-request-scanner.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 import { resetConnection } from './reset-connection.ts'
@@ -14,6 +17,8 @@ export interface LinkEnd {
   /** Where the member listens. */
   readonly port: number
 }
+
+const SOCKET_OPTIONS = { allowHalfOpen: true, noDelay: true }
 
 /**
  * The network between cluster members: a TCP proxy in front of each peer listener, which can block or delay the
@@ -31,13 +36,32 @@ export class PeerLinks {
   readonly #cuts = new Map<string, Cut>()
   readonly #delays = new Map<string, number>()
   readonly #connections = new Set<Connection>()
+  readonly #tls: SecureContextOptions | undefined
+
+  /** @param tls the members' certificate. The proxies terminate TLS with it, because they must read who is dialling */
+  constructor(tls?: TlsFiles) {
+    this.#tls = tls && {
+      ca: readFileSync(tls.caFile),
+      cert: readFileSync(tls.certFile),
+      key: readFileSync(tls.keyFile),
+    }
+  }
 
   /** Opens the proxy of a member on `port`, until the end of `scope`. */
   async add(scope: Scope, end: LinkEnd, port: number): Promise<void> {
     this.#ends.set(end.name, end)
-    const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    const accept = (socket: Socket): void => {
       const connection = new Connection(socket, end, this, () => this.#connections.delete(connection))
       this.#connections.add(connection)
+    }
+    const server =
+      this.#tls === undefined
+        ? createServer(SOCKET_OPTIONS, accept)
+        : createTlsServer({ ...SOCKET_OPTIONS, ...this.#tls }, accept)
+    // A socket in its TLS handshake is not a Connection yet, and would keep the server from closing.
+    const sockets = new Set<Socket>()
+    server.on('connection', (socket: Socket) => {
+      sockets.add(socket.once('close', () => sockets.delete(socket)))
     })
     await listen(server, port)
     freeAfter(scope, async () => {
@@ -45,6 +69,7 @@ export class PeerLinks {
       for (const connection of this.#connections) {
         if (connection.to === end) connection.destroy()
       }
+      for (const socket of sockets) socket.destroy()
       await closed
     })
   }
@@ -71,6 +96,12 @@ export class PeerLinks {
     this.#cuts.clear()
     this.#delays.clear()
     this.#apply()
+  }
+
+  /** Connects to the listener of a member. */
+  dial({ port }: LinkEnd): Socket {
+    const options = { ...SOCKET_OPTIONS, host: '127.0.0.1', port }
+    return this.#tls === undefined ? connect(options) : connectTls({ ...options, ...this.#tls }).setNoDelay()
   }
 
   /** The name of the member with that id. */
@@ -180,7 +211,7 @@ class Connection {
   #connect(): void {
     if (this.#target !== undefined || this.#forward.isEmpty || this.#forward.isBlocked) return
     if (this.#dialer.destroyed) return
-    const target = connect({ port: this.to.port, host: '127.0.0.1', allowHalfOpen: true, noDelay: true })
+    const target = this.#links.dial(this.to)
     this.#target = target
     const backward = new Pipe(
       target,
