@@ -19,6 +19,7 @@ import {
   skipLong,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
+import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
 import { runTool, runWell } from './run-tool.ts'
 import { RunningCtl } from './running-ctl.ts'
 
@@ -277,4 +278,17 @@ void test('what does not fit is refused by name', { skip: skipLong }, async (t) 
   assert.match((await restore(world.folder, '--time=2020-01-01T00:00:00Z')).stderr, /the backups begin at/)
   assert.match((await restore(world.folder, '--rev=999')).stderr, /do not cover the changes after revision/)
   assert.match((await restore(makeTempDir(t, 'empty'))).stderr, /has no complete backup/)
+})
+
+const longOnLinux = { skip: process.platform !== 'linux' && 'needs /proc', ...longCase() }
+
+void test('the backup returns the memory that a snapshot has needed', longOnLinux, async (t) => {
+  const world = await World.start(t)
+  for (let i = 0; i < 600; i++) await world.put(`key ${i}`, 'x'.repeat(60_000))
+  const keeper = world.keep()
+  await keeper.printed('Snapshot saved at')
+  // It returns to about 50 MiB. The allocator alone would keep much more.
+  await eventually('less than 70 MiB in use', SOON_MS, () =>
+    Promise.resolve(memoryBytes(keeper.pid, 'anonymous')! < 70 * MEBIBYTE || undefined),
+  )
 })

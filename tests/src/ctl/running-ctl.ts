@@ -1,7 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import type { TestContext } from 'node:test'
-import { eventually, freeAfter } from '@etcd-ts/testkit'
+import { type Scope, eventually, freeAfter } from '@etcd-ts/testkit'
 
 const WAIT_MS = 120_000
 
@@ -12,7 +11,7 @@ export class RunningCtl {
   readonly exit: Promise<number | null>
   readonly #child: ChildProcess
 
-  constructor(t: TestContext, command: readonly string[], args: readonly string[]) {
+  constructor(scope: Scope, command: readonly string[], args: readonly string[]) {
     const [program = '', ...words] = command
     this.#child = spawn(program, [...words, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
     this.#child.stdout!.on('data', (chunk: Buffer) => (this.stdout += chunk.toString('latin1')))
@@ -21,9 +20,13 @@ export class RunningCtl {
       this.#child.on('close', resolve)
     })
     // It must have exited before its directories are removed. Its children may keep the pipes open.
-    freeAfter(t, async () => {
+    freeAfter(scope, async () => {
       if (this.#child.kill('SIGKILL')) await once(this.#child, 'exit')
     })
+  }
+
+  get pid(): number {
+    return this.#child.pid!
   }
 
   get running(): boolean {

@@ -5,7 +5,7 @@ import type { Writable } from 'node:stream'
 import { ApiError, milliseconds } from '@etcd-ts/api'
 import { type Client, statusText } from '@etcd-ts/client'
 import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
-import { systemDisk } from '@etcd-ts/platform'
+import { messageOf, releaseMemoryPeriodically, systemDisk } from '@etcd-ts/platform'
 import type { Command, Invocation } from '../cli/command.ts'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
@@ -151,6 +151,10 @@ async function keep(invocation: Invocation, dir: string): Promise<void> {
   // Some requests are expected to fail, such as the reads that probe for the compaction revision. The backup logs
   // real failures itself.
   const client = await session.connect(session.endpoints, { warns: false })
+  // Each snapshot is a burst of buffers, whose pages the allocator would keep.
+  releaseMemoryPeriodically().catch((error: unknown) =>
+    logLine(io, 'warn', 'failed to release unused memory', { error: messageOf(error) }),
+  )
   try {
     await keepBackups({
       client,
