@@ -1,0 +1,69 @@
+import { createHistogram } from 'node:perf_hooks'
+
+const DEADLINE_EXCEEDED = 4
+const UNAVAILABLE = 14
+
+/** The timeout of a request. It outlasts an election. */
+export const LIMITS = { timeoutMs: 5_000 }
+
+/** The requests since the previous sample. */
+export interface Interval {
+  readonly succeeded: number
+  readonly failed: number
+  /** Includes the requests that failed. */
+  readonly p99Ms: number
+}
+
+/** Whether a client must expect this error while members fail. */
+export function isOutage(error: unknown): error is Error {
+  const { code } = error as { code?: unknown }
+  return code === UNAVAILABLE || code === DEADLINE_EXCEEDED
+}
+
+/** Counts and times requests. */
+export class Requests {
+  readonly #latencyUs = createHistogram()
+  readonly #failures = new Map<string, number>()
+  #failedInInterval = 0
+  #succeeded = 0
+
+  /**
+   * @returns the response, or undefined after an outage, when a write may or may not have been applied
+   * @throws any other error
+   */
+  async send<Response>(request: () => Promise<Response>): Promise<Response | undefined> {
+    const startMs = performance.now()
+    try {
+      const response = await request()
+      this.#succeeded++
+      return response
+    } catch (error) {
+      if (!isOutage(error)) throw error
+      // Addresses would make every message different.
+      const text = error.message.replace(/\d+/g, 'N')
+      this.#failures.set(text, (this.#failures.get(text) ?? 0) + 1)
+      this.#failedInInterval++
+      return undefined
+    } finally {
+      this.#latencyUs.record(Math.ceil((performance.now() - startMs) * 1000))
+    }
+  }
+
+  /** Ends the current interval. */
+  takeInterval(): Interval {
+    const failed = this.#failedInInterval
+    const interval = {
+      succeeded: this.#latencyUs.count - failed,
+      failed,
+      p99Ms: this.#latencyUs.percentile(99) / 1000,
+    }
+    this.#latencyUs.reset()
+    this.#failedInInterval = 0
+    return interval
+  }
+
+  summary(): string {
+    const failures = [...this.#failures].map(([text, count]) => `\n  ${count} failed: ${text}`)
+    return `${this.#succeeded} requests succeeded${failures.join('')}`
+  }
+}

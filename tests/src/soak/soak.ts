@@ -1,0 +1,105 @@
+import { setMaxListeners } from 'node:events'
+import { mkdirSync } from 'node:fs'
+import type { Client } from '@etcd-ts/client'
+import { type Scope, SeededRandom, freeAfter } from '@etcd-ts/testkit'
+import { Backup } from './backup.ts'
+import { connect, startSecureCluster } from './cluster.ts'
+import { describeTrend, trendsOf } from './curves.ts'
+import { Faults } from './faults.ts'
+import { Hashes } from './hashes.ts'
+import { History } from './history.ts'
+import { holdLeases } from './leases.ts'
+import { LockWitness, contend } from './locks.ts'
+import { createObjects, useObjects } from './objects.ts'
+import { Requests } from './requests.ts'
+import { type Run, pause, times, under, within } from './run.ts'
+import { Sampler } from './sampler.ts'
+import { inform, recordHistory, visit } from './watchers.ts'
+
+export interface SoakOptions {
+  readonly minutes: number
+  readonly seed: number
+  /** Receives the samples, the picture and the logs. */
+  readonly directory: string
+  readonly print: (line: string) => void
+}
+
+const SAMPLE_MS_MAX = 10_000
+
+/**
+ * Runs the load, without faults in the first half and with them in the second.
+ * @throws as soon as a check fails, or at the end if a curve is not flat
+ */
+export async function soak(scope: Scope, { minutes, seed, directory, print }: SoakOptions): Promise<void> {
+  mkdirSync(directory, { recursive: true })
+  const cluster = await startSecureCluster(scope, directory)
+  const backup = new Backup(scope, cluster)
+  const stopClients = new AbortController()
+  const stopObjects = new AbortController()
+  setMaxListeners(Infinity, stopClients.signal, stopObjects.signal)
+  freeAfter(scope, () => [stopClients, stopObjects].forEach((each) => each.abort()))
+  const run: Run = {
+    connect: () => connect(cluster),
+    history: new History(),
+    requests: new Requests(),
+    random: new SeededRandom(seed),
+    stop: stopClients.signal,
+  }
+  const client = (): Client => {
+    const made = run.connect()
+    freeAfter(scope, () => made.close())
+    return made
+  }
+
+  const recording = recordHistory(run.history, client())
+  await Promise.race([recording, createObjects(run, client())])
+
+  const durationMs = minutes * 60_000
+  const faults = new Faults(cluster, run, print)
+  const hashes = new Hashes(cluster)
+  const lock = new LockWitness()
+  const sampler = new Sampler({ cluster, backup, faults, run, minutes, directory, print })
+  // The objects keep changing until the other clients have left, because a watcher leaves after its next event.
+  const objects = times(4, () => useObjects({ ...run, stop: stopObjects.signal }, client()))
+  const clients = Promise.all([
+    times(2, () => inform(run, client())),
+    times(5, () => visit(run)),
+    times(2, (i) => holdLeases(run, client(), `/leases/${i}/`)),
+    times(3, () => contend(run, client(), lock)),
+    hashes.compareOften(run),
+    sampler.sampleEvery(Math.min(SAMPLE_MS_MAX, durationMs / 20)),
+  ])
+
+  const schedule = async (): Promise<void> => {
+    if (!(await pause(durationMs / 2, run.stop))) return
+    await faults.injectFor(durationMs / 2)
+    stopClients.abort()
+    await within('the clients to finish', clients)
+    stopObjects.abort()
+    await within('the last writes', objects)
+    const revision = await within('the final state', checkFinalState(run.history, client()))
+    await hashes.compareAll(revision)
+    await backup.checkRestore(run.history, revision)
+  }
+  await Promise.race([recording, Promise.all([clients, objects, schedule()])])
+
+  print(run.requests.summary())
+  print(
+    `${run.history.summary()}; ${lock.acquisitions} lock acquisitions; ${hashes.compared} hash comparisons`,
+  )
+  print(`${faults.summary()}; the backup restores the same data`)
+  const trends = trendsOf(sampler.samples, minutes)
+  for (const trend of trends) print(describeTrend(trend))
+  if (trends.length === 0) print('the run is too short to judge the curves')
+  const failed = trends.filter(({ verdict }) => verdict === 'FAILED')
+  if (failed.length > 0) throw new Error(`not flat:\n${failed.map(describeTrend).join('\n')}`)
+}
+
+/** Checks the whole store, and waits until no check is pending. @returns the store's revision */
+async function checkFinalState(history: History, client: Client): Promise<number> {
+  const floor = history.floor
+  const { header, kvs } = await client.kv.range(under('/'))
+  history.listed({ prefix: '/', floor, revision: header!.revision, kvs })
+  await history.reached(header!.revision)
+  return header!.revision
+}
