@@ -17,6 +17,7 @@ void test('a key that stays too long fails, and so does a lease that is lost whi
   freeAfter(t, () => stop.abort())
   const run: Run = {
     connect: () => client,
+    disconnect: () => undefined,
     history: new History(),
     requests: new Requests(),
     random: new SeededRandom(1),

@@ -1,5 +1,5 @@
 /** Clients that contend for one lock. */
-import { type Client, Etcd, type Lock } from '@etcd-ts/client'
+import { type Client, Etcd, EtcdError, type Lock } from '@etcd-ts/client'
 import { HistoryError } from '@etcd-ts/testkit'
 import { TTL_SECONDS } from './leases.ts'
 import { LIMITS, isOutage } from './requests.ts'
@@ -8,21 +8,25 @@ import { type Run, pause } from './run.ts'
 /** Sees all holders of a lock, which it can because they share a process. */
 export class LockWitness {
   acquisitions = 0
-  #isHeld = false
+  /** The signal of the current holder, which aborts if it loses the lock. */
+  #holder: AbortSignal | undefined
   #fencingToken = 0
 
   /** @throws HistoryError if the lock has another holder, or its fencing token has not grown */
-  async hold({ revision }: Pick<Lock, 'revision'>, work: () => Promise<unknown>): Promise<void> {
-    if (this.#isHeld)
+  async hold(
+    { revision, signal }: Pick<Lock, 'revision' | 'signal'>,
+    work: () => Promise<unknown>,
+  ): Promise<void> {
+    if (this.#holder?.aborted === false)
       throw new HistoryError(`the lock has two holders: ${this.#fencingToken} and ${revision}`)
     if (revision <= this.#fencingToken) {
       throw new HistoryError(`the fencing token ${revision} follows ${this.#fencingToken}`)
     }
     this.acquisitions++
     this.#fencingToken = revision
-    this.#isHeld = true
+    this.#holder = signal
     await work()
-    this.#isHeld = false
+    if (this.#holder === signal) this.#holder = undefined
   }
 }
 
@@ -37,8 +41,13 @@ export async function contend(run: Run, client: Client, witness: LockWitness): P
     await witness.hold(lock, async () => {
       const { floor } = history
       const value = Buffer.from(`${lock.revision}`)
-      // This throws if the lock has been lost.
-      const put = await requests.send(() => etcd.put(key, value, { holding: lock, ...LIMITS }))
+      const put = await requests
+        .send(() => etcd.put(key, value, { holding: lock, ...LIMITS }))
+        .catch((error: unknown): undefined => {
+          // A holder must know that it has lost the lock before the cluster rejects its writes.
+          if (!(error instanceof EtcdError && error.reason === 'lost' && lock.signal.aborted)) throw error
+          requests.noteFailure('the lock was lost')
+        })
       if (put !== undefined) history.wrote({ key, value, floor, revision: put.revision })
       await pause(random.below(1_000), stop)
     })

@@ -40,13 +40,17 @@ export class Requests {
     } catch (error) {
       if (!isOutage(error)) throw error
       // Addresses would make every message different.
-      const text = error.message.replace(/\d+/g, 'N')
-      this.#failures.set(text, (this.#failures.get(text) ?? 0) + 1)
+      this.noteFailure(error.message.replace(/\d+/g, 'N'))
       this.#failedInInterval++
       return undefined
     } finally {
       this.#latencyUs.record(Math.ceil((performance.now() - startMs) * 1000))
     }
+  }
+
+  /** Counts a failure for the summary. */
+  noteFailure(text: string): void {
+    this.#failures.set(text, (this.#failures.get(text) ?? 0) + 1)
   }
 
   /** Ends the current interval. */

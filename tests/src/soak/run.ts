@@ -7,8 +7,9 @@ import type { History } from './history.ts'
 import type { Requests } from './requests.ts'
 
 export interface Run {
-  /** Creates a client with its own connections and token. The caller closes it. */
+  /** Creates a client with its own connections and token. It is closed with the run at the latest. */
   readonly connect: () => Client
+  readonly disconnect: (client: Client) => void
   readonly history: History
   readonly requests: Requests
   readonly random: SeededRandom

@@ -38,21 +38,26 @@ export async function soak(scope: Scope, { minutes, seed, directory, print }: So
   const stopObjects = new AbortController()
   setMaxListeners(Infinity, stopClients.signal, stopObjects.signal)
   freeAfter(scope, () => [stopClients, stopObjects].forEach((each) => each.abort()))
+  const open = new Set<Client>()
+  freeAfter(scope, () => open.forEach((client) => client.close()))
   const run: Run = {
-    connect: () => connect(cluster),
+    connect() {
+      const client = connect(cluster)
+      open.add(client)
+      return client
+    },
+    disconnect(client) {
+      open.delete(client)
+      client.close()
+    },
     history: new History(),
     requests: new Requests(),
     random: new SeededRandom(seed),
     stop: stopClients.signal,
   }
-  const client = (): Client => {
-    const made = run.connect()
-    freeAfter(scope, () => made.close())
-    return made
-  }
 
-  const recording = recordHistory(run.history, client())
-  await Promise.race([recording, createObjects(run, client())])
+  const recording = recordHistory(run.history, run.connect())
+  await Promise.race([recording, createObjects(run, run.connect())])
 
   const durationMs = minutes * 60_000
   const faults = new Faults(cluster, run, print)
@@ -60,12 +65,12 @@ export async function soak(scope: Scope, { minutes, seed, directory, print }: So
   const lock = new LockWitness()
   const sampler = new Sampler({ cluster, backup, faults, run, minutes, directory, print })
   // The objects keep changing until the other clients have left, because a watcher leaves after its next event.
-  const objects = times(4, () => useObjects({ ...run, stop: stopObjects.signal }, client()))
+  const objects = times(4, () => useObjects({ ...run, stop: stopObjects.signal }, run.connect()))
   const clients = Promise.all([
-    times(2, () => inform(run, client())),
+    times(2, () => inform(run, run.connect())),
     times(5, () => visit(run)),
-    times(2, (i) => holdLeases(run, client(), `/leases/${i}/`)),
-    times(3, () => contend(run, client(), lock)),
+    times(2, (i) => holdLeases(run, run.connect(), `/leases/${i}/`)),
+    times(3, () => contend(run, run.connect(), lock)),
     hashes.compareOften(run),
     sampler.sampleEvery(Math.min(SAMPLE_MS_MAX, durationMs / 20)),
   ])
@@ -77,7 +82,7 @@ export async function soak(scope: Scope, { minutes, seed, directory, print }: So
     await within('the clients to finish', clients)
     stopObjects.abort()
     await within('the last writes', objects)
-    const revision = await within('the final state', checkFinalState(run.history, client()))
+    const revision = await within('the final state', checkFinalState(run.history, run.connect()))
     await hashes.compareAll(revision)
     await backup.checkRestore(run.history, revision)
   }

@@ -25,11 +25,8 @@ export function inform(run: Run, client: Client): Promise<void> {
 export async function visit(run: Run): Promise<void> {
   while (!run.stop.aborted) {
     const client = run.connect()
-    try {
-      await listAndWatch(run, client, run.random.pick(NAMESPACES), run.random.between(1, 20))
-    } finally {
-      client.close()
-    }
+    await listAndWatch(run, client, run.random.pick(NAMESPACES), run.random.between(1, 20))
+    run.disconnect(client)
   }
 }
 
