@@ -1,5 +1,6 @@
 // Measures how a large request affects other clients: the slowest of the small Puts that are sent every 20 ms until
 // the members have finished all its work.
+import { execFileSync } from 'node:child_process'
 import { etcdserverpb } from '@etcd-ts/api'
 import { fill } from '../fill.mjs'
 import { medianOf } from '../loads.mjs'
@@ -116,6 +117,9 @@ export async function measureFair(newClusters, { keys, only, rounds: wanted }) {
       }
       cluster.kill()
       await cluster.calm()
+      // The kernel would otherwise write, or free, its data during the first rows of the next cluster.
+      cluster.remove()
+      execFileSync('sync')
     }
   }
   return { keys, rounds, rows: results }
