@@ -83,8 +83,9 @@ export interface ServedMember {
    * Transfers leadership, drains in-flight requests, and closes sockets and files.
    *
    * @param isSudden skips the leadership transfer and ends streams abruptly, so peers have to detect the loss
+   * @param drainMs how long requests in flight may take to finish. Default: a second
    */
-  close(isSudden?: boolean): Promise<void>
+  close(isSudden?: boolean, drainMs?: number): Promise<void>
 }
 
 /**
@@ -197,7 +198,7 @@ function serve(member: Member, frontend: Frontend, { disk, source }: Resources):
     frontend.logReady()
     return true
   }
-  const close = async (isSudden: boolean): Promise<void> => {
+  const close = async (isSudden: boolean, drainMs: number): Promise<void> => {
     watching.abort()
     const startedMs = clock.monotonicMs()
     try {
@@ -205,7 +206,7 @@ function serve(member: Member, frontend: Frontend, { disk, source }: Resources):
       else await member.endStreams()
       const drained = new AbortController()
       void member.failWithoutQuorum(drained.signal)
-      await frontend.closeClients(Math.max(DRAIN_MS / 2, startedMs + DRAIN_MS - clock.monotonicMs()))
+      await frontend.closeClients(Math.max(drainMs / 2, startedMs + drainMs - clock.monotonicMs()))
       drained.abort()
       await Promise.all([member.stop(), member.parts.tracing?.close()])
     } finally {
@@ -223,6 +224,6 @@ function serve(member: Member, frontend: Frontend, { disk, source }: Resources):
     clientUrls,
     consoleUrl,
     refreshCertificates: () => source.refresh(),
-    close: (isSudden = false) => (closing ??= close(isSudden)),
+    close: (isSudden = false, drainMs = DRAIN_MS) => (closing ??= close(isSudden, drainMs)),
   }
 }
