@@ -311,9 +311,10 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     await fetch(`${url}/v2/keys/k`, { method: 'DELETE' })
 
     await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
-    const { notChecked } = await root.finds([`noLeader ${[ids.get('m1')!, ids.get('m2')!].sort().join(' ')}`])
+    const noLeader = `noLeader ${[ids.get('m1')!, ids.get('m2')!].sort().join(' ')}`
+    const { notChecked } = await root.finds([noLeader])
     assert.match(notChecked.join('\n'), /Logging in needs a quorum; without one, pass all/)
-    const withAll = await new Operator([`--endpoints=${endpoints}`, '--user=root:secret']).doctor()
+    const withAll = await new Operator([`--endpoints=${endpoints}`, '--user=root:secret']).finds([noLeader])
     assert.match(withAll.notChecked.join('\n'), /Logging in needs a quorum\./)
 
     await cluster.members[0]!.kill()

@@ -102,7 +102,9 @@ function gapsOf(
     .filter(({ endpoint }) => problems.has(endpoint))
     .map(({ endpoint, error }) => {
       const problem = problems.get(endpoint)
-      if (problem === undefined) return { endpoint, text: errorText(error, timeout) }
+      // A member without a leader has responded to the probe, so that is not why the requests failed.
+      if (problem === undefined || problem.kind === 'noLeader')
+        return { endpoint, text: errorText(error, timeout) }
       const { cause, advice } = problemText(problem, [endpoint], tls)
       return { endpoint, text: `${cause}. ${advice}` }
     })
