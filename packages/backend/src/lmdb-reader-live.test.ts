@@ -1,13 +1,16 @@
 // Reading a data file while a member commits to it, or replaces it.
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import { systemClock } from '@etcd-ts/platform'
 import type { RowReader } from './backend.ts'
 import { openDataFile } from './lmdb-reader.ts'
+import { openLmdbBackend } from './lmdb-store.ts'
 
 function directory(t: TestContext): string {
   const dir = mkdtempSync(join(tmpdir(), 'etcd-ts-live-'))
@@ -76,4 +79,40 @@ void test('a file that is defragmented while it is being opened is not reported 
     await setImmediate()
   }
   assert.equal(child.exitCode, 0)
+})
+
+void test('a reader keeps pages from being reused until its process is killed', async (t) => {
+  const path = join(directory(t), 'db')
+  const backend = openLmdbBackend({
+    path,
+    clock: systemClock,
+    isSynced: false,
+    onWriteFailed: assert.ifError,
+  })
+  const rowsBytes = 100 * 1000
+  const growthOfRewrites = async (): Promise<number> => {
+    const before = backend.size()
+    for (let commit = 0; commit < 30; commit++) {
+      for (let i = 0; i < 100; i++) backend.put('key', Buffer.from(`k${i}`), Buffer.alloc(1000, commit))
+      await backend.commit()
+    }
+    return backend.size() - before
+  }
+  try {
+    await growthOfRewrites()
+    const script = `
+      import { openDataFile } from '${import.meta.resolve('./lmdb-reader.js')}'
+      globalThis.cursor = openDataFile(process.argv[1]).allRows('key')
+      console.log('open')
+      process.stdin.resume()`
+    const reader = spawn(process.execPath, ['--input-type=module', '-e', script, path])
+    t.after(() => reader.kill('SIGKILL'))
+    await once(reader.stdout, 'data')
+    assert.ok((await growthOfRewrites()) > 20 * rowsBytes)
+    reader.kill('SIGKILL')
+    await once(reader, 'exit')
+    assert.ok((await growthOfRewrites()) < 5 * rowsBytes)
+  } finally {
+    await backend.close()
+  }
 })

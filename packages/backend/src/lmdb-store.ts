@@ -194,6 +194,8 @@ export class LmdbStore implements RowStore {
     if (this.#wasFull) probeRoom(this.#path)
     const isTight = systemDisk.space(this.#path).freeBytes < sizeBytes - this.size()
     const { root, tables, hasChecksums } = this.#file
+    // A tool that was killed while reading would keep pages from being reused. lmdb-js checks only every ten minutes.
+    root.readerCheck()
     const writer = new RowWriter()
     // This may throw, so it comes before the first write: lmdb-js would commit a part of the batch.
     const digests = this.#checkLatest()
