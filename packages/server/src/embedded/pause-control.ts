@@ -51,9 +51,9 @@ export class PauseControl {
     this.#time.soon(() => this.#catchUp())
   }
 
-  /** Ends the pause of a member that is being killed. Its corked output is discarded. */
+  /** Cuts the connections of a member that is being killed, discards its corked output, and ends a pause. */
   kill(): void {
-    if (this.#isPaused) for (const socket of this.#sockets) socket.destroy()
+    for (const socket of this.#sockets) socket.destroy()
     this.resume()
   }
 

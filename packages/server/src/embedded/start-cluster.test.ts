@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { connect } from 'node:http2'
 import { test } from 'node:test'
 import { EtcdError } from '@etcd-ts/client'
 import { freeAfter } from '@etcd-ts/testkit'
@@ -20,6 +21,22 @@ void test('a cluster survives a killed member, which catches up after a restart'
   await killed!.start()
   assert.deepEqual(killed!.endpoints, endpoints)
   assert.equal((await killed!.client().get('color')).value, 'green')
+})
+
+void test('a member sends nothing to its clients once kill has been called', async (t) => {
+  const cluster = await startCluster({ members: 1 })
+  freeAfter(t, () => cluster.close())
+  const member = cluster.members[0]!
+  const session = connect(member.endpoints[0]!).on('error', () => undefined)
+  const closed = new Promise((resolve) => session.on('close', resolve))
+  await once(session, 'remoteSettings')
+  const received: string[] = []
+  session.on('goaway', () => received.push('GOAWAY'))
+  const killed = member.kill()
+  const request = session.request({ ':path': '/version' }).on('error', () => undefined)
+  request.on('response', () => received.push('a response')).resume()
+  await Promise.all([killed, closed])
+  assert.deepEqual(received, [])
 })
 
 void test('a member that is behind the in-memory log catches up from a snapshot', async (t) => {
