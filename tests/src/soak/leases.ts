@@ -35,9 +35,11 @@ export async function holdLease(
   holdMs: number,
 ): Promise<bigint | undefined> {
   const { history, requests } = run
-  const lease = (await requests.send(() => client.lease.grant({ TTL: BigInt(TTL_SECONDS) }, LIMITS)))?.ID
+  // Without this, the client could not tell that the lease has expired before its first renewal.
+  const granted = { ttlSeconds: BigInt(TTL_SECONDS), askedMs: performance.now() }
+  const lease = (await requests.send(() => client.lease.grant({ TTL: granted.ttlSeconds }, LIMITS)))?.ID
   if (lease === undefined) return undefined
-  const kept = client.lease.keepAlive(lease)
+  const kept = client.lease.keepAlive(lease, { granted })
   try {
     const { floor } = history
     const value = Buffer.from('held')
