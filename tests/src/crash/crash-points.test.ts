@@ -48,7 +48,7 @@ void test(
     }
 
     const clean = await start()
-    clean.faults.inject({ calls: diskCalls, times: 10_000 })
+    clean.faults.inject({ calls: diskCalls })
     await runCalls(clean.session)
     const total = clean.faults.journal().length
     await clean.server.kill()
