@@ -250,11 +250,16 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
   })
 
   void test('a timeout is not blamed on logging in while there is a quorum', async (t) => {
-    const link = await ClientLink.start(t, (await ServerProcess.start(t, { flags: CALM })).clientPort)
-    link.dropAnswerTo(/^PRI /)
-    const { notChecked } = await new Operator([`--endpoints=${link.endpoint}`]).doctor()
-    assert.match(notChecked.join('\n'), /timed out.*--command-timeout/)
-    assert.doesNotMatch(notChecked.join('\n'), /Logging in/)
+    const { clientPort } = await ServerProcess.start(t, { flags: CALM })
+    const gaps = await eventually('doctor to read the metrics', WAIT_MS, async () => {
+      const link = await ClientLink.start(t, clientPort)
+      link.dropAnswerTo(/^PRI /)
+      const text = (await new Operator([`--endpoints=${link.endpoint}`]).doctor()).notChecked.join('\n')
+      // On a busy machine the metrics can time out too, and doctor is then right to call the member silent.
+      return text.startsWith('no response from') ? undefined : text
+    })
+    assert.match(gaps, /timed out.*--command-timeout/)
+    assert.doesNotMatch(gaps, /Logging in/)
   })
 
   void test('restarts, a slow disk and elections', async (t) => {
