@@ -119,13 +119,16 @@ if (matching.length === 0) {
 }
 const files = isQuick ? matching.filter((file) => isInQuickRun(sourceOf(file))) : matching
 const isSimulation = (file) => sourceOf(file).includes('simulation')
+// Its clients send at a fixed rate that takes more than one CPU. With less, a member that joins never catches up.
+const isSoak = (file) => basename(file) === 'cluster-soak.test.js'
 // Cluster tests are sensitive to timing, so they run with fewer processes beside them.
 const isCluster = (file) =>
   sourceOf(file).startsWith('tests') &&
   !isSimulation(file) &&
+  !isSoak(file) &&
   /^(cluster|mixed)-|members/.test(basename(file))
 const isPackage = (file) => sourceOf(file).startsWith('packages') && !isSimulation(file)
-const isSingleMember = (file) => !isPackage(file) && !isSimulation(file) && !isCluster(file)
+const isSingleMember = (file) => ![isPackage, isSimulation, isCluster, isSoak].some((is) => is(file))
 // Files that take a minute start first, each in its own process, so that none of them is left running alone at the end.
 const isLong = (file) =>
   !isQuick &&
@@ -163,6 +166,7 @@ await Promise.all([
     }),
   ),
 ])
+await runJobs(jobsOf(isSoak, { phase: 'the soak run, alone', concurrency: 1 }))
 const note =
   `Quick run: ${matching.length - files.length} slow test files and the tests that need external programs were left out; ` +
   '`npm test -- --all` or `npm test -- PATH` runs them.'

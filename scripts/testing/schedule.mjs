@@ -1,15 +1,15 @@
 // Adapts the number of concurrent test processes to the load: more while they mostly wait, fewer while they compute.
-import { availableParallelism, cpus } from 'node:os'
+import { cpus } from 'node:os'
 
-/** How many more jobs than usual may run while CPUs are idle. */
-const EXTRA_JOBS_MAX = 3
+/** How many more jobs than usual may run while CPUs are idle. A job outlasts the pause that admitted it, and then slows the others. */
+const EXTRA_JOBS_MAX = 1
 /** Long enough for a job that has just started to show what it needs. */
 const SAMPLE_MS = 2000
-/** Below this share of busy CPU time there is room for another job. */
-const BUSY_SHARE_MAX = 0.85
+/** With this many CPUs idle there is room for another job. */
+const IDLE_CPUS_MIN = 0.5
 
-/** CPU time that the machine has spent, in milliseconds. Low-priority processes yield to others, and do not count. */
-const machineBusyMs = () => cpus().reduce((sum, { times }) => sum + times.user + times.sys + times.irq, 0)
+/** CPU time that the machine has had to spare, in milliseconds. Low-priority processes yield to others, so theirs counts. */
+const machineIdleMs = () => cpus().reduce((sum, { times }) => sum + times.idle + times.nice, 0)
 
 /**
  * Runs jobs in their order.
@@ -31,12 +31,12 @@ export async function runJobs(jobs) {
 
 /** Waits until a job finishes, or for one sample. @returns whether a whole sample found idle CPUs */
 async function sample(running) {
-  const beforeMs = machineBusyMs()
+  const beforeMs = machineIdleMs()
   let timer
   const isWhole = await Promise.race([
     new Promise((resolve) => (timer = setTimeout(resolve, SAMPLE_MS, true))),
     Promise.race(running).then(() => false),
   ])
   clearTimeout(timer)
-  return isWhole && machineBusyMs() - beforeMs < BUSY_SHARE_MAX * SAMPLE_MS * availableParallelism()
+  return isWhole && machineIdleMs() - beforeMs >= IDLE_CPUS_MIN * SAMPLE_MS
 }
