@@ -52,12 +52,12 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
   const clients = new Map<Etcd, LocalTransport>()
   let served: ServedMember | undefined
   let closing: Promise<void> | undefined
-  const closeAll = async (isAbrupt: boolean, drainMs?: number): Promise<void> => {
+  const closeAll = async (isAbrupt: boolean): Promise<void> => {
     try {
       // Close the transports first, so that the clients do not wait to revoke their leases on a member that is gone.
       if (isAbrupt) for (const transport of clients.values()) transport.close()
       await Promise.all([...clients.keys()].map((client) => client.close()))
-      await served?.close(isAbrupt, drainMs)
+      await served?.close(isAbrupt)
     } finally {
       await host.close()
     }
@@ -117,8 +117,7 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
     signal: lost.signal,
     client,
     close: () => close(),
-    // As in a crash, requests in flight do not get to finish.
-    kill: () => (closing ??= closeAll(true, 0)),
+    kill: () => close(true),
     [Symbol.asyncDispose]: () => close(),
   }
 }

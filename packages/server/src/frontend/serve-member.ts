@@ -83,9 +83,8 @@ export interface ServedMember {
    * Transfers leadership, drains in-flight requests, and closes sockets and files.
    *
    * @param isSudden skips the leadership transfer and ends streams abruptly, so peers have to detect the loss
-   * @param drainMs how long requests in flight may take to finish. Default: a second
    */
-  close(isSudden?: boolean, drainMs?: number): Promise<void>
+  close(isSudden?: boolean): Promise<void>
 }
 
 /**
@@ -198,7 +197,7 @@ function serve(member: Member, frontend: Frontend, { disk, source }: Resources):
     frontend.logReady()
     return true
   }
-  const close = async (isSudden: boolean, drainMs: number): Promise<void> => {
+  const close = async (isSudden: boolean): Promise<void> => {
     watching.abort()
     const startedMs = clock.monotonicMs()
     try {
@@ -206,7 +205,7 @@ function serve(member: Member, frontend: Frontend, { disk, source }: Resources):
       else await member.endStreams()
       const drained = new AbortController()
       void member.failWithoutQuorum(drained.signal)
-      await frontend.closeClients(Math.max(drainMs / 2, startedMs + drainMs - clock.monotonicMs()))
+      await frontend.closeClients(Math.max(DRAIN_MS / 2, startedMs + DRAIN_MS - clock.monotonicMs()))
       drained.abort()
       await Promise.all([member.stop(), member.parts.tracing?.close()])
     } finally {
@@ -224,6 +223,6 @@ function serve(member: Member, frontend: Frontend, { disk, source }: Resources):
     clientUrls,
     consoleUrl,
     refreshCertificates: () => source.refresh(),
-    close: (isSudden = false, drainMs = DRAIN_MS) => (closing ??= close(isSudden, drainMs)),
+    close: (isSudden = false) => (closing ??= close(isSudden)),
   }
 }
