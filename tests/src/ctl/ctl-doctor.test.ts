@@ -177,7 +177,7 @@ function withClockAnHourBehind(program: ServerProgram): ServerProgram {
   return { ...program, command: ['env', ...variables, ...program.command] }
 }
 
-void suite('etcdctl doctor', { concurrency: 6 }, () => {
+void suite('etcdctl doctor', { concurrency: 3 }, () => {
   void test('membership, the network and clocks', async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 1, flags: CALM, links: true })
     const m1 = cluster.member('m1')
@@ -319,6 +319,7 @@ void suite('etcdctl doctor', { concurrency: 6 }, () => {
     const noLeader = `noLeader ${[ids.get('m1')!, ids.get('m2')!].sort().join(' ')}`
     const { notChecked } = await root.finds([noLeader])
     assert.match(notChecked.join('\n'), /Logging in needs a quorum; without one, pass all/)
+    assert.doesNotMatch(notChecked.join('\n'), /etcdctl doctor/)
     const withAll = await new Operator([`--endpoints=${endpoints}`, '--user=root:secret']).finds([noLeader])
     assert.match(withAll.notChecked.join('\n'), /Logging in needs a quorum\./)
 

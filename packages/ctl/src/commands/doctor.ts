@@ -102,11 +102,11 @@ function gapsOf(
     .filter(({ endpoint }) => problems.has(endpoint))
     .map(({ endpoint, error }) => {
       const problem = problems.get(endpoint)
-      // A member without a leader has responded to the probe, so that is not why the requests failed.
-      if (problem === undefined || problem.kind === 'noLeader')
-        return { endpoint, text: errorText(error, timeout) }
+      if (problem === undefined) return { endpoint, text: errorText(error, timeout) }
       const { cause, advice } = problemText(problem, [endpoint], tls)
-      return { endpoint, text: `${cause}. ${advice}` }
+      // The usual advice for a missing leader is to run doctor.
+      const rest = problem.kind === 'noLeader' ? `, and ${errorText(error, timeout)}` : `. ${advice}`
+      return { endpoint, text: cause + rest }
     })
   const checks = skipped.map(({ kind, members }) => ({
     check: CHECKS[kind] ?? kind,
