@@ -19,8 +19,9 @@ import { tlsFiles } from './cluster.ts'
 import type { History } from './history.ts'
 import { under } from './run.ts'
 
-/** The backup goes on after these, although it has lost changes or a snapshot. */
-const LOSSES = /.*(compacted before they could be saved|restored or replaced|does not match).*/
+/** The backup goes on after these, although it has lost changes or a snapshot, or has saved a wrong one. */
+const LOSSES =
+  /.*(compacted before they could be saved|restored or replaced|but the member has|expected sha256|missing hash|corrupt).*/
 
 /** A continuous backup of the cluster: `etcdctl snapshot save --every`. */
 export class Backup {

@@ -80,7 +80,7 @@ export interface Trend extends Medians {
 /** By then the first WAL segment is full, and compaction and the backup's retention have been through some rounds. */
 const WARM_UP_MINUTES = 8
 /** A shorter run has too few samples after the warm-up. */
-const JUDGED_MINUTES_MIN = 40
+export const JUDGED_MINUTES_MIN = 40
 
 /** @param minutes the planned length of the run. @returns nothing if that is too short */
 export function trendsOf(samples: readonly Sample[], minutes: number): Trend[] {

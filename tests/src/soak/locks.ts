@@ -2,8 +2,11 @@
 import { type Client, Etcd, EtcdError, type Lock } from '@etcd-ts/client'
 import { HistoryError } from '@etcd-ts/testkit'
 import { TTL_SECONDS } from './leases.ts'
-import { LIMITS, isOutage } from './requests.ts'
+import { LIMITS } from './requests.ts'
 import { type Run, pause } from './run.ts'
+
+/** No outage can cost a holder its lock in this time. A client gives up a lock somewhat before the TTL has passed. */
+const SAFE_MS = (1000 * TTL_SECONDS) / 2
 
 /** Sees all holders of a lock, which it can because they share a process. */
 export class LockWitness {
@@ -12,9 +15,13 @@ export class LockWitness {
   #holder: AbortSignal | undefined
   #fencingToken = 0
 
-  /** @throws HistoryError if the lock has another holder, or its fencing token has not grown */
+  /**
+   * @param askedMs when the lock was requested, by `performance.now()`
+   * @throws HistoryError if the lock has another holder, its fencing token has not grown, or it is lost too early
+   */
   async hold(
     { revision, signal }: Pick<Lock, 'revision' | 'signal'>,
+    askedMs: number,
     work: () => Promise<unknown>,
   ): Promise<void> {
     if (this.#holder?.aborted === false)
@@ -26,6 +33,8 @@ export class LockWitness {
     this.#fencingToken = revision
     this.#holder = signal
     await work()
+    if (signal.aborted && performance.now() - askedMs < SAFE_MS)
+      throw new HistoryError(`the lock ${revision} was lost within its TTL`, { cause: signal.reason })
     if (this.#holder === signal) this.#holder = undefined
   }
 }
@@ -34,11 +43,15 @@ export async function contend(run: Run, client: Client, witness: LockWitness): P
   const { history, requests, random, stop } = run
   const etcd = new Etcd(client)
   const key = '/locked'
+  const noteOutage = (error: unknown): undefined => {
+    requests.noteOutage(error)
+  }
   while (!stop.aborted) {
+    const askedMs = performance.now()
     // Not counted as a request, because its latency is the wait for the other holders.
-    const lock = await etcd.lock('/locks/one', { ttl: TTL_SECONDS }).catch(ignoreOutage)
+    const lock = await etcd.lock('/locks/one', { ttl: TTL_SECONDS }).catch(noteOutage)
     if (lock === undefined) continue
-    await witness.hold(lock, async () => {
+    await witness.hold(lock, askedMs, async () => {
       const { floor } = history
       const value = Buffer.from(`${lock.revision}`)
       const put = await requests
@@ -46,16 +59,11 @@ export async function contend(run: Run, client: Client, witness: LockWitness): P
         .catch((error: unknown): undefined => {
           // A holder must know that it has lost the lock before the cluster rejects its writes.
           if (!(error instanceof EtcdError && error.reason === 'lost' && lock.signal.aborted)) throw error
-          requests.noteFailure('the lock was lost')
         })
       if (put !== undefined) history.wrote({ key, value, floor, revision: put.revision })
       await pause(random.below(1_000), stop)
     })
-    await lock.unlock().catch(ignoreOutage)
+    if (lock.signal.aborted) requests.noteFailure('the lock was lost')
+    await lock.unlock().catch(noteOutage)
   }
-}
-
-function ignoreOutage(error: unknown): undefined {
-  if (!isOutage(error)) throw error
-  return undefined
 }

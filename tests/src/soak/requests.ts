@@ -15,7 +15,7 @@ export interface Interval {
 }
 
 /** Whether a client must expect this error while members fail. */
-export function isOutage(error: unknown): error is Error {
+function isOutage(error: unknown): error is Error {
   const { code } = error as { code?: unknown }
   return code === UNAVAILABLE || code === DEADLINE_EXCEEDED
 }
@@ -38,14 +38,19 @@ export class Requests {
       this.#succeeded++
       return response
     } catch (error) {
-      if (!isOutage(error)) throw error
-      // Addresses would make every message different.
-      this.noteFailure(error.message.replace(/\d+/g, 'N'))
+      this.noteOutage(error)
       this.#failedInInterval++
       return undefined
     } finally {
       this.#latencyUs.record(Math.ceil((performance.now() - startMs) * 1000))
     }
+  }
+
+  /** Counts an error that a client must expect while members fail. @throws any other error */
+  noteOutage(error: unknown): void {
+    if (!isOutage(error)) throw error
+    // Addresses would make every message different.
+    this.noteFailure(error.message.replace(/\d+/g, 'N'))
   }
 
   /** Counts a failure for the summary. */
@@ -64,6 +69,10 @@ export class Requests {
     this.#latencyUs.reset()
     this.#failedInInterval = 0
     return interval
+  }
+
+  get hasFailures(): boolean {
+    return this.#failures.size > 0
   }
 
   summary(): string {

@@ -4,7 +4,7 @@ import type { Client } from '@etcd-ts/client'
 import { type Scope, SeededRandom, freeAfter } from '@etcd-ts/testkit'
 import { Backup } from './backup.ts'
 import { connect, startSecureCluster } from './cluster.ts'
-import { describeTrend, trendsOf } from './curves.ts'
+import { JUDGED_MINUTES_MIN, describeTrend, trendsOf } from './curves.ts'
 import { Faults } from './faults.ts'
 import { Hashes } from './hashes.ts'
 import { History } from './history.ts'
@@ -77,6 +77,8 @@ export async function soak(scope: Scope, { minutes, seed, directory, print }: So
 
   const schedule = async (): Promise<void> => {
     if (!(await pause(durationMs / 2, run.stop))) return
+    if (minutes >= JUDGED_MINUTES_MIN && run.requests.hasFailures)
+      throw new Error(`without any fault, ${run.requests.summary()}`)
     await faults.injectFor(durationMs / 2)
     stopClients.abort()
     await within('the clients to finish', clients)
