@@ -68,6 +68,22 @@ jobs:
           registry: ghcr.io
           username: ${{ github.actor }}
           password: ${{ github.token }}
+      - name: Refuse a version that has been released
+        run: |
+          if npm view "etcd-ts@$VERSION" version | grep -q .; then
+            echo "etcd-ts $VERSION is on npm already; its image and chart must not change"
+            exit 1
+          fi
+      - name: Start the image of each platform
+        run: |
+          for platform in linux/amd64 linux/arm64; do
+            docker buildx build --load --platform "$platform" --tag trial .
+            docker run --detach --platform "$platform" --name trial trial
+            docker exec trial etcdctl --dial-timeout=120s --command-timeout=120s put greeting hello
+            test "$(docker exec trial etcdctl --command-timeout=60s get greeting --print-value-only)" = hello
+            docker rm --force --volumes trial
+          done
+      # The layers come from the builder's cache, so these are the images that have run.
       - run: >
           docker buildx build --push --platform linux/amd64,linux/arm64 --tag "$IMAGE:$VERSION"
           --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
