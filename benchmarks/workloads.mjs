@@ -14,7 +14,9 @@ const ROUND_SECONDS_MIN = 5
 /** V8 has compiled most of a member's hot code after this long. */
 const FIRST_WARM_UP_SECONDS = 15
 const WARM_UP_SECONDS = 1
+/** An automatic defragmentation starts half a minute after the last compaction, and has finished by then. */
 const AFTER_BURST_SECONDS = 60
+const IDLE_SECONDS = 30
 /** A round of large puts writes gigabytes. */
 const FLAGS = [`--quota-backend-bytes=${16 * 2 ** 30}`]
 
@@ -124,9 +126,9 @@ class Workloads {
       this.warm.push(row(load.name, mediansOf(rounds)))
     }
     if (wanted.includes(largePut)) {
-      await sleep((AFTER_BURST_SECONDS / 2) * 1000)
+      await sleep(AFTER_BURST_SECONDS * 1000)
       const idle = await Promise.all(
-        clusters.map(async (each) => [each.name, await this.#idle(each, AFTER_BURST_SECONDS / 2)]),
+        clusters.map(async (each) => [each.name, await this.#idle(each, IDLE_SECONDS)]),
       )
       this.warm.push(row('idle, a minute later', Object.fromEntries(idle)))
     }
