@@ -1,4 +1,6 @@
 /** The worker thread of `rewriteRows`. */
+// oxlint-disable-next-line no-restricted-imports -- `Disk` would start yet another thread for its syncs
+import { open } from 'node:fs/promises'
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
 import { systemDisk } from '@etcd-ts/platform'
@@ -49,6 +51,8 @@ function* dataFileRows(): Rows {
 
 async function write(all: Rows, sourceBytes: number): Promise<void> {
   const output = systemDisk.open(target, 'create', FILE_MODE)
+  const syncer = await outsideAddons(open(target, 'r+'))
+  let synced = Promise.resolve()
   let unsyncedBytes = 0
   const builder = new DataFileBuilder((bytes, position) => {
     checkRoom(target, bytes.length + SPARE_BYTES)
@@ -56,11 +60,13 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
     unsyncedBytes += bytes.length
   })
   const progress = { rows: 0, bytes: 0, sourceBytes }
-  const sync = async (): Promise<void> => {
+  /** Waits for the previous sync, and starts one that runs while the next rows are written. */
+  const startSync = async (): Promise<void> => {
     unsyncedBytes = 0
-    output.datasyncNow()
-    await outsideAddons(setImmediate())
+    await outsideAddons(Promise.all([synced, setImmediate()]))
     if (isStopped) throw new BackendError('closed', 'the import was aborted')
+    synced = syncer.datasync()
+    synced.catch(() => undefined) // it may reject before it is awaited
     send({ kind: 'progress', progress })
   }
   try {
@@ -69,12 +75,14 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
         throw new BackendError('corruptFile', `${source} is corrupt: its keys do not ascend`)
       progress.rows++
       progress.bytes += key.length + value.length
-      if (unsyncedBytes >= SYNC_BYTES) await sync()
+      if (unsyncedBytes >= SYNC_BYTES) await startSync()
     }
     builder.finish()
-    await sync()
+    await startSync()
+    await outsideAddons(synced)
   } finally {
     output.close()
+    await outsideAddons(syncer.close())
   }
 }
 

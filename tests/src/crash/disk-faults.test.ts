@@ -4,11 +4,14 @@ import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
 import {
   type Fault,
   FaultInjector,
+  GrpcClient,
   ServerProcess,
   count,
+  freeAfter,
   makeTempDir,
   show,
   skipLong,
@@ -135,5 +138,30 @@ void test(
       await putMany(await clientOf(t, server), 2)
       await server.kill()
     }
+  },
+)
+
+void test(
+  'a defragmentation fails with any sync of its copy, and the member goes on',
+  { skip: skipUnlessOurs },
+  async (t) => {
+    const faults = new FaultInjector(t)
+    const server = await ServerProcess.start(t, { faults })
+    const kv = await clientOf(t, server)
+    await putMany(kv, 20)
+    const grpc = new GrpcClient(server.endpoint)
+    freeAfter(t, () => grpc.close())
+    // The copy takes two syncs.
+    for (let i = 0; i < 6; i++)
+      await grpc.call(etcdserverpb.KVService.Put, { key: Buffer.from('large'), value: Buffer.alloc(2 ** 20) })
+    const defragment = (): Promise<unknown> => grpc.call(etcdserverpb.MaintenanceService.Defragment, {})
+    const sync: Fault = { calls: ['fdatasync'], path: 'tmp\\.defragment$', times: 1 }
+    for (const passing of [0, 1]) {
+      if (passing > 0) faults.inject({ ...sync, times: passing })
+      faults.inject({ ...sync, error: 'EIO' })
+      await assert.rejects(defragment(), /EIO/)
+    }
+    await defragment()
+    await checkMany(kv, 20)
   },
 )

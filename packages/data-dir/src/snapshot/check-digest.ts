@@ -38,11 +38,15 @@ export async function* withCheckedDigest(chunks: AsyncIterable<Uint8Array>): Asy
   const hash = createHash('sha256')
   let tail = Buffer.alloc(0)
   for await (const chunk of chunks) {
-    const bytes = Buffer.concat([tail, chunk])
-    const body = bytes.subarray(0, -DIGEST_BYTES)
-    tail = bytes.subarray(body.length)
-    hash.update(body)
-    yield body
+    // A long chunk is passed on without a copy, which would make V8 collect garbage all the time.
+    const isLong = chunk.length >= DIGEST_BYTES
+    const parts = isLong ? [tail, chunk] : [Buffer.concat([tail, chunk])]
+    const last = parts.pop()!
+    tail = Buffer.from(last.subarray(-DIGEST_BYTES))
+    for (const body of [...parts, last.subarray(0, -DIGEST_BYTES)]) {
+      hash.update(body)
+      yield body
+    }
   }
   compareDigests(tail, hash.digest())
   yield tail
