@@ -1,6 +1,4 @@
 /** The worker thread of `rewriteRows`. */
-// oxlint-disable-next-line no-restricted-imports -- `Disk` would start yet another thread for its syncs
-import { open } from 'node:fs/promises'
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
 import { systemDisk } from '@etcd-ts/platform'
@@ -51,7 +49,6 @@ function* dataFileRows(): Rows {
 
 async function write(all: Rows, sourceBytes: number): Promise<void> {
   const output = systemDisk.open(target, 'create', FILE_MODE)
-  const syncer = await outsideAddons(open(target, 'r+'))
   let synced = Promise.resolve()
   let unsyncedBytes = 0
   const builder = new DataFileBuilder((bytes, position) => {
@@ -65,7 +62,7 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
     unsyncedBytes = 0
     await outsideAddons(Promise.all([synced, setImmediate()]))
     if (isStopped) throw new BackendError('closed', 'the import was aborted')
-    synced = syncer.datasync()
+    synced = output.datasync()
     synced.catch(() => undefined) // it may reject before it is awaited
     send({ kind: 'progress', progress })
   }
@@ -81,8 +78,8 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
     await startSync()
     await outsideAddons(synced)
   } finally {
+    await outsideAddons(synced.catch(() => undefined))
     output.close()
-    await outsideAddons(syncer.close())
   }
 }
 

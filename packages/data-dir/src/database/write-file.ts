@@ -11,10 +11,10 @@ export async function writeFileFrom(
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<number> {
   const file = disk.open(path, 'replace', PERMISSIONS)
+  let synced = Promise.resolve()
   try {
     let at = 0
     let unsynced = 0
-    let synced = Promise.resolve()
     for await (const chunk of chunks) {
       file.writeAt(chunk, at)
       at += chunk.length
@@ -29,6 +29,8 @@ export async function writeFileFrom(
     await file.datasync()
     return at
   } finally {
+    // Otherwise the file would be closed after the caller has removed it, and this thread would free all its blocks.
+    await synced.catch(() => undefined)
     file.close()
   }
 }
