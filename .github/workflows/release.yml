@@ -70,8 +70,8 @@ jobs:
           password: ${{ github.token }}
       - name: Refuse a version that has been released
         run: |
-          if npm view "etcd-ts@$VERSION" version | grep -q .; then
-            echo "etcd-ts $VERSION is on npm already; its image and chart must not change"
+          if found=$(npm view "etcd-ts@$VERSION" version 2>&1) || ! grep -q E404 <<< "$found"; then
+            echo "etcd-ts $VERSION may be on npm already, and its image and chart must not change: $found"
             exit 1
           fi
       - name: Start the image of each platform
