@@ -119,7 +119,7 @@ if (matching.length === 0) {
 }
 const files = isQuick ? matching.filter((file) => isInQuickRun(sourceOf(file))) : matching
 const isSimulation = (file) => sourceOf(file).includes('simulation')
-// Its clients send at a fixed rate that takes more than one CPU. With less, a member that joins never catches up.
+// Its clients send at a fixed rate that takes more than one CPU. With less, a member that joins takes a minute to catch up.
 const isSoak = (file) => basename(file) === 'cluster-soak.test.js'
 // Cluster tests are sensitive to timing, so they run with fewer processes beside them.
 const isCluster = (file) =>

@@ -38,7 +38,7 @@ export async function* withCheckedDigest(chunks: AsyncIterable<Uint8Array>): Asy
   const hash = createHash('sha256')
   let tail = Buffer.alloc(0)
   for await (const chunk of chunks) {
-    // A long chunk is passed on without a copy, which would make V8 collect garbage all the time.
+    // Only a short chunk is joined to the tail, so that the snapshot is not copied.
     const isLong = chunk.length >= DIGEST_BYTES
     const parts = isLong ? [tail, chunk] : [Buffer.concat([tail, chunk])]
     const last = parts.pop()!
