@@ -15,7 +15,7 @@ const server = {
   'disk-sync-worker': 'platform/dist/disk-sync-worker.js',
   'closer-worker': 'backend/dist/closer-worker.js',
   'rewrite-worker': 'backend/dist/rewrite-worker.js',
-  'export-worker': 'backend/dist/bbolt/export-worker.js',
+  'export-worker': 'backend/dist/export-worker.js',
   // Loaded by any program after an uncaught error.
   'stack-trace': 'platform/dist/stack-trace.js',
 }

@@ -78,22 +78,29 @@ export interface ExportOptions {
    * enough garbage to stall the consumer. Default: false
    */
   readonly lendsChunks?: boolean
-  /** Limits the rate of the first pass, which verifies all rows and computes the size. Default: no limit */
-  readonly measuredBytesPerSecond?: number
 }
 
-/** A point-in-time copy of a backend as a bbolt file, the format in which etcd's members and tools exchange state. */
-export interface BboltExport {
-  readonly sizeBytes: number
+/** `bbolt` is the file in which etcd's members and tools exchange state. `rows` is the stream of `row-stream.ts`. */
+export type ExportFormat = 'bbolt' | 'rows'
+
+/** A point-in-time copy of a backend. */
+export interface DatabaseExport {
+  readonly format: ExportFormat
+  /** Known only for a bbolt file. */
+  readonly sizeBytes: number | undefined
   /**
-   * Streams the file in chunks of at most 128 KiB, which the consumer owns unless `lendsChunks` is set. May be called
+   * Streams the copy in chunks of at most 128 KiB, which the consumer owns unless `lendsChunks` is set. May be called
    * once. Encoding runs only a few chunks ahead of the consumer. Ending the iteration early closes the export.
    *
-   * @throws BackendError `transferFailed` or `closed` during iteration; the file is then incomplete
+   * @throws BackendError `corruptFile`, `transferFailed` or `closed` during iteration; the copy is then incomplete
    */
   chunks(): AsyncIterable<Uint8Array>
   /** Releases the pinned rows, whether or not they were read. */
   close(): void
+}
+
+export interface BboltExport extends DatabaseExport {
+  readonly sizeBytes: number
 }
 
 /** A second open data file, which `Backend.install` can make the live one. */
@@ -210,6 +217,8 @@ export interface Backend extends RowReader {
    * @see docs/internals/formats/bbolt.md
    */
   exportBbolt(options?: ExportOptions): Promise<BboltExport>
+  /** Like `exportBbolt`, in the cheaper format that only `importRows` reads. */
+  exportRows(options?: ExportOptions): Promise<DatabaseExport>
 
   /**
    * Opens an imported data file on the same file system, without affecting the live one.

@@ -11,6 +11,8 @@ import {
   type BackendReplacement,
   type BackendSnapshot,
   type BboltExport,
+  type DatabaseExport,
+  type ExportFormat,
   type DefragmentStep,
   type ExportOptions,
   KEY_BYTES_MAX,
@@ -20,7 +22,7 @@ import {
   type RowSlot,
   type RowVisitor,
 } from './backend.ts'
-import { exportSnapshot } from './bbolt/encode.ts'
+import { exportSnapshot } from './export.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
 import { CHECKSUM_BYTES } from './checksums.ts'
 import { BackendError } from './error.ts'
@@ -254,10 +256,18 @@ export class BufferedBackend implements Backend {
   }
 
   exportBbolt(options: ExportOptions = {}): Promise<BboltExport> {
+    return this.#export('bbolt', options) as Promise<BboltExport>
+  }
+
+  exportRows(options: ExportOptions = {}): Promise<DatabaseExport> {
+    return this.#export('rows', options)
+  }
+
+  #export(format: ExportFormat, options: ExportOptions): Promise<DatabaseExport> {
     return new Promise((resolve, reject) => {
       const installed = this.#installed
       this.#afterCommit({
-        resolve: () => resolve(this.#pinExport(installed, options)),
+        resolve: () => resolve(this.#pinExport(installed, format, options)),
         reject,
         replaced: () => reject(replaced()),
       })
@@ -265,18 +275,18 @@ export class BufferedBackend implements Backend {
   }
 
   /** @param installed the value of `#installed` when the export was requested */
-  async #pinExport(installed: number, options: ExportOptions): Promise<BboltExport> {
+  async #pinExport(installed: number, format: ExportFormat, options: ExportOptions): Promise<DatabaseExport> {
     const store = this.#store
-    if (store.exportBbolt === undefined) return exportSnapshot(store.snapshot())
-    let measured: Promise<BboltExport> | undefined
+    if (store.export === undefined) return exportSnapshot(store.snapshot(), format)
+    let started: Promise<DatabaseExport> | undefined
     // No batch can be committed before this runs, but an `install` may have been queued first.
     await this.#exclusively(async () => {
       if (this.#installed !== installed) throw replaced()
-      measured = store.exportBbolt!(options)
+      started = store.export!(format, options)
       // It may reject before it is returned.
-      measured.catch(() => undefined)
+      started.catch(() => undefined)
     })
-    return measured!
+    return started!
   }
 
   openReplacement(path: string): BackendReplacement {

@@ -34,6 +34,13 @@ function counter(backend: Pick<RowEditor, 'get'>, name: string): number {
   return bytes === undefined ? 0 : Number(Buffer.from(bytes).readBigUInt64BE())
 }
 
+/** Decodes a value from another member or a file. @returns 0 if it is invalid */
+export function decodeCounter(value: Uint8Array): number {
+  if (value.length !== 8) return 0
+  const number = Number(Buffer.from(value).readBigUInt64BE())
+  return Number.isSafeInteger(number) ? number : 0
+}
+
 function bytesOf(value: number): Buffer {
   const bytes = Buffer.alloc(8)
   bytes.writeBigUInt64BE(BigInt(value))

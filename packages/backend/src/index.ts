@@ -3,7 +3,9 @@ export {
   type BackendReplacement,
   type BackendSnapshot,
   type BboltExport,
+  type DatabaseExport,
   type DefragmentStep,
+  type ExportFormat,
   KEY_BYTES_MAX,
   LONG_KEY_BYTES_MAX,
   type DeferredTombstones,
@@ -23,6 +25,7 @@ export {
 } from './bbolt/import.ts'
 export { isBbolt } from './bbolt/format.ts'
 export { importBbolt, rebuildDataFile } from './rewrite-thread.ts'
+export { importRows } from './row-stream-import.ts'
 export { BboltEditor } from './bbolt/editor.ts'
 export { BboltReader } from './bbolt/reader.ts'
 export { type Bucket, bucketNames } from './buckets.ts'

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
-import type { Backend } from './backend.ts'
+import type { Backend, DatabaseExport } from './backend.ts'
 import { isReportedCorruption } from './error.ts'
 import { checkPages } from './lmdb-check.ts'
 import { PAGE_BYTES, tableName } from './lmdb-file.ts'
@@ -57,16 +57,20 @@ function flipBit(file: Buffer, at: number): void {
   file[at]! ^= 1
 }
 
+async function drain(exporting: Promise<DatabaseExport>): Promise<void> {
+  for await (const _chunk of (await exporting).chunks());
+}
+
 void test('an export during a large change notices a missing row', async (t) => {
   const path = newPath(t)
   const backend = await openFilled(path)
   try {
     backend.beginChange('key', keyOf(ROWS))
     backend.put('key', keyOf(ROWS), valueOf(ROWS))
-    const intact = await backend.exportBbolt()
-    intact.close()
+    await drain(backend.exportBbolt())
     editFile(path, 50, loseRow)
-    await assert.rejects(backend.exportBbolt(), /rows of the bucket key are missing/)
+    await assert.rejects(drain(backend.exportBbolt()), /rows of the bucket key are missing/)
+    await assert.rejects(drain(backend.exportRows()), /rows of the bucket key are missing/)
   } finally {
     await backend.close()
   }
@@ -99,7 +103,8 @@ const reads: Record<string, (backend: Backend) => unknown> = {
       view.close()
     }
   },
-  exportBbolt: async (backend) => (await backend.exportBbolt()).close(),
+  exportBbolt: (backend) => drain(backend.exportBbolt()),
+  exportRows: (backend) => drain(backend.exportRows()),
   defragment: (backend) => backend.defragment(),
   reclaimableBytes: (backend) => backend.reclaimableBytes(),
 }

@@ -112,6 +112,9 @@ export function checkRoom(path: string, bytes: number): void {
   throw Object.assign(new Error(message), { code: 'ENOSPC' })
 }
 
+/** Disk space that a copy of the rows leaves free. */
+export const COPY_SPARE_BYTES = 1024 * 1024
+
 export function temporaryFileOf(path: string): string {
   return `${path}.tmp.defragment`
 }

@@ -9,6 +9,7 @@ import { BackendError } from './error.ts'
 import { openLmdbBackend } from './lmdb-store.ts'
 import { type Rows, encodeAll, storeOf } from './testing/memory-files.ts'
 import { PageEncoder } from './bbolt/page-writer.ts'
+import { ChunkWriter } from './chunk-writer.ts'
 import { PageTree } from './bbolt/page-tree.ts'
 import { BUCKET, PAGE_BYTES, writeMetaPage } from './bbolt/format.ts'
 import type { ImportProgress, Imported } from './bbolt/import.ts'
@@ -24,7 +25,8 @@ const rowsOf = (count: number): Rows =>
 
 /** A bbolt file of any buckets, which is more than what a member exports. */
 function fileOf(buckets: Readonly<Record<string, Rows>>): Buffer {
-  const pages = new PageEncoder()
+  const chunks = new ChunkWriter([])
+  const pages = new PageEncoder(chunks)
   const root = new PageTree(pages)
   for (const name of Object.keys(buckets).sort()) {
     const tree = new PageTree(pages)
@@ -32,14 +34,14 @@ function fileOf(buckets: Readonly<Record<string, Rows>>): Buffer {
     root.add(BUCKET, Buffer.from(name), tree.finishBucket())
   }
   const rootPage = root.finish()
-  pages.end()
+  chunks.end()
   const metas = [0, 1].map((page) => {
     const meta = Buffer.alloc(PAGE_BYTES)
     const pageCount = pages.nextPage
     writeMetaPage(meta, page, { pageBytes: PAGE_BYTES, rootPage, pageCount, transaction: BigInt(page + 5) })
     return meta
   })
-  return Buffer.concat([...metas, ...pages.full])
+  return Buffer.concat([...metas, ...chunks.full])
 }
 
 void describe('importing a bbolt file', () => {

@@ -233,6 +233,49 @@ export class PagedRows implements RowCursor {
   }
 }
 
+/** A cursor that reads only the leaves of a table, and no checksums. `end` may lie beyond `bytes`. */
+class RowOutlines implements RowCursor {
+  readonly #pages: PageFile
+  readonly #table: PagedTable
+  readonly #checksumBytes: number
+  readonly #leaves: Leaves
+  #leafAt = 0
+  #row = 0
+  #rows = 0
+  readonly bytes: Borrowed
+  keyAt = 0
+  valueAt = 0
+  end = 0
+
+  constructor(pages: PageFile, table: PagedTable, checksumBytes: number) {
+    this.#pages = pages
+    this.#table = table
+    this.#checksumBytes = checksumBytes
+    this.#leaves = new Leaves(pages, table)
+    this.bytes = pages.memory
+  }
+
+  next(): boolean {
+    const pages = this.#pages
+    if (this.#row === this.#rows) {
+      if (!this.#leaves.next()) return false
+      this.#leafAt = this.#leaves.read()
+      this.#row = 0
+      this.#rows = pages.checkLeaf(this.#table, this.#leaves.current!, this.#leafAt)
+    }
+    const node = nodeAt(pages.memory, this.#leafAt, this.#row++)
+    this.keyAt = node + NODE_HEADER_BYTES
+    this.valueAt = this.keyAt + pages.view.getUint16(node + 6, true)
+    const length = pages.view.getUint32(node, true)
+    if (pages.view.getUint16(node + 4, true) === Flag.long)
+      pages.longValueAt(this.#leaves.current!.page, this.valueAt, length)
+    this.end = this.valueAt + Math.max(0, length - this.#checksumBytes)
+    return true
+  }
+
+  close(): void {}
+}
+
 /** The buckets of a data file, read from its pages. */
 export class PagedBuckets implements StoreReader {
   readonly pages: PageFile
@@ -274,6 +317,15 @@ export class PagedBuckets implements StoreReader {
     const index = bucketIndex[bucket]
     const checksums = this.digests && { bucket: index, digest: this.digests[index]! }
     return new PagedRows(this.pages, this.tableOf(bucket), { ...options, checksums })
+  }
+
+  outline(): StoreReader {
+    const checksumBytes = this.digests === undefined ? 0 : CHECKSUM_BYTES
+    return {
+      peek: (bucket, key) => this.peek(bucket, key),
+      scan: (bucket, from, to, visit) => this.scan(bucket, from, to, visit),
+      allRows: (bucket) => new RowOutlines(this.pages, this.tableOf(bucket), checksumBytes),
+    }
   }
 
   peek(bucket: Bucket, key: Uint8Array): Borrowed | undefined {

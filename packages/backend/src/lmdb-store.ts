@@ -2,11 +2,19 @@
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
-import type { Backend, BboltExport, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
+import type {
+  Backend,
+  DatabaseExport,
+  ExportFormat,
+  DefragmentStep,
+  ExportOptions,
+  RowCursor,
+  RowVisitor,
+} from './backend.ts'
 import { type Bucket, bucketNames } from './buckets.ts'
 import { BufferedBackend, type BufferedBackendOptions } from './buffered-backend.ts'
 import { type Closer, openCloser } from './closer-thread.ts'
-import { ExportThread } from './bbolt/export-thread.ts'
+import { ExportThread } from './export-thread.ts'
 import { type Digest, encodeDigests } from './checksums.ts'
 import { BackendError, isCorruptFile } from './error.ts'
 import { checkPages } from './lmdb-check.ts'
@@ -293,14 +301,14 @@ export class LmdbStore implements RowStore {
     onStep('finished')
   }
 
-  async exportBbolt(options: ExportOptions): Promise<BboltExport> {
+  async export(format: ExportFormat, options: ExportOptions): Promise<DatabaseExport> {
     this.#checkLatest()
     const { path, descriptor } = this.#live()
     const pinned = this.snapshot()
     let thread: ExportThread
     try {
       const file = { path, descriptor, head: newestHead(descriptor, path) }
-      thread = new ExportThread(file, options, (error) => this.#reported(error))
+      thread = new ExportThread({ file, format }, options, (error) => this.#reported(error))
     } catch (error) {
       pinned.close()
       throw this.#reported(error)
@@ -310,7 +318,7 @@ export class LmdbStore implements RowStore {
       pinned.close()
       this.#exports.delete(thread)
     })
-    return thread.measured
+    return thread.ready
   }
 
   openReplacement(path: string): LmdbReplacement {

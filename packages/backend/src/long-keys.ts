@@ -12,6 +12,7 @@ import { KEY_BYTES_MAX, LONG_KEY_BYTES_MAX, type Row } from './backend.ts'
 import type { Bucket } from './buckets.ts'
 
 const LENGTH_BYTES = 2
+const HASH_BYTES = 32
 
 export function allowsLongKeys(bucket: Bucket): boolean {
   return bucket === 'authUsers' || bucket === 'authRoles'
@@ -20,6 +21,12 @@ export function allowsLongKeys(bucket: Bucket): boolean {
 /** Whether `key` is valid in `bucket`, but must be stored in the layout above. */
 export function isLongKey(bucket: Bucket, key: Uint8Array): boolean {
   return key.length > KEY_BYTES_MAX && key.length <= LONG_KEY_BYTES_MAX && allowsLongKeys(bucket)
+}
+
+/** Whether a data file can have a key of this length in `bucket`. */
+export function isStoredKeyLength(bucket: Bucket, length: number): boolean {
+  if (length <= KEY_BYTES_MAX) return length > 0
+  return length === KEY_BYTES_MAX + HASH_BYTES && allowsLongKeys(bucket)
 }
 
 export function storedKey(key: Uint8Array): Uint8Array {

@@ -1,22 +1,17 @@
 /** The worker thread of `rewriteRows`. */
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
-import { systemDisk } from '@etcd-ts/platform'
+import { BulkFile, systemDisk } from '@etcd-ts/platform'
 import { BboltRows, type Imported } from './bbolt/import.ts'
-import { toSent } from './bbolt/messages.ts'
+import { toSent } from './thread-messages.ts'
 import type { BboltRow } from './bbolt/reader.ts'
 import { type Bucket, bucketNames } from './buckets.ts'
 import { BackendError } from './error.ts'
 import { DataFileBuilder } from './lmdb-builder.ts'
-import { FILE_MODE, checkRoom } from './lmdb-file.ts'
+import { COPY_SPARE_BYTES, FILE_MODE, checkRoom } from './lmdb-file.ts'
 import { openBuckets } from './lmdb-rows.ts'
 import { threadTask, outsideAddons } from './addon-thread.ts'
 import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
-
-/** The copy is synced after this many bytes, because other syncs on the same disk queue behind it. */
-const SYNC_BYTES = 4 * 1024 * 1024
-/** Disk space that the copy leaves free. */
-const SPARE_BYTES = 1024 * 1024
 
 /** Rows in key order, bucket by bucket. Each is a view that is valid until the next. */
 type Rows = Generator<readonly [Bucket, BboltRow]>
@@ -48,22 +43,15 @@ function* dataFileRows(): Rows {
 }
 
 async function write(all: Rows, sourceBytes: number): Promise<void> {
-  const output = systemDisk.open(target, 'create', FILE_MODE)
-  let synced = Promise.resolve()
-  let unsyncedBytes = 0
+  const output = new BulkFile(systemDisk.open(target, 'create', FILE_MODE))
   const builder = new DataFileBuilder((bytes, position) => {
-    checkRoom(target, bytes.length + SPARE_BYTES)
+    checkRoom(target, bytes.length + COPY_SPARE_BYTES)
     output.writeAt(bytes, position)
-    unsyncedBytes += bytes.length
   })
   const progress = { rows: 0, bytes: 0, sourceBytes }
-  /** Waits for the previous sync, and starts one that runs while the next rows are written. */
-  const startSync = async (): Promise<void> => {
-    unsyncedBytes = 0
-    await outsideAddons(Promise.all([synced, setImmediate()]))
+  const pauseFor = async (sync: Promise<void>): Promise<void> => {
+    await outsideAddons(Promise.all([sync, setImmediate()]))
     if (isStopped) throw new BackendError('closed', 'the import was aborted')
-    synced = output.datasync()
-    synced.catch(() => undefined) // it may reject before it is awaited
     send({ kind: 'progress', progress })
   }
   try {
@@ -72,14 +60,12 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
         throw new BackendError('corruptFile', `${source} is corrupt: its keys do not ascend`)
       progress.rows++
       progress.bytes += key.length + value.length
-      if (unsyncedBytes >= SYNC_BYTES) await startSync()
+      if (output.isSyncDue) await pauseFor(output.startSync())
     }
     builder.finish()
-    await startSync()
-    await outsideAddons(synced)
+    await pauseFor(output.sync())
   } finally {
-    await outsideAddons(synced.catch(() => undefined))
-    output.close()
+    await outsideAddons(output.close())
   }
 }
 

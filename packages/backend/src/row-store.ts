@@ -1,5 +1,12 @@
 import type { Bucket } from './buckets.ts'
-import type { BboltExport, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
+import type {
+  DatabaseExport,
+  DefragmentStep,
+  ExportFormat,
+  ExportOptions,
+  RowCursor,
+  RowVisitor,
+} from './backend.ts'
 import type { BackendError } from './error.ts'
 import type { RowBatch } from './row-batch.ts'
 
@@ -10,6 +17,8 @@ export interface StoreReader {
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
   /** Implemented if the store has something faster than repeated scans. @see RowReader.allRows */
   allRows?(bucket: Bucket): RowCursor
+  /** Returns a faster reader, whose `allRows` has only the keys and the lengths of the values, and does not verify them. */
+  outline?(): StoreReader
 }
 
 export interface StoreSnapshot extends StoreReader {
@@ -31,7 +40,7 @@ export const PAGE_OVERHEAD_MAX = 3
 /**
  * The durable storage under a `BufferedBackend`: LMDB, or a simulated disk in tests.
  *
- * The backend runs at most one of `commit`, `defragment`, `exportBbolt`, `install`, `moveTo` and `close` at a time.
+ * The backend runs at most one of `commit`, `defragment`, `export`, `install`, `moveTo` and `close` at a time.
  */
 export interface RowStore extends StoreReader {
   /**
@@ -55,7 +64,7 @@ export interface RowStore extends StoreReader {
    * Pins the rows before it returns, and exports them on another thread while commits go on. If not implemented, the
    * backend exports a snapshot on the calling thread.
    */
-  exportBbolt?(options: ExportOptions): Promise<BboltExport>
+  export?(format: ExportFormat, options: ExportOptions): Promise<DatabaseExport>
   /** Opens another data file, in addition to the store's own. @throws BackendError */
   openReplacement(path: string): StoreReplacement
   /**

@@ -19,6 +19,7 @@ export {
 } from './disk.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { releaseMemoryPeriodically, releaseMemorySoon } from './runtime/release-memory.ts'
+export { BulkFile } from './bulk-file.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
 export { messageOf, systemTexts } from './error-texts.ts'
 export { workerWithoutPreloads } from './preloads.ts'

@@ -288,7 +288,7 @@ class SimPeerTransport implements PeerTransport {
         !this.isOver && !receiver.isOver && this.#isConnected(address) && this.#peers.has(message.to)
       if (!isHere()) throw new Error(`${address} is not reached`)
       let outcome: { readonly error?: unknown } | undefined
-      receiver.#options.snapshotInbox.receive(message, pieces).then(
+      receiver.#options.snapshotInbox.receive(message, pieces, database.format).then(
         () => (outcome = {}),
         (error: unknown) => (outcome = { error }),
       )

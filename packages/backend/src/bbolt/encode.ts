@@ -1,9 +1,9 @@
-import type { BboltExport, Row, RowCursor } from '../backend.ts'
+import type { Row, RowCursor } from '../backend.ts'
 import { bucketNames } from '../buckets.ts'
-import { BackendError } from '../error.ts'
+import { ChunkWriter } from '../chunk-writer.ts'
 import { allowsLongKeys } from '../long-keys.ts'
 import { readerOf } from '../reading.ts'
-import type { StoreReader, StoreSnapshot } from '../row-store.ts'
+import type { StoreReader } from '../row-store.ts'
 import { withoutUnfinished } from '../unfinished-change.ts'
 import { BUCKET, PAGE_BYTES, writeMetaPage } from './format.ts'
 import { PageTree } from './page-tree.ts'
@@ -77,13 +77,10 @@ function addRows(tree: PageTree, rows: RowCursor, isHeld: () => boolean): boolea
   return true
 }
 
-/** Computes the layout of a bbolt file with the rows of `reader`. Yields every few thousand rows, and while `isHeld`. */
-export function* measureBbolt(
-  reader: StoreReader,
-  isHeld = (): boolean => false,
-): Generator<void, BboltLayout> {
+/** Computes the layout of a bbolt file with the rows of `view`. Yields every few thousand rows. */
+export function* measureBbolt(view: StoreReader): Generator<void, BboltLayout> {
   const pages = new PageCounter()
-  const rootPage = yield* writeTrees(reader, pages, isHeld)
+  const rootPage = yield* writeTrees(view.outline?.() ?? view, pages, () => false)
   return { rootPage, pageCount: pages.nextPage }
 }
 
@@ -98,56 +95,23 @@ export function* encodeBbolt(
   layout: BboltLayout,
   spare: ArrayBuffer[] = [],
 ): Generator<Uint8Array> {
-  const pages = new PageEncoder(spare)
+  const chunks = new ChunkWriter(spare)
+  const pages = new PageEncoder(chunks)
   const meta = Buffer.alloc(PAGE_BYTES)
   for (const page of [0, 1]) {
     writeMetaPage(meta, page, { ...layout, pageBytes: PAGE_BYTES, transaction: TRANSACTION - BigInt(page) })
-    pages.append(meta)
+    chunks.append(meta)
   }
-  const trees = writeTrees(reader, pages, () => pages.full.length > 0)
+  const trees = writeTrees(reader, pages, () => chunks.full.length > 0)
   for (;;) {
     const { done, value: rootPage } = trees.next()
     if (done === true) {
       if (rootPage !== layout.rootPage || pages.nextPage !== layout.pageCount) {
         throw new Error('the rows changed between measuring and writing them')
       }
-      pages.end()
+      chunks.end()
     }
-    yield* pages.full.splice(0)
+    yield* chunks.full.splice(0)
     if (done === true) return
-  }
-}
-
-/** Exports a snapshot on the calling thread, encoding each chunk on demand. */
-export function exportSnapshot(view: StoreSnapshot): BboltExport {
-  const measuring = measureBbolt(view)
-  let step = measuring.next()
-  while (step.done !== true) step = measuring.next()
-  const layout = step.value
-  let state: 'new' | 'read' | 'closed' = 'new'
-  const close = (): void => {
-    if (state === 'closed') return
-    state = 'closed'
-    view.close()
-  }
-  return {
-    sizeBytes: sizeOf(layout),
-    async *chunks() {
-      if (state === 'read') throw new Error('the chunks of an export can be read once')
-      const chunks = encodeBbolt(view, layout)
-      try {
-        for (;;) {
-          // The export may have been closed while this generator was suspended.
-          if ((state as string) === 'closed') throw new BackendError('closed', 'the export was closed')
-          state = 'read'
-          const { done, value } = chunks.next()
-          if (done === true) return
-          yield value
-        }
-      } finally {
-        close()
-      }
-    },
-    close,
   }
 }

@@ -1,5 +1,5 @@
 import { type Bucket, bucketNames } from '../buckets.ts'
-import { INDEX_ROW, TERM_ROW } from '../consistent-index.ts'
+import { INDEX_ROW, TERM_ROW, decodeCounter } from '../consistent-index.ts'
 import { BackendError } from '../error.ts'
 import { allowsLongKeys, compareRows, isLongKey, storedRow } from '../long-keys.ts'
 import { KEY_BYTES_MAX, type Row } from '../backend.ts'
@@ -44,12 +44,6 @@ export type BackendImporter = (options: ImportOptions) => Promise<Imported>
 
 function isBucket(name: string): name is Bucket {
   return (bucketNames as readonly string[]).includes(name)
-}
-
-function counterOf(value: Uint8Array): number {
-  if (value.length !== 8) return 0
-  const counter = Number(Buffer.from(value).readBigUInt64BE())
-  return Number.isSafeInteger(counter) ? counter : 0
 }
 
 /** Converts the rows with long keys, which can change their order. The bucket is small enough to be copied. */
@@ -98,8 +92,8 @@ export class BboltRows {
 
   #noteMeta({ key, value }: BboltRow): void {
     const name = Buffer.from(key).toString('latin1')
-    if (name === INDEX_ROW) this.#consistentIndex = counterOf(value)
-    else if (name === TERM_ROW) this.#term = counterOf(value)
+    if (name === INDEX_ROW) this.#consistentIndex = decodeCounter(value)
+    else if (name === TERM_ROW) this.#term = decodeCounter(value)
   }
 
   get imported(): Imported {

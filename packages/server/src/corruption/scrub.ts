@@ -8,31 +8,41 @@ import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 
 const BYTES_PER_SECOND = 32 * 1024 * 1024
+const STEP_BYTES = 1024 * 1024
 
 export interface ScrubParts {
   readonly config: Pick<ServerConfig, 'scrubIntervalMs' | 'dataDir' | 'walDir'>
-  readonly backend: Pick<Backend, 'exportBbolt'>
+  readonly backend: Pick<Backend, 'exportRows'>
   readonly disk: Disk
   readonly clock: Clock
   readonly metrics: Counters
   readonly logger: Logger
 }
 
-/** Scrubs until `signal` aborts. A scrub of the database that is in progress then ends when the backend is closed. */
+/** Scrubs until `signal` aborts. */
 export async function runScrubs(parts: ScrubParts, signal: AbortSignal): Promise<void> {
-  const { config, backend, clock, metrics, logger } = parts
+  const { config, clock, metrics, logger } = parts
   if (config.scrubIntervalMs <= 0) return
   while (await clock.sleep(config.scrubIntervalMs, signal)) {
     try {
-      // An export verifies every row before it yields the first.
-      const verified = await backend.exportBbolt({ measuredBytesPerSecond: BYTES_PER_SECOND })
-      verified.close()
+      await scrubDatabase(parts, signal)
       await scrubWal(parts, signal)
       metrics.disk.scrubs++
     } catch (error) {
       if (!signal.aborted && !isReportedCorruption(error))
         logger.warn('failed to scrub', { error: messageOf(error) })
     }
+  }
+}
+
+/** An export verifies the rows as it yields them. */
+async function scrubDatabase({ backend, clock }: ScrubParts, signal: AbortSignal): Promise<void> {
+  const rows = await backend.exportRows({ lendsChunks: true })
+  let bytes = 0
+  for await (const { length } of rows.chunks()) {
+    if ((bytes += length) < STEP_BYTES) continue
+    if (!(await clock.sleep((1000 * bytes) / BYTES_PER_SECOND, signal))) return
+    bytes = 0
   }
 }
 

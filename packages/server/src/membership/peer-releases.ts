@@ -11,6 +11,8 @@ export interface PeerRelease {
   /** For example `3.7.4`. */
   readonly version: string
   readonly isEtcdTs: boolean
+  /** Whether it takes the database of a snapshot as a stream of rows. Not remembered across restarts. */
+  readonly acceptsRows?: boolean
 }
 
 export interface PeerReleasesParts {
@@ -41,9 +43,9 @@ export class PeerReleases {
   connected(id: bigint, release: PeerRelease): void {
     const { cluster, logger } = this.#parts
     const known = this.#releases.get(id)
+    this.#set(id, release)
     if (known?.version === release.version && known.isEtcdTs === release.isEtcdTs) return
     for (const other of this.#releases.keys()) if (cluster.isRemoved(other)) this.#releases.delete(other)
-    this.#set(id, release)
     this.#save()
     if (this.withoutV2(id) === undefined || !holdsV2Data(cluster.v2)) return
     logger.warn('the cluster has v2 data, but a member runs a release of etcd without the v2 API', {
@@ -64,8 +66,8 @@ export class PeerReleases {
     return release?.hasV2 === false ? release.version : undefined
   }
 
-  #set(id: bigint, { version, isEtcdTs }: PeerRelease): void {
-    this.#releases.set(id, { version, isEtcdTs, hasV2: isEtcdTs || !isAtLeast(version, 6) })
+  #set(id: bigint, release: PeerRelease): void {
+    this.#releases.set(id, { ...release, hasV2: release.isEtcdTs || !isAtLeast(release.version, 6) })
   }
 
   #load(): void {

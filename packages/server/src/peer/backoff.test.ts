@@ -74,7 +74,12 @@ void test('streams and snapshots to a member that closes its connections back of
   await attempts.assertSettlesAt(3, 1000, () => {
     if (sent > a.snapshotReports.length) return
     sent++
-    a.sendSnapshot(message, { sizeBytes: 0, chunks: async function* () {}, close: () => undefined })
+    a.sendSnapshot(message, {
+      format: 'bbolt',
+      sizeBytes: 0,
+      chunks: async function* () {},
+      close: () => undefined,
+    })
   })
 })
 

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { OWN_VERSION, hexId, parseVersion } from '@etcd-ts/api'
+import type { ExportFormat } from '@etcd-ts/backend'
 import { canBePeers, hasPeerStreams } from '../compat/supported-versions.ts'
 import type { PeerRelease } from '../membership/peer-releases.ts'
 
@@ -27,13 +28,24 @@ function versionOf(headers: IncomingHttpHeaders, name: string): string | undefin
   return parseVersion(text) && text
 }
 
-/** Tells etcd-ts from etcd, which ignores it. Sent with every request and every accepted stream. */
-export const OWN_VERSION_HEADER = 'X-Etcd-Ts-Version'
+/** Sent with every request and every accepted stream. etcd ignores them. */
+export const OWN_HEADERS = {
+  'X-Etcd-Ts-Version': OWN_VERSION,
+  /** A comma-separated list of what this release accepts beyond etcd's protocol. */
+  'X-Etcd-Ts-Accept': 'rows',
+}
+
+/** A peer without the second path responds with 404. On the first, etcd would take any bytes for a bbolt file, and crash. */
+export const SNAPSHOT_PATHS: Readonly<Record<ExportFormat, string>> = {
+  bbolt: '/raft/snapshot',
+  rows: '/raft/snapshot/rows',
+}
 
 export function releaseOf(headers: IncomingHttpHeaders): PeerRelease {
   return {
     version: headerOf(headers, 'x-server-version'),
-    isEtcdTs: OWN_VERSION_HEADER.toLowerCase() in headers,
+    isEtcdTs: 'x-etcd-ts-version' in headers,
+    acceptsRows: headerOf(headers, 'x-etcd-ts-accept').split(',').includes('rows'),
   }
 }
 
@@ -42,7 +54,7 @@ export function requestHeaders(local: LocalIdentity): Record<string, string> {
   return {
     'X-Server-From': hexId(local.memberId),
     'X-Server-Version': local.serverVersion,
-    [OWN_VERSION_HEADER]: OWN_VERSION,
+    ...OWN_HEADERS,
     'X-Min-Cluster-Version': local.minClusterVersion,
     'X-Etcd-Cluster-ID': hexId(local.clusterId),
     'X-PeerURLs': local.advertisePeerUrls.join(','),

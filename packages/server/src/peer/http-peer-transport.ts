@@ -1,10 +1,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId } from '@etcd-ts/api'
+import type { DatabaseExport } from '@etcd-ts/backend'
 import type { Clock } from '@etcd-ts/platform'
 import { type Message, MessageType, NONE, isLocalTarget } from '@etcd-ts/raft'
 import { type Logger, guardedClock } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
-import type { PeerTransport, SnapshotBody } from '../raft/transport.ts'
+import type { PeerTransport } from '../raft/transport.ts'
 import { messageSizeBound } from './append-stream.ts'
 import type { LocalIdentity } from './compatibility.ts'
 import { ProtocolError, isForwarded } from './message-check.ts'
@@ -144,7 +145,7 @@ export class HttpPeerTransport implements PeerTransport {
     }
   }
 
-  async sendSnapshot(message: Message, database: SnapshotBody): Promise<boolean> {
+  async sendSnapshot(message: Message, database: DatabaseExport): Promise<boolean> {
     const peer = this.#peers.get(message.to)
     if (peer === undefined || this.#isStopped) {
       database.close()

@@ -1,3 +1,4 @@
+import type { ExportFormat } from '@etcd-ts/backend'
 import type { Barrier, Clock } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import type { Logger } from '../log/index.ts'
@@ -24,7 +25,7 @@ export interface TransportOptions {
 
 export interface SnapshotInbox {
   /** Stores a `MsgSnap` and its database, and resolves once both are safely stored. @throws if either is unusable */
-  receive(message: Message, database: AsyncIterable<Uint8Array>): Promise<void>
+  receive(message: Message, database: AsyncIterable<Uint8Array>, format: ExportFormat): Promise<void>
 }
 
 export interface PeerContext {

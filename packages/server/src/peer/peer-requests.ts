@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { posix } from 'node:path'
-import { OWN_VERSION, hexId, parseHexId } from '@etcd-ts/api'
+import { hexId, parseHexId } from '@etcd-ts/api'
 import type { Message } from '@etcd-ts/raft'
 import { sendError, rejectsMethod, targetOf } from '../http/responses.ts'
-import { OWN_VERSION_HEADER, headerOf, incompatibilityOf, releaseOf } from './compatibility.ts'
+import { OWN_HEADERS, SNAPSHOT_PATHS, headerOf, incompatibilityOf, releaseOf } from './compatibility.ts'
 import { rejectForbidden, ProtocolError, checkMessage, decodeMessage } from './message-check.ts'
 import type { StreamType } from './stream-reader.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
@@ -13,7 +13,6 @@ import { readRequestBody } from './bodies.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
 
 const PIPELINE_PATH = '/raft'
-const SNAPSHOT_PATH = '/raft/snapshot'
 const STREAM_PREFIX = '/raft/stream/'
 
 const streamTypes: Readonly<Record<string, StreamType>> = {
@@ -55,7 +54,8 @@ export class PeerRequests {
       serveProbe(response, this.#context.clock)
       return true
     }
-    if (!isStream && path !== PIPELINE_PATH && path !== SNAPSHOT_PATH) return false
+    const format = (['bbolt', 'rows'] as const).find((name) => SNAPSHOT_PATHS[name] === path)
+    if (!isStream && path !== PIPELINE_PATH && format === undefined) return false
     // The peer may close the connection at any time; an unhandled error event would crash the process.
     request.on('error', () => undefined)
     if (this.#isStopped) {
@@ -86,9 +86,9 @@ export class PeerRequests {
     this.#learn(request, senderId)
     if (senderId !== undefined) this.#known.peer(senderId)?.posted(releaseOf(request.headers))
     const handled =
-      path === PIPELINE_PATH
+      format === undefined
         ? this.#servePost(request, response, senderId)
-        : this.#snapshots.handle(request, response, senderId)
+        : this.#snapshots.handle(request, response, senderId, format)
     barrier.watch(handled, () => request.socket.destroy())
     return true
   }
@@ -133,7 +133,7 @@ export class PeerRequests {
       sendError(response, 412, 'to field mismatch')
       return
     }
-    response.setHeader(OWN_VERSION_HEADER, OWN_VERSION)
+    for (const [name, value] of Object.entries(OWN_HEADERS)) response.setHeader(name, value)
     if (request.httpVersion !== '1.1' || response.socket === null) request.socket.destroy()
     else peer.attach(type, releaseOf(request.headers), response, response.socket)
   }

@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { hexId } from '@etcd-ts/api'
+import type { DatabaseExport } from '@etcd-ts/backend'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { AppendDecoder, AppendEncoder, messageSizeBound } from './append-stream.ts'
 import { Backoff } from './backoff.ts'
@@ -15,7 +16,6 @@ import { postSnapshot } from './snapshot-post.ts'
 import { UrlPicker } from './peer-address.ts'
 import type { PeerRelease } from '../membership/peer-releases.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
-import type { SnapshotBody } from '../raft/transport.ts'
 import { holdsV2Call } from '../raft/v2-entries.ts'
 
 /** Minimum interval between warnings about dropped messages. */
@@ -164,7 +164,7 @@ export class Peer {
   }
 
   /** Sends a snapshot. Always closes `database`. @returns whether the peer accepted it */
-  async sendSnapshot(message: Message, database: SnapshotBody): Promise<boolean> {
+  async sendSnapshot(message: Message, database: DatabaseExport): Promise<boolean> {
     const backoff = this.#snapshotBackoff
     backoff.attempt()
     if (await this.#postSnapshot(message, database)) {
@@ -177,14 +177,15 @@ export class Peer {
     return false
   }
 
-  async #postSnapshot(message: Message, database: SnapshotBody): Promise<boolean> {
+  async #postSnapshot(message: Message, database: DatabaseExport): Promise<boolean> {
     const { local, tls, limits, clock, logger } = this.#context
     const address = this.#picker.pick()
     const fields = {
       'snapshot-index': message.snapshot?.metadata.index,
       'remote-peer-id': hexId(this.id),
-      bytes: database.sizeBytes,
+      format: database.format,
     }
+    let bytes = 0
     if (address === undefined) {
       database.close()
       return false
@@ -192,7 +193,7 @@ export class Peer {
     const counters = this.metrics.snapshotsSent
     const startMs = clock.monotonicMs()
     counters.inFlight++
-    logger.info('sending database snapshot', fields)
+    logger.info('sending database snapshot', { ...fields, bytes: database.sizeBytes })
     try {
       await postSnapshot(message, database, {
         local,
@@ -202,18 +203,21 @@ export class Peer {
         clock,
         signal: this.#stopped.signal,
         onRemoved: () => this.#context.removedFromCluster(this.id),
-        onSent: (sizeBytes) => (this.metrics.sentBytes += sizeBytes),
+        onSent: (sizeBytes) => {
+          bytes += sizeBytes
+          this.metrics.sentBytes += sizeBytes
+        },
       })
       this.status.activate()
       counters.successes++
       counters.seconds.observe((clock.monotonicMs() - startMs) / 1000)
-      logger.info('sent database snapshot', fields)
+      logger.info('sent database snapshot', { ...fields, bytes })
       return true
     } catch (error) {
       counters.failures++
       this.metrics.sentFailures++
       if (this.#stopped.signal.aborted) return false
-      logger.warn('failed to send database snapshot', { ...fields, error })
+      logger.warn('failed to send database snapshot', { ...fields, bytes, error })
       this.#picker.failed(address)
       this.status.deactivate('post snapshot', error instanceof Error ? error.message : String(error))
       this.#context.reportUnreachable(this.id)

@@ -8,13 +8,13 @@
  */
 import { type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
 import { fieldChunks, raftpb } from '@etcd-ts/api'
+import type { DatabaseExport } from '@etcd-ts/backend'
 import type { Clock } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
-import { type LocalIdentity, requestHeaders } from './compatibility.ts'
+import { type LocalIdentity, SNAPSHOT_PATHS, requestHeaders } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
 import { type DialLimits, type PeerAddress, type PeerTls, dialPeer } from './peer-address.ts'
 import { readPostResponse } from './pipeline.ts'
-import type { SnapshotBody } from '../raft/transport.ts'
 
 /** Longer than a stream's idle timeout, because the receiver writes to disk as it reads. */
 const STALL_TIMEOUT_MS = 60_000
@@ -39,13 +39,13 @@ export interface SnapshotPostOptions {
 /** Sends a `MsgSnap` and its database, which it always closes. @throws Error if the peer did not accept it */
 export async function postSnapshot(
   message: Message,
-  database: SnapshotBody,
+  database: DatabaseExport,
   options: SnapshotPostOptions,
 ): Promise<void> {
   const { local, address, tls, limits, clock, signal } = options
   const request = httpRequest({
     method: 'POST',
-    path: '/raft/snapshot',
+    path: SNAPSHOT_PATHS[database.format],
     headers: {
       Host: address.authority,
       ...requestHeaders(local),
@@ -102,7 +102,7 @@ function responseTo(request: ClientRequest): Promise<IncomingMessage> {
 async function sendBody(
   request: ClientRequest,
   message: Message,
-  database: SnapshotBody,
+  database: DatabaseExport,
   deadline: Deadline,
   onSent: (sizeBytes: number) => void,
 ): Promise<void> {
@@ -114,12 +114,12 @@ async function sendBody(
   for await (const chunk of database.chunks()) {
     deadline.renew()
     sizeBytes += chunk.length
-    if (sizeBytes > database.sizeBytes) break
+    if (sizeBytes > (database.sizeBytes ?? Infinity)) break
     await write(request, chunk)
     onSent(chunk.length)
     deadline.renew()
   }
-  if (sizeBytes !== database.sizeBytes) {
+  if (database.sizeBytes !== undefined && sizeBytes !== database.sizeBytes) {
     throw new Error(`database size mismatch: read ${sizeBytes} bytes, expected ${database.sizeBytes}`)
   }
   request.end()

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId } from '@etcd-ts/api'
+import type { ExportFormat } from '@etcd-ts/backend'
 import { messageOf } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { sendError } from '../http/responses.ts'
@@ -32,6 +33,7 @@ export class SnapshotReceiver {
     request: IncomingMessage,
     response: ServerResponse,
     senderId: bigint | undefined,
+    format: ExportFormat,
   ): Promise<void> {
     const { clock } = this.#context
     const chunks = requestChunks(request, clock)
@@ -62,7 +64,7 @@ export class SnapshotReceiver {
       )
       return
     }
-    const saved = this.#save(message, rest, chunks)
+    const saved = this.#save(message, format, rest, chunks)
     this.#transfers.set(message.from, { request, saved: saved.catch(() => undefined) })
     try {
       await saved
@@ -85,7 +87,12 @@ export class SnapshotReceiver {
     await Promise.all(transfers.map((transfer) => transfer.saved))
   }
 
-  async #save(message: Message, rest: Uint8Array, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async #save(
+    message: Message,
+    format: ExportFormat,
+    rest: Uint8Array,
+    chunks: AsyncIterable<Uint8Array>,
+  ): Promise<void> {
     const { clock, logger } = this.#context
     const metrics = this.#context.metricsOf(message.from)
     const counters = metrics.snapshotsReceived
@@ -102,7 +109,7 @@ export class SnapshotReceiver {
     counters.inFlight++
     logger.info('receiving database snapshot', fields)
     try {
-      await this.#member.snapshotInbox.receive(message, counted(rest, chunks, count))
+      await this.#member.snapshotInbox.receive(message, counted(rest, chunks, count), format)
       counters.successes++
       counters.seconds.observe((clock.monotonicMs() - startMs) / 1000)
       logger.info('received and saved database snapshot', { ...fields, bytes: sizeBytes })

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { raftpb } from '@etcd-ts/api'
+import type { DatabaseExport } from '@etcd-ts/backend'
 import { type Message, MessageType, emptySnapshot } from '@etcd-ts/raft'
 import { systemPeerHttp } from './system-peer-http.ts'
 import { TestMember, serveRaw, startPair } from './testing/test-member.ts'
-import type { SnapshotBody } from '../raft/transport.ts'
 
 function snapshotMessage(from: bigint, to: bigint, dataBytes = 1000): Message {
   const message = raftpb.Message.create({ type: MessageType.MsgSnap, from, to, term: 3 })
@@ -14,7 +14,8 @@ function snapshotMessage(from: bigint, to: bigint, dataBytes = 1000): Message {
   return message
 }
 
-class TestBody implements SnapshotBody {
+class TestBody implements DatabaseExport {
+  readonly format = 'bbolt'
   readonly sizeBytes: number
   closed = 0
   readonly #chunks: () => AsyncIterable<Uint8Array>

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { DatabaseExport } from '@etcd-ts/backend'
 import type { Message } from '@etcd-ts/raft'
 
 /**
@@ -16,19 +17,10 @@ export interface PeerTransport {
   /** Queues messages by recipient and drops those for unknown members. `MsgSnap` must go through `sendSnapshot`. */
   send(messages: readonly Message[]): void
   /** Sends a `MsgSnap` with its database. @returns whether the peer accepted both */
-  sendSnapshot(message: Message, database: SnapshotBody): Promise<boolean>
+  sendSnapshot(message: Message, database: DatabaseExport): Promise<boolean>
   /** Monotonic time since which the peer has been continuously reachable, or undefined if it is unreachable. */
   activeSinceMs(id: bigint): number | undefined
   /** Serves a peer's request. @returns false if the path does not belong to the transport */
   handle(request: IncomingMessage, response: ServerResponse): boolean
   stop(): Promise<void>
-}
-
-/** The database of an outgoing snapshot: a bbolt file of known size. */
-export interface SnapshotBody {
-  readonly sizeBytes: number
-  /** The file's contents. Can be iterated only once. */
-  chunks(): AsyncIterable<Uint8Array>
-  /** Releases the file, whether or not it was read. */
-  close(): void
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { etcdserverpb } from '@etcd-ts/api'
-import type { BboltExport } from '@etcd-ts/backend'
+import type { Backend, BboltExport } from '@etcd-ts/backend'
 import { Code, GrpcError, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { type Scheduler, endLoan } from '@etcd-ts/platform'
 import type { StorageVersion } from '../membership/storage-version.ts'
@@ -21,6 +21,7 @@ const SNAPSHOTS_MAX = 4
 const STALL_MS = 30_000
 
 type Dependencies = ExportParts & {
+  readonly backend: Pick<Backend, 'exportBbolt'>
   readonly scheduler: Scheduler
   readonly diskGuard: Pick<DiskGuard, 'checkWritable' | 'unlessWaiting'>
   readonly storageVersion: Pick<StorageVersion, 'current'>
@@ -53,7 +54,7 @@ export function snapshotMethod(parts: Dependencies): Method {
 /** An export begins with a commit, for which a client without a deadline would wait as long as the disk is full. */
 async function startExport(parts: Dependencies): Promise<BboltExport> {
   parts.diskGuard.checkWritable('data')
-  const exporting = measuredExport(parts, { lendsChunks: true })
+  const exporting = measuredExport(parts, parts.backend.exportBbolt({ lendsChunks: true }))
   try {
     return await parts.diskGuard.unlessWaiting(exporting)
   } catch (error) {

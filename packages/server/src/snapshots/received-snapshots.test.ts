@@ -37,7 +37,7 @@ void test('no further database is stored while a snapshot waits for a slow entry
     sentIndex = index
     const snapshot = { data: Buffer.from('{}'), metadata: { index, term: 1, confState: emptyConfState() } }
     const message = raftpb.Message.create({ type: MessageType.MsgSnap, from: 2n })
-    return inbox.receive({ ...message, snapshot }, Readable.from([Buffer.of(1)]))
+    return inbox.receive({ ...message, snapshot }, Readable.from([Buffer.of(1)]), 'bbolt')
   }
 
   await send(10)
@@ -71,7 +71,7 @@ void test('a snapshot without a v2 store gets its membership from the database',
   })
   const snapshot = { data: undefined, metadata: { index: 10, term: 1, confState: emptyConfState() } }
   const message = raftpb.Message.create({ type: MessageType.MsgSnap, from: 2n })
-  await inbox.receive({ ...message, snapshot }, (await sender.exportBbolt()).chunks())
+  await inbox.receive({ ...message, snapshot }, (await sender.exportRows()).chunks(), 'rows')
   await sender.close()
 
   const cluster = new Cluster(7n)

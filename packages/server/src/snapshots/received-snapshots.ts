@@ -1,5 +1,5 @@
-import { join } from 'node:path'
-import type { BackendImporter } from '@etcd-ts/backend'
+import { basename, dirname, join } from 'node:path'
+import { type BackendImporter, type ExportFormat, importRows } from '@etcd-ts/backend'
 import { readClusterState, receivedDatabaseName, withDatabase, writeFileFrom } from '@etcd-ts/data-dir'
 import { type Clock, type Disk, isDiskFull } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
@@ -67,7 +67,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
    * @throws Error if the transfer is interrupted, or the file is corrupt or does not match the snapshot. The file is
    *   then removed
    */
-  async receive(message: Message, database: AsyncIterable<Uint8Array>): Promise<void> {
+  async receive(message: Message, database: AsyncIterable<Uint8Array>, format: ExportFormat): Promise<void> {
     const { snapshotDirectory: dir, disk, loop, dataWrites, walWrites, clock, tasks } = this.#parts
     const { index = 0, term = 0 } = message.snapshot?.metadata ?? {}
     const asked = this.#asked?.id === message.from ? this.#asked : undefined
@@ -83,7 +83,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
       // A file left by a failed attempt may have come from a different member.
       if (asked !== undefined && disk.exists(path)) disk.unlink(path)
       const isNeeded = asked !== undefined || index > loop.appliedIndex
-      if (isNeeded && !disk.exists(path)) await this.#store(index, database)
+      if (isNeeded && !disk.exists(path)) await this.#store(index, database, format)
       if (asked === undefined) loop.receive(isNeeded ? await withMembership(message, path) : message)
       else asked.take({ path, last: { index, term } })
     } catch (error) {
@@ -94,26 +94,41 @@ export class ReceivedSnapshots implements SnapshotInbox {
     }
   }
 
-  async #store(index: number, database: AsyncIterable<Uint8Array>): Promise<void> {
-    const { snapshotDirectory: dir, disk, importBackend, clock, metrics } = this.#parts
+  async #store(index: number, database: AsyncIterable<Uint8Array>, format: ExportFormat): Promise<void> {
+    const { snapshotDirectory: dir, disk, clock, metrics } = this.#parts
     const path = join(dir, receivedDatabaseName(index))
-    const draft = join(dir, `tmp.${receivedDatabaseName(index)}`)
     const startMs = clock.monotonicMs()
     let receivedMs = startMs
     async function* chunks(): AsyncGenerator<Uint8Array> {
       yield* database
       receivedMs = clock.monotonicMs()
     }
+    const synced = (): void => metrics.snap.dbFsyncSeconds.observe((clock.monotonicMs() - receivedMs) / 1000)
+    const consistentIndex =
+      format === 'rows'
+        ? await importRows(disk, chunks(), path)
+        : await this.#importBbolt(chunks(), path, synced)
+    if (format === 'rows') synced()
+    metrics.snap.dbSaveSeconds.observe((clock.monotonicMs() - startMs) / 1000)
+    if (consistentIndex === index) return
+    disk.unlink(path)
+    throw new Error(`the database ends at entry ${consistentIndex}, but its snapshot is of entry ${index}`)
+  }
+
+  /** A bbolt file cannot be read in order, so it is stored before it is converted. @returns its consistent index */
+  async #importBbolt(
+    chunks: AsyncIterable<Uint8Array>,
+    target: string,
+    onSynced: () => void,
+  ): Promise<number> {
+    const { disk, importBackend } = this.#parts
+    const source = join(dirname(target), `tmp.${basename(target)}`)
     try {
-      await writeFileFrom(disk, draft, chunks())
-      metrics.snap.dbFsyncSeconds.observe((clock.monotonicMs() - receivedMs) / 1000)
-      const { consistentIndex } = await importBackend({ source: draft, target: path })
-      metrics.snap.dbSaveSeconds.observe((clock.monotonicMs() - startMs) / 1000)
-      if (consistentIndex === index) return
-      disk.unlink(path)
-      throw new Error(`the database ends at entry ${consistentIndex}, but its snapshot is of entry ${index}`)
+      await writeFileFrom(disk, source, chunks)
+      onSynced()
+      return (await importBackend({ source, target })).consistentIndex
     } finally {
-      if (disk.exists(draft)) disk.unlink(draft)
+      if (disk.exists(source)) disk.unlink(source)
     }
   }
 }

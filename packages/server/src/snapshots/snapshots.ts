@@ -1,12 +1,13 @@
 import { join } from 'node:path'
 import { hexId, raftpb } from '@etcd-ts/api'
-import type { Backend } from '@etcd-ts/backend'
+import type { Backend, DatabaseExport } from '@etcd-ts/backend'
 import { holdsV2Data, receivedDatabaseName } from '@etcd-ts/data-dir'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import { type Entry, type MemoryStorage, type Message, MessageType, type Snapshot } from '@etcd-ts/raft'
 import type { SnapshotStore, Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
+import type { PeerReleases } from '../membership/peer-releases.ts'
 import { encodeV2Snapshot } from '../membership/v2-snapshot.ts'
 import { type Counters, measuredExport } from '../metrics/index.ts'
 import type { OutgoingFilter, SnapshotKeeper } from '../raft/driven-parts.ts'
@@ -38,6 +39,7 @@ export interface SnapshotsParts extends StateParts, DiscardedV2DataParts {
   readonly log: MemoryStorage
   readonly backend: Backend
   readonly loop: RaftLoop
+  readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
   readonly v2Barrier: OutgoingFilter
   readonly tasks: Tasks
   readonly clock: Clock
@@ -53,7 +55,7 @@ export interface SnapshotsParts extends StateParts, DiscardedV2DataParts {
  * entries, and installs those of the leader.
  *
  * A snapshot is a `.snap` file with the index, Raft configuration and membership. When sent, it is accompanied by the
- * database as a bbolt file.
+ * database: as a stream of rows if the recipient accepts that, and otherwise as a bbolt file.
  */
 export class Snapshots implements SnapshotKeeper {
   readonly #parts: SnapshotsParts
@@ -196,7 +198,7 @@ export class Snapshots implements SnapshotKeeper {
       // Both capture their state synchronously, so they match although encoding takes time.
       const [data, database] = await Promise.all([
         scheduler.run(encodeV2Snapshot(cluster.v2.image()), { priority: 'raft' }),
-        measuredExport(this.#parts, { lendsChunks: true }),
+        measuredExport(this.#parts, this.#exportFor(message.to)),
       ])
       const snapshot: Snapshot = { data, metadata: { confState, index, term } }
       return await transport.sendSnapshot({ ...message, snapshot }, database)
@@ -204,6 +206,14 @@ export class Snapshots implements SnapshotKeeper {
       logger.warn('failed to read the state for a snapshot', { to: hexId(message.to), error: String(error) })
       return false
     }
+  }
+
+  #exportFor(id: bigint): Promise<DatabaseExport> {
+    const { backend, peerReleases } = this.#parts
+    const options = { lendsChunks: true }
+    return peerReleases.releaseOf(id)?.acceptsRows === true
+      ? backend.exportRows(options)
+      : backend.exportBbolt(options)
   }
 
   /** Makes the file of a received snapshot durable. */

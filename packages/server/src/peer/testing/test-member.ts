@@ -1,5 +1,6 @@
 import { type Server, createServer } from 'node:http'
 import { type Socket, createServer as createTcpServer } from 'node:net'
+import type { DatabaseExport } from '@etcd-ts/backend'
 import { systemClock } from '@etcd-ts/platform'
 import { type Message, type MessageType, newMessage } from '@etcd-ts/raft'
 import { type Scope, freeAfter } from '@etcd-ts/testkit'
@@ -8,7 +9,6 @@ import { sendNotFound } from '../../http/responses.ts'
 import { Removal } from '../../membership/removal.ts'
 import { createMetrics } from '../../metrics/index.ts'
 import { Tasks } from '../../raft/tasks.ts'
-import type { SnapshotBody } from '../../raft/transport.ts'
 import { HttpPeerTransport, type HttpPeerTransportOptions } from '../http-peer-transport.ts'
 import { failingBarrier } from '../../log/testing/failing-barrier.ts'
 
@@ -103,7 +103,7 @@ export class TestMember {
   }
 
   /** Sends a snapshot and records the outcome. */
-  sendSnapshot(message: Message, database: SnapshotBody): void {
+  sendSnapshot(message: Message, database: DatabaseExport): void {
     void this.transport.sendSnapshot(message, database).then((isDelivered) => {
       this.snapshotReports.push([message.to, isDelivered])
       this.changed.notify()

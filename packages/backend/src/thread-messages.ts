@@ -1,6 +1,7 @@
 /** The messages of the export worker, and the form in which any worker sends an error. */
-import { BackendError, type BackendErrorReason, type CorruptRow } from '../error.ts'
-import type { Head } from '../lmdb-file.ts'
+import type { ExportFormat } from './backend.ts'
+import { BackendError, type BackendErrorReason, type CorruptRow } from './error.ts'
+import type { Head } from './lmdb-file.ts'
 
 /** Structured cloning would drop an error's `reason` and `code`. */
 export interface SentError {
@@ -19,13 +20,12 @@ export interface PinnedFile {
 
 export interface ExportTask {
   readonly file: PinnedFile
-  /** @see ExportOptions.measuredBytesPerSecond */
-  readonly measuredBytesPerSecond: number
+  readonly format: ExportFormat
 }
 
 /** Sent by the worker, in this order; an error may come at any time. It sends only as many chunks as were requested. */
 export type ExportMessage =
-  | { readonly kind: 'measured'; readonly sizeBytes: number }
+  | { readonly kind: 'ready'; readonly sizeBytes: number | undefined }
   | { readonly kind: 'chunk'; readonly bytes: Uint8Array }
   | { readonly kind: 'end' }
   | { readonly kind: 'error'; readonly error: SentError }

@@ -1,14 +1,8 @@
 import type { Worker } from 'node:worker_threads'
-import type { BboltExport, ExportOptions } from '../backend.ts'
-import { BackendError } from '../error.ts'
-import { startAddonThread } from '../addon-thread.ts'
-import {
-  type ExportMessage,
-  type ExportRequest,
-  type ExportTask,
-  type PinnedFile,
-  fromSent,
-} from './messages.ts'
+import type { DatabaseExport, ExportFormat, ExportOptions } from './backend.ts'
+import { BackendError } from './error.ts'
+import { startAddonThread } from './addon-thread.ts'
+import { type ExportMessage, type ExportRequest, type ExportTask, fromSent } from './thread-messages.ts'
 
 /** How many chunks the worker may encode ahead of the consumer. */
 const CHUNKS_AHEAD = 16
@@ -32,9 +26,10 @@ function pending<T>(): Pending<T> {
 /** Exports an LMDB file on a worker thread. */
 export class ExportThread {
   readonly #worker: Worker
+  readonly #format: ExportFormat
   readonly #lendsChunks: boolean
   readonly #onError: (error: BackendError) => void
-  readonly #measured = pending<BboltExport>()
+  readonly #ready = pending<DatabaseExport>()
   readonly #ended = pending<void>()
   /** Chunks received but not yet consumed. */
   readonly #arrived: Uint8Array[] = []
@@ -43,12 +38,15 @@ export class ExportThread {
   #wake: () => void = () => undefined
 
   /** @param onError receives an error of the worker before the consumer does */
-  constructor(file: PinnedFile, options: ExportOptions, onError: (error: BackendError) => void) {
-    const { lendsChunks = false, measuredBytesPerSecond = Infinity } = options
-    const task: ExportTask = { file, measuredBytesPerSecond }
+  constructor(
+    task: ExportTask,
+    { lendsChunks = false }: ExportOptions,
+    onError: (error: BackendError) => void,
+  ) {
+    this.#format = task.format
     this.#onError = onError
     this.#lendsChunks = lendsChunks
-    this.#worker = startAddonThread(new URL('./export-worker.js', import.meta.url), 'bbolt-export', task)
+    this.#worker = startAddonThread(new URL('./export-worker.js', import.meta.url), 'lmdb-export', task)
     this.#worker.on('message', (message: ExportMessage) => this.#received(message))
     this.#worker.on('error', (cause) => {
       this.#fail(new BackendError('transferFailed', `the export failed: ${cause.message}`, { cause }))
@@ -59,8 +57,8 @@ export class ExportThread {
     })
   }
 
-  get measured(): Promise<BboltExport> {
-    return this.#measured.promise
+  get ready(): Promise<DatabaseExport> {
+    return this.#ready.promise
   }
 
   /** Resolves when the thread has exited. */
@@ -81,8 +79,9 @@ export class ExportThread {
 
   #received(message: ExportMessage): void {
     switch (message.kind) {
-      case 'measured':
-        this.#measured.resolve({
+      case 'ready':
+        this.#ready.resolve({
+          format: this.#format,
           sizeBytes: message.sizeBytes,
           chunks: () => this.#chunks(),
           close: () => this.close(),
@@ -110,7 +109,7 @@ export class ExportThread {
     if (this.#state !== 'running') return
     this.#state = error
     this.#arrived.length = 0
-    this.#measured.reject(error)
+    this.#ready.reject(error)
     this.#wake()
   }
 

@@ -1,0 +1,49 @@
+export const CHUNK_BYTES = 128 * 1024
+
+/** Cuts the bytes of an export into chunks of `CHUNK_BYTES`. */
+export class ChunkWriter {
+  readonly #spare: ArrayBuffer[]
+  #chunk: Uint8Array
+  #at = 0
+  /** Completed chunks, which the caller removes. */
+  readonly full: Uint8Array[] = []
+
+  /** @param spare a pool of buffers of `CHUNK_BYTES` to reuse */
+  constructor(spare: ArrayBuffer[]) {
+    this.#spare = spare
+    this.#chunk = this.#newChunk()
+  }
+
+  #newChunk(): Uint8Array {
+    const memory = this.#spare.pop()
+    return new Uint8Array(memory ?? Buffer.allocUnsafeSlow(CHUNK_BYTES).buffer)
+  }
+
+  append(bytes: Uint8Array): void {
+    for (let from = 0; from < bytes.length;) {
+      const length = Math.min(bytes.length - from, CHUNK_BYTES - this.#at)
+      this.#chunk.set(length === bytes.length ? bytes : bytes.subarray(from, from + length), this.#at)
+      this.#advance(length)
+      from += length
+    }
+  }
+
+  /** Appends zeros, which must fit in the current chunk. */
+  pad(length: number): void {
+    this.#chunk.fill(0, this.#at, this.#at + length)
+    this.#advance(length)
+  }
+
+  #advance(length: number): void {
+    this.#at += length
+    if (this.#at < CHUNK_BYTES) return
+    this.full.push(this.#chunk)
+    this.#chunk = this.#newChunk()
+    this.#at = 0
+  }
+
+  end(): void {
+    if (this.#at > 0) this.full.push(this.#chunk.subarray(0, this.#at))
+    this.#at = 0
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * The form in which members of etcd-ts send each other their databases. Unlike a bbolt file, it is written in one pass and read in
+ * order. The rows are those of a data file, without their checksums, in key order within each bucket. Numbers are big-endian.
+ *
+ *     row   index of the bucket in `bucketNames` (1), length of the key (2), length of the value (4), key, value
+ *     end   0xff, then 6 zeros
+ *
+ * Members of different releases read it, so a change to it or to the buckets needs a new name in the peer protocol.
+ */
+import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { ChunkWriter } from './chunk-writer.ts'
+import { BackendError } from './error.ts'
+import { isStoredKeyLength } from './long-keys.ts'
+import { readerOf } from './reading.ts'
+import type { StoreReader } from './row-store.ts'
+import { withoutUnfinished } from './unfinished-change.ts'
+
+const HEADER_BYTES = 7
+const END = 0xff
+
+/** Yields chunks that the caller owns. @param spare a pool of consumed chunks to reuse */
+export function* encodeRows(view: StoreReader, spare: ArrayBuffer[]): Generator<Uint8Array> {
+  const reader = readerOf(withoutUnfinished(view))
+  const chunks = new ChunkWriter(spare)
+  const header = new Uint8Array(HEADER_BYTES)
+  const fields = new DataView(header.buffer)
+  const appendHeader = (bucket: number, keyLength: number, valueLength: number): void => {
+    fields.setUint8(0, bucket)
+    fields.setUint16(1, keyLength)
+    fields.setUint32(3, valueLength)
+    chunks.append(header)
+  }
+  for (const bucket of bucketNames) {
+    const index = bucketIndex[bucket]
+    const row = reader.allRows(bucket)
+    try {
+      while (row.next()) {
+        const { bytes, keyAt, valueAt, end } = row
+        appendHeader(index, valueAt - keyAt, end - valueAt)
+        chunks.append(bytes.subarray(keyAt, end))
+        if (chunks.full.length > 0) yield* chunks.full.splice(0)
+      }
+    } finally {
+      row.close()
+    }
+  }
+  appendHeader(END, 0, 0)
+  chunks.end()
+  yield* chunks.full
+}
+
+/** The key and value are valid until it returns. */
+type Visitor = (bucket: Bucket, key: Uint8Array, value: Uint8Array) => void
+
+/** Decodes a stream that arrives in chunks of any size. Its methods throw BackendError `corruptFile`. */
+export class RowDecoder {
+  readonly #visit: Visitor
+  /** Starts with the bytes that have not been decoded yet. It grows with what arrives, whatever a header announces. */
+  #buffer = new Uint8Array(0)
+  #length = 0
+  #hasEnded = false
+
+  constructor(visit: Visitor) {
+    this.#visit = visit
+  }
+
+  /** Visits the rows that `chunk` completes. */
+  push(chunk: Uint8Array): void {
+    const length = this.#length + chunk.length
+    if (length > this.#buffer.length) {
+      const larger = new Uint8Array(2 * length)
+      larger.set(this.#buffer.subarray(0, this.#length))
+      this.#buffer = larger
+    }
+    this.#buffer.set(chunk, this.#length)
+    const decoded = this.#decode(length)
+    if (decoded > 0) this.#buffer.copyWithin(0, decoded, length)
+    this.#length = length - decoded
+    if (this.#hasEnded && this.#length > 0) throw invalidStream('it continues after its end')
+  }
+
+  /** @returns the number of bytes in the whole rows among the first `length` */
+  #decode(length: number): number {
+    const memory = this.#buffer.buffer
+    const fields = new DataView(memory)
+    let at = 0
+    while (!this.#hasEnded && at + HEADER_BYTES <= length) {
+      const index = fields.getUint8(at)
+      const keyLength = fields.getUint16(at + 1)
+      const valueLength = fields.getUint32(at + 3)
+      const keyAt = at + HEADER_BYTES
+      this.#hasEnded = index === END && keyLength === 0 && valueLength === 0
+      if (this.#hasEnded) return keyAt
+      const bucket = bucketNames[index]
+      if (bucket === undefined) throw invalidStream(`it has a row in the unknown bucket ${index}`)
+      if (!isStoredKeyLength(bucket, keyLength))
+        throw invalidStream(`it has a key of ${keyLength} bytes in the bucket ${bucket}`)
+      const valueAt = keyAt + keyLength
+      if (valueAt + valueLength > length) break
+      this.#visit(
+        bucket,
+        new Uint8Array(memory, keyAt, keyLength),
+        new Uint8Array(memory, valueAt, valueLength),
+      )
+      at = valueAt + valueLength
+    }
+    return at
+  }
+
+  /** Called after the last chunk. */
+  end(): void {
+    if (!this.#hasEnded) throw invalidStream('it is cut off')
+  }
+}
+
+export function invalidStream(why: string): BackendError {
+  return new BackendError('corruptFile', `the received database is corrupt: ${why}`)
+}
