@@ -29,7 +29,11 @@ export { Condition } from './scheduler/condition.ts'
 export { BYTES_PER_ROW, type Limits, ROWS_PER_STEP, type SchedulerOptions } from './scheduler/limits.ts'
 export { type Priority, type RunOptions, Scheduler, type TaskSignal } from './scheduler/scheduler.ts'
 export { type Task, runToCompletion } from './scheduler/task.ts'
-export { allocateShortLived, collectShortLivedBuffers } from './runtime/short-lived-buffers.ts'
+export {
+  allocateShortLived,
+  collectShortLivedBuffers,
+  shortLivedChunks,
+} from './runtime/short-lived-buffers.ts'
 export { SimClock } from './sim-clock.ts'
 export { SortedMap } from './sorted-map.ts'
 export { SortedRuns } from './sorted-runs.ts'

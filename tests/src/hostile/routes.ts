@@ -71,7 +71,7 @@ const BELOW: Readonly<Record<string, readonly string[]>> = {
   '/v2/members': ['/1'],
   '/v2/stats': ['/self', '/leader', '/store'],
   '/ui': ['/'],
-  '/raft': ['/probing', '/snapshot', '/stream/message/1', '/stream/msgapp/1'],
+  '/raft': ['/probing', '/snapshot', '/snapshot/rows', '/stream/message/1', '/stream/msgapp/1'],
   '/leases': ['/internal', '/renewals'],
   '/members': ['/hashkv', '/space', '/state/1'],
   '/members/promote': ['/1'],

@@ -1,8 +1,8 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ApiError } from '@etcd-ts/api'
-import { checkDigest, writeFileFrom } from '@etcd-ts/data-dir'
-import { systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
+import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
+import { shortLivedChunks, systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
@@ -53,8 +53,8 @@ async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string>
   try {
     systemDisk.makeDirectory(store.drafts)
     const draft = join(store.drafts, 'snapshot.db')
-    await writeFileFrom(systemDisk, draft, client.maintenance.snapshot(endpoint, { signal }))
-    checkDigest(draft)
+    const chunks = shortLivedChunks(client.maintenance.snapshot(endpoint, { signal }))
+    await writeFileFrom(systemDisk, draft, withCheckedDigest(chunks))
     const member = await hashOfMember(keeping, endpoint, 0)
     const { name } = await writer.add(draft, member, await catchUp(keeping))
     return await store.fetch(name)

@@ -5,7 +5,13 @@ import type { Writable } from 'node:stream'
 import { ApiError, milliseconds } from '@etcd-ts/api'
 import { type Client, statusText } from '@etcd-ts/client'
 import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
-import { messageOf, releaseMemoryPeriodically, systemDisk } from '@etcd-ts/platform'
+import {
+  collectShortLivedBuffers,
+  messageOf,
+  releaseMemoryPeriodically,
+  shortLivedChunks,
+  systemDisk,
+} from '@etcd-ts/platform'
 import type { Command, Invocation } from '../cli/command.ts'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
@@ -66,6 +72,7 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('--stdout takes neither a file name nor --every')
   const path = flags.bool('stdout') ? '/dev/stdout' : args[0]
   if (!path || args.length > 1) throw badArguments(styleOf(flags, io).snapshotSaveUsage)
+  collectShortLivedBuffers()
   if (flags.changed('every')) return keep(invocation, path)
   for (const name of ['keep', 'metrics-file']) {
     if (flags.changed(name)) throw badArguments(`--${name} needs --every`)
@@ -207,7 +214,8 @@ async function* databaseOf(
   const report = (message: string): void => {
     logLine(io, 'info', message, { endpoint, size: humanSize(sizeBytes), 'db-size': humanSize(dbSize) })
   }
-  for await (const blob of withCheckedDigest(client.maintenance.snapshot(endpoint, options))) {
+  const chunks = shortLivedChunks(client.maintenance.snapshot(endpoint, options))
+  for await (const blob of withCheckedDigest(chunks)) {
     yield blob
     sizeBytes += blob.length
     if (performance.now() - reportedMs < REPORT_EVERY_MS) continue

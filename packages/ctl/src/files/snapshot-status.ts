@@ -91,7 +91,7 @@ async function printFileStatus(path: string, { flags, io }: Invocation): Promise
       (version === undefined ? '' : `"Version" : ${version}\n`),
   })
   try {
-    if (!flags.bool('skip-hash-check') && !isMemberDatabase(path)) checkDigest(path)
+    if (!flags.bool('skip-hash-check') && !isMemberDatabase(path)) await checkDigest(path)
     checkFirstRevision(revision)
   } catch (error) {
     throw new ExitError(ExitCode.Error, `a restore will fail: ${fileErrorText(error)}`, { cause: error })

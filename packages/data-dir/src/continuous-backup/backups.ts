@@ -86,7 +86,7 @@ export class Backups {
     const path = await this.store.fetch(name)
     let isIntact = false
     try {
-      if (!this.#skipHashCheck) checkDigest(path)
+      if (!this.#skipHashCheck) await checkDigest(path)
       isIntact = snapshotRevision(path) === revision
     } catch (error) {
       if (errorCode(error) !== undefined) throw error

@@ -44,6 +44,8 @@ export interface CopyOptions {
   readonly format?: DatabaseFormat
   /** Omits the source's free pages, which requires rewriting every row. Default: false */
   readonly isCompact?: boolean
+  /** Verifies the source before its rows are read, possibly while its bytes are copied. Its error takes precedence. */
+  readonly verify?: ((source: string) => Promise<void>) | undefined
   /** Runs on the copy, opened as a backend, before `change`. This requires rewriting every row of a bbolt source. */
   readonly prepare?: ((copy: Backend) => Promise<void>) | undefined
   /** Edits the copy before it is finalized. */
@@ -60,23 +62,22 @@ export async function copyDatabase(options: CopyOptions): Promise<void> {
   const { source, target } = options
   const sourceFormat = source === undefined ? undefined : formatOf(source)
   const format = options.format ?? sourceFormat ?? 'etcd-ts'
+  const verified = source === undefined ? undefined : options.verify?.(source)
+  verified?.catch(() => undefined) // it may reject before it is awaited
   try {
     const isRewritten = options.isCompact === true || options.prepare !== undefined
     const staysBbolt = format === 'etcd' && sourceFormat === 'etcd' && !isRewritten
     if (source !== undefined && staysBbolt && canEdit(source)) {
-      await copyBbolt(source, options)
-    } else if (format === 'etcd') {
-      await exportCopy(sourceFormat, options)
+      await copyBbolt(source, options, verified)
     } else {
-      await copyRows(
-        sourceFormat,
-        options,
-        options.isCompact === true ? (copy) => copy.defragment() : undefined,
-      )
+      await verified
+      const use = options.isCompact === true ? (copy: Backend) => copy.defragment() : undefined
+      await (format === 'etcd' ? exportCopy(sourceFormat, options) : copyRows(sourceFormat, options, use))
     }
     await systemDisk.syncDirectory(dirname(target))
   } catch (error) {
     await rm(target, { force: true })
+    await verified
     throw error
   }
 }
@@ -97,10 +98,16 @@ async function copyPrivately(source: string, target: string): Promise<void> {
 }
 
 /** Copies a bbolt file byte for byte, then edits the copy. */
-async function copyBbolt(source: string, { target, change }: CopyOptions): Promise<void> {
+async function copyBbolt(
+  source: string,
+  { target, change }: CopyOptions,
+  verified: Promise<void> | undefined,
+): Promise<void> {
   await copyPrivately(source, target)
   const file = systemDisk.open(target, 'write')
   try {
+    await file.datasync()
+    await verified
     const editor = new BboltEditor(file)
     const newest = (): number => {
       const last = editor.lastKey('key')

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { setImmediate } from 'node:timers/promises'
 import { systemDisk } from '@etcd-ts/platform'
 
 /** A snapshot file is a database, whose size is a multiple of the sector size, followed by its SHA-256. */
@@ -7,21 +8,37 @@ const DIGEST_BYTES = 32
 const CHUNK_BYTES = 1024 * 1024
 
 /**
- * Verifies the SHA-256 at the end of a snapshot file.
+ * Returns the size of a snapshot file without its SHA-256.
  *
- * @throws Error with etcd's text if it does not match or is absent, as in a database copied from a data directory
+ * @throws Error with etcd's text if it has none, like a database copied from a data directory
  */
-export function checkDigest(path: string): void {
+export function requireDigest(path: string): number {
   const file = systemDisk.open(path, 'read')
   try {
     const sizeBytes = file.size() - DIGEST_BYTES
     if (sizeBytes % SECTOR_BYTES !== 0) throw new Error('snapshot missing hash but --skip-hash-check=false')
+    return sizeBytes
+  } finally {
+    file.close()
+  }
+}
+
+/**
+ * Verifies the SHA-256 at the end of a snapshot file.
+ *
+ * @throws Error with etcd's text if it does not match or is absent
+ */
+export async function checkDigest(path: string): Promise<void> {
+  const sizeBytes = requireDigest(path)
+  const file = systemDisk.open(path, 'read')
+  try {
     const expected = Buffer.alloc(DIGEST_BYTES)
     file.readAt(expected, sizeBytes)
     const hash = createHash('sha256')
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES)
     for (let at = 0; at < sizeBytes; at += CHUNK_BYTES) {
       hash.update(chunk.subarray(0, file.readAt(chunk.subarray(0, sizeBytes - at), at)))
+      await setImmediate()
     }
     compareDigests(expected, hash.digest())
   } finally {

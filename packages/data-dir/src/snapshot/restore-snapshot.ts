@@ -13,7 +13,7 @@ import { clusterIdOf } from '../members/ids.ts'
 import { type Member, memberJson, raftAttributesJson } from '../members/member.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
-import { checkDigest } from './check-digest.ts'
+import { checkDigest, requireDigest } from './check-digest.ts'
 import { MEMBER_DRAFT, fillNewDirectory } from './new-directory.ts'
 
 export interface RestoreOptions {
@@ -78,7 +78,7 @@ export async function restoreMember(options: RestoreOptions): Promise<void> {
   // A database needs random access. The copy goes here because /tmp is often small, or in memory.
   const file = content ? join(member, 'snapshot') : snapshot
   if (content) await writeFile(file, content, { mode: 0o600 })
-  if (!skipHashCheck) checkDigest(file)
+  if (!skipHashCheck) requireDigest(file)
   else if ((await stat(file)).size === 0) throw new Error(`${snapshot} is empty`)
   await fill(draft, { ...options, snapshot: file })
   if (content) await rm(file)
@@ -110,6 +110,7 @@ async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
     target: draft.db,
     format,
     isCompact,
+    verify: options.skipHashCheck ? undefined : checkDigest,
     prepare: options.prepare,
     change(copy) {
       replaceMembers(copy, members)

@@ -12,20 +12,33 @@ type Collect = (options: { type: 'minor' }) => void
 let bytesUntilCollection = Infinity
 let collect: Collect | undefined
 
-/** Lets `allocateShortLived` start collections. They affect the whole process, so this is for the program that owns it. */
+/** Lets the functions below start collections. They affect the whole process, so this is for the program that owns it. */
 export function collectShortLivedBuffers(): void {
   bytesUntilCollection = COLLECT_AFTER_BYTES
 }
 
 /** Returns a buffer with memory of its own and arbitrary content, for data that is garbage within milliseconds. */
 export function allocateShortLived(length: number): Buffer {
+  count(length)
+  return Buffer.allocUnsafeSlow(length)
+}
+
+/** Passes on chunks from the network that are garbage once the next is requested. */
+export async function* shortLivedChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) {
+    // Each is a copy of what the socket read into other buffers.
+    count(2 * chunk.length)
+    yield chunk
+  }
+}
+
+function count(length: number): void {
   if (bytesUntilCollection < 0) {
     bytesUntilCollection = COLLECT_AFTER_BYTES
     collect ??= exposeCollector()
     collect({ type: 'minor' })
   }
   bytesUntilCollection -= length
-  return Buffer.allocUnsafeSlow(length)
 }
 
 function exposeCollector(): Collect {

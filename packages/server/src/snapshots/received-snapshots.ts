@@ -1,7 +1,7 @@
 import { basename, dirname, join } from 'node:path'
 import { type BackendImporter, type ExportFormat, importRows } from '@etcd-ts/backend'
 import { readClusterState, receivedDatabaseName, withDatabase, writeFileFrom } from '@etcd-ts/data-dir'
-import { type Clock, type Disk, isDiskFull } from '@etcd-ts/platform'
+import { type Clock, type Disk, isDiskFull, shortLivedChunks } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import { v2SnapshotOf } from '../membership/v2-snapshot.ts'
 import type { Counters } from '../metrics/index.ts'
@@ -100,7 +100,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
     const startMs = clock.monotonicMs()
     let receivedMs = startMs
     async function* chunks(): AsyncGenerator<Uint8Array> {
-      yield* database
+      yield* shortLivedChunks(database)
       receivedMs = clock.monotonicMs()
     }
     const synced = (): void => metrics.snap.dbFsyncSeconds.observe((clock.monotonicMs() - receivedMs) / 1000)
