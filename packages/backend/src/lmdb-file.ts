@@ -27,7 +27,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { errorCode, isDiskFull, systemDisk } from '@etcd-ts/platform'
+import { type Disk, errorCode, isDiskFull } from '@etcd-ts/platform'
 import type { Bucket } from './buckets.ts'
 import { BackendError, corruptFile } from './error.ts'
 
@@ -58,6 +58,8 @@ const PAGE_BYTES_MAX = 65_536
 /** Slightly larger than the lock file that LMDB would create. */
 const LOCK_BYTES = 16_384
 export const FILE_MODE = 0o600
+/** Disk space that a copy of the rows leaves free. */
+const COPY_SPARE_BYTES = 1024 * 1024
 
 /**
  * The page size of new files, on every host. With larger pages, LMDB's page split can fail with MDB_PAGE_FULL
@@ -106,14 +108,11 @@ export function reserveLockFile(path: string): void {
  *
  * @throws an error with the code `ENOSPC`
  */
-export function checkRoom(path: string, bytes: number): void {
-  if (systemDisk.space(dirname(path)).freeBytes >= bytes) return
+export function checkRoom(disk: Disk, path: string, bytes: number): void {
+  if (disk.space(dirname(path)).freeBytes >= bytes + COPY_SPARE_BYTES) return
   const message = `ENOSPC: no space left on device for ${path}; a copy of the database needs room beside the original`
   throw Object.assign(new Error(message), { code: 'ENOSPC' })
 }
-
-/** Disk space that a copy of the rows leaves free. */
-export const COPY_SPARE_BYTES = 1024 * 1024
 
 export function temporaryFileOf(path: string): string {
   return `${path}.tmp.defragment`

@@ -8,7 +8,7 @@ import type { BboltRow } from './bbolt/reader.ts'
 import { type Bucket, bucketNames } from './buckets.ts'
 import { BackendError } from './error.ts'
 import { DataFileBuilder } from './lmdb-builder.ts'
-import { COPY_SPARE_BYTES, FILE_MODE, checkRoom } from './lmdb-file.ts'
+import { FILE_MODE, checkRoom } from './lmdb-file.ts'
 import { openBuckets } from './lmdb-rows.ts'
 import { threadTask, outsideAddons } from './addon-thread.ts'
 import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
@@ -45,7 +45,7 @@ function* dataFileRows(): Rows {
 async function write(all: Rows, sourceBytes: number): Promise<void> {
   const output = new BulkFile(systemDisk.open(target, 'create', FILE_MODE))
   const builder = new DataFileBuilder((bytes, position) => {
-    checkRoom(target, bytes.length + COPY_SPARE_BYTES)
+    checkRoom(systemDisk, target, bytes.length)
     output.writeAt(bytes, position)
   })
   const progress = { rows: 0, bytes: 0, sourceBytes }

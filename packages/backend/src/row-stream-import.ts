@@ -1,8 +1,9 @@
 import { basename, dirname, join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { BulkFile, type Disk } from '@etcd-ts/platform'
 import { INDEX_ROW, decodeCounter } from './consistent-index.ts'
 import { DataFileBuilder } from './lmdb-builder.ts'
-import { COPY_SPARE_BYTES, FILE_MODE, checkRoom } from './lmdb-file.ts'
+import { FILE_MODE, checkRoom } from './lmdb-file.ts'
 import { RowDecoder, invalidStream } from './row-stream.ts'
 
 const INDEX_KEY = Buffer.from(INDEX_ROW)
@@ -11,6 +12,7 @@ const INDEX_KEY = Buffer.from(INDEX_ROW)
  * Builds a data file from the chunks of `Backend.exportRows` as they arrive. The target appears atomically, once it is durable. A
  * crash leaves at most a `tmp*` file in the same directory.
  *
+ * @param target must not exist
  * @returns the index of the last applied log entry, or 0 if the rows do not record it
  * @throws BackendError `corruptFile`, a file system error, or the error of `chunks`
  */
@@ -25,8 +27,10 @@ export async function importRows(
     disk.rename(draft, target)
     await disk.syncDirectory(dirname(target))
     return consistentIndex
-  } finally {
-    if (disk.exists(draft)) disk.unlink(draft)
+  } catch (error) {
+    // Whoever finds the target later takes its name for durable.
+    for (const path of [draft, target]) if (disk.exists(path)) disk.unlink(path)
+    throw error
   }
 }
 
@@ -34,7 +38,7 @@ async function build(disk: Disk, chunks: AsyncIterable<Uint8Array>, path: string
   const output = new BulkFile(disk.open(path, 'replace', FILE_MODE))
   try {
     const builder = new DataFileBuilder((bytes, position) => {
-      checkRoom(path, bytes.length + COPY_SPARE_BYTES)
+      checkRoom(disk, path, bytes.length)
       output.writeAt(bytes, position)
     })
     let consistentIndex = 0
@@ -44,7 +48,8 @@ async function build(disk: Disk, chunks: AsyncIterable<Uint8Array>, path: string
     })
     for await (const chunk of chunks) {
       decoder.push(chunk)
-      if (output.isSyncDue) await output.startSync()
+      // Otherwise a fast sender would have megabytes of rows decoded in one event-loop iteration.
+      await (output.isSyncDue ? output.startSync() : setImmediate())
     }
     decoder.end()
     builder.finish()

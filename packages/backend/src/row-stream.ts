@@ -17,6 +17,8 @@ import { withoutUnfinished } from './unfinished-change.ts'
 
 const HEADER_BYTES = 7
 const END = 0xff
+/** A row is held in memory until it is complete. No value is larger: this is twice the limit of a message between peers. */
+const VALUE_BYTES_MAX = 1024 * 1024 * 1024
 
 /** Yields chunks that the caller owns. @param spare a pool of consumed chunks to reuse */
 export function* encodeRows(view: StoreReader, spare: ArrayBuffer[]): Generator<Uint8Array> {
@@ -95,6 +97,7 @@ export class RowDecoder {
       if (bucket === undefined) throw invalidStream(`it has a row in the unknown bucket ${index}`)
       if (!isStoredKeyLength(bucket, keyLength))
         throw invalidStream(`it has a key of ${keyLength} bytes in the bucket ${bucket}`)
+      if (valueLength > VALUE_BYTES_MAX) throw invalidStream(`it has a value of ${valueLength} bytes`)
       const valueAt = keyAt + keyLength
       if (valueAt + valueLength > length) break
       this.#visit(

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { hexId } from '@etcd-ts/api'
-import type { DatabaseExport } from '@etcd-ts/backend'
+import { BackendError, type DatabaseExport } from '@etcd-ts/backend'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { AppendDecoder, AppendEncoder, messageSizeBound } from './append-stream.ts'
 import { Backoff } from './backoff.ts'
@@ -183,9 +183,9 @@ export class Peer {
     const fields = {
       'snapshot-index': message.snapshot?.metadata.index,
       'remote-peer-id': hexId(this.id),
+      bytes: database.sizeBytes,
       format: database.format,
     }
-    let bytes = 0
     if (address === undefined) {
       database.close()
       return false
@@ -193,7 +193,7 @@ export class Peer {
     const counters = this.metrics.snapshotsSent
     const startMs = clock.monotonicMs()
     counters.inFlight++
-    logger.info('sending database snapshot', { ...fields, bytes: database.sizeBytes })
+    logger.info('sending database snapshot', fields)
     try {
       await postSnapshot(message, database, {
         local,
@@ -203,21 +203,20 @@ export class Peer {
         clock,
         signal: this.#stopped.signal,
         onRemoved: () => this.#context.removedFromCluster(this.id),
-        onSent: (sizeBytes) => {
-          bytes += sizeBytes
-          this.metrics.sentBytes += sizeBytes
-        },
+        onSent: (sizeBytes) => (this.metrics.sentBytes += sizeBytes),
       })
       this.status.activate()
       counters.successes++
       counters.seconds.observe((clock.monotonicMs() - startMs) / 1000)
-      logger.info('sent database snapshot', { ...fields, bytes })
+      logger.info('sent database snapshot', fields)
       return true
     } catch (error) {
       counters.failures++
       this.metrics.sentFailures++
       if (this.#stopped.signal.aborted) return false
-      logger.warn('failed to send database snapshot', { ...fields, bytes, error })
+      logger.warn('failed to send database snapshot', { ...fields, error })
+      // The export has failed, which says nothing about the peer.
+      if (error instanceof BackendError) return false
       this.#picker.failed(address)
       this.status.deactivate('post snapshot', error instanceof Error ? error.message : String(error))
       this.#context.reportUnreachable(this.id)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { raftpb } from '@etcd-ts/api'
-import type { DatabaseExport } from '@etcd-ts/backend'
+import { BackendError, type DatabaseExport } from '@etcd-ts/backend'
 import { type Message, MessageType, emptySnapshot } from '@etcd-ts/raft'
 import { systemPeerHttp } from './system-peer-http.ts'
 import { TestMember, serveRaw, startPair } from './testing/test-member.ts'
@@ -102,6 +102,15 @@ for (const { name, body } of [
     assert.equal(b.metrics.network.peer('1').snapshotsReceived.failures, 1)
   })
 }
+
+void test('a corrupt database of the sender does not make the peer unreachable', async (context) => {
+  const [a] = await startPair(context)
+  const corrupt = (): Promise<void> => Promise.reject(new BackendError('corruptFile', 'a wrong checksum'))
+  a.sendSnapshot(snapshotMessage(1n, 2n), new TestBody(200, () => pieces(1, 100, corrupt)))
+  await a.changed.until(() => a.snapshotReports.length > 0)
+  assert.deepEqual(a.snapshotReports, [[2n, false]])
+  assert.ok(!a.logged.some((line) => line.includes('inactive')), a.logged.join('\n'))
+})
 
 void test('a receiver that cannot save responds immediately, and the sender aborts', async (context) => {
   const [a, b] = await startPair(context)

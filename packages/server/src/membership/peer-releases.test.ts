@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { systemDisk } from '@etcd-ts/platform'
+import { makeTempDir } from '@etcd-ts/testkit'
+import { silentLogger } from '../log/index.ts'
+import { releaseOf } from '../peer/compatibility.ts'
+import { Cluster } from './cluster.ts'
+import { PeerReleases } from './peer-releases.ts'
+
+void test('a peer accepts rows only if its latest connection says so', (t) => {
+  const memberDirectory = makeTempDir(t, 'releases')
+  const parts = { cluster: new Cluster(7n), memberDirectory, disk: systemDisk, logger: silentLogger }
+  const releases = new PeerReleases(parts)
+  const etcd = { 'x-server-version': '3.7.4' }
+  const earlier = { ...etcd, 'x-etcd-ts-version': '0.1.0' }
+  const current = { ...earlier, 'x-etcd-ts-accept': 'rows' }
+  const later = { ...earlier, 'x-etcd-ts-accept': 'other,rows' }
+  const accepted = [earlier, current, earlier, later, etcd, current].map((headers) => {
+    releases.connected(2n, releaseOf(headers))
+    return releases.releaseOf(2n)?.acceptsRows
+  })
+  assert.deepEqual(accepted, [false, true, false, true, false, true])
+  assert.equal(new PeerReleases(parts).releaseOf(2n)?.acceptsRows, undefined)
+})
