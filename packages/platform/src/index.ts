@@ -32,6 +32,7 @@ export { type Task, runToCompletion } from './scheduler/task.ts'
 export {
   allocateShortLived,
   collectShortLivedBuffers,
+  prepareForDownload,
   shortLivedChunks,
 } from './runtime/short-lived-buffers.ts'
 export { SimClock } from './sim-clock.ts'

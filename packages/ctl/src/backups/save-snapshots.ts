@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ApiError } from '@etcd-ts/api'
 import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
-import { shortLivedChunks, systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
+import { systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
@@ -53,7 +53,7 @@ async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string>
   try {
     systemDisk.makeDirectory(store.drafts)
     const draft = join(store.drafts, 'snapshot.db')
-    const chunks = shortLivedChunks(client.maintenance.snapshot(endpoint, { signal }))
+    const chunks = client.maintenance.snapshot(endpoint, { signal })
     await writeFileFrom(systemDisk, draft, withCheckedDigest(chunks))
     const member = await hashOfMember(keeping, endpoint, 0)
     const { name } = await writer.add(draft, member, await catchUp(keeping))

@@ -6,8 +6,8 @@ import { ApiError, milliseconds } from '@etcd-ts/api'
 import { type Client, statusText } from '@etcd-ts/client'
 import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
 import {
-  collectShortLivedBuffers,
   messageOf,
+  prepareForDownload,
   releaseMemoryPeriodically,
   shortLivedChunks,
   systemDisk,
@@ -72,7 +72,6 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('--stdout takes neither a file name nor --every')
   const path = flags.bool('stdout') ? '/dev/stdout' : args[0]
   if (!path || args.length > 1) throw badArguments(styleOf(flags, io).snapshotSaveUsage)
-  collectShortLivedBuffers()
   if (flags.changed('every')) return keep(invocation, path)
   for (const name of ['keep', 'metrics-file']) {
     if (flags.changed(name)) throw badArguments(`--${name} needs --every`)
@@ -214,6 +213,7 @@ async function* databaseOf(
   const report = (message: string): void => {
     logLine(io, 'info', message, { endpoint, size: humanSize(sizeBytes), 'db-size': humanSize(dbSize) })
   }
+  prepareForDownload()
   const chunks = shortLivedChunks(client.maintenance.snapshot(endpoint, options))
   for await (const blob of withCheckedDigest(chunks)) {
     yield blob
