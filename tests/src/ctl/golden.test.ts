@@ -174,6 +174,9 @@ function removeAdditions(path: string): void {
     }
     if (step.url === '/version')
       return JSON.stringify({ ...step, body: step.body?.replaceAll(/,"(?:storage|etcdts)":"[^"]*"/g, '') })
+    // The comparison ignores this figure but not its sign. It is negative if the member has released memory meanwhile.
+    if (step.cmd?.includes('datascale') === true)
+      return JSON.stringify({ ...step, stdout: step.stdout.replace('memory used : -', 'memory used : ') })
     const [program, ...args] = step.cmd ?? []
     return program === ourCtlCommand().at(-1)
       ? JSON.stringify({ ...step, ...withoutAdditions(args, step) })
