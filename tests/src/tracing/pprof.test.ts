@@ -19,15 +19,19 @@ async function underLoad<Result>({ clientUrl }: ServerProcess, work: Promise<Res
   return result
 }
 
+/** The heap is sampled at random, about every 512 KiB. The v2 store keeps these 20 MB on it. */
+async function fillHeap({ clientUrl }: ServerProcess): Promise<void> {
+  const body = new URLSearchParams({ value: 'v'.repeat(100_000) })
+  for (let i = 0; i < 200; i++)
+    await (await fetch(`${clientUrl}/v2/keys/${i}`, { method: 'PUT', body })).text()
+}
+
 void test('--enable-pprof', async (t) => {
   const server = await ServerProcess.start(t, { flags })
   const get = (name: string, init?: RequestInit) => fetch(`${server.clientUrl}/debug/pprof/${name}`, init)
 
   await t.test("profiles have samples in the server's functions", async () => {
-    // The heap is sampled at random, about every 512 KiB. The v2 store keeps these 20 MB on it.
-    const body = new URLSearchParams({ value: 'v'.repeat(100_000) })
-    for (let i = 0; i < 200; i++)
-      await (await fetch(`${server.clientUrl}/v2/keys/${i}`, { method: 'PUT', body })).text()
+    await fillHeap(server)
     for (const [name, unit] of Object.entries({ 'profile?seconds=1': 'nanoseconds', heap: 'bytes' })) {
       const response = await underLoad(server, get(name))
       const { sample, stringTable } = Profile.decode(gunzipSync(await response.arrayBuffer()))
@@ -92,6 +96,7 @@ void test('go tool pprof reads the profiles', longCase(), async (t) => {
   const env = { ...process.env, PPROF_TMPDIR: makeTempDir(t) }
   const top = (name: string) =>
     promisify(execFile)(go, ['tool', 'pprof', '-top', `${server.clientUrl}/debug/pprof/${name}`], { env })
+  await fillHeap(server)
   assert.match((await top('heap')).stdout, /Type: inuse_space.*% of [1-9][\d.]*[kM]B total/s)
   assert.match((await underLoad(server, top('profile?seconds=2'))).stdout, /Type: cpu.*handleMetrics/s)
 })
