@@ -147,6 +147,8 @@ function countVote(raft: RaftCore, role: Candidate | PreCandidate, { type, from,
   raft.logger.info?.(`${raft.name} has received ${granted} ${name} votes and ${rejected} vote rejections`)
   switch (raft.tracker.tally(role.votes)) {
     case 'won':
+      // Votes can precede the member's own only if they respond to an earlier request, such as one before a restart.
+      if (!role.votes.has(raft.id)) break
       if (role.kind === 'preCandidate') {
         campaign(raft, 'vote', undefined)
       } else {

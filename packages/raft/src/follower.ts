@@ -148,13 +148,18 @@ function isWellFormed({ index, logTerm, term, entries }: Message): boolean {
 }
 
 export function handleHeartbeat(raft: RaftCore, message: Message): void {
-  if (message.commit <= raft.log.lastIndex) raft.log.commitTo(message.commit)
-  else {
+  const { log } = raft
+  const { commit } = message
+  if (commit > log.lastIndex) {
     // A heartbeat never commits beyond what the follower acknowledged, so our disk has lost entries. The leader
     // resends them once an append is rejected: see `Progress.maybeDecrease`.
     raft.logger.error?.(
-      `${raft.name} has lost entries: ${message.commit} is committed, the log ends at ${raft.log.lastIndex}`,
+      `${raft.name} has lost entries: ${commit} is committed, the log ends at ${log.lastIndex}`,
     )
+  } else if (log.lastTerm === raft.term) {
+    // Only a log that ends in the leader's term is known to match the leader's. Any other may come from an older copy
+    // of the disk, with entries that were discarded since, and gets its commit index from the next append.
+    log.commitTo(commit)
   }
   const response = newMessage(MessageType.MsgHeartbeatResp, message.from)
   response.context = message.context

@@ -135,8 +135,9 @@ export class Progress {
     }
     // Only one probe is outstanding, at `next - 1`. Any other rejection is stale.
     if (this.next - 1 !== rejected) return false
-    // The member has lost entries that it had acknowledged, for example because its disk was restored. Resend them.
-    if (rejected === this.match && hint < this.match) this.match = hint
+    // The member has lost entries that it had acknowledged, for example because its disk was restored. The hint only
+    // says where the logs may match, so nothing is known to match until the member accepts an append.
+    if (rejected === this.match && hint < this.match) this.match = 0
     this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1)
     this.#lowerSentCommit()
     this.isFlowPaused = false

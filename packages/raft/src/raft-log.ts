@@ -260,14 +260,18 @@ export class RaftLog {
 
   /** Whether any committed but unapplied entry is a configuration change. */
   hasUnappliedConfChange(): boolean {
-    const end = this.committed + 1
-    let low = this.applied + 1
-    while (low < end) {
-      const page = this.slice(low, end, this.#applyingSizeMax)
-      for (const entry of page) if (entry.type !== EntryType.EntryNormal) return true
+    return this.confChangesIn(this.applied, this.committed).length > 0
+  }
+
+  /** Returns the indexes of the configuration changes in `(after, last]`, in ascending order. */
+  confChangesIn(after: number, last: number): number[] {
+    const indexes: number[] = []
+    for (let low = after + 1; low <= last;) {
+      const page = this.slice(low, last + 1, this.#applyingSizeMax)
+      for (const { type, index } of page) if (type !== EntryType.EntryNormal) indexes.push(index)
       low += page.length
     }
-    return false
+    return indexes
   }
 
   snapshot(): Snapshot | undefined {

@@ -58,6 +58,11 @@ export interface RaftOptions {
    * Members with and without this option work together.
    */
   readonly omitRedundantMessages?: boolean | undefined
+  /**
+   * With asynchronous storage writes, sends vote requests before the candidate's term and log are durable, as etcd's
+   * Raft library does. This can lose committed entries, and exists only to replay that library's recorded cases.
+   */
+  readonly unsafeEarlyVoteRequests?: boolean | undefined
   /** Followers drop proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding?: boolean | undefined
   /** Accepts every configuration change into the log. The driver has to check that it fits the current configuration. */
@@ -98,6 +103,7 @@ export function completeOptions(given: RaftOptions): CompleteOptions {
     preVote: given.preVote ?? false,
     readOnlyOption: given.readOnlyOption ?? 'safe',
     omitRedundantMessages: given.omitRedundantMessages ?? false,
+    unsafeEarlyVoteRequests: given.unsafeEarlyVoteRequests ?? false,
     disableProposalForwarding: given.disableProposalForwarding ?? false,
     disableConfChangeValidation: given.disableConfChangeValidation ?? false,
     stepDownOnRemoval: given.stepDownOnRemoval ?? false,

@@ -175,13 +175,7 @@ export class Raft implements RaftCore {
       // Forwarded requests carry no term: the leader treats them as its own.
       if (type !== MessageType.MsgProp && type !== MessageType.MsgReadIndex) message.term = this.term
     }
-    if (
-      type === MessageType.MsgAppResp ||
-      type === MessageType.MsgVoteResp ||
-      type === MessageType.MsgPreVoteResp
-    ) {
-      // These responses vouch for an entry, vote or term that may not be durable yet. That includes self-addressed
-      // ones, which count this member's own vote and its own copy of the entries.
+    if (this.#waitsForDisk(type)) {
       this.messagesAfterAppend.push(message)
       return
     }
@@ -189,6 +183,20 @@ export class Raft implements RaftCore {
       broken(`message should not be self-addressed when sending ${messageTypeName(type)}`)
     }
     this.messages.push(message)
+  }
+
+  /**
+   * Whether a message vouches for an entry, vote or term that may not be durable yet. That includes self-addressed
+   * responses, which count this member's own vote and its own copy of the entries. A vote request vouches for the
+   * candidate's term and log: after losing either in a crash, it could use the same votes again with another log.
+   */
+  #waitsForDisk(type: MessageType): boolean {
+    if (isElectionType(type)) return !this.options.unsafeEarlyVoteRequests
+    return (
+      type === MessageType.MsgAppResp ||
+      type === MessageType.MsgVoteResp ||
+      type === MessageType.MsgPreVoteResp
+    )
   }
 
   // ---- inputs ----
@@ -238,6 +246,7 @@ export class Raft implements RaftCore {
       return
     }
     // It could otherwise win with the quorum of a configuration that is already superseded.
+    this.commitImpliedChanges()
     if (this.log.hasUnappliedConfChange()) {
       this.logger.warn?.(
         `${this.name} cannot campaign at term ${this.term} since there are still pending configuration changes to apply`,
@@ -246,6 +255,24 @@ export class Raft implements RaftCore {
     }
     this.logger.info?.(`${this.name} is starting a new election at term ${this.term}`)
     campaign(this, kind, context)
+  }
+
+  /**
+   * Commits the log through its last configuration change but one. A leader appends a change only after it has applied
+   * all earlier ones, so the last change proves that they are committed, even if a crash has lost that commit index.
+   *
+   * Invariant: a candidate's configuration is at most one change behind its log. The quorums of configurations that
+   * are two changes apart need not overlap.
+   */
+  commitImpliedChanges(): void {
+    const { log } = this
+    // The founding changes are committed all at once, and a member that has only some of them must not act on those.
+    if (log.committed === 0 || this.options.disableConfChangeValidation) return
+    const index = log.confChangesIn(log.committed, log.lastIndex).at(-2)
+    if (index === undefined) return
+    // A torn write can leave entries without the hard state of their term.
+    if (log.lastTerm > this.term) this.becomeFollower(log.lastTerm, NONE)
+    log.commitTo(index)
   }
 
   step(message: Message): Refusal | undefined {

@@ -117,6 +117,8 @@ export class RawNode {
     this.#term = raft.term
     this.#vote = raft.vote
     this.#commit = raft.log.committed
+    // This comes last, so that the first Ready reports the new commit index.
+    raft.commitImpliedChanges()
   }
 
   /** Advances the logical clock by one tick. */

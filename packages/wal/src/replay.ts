@@ -90,7 +90,8 @@ export function validSnapshots(disk: Disk, dir: string, since: number): Snapshot
   )
   const found: { point: SnapshotPoint; segment: SegmentName }[] = []
   let commit = 0
-  let lastIndex = 0
+  // The first segment may have no entry yet.
+  let lastIndex = Math.max(0, (segments[0]?.index ?? 0) - 1)
   const listing = { written: segments, blank }
   readSegments(disk, dir, listing, {
     get lastIndex() {

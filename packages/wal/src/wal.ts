@@ -82,12 +82,13 @@ export class Wal {
   #durableIndex: number
   /** The value of `#durableIndex` once the sync in flight completes. */
   #syncingIndex = 0
+  #durableState: HardState
+  /** The value of `#durableState` once the sync in flight completes. */
+  #syncingState: HardState
   /** The latest hard state passed to `append`. */
   #state: HardState | undefined
   /** The latest hard state written. Its commit index may lag behind that of `#state`. */
   #writtenState: HardState
-  /** The index of the latest snapshot record. The record counts only once a commit index that covers it is durable. */
-  #snapshotIndex = 0
   /** The highest index that `open` found in a record, even an overwritten one. 0 once `#leaveOverwritten` has cut. */
   #highestIndex = 0
   #releasedIndex = 0
@@ -119,6 +120,7 @@ export class Wal {
     this.#metadata = found.metadata
     this.#state = found.state
     this.#writtenState = found.state ?? { term: 0, vote: 0n, commit: 0 }
+    this.#durableState = this.#syncingState = this.#writtenState
     this.#appendedIndex = found.lastIndex
     this.#durableIndex = found.lastIndex
     this.#segments = found.segments
@@ -281,6 +283,11 @@ export class Wal {
     return this.#durableIndex
   }
 
+  /** The latest hard state that is durable. */
+  get durableState(): HardState {
+    return this.#durableState
+  }
+
   /** The first index that the current segment can hold; 0 for the very first segment. */
   get segmentIndex(): number {
     return this.#tail.name.index
@@ -296,8 +303,8 @@ export class Wal {
    * Invariant: a commit index is written only when the entries up to it are durable. Until then a lower one is
    * written, and the given one follows in a later write, at the latest before `sync` resolves.
    *
-   * A snapshot beyond the last entry comes from the leader, and the call blocks until its record is durable, unless
-   * the disk is full. The `.snap` file of any snapshot must be durable before the call.
+   * A snapshot beyond the durable entries comes from the leader, and the call blocks until its record is durable,
+   * unless the disk is full. The `.snap` file of any snapshot must be durable before the call.
    *
    * @param hardState undefined if unchanged
    * @param entries consecutive; they overwrite any existing entries from their first index on
@@ -411,15 +418,19 @@ export class Wal {
     this.#cut(snapshotIndex)
   }
 
+  /**
+   * The snapshot may replace entries that were never committed. The commit index therefore moves to the snapshot in
+   * one step, which also makes the record valid before any entry follows it. A lower one would commit those entries.
+   */
   #encodeSnapshot(snapshot: SnapshotRecord): void {
+    const { index } = snapshot
     this.#writer.snapshot(snapshot)
-    this.#snapshotIndex = Math.max(this.#snapshotIndex, snapshot.index)
-    if (snapshot.index <= this.#appendedIndex) return
-    // Sync now: replay must never find later entries or the commit index without the snapshot record.
-    this.#appendedIndex = snapshot.index
-    this.#flush()
-    this.#syncNow()
-    this.#encodeState()
+    if (index > this.#durableIndex) {
+      this.#appendedIndex = Math.max(this.#appendedIndex, index)
+      this.#flush()
+      this.#syncNow()
+    }
+    if (index > this.#writtenState.commit) this.#encodeState(index)
   }
 
   #encodeEntries(entries: readonly Entry[]): void {
@@ -435,17 +446,12 @@ export class Wal {
     this.#appendedIndex = before + entries.length
   }
 
-  /** Returns the highest commit index that is safe to write now. */
-  #commitToWrite(): number {
-    const commit = this.#state === undefined ? 0 : Math.min(this.#state.commit, this.#durableIndex)
-    return Math.max(commit, this.#writtenState.commit)
-  }
-
-  #encodeState(): void {
+  /** @param commitMax the entries up to this index are durable, and are the ones that the commit index refers to */
+  #encodeState(commitMax: number): void {
     if (this.#state === undefined) return
     const { term, vote } = this.#state
-    const commit = this.#commitToWrite()
     const written = this.#writtenState
+    const commit = Math.max(written.commit, Math.min(this.#state.commit, commitMax))
     if (term === written.term && vote === written.vote && commit === written.commit) return
     this.#writer.state(term, vote, commit)
     this.#writtenState = { term, vote, commit }
@@ -453,7 +459,7 @@ export class Wal {
 
   /** Writes the buffered frames, and the hard state if it has changed. */
   #appendState(): void {
-    this.#encodeState()
+    this.#encodeState(this.#durableIndex)
     this.#flush()
     if (this.#tail.sizeBytes >= this.#segmentBytes && this.#queue.isEmpty) this.#cut()
   }
@@ -495,13 +501,9 @@ export class Wal {
   async #syncRound(): Promise<void> {
     try {
       await this.#syncOnce()
-      // The entries are durable, so the commit index may now be written. It needs a second sync only if a snapshot
-      // record depends on it.
-      if (this.#commitToWrite() > this.#writtenState.commit) {
-        const isNeeded = this.#snapshotIndex > this.#writtenState.commit
+      // The entries are durable, so the commit index may now be written.
+      if (Math.min(this.#state?.commit ?? 0, this.#durableIndex) > this.#writtenState.commit)
         this.#appendState()
-        if (isNeeded) await this.#syncOnce()
-      }
       this.#round = undefined
     } catch (error) {
       throw this.#fail('cannot sync', error)
@@ -514,8 +516,7 @@ export class Wal {
         throw this.#fail('cannot write', error)
       })
     }
-    this.#syncingAppends = this.#appends
-    this.#syncingIndex = this.#appendedIndex
+    this.#syncStarts()
     const tail = this.#tail
     while (this.#full.length > 0 && this.#full[0] !== tail) {
       const oldest = this.#full[0]!
@@ -541,8 +542,7 @@ export class Wal {
       this.#durableIndex = this.#appendedIndex
       return
     }
-    this.#syncingAppends = this.#appends
-    this.#syncingIndex = this.#appendedIndex
+    this.#syncStarts()
     this.#synced()
   }
 
@@ -559,7 +559,14 @@ export class Wal {
     this.#full.splice(this.#full.indexOf(segment), 1)
   }
 
+  #syncStarts(): void {
+    this.#syncingAppends = this.#appends
+    this.#syncingIndex = this.#appendedIndex
+    this.#syncingState = this.#writtenState
+  }
+
   #synced(): void {
+    this.#durableState = this.#syncingState
     this.#syncedAppends = Math.max(this.#syncedAppends, this.#syncingAppends)
     this.#durableIndex = Math.max(this.#durableIndex, this.#syncingIndex)
   }

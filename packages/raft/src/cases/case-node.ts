@@ -47,7 +47,7 @@ export class CaseNode {
     this.#history = [start ?? empty]
     this.storage = storage
     storage.latest = () => this.latest
-    this.raw = new RawNode({ ...options, id, storage })
+    this.raw = new RawNode({ ...options, id, storage, unsafeEarlyVoteRequests: true })
   }
 
   get latest(): Snapshot {

@@ -3,6 +3,7 @@ import type { Backend } from '@etcd-ts/backend'
 import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import {
   type Entry,
+  EntryType,
   LOCAL_APPEND_THREAD,
   LOCAL_APPLY_THREAD,
   type MemoryStorage,
@@ -18,6 +19,7 @@ import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 import { ApplyBacklog } from './apply-backlog.ts'
 import { ApplyQueue } from './apply-queue.ts'
+import { assertDurable } from './assert-durable.ts'
 import type { DrivenParts } from './driven-parts.ts'
 import { LogWriter } from './log-writer.ts'
 import { ProposalQueue } from './proposal-queue.ts'
@@ -378,7 +380,7 @@ export class RaftLoop {
     if (this.#isLeader && nowMs - this.#lastTickMs > 2 * heartbeatMs)
       metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
     this.#lastTickMs = nowMs
-    // A candidate's own vote counts once it is synced. A new election would discard it, for ever on a slow enough disk.
+    // A candidate requests votes once its own is synced. A new election would discard that, for ever on a slow enough disk.
     if (this.#node.raft.raftState !== 'candidate' || this.syncStalledMs === 0) this.#node.tick()
     if (this.#isLeader) transferIfDiskStalled(this.#node, this.#writer, this.#options)
     // Without this, the WAL of an idle member would not record that its last entries are committed.
@@ -425,7 +427,7 @@ export class RaftLoop {
   // ---- Ready handling ----
 
   #handleReady(): void {
-    const { memberId } = this.#options
+    const { memberId, wal } = this.#options
     const { snapshots, transport, v2Barrier } = this.#driven
     while (this.#node.hasReady()) {
       const ready = this.#node.ready()
@@ -440,8 +442,9 @@ export class RaftLoop {
       if (ready.readStates.length > 0 && this.#reads.hasUnconfirmed) this.wake()
       const outgoing: Message[] = []
       for (const message of ready.messages) {
+        assertDurable(message, wal, this.term)
         if (message.to === LOCAL_APPEND_THREAD) this.#append(message)
-        else if (message.to === LOCAL_APPLY_THREAD) this.#applyQueue.add(message)
+        else if (message.to === LOCAL_APPLY_THREAD) this.#apply(message)
         else if (message.to === memberId) this.#node.step(message)
         else if (message.type === MessageType.MsgSnap) snapshots.send(message)
         else if (v2Barrier.passes(message)) outgoing.push(message)
@@ -526,6 +529,7 @@ export class RaftLoop {
     try {
       const outgoing: Message[] = []
       for (const response of responses) {
+        assertDurable(response, this.#options.wal, this.term)
         if (response.to === this.#options.memberId) this.#node.step(response)
         else outgoing.push(response)
       }
@@ -534,6 +538,15 @@ export class RaftLoop {
     } catch (error) {
       this.#fail(error)
     }
+  }
+
+  #apply(message: Message): void {
+    if (message.entries.some(isConfChange)) {
+      // Without this commit index, a restart could need the vote of a member that has been removed and has exited.
+      this.saveCommit()
+      this.#writer.sync(() => undefined, this.#fail)
+    }
+    this.#applyQueue.add(message)
   }
 
   /** Resumes after an apply that spanned several event-loop iterations. */
@@ -561,4 +574,8 @@ export class RaftLoop {
     this.stop()
     this.#options.tasks.fail(error)
   }
+}
+
+function isConfChange({ type }: Entry): boolean {
+  return type !== EntryType.EntryNormal
 }
