@@ -17,6 +17,7 @@ import {
   show,
 } from '@etcd-ts/testkit'
 import { CheckedMember, type Send } from './checked-member.ts'
+import { DurabilityCheck } from './durability-check.ts'
 import { ExpiryCheck } from './expiry-check.ts'
 import { type Feature, chooseFeatures, lengthFor, optionsFor } from './features.ts'
 import { MembershipCheck } from './membership-check.ts'
@@ -48,6 +49,8 @@ export class ClusterSimulation {
   readonly #watchers: SimWatchers
   readonly #membership: MembershipCheck
   readonly #expiry: ExpiryCheck
+  /** Undefined with a planted bug, which has to be found by its consequences. */
+  readonly #durability: DurabilityCheck | undefined
   readonly #checked = new Map<Node, CheckedMember>()
   readonly #trace: ClusterOptions['trace']
   readonly #requests = new Set<string>()
@@ -78,6 +81,7 @@ export class ClusterSimulation {
     this.#generator = new ServiceGenerator(random.fork(), this.features)
     this.#watchers = new SimWatchers(this.cluster, this.history)
     this.#membership = new MembershipCheck(this.cluster)
+    this.#durability = options.plant === undefined ? new DurabilityCheck() : undefined
     this.#expiry = new ExpiryCheck(this.cluster, this.history)
   }
 
@@ -168,6 +172,7 @@ export class ClusterSimulation {
       if (this.features.has('indexChecks')) running.member.store.checkInvariants()
       if (type === EntryType.EntryConfChange) this.#membership.check(node, index)
     }
+    this.#durability?.watch(node.process!, running, fail)
     this.#checked.set(node, new CheckedMember(node.name, running, this.history, fail, applied))
   }
 

@@ -65,8 +65,8 @@ export function lengthFor(
   random: SeededRandom,
 ): { ms: number; paceMs: number; bursts: number } {
   if (features.has('longTroubles')) return { ms: 6000, paceMs: 700, bursts: 70 }
-  // Allow time for leases to expire during the faults, and for consecutive membership changes.
-  const needsTime = features.has('leases') || features.has('membership')
+  // Allow time for leases to expire during the faults, for consecutive membership changes, and for a disk fault to end.
+  const needsTime = features.has('leases') || features.has('membership') || features.has('diskFaults')
   return { ms: needsTime ? 2000 : random.pick([600, 1000]), paceMs: 150, bursts: 35 }
 }
 

@@ -30,7 +30,8 @@ async function simulate(
     rounds: ROUNDS,
     plant: planted?.driver,
     trace,
-    checksPromises: planted === undefined,
+    // What comes of a skipped sync is a restart without something that the member had claimed.
+    checksPromises: planted === undefined || planted.store === 'syncSkipped',
     openStore: (_, random) =>
       new WalStore({
         clock,

@@ -87,16 +87,12 @@ export class WalStore implements MemberStore {
     this.#disk = new SimDisk({ clock: options.clock })
   }
 
-  get durableState(): HardState {
-    return this.#durable.hardState
+  get durable(): StoredState {
+    return this.#durable
   }
 
   get synced(): number {
     return this.#run?.synced ?? 0
-  }
-
-  holds(index: number, term: number): boolean {
-    return holdsEntry(this.#durable, index, term)
   }
 
   open(): StoredState {
@@ -344,7 +340,7 @@ function cutOff(disk: SimDisk, { path, frameAt }: Damage): void {
   for (const later of segmentsOf(disk)) if (later > path) disk.unlink(later)
 }
 
-function framesOf(bytes: Uint8Array): { start: number; end: number }[] {
+export function framesOf(bytes: Uint8Array): { start: number; end: number }[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const frames: { start: number; end: number }[] = []
   for (let at = 0; at + 8 <= bytes.length;) {

@@ -24,7 +24,7 @@ import { RunningMember, checkStorage, configOf } from './running-member.ts'
 import { type ClusterMember, Node } from './sim-node.ts'
 import { SimPeerNetwork, type StationPorts } from './sim-peer-network.ts'
 
-const DATA_DIR = '/data'
+export const DATA_DIR = '/data'
 export const WAL_DIR = `${DATA_DIR}/member/wal`
 const STEP_MS = 10
 /** The range of a process's clock rate, relative to simulated time. */
@@ -166,7 +166,7 @@ export class SimCluster {
     this.note(`${node.name} starts`)
     const plant = this.#options.plant?.faults
     const process = node.host.start(
-      (call) => faults?.(call) ?? plant?.(call),
+      (call) => faults?.(call) ?? plant?.(call) ?? node.diskFault?.(call),
       this.#options.time ?? {
         speed:
           this.#options.clockSpeed ??
@@ -176,6 +176,7 @@ export class SimCluster {
     )
     node.process = process
     node.running = undefined
+    node.diskFault = undefined
     node.failure = undefined
     node.isReady = false
     node.starts++
@@ -276,9 +277,8 @@ export class SimCluster {
   #elected(node: Node, term: number): void {
     this.counts.elections++
     const known = this.#leaders.get(term)
-    if (known !== undefined && known !== node.name) {
-      this.fail(new HistoryError(`${known} and ${node.name} both lead in term ${term}`))
-    }
+    if (known !== undefined)
+      this.fail(new HistoryError(`term ${term} is won twice: by ${known}, then by ${node.name}`))
     this.#leaders.set(term, node.name)
   }
 
@@ -393,6 +393,7 @@ export class SimCluster {
     this.network.heal()
     this.network.setLinks({ delayMinMs: 0, delayMaxMs: 2 })
     this.network.pieceDelayMsMax = 5
+    for (const node of this.nodes) node.diskFault = undefined
     for (const { process } of this.nodes) {
       if (process === undefined) continue
       process.dieAtCall(Infinity)

@@ -1,5 +1,5 @@
 import type { Member } from '@etcd-ts/server'
-import type { SimHost, SimProcess } from '@etcd-ts/testkit'
+import type { SimFaults, SimHost, SimProcess } from '@etcd-ts/testkit'
 import { type RunningMember, consistentIndexOf } from './running-member.ts'
 
 /** A member as the membership lists it. */
@@ -12,6 +12,8 @@ export class Node {
   host: SimHost
   process: SimProcess | undefined
   running: RunningMember | undefined
+  /** The current fault of its disk. A restart or the cluster's `rejoin` ends it. */
+  diskFault: SimFaults | undefined
   starts = 0
   /** Whether the member has joined the cluster since it was started. */
   isReady = false

@@ -1,7 +1,8 @@
 /** The faults and operator actions of the cluster simulation. */
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc'
-import type { SimCluster } from './sim-cluster.ts'
+import type { SimFaults } from '@etcd-ts/testkit'
+import { type SimCluster, WAL_DIR } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
 
 const { MemberAdd, MemberPromote, MemberRemove, MemberUpdate } = etcdserverpb.ClusterService
@@ -16,6 +17,7 @@ export const troubleFeatures = [
   'slowEntries',
   'leaderMoves',
   'membership',
+  'diskFaults',
 ] as const
 type Trouble = (typeof troubleFeatures)[number]
 
@@ -54,6 +56,7 @@ export async function disturb(
     [weight('slowEntries', [1, 3]), () => holdEntries(cluster, paceMs)],
     [weight('leaderMoves', [1]), () => moveLeader(cluster)],
     [weight('membership', [4, 12]), () => changeMembers(cluster)],
+    [weight('diskFaults', [2, 4]), () => blockDisk(cluster)],
     [4, () => startSome(cluster)],
     [features.has('partitions') || features.has('pauses') ? 3 : 0, () => network.heal()],
   ]
@@ -152,6 +155,37 @@ function holdEntries(cluster: SimCluster, paceMs: number): void {
     for (const other of cluster.nodes) network.cut(other.address, address)
   })
   clock.setTimer(holdMs * 0.6, () => network.heal())
+}
+
+/**
+ * Stalls the syncs of one member, or fills its disk, for longer than an election. The WAL may have a disk of its own.
+ * Half of these faults end in a crash, when the member is furthest ahead of its disk.
+ */
+function blockDisk(cluster: SimCluster): void {
+  const { random, serving, clock } = cluster
+  const healthy = serving.filter(({ isReady, diskFault }) => isReady && diskFault === undefined)
+  if (healthy.length === 0) return
+  const node = random.pick(healthy)
+  const durationMs = node.parts.electionTimeoutMs * random.between(2, 4)
+  const untilMs = clock.monotonicMs() + durationMs
+  const [isFull, isOnlyWal] = [random.chance(0.4), random.chance(0.6)]
+  cluster.note(
+    `the ${isOnlyWal ? 'WAL' : 'disk'} of ${node.name} is ${isFull ? 'full' : 'stalled'} for ${durationMs} ms`,
+  )
+  const fault: SimFaults = ({ operation, path }) => {
+    if (isOnlyWal && !path.startsWith(WAL_DIR)) return undefined
+    if (isFull)
+      return /write|commit|rename/.test(operation)
+        ? { code: 'ENOSPC', doneBytes: random.below(100) }
+        : undefined
+    return /sync|commit/.test(operation) ? { latencyMs: untilMs + 1 - clock.monotonicMs() } : undefined
+  }
+  node.diskFault = fault
+  clock.setTimer(durationMs, () => {
+    if (node.diskFault !== fault) return
+    node.diskFault = undefined
+    if (random.chance(0.5)) node.process?.die()
+  })
 }
 
 /** Asks the leader, if there is one, to hand over to a random member. */

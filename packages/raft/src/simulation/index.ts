@@ -9,6 +9,8 @@ export {
   holdsEntry,
   isBlank,
 } from './member-store.ts'
+export { type Claim, Claims, claimOf, supports } from './claims.ts'
+export { Violation } from './violation.ts'
 export type { Plant } from './plants.ts'
 export { SimRandom } from './sim-random.ts'
 export { ROUNDS, Simulation, type SimulationOptions, type SimulationResult } from './simulation.ts'

@@ -31,10 +31,8 @@ export interface MemberStore {
   readonly synced: number
   /** Simulates a crash of the process. */
   crash(random: SimRandom): void
-  /** Whether the entry of `index` and `term`, or a snapshot that includes it, would survive a crash. */
-  holds(index: number, term: number): boolean
-  /** The vote and the term that would survive a crash. */
-  readonly durableState: HardState
+  /** What would survive any crash. */
+  readonly durable: StoredState
 }
 
 /** The store has detected the loss of data that was durable. */

@@ -1,11 +1,9 @@
-import type { HardState } from '../messages.ts'
 import {
   type MemberStore,
   type StoreWrite,
   type StoredState,
   applyWrite,
   emptyState,
-  holdsEntry,
   isBlank,
 } from './member-store.ts'
 import type { Plant } from './plants.ts'
@@ -28,8 +26,8 @@ export class MemoryStore implements MemberStore {
     this.#plant = plant
   }
 
-  get durableState(): HardState {
-    return this.#durable.hardState
+  get durable(): StoredState {
+    return this.#durable
   }
 
   open(): StoredState {
@@ -59,9 +57,5 @@ export class MemoryStore implements MemberStore {
     this.#unsynced = []
     this.#written = 0
     this.synced = 0
-  }
-
-  holds(index: number, term: number): boolean {
-    return holdsEntry(this.#durable, index, term)
   }
 }

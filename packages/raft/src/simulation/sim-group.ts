@@ -41,6 +41,8 @@ export class SimGroup {
   readonly weather: Weather
   /** Paused members, and the round in which each resumes. */
   readonly paused = new Map<bigint, number>()
+  /** A stalled disk completes no sync, and a full one no write either, until the given round. */
+  readonly diskFaults = new Map<bigint, { readonly kind: 'stalled' | 'full'; readonly until: number }>()
   /** Ticks in a hundred rounds. */
   readonly clockSpeeds = new Map<bigint, number>()
   /** Members that have detected the loss of durable data. They never restart. */
@@ -175,9 +177,12 @@ export class SimGroup {
       }
     }
     const { disk, apply } = this.weather
+    const fault = this.diskFaults.get(member.id)?.kind
+    // A synchronous driver is blocked by its disk.
+    if (fault !== undefined && this.options.asyncStorageWrites !== true) return false
     act(90, () => member.handleReady())
-    act(disk, () => member.runAppendThread())
-    act(disk, () => member.finishSync())
+    if (fault !== 'full') act(disk, () => member.runAppendThread())
+    if (fault === undefined) act(disk, () => member.finishSync())
     act(apply, () => member.runApplyThread())
     act(30, () => member.handleReady())
     return isBusy

@@ -5,7 +5,6 @@ import { MemoryStorage } from '../memory-storage.ts'
 import {
   type ConfState,
   type Entry,
-  type HardState,
   LOCAL_APPEND_THREAD,
   LOCAL_APPLY_THREAD,
   type Message,
@@ -19,7 +18,7 @@ import type { Raft } from '../raft.ts'
 import type { RaftOptions } from '../raft-options.ts'
 import { type Peer, RawNode } from '../raw-node.ts'
 import type { Ready } from '../ready.ts'
-import { type MemberStore, type StoreWrite, isBlank } from './member-store.ts'
+import { type MemberStore, type StoreWrite, type StoredState, isBlank } from './member-store.ts'
 import type { Plant } from './plants.ts'
 import type { SimRandom } from './sim-random.ts'
 import { type Observed, type Truth, digestOf } from './truth.ts'
@@ -94,12 +93,8 @@ export class SimMember implements Observed {
     return this.node.raft
   }
 
-  holdsDurably(index: number, term: number): boolean {
-    return this.#store.holds(index, term)
-  }
-
-  get durableState(): HardState {
-    return this.#store.durableState
+  get durable(): StoredState {
+    return this.#store.durable
   }
 
   /** @throws StoreDamage */
@@ -122,6 +117,7 @@ export class SimMember implements Observed {
     this.#contextOfRound = new Map()
     this.#node = new RawNode({ ...this.#options, id: this.id, storage, random: this.#around.random })
     if (isBlank(stored) && this.#around.founders !== undefined) this.#node.bootstrap(this.#around.founders)
+    this.#around.truth.started(this)
     this.commitSeen = storage.firstIndex() - 1
     this.leaderTermSeen = 0
   }
@@ -233,9 +229,9 @@ export class SimMember implements Observed {
   }
 
   #send(message: Message): void {
-    this.#around.truth.sent(message, this)
     // Raft's snapshot may predate the receiver's membership, so send the current state instead.
     if (message.type === MessageType.MsgSnap) message.snapshot = this.#snapshotNow()
+    this.#around.truth.sent(message, this)
     this.#around.send(message)
   }
 

@@ -5,7 +5,7 @@ import { someMajority } from './majority.ts'
 import { type GroupOptions, SimGroup } from './sim-group.ts'
 import type { SimMember } from './sim-member.ts'
 import type { SimRandom } from './sim-random.ts'
-import { Violation } from './truth.ts'
+import { Violation } from './violation.ts'
 import { calm } from './weather.ts'
 
 export interface SimulationOptions extends GroupOptions {
@@ -39,7 +39,7 @@ const MEMBERS_MAX = 9
 /**
  * Runs one group through rounds of everything that can go wrong, then lets it recover, all of it chosen by `seed`:
  * messages that get lost, late, out of order, twice, in one direction only; partitions; crashes that lose what is not
- * synced; members that stand still; clocks of different speeds that jump; snapshots; membership changes; transfers of
+ * synced; stalled and full disks; members that stand still; clocks of different speeds that jump; snapshots; membership changes; transfers of
  * leadership; reads. It recovers in two steps: a random majority without the others, then everybody.
  *
  * @throws Violation if a promise of raft is broken, at the moment when it is, or if the group does not recover
@@ -125,6 +125,23 @@ export class Simulation {
       this.#group.paused.set(id, this.#group.round + random.between(5, 60))
     }
     if (random.chance(skew)) this.#skew(random.pick(ids))
+    this.#disturbDisks(ids)
+  }
+
+  /** Half of the faults end in a crash, when the member is furthest ahead of its disk. */
+  #disturbDisks(ids: readonly bigint[]): void {
+    const random = this.#random
+    const { diskFaults, members, options, round, weather } = this.#group
+    for (const [id, { until }] of diskFaults) {
+      if (until > round) continue
+      diskFaults.delete(id)
+      const member = members.get(id)!
+      if (member.isUp && random.chance(50)) this.#group.crash(member)
+    }
+    if (!random.chance(weather.diskFault)) return
+    const [id, kind] = [random.pick(ids), random.pick(['stalled', 'full'] as const)]
+    this.#group.note(`the disk of ${id} is ${kind}`)
+    diskFaults.set(id, { kind, until: round + options.electionTicks * random.between(3, 8) })
   }
 
   #cut(ids: readonly bigint[]): void {
@@ -267,6 +284,7 @@ export class Simulation {
     Object.assign(this.#group.network.options, calm)
     this.#group.network.heal()
     this.#group.paused.clear()
+    this.#group.diskFaults.clear()
     for (const member of this.#group.members.values()) if (!member.isUp) this.#group.start(member)
     this.#group.network.clear()
     for (let rounds = 0; rounds < ROUNDS_TO_CALM_DOWN; rounds++) yield* this.#calmRound()

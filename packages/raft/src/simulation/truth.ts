@@ -1,12 +1,10 @@
 import { describeConfState } from '../describe-config.ts'
-import { type ConfState, type Entry, type HardState, type Message, MessageType } from '../messages.ts'
+import { type ConfState, type Entry, type Message, MessageType } from '../messages.ts'
 import type { Raft } from '../raft.ts'
 import { TERM_UNKNOWN } from '../raft-log.ts'
-
-/** A safety property of Raft is violated. */
-export class Violation extends Error {
-  override readonly name = 'Violation'
-}
+import { Claims, supports } from './claims.ts'
+import { type StoredState, holdsEntry } from './member-store.ts'
+import { Violation } from './violation.ts'
 
 interface Committed {
   readonly term: number
@@ -19,10 +17,8 @@ interface Committed {
 export interface Observed {
   readonly id: bigint
   readonly raft: Raft
-  /** Whether the entry of `index` and `term`, or a snapshot that includes it, would survive a crash. */
-  holdsDurably(index: number, term: number): boolean
-  /** The vote and the term that would survive a crash. */
-  readonly durableState: HardState
+  /** What would survive any crash. */
+  readonly durable: StoredState
 }
 
 export interface TruthOptions {
@@ -37,19 +33,20 @@ export interface TruthOptions {
 
 /**
  * Watches a group from outside, and checks that everything that happens is allowed:
- * - election safety: one leader a term, no member votes for two, and only the leader makes entries of its term;
+ * - election safety: no term is won twice, no member votes for two, and only the leader makes entries of its term;
  * - log matching: an index and a term stand for one entry, and for one entry before it;
  * - leader completeness: a new leader has everything committed;
  * - state machine safety: all members apply the same entry at each index, in order, in the same configuration;
  * - durability: what a leader commits is on the disks of a quorum, and the newest entry of it is of the leader's term;
  * - progress: what a leader takes a member to have, that member has on its disk;
- * - promises: a vote and the acknowledgement of entries leave a member after its disk has them;
+ * - promises: a message claims only what its sender's disk holds, then and after every restart;
  * - commit indexes only grow; reads are never behind what was committed when they were asked for.
  *
  * @see The invariants of the TLA+ specification that etcd's raft is checked against
  */
 export class Truth {
   readonly #options: TruthOptions
+  readonly #claims = new Claims()
   readonly #leaders = new Map<number, bigint>()
   readonly #votes = new Map<string, bigint>()
   /** By `index/term`: digest of the entry together with the term before it. */
@@ -76,19 +73,13 @@ export class Truth {
     return this.#confStates.size
   }
 
-  /** `message` leaves `sender`. */
-  sent({ type, from, to, term, logTerm, index, entries, reject }: Message, sender: Observed): void {
+  /** `message` leaves a member. */
+  sent(message: Message, { raft, durable }: Observed): void {
+    const { type, from, to, term, logTerm, entries, reject } = message
     // These entries may never reach the leader's own disk, if it loses leadership first.
     if (type === MessageType.MsgApp) this.appended(from, logTerm, entries)
-    if (type === MessageType.MsgAppResp && !reject && this.#options.checksPromises) {
-      this.#acknowledged(sender, term, index)
-    }
+    if (this.#options.checksPromises) this.#claims.sent(message, raft, (claim) => supports(durable, claim))
     if (type !== MessageType.MsgVoteResp || reject) return
-    const { durableState } = sender
-    const isDurable = durableState.term === term && durableState.vote === to
-    if (this.#options.checksPromises && !isDurable && durableState.term <= term) {
-      throw new Violation(`member ${from} votes for ${to} in term ${term} before its disk has it`)
-    }
     const key = `${from}/${term}`
     const voted = this.#votes.get(key)
     if (voted !== undefined && voted !== to) {
@@ -97,14 +88,8 @@ export class Truth {
     this.#votes.set(key, to)
   }
 
-  /** `member` acknowledges that its durable log matches that of the leader of `term` up to `index`. */
-  #acknowledged(member: Observed, term: number, index: number): void {
-    const { id, raft } = member
-    // A later write may have replaced the entry.
-    if (index === 0 || raft.term !== term) return
-    const entryTerm = raft.log.term(index)
-    if (entryTerm === TERM_UNKNOWN || member.holdsDurably(index, entryTerm)) return
-    throw new Violation(`member ${id} acknowledges ${index} of term ${entryTerm} before its disk has it`)
+  started({ raft, durable }: Observed): void {
+    if (this.#options.checksPromises) this.#claims.restarted(raft, durable)
   }
 
   /** `entries` are, or were, in a log in which `prevTerm` is the term of the entry before the first one. */
@@ -168,12 +153,10 @@ export class Truth {
         )
       }
       // A later leader may have replaced it.
-      const isOfLaterTerm = other.durableState.term > leaderTerm
+      const isOfLaterTerm = other.durable.hardState.term > leaderTerm
       if (match === 0 || isOfLaterTerm || !this.#options.checksPromises) continue
       const term = log.term(match)
-      // The leader's own entries of earlier terms commit nothing: see the check of the term above.
-      const isOldOfItsOwn = other.id === id && term < leaderTerm
-      if (term === TERM_UNKNOWN || isOldOfItsOwn || other.holdsDurably(match, term)) continue
+      if (term === TERM_UNKNOWN || holdsEntry(other.durable, match, term)) continue
       throw new Violation(
         `leader ${id} takes ${other.id} to have ${match} of term ${term}, which its disk has not`,
       )
@@ -182,8 +165,7 @@ export class Truth {
 
   #elected({ id, raft: { term, log } }: Observed): void {
     const known = this.#leaders.get(term)
-    if (known !== undefined && known !== id)
-      throw new Violation(`${known} and ${id} both lead in term ${term}`)
+    if (known !== undefined) throw new Violation(`term ${term} is won twice: by ${known}, then by ${id}`)
     this.#leaders.set(term, id)
     for (let index = log.firstIndex; index <= this.#committed.length; index++) {
       const committed = this.#committed[index - 1]!
@@ -250,7 +232,7 @@ export class Truth {
 function checkDurable({ id, raft }: Observed, all: readonly Observed[]): void {
   const index = raft.log.committed
   const term = raft.log.term(index)
-  const votes = new Map(all.map((member) => [member.id, member.holdsDurably(index, term)]))
+  const votes = new Map(all.map((member) => [member.id, holdsEntry(member.durable, index, term)]))
   if (raft.tracker.tally(votes) !== 'won') {
     throw new Violation(`leader ${id} commits ${index} of term ${term}, which is not on a quorum's disks`)
   }

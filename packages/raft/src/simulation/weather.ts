@@ -13,6 +13,8 @@ export interface Weather {
   readonly partition: number
   readonly heal: number
   readonly standstill: number
+  /** The disk of one member stalls or fills up, for longer than an election. */
+  readonly diskFault: number
   /** A clock gets another speed, or jumps ahead. */
   readonly skew: number
   readonly transfer: number
@@ -31,6 +33,7 @@ const fair: Weather = {
   partition: 1,
   heal: 3,
   standstill: 1,
+  diskFault: 0.5,
   skew: 1,
   transfer: 4,
   confChange: 3,
@@ -58,6 +61,7 @@ const splitReaders: Weather = {
   crash: 0,
   blackout: 0,
   standstill: 0,
+  diskFault: 0,
   transfer: 0,
   heal: 0,
   partition: 2,
@@ -72,6 +76,8 @@ const weathers: readonly Weather[] = [
   { ...fair, disk: 8, apply: 8, transfer: 8 },
   // Always in the middle of a membership change.
   { ...fair, confChange: 15, crash: 3, restart: 12, apply: 20 },
+  // One disk is far behind the others while the membership changes.
+  { ...fair, diskFault: 2, confChange: 25, crash: 0.5, restart: 20, transfer: 1, disk: 90, apply: 90 },
   // Repeated power loss on all members.
   { ...fair, blackout: 2, restart: 20, disk: 30 },
   // Members that were down for a while need a snapshot.

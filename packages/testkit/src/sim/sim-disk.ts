@@ -207,6 +207,23 @@ export class SimDisk implements Disk {
     return this.kill()
   }
 
+  /** Returns another disk with only what has been synced: the least that a power loss would leave. */
+  durableCopy(): SimDisk {
+    const copy = new SimDisk(this.#options)
+    const visit = (from: SimFolder, to: SimFolder): SimFolder => {
+      for (const [name, node] of from.durableNames) {
+        const child =
+          node instanceof SimFolder ? visit(node, new SimFolder(node.permissions)) : durablePartOf(node)
+        if (child instanceof SimInode) copy.#machine.usedBytes += child.size
+        to.names.set(name, child)
+        to.durableNames.set(name, child)
+      }
+      return to
+    }
+    visit(this.#machine.root, copy.#machine.root)
+    return copy
+  }
+
   /** Corrupts a byte at rest, like bit rot. It does not count as a write. */
   damage(path: string, position: number, change: (byte: number) => number): void {
     const inode = this.#file(path)
@@ -608,6 +625,17 @@ function makeStateDurable(inode: SimInode, state: FileState): void {
     if (dirty.changedAt <= state.changes) inode.dirty.delete(sector)
     else dirty.old = bytes
   }
+}
+
+function durablePartOf({ permissions, bytes, durableSize, dirty }: SimInode): SimInode {
+  const copy = new SimInode(permissions)
+  copy.size = copy.durableSize = durableSize
+  copy.bytes = bytes.slice(0, durableSize)
+  for (const [sector, { old }] of dirty) {
+    const at = sector * SECTOR_BYTES
+    if (at < durableSize) copy.bytes.set(old.subarray(0, durableSize - at), at)
+  }
+  return copy
 }
 
 /** Chooses what survives a power loss, for each dirty sector and for the file size. */

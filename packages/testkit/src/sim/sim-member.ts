@@ -244,7 +244,7 @@ export class SimProcess {
   }
 
   /** Inspects the machine. The calls that `look` makes are not attributed to the process. */
-  look<T>(look: (disk: Disk, backend: SimBackendFile) => T): T {
+  look<T>(look: (disk: SimDisk, backend: SimBackendFile) => T): T {
     this.#unwatched = true
     try {
       return look(this.#disk, this.#backend)

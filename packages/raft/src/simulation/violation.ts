@@ -1,0 +1,4 @@
+/** A safety property of Raft is violated. */
+export class Violation extends Error {
+  override readonly name = 'Violation'
+}

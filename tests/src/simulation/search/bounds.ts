@@ -1,0 +1,63 @@
+import { type ConfChange, ConfChangeType } from '@etcd-ts/raft'
+
+/** How often each kind of event may still happen. Ending a fault is free. */
+export type Budget = Partial<
+  Record<
+    | 'timeout'
+    | 'heartbeat'
+    | 'proposal'
+    | 'change'
+    | 'compaction'
+    | 'stall'
+    | 'crash'
+    | 'partition'
+    | 'delay'
+    | 'diskCopy',
+    number
+  >
+>
+
+export interface Bounds {
+  /** The first of them starts as the leader of term 2, with two entries. */
+  readonly founders: number
+  /** The membership changes, in the order in which they are proposed. */
+  readonly changes?: readonly ConfChange[]
+  readonly preVote?: boolean
+  /** The only member whose disk, process and links have faults. Default: all. */
+  readonly faulty?: number
+  readonly budget: Budget
+}
+
+const changeOf =
+  (type: ConfChangeType) =>
+  (nodeId: bigint): ConfChange => ({ id: 0n, type, nodeId, context: undefined })
+const add = changeOf(ConfChangeType.ConfChangeAddNode)
+const remove = changeOf(ConfChangeType.ConfChangeRemoveNode)
+
+const faults = { stall: 1, crash: 1, partition: 1 }
+const elections = { founders: 3, budget: { timeout: 2, proposal: 1, stall: 1, crash: 1, delay: 1 } }
+const growth = { founders: 3, changes: [add(4n), add(5n)], budget: { timeout: 1, proposal: 1, ...faults } }
+const shrinkage = { ...growth, founders: 5, changes: [remove(5n), remove(4n)] }
+const snapshots = { founders: 3, budget: { timeout: 1, proposal: 3, heartbeat: 1, compaction: 1, ...faults } }
+const diskCopies = {
+  founders: 3,
+  budget: { timeout: 1, proposal: 1, heartbeat: 2, compaction: 1, partition: 1, diskCopy: 1 },
+}
+
+/** The searches of CI. */
+export const shortBounds: Record<string, Bounds> = {
+  elections: { ...elections, faulty: 3 },
+  growth: { ...growth, faulty: 3 },
+  snapshots: { ...snapshots, faulty: 1 },
+  diskCopies: { ...diskCopies, faulty: 1 },
+}
+
+/** The searches that the long run adds. */
+export const longBounds: Record<string, Bounds> = {
+  allElections: { ...elections, budget: { ...elections.budget, timeout: 3 } },
+  allPreVotes: { ...elections, preVote: true },
+  allGrowth: growth,
+  allShrinkage: shrinkage,
+  allSnapshots: snapshots,
+  allDiskCopies: { ...diskCopies, budget: { ...diskCopies.budget, proposal: 2, crash: 1 } },
+}
