@@ -243,7 +243,6 @@ export class ClientConnection extends FramedConnection<CallStream> {
 
   protected onPing(): void {}
   protected onPingAck(): void {}
-  protected onOutputDrained(): void {}
 
   protected onGoAway(lastStreamId: number, code: number, debug: string): void {
     this.#becomeUnusable()

@@ -115,8 +115,6 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   protected abstract onGoAway(lastStreamId: number, code: number, debug: string): void
   protected abstract onPing(): void
   protected abstract onPingAck(payload: Buffer): void
-  /** Called when buffered output may have shrunk. */
-  protected abstract onOutputDrained(): void
   /** Whether the stream is in the idle state: neither endpoint has opened it. */
   protected abstract isIdle(streamId: number): boolean
 
@@ -190,15 +188,9 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   #onDrain(): void {
     if (this.closed) return
     this.sender.pump()
-    this.#onLessOutput()
     if (!this.#readingPaused) return
     this.#readingPaused = false
     this.#resumeReading()
-  }
-
-  #onLessOutput(): void {
-    this.onOutputDrained()
-    this.returnWindow()
   }
 
   onBadPreface(): void {
@@ -307,8 +299,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       if (increment === 0) return this.fail(ErrorCode.ProtocolError, 'WINDOW_UPDATE by 0')
       if (!this.sender.addConnectionWindow(increment))
         return this.fail(ErrorCode.FlowControlError, 'connection window overflows')
-      this.#sendBdpAck()
-      return this.#onLessOutput()
+      return this.#sendBdpAck()
     }
     const stream = this.findStream(streamId)
     if (stream === undefined) {
@@ -316,9 +307,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       return
     }
     if (increment === 0) return this.resetStream(stream, ErrorCode.ProtocolError)
-    if (!this.sender.addStreamWindow(stream, increment))
-      return this.resetStream(stream, ErrorCode.FlowControlError)
-    this.#onLessOutput()
+    if (!this.sender.addStreamWindow(stream, increment)) this.resetStream(stream, ErrorCode.FlowControlError)
   }
 
   // ---- HEADERS and CONTINUATION

@@ -43,6 +43,8 @@ export class Sender {
   isTableClearPending = false
   /** Buffered bytes of all streams. */
   pendingBytes = 0
+  /** Called whenever `pendingBytes` falls, whether the bytes were sent or discarded. It must not write. */
+  onReleased: (() => void) | undefined
 
   readonly #account: Account | undefined
   readonly #limits: Limits
@@ -320,6 +322,7 @@ export class Sender {
     this.#account?.budget.responses.count(bytes)
     if (isOversized) this.#account?.chargeResponses(bytes + chunks * CHUNK_BYTES)
     else this.#account?.charge(bytes + chunks * CHUNK_BYTES)
+    if (bytes < 0) this.onReleased?.()
   }
 
   /** Applies a WINDOW_UPDATE to the connection. Returns false if the window would exceed 2^31 - 1. */

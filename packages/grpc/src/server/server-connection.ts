@@ -57,6 +57,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   readonly #heads: RequestHeadReader
   /** Unary calls that wait until the client has read more responses. */
   readonly #held = new Fifo<ServerStream>()
+  #isResumeScheduled = false
   /** The complete requests that wait for their handler, in `#held` or in the `WriteWindow`. */
   #waitingBytes = 0
   #pingStrikes = 0
@@ -73,6 +74,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     super(socket, host.limits, true, host.probe, host.budget.accountOf(socket))
     this.host = host
     this.account.evictCalls = (bytes) => this.#guard(() => this.#evictCalls(bytes))
+    this.sender.onReleased = () => this.#resumeSoon()
     this.#decoder = new HpackDecoder(host.limits.headerListBytesMax)
     this.#heads = new RequestHeadReader(this.#decoder, host.methods, host.limits.headerListBytesMax)
     const settings: [number, number][] = [
@@ -92,6 +94,8 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   override sweep(nowMs: number): void {
     this.#guard(() => super.sweep(nowMs))
+    // The sender also stops being full when other connections release the shared budget.
+    this.#resumeSoon()
   }
 
   #guard(work: () => void): void {
@@ -270,11 +274,26 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     this.account.charge(HELD_CALL_BYTES)
   }
 
-  protected onOutputDrained(): void {
-    while (this.#held.size > 0 && !this.sender.isFull) {
+  get #mayResume(): boolean {
+    return this.#held.size > 0 && !this.sender.isFull
+  }
+
+  /** Output is released in the middle of writing a frame or closing a stream, where no handler may run. */
+  #resumeSoon(): void {
+    if (this.#isResumeScheduled || !this.#mayResume) return
+    this.#isResumeScheduled = true
+    setImmediate(() => {
+      this.#isResumeScheduled = false
+      this.#guard(() => this.#resumeHeld())
+    })
+  }
+
+  #resumeHeld(): void {
+    while (this.#mayResume) {
       this.account.charge(-HELD_CALL_BYTES)
       this.#held.shift()!.resume()
     }
+    this.returnWindow()
   }
 
   /** Ends the calls that hold the most, until they have released `bytes`. */
@@ -287,17 +306,13 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
       if (this.account.heldBytes <= targetBytes) break
       if (!stream.localClosed) stream.evict()
     }
-    this.onOutputDrained()
-    this.returnWindow()
+    // The budget checks next whether the connection still holds too much, which includes the queue.
+    this.#resumeHeld()
   }
 
   protected override onStalled(stream: ServerStream | HttpStream): void {
-    if (stream instanceof HttpStream) {
-      super.onStalled(stream)
-      return
-    }
-    stream.abandon()
-    this.onOutputDrained()
+    if (stream instanceof HttpStream) super.onStalled(stream)
+    else stream.abandon()
   }
 
   // ---- pings
