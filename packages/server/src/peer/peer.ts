@@ -47,7 +47,14 @@ export class Peer {
     this.#snapshotBackoff = new Backoff(context.clock)
     this.metrics = context.metricsOf(id)
     this.metrics.known = true
-    this.status = new PeerStatus(hexId(id), context.clock, context.logger, this.metrics)
+    this.status = new PeerStatus({
+      id: hexId(id),
+      clock: context.clock,
+      logger: context.logger,
+      metrics: this.metrics,
+      isReading: () => this.#readers.some(({ isOpen }) => isOpen),
+      isWriting: () => this.#messages !== undefined,
+    })
     const onRemoved = (): void => context.removedFromCluster(id)
     const common = {
       local: context.local,
@@ -123,6 +130,7 @@ export class Peer {
   posted(release: PeerRelease): void {
     this.#context.peerReleases.connected(this.id, release)
     this.status.isIdentified = true
+    this.status.requested()
   }
 
   /** The response to the peer's stream request becomes the outgoing stream of that type, replacing any other. */
@@ -146,7 +154,7 @@ export class Peer {
           if (type === 'msgappv2') this.#appends = undefined
           else this.#messages = undefined
           logger.warn('lost TCP streaming connection with remote peer', { ...fields, error })
-          this.status.deactivate(`write ${streamTitles[type]}`, error)
+          this.status.streamClosed(`write ${streamTitles[type]}`, error)
           this.#reportIfExited()
         }
         if (!lostMessages || this.#stopped.signal.aborted) return
@@ -159,7 +167,7 @@ export class Peer {
     previous?.close()
     // A peer dials its streams as soon as it starts or its network recovers, so it is probably reachable again.
     this.#resetBackoff()
-    this.status.activate()
+    this.status.requested()
     logger.info('established TCP streaming connection with remote peer', fields)
   }
 
@@ -205,7 +213,6 @@ export class Peer {
         onRemoved: () => this.#context.removedFromCluster(this.id),
         onSent: (sizeBytes) => (this.metrics.sentBytes += sizeBytes),
       })
-      this.status.activate()
       counters.successes++
       counters.seconds.observe((clock.monotonicMs() - startMs) / 1000)
       logger.info('sent database snapshot', fields)
@@ -218,7 +225,7 @@ export class Peer {
       // The export has failed, which says nothing about the peer.
       if (error instanceof BackendError) return false
       this.#picker.failed(address)
-      this.status.deactivate('post snapshot', error instanceof Error ? error.message : String(error))
+      this.status.failed('post snapshot', error instanceof Error ? error.message : String(error))
       this.#context.reportUnreachable(this.id)
       return false
     } finally {

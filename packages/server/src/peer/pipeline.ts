@@ -136,11 +136,11 @@ export class Pipeline {
         metrics.sentBytes += body.length
         if (isAppend) metrics.appends.succeeded(clock.monotonicMs() - startMs)
         this.#backoff.reset()
-        status?.activate()
+        status?.postEnded()
       } else {
         request.destroy()
         this.#options.picker.failed(address)
-        status?.deactivate('post to peer', peerErrorText(error))
+        status?.postEnded(peerErrorText(error))
         this.#backoff.failed(error)
         this.#reportFailure(message)
       }

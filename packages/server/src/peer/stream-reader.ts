@@ -25,9 +25,6 @@ const REDIAL_MIN_MS = 100
 /** How much of a refusal's body is logged. */
 const REFUSAL_CHARACTERS_MAX = 1024
 
-/** Sentinel for a stream that the peer closed cleanly. */
-const END = new Error('EOF')
-
 interface Attempt {
   isOver: boolean
   /** When the peer accepted the stream; undefined until then. */
@@ -72,6 +69,8 @@ export interface StreamReaderOptions {
 export class StreamReader {
   /** Whether the last dial failed with ECONNREFUSED. */
   isRefused = false
+  /** Whether the peer has accepted the stream, and it has neither closed nor timed out. */
+  isOpen = false
   readonly #options: StreamReaderOptions
   #socket: Socket | undefined
   readonly #backoff: Backoff
@@ -145,6 +144,7 @@ export class StreamReader {
     const fail = (error: unknown): void => {
       if (attempt.isOver) return
       attempt.isOver = true
+      this.isOpen = false
       deadline?.cancel()
       socket.destroy()
       if (this.#isStopped) return
@@ -214,7 +214,7 @@ export class StreamReader {
         metrics.receivedBytes += bytes.length
         decoder.push(bytes)
       },
-      onEnd: () => (decoder === undefined ? refused() : fail(END)),
+      onEnd: () => (decoder === undefined ? refused() : fail(new Error('EOF'))),
     })
   }
 
@@ -235,10 +235,11 @@ export class StreamReader {
   #established({ headers }: ResponseHead, attempt: Attempt): void {
     const { status, logger, clock } = this.#options
     attempt.establishedMs = clock.monotonicMs()
+    this.isOpen = true
     this.isRefused = false
     this.#lastDialError = ''
     this.#options.onConnected(releaseOf(headers))
-    status.activate()
+    status.update()
     logger.info('established TCP streaming connection with remote peer', this.#fields())
   }
 
@@ -257,14 +258,13 @@ export class StreamReader {
       ...this.#fields(),
       error: peerErrorText(error),
     })
-    // A clean close is not a failure: the peer has replaced the stream or is shutting down.
-    if (error !== END) status.deactivate(`read ${streamTitles[type]}`, peerErrorText(error))
+    status.streamClosed(`read ${streamTitles[type]}`, peerErrorText(error))
   }
 
   /** Logs a dial error once, however many consecutive attempts hit it. */
   #reportDial(reason: string): void {
     const { type, status, logger } = this.#options
-    status.deactivate(`dial ${streamTitles[type]}`, reason)
+    status.failed(`dial ${streamTitles[type]}`, reason)
     if (reason === this.#lastDialError) return
     this.#lastDialError = reason
     logger.warn('failed to establish a stream with remote peer', { ...this.#fields(), error: reason })
