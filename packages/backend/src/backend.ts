@@ -30,6 +30,8 @@ export interface RowCursor {
   readonly keyAt: number
   readonly valueAt: number
   readonly end: number
+  /** The checksum that is stored with the row, if the cursor reads a file that has them. */
+  readonly checksum?: number | undefined
   /** Advances to the next row. @returns false at the end */
   next(): boolean
   close(): void

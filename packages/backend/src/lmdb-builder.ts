@@ -225,6 +225,11 @@ export class DataFileBuilder {
   readonly #digests = emptyDigests()
   /** Reused for every row whose value needs overflow pages. */
   #longRow = Buffer.alloc(0)
+  /**
+   * The checksum of the row that was added last, computed from its page. A caller whose rows already have checksums must
+   * compare them with it, or the file would certify whatever happened to a row on its way here.
+   */
+  lastChecksum = 0
 
   constructor(writeAt: WriteAt) {
     this.#writeAt = writeAt
@@ -253,6 +258,7 @@ export class DataFileBuilder {
     const checksum = checksumAt(bucket, view, keyAt, end)
     view.setUint32(end, checksum, true)
     this.#digests[bucket]!.add(checksum)
+    this.lastChecksum = checksum
   }
 
   #overflowPages(bucket: number, key: Uint8Array, value: Uint8Array): Buffer {

@@ -62,6 +62,7 @@ export class PagedRows implements RowCursor {
   keyAt = 0
   valueAt = 0
   end = 0
+  checksum: number | undefined
   /** LMDB's flags of the current row. */
   flags = 0
 
@@ -169,6 +170,7 @@ export class PagedRows implements RowCursor {
     if (!isVerified && checksum !== checksumAt(checksums.bucket, view, this.keyAt, this.end))
       return this.#skip(checksums.bucket)
     this.#seen.add(checksum)
+    this.checksum = checksum
     return true
   }
 

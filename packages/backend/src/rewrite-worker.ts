@@ -14,7 +14,7 @@ import { threadTask, outsideAddons } from './addon-thread.ts'
 import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
 
 /** Rows in key order, bucket by bucket. Each is a view that is valid until the next. */
-type Rows = Generator<readonly [Bucket, BboltRow]>
+type Rows = Generator<readonly [bucket: Bucket, row: BboltRow, checksum?: number | undefined]>
 
 const port = parentPort!
 const { source, format, target, discardsCorruptKeys } = threadTask<RewriteTask>()
@@ -33,8 +33,8 @@ function* dataFileRows(): Rows {
     for (const bucket of bucketNames) {
       const onCorruptRow = discardsCorruptKeys === true && bucket === 'key' ? () => undefined : undefined
       for (const row = buckets.allRows(bucket, { onCorruptRow }); row.next();) {
-        const { bytes, keyAt, valueAt, end } = row
-        yield [bucket, { key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, end) }]
+        const { bytes, keyAt, valueAt, end, checksum } = row
+        yield [bucket, { key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, end) }, checksum]
       }
     }
   } finally {
@@ -55,9 +55,11 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
     send({ kind: 'progress', progress })
   }
   try {
-    for (const [bucket, { key, value }] of all) {
+    for (const [bucket, { key, value }, checksum] of all) {
       if (!builder.add(bucket, key, value))
         throw new BackendError('corruptFile', `${source} is corrupt: its keys do not ascend`)
+      if (checksum !== undefined && checksum !== builder.lastChecksum)
+        throw new BackendError('transferFailed', `a row of ${source} changed in memory while it was copied`)
       progress.rows++
       progress.bytes += key.length + value.length
       if (output.isSyncDue) await pauseFor(output.startSync())

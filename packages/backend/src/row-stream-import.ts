@@ -42,8 +42,10 @@ async function build(disk: Disk, chunks: AsyncIterable<Uint8Array>, path: string
       output.writeAt(bytes, position)
     })
     let consistentIndex = 0
-    const decoder = new RowDecoder((bucket, key, value) => {
+    const decoder = new RowDecoder((bucket, key, value, checksum) => {
       if (!builder.add(bucket, key, value)) throw invalidStream('its keys do not ascend')
+      if (checksum !== undefined && checksum !== builder.lastChecksum)
+        throw invalidStream(`a row in the bucket ${bucket} has a wrong checksum`)
       if (bucket === 'meta' && INDEX_KEY.equals(key)) consistentIndex = decodeCounter(value)
     })
     for await (const chunk of chunks) {

@@ -8,8 +8,11 @@ import { type Backend, type DatabaseExport, KEY_BYTES_MAX } from './backend.ts'
 import { bucketIndex, bucketNames } from './buckets.ts'
 import { writeConsistentIndex } from './consistent-index.ts'
 import { checkPages } from './lmdb-check.ts'
+import { openBuckets } from './lmdb-rows.ts'
 import { openLmdbBackend } from './lmdb-store.ts'
+import type { StoreReader } from './row-store.ts'
 import { importRows } from './row-stream-import.ts'
+import { encodeRows } from './row-stream.ts'
 
 function newDirectory(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'etcd-ts-rows-'))
@@ -30,6 +33,7 @@ async function* inChunks(stream: Buffer, sizes: readonly number[] = [65_536]): A
   for (let at = 0, i = 0; at < stream.length; i++) yield stream.subarray(at, (at += sizes[i % sizes.length]!))
 }
 
+/** In the format of earlier releases, which has no checksums. */
 function row(bucket: number, key: string, value = '', valueLength = value.length): Buffer {
   const header = Buffer.alloc(7, bucket)
   header.writeUInt16BE(key.length, 1)
@@ -71,12 +75,102 @@ void test('the format is the one that members of other releases read', async (t)
   sender.put('meta', Buffer.from('d'), Buffer.alloc(0))
   const stream = await contentOf(sender.exportRows())
   await sender.close()
-  assert.equal(stream.toString('hex'), '05000200000001616263' + '0900010000000064' + 'ff000000000000')
+  assert.equal(
+    stream.toString('hex'),
+    'fe000000000000' + '050002000000010dd409d3616263' + '090001000000008c938ce064' + 'ff00000000000007cab8f1',
+  )
   assert.equal(
     bucketNames.join(),
     'alarm,auth,authRoles,authUsers,cluster,key,lease,members,members_removed,meta',
   )
 })
+
+void test('the stream of an earlier release is imported', async (t) => {
+  const path = join(newDirectory(t), 'db')
+  const stream = Buffer.from('05000200000001616263' + '0900010000000064' + 'ff000000000000', 'hex')
+  await importRows(systemDisk, inChunks(stream, [1]), path)
+  const receiver = open(path)
+  const values = [receiver.get('key', Buffer.from('ab')), receiver.get('meta', Buffer.from('d'))]
+  await receiver.close()
+  assert.deepEqual(values, [Uint8Array.of(0x63), Uint8Array.of()])
+})
+
+void test('any change to a stream is found, and leaves no file', async (t) => {
+  const sender = open(join(newDirectory(t), 'db'))
+  sender.put('key', Buffer.from('a'), Buffer.from('1'))
+  sender.put('key', Buffer.from('b'), Buffer.from('2'))
+  sender.put('lease', Buffer.from('c'), Buffer.from('3'))
+  const whole = await contentOf(sender.exportRows())
+  sender.put('key', Buffer.from('a'), Buffer.from('4'))
+  const other = await contentOf(sender.exportRows())
+  await sender.close()
+  const rowOf = (stream: Buffer, i: number): Buffer => stream.subarray(7 + 13 * i, 20 + 13 * i)
+  const [a, b, c] = [rowOf(whole, 0), rowOf(whole, 1), rowOf(whole, 2)]
+  const framed = (...rows: Uint8Array[]): Buffer =>
+    Buffer.concat([whole.subarray(0, 7), ...rows, whole.subarray(-11)])
+  assert.deepEqual(framed(a, b, c), whole)
+  const cases: Record<string, Buffer> = {
+    'a lost start': whole.subarray(7),
+    'a lost row': framed(a, c),
+    'a lost bucket': framed(a, b),
+    'no rows': framed(),
+    'a repeated row': framed(a, b, b, c),
+    'swapped rows': framed(b, a, c),
+    'swapped values': framed(a.with(12, b[12]!), b.with(12, a[12]!), c),
+    'a row of another commit': framed(rowOf(other, 0), b, c),
+    'a row in another bucket': framed(a, b, c.with(0, KEY)),
+    'a value that became part of its key': framed(a.with(2, 2).with(6, 0), b, c),
+  }
+  for (const [at, byte] of whole.entries()) {
+    cases[`cut at ${at}`] = whole.subarray(0, at)
+    for (let bit = 0; bit < 8; bit++)
+      cases[`bit ${bit} of byte ${at}`] = Buffer.from(whole.with(at, byte ^ (1 << bit)))
+  }
+  const directory = newDirectory(t)
+  for (const [name, stream] of Object.entries(cases)) {
+    await assert.rejects(
+      importRows(systemDisk, inChunks(stream), join(directory, 'db')),
+      { reason: 'corruptFile' },
+      name,
+    )
+    assert.deepEqual(readdirSync(directory), [], name)
+  }
+})
+
+for (const { valueBytes, isChanging } of [
+  { valueBytes: 1, isChanging: false },
+  { valueBytes: 10_000, isChanging: true },
+]) {
+  void test(`a value of length ${valueBytes} that changes after the sender has verified it is found`, async (t) => {
+    const directory = newDirectory(t)
+    const sender = open(join(directory, 'db'))
+    sender.put('key', Buffer.from('a'), Buffer.alloc(valueBytes))
+    if (isChanging) sender.beginChange('key', Buffer.from('b'))
+    await contentOf(sender.exportRows())
+    await sender.abandon()
+    const file = openBuckets(join(directory, 'db'))
+    const inBadMemory: StoreReader = {
+      peek: file.peek.bind(file),
+      scan: file.scan.bind(file),
+      allRows(bucket) {
+        const rows = file.allRows(bucket)
+        const next = rows.next.bind(rows)
+        rows.next = () => {
+          const hasRow = next()
+          if (hasRow) rows.bytes[rows.valueAt]!++
+          return hasRow
+        }
+        return rows
+      },
+    }
+    const stream = Buffer.concat([...encodeRows(inBadMemory, [])])
+    file.pages.close()
+    await assert.rejects(
+      importRows(systemDisk, inChunks(stream), join(directory, 'copy')),
+      /bucket key has a wrong checksum/,
+    )
+  })
+}
 
 void test('an invalid stream is rejected, and leaves no file', async (t) => {
   const directory = newDirectory(t)

@@ -1,13 +1,20 @@
 /**
  * The form in which members of etcd-ts send each other their databases. Unlike a bbolt file, it is written in one pass and read in
- * order. The rows are those of a data file, without their checksums, in key order within each bucket. Numbers are big-endian.
+ * order. The rows are those of a data file, in key order within each bucket. Numbers are big-endian.
  *
- *     row   index of the bucket in `bucketNames` (1), length of the key (2), length of the value (4), key, value
- *     end   0xff, then 6 zeros
+ *     start    0xfe, 6 zeros
+ *     row      header, key, value
+ *     header   index of the bucket in `bucketNames` (1), length of the key (2), length of the value (4), checksum (4)
+ *     end      0xff, 6 zeros, CRC-32C of the headers of all rows (4)
+ *
+ * A row's checksum is the one in the sender's file, and finds changed bytes. The CRC at the end finds rows that are lost, extra,
+ * or split elsewhere into key and value. Earlier releases send neither, and no start.
  *
  * Members of different releases read it, so a change to it or to the buckets needs a new name in the peer protocol.
  */
+import { crc32c, crc32cOfView } from '@etcd-ts/platform'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { CHECKSUM_BYTES } from './checksums.ts'
 import { ChunkWriter } from './chunk-writer.ts'
 import { BackendError } from './error.ts'
 import { isStoredKeyLength } from './long-keys.ts'
@@ -15,7 +22,9 @@ import { readerOf } from './reading.ts'
 import type { StoreReader } from './row-store.ts'
 import { withoutUnfinished } from './unfinished-change.ts'
 
-const HEADER_BYTES = 7
+const CHECKSUM_AT = 7
+const HEADER_BYTES = CHECKSUM_AT + CHECKSUM_BYTES
+const START = Buffer.of(0xfe, 0, 0, 0, 0, 0, 0)
 const END = 0xff
 /** A row is held in memory until it is complete. No value is larger: this is twice the limit of a message between peers. */
 const VALUE_BYTES_MAX = 1024 * 1024 * 1024
@@ -26,19 +35,25 @@ export function* encodeRows(view: StoreReader, spare: ArrayBuffer[]): Generator<
   const chunks = new ChunkWriter(spare)
   const header = new Uint8Array(HEADER_BYTES)
   const fields = new DataView(header.buffer)
-  const appendHeader = (bucket: number, keyLength: number, valueLength: number): void => {
+  let headersCrc = 0
+  const appendHeader = (bucket: number, keyLength: number, valueLength: number, checksum: number): void => {
     fields.setUint8(0, bucket)
     fields.setUint16(1, keyLength)
     fields.setUint32(3, valueLength)
+    fields.setUint32(CHECKSUM_AT, checksum)
+    headersCrc = crc32cOfView(fields, 0, HEADER_BYTES, headersCrc)
     chunks.append(header)
   }
+  chunks.append(START)
   for (const bucket of bucketNames) {
     const index = bucketIndex[bucket]
     const row = reader.allRows(bucket)
     try {
       while (row.next()) {
         const { bytes, keyAt, valueAt, end } = row
-        appendHeader(index, valueAt - keyAt, end - valueAt)
+        // A file in an earlier format has no checksums.
+        const checksum = row.checksum ?? crc32c(bytes, keyAt, end, index)
+        appendHeader(index, valueAt - keyAt, end - valueAt, checksum)
         chunks.append(bytes.subarray(keyAt, end))
         if (chunks.full.length > 0) yield* chunks.full.splice(0)
       }
@@ -46,13 +61,13 @@ export function* encodeRows(view: StoreReader, spare: ArrayBuffer[]): Generator<
       row.close()
     }
   }
-  appendHeader(END, 0, 0)
+  appendHeader(END, 0, 0, headersCrc)
   chunks.end()
   yield* chunks.full
 }
 
-/** The key and value are valid until it returns. */
-type Visitor = (bucket: Bucket, key: Uint8Array, value: Uint8Array) => void
+/** The key and value are valid until it returns. It must verify the checksum, where it has copied them to. */
+type Visitor = (bucket: Bucket, key: Uint8Array, value: Uint8Array, checksum: number | undefined) => void
 
 /** Decodes a stream that arrives in chunks of any size. Its methods throw BackendError `corruptFile`. */
 export class RowDecoder {
@@ -60,6 +75,9 @@ export class RowDecoder {
   /** Starts with the bytes that have not been decoded yet. It grows with what arrives, whatever a header announces. */
   #buffer = new Uint8Array(0)
   #length = 0
+  /** Undefined until the first bytes have arrived. */
+  #hasChecksums: boolean | undefined
+  #headersCrc = 0
   #hasEnded = false
 
   constructor(visit: Visitor) {
@@ -86,13 +104,24 @@ export class RowDecoder {
     const memory = this.#buffer.buffer
     const fields = new DataView(memory)
     let at = 0
-    while (!this.#hasEnded && at + HEADER_BYTES <= length) {
+    if (this.#hasChecksums === undefined) {
+      if (length < START.length) return 0
+      this.#hasChecksums = START.equals(this.#buffer.subarray(0, START.length))
+      if (this.#hasChecksums) at = START.length
+    }
+    const headerBytes = this.#hasChecksums ? HEADER_BYTES : CHECKSUM_AT
+    while (!this.#hasEnded && at + headerBytes <= length) {
       const index = fields.getUint8(at)
       const keyLength = fields.getUint16(at + 1)
       const valueLength = fields.getUint32(at + 3)
-      const keyAt = at + HEADER_BYTES
+      const checksum = this.#hasChecksums ? fields.getUint32(at + CHECKSUM_AT) : undefined
+      const keyAt = at + headerBytes
       this.#hasEnded = index === END && keyLength === 0 && valueLength === 0
-      if (this.#hasEnded) return keyAt
+      if (this.#hasEnded) {
+        if (checksum !== undefined && checksum !== this.#headersCrc)
+          throw invalidStream('its rows are not those that were sent')
+        return keyAt
+      }
       const bucket = bucketNames[index]
       if (bucket === undefined) throw invalidStream(`it has a row in the unknown bucket ${index}`)
       if (!isStoredKeyLength(bucket, keyLength))
@@ -104,7 +133,9 @@ export class RowDecoder {
         bucket,
         new Uint8Array(memory, keyAt, keyLength),
         new Uint8Array(memory, valueAt, valueLength),
+        checksum,
       )
+      this.#headersCrc = crc32cOfView(fields, at, keyAt, this.#headersCrc)
       at = valueAt + valueLength
     }
     return at

@@ -75,6 +75,7 @@ function skipping(rows: RowCursor, isHidden: (key: Uint8Array) => boolean): RowC
     keyAt: 0,
     valueAt: 0,
     end: 0,
+    checksum: rows.checksum,
     next(): boolean {
       do if (!rows.next()) return false
       while (isHidden(rows.bytes.subarray(rows.keyAt, rows.valueAt)))
@@ -82,6 +83,7 @@ function skipping(rows: RowCursor, isHidden: (key: Uint8Array) => boolean): RowC
       cursor.keyAt = rows.keyAt
       cursor.valueAt = rows.valueAt
       cursor.end = rows.end
+      cursor.checksum = rows.checksum
       return true
     },
     close: () => rows.close(),

@@ -32,7 +32,7 @@ function versionOf(headers: IncomingHttpHeaders, name: string): string | undefin
 export const OWN_HEADERS = {
   'X-Etcd-Ts-Version': OWN_VERSION,
   /** A comma-separated list of what this release accepts beyond etcd's protocol. */
-  'X-Etcd-Ts-Accept': 'rows',
+  'X-Etcd-Ts-Accept': 'rows,checked-rows',
 }
 
 /** A peer without the second path responds with 404. On the first, etcd would take any bytes for a bbolt file, and crash. */
@@ -45,7 +45,8 @@ export function releaseOf(headers: IncomingHttpHeaders): PeerRelease {
   return {
     version: headerOf(headers, 'x-server-version'),
     isEtcdTs: 'x-etcd-ts-version' in headers,
-    acceptsRows: headerOf(headers, 'x-etcd-ts-accept').split(',').includes('rows'),
+    // A peer that lists only `rows` cannot read their checksums.
+    acceptsRows: headerOf(headers, 'x-etcd-ts-accept').split(',').includes('checked-rows'),
   }
 }
 

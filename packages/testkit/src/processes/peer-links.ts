@@ -37,6 +37,8 @@ export class PeerLinks {
   readonly #delays = new Map<string, number>()
   readonly #connections = new Set<Connection>()
   readonly #tls: SecureContextOptions | undefined
+  /** Called with each chunk of any connection before it is forwarded. It may change the bytes, or the rules. */
+  onData: ((chunk: Buffer) => void) | undefined
 
   /** @param tls the members' certificate. The proxies terminate TLS with it, because they must read who is dialling */
   constructor(tls?: TlsFiles) {
@@ -195,6 +197,7 @@ class Connection {
   }
 
   #receive(chunk: Buffer): void {
+    this.#links.onData?.(chunk)
     if (this.#scanner === undefined) {
       this.#forward.push(chunk)
       return
@@ -219,7 +222,10 @@ class Connection {
       () => this.#links.delayOf(this.to.name, this.#from),
     )
     this.#backward = backward
-    target.on('data', (chunk: Buffer) => backward.push(chunk))
+    target.on('data', (chunk: Buffer) => {
+      this.#links.onData?.(chunk)
+      backward.push(chunk)
+    })
     target.on('end', () => backward.end())
     target.on('error', () => {}) // 'close' follows
     target.on('close', () => this.#socketClosed())
