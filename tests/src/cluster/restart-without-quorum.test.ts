@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { etcdserverpb, healthpb } from '@etcd-ts/api'
-import { ClusterProcess, makeTempDir, ourCtlCommand } from '@etcd-ts/testkit'
+import { ClusterProcess, GrpcClient, freeAfter, makeTempDir, ourCtlCommand } from '@etcd-ts/testkit'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { runWell } from '../ctl/run-tool.ts'
 
@@ -31,6 +31,9 @@ void test(
     assert.equal((await grpc.call(HealthService.Check, {})).status, ServingStatus.NOT_SERVING)
     assert.match((await grpc.call(etcdserverpb.MaintenanceService.Status, {})).errors.join(), /not ready/)
     assert.equal((await grpc.call(Range, { key, serializable: true })).count, 1)
+    const atPeerUrl = new GrpcClient(new URL(server.peerUrl).host)
+    freeAfter(t, () => atPeerUrl.close())
+    assert.equal((await atPeerUrl.call(Range, { key, serializable: true })).count, 1)
     const ctl = [...ourCtlCommand(), `--endpoints=${server.endpoint}`, '--dial-timeout=60s']
     await runWell(ctl, 'snapshot', 'save', join(makeTempDir(t, 'snapshot'), 'saved.db'))
     assert.equal(server.log.find(server.program.readyLine, from), undefined)

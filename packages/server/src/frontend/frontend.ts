@@ -23,6 +23,7 @@ import type { Listener } from '../listen/listener.ts'
 import type { Address } from '../listen/tls-gate.ts'
 import type { TlsSource } from '../listen/tls-source.ts'
 import type { Member } from '../member/member.ts'
+import { hasBeenCurrent } from '../member/publication.ts'
 import type { ServerMetrics } from '../metrics/index.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import { classOf } from '../rpc/method-table.ts'
@@ -33,6 +34,7 @@ import { V2Http, V2_KEYS } from '../v2/v2-http.ts'
 import type { Listeners } from './listeners.ts'
 import { peerHttpHandler } from './peer-http.ts'
 import { split } from './protocols.ts'
+import { NO_HTTP2, turnClientsAway } from './unopened.ts'
 
 /** Interval between checks of whether the v2 API has become unprotected. */
 const V2_CHECK_MS = 2000
@@ -43,11 +45,18 @@ const ANY_ADDRESS = /\/\/(?:0\.0\.0\.0|\[::\]):/
 /** For listeners that speak HTTP/2 but serve no gRPC. */
 const NO_SERVICES: ServiceTable = new Map()
 
+const NEVER_CURRENT = 'this member has never caught up with its cluster'
+
 function textOfAddress({ remoteAddress = '', remotePort = 0 }: Address): string {
   return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`
 }
 
-/** Serves the connections of a member: peers from startup, and clients once the member is ready or stranded. */
+/**
+ * Serves the connections of a member: peers from startup, and clients once the member is ready or stranded.
+ *
+ * No client API is reachable on any listener before `serveClients`, because a member that is replaying or catching up
+ * would check requests against the permissions of the past.
+ */
 export class Frontend {
   readonly #listeners: Listeners
   readonly #member: Member
@@ -59,6 +68,7 @@ export class Frontend {
   #gateway: JsonGateway | undefined
   #v2Gate: V2Gate | undefined
   #peerServer: HttpServer | undefined
+  #stopTurningAway: (() => void) | undefined
 
   constructor(listeners: Listeners, member: Member, metrics: ServerMetrics, source: TlsSource) {
     const { logger, barrier, budget } = member.parts
@@ -106,18 +116,36 @@ export class Frontend {
     return url.text.replace(ANY_ADDRESS, '//localhost:') + CONSOLE_PATH
   }
 
+  get #servesClients(): boolean {
+    return this.#clientServers.length > 0
+  }
+
   servePeers(): void {
     const http = createHttpServer(peerHttpHandler(this.#member), { barrier: this.#member.parts.barrier })
     this.#peerServer = http
+    const grpc: typeof NO_HTTP2 = {
+      handle: (...connection) => (this.#servesClients ? this.#peerGrpc : NO_HTTP2).handle(...connection),
+    }
     for (const listener of this.#listeners.peer)
-      listener.serve((socket) =>
-        split(listener, socket, this.#peerGrpc, (connection) => serveByNode(http, connection)),
-      )
+      listener.serve((socket) => split(listener, socket, grpc, (connection) => serveByNode(http, connection)))
+  }
+
+  /** Responds to the clients of a member that has replayed its log, but cannot become ready for now. */
+  serveStranded(): void {
+    const { parts } = this.#member
+    if (hasBeenCurrent(parts)) {
+      this.serveClients()
+      parts.logger.warn('serving clients before this member is ready; its data may be stale')
+    } else {
+      this.#stopTurningAway = turnClientsAway(this.#listeners, parts, NEVER_CURRENT)
+      parts.logger.warn('rejecting clients until this member has caught up with its cluster')
+    }
   }
 
   /** Idempotent. */
   serveClients(): void {
-    if (this.#clientServers.length > 0) return
+    if (this.#servesClients) return
+    this.#stopTurningAway?.()
     const member = this.#member
     const { config, scheduler, barrier, profiler } = member.parts
     if (config.enableGrpcGateway) {
@@ -242,6 +270,7 @@ export class Frontend {
 
   /** Stops accepting clients, waits up to `drainMs` for in-flight requests, and closes the connections. */
   async closeClients(drainMs: number): Promise<void> {
+    if (!this.#servesClients) this.#stopTurningAway?.()
     const { client, clientHttp, metrics } = this.#listeners
     for (const listener of [...client, ...clientHttp, ...metrics]) listener.close()
     for (const server of this.#clientServers) server.closeIdleConnections()

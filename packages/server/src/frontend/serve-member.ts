@@ -180,9 +180,7 @@ function serve(member: Member, frontend: Frontend, { disk, source }: Resources):
   void watchCertificates(source, clock, logger, watching.signal)
   let closing: Promise<void> | undefined
   const serveStranded = (): void => {
-    if (closing !== undefined) return
-    frontend.serveClients()
-    logger.warn('serving clients before this member is ready; its data may be stale')
+    if (closing === undefined) frontend.serveStranded()
   }
   const run = async (): Promise<boolean> => {
     frontend.servePeers()

@@ -1,4 +1,4 @@
-/** Serves the URLs of a member that cannot open yet. Each function returns one that ends that. */
+/** Serves the URLs of a member that cannot open or serve yet. Each function returns one that ends that. */
 import type { Socket } from 'node:net'
 import { GrpcServer } from '@etcd-ts/grpc'
 import type { Barrier } from '@etcd-ts/platform'
@@ -13,6 +13,9 @@ import { createBarrier } from '../log/index.ts'
 import type { MemberPorts } from '../member/member-ports.ts'
 import type { Listeners } from './listeners.ts'
 import { split } from './protocols.ts'
+
+/** Closes HTTP/2 connections, because a gRPC client sends requests to every open connection. */
+export const NO_HTTP2: Pick<GrpcServer, 'handle'> = { handle: (socket) => void socket.destroy() }
 
 /** Clients are told to go elsewhere, and a liveness probe passes, because a restart would not help. */
 export function turnClientsAway(
@@ -49,15 +52,12 @@ export function servePeersWith(
   })
 }
 
-/**
- * @param http2 default: such connections are closed, because a gRPC client sends requests to every open connection
- * @returns a function that closes all connections, and lets new ones wait again
- */
+/** @returns a function that closes all connections, and lets new ones wait again */
 function serveForNow(
   listeners: readonly Listener[],
   barrier: Barrier,
   handle: Parameters<typeof createHttpServer>[0],
-  http2: Pick<GrpcServer, 'handle'> = { handle: (socket) => void socket.destroy() },
+  http2 = NO_HTTP2,
 ): () => void {
   const server = createHttpServer(handle, { barrier })
   const sockets = new Set<Socket>()

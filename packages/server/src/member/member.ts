@@ -122,7 +122,7 @@ export class Member {
   /**
    * Joins the cluster. Resolves once this member has published its attributes and the cluster version is known.
    *
-   * @param onStranded called before that if the member can serve its own state, but cannot join for now
+   * @param onStranded called before that if the member has replayed its log, but cannot join for now
    */
   async run(onStranded?: () => void): Promise<void> {
     const { parts } = this

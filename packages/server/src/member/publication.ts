@@ -2,6 +2,7 @@ import { hexId } from '@etcd-ts/api'
 import { attributesJson } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
 import { MIN_CLUSTER_VERSION, type ServerConfig } from '../config/index.ts'
+import type { Cluster } from '../membership/cluster.ts'
 import type { VersionGate } from '../membership/cluster-version.ts'
 import {
   type PeerVersion,
@@ -51,6 +52,21 @@ export async function publish(parts: PublicationParts, signal: AbortSignal): Pro
       await clock.sleep(RETRY_MS, signal)
     }
   }
+}
+
+/**
+ * Whether the applied state has been current at some time since the member was added. An earlier state may predate
+ * `auth enable`. Only the member itself publishes its client URLs, so that entry follows all that were committed before it
+ * first started.
+ */
+export function hasBeenCurrent({
+  memberId,
+  cluster,
+}: {
+  readonly memberId: bigint
+  readonly cluster: Pick<Cluster, 'member'>
+}): boolean {
+  return (cluster.member(memberId)?.clientUrls.length ?? 0) > 0
 }
 
 async function propose(parts: PublicationParts, signal: AbortSignal): Promise<void> {
