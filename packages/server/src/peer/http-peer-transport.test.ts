@@ -387,7 +387,17 @@ function head(status: string, headers: Readonly<Record<string, string>>, body = 
   return `HTTP/1.1 ${status}\r\n${lines.join('')}\r\n${body}`
 }
 
-for (const { name, answer } of [
+function forbids(message: string): string {
+  return head('403 Forbidden', { 'X-Etcd-Cluster-ID': 'abc' }, JSON.stringify({ message }))
+}
+
+for (const { name, answer, from = 1n } of [
+  { name: 'the 403 of another recipient', answer: forbids('cannot process message to mismatch member') },
+  {
+    name: 'a 403 for the member whose proposal it forwards',
+    answer: forbids('cannot process message from removed member'),
+    from: 7n,
+  },
   { name: 'a proxy that forbids', answer: head('403 Forbidden', {}) },
   { name: 'a server error', answer: head('500 Internal Server Error', { 'X-Etcd-Cluster-ID': 'abc' }) },
   { name: 'success of another kind', answer: head('200 OK', {}) },
@@ -397,7 +407,7 @@ for (const { name, answer } of [
     const a = await TestMember.start(context, 1n)
     const url = await serveRaw(context, (socket) => void socket.once('data', () => socket.end(answer)))
     a.transport.addRemote(2n, [url])
-    a.transport.send([messageFrom(1n, 2n, MessageType.MsgAppResp)])
+    a.transport.send([messageFrom(from, 2n, MessageType.MsgProp)])
     await a.changed.until(() => a.unreachable.length > 0)
     assert.deepEqual(a.unreachable, [2n])
     assert.equal(a.removed, 0)
@@ -484,12 +494,16 @@ void test('requests are checked in the order and with the words of etcd', async 
     '400 abc - error unmarshalling raft message\n',
   )
   assert.equal(
-    await post(messageFrom(7n, 1n, MessageType.MsgApp)),
+    await post(messageFrom(7n, 1n, MessageType.MsgProp)),
+    '412 abc - {"message":"cannot process message from removed member"}',
+  )
+  assert.equal(
+    await post(messageFrom(7n, 1n, MessageType.MsgApp), asMember('7')),
     '403 abc - {"message":"cannot process message from removed member"}',
   )
   assert.equal(
     await post(messageFrom(2n, 3n, MessageType.MsgApp)),
-    '403 abc - {"message":"cannot process message to mismatch member"}',
+    '412 abc - {"message":"cannot process message to mismatch member"}',
   )
   assert.equal(
     await post(messageFrom(9n, 1n, MessageType.MsgApp)),

@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http'
 import { DecodeError, raftpb } from '@etcd-ts/api'
 import { type Message, MessageType, NONE, isLocalTarget } from '@etcd-ts/raft'
 import { copyEntryData } from '../raft/entry-codec.ts'
-import type { PeerContext, TransportOptions } from './peer-context.ts'
+import type { TransportOptions } from './peer-context.ts'
 
 /** A longer message is rejected on its length prefix, before it is read. */
 export const MESSAGE_BYTES_MAX = 512 * 1024 * 1024
@@ -110,25 +110,26 @@ function checkAppend({ index, term, logTerm, entries }: Message): void {
   if (index + entries.length > Number.MAX_SAFE_INTEGER) throw new ProtocolError('index out of range')
 }
 
+export const FROM_REMOVED = 'cannot process message from removed member'
+
 /**
- * Responds with 403 if the sender has been removed or the message is for another member. The sender treats 403 as its
- * removal from the cluster and stops permanently.
+ * Rejects a message that is from a removed member or for another member. A sender that receives 403 stops permanently,
+ * so only the removed member itself gets that status, and not one that forwards its message or has a stale address.
  *
+ * @param senderId the member that has posted the message
  * @returns whether the message was rejected
  */
 export function rejectForbidden(
-  message: Message,
-  context: PeerContext,
-  { cluster }: Pick<TransportOptions, 'cluster'>,
+  { from, to }: Message,
+  senderId: bigint,
+  { cluster, memberId }: Pick<TransportOptions, 'cluster' | 'memberId'>,
   response: ServerResponse,
 ): boolean {
-  const text = cluster.isRemoved(message.from)
-    ? 'cannot process message from removed member'
-    : message.to === context.local.memberId
-      ? undefined
-      : 'cannot process message to mismatch member'
-  if (text === undefined) return false
-  response.writeHead(403, { 'Content-Type': 'application/json' })
-  response.end(JSON.stringify({ message: text }))
+  const isRemoved = cluster.isRemoved(from)
+  if (!isRemoved && to === memberId) return false
+  response.writeHead(isRemoved && from === senderId ? 403 : 412, { 'Content-Type': 'application/json' })
+  response.end(
+    JSON.stringify({ message: isRemoved ? FROM_REMOVED : 'cannot process message to mismatch member' }),
+  )
   return true
 }

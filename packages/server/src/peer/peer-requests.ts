@@ -160,7 +160,7 @@ export class PeerRequests {
       sendError(response, 400, 'error unmarshalling raft message')
       return
     }
-    if (rejectForbidden(message, this.#context, this.#member, response)) return
+    if (rejectForbidden(message, senderId ?? message.from, this.#member, response)) return
     if (this.#known.peer(message.from) !== undefined)
       this.#context.metricsOf(message.from).receivedBytes += body.length
     try {

@@ -8,6 +8,7 @@ import { Backoff } from './backoff.ts'
 import { isFromCluster, type LocalIdentity, requestHeaders } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, peerErrorText, saysBadCertificate } from './dial-error.ts'
+import { FROM_REMOVED } from './message-check.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
 import { type DialLimits, type PeerAddress, type PeerTls, type UrlPicker, dialPeer } from './peer-address.ts'
 import type { PeerStatus } from './peer-status.ts'
@@ -149,7 +150,7 @@ export class Pipeline {
     barrier.guardEvents(request, () => request.destroy())
     request.once('error', done)
     request.once('response', (response) => {
-      barrier.watch(readPostResponse(response, local, this.#options.onRemoved).then(done, done))
+      barrier.watch(readPostResponse(response, message, local, this.#options.onRemoved).then(done, done))
     })
     request.end(body)
   }
@@ -176,6 +177,7 @@ function isHeartbeat({ type }: Message): boolean {
 /** Calls `onRemoved` if this member has been removed. @returns the error, or undefined if the peer accepted */
 export async function readPostResponse(
   response: IncomingMessage,
+  posted: Message,
   local: LocalIdentity,
   onRemoved: () => void,
 ): Promise<Error | undefined> {
@@ -189,6 +191,8 @@ export async function readPostResponse(
     case 403:
       // A 403 from a proxy, or from an unrelated process at a stale address, must not stop this member.
       if (!isFromCluster(response.headers, local)) break
+      // Some releases also respond with 403 to a message for another member, or one forwarded for a removed member.
+      if (posted.from !== local.memberId || !body.includes(FROM_REMOVED)) return new Error(body)
       onRemoved()
       return new Error('the member has been permanently removed from the cluster')
     case undefined:

@@ -65,7 +65,7 @@ export async function postSnapshot(
     const isSent = await Promise.race([sending.then(() => true), response.then(() => false)])
     deadline.cancel()
     await withDeadline(clock, request, async () => {
-      const error = await readPostResponse(await response, local, options.onRemoved)
+      const error = await readPostResponse(await response, message, local, options.onRemoved)
       if (error !== undefined) throw error
       if (!isSent) throw new Error('the peer responded before the snapshot was fully sent')
     })

@@ -55,7 +55,7 @@ export class SnapshotReceiver {
       sendError(response, 400, 'wrong raft message type')
       return
     }
-    if (rejectForbidden(message, this.#context, this.#member, response)) return
+    if (rejectForbidden(message, message.from, this.#member, response)) return
     if (this.#transfers.has(message.from)) {
       sendError(
         response,

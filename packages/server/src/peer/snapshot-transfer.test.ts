@@ -232,6 +232,18 @@ function framed(message: Message): Buffer {
   return Buffer.concat([size, body])
 }
 
+void test('a snapshot that reaches another member fails, and stops only a removed sender', async (context) => {
+  const a = await TestMember.start(context, 1n)
+  const other = await TestMember.start(context, 3n)
+  a.transport.addPeer(2n, [other.url])
+  const send = (): Promise<boolean> =>
+    a.transport.sendSnapshot(snapshotMessage(1n, 2n), new TestBody(100, () => pieces(1, 100)))
+  assert.deepEqual([await send(), a.removed], [false, 0])
+  other.removedIds.add(1n)
+  assert.deepEqual([await send(), a.removed], [false, 1])
+  assert.deepEqual(other.snapshots, [])
+})
+
 void test("a body that does not start with a MsgSnap is rejected with etcd's text", async (context) => {
   const b = await TestMember.start(context, 1n)
   b.removedIds.add(2n)
@@ -252,7 +264,7 @@ void test("a body that does not start with a MsgSnap is rejected with etcd's tex
     },
     {
       body: framed(snapshotMessage(2n, 3n)),
-      answer: '403 {"message":"cannot process message to mismatch member"}',
+      answer: '412 {"message":"cannot process message to mismatch member"}',
     },
   ]) {
     const got = await post(other.url, body)
