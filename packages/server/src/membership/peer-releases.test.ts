@@ -12,9 +12,9 @@ void test('a peer accepts rows only if its latest connection says so', (t) => {
   const parts = { cluster: new Cluster(7n), memberDirectory, disk: systemDisk, logger: silentLogger }
   const releases = new PeerReleases(parts)
   const etcd = { 'x-server-version': '3.7.4' }
-  const earlier = { ...etcd, 'x-etcd-ts-version': '0.1.0' }
-  const current = { ...earlier, 'x-etcd-ts-accept': 'rows' }
-  const later = { ...earlier, 'x-etcd-ts-accept': 'other,rows' }
+  const earlier = { ...etcd, 'x-etcd-ts-version': '0.1.0', 'x-etcd-ts-accept': 'rows' }
+  const current = { ...earlier, 'x-etcd-ts-accept': 'rows,checked-rows' }
+  const later = { ...earlier, 'x-etcd-ts-accept': 'other,checked-rows' }
   const accepted = [earlier, current, earlier, later, etcd, current].map((headers) => {
     releases.connected(2n, releaseOf(headers))
     return releases.releaseOf(2n)?.acceptsRows

@@ -109,14 +109,15 @@ export class Resync {
 
   async #replace(other: Member, signal: AbortSignal): Promise<boolean> {
     const parts = this.#parts
-    const { loop, log, wal, clock, heartbeatMs, requestTimeoutMs, snapshotInbox } = parts
+    const { log, wal, clock, heartbeatMs, requestTimeoutMs, snapshotInbox } = parts
     const asking = snapshotInbox.receivedFrom(other.id, () => requestState(other, parts))
     const received = await Promise.race([asking, rejection(signal)])
     if (received === undefined) return false
     const { path, last } = received
-    // The database must never be ahead of the durable log.
+    // The database must never be ahead of the durable log. Raft's own commit index may cover entries that have yet to
+    // replace those in the WAL.
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs
-    while (Math.min(loop.committedIndex, log.lastIndex()) < last.index) {
+    while (log.initialState().hardState.commit < last.index) {
       if (clock.monotonicMs() > deadlineMs) throw new Error(`entry ${last.index} did not arrive in time`)
       await clock.sleep(heartbeatMs, signal)
       signal.throwIfAborted()
