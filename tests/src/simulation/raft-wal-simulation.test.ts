@@ -28,6 +28,7 @@ async function simulate(
   const simulation = new Simulation({
     seed,
     rounds: ROUNDS,
+    focus: planted === undefined && seed % 2 === 0 ? 'disks' : undefined,
     plant: planted?.driver,
     trace,
     // What comes of a skipped sync is a restart without something that the member had claimed.

@@ -42,6 +42,10 @@ void test(`${tried.length} random histories of partitions have no stale read in 
   for (const seed of tried) await run({ seed, focus: 'minorities', rounds: READ_ROUNDS })
 })
 
+void test(`${tried.length} random histories of lagging disks and membership changes are safe`, async () => {
+  for (const seed of tried) await run({ seed, focus: 'disks', rounds: ROUNDS / 2 })
+})
+
 void test('the same seed gives the same history', async () => {
   assert.deepEqual(await run({ seed: firstSeed }), await run({ seed: firstSeed }))
 })

@@ -67,6 +67,18 @@ const splitReaders: Weather = {
   partition: 2,
 }
 
+/** One disk is far behind the others while the membership changes. */
+const laggingDisks: Weather = {
+  ...fair,
+  diskFault: 2,
+  confChange: 25,
+  crash: 0.5,
+  restart: 20,
+  transfer: 1,
+  disk: 90,
+  apply: 90,
+}
+
 const weathers: readonly Weather[] = [
   fair,
   fair,
@@ -76,8 +88,7 @@ const weathers: readonly Weather[] = [
   { ...fair, disk: 8, apply: 8, transfer: 8 },
   // Always in the middle of a membership change.
   { ...fair, confChange: 15, crash: 3, restart: 12, apply: 20 },
-  // One disk is far behind the others while the membership changes.
-  { ...fair, diskFault: 2, confChange: 25, crash: 0.5, restart: 20, transfer: 1, disk: 90, apply: 90 },
+  laggingDisks,
   // Repeated power loss on all members.
   { ...fair, blackout: 2, restart: 20, disk: 30 },
   // Members that were down for a while need a snapshot.
@@ -88,17 +99,20 @@ const weathers: readonly Weather[] = [
 /**
  * - `reads`: read contexts are reused, and every heartbeat response is duplicated.
  * - `minorities`: followers read at a leader that is cut off with them, on a network that elects the next one quickly.
+ * - `disks`: single disks stall or fill up, on a network that commits several membership changes in that time.
  */
-export type Focus = 'reads' | 'minorities'
+export type Focus = 'reads' | 'minorities' | 'disks'
 
 export function chooseWeather(random: SimRandom, focus: Focus | undefined): Weather {
   const weather = random.pick(weathers)
   if (focus === 'minorities') return splitReaders
+  if (focus === 'disks') return laggingDisks
   return focus === 'reads' ? readers : weather
 }
 
 export function chooseFounders(random: SimRandom, focus: Focus | undefined): bigint[] {
-  if (focus === 'minorities') return [1n, 2n, 3n, 4n, 5n].slice(0, random.pick([3, 5, 5]))
+  if (focus === 'minorities' || focus === 'disks')
+    return [1n, 2n, 3n, 4n, 5n].slice(0, random.pick([3, 5, 5]))
   return [1n, 2n, 3n, 4n, 5n, 6n, 7n].slice(0, random.pick([1, 2, 3, 3, 3, 4, 5, 5, 7]))
 }
 
@@ -123,7 +137,7 @@ export function chooseMemberOptions(random: SimRandom, plant: Plant | undefined)
 }
 
 export function chooseNetwork(random: SimRandom, focus: Focus | undefined): NetworkOptions {
-  if (focus === 'minorities')
+  if (focus === 'minorities' || focus === 'disks')
     return { lossPercent: 0, duplicatePercent: 5, delayMax: 1, stragglerPercent: 1, echoPercent: 0 }
   return {
     lossPercent: random.pick([0, 2, 10, 30]),

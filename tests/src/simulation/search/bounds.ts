@@ -41,7 +41,7 @@ const shrinkage = { ...growth, founders: 5, changes: [remove(5n), remove(4n)] }
 const snapshots = { founders: 3, budget: { timeout: 1, proposal: 3, heartbeat: 1, compaction: 1, ...faults } }
 const diskCopies = {
   founders: 3,
-  budget: { timeout: 1, proposal: 1, heartbeat: 2, compaction: 1, partition: 1, diskCopy: 1 },
+  budget: { timeout: 1, proposal: 2, heartbeat: 2, compaction: 1, partition: 1, diskCopy: 1 },
 }
 
 /** The searches of CI. */
@@ -59,5 +59,5 @@ export const longBounds: Record<string, Bounds> = {
   allGrowth: growth,
   allShrinkage: shrinkage,
   allSnapshots: snapshots,
-  allDiskCopies: { ...diskCopies, budget: { ...diskCopies.budget, proposal: 2, crash: 1 } },
+  allDiskCopies: { ...diskCopies, budget: { ...diskCopies.budget, crash: 1 } },
 }

@@ -4,8 +4,8 @@ import { type Group, has } from './group.ts'
 
 export interface Event {
   readonly name: string
-  /** What it takes from the budget. */
-  readonly cost?: Budget
+  /** The budget after it, unless it is free. */
+  readonly left?: Budget
   run(group: Group): unknown
 }
 
@@ -16,7 +16,8 @@ export async function eventsOf(
 ): Promise<Event[]> {
   const events: Event[] = []
   const add = (kind: keyof Budget, subject: string | number, run: Event['run']): void => {
-    if (left[kind]) events.push({ name: `${kind} ${subject}`, cost: { [kind]: 1 }, run })
+    if (left[kind])
+      events.push({ name: `${kind} ${subject}`, left: { ...left, [kind]: left[kind] - 1 }, run })
   }
   const isDelaying = group.delayedFrom !== 0 || group.delayedTo !== 0
   for (const [at, { isLeader, awaitsSync }] of group.rafts.entries()) {
@@ -50,7 +51,7 @@ export async function eventsOf(
   if (group.isolated !== 0) events.push({ name: 'end of partition', run: (next) => (next.isolated = 0) })
   if (group.delayed.length > 0) events.push({ name: 'end of delay', run: endDelay })
   if (maySurviveRollback(group))
-    events.push({ name: 'start from the disk copy', cost: { timeout: left.timeout ?? 0 }, run: rollBack })
+    events.push({ name: 'start from the disk copy', left: { ...left, timeout: 0 }, run: rollBack })
   return events
 }
 

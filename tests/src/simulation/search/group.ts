@@ -1,8 +1,9 @@
 import { type Entry, type Message, describeMessage } from '@etcd-ts/raft'
 import { Violation, holdsEntry, supports } from '@etcd-ts/raft/simulation'
+import { intern } from './intern.ts'
 import type { Input } from './raft-process.ts'
-import { RaftState, intern } from './raft-state.ts'
-import { type WalState, entryKey } from './wal-state.ts'
+import { RaftState } from './raft-state.ts'
+import type { WalState } from './wal-state.ts'
 
 const MESSAGES_TO_SETTLE_MAX = 1000
 const messageIds = new Map<Message, number>()
@@ -30,19 +31,33 @@ export class Group {
   inFlight: Message[] = []
 
   copy(): Group {
-    return Object.assign(new Group(), this, { rafts: [...this.rafts], wals: [...this.wals], inFlight: [] })
+    const copy = new Group()
+    copy.preVote = this.preVote
+    copy.rafts = this.rafts.slice()
+    copy.wals = this.wals.slice()
+    copy.stalled = this.stalled
+    copy.isolated = this.isolated
+    copy.delayedFrom = this.delayedFrom
+    copy.delayedTo = this.delayedTo
+    copy.delayed = this.delayed
+    copy.diskCopy = this.diskCopy
+    copy.wonTerms = this.wonTerms
+    copy.committed = this.committed
+    return copy
   }
 
   /** Equal for equal states. No message may be in flight. */
   get key(): string {
     const { stalled, isolated, delayedFrom, delayedTo, diskCopy } = this
-    return [
-      [...this.rafts, ...this.wals].map(({ id }) => id),
-      [stalled, isolated, delayedFrom, delayedTo, diskCopy?.at, diskCopy?.wal.id],
-      this.delayed.map((message) => intern(messageIds, message, () => messageIds.size)),
-      this.wonTerms,
-      this.committed.map(({ entry, inTerm }) => `${entry.term}/${inTerm}`),
-    ].join(' ')
+    const codes = [stalled, isolated, delayedFrom, delayedTo, this.delayed.length, this.wonTerms.length]
+    const add = (id: number): number => codes.push(id >> 16, id & 0xffff)
+    add(diskCopy === undefined ? -1 : diskCopy.wal.id * this.wals.length + diskCopy.at)
+    for (const { id } of this.rafts) add(id)
+    for (const { id } of this.wals) add(id)
+    for (const message of this.delayed) add(intern(messageIds, message, () => messageIds.size))
+    codes.push(...this.wonTerms)
+    this.committed.forEach(({ entry, inTerm }) => codes.push(entry.term, inTerm))
+    return String.fromCharCode(...codes)
   }
 
   async start(at: number, wal: WalState): Promise<void> {
@@ -108,7 +123,8 @@ export class Group {
         const committed = this.committed.slice()
         committed[index] = { entry, inTerm: raft.term }
         this.committed = committed
-      } else if (entryKey(known) !== entryKey(entry)) {
+      } else if (known.term !== entry.term) {
+        // No term is won twice, so the term identifies the entry.
         throw new Violation(`${at + 1} commits another entry ${index} than others`)
       }
     }
@@ -127,11 +143,12 @@ export class Group {
   #checkMatches(leader: RaftState, before: RaftState): void {
     // A later leader may have replaced what was acknowledged.
     if (this.wonTerms.some((term) => term > leader.term)) return
-    for (const [id, match] of leader.matches) {
-      if (match === before.matches.get(id)) continue
+    for (let at = 0; at < leader.matches.length; at++) {
+      const match = leader.matches[at]
+      if (match === undefined || match === before.matches[at]) continue
       const entry = leader.entryAt(match) ?? this.committed[match]?.entry
-      if (entry !== undefined && !holdsEntry(this.wals[Number(id) - 1]!.durable, match, entry.term))
-        throw new Violation(`the leader takes ${id} to have entry ${match}, which its disk lacks`)
+      if (entry !== undefined && !holdsEntry(this.wals[at]!.durable, match, entry.term))
+        throw new Violation(`the leader takes ${at + 1} to have entry ${match}, which its disk lacks`)
     }
   }
 }

@@ -1,6 +1,7 @@
 /** The states of a `RaftProcess`, as a graph that is built on demand. Many states of a group share each of them. */
 import { type Entry, type Message, NO_LIMIT } from '@etcd-ts/raft'
 import type { StoreWrite } from '@etcd-ts/raft/simulation'
+import { intern } from './intern.ts'
 import { type Input, type Output, RaftProcess, messageKey } from './raft-process.ts'
 import { type WalState, writeKey } from './wal-state.ts'
 
@@ -20,8 +21,8 @@ export class RaftState {
   readonly committed: number
   readonly firstIndex: number
   readonly entries: readonly Entry[]
-  /** On a leader, the match index of each member. */
-  readonly matches: ReadonlyMap<bigint, number>
+  /** On a leader, the match index of each member, at its id minus one. */
+  readonly matches: number[] = []
   readonly awaitsSync: boolean
   /** A process cannot be copied, so this makes another one in this state by repeating its inputs. */
   readonly #replay: () => RaftProcess
@@ -34,7 +35,7 @@ export class RaftState {
     this.committed = log.committed
     this.firstIndex = log.firstIndex
     this.entries = log.entries(log.firstIndex, NO_LIMIT)
-    this.matches = new Map([...node.status().progress].map(([id, { match }]) => [id, match]))
+    for (const [id, { match }] of node.status().progress) this.matches[Number(id) - 1] = match
     this.awaitsSync = awaitsSync
     this.#replay = replay
   }
@@ -71,10 +72,4 @@ export class RaftState {
       return process
     }
   }
-}
-
-export function intern<Key, Value>(map: Map<Key, Value>, key: Key, make: () => Value): Value {
-  let value = map.get(key)
-  if (value === undefined) map.set(key, (value = make()))
-  return value
 }

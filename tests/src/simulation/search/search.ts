@@ -7,7 +7,7 @@
 import type { Bounds, Budget } from './bounds.ts'
 import { eventsOf } from './events.ts'
 import { Group } from './group.ts'
-import { intern } from './raft-state.ts'
+import { intern } from './intern.ts'
 import { WalState } from './wal-state.ts'
 
 interface Path {
@@ -40,9 +40,9 @@ export async function search(bounds: Bounds): Promise<number> {
         } catch (cause) {
           throw new Error(`${String(cause)}, after: ${namesOf(path).join('; ')}`, { cause })
         }
-        const left = minus(state.left, event.cost ?? {})
+        const left = event.left ?? state.left
         const counts = Object.values(left)
-        const earlier = intern(seen, [group.key, left.change].join(), () => [])
+        const earlier = intern(seen, group.key + String(left.change), () => [])
         if (earlier.some((other) => other.every((count, at) => count >= counts[at]!))) continue
         earlier.push(counts)
         nextLevel.push({ group, left, path })
@@ -62,12 +62,6 @@ async function found({ founders, changes = [], preVote = false }: Bounds): Promi
   await group.step(0, 'timeout')
   await group.settle()
   return group
-}
-
-function minus(budget: Budget, cost: Budget): Budget {
-  const left: Record<string, number> = { ...budget }
-  for (const [kind, count] of Object.entries(cost)) left[kind] = (left[kind] ?? 0) - count
-  return left
 }
 
 function namesOf(path: Path | undefined): string[] {

@@ -1,9 +1,11 @@
 /** The states of the real WAL on a simulated disk, as a graph that is built on demand. */
+import { createHash } from 'node:crypto'
 import { type Entry, EntryType, type HardState, type Snapshot, emptyConfState, newEntry } from '@etcd-ts/raft'
 import { type StoreWrite, type StoredState, emptyState } from '@etcd-ts/raft/simulation'
 import { SimDisk } from '@etcd-ts/testkit'
 import { Wal } from '@etcd-ts/wal'
 import { framesOf } from '../raft-wal-store.ts'
+import { intern } from './intern.ts'
 
 const DIR = '/wal'
 const OPTIONS = { segmentBytes: 2048, metadata: Uint8Array.of(1) }
@@ -16,6 +18,7 @@ interface Files {
   readonly snapshots: readonly Snapshot[]
 }
 
+const contentsByHash = new Map<string, StoredState>()
 const states = new Map<string, WalState>()
 
 /** Two WALs are in the same state if they have the same indexes and hard state, and read the same after every crash. */
@@ -113,7 +116,15 @@ function crashesOf(disk: SimDisk): SimDisk[] {
   return [synced, ...torn]
 }
 
-function read({ disk, snapshots }: Files): StoredState {
+/** Most crashes leave files that another one has left before, and replaying them would take most of the time. */
+function read(files: Files): StoredState {
+  const { disk, snapshots } = files
+  const hash = createHash('sha1').update(snapshots.map((snapshot) => writeKey({ snapshot })).join())
+  for (const name of disk.list(DIR)) hash.update(disk.readFile(`${DIR}/${name}`))
+  return intern(contentsByHash, hash.digest('base64'), () => contentOf(files))
+}
+
+function contentOf({ disk, snapshots }: Files): StoredState {
   const point = Wal.snapshotsIn(disk, DIR).at(-1)!
   const { hardState = emptyState().hardState, entries } = Wal.read(disk, DIR, point)
   return {

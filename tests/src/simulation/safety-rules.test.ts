@@ -1,0 +1,109 @@
+// Each rule that keeps a member behind its disk is taken out of the compiled code, and a general test must then fail.
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { skipLong } from '@etcd-ts/testkit'
+
+type Edit = readonly [file: string, text: string, replacement: string]
+
+const earlyVotes: Edit = ['/raft.js', '!this.options.unsafeEarlyVoteRequests', 'false']
+const noOwnVote: Edit = ['/election.js', '!role.votes.has(raft.id)', 'false']
+const noImpliedCommit: Edit = ['/raft.js', 'log.committed === 0', 'true']
+const SEARCH = 'search/search.test.js'
+const RAFT_SIMULATION = '../../../packages/raft/dist/simulation/simulation.test.js'
+
+const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: string]; finds: RegExp }[] = [
+  {
+    rule: 'a second membership change commits the first',
+    edits: [noImpliedCommit],
+    run: [SEARCH, 'growth'],
+    finds: /lacks committed entry|commits another entry/,
+  },
+  {
+    rule: 'a second membership change commits the first',
+    edits: [noImpliedCommit],
+    run: [RAFT_SIMULATION, 'lagging disks'],
+    finds: /two changes behind its log/,
+  },
+  {
+    rule: 'a leader has its term on disk',
+    // Without the checks of claims and matches, which would stop the search before the second election.
+    edits: [
+      earlyVotes,
+      noOwnVote,
+      ['/group.js', 'claim !== undefined', 'false'],
+      ['/group.js', 'this.#checkMatches(next, before)', ''],
+    ],
+    run: [SEARCH, 'elections'],
+    finds: /is won twice/,
+  },
+  {
+    rule: 'vote requests wait for the disk',
+    edits: [earlyVotes],
+    run: [RAFT_SIMULATION, 'promises'],
+    finds: /Vote .* claims more than the disk holds/,
+  },
+  {
+    rule: 'vote requests wait for the disk',
+    edits: [earlyVotes, ['/assert-durable.js', 'if (isDurable(', 'if (true || isDurable(']],
+    run: ['cluster-simulation.test.js', 'in trouble'],
+    finds: /Vote .* claims more than the disk holds/,
+  },
+  {
+    rule: 'a hint is no match',
+    edits: [['/progress.js', 'this.match = 0', 'this.match = hint']],
+    run: [SEARCH, 'diskCopies'],
+    finds: /which its disk lacks/,
+  },
+  {
+    rule: "a heartbeat commits only a log of the leader's term",
+    edits: [['/follower.js', 'log.lastTerm === raft.term', 'true']],
+    run: [SEARCH, 'diskCopies'],
+    finds: /commits another entry/,
+  },
+  {
+    rule: 'the commit index moves to a snapshot in one step',
+    edits: [
+      ['/wal.js', 'index > this.#durableIndex', 'index > this.#appendedIndex'],
+      ['/wal.js', '#encodeState(index)', '#encodeState(Math.min(index, this.#durableIndex))'],
+      // The commit index that makes the snapshot valid then needs a sync of its own.
+      ['/wal.js', 'this.#round = undefined', 'await this.#syncOnce(); this.#round = undefined'],
+    ],
+    run: [SEARCH, 'snapshots'],
+    finds: /commits another entry/,
+  },
+]
+
+const moduleOf = (source: string): string => `data:text/javascript,${encodeURIComponent(source)}`
+
+function preloadOf(edits: readonly Edit[]): string {
+  const hooks = `export async function load(url, context, next) {
+    const loaded = await next(url, context)
+    for (const [file, text, replacement] of ${JSON.stringify(edits)}) {
+      if (!url.endsWith(file)) continue
+      const parts = String(loaded.source).split(text)
+      if (parts.length !== 2) throw new Error(url + ' does not contain exactly once: ' + text)
+      loaded.source = parts.join(replacement)
+    }
+    return loaded
+  }`
+  return moduleOf(`import { register } from 'node:module'; register(${JSON.stringify(moduleOf(hooks))})`)
+}
+
+for (const { rule, edits, run, finds } of cases) {
+  const [file, name] = run
+  void test(`${file.split('/').at(-1)} fails unless ${rule}`, { skip: skipLong }, (t) => {
+    const { NODE_TEST_CONTEXT: _, ETCD_TS_SEED: __, ...env } = process.env
+    const args = [
+      `--import=${new URL('../../../scripts/testing/simulation-process.mjs', import.meta.url).href}`,
+      `--import=${preloadOf(edits)}`,
+      '--test-reporter=spec',
+      `--test-name-pattern=${name}`,
+      fileURLToPath(new URL(file, import.meta.url)),
+    ]
+    const { stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8' })
+    assert.match(stdout + stderr, finds)
+    t.diagnostic(stdout.split('\n').find((line) => finds.test(line)) ?? '')
+  })
+}
