@@ -68,15 +68,9 @@ export { checkMatch, isRestored } from './log/check-match.ts'
 export { isV2Call, proposalOf, versionSetBy } from './log/entry-support.ts'
 export { type NewLog, createLog } from './log/create-log.ts'
 export { type ForcedLog, type LostCluster, forceNewCluster } from './log/force-new-cluster.ts'
-export {
-  type LogPosition,
-  LostLogError,
-  type StoredLog,
-  lastEntryOf,
-  openLog,
-  pointOf,
-  readLog,
-} from './log/stored-log.ts'
+export { LostLogError, LostSnapshotError, StaleDatabaseError, missingLog } from './log/lost-files.ts'
+export { hasWholeLog, pointOf } from './log/start-snapshot.ts'
+export { type LogPosition, type StoredLog, lastEntryOf, openLog, readLog } from './log/stored-log.ts'
 export { type V2Content, findV2Content, holdsV2Data } from './log/v2-content.ts'
 export { HashGroups } from './members/hash-groups.ts'
 export {
@@ -104,7 +98,7 @@ export {
   raftAttributesJson,
 } from './members/member.ts'
 export { memberNamed, newMembers } from './members/new-members.ts'
-export { type DataPaths, dataPaths, isBboltFile } from './paths.ts'
+export { type DataPaths, absenceOf, dataPaths, isBboltFile } from './paths.ts'
 export { compareData } from './recovery/compare-data.ts'
 export { type Certainty, type RecoveryPlan, planRecovery } from './recovery/plan.ts'
 export { type RecoveryOptions, SKIPPED_REVISIONS, recoverCluster } from './recovery/recover-cluster.ts'

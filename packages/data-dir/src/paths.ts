@@ -19,6 +19,13 @@ export function dataPaths(dataDir: string, walDir = ''): DataPaths {
   return { dataDir, member, wal: walDir === '' ? join(member, 'wal') : walDir, snap, db: join(snap, 'db') }
 }
 
+/** @returns a sentence that says so if the file is missing or empty */
+export function absenceOf(disk: Disk, path: string): string | undefined {
+  const sizeBytes = disk.stat(path)?.sizeBytes
+  if (sizeBytes === undefined) return `${path} is missing`
+  return sizeBytes === 0 ? `${path} is empty` : undefined
+}
+
 /** Whether `path` is a bbolt database. */
 export function isBboltFile(disk: Disk, path: string): boolean {
   if (!disk.exists(path)) return false

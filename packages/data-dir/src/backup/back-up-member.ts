@@ -6,8 +6,10 @@ import { errorCode, makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 import { SnapshotStore, Wal, WalError } from '@etcd-ts/wal'
 import { copyDatabase, formatOf } from '../database/copy-database.ts'
 import { memberDatabase, ownDatabase } from '../database/member-database.ts'
+import { withDataFile } from '../database/read-database.ts'
 import { VERSION_ROW, checkStorageVersion } from '../storage-version.ts'
 import { lockMember } from '../lock-member.ts'
+import { checkMatch } from '../log/check-match.ts'
 import { type StoredLog, readLog } from '../log/stored-log.ts'
 import type { DataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
@@ -52,7 +54,8 @@ export async function backUpMember({ from, to, withV3, logger }: BackupOptions):
 }
 
 async function copy({ from, to, withV3, logger }: BackupOptions): Promise<void> {
-  const { snapshot, snapshotIndex, hardState, entries } = reread(() => readLog(systemDisk, from))
+  const stored = reread(() => readLog(systemDisk, from))
+  const { snapshot, snapshotIndex, hardState, entries } = stored
   const { term: snapshotTerm = 0, confState } = snapshot?.metadata ?? {}
   const log = backupLog(entries, { withV3, note: (text) => logger.info(text) })
   const { term = snapshotTerm, vote = 0n } = hardState ?? {}
@@ -60,10 +63,14 @@ async function copy({ from, to, withV3, logger }: BackupOptions): Promise<void> 
   const last = log.entries.at(-1) ?? { index: snapshotIndex, term: snapshotTerm }
   if (snapshot !== undefined) await new SnapshotStore(systemDisk, to.snap).save(snapshot)
   const source = withV3 ? await memberDatabase(from) : undefined
+  const format = formatOf(source ?? ownDatabase(from))
+  // Nothing could start on the copy either. etcd has its own rules for its files.
+  if (source !== undefined && format === 'etcd-ts')
+    await withDataFile(source, (rows) => checkMatch(rows, stored, from))
   await copyDatabase({
     source,
     target: to.db,
-    format: formatOf(source ?? ownDatabase(from)),
+    format,
     change(rows) {
       const { index, term: appliedTerm } = readConsistentIndex(rows)
       removeMembership(rows)

@@ -10,7 +10,7 @@ import {
   takeSnapshot,
 } from '../log/applied-state.ts'
 import { unsupportedBy } from '../log/entry-support.ts'
-import { pointOf } from '../log/stored-log.ts'
+import { pointOf } from '../log/start-snapshot.ts'
 import { holdsV2Data } from '../log/v2-content.ts'
 import { type Rows, writeClusterState } from '../members/cluster-state.ts'
 import { confStateJson, confStateOf } from '../members/conf-state.ts'

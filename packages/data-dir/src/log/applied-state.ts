@@ -11,10 +11,11 @@ import {
   type ClusterState,
   type Rows,
   readClusterState,
+  readClusterVersion,
   writeV2ClusterState,
 } from '../members/cluster-state.ts'
 import { confStateOf } from '../members/conf-state.ts'
-import type { DataPaths } from '../paths.ts'
+import { type DataPaths, isBboltFile } from '../paths.ts'
 import { checkMatch, isRestored } from './check-match.ts'
 import { type LogPosition, type StoredLog, lastEntryOf, readLog, readLogWithoutSnap } from './stored-log.ts'
 
@@ -46,7 +47,7 @@ export interface AppliedState {
  * Reads the state without modifying anything.
  *
  * @param rows the member's database
- * @throws as `readLog` and `checkMatch`
+ * @throws as `readMatchingLog`
  */
 export function readAppliedState(
   disk: Disk,
@@ -55,10 +56,8 @@ export function readAppliedState(
   replay: ReplayCluster,
 ): AppliedState {
   const stored = readClusterState(rows)
-  // Earlier releases leave stale rows in the backend. Later ones write snapshots that can be ahead of their index.
-  const trustsBackend = minorOf(stored.version) >= MINOR_WITH_VERSION
-  const log = trustsBackend ? readLogWithOptionalSnap(disk, paths) : readLog(disk, paths)
-  checkMatch(rows, log, paths)
+  const trustsBackend = hasMembership(rows)
+  const log = readMatchingLog(disk, paths, rows)
   const { index } = readConsistentIndex(rows)
   const appliedLog = { ...log, entries: log.entries.slice(0, index - log.snapshotIndex) }
   const { cluster, v2, hasSkipped } = replay(appliedLog, stored)
@@ -73,6 +72,20 @@ export function readAppliedState(
     return { ...member, name: published.name || member.name, clientUrls: published.clientUrls }
   })
   return { ...state, cluster: { ...stored, members } }
+}
+
+/** Reads the log that a member with this database would start from. @throws as `readLog` and `checkMatch` */
+export function readMatchingLog(disk: Disk, paths: DataPaths, rows: Rows): StoredLog {
+  // etcd-ts has a v2 store at every cluster version, and only the `.snap` file holds it.
+  const isSnapOptional = hasMembership(rows) && isBboltFile(disk, paths.db)
+  const log = isSnapOptional ? readLogWithOptionalSnap(disk, paths) : readLog(disk, paths)
+  checkMatch(rows, log, paths)
+  return log
+}
+
+/** Earlier releases leave stale rows in the backend. Later ones write snapshots that can be ahead of their index. */
+function hasMembership(rows: Rows): boolean {
+  return minorOf(readClusterVersion(rows)) >= MINOR_WITH_VERSION
 }
 
 function readLogWithOptionalSnap(disk: Disk, paths: DataPaths): StoredLog {

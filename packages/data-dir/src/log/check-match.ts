@@ -1,15 +1,16 @@
 import { hexId, raftpb } from '@etcd-ts/api'
-import { BackendError, readConsistentIndex } from '@etcd-ts/backend'
+import { readConsistentIndex } from '@etcd-ts/backend'
 import type { Rows } from '../members/cluster-state.ts'
 import type { DataPaths } from '../paths.ts'
-import { LostLogError, type StoredLog, lastEntryOf } from './stored-log.ts'
+import { LostLogError, StaleDatabaseError } from './lost-files.ts'
+import { pointOf } from './start-snapshot.ts'
+import { type StoredLog, lastEntryOf } from './stored-log.ts'
 
 /** @throws Error if a WAL and a backend do not belong together, or if one of them has lost entries */
 export function checkMatch(rows: Rows, log: StoredLog, paths: DataPaths): void {
-  const { index } = readConsistentIndex(rows)
+  const { index, term } = readConsistentIndex(rows)
   if (index < log.snapshotIndex) {
-    throw new BackendError(
-      'corruptFile',
+    throw new StaleDatabaseError(
       `the backend (${paths.db}) ends at entry ${index}, before the snapshot at ${log.snapshotIndex}: it does not belong to this log`,
     )
   }
@@ -20,6 +21,14 @@ export function checkMatch(rows: Rows, log: StoredLog, paths: DataPaths): void {
   if (index > lastIndex) {
     throw new LostLogError(
       `the log in ${paths.wal} ends at entry ${lastIndex}, but the backend (${paths.db}) contains entry ${index}: the log has lost entries`,
+    )
+  }
+  // An old copy of the WAL may reach the index with entries that a later leader replaced. A lower term in the backend
+  // proves nothing, because etcd 3.4 does not update it. Nor does that of a backup, whose entries are renumbered.
+  const logged = log.entries[index - log.snapshotIndex - 1] ?? pointOf(log.snapshot)
+  if (term > logged.term && rows.range('members').length > 0) {
+    throw new LostLogError(
+      `entry ${index} is of term ${logged.term} in ${paths.wal}, but of term ${term} in the backend (${paths.db}): the log has lost entries`,
     )
   }
 }

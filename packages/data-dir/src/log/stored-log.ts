@@ -2,15 +2,12 @@ import { etcdserverpb, raftpb } from '@etcd-ts/api'
 import type { Disk } from '@etcd-ts/platform'
 import { type HardState, type OpenedWal, SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import type { DataPaths } from '../paths.ts'
+import { LostLogError } from './lost-files.ts'
+import { type StartSnapshot, findStartSnapshot, isAmong, pointOf } from './start-snapshot.ts'
 
-/** The WAL has no corrupt record, but lacks entries that the member once had. */
-export class LostLogError extends Error {}
-
-export interface StoredLog {
+export interface StoredLog extends StartSnapshot {
   readonly memberId: bigint
   readonly clusterId: bigint
-  /** The newest snapshot that the WAL confirms, if any. */
-  readonly snapshot: raftpb.Snapshot | undefined
   /** Index of the snapshot, or 0. */
   readonly snapshotIndex: number
   /** The last hard state, which covers the snapshot. Undefined if the log has none. */
@@ -20,24 +17,24 @@ export interface StoredLog {
 }
 
 /**
- * Opens the WAL of a starting member. Unreadable snapshot files are renamed.
+ * Opens the WAL of a starting member.
  *
- * @throws WalError; LostLogError if the WAL has lost committed entries
+ * @throws WalError; LostLogError if committed entries are lost, or a snapshot that no entries can replace
  */
 export function openLog(
   disk: Disk,
   paths: DataPaths,
   options: WalOptions = {},
 ): StoredLog & { readonly wal: Wal } {
-  const snapshot = new SnapshotStore(disk, paths.snap).loadNewest(confirmedBy(disk, paths))
+  const { snapshot, skipped } = findStartSnapshot(disk, paths)
   const opened = Wal.open(disk, paths.wal, pointOf(snapshot), options)
-  return { wal: opened.wal, ...describe(opened, snapshot, paths) }
+  return { wal: opened.wal, ...describe(opened, snapshot, paths), skipped }
 }
 
 /** Reads a member's WAL without modifying anything. @throws as `openLog` */
 export function readLog(disk: Disk, paths: DataPaths): StoredLog {
-  const snapshot = new SnapshotStore(disk, paths.snap).readNewest(confirmedBy(disk, paths))
-  return describe(Wal.read(disk, paths.wal, pointOf(snapshot)), snapshot, paths)
+  const { snapshot, skipped } = findStartSnapshot(disk, paths)
+  return { ...describe(Wal.read(disk, paths.wal, pointOf(snapshot)), snapshot, paths), skipped }
 }
 
 /**
@@ -113,21 +110,6 @@ export function lastEntryOf({ entries, snapshot }: StoredLog): LogPosition {
 export interface LogPosition {
   readonly index: number
   readonly term: number
-}
-
-/** A `.snap` file is valid only if the WAL records it as committed. Earlier segments need not be read. */
-function confirmedBy(disk: Disk, paths: DataPaths): (point: LogPosition) => boolean {
-  return (point) => isAmong(Wal.snapshotsIn(disk, paths.wal, point.index), point)
-}
-
-function isAmong(points: readonly LogPosition[], { index, term }: LogPosition): boolean {
-  return points.some((point) => point.index === index && point.term === term)
-}
-
-/** Returns the last entry that a snapshot includes, or index and term 0 without one. */
-export function pointOf(snapshot: raftpb.Snapshot | undefined): LogPosition {
-  const { index = 0, term = 0 } = snapshot?.metadata ?? {}
-  return { index, term }
 }
 
 function describe(

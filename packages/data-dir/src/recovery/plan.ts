@@ -94,9 +94,11 @@ function termAt({ snapshot, terms }: SurveyedLog, index: number): number {
   return (terms.findLast((first) => first.index <= index) ?? snapshot).term
 }
 
-/** Prefers `a` if neither is ahead. */
+/** Prefers `a` if neither is ahead, unless only `b` has its whole v2 store. */
 function newer(a: State | undefined, b: State): State {
-  return a === undefined || isAhead(b.last, a.last) ? b : a
+  if (a === undefined || isAhead(b.last, a.last)) return b
+  const hasMore = a.from.lacksSnapshot === true && b.log?.lacksSnapshot === false
+  return hasMore && !isAhead(a.last, b.last) ? b : a
 }
 
 function isAhead(a: LogPosition, b: LogPosition): boolean {

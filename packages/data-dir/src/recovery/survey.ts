@@ -8,7 +8,9 @@ import { inspectDatabase } from '../database/inspect-database.ts'
 import { memberDatabase } from '../database/member-database.ts'
 import { withBboltFile, withDataFile } from '../database/read-database.ts'
 import { checkStopped } from '../lock-member.ts'
-import { type LogPosition, type SalvagedLog, lastEntryOf, pointOf, salvageLog } from '../log/stored-log.ts'
+import { LostSnapshotError } from '../log/lost-files.ts'
+import { findStartSnapshot, isOfRestore, pointOf } from '../log/start-snapshot.ts'
+import { type LogPosition, type SalvagedLog, lastEntryOf, salvageLog } from '../log/stored-log.ts'
 import { type Member, parseMember } from '../members/member.ts'
 import type { DataPaths } from '../paths.ts'
 
@@ -41,6 +43,8 @@ export interface Survey {
   readonly log: SurveyedLog | undefined
   /** Undefined if it is missing or corrupt. */
   readonly database: SurveyedDatabase | undefined
+  /** Set if a `.snap` file is lost, and with it any v2 data that the WAL does not have. */
+  readonly lacksSnapshot?: boolean
   /** What is corrupt or missing, with the file and, if known, the offset. */
   readonly faults: readonly string[]
 }
@@ -64,7 +68,18 @@ export async function surveyDirectory(paths: DataPaths): Promise<Survey> {
     onFault(messageOf(error))
   }
   const log = surveyLog(paths, database?.applied.index ?? 0, onFault)
-  return { paths, log, database, faults: [...faults] }
+  const lost = lostSnapshot(paths)
+  if (lost !== undefined) onFault(lost)
+  return { paths, log, database, lacksSnapshot: lost !== undefined, faults: [...faults] }
+}
+
+function lostSnapshot(paths: DataPaths): string | undefined {
+  try {
+    findStartSnapshot(systemDisk, paths)
+    return undefined
+  } catch (error) {
+    return error instanceof LostSnapshotError ? error.message : undefined // `surveyLog` reports the others
+  }
 }
 
 function surveyLog(
@@ -127,11 +142,23 @@ function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) 
  * for keys that are in no entry.
  */
 function restoredAt(paths: DataPaths, { entries, isIntact }: SalvagedLog): LogPosition | undefined {
-  const end = entries.find(({ type }) => type !== raftpb.EntryType.EntryConfChange)?.index ?? Infinity
-  const isFirst = ({ index }: LogPosition): boolean => index > 0 && index < end
-  if (isIntact) return Wal.snapshotsIn(systemDisk, paths.wal).find(isFirst)
-  // A corrupt WAL cannot list its snapshots, but their files may still exist.
-  return pointOf(new SnapshotStore(systemDisk, paths.snap).readNewest(isFirst))
+  // Either the file or the record may be lost.
+  const file = new SnapshotStore(systemDisk, paths.snap).readNewest(isOfRestore)
+  if (file !== undefined) return pointOf(file)
+  if (isIntact) return Wal.snapshotsIn(systemDisk, paths.wal).find(isOfRestore)
+  // A corrupt WAL cannot list its snapshots, but it can be read only from one that it records.
+  const isRecorded = (point: LogPosition): boolean => {
+    try {
+      Wal.salvage(systemDisk, paths.wal, point, () => undefined)
+      return true
+    } catch {
+      return false
+    }
+  }
+  return entries
+    .filter(isOfRestore)
+    .map(({ index, term }) => ({ index, term }))
+    .findLast(isRecorded)
 }
 
 async function surveyDatabase(path: string): Promise<SurveyedDatabase> {

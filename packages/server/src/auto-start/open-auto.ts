@@ -11,12 +11,13 @@ import {
   type NewLog,
   createLog,
   dataPaths,
+  missingLog,
   removeUnusedDatabase,
   systemResolver,
   verifyNew,
 } from '@etcd-ts/data-dir'
 import { Wal, WalError } from '@etcd-ts/wal'
-import { lockStorage, missingLog } from '../bootstrap/open-storage.ts'
+import { lockStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { ConfigError, type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
 import type { Member } from '../member/member.ts'

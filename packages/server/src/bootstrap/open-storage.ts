@@ -10,10 +10,10 @@ import {
 } from '@etcd-ts/backend'
 import {
   type DataPaths,
-  LostLogError,
   type Member,
   type MemberLock,
   type StoredLog,
+  absenceOf,
   checkMatch,
   createLog,
   dataPaths,
@@ -21,6 +21,7 @@ import {
   forceNewCluster,
   isBboltFile,
   lockDataDirectory,
+  missingLog,
   openLog,
   removeUnusedDatabase,
   receivedDatabaseName,
@@ -45,6 +46,7 @@ import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../v2/wall-time.ts'
 import { type StartPorts, decideStart } from './decide-start.ts'
+import { absentDatabase, checkNoSnapshots, reportSkippedSnapshot } from './missing-files.ts'
 import { Takeover } from './takeover.ts'
 
 /** An open data directory, either existing or newly created. */
@@ -159,11 +161,13 @@ async function openLocked(
   const start = hasLog ? undefined : await decideStart(config, ports)
   if (!hasLog && !removeUnusedDatabase(paths, disk)) throw missingLog(paths)
   const snapshots = new SnapshotStore(disk, paths.snap, ports.scheduler)
+  if (start?.kind === 'new') checkNoSnapshots(paths, disk)
   if (takeover === undefined) {
     snapshots.removeTemporaries()
     if (hasLog) finishAdoption(paths, disk)
     lock.releaseDatabase()
   }
+  let absent = hasLog ? absentDatabase(paths, disk) : undefined
   const backend = openDatabase(config, ports, takeover?.database ?? paths.db)
   const log = new MemoryStorage()
   let wal: Wal | undefined
@@ -192,8 +196,20 @@ async function openLocked(
     wal = stored.wal
     const opened = restore(stored, log, { nowNs: () => wallNs(clock) })
     if (takeover === undefined) {
-      await useReceivedState(backend, opened.snapshotIndex, paths, disk, logger)
+      const received = pendingDatabase(backend, opened.snapshotIndex, paths, disk)
+      if (received !== undefined) {
+        absent = undefined // even a failed installation may have put the only copy in its place
+        logger.info('finishing the installation of a received snapshot', {
+          'snapshot-index': opened.snapshotIndex,
+          path: received,
+        })
+        await backend.install(received)
+      }
+      if (readConsistentIndex(backend).index === 0) absent?.checkRebuild(stored, logger)
       checkMatch(backend, stored, paths)
+      // Only now: after a refusal, any of these files may be the best that is left.
+      removeReceivedDatabases(disk, paths.snap, (index) => index === opened.snapshotIndex)
+      reportSkippedSnapshot(stored, snapshots, logger)
     }
     const consistent = readConsistentIndex(backend)
     raiseCommitIndex(log, consistent.index)
@@ -229,14 +245,9 @@ async function openLocked(
     // The process goes on if the database can be repaired.
     await Promise.allSettled([wal?.close()])
     await backend.close()
+    absent?.undoCreation()
     throw error
   }
-}
-
-export function missingLog({ db, wal }: DataPaths): Error {
-  return new LostLogError(
-    `${db} contains data, but there is no log in ${wal}: one of them was moved or deleted`,
-  )
 }
 
 function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): Backend {
@@ -289,25 +300,17 @@ function restore(
   return { memberId, cluster, wal, snapshotIndex }
 }
 
-/**
- * Completes a snapshot installation that a crash interrupted: if the WAL records the snapshot, the received database
- * replaces the current one. Received databases that the WAL does not record are deleted.
- */
-async function useReceivedState(
+/** Returns the received database of the WAL's snapshot, if a crash kept it from replacing the current one. */
+function pendingDatabase(
   backend: Backend,
   snapshotIndex: number,
   paths: DataPaths,
   disk: Disk,
-  logger: Logger,
-): Promise<void> {
-  removeReceivedDatabases(disk, paths.snap, (index) => index === snapshotIndex)
+): string | undefined {
   const received = join(paths.snap, receivedDatabaseName(snapshotIndex))
-  if (readConsistentIndex(backend).index >= snapshotIndex || !disk.exists(received)) return
-  logger.info('finishing the installation of a received snapshot', {
-    'snapshot-index': snapshotIndex,
-    path: received,
-  })
-  await backend.install(received)
+  const isPending =
+    readConsistentIndex(backend).index < snapshotIndex && absenceOf(disk, received) === undefined
+  return isPending ? received : undefined
 }
 
 /** Defragments the database if that frees at least `--bootstrap-defrag-threshold-megabytes`. */

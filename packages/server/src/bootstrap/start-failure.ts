@@ -1,6 +1,7 @@
 /** Maps a start-up failure to a log message and advice for the operator. */
 import { getSystemErrorName } from 'node:util'
 import { BackendError } from '@etcd-ts/backend'
+import { LostSnapshotError } from '@etcd-ts/data-dir'
 import { DamagedRowsError } from '@etcd-ts/mvcc'
 import { errorCode } from '@etcd-ts/platform'
 import { WalError } from '@etcd-ts/wal'
@@ -99,6 +100,7 @@ function adviceFor(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined
   if (error instanceof BackendError && error.reason === 'noAddressSpace')
     return 'raise the limit on virtual memory (ulimit -v, LimitAS)'
+  if (error instanceof LostSnapshotError) return `check --data-dir; if the file is lost, ${CORRUPTION_ADVICE}`
   if (isCorruption(error)) return CORRUPTION_ADVICE
   return systemAdvice[errorCode(error) ?? lmdbCode(error) ?? ''] ?? adviceFor(error.cause)
 }

@@ -10,13 +10,16 @@ import {
   type ClusterState,
   type DataPaths,
   type MemberLock,
+  StaleDatabaseError,
   type StoredLog,
   corruptionIn,
   dataPaths,
   describeCorruption,
   findCorruption,
+  hasWholeLog,
   isBboltFile,
   lockDataDirectory,
+  memberDatabase,
   openLog,
   readLog,
   receivedDatabaseName,
@@ -24,7 +27,7 @@ import {
 } from '@etcd-ts/data-dir'
 import { type Disk, messageOf } from '@etcd-ts/platform'
 import type { Snapshot } from '@etcd-ts/raft'
-import { SnapshotStore, Wal, WalError } from '@etcd-ts/wal'
+import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { replayCluster } from '../bootstrap/replay-cluster.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { mayHaveState } from '../corruption/state-request.ts'
@@ -57,8 +60,7 @@ export async function repairDatabase(
   try {
     lock.releaseDatabase()
     const log = readLog(disk, paths)
-    const mayBeIntact = mayRebuild && corruption instanceof BackendError && corruption.row === undefined
-    if (mayBeIntact && (await rebuild(paths, log, ports))) {
+    if (mayRebuild && mayHaveAllRows(corruption) && (await rebuild(paths, log, ports))) {
       logger.info('repaired the database; all its rows were intact')
       return
     }
@@ -91,12 +93,19 @@ function clusterAt(log: StoredLog, indexMax: number): ClusterState {
   return replayCluster({ ...log, entries }, { members: [], removed: [], version: undefined }).cluster
 }
 
+function mayHaveAllRows(corruption: Error): boolean {
+  if (corruption instanceof StaleDatabaseError) return false
+  return corruption instanceof BackendError && corruption.row === undefined
+}
+
 async function rebuild(
   paths: DataPaths,
   log: StoredLog,
   { lockSignal, logger }: FetchPorts,
 ): Promise<boolean> {
   try {
+    // The rows are too old if a received database was about to replace them.
+    if ((await memberDatabase(paths)) !== paths.db) return false
     if (!(await rebuildDataFile(paths.db, { signal: lockSignal }))) return false
     return (await withDatabase(paths.db, readConsistentIndex)).index >= log.snapshotIndex
   } catch (error) {
@@ -126,15 +135,6 @@ async function install(snapshot: Snapshot, disk: Disk, paths: DataPaths, lock: M
     await disk.syncDirectory(paths.snap)
   } finally {
     await wal.close()
-  }
-}
-
-function hasWholeLog(disk: Disk, paths: DataPaths): boolean {
-  try {
-    return Wal.read(disk, paths.wal, { index: 0, term: 0 }).entries[0]?.index === 1
-  } catch (error) {
-    if (error instanceof WalError) return false
-    throw error
   }
 }
 

@@ -42,7 +42,7 @@ export class SnapshotStore {
   readonly #scheduler: Scheduler | undefined
 
   /**
-   * @param dir must exist
+   * @param dir must exist, except for reading
    * @param scheduler paces the writing of a large file
    */
   constructor(disk: Disk, dir: string, scheduler?: Scheduler) {
@@ -86,6 +86,10 @@ export class SnapshotStore {
     } catch (error) {
       throw diskFailure(`snap: cannot write ${join(this.#dir, name)}`, error)
     }
+  }
+
+  pathOf(point: SnapshotPoint): string {
+    return join(this.#dir, snapshotName(point))
   }
 
   /** Splits `parts` into chunks, and yields to the scheduler between the chunks of a large one. */
@@ -163,6 +167,7 @@ export class SnapshotStore {
   /** Oldest first. */
   #names(): { name: string; point: SnapshotPoint }[] {
     const found: { name: string; point: SnapshotPoint }[] = []
+    if (!this.#disk.exists(this.#dir)) return found
     for (const name of this.#disk.list(this.#dir)) {
       const match = NAME.exec(name)
       if (match === null) continue
