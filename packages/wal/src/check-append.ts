@@ -1,4 +1,4 @@
-import type { Entry, SnapshotRecord } from './frame.ts'
+import type { Entry, HardState, SnapshotRecord } from './frame.ts'
 import { WalError } from './wal-error.ts'
 
 const ENTRY_TYPE_MAX = 2
@@ -27,6 +27,12 @@ export function checkAppend(
       throw new WalError('misuse', `wal: entry ${entry.index} is of unknown type ${entry.type}`)
     }
   }
+}
+
+/** No writer, not even a repair, may take back a term or a vote. @throws WalError `misuse` */
+export function checkHardState(before: HardState, { term, vote }: HardState): void {
+  if (term > before.term || (term === before.term && (before.vote === 0n || vote === before.vote))) return
+  throw new WalError('misuse', `wal: the hard state takes back term ${before.term}, or the vote in it`)
 }
 
 function cannotFollow(entry: Entry, before: number): WalError {

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { raftpb } from '@etcd-ts/api'
 import { type Clock, type Disk, type RetryWhileFull, makeDurableDirectory } from '@etcd-ts/platform'
-import { checkAppend } from './check-append.ts'
+import { checkAppend, checkHardState } from './check-append.ts'
 import { type Entry, FrameWriter, type HardState, type SnapshotRecord } from './frame.ts'
 import { OpenSegment, type SegmentContext, TEMPORARY_NAME } from './open-segment.ts'
 import { type SnapshotPoint, lostSegment, replay, replayIntactPart, validSnapshots } from './replay.ts'
@@ -308,12 +308,13 @@ export class Wal {
    *
    * @param hardState undefined if unchanged
    * @param entries consecutive; they overwrite any existing entries from their first index on
-   * @throws WalError `failed` after any I/O error, `misuse` if the entries would leave a gap
+   * @throws WalError `failed` after any I/O error, `misuse` if the entries would leave a gap or a vote would be lost
    */
   append(hardState: HardState | undefined, entries: readonly Entry[], snapshot?: SnapshotRecord): void {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#isClosed) throw new WalError('misuse', 'wal: the log is closed')
     checkAppend(this.#appendedIndex, entries, snapshot)
+    if (hardState !== undefined) checkHardState(this.#writtenState, hardState)
     if (snapshot !== undefined) this.#leaveOverwritten(snapshot.index)
     this.#writer.clear()
     if (hardState !== undefined) this.#state = hardState

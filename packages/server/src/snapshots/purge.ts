@@ -2,6 +2,7 @@ import type { SnapshotStore, Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
 import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import type { Snapshots } from './snapshots.ts'
 
 const INTERVAL_MS = 30_000
 /** With less than two segments of room above its reserve, a disk keeps only the segments that a restart needs. */
@@ -11,6 +12,7 @@ const TIGHT_SEGMENT_BYTES = 4_000_000
 
 export interface PurgeParts {
   readonly snapshotStore: SnapshotStore
+  readonly snapshots: Pick<Snapshots, 'index'>
   readonly wal: Wal
   readonly tasks: Tasks
   readonly diskGuard: Pick<DiskGuard, 'wal'>
@@ -20,10 +22,11 @@ export interface PurgeParts {
 }
 
 /** Purges old snapshot files and WAL segments periodically, until the member stops. */
-export function startPurge({ snapshotStore, wal, tasks, diskGuard, spaceCheckMs, config }: PurgeParts): void {
+export function startPurge(parts: PurgeParts): void {
+  const { snapshotStore, snapshots, wal, tasks, diskGuard, spaceCheckMs, config } = parts
   const { maxSnapshots, maxWals } = config
   const purge = async (): Promise<void> => {
-    if (maxSnapshots > 0) await snapshotStore.purge({ keep: maxSnapshots })
+    if (maxSnapshots > 0) await snapshotStore.purge({ keep: maxSnapshots, neededIndex: snapshots.index })
     if (maxWals > 0) await wal.purge({ keep: maxWals })
   }
   const purgeIfTight = async (): Promise<void> => {

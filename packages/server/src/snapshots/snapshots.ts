@@ -59,7 +59,6 @@ export interface SnapshotsParts extends StateParts, DiscardedV2DataParts {
  */
 export class Snapshots implements SnapshotKeeper {
   readonly #parts: SnapshotsParts
-  /** The index of the newest snapshot, whether taken or received. */
   #index: number
   /** A new WAL segment triggers a snapshot only once `wal.bytesWritten` has reached this value. */
   #worthwhileAtBytes = 0
@@ -72,6 +71,11 @@ export class Snapshots implements SnapshotKeeper {
     this.#parts = parts
     this.#index = parts.snapshotIndex
     this.#recentLog = new RecentLog(parts)
+  }
+
+  /** The index of the newest snapshot that is complete, whether taken or received. A restart may need its file. */
+  get index(): number {
+    return this.#index
   }
 
   /** Resolves when no snapshot is being taken. */

@@ -140,14 +140,22 @@ export class SnapshotStore {
   /**
    * Deletes all but the newest `keep` `.snap` files, and all but the newest `keep` received databases (`.snap.db`).
    *
+   * @param options `neededIndex`: the files of this index and later ones stay too. The newest may not be in the WAL yet
    * @returns the names of the deleted files
    */
-  async purge({ keep }: { readonly keep: number }): Promise<string[]> {
+  async purge({
+    keep,
+    neededIndex = Infinity,
+  }: {
+    readonly keep: number
+    readonly neededIndex?: number
+  }): Promise<string[]> {
     const names = this.#disk.list(this.#dir)
     const purged: string[] = []
     for (const suffix of SUFFIXES) {
       const ofKind = names.filter((name) => name.endsWith(suffix) && NUMBERED.test(name))
       for (const name of ofKind.slice(0, Math.max(0, ofKind.length - keep))) {
+        if (parseInt(name.slice(0, -suffix.length).slice(-16), 16) >= neededIndex) continue
         this.#disk.unlink(join(this.#dir, name))
         purged.push(name)
       }

@@ -54,10 +54,11 @@ export const shortBounds: Record<string, Bounds> = {
 
 /** The searches that the long run adds. */
 export const longBounds: Record<string, Bounds> = {
-  allElections: { ...elections, budget: { ...elections.budget, timeout: 3 } },
+  allElections: elections,
   allPreVotes: { ...elections, preVote: true },
-  allGrowth: growth,
-  allShrinkage: shrinkage,
-  allSnapshots: snapshots,
-  allDiskCopies: { ...diskCopies, budget: { ...diskCopies.budget, crash: 1 } },
+  threeElections: { ...elections, faulty: 3, budget: { ...elections.budget, timeout: 3, crash: 2 } },
+  leaderInGrowth: { ...growth, faulty: 1 },
+  shrinkage: { ...shrinkage, faulty: 3 },
+  followerInSnapshots: { ...snapshots, faulty: 3 },
+  allDiskCopies: diskCopies,
 }

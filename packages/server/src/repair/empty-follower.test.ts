@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Message, MessageType, newMessage } from '@etcd-ts/raft'
+import { EmptyFollower } from './empty-follower.ts'
+
+void test('a member under repair grants no vote, acknowledges no entry and confirms no read', () => {
+  const sent: Message[] = []
+  const send = (message: Message): void => void sent.push(message)
+  const follower = new EmptyFollower({ memberId: 1n, term: 2, voters: () => [2n, 3n], send, onWholeLog() {} })
+  for (const type of Object.values(MessageType))
+    for (const index of [0, 5])
+      follower.receive({
+        ...newMessage(type, 1n),
+        from: 2n,
+        term: 3,
+        index,
+        commit: index,
+        context: Uint8Array.of(1),
+      })
+  assert.deepEqual(
+    sent.map(({ type, reject, context }) => [type, reject, context]),
+    [
+      [MessageType.MsgAppResp, true, undefined],
+      [MessageType.MsgHeartbeatResp, false, undefined],
+      [MessageType.MsgTransferLeader, false, undefined],
+    ],
+  )
+})
