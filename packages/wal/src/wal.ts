@@ -311,6 +311,27 @@ export class Wal {
    * @throws WalError `failed` after any I/O error, `misuse` if the entries would leave a gap or a vote would be lost
    */
   append(hardState: HardState | undefined, entries: readonly Entry[], snapshot?: SnapshotRecord): void {
+    this.#encode(hardState, entries, snapshot)
+    this.#appendState()
+  }
+
+  /**
+   * Like `append` and `sync`, for entries that must not be found without their commit index. Both go into one write,
+   * which blocks until it is durable: a frame after it would make a torn write look like corruption.
+   */
+  async appendCommitted(
+    hardState: HardState,
+    entries: readonly Entry[],
+    snapshot?: SnapshotRecord,
+  ): Promise<void> {
+    this.#encode(hardState, entries, snapshot)
+    this.#encodeState(this.#appendedIndex)
+    this.#flush()
+    this.#syncNow()
+    await this.sync()
+  }
+
+  #encode(hardState: HardState | undefined, entries: readonly Entry[], snapshot?: SnapshotRecord): void {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#isClosed) throw new WalError('misuse', 'wal: the log is closed')
     checkAppend(this.#appendedIndex, entries, snapshot)
@@ -320,7 +341,6 @@ export class Wal {
     if (hardState !== undefined) this.#state = hardState
     if (snapshot !== undefined) this.#encodeSnapshot(snapshot)
     if (entries.length > 0) this.#encodeEntries(entries)
-    this.#appendState()
   }
 
   /**

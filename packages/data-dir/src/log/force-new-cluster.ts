@@ -53,6 +53,9 @@ export function forceNewCluster(lost: LostCluster): ForcedLog {
   const changedAt = kept.findIndex((entry, i) => entry !== entries[i])
   const append = changedAt < 0 ? [] : kept.slice(changedAt)
   const roles = rolesAfter(confState, kept, memberId)
+  // A torn write can leave entries without the hard state of their term.
+  const term = Math.max(hardState.term, entries.at(-1)?.term ?? 0)
+  const vote = term === hardState.term ? hardState.vote : 0n
   let index = lastIndex
   const add = (type: ConfChangeType, nodeId: bigint, context?: string): void => {
     const data = encodeConfChange({
@@ -61,7 +64,7 @@ export function forceNewCluster(lost: LostCluster): ForcedLog {
       nodeId,
       context: context === undefined ? undefined : Buffer.from(context),
     })
-    append.push({ type: EntryType.EntryConfChange, term: hardState.term, index: ++index, data })
+    append.push({ type: EntryType.EntryConfChange, term, index: ++index, data })
   }
   const own = roles.get(memberId)
   if (own === undefined) {
@@ -73,7 +76,7 @@ export function forceNewCluster(lost: LostCluster): ForcedLog {
   for (const id of [...roles.keys()].sort((a, b) => (a < b ? -1 : 1))) {
     if (id !== memberId) add(ConfChangeType.ConfChangeRemoveNode, id)
   }
-  return { append, hardState: { ...hardState, commit: index } }
+  return { append, hardState: { term, vote, commit: index } }
 }
 
 function removes(entry: Entry, memberId: bigint): boolean {

@@ -352,10 +352,9 @@ async function makeNewCluster(
     'local-member-id': hexId(opened.memberId),
     'commit-index': forced.hardState.commit,
   })
-  if (takeover === undefined) {
-    opened.wal.append(forced.hardState, forced.append)
-    await opened.wal.sync()
-  } else takeover.appendOnCompletion(forced.append)
+  // Without their commit index, Raft would take all but the last of the removals for committed.
+  if (takeover === undefined) await opened.wal.appendCommitted(forced.hardState, forced.append)
+  else takeover.appendOnCompletion(forced.append)
   log.append(forced.append)
   log.setHardState(forced.hardState)
 }

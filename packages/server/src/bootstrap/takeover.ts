@@ -110,8 +110,7 @@ export class Takeover {
     const snapshot = this.#snapshot
     this.#snapshot = undefined
     if (snapshot !== undefined) await snapshots.save(snapshot)
-    wal.append(hardState, this.#entries, snapshot?.metadata)
-    await wal.sync()
+    await wal.appendCommitted(hardState, this.#entries, snapshot?.metadata)
     // A restored database is only a copy of a snapshot file.
     await adoptDatabase(paths, disk, backend, { keepsOriginal: !this.#isRestored })
     if (this.#source !== paths.db) disk.unlink(this.#source)
