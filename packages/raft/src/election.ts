@@ -121,6 +121,7 @@ export function stepCandidate(
       return undefined
     case MessageType.MsgVoteResp:
       if (role.kind === 'candidate') countVote(raft, role, message)
+      else if (role.election !== undefined && !message.reject) countVote(raft, role.election, message)
       return undefined
     case MessageType.MsgPreVoteResp:
       // A candidate may still receive responses to the pre-vote that it has already won.

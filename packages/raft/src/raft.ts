@@ -125,7 +125,7 @@ export class Raft implements RaftCore {
   /** Leaves the term and the vote unchanged, so a failed pre-vote has no effect on other members. */
   becomePreCandidate(): void {
     if (this.role.kind === 'leader') broken('invalid transition [leader -> pre-candidate]')
-    this.role = preCandidate()
+    this.role = preCandidate(this.role)
     this.logger.info?.(`${this.name} became pre-candidate at term ${this.term}`)
   }
 

@@ -16,6 +16,11 @@ export interface Follower {
 export interface PreCandidate {
   readonly kind: 'preCandidate'
   readonly votes: Map<bigint, boolean>
+  /**
+   * Its election in the current term, if that timed out. A voter whose sync takes longer than the timeout would
+   * otherwise always be too late. The term, vote and log are unchanged, so it is as if the timeout had been longer.
+   */
+  readonly election: Candidate | undefined
 }
 
 export interface Candidate {
@@ -44,8 +49,14 @@ export function follower(lead: bigint): Follower {
   return { kind: 'follower', lead }
 }
 
-export function preCandidate(): PreCandidate {
-  return { kind: 'preCandidate', votes: new Map() }
+export function preCandidate(before: Role): PreCandidate {
+  return { kind: 'preCandidate', votes: new Map(), election: electionOf(before) }
+}
+
+/** The election that a member in this role can still win. */
+function electionOf(role: Role): Candidate | undefined {
+  if (role.kind === 'preCandidate') return role.election
+  return role.kind === 'candidate' ? role : undefined
 }
 
 export function candidate(): Candidate {

@@ -143,3 +143,26 @@ void test('the only member needs one election, although a sync takes longer than
   await cluster.until('an election', () => cluster.leader === node)
   assert.equal(node.loop.term, term + 1)
 })
+
+for (const latenciesMs of [
+  [2500, 2500],
+  [2500, 1],
+  [1, 2500],
+]) {
+  void test(`a failover takes one sync of each voter, even if those take ${latenciesMs.join(' and ')} ms`, async () => {
+    const cluster = await OperatedCluster.start({ flags: ['--pre-vote=true', '--election-timeout=1000'] })
+    await cluster.pass(1000)
+    const leader = cluster.leader!
+    const { term } = leader.loop
+    for (const [at, node] of cluster.nodes.filter((other) => other !== leader).entries())
+      node.diskFault = ({ operation }) =>
+        operation === 'datasync' ? { latencyMs: latenciesMs[at]! } : undefined
+    cluster.end(leader, 'kill')
+    await cluster.until(
+      'a leader',
+      () => cluster.leader !== undefined,
+      latenciesMs[0]! + latenciesMs[1]! + 500,
+    )
+    assert.equal(cluster.leader!.loop.term, term + 1)
+  })
+}

@@ -62,14 +62,22 @@ export class LogWriter {
     this.#isCommitUnsaved = false
   }
 
-  /** Calls `done` once everything written so far is durable, or `failed` if the sync fails. */
+  /** Calls `done` once the entries, term and vote are durable, or `failed` if the sync fails. */
   sync(done: () => void, failed: (error: unknown) => void): void {
+    // A commit index alone is not worth a sync, which every pre-vote would have to wait for.
+    const synced = this.#syncs === 0 && this.#isDurable() ? Promise.resolve() : this.#wal.sync()
     if (this.#syncs++ === 0) this.#syncProgressMs = this.#clock.monotonicMs()
-    this.#wal.sync().then(() => {
+    synced.then(() => {
       this.#syncs--
       this.#syncProgressMs = this.#clock.monotonicMs()
       done()
     }, failed)
+  }
+
+  #isDurable(): boolean {
+    const { durableState, durableIndex, appendedIndex } = this.#wal
+    const { term, vote } = this.#log.initialState().hardState
+    return durableIndex === appendedIndex && durableState.term === term && durableState.vote === vote
   }
 
   /** Time for which the syncs in flight have made no progress; 0 if there are none. */

@@ -380,8 +380,8 @@ export class RaftLoop {
     if (this.#isLeader && nowMs - this.#lastTickMs > 2 * heartbeatMs)
       metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
     this.#lastTickMs = nowMs
-    // A candidate requests votes once its own is synced. A new election would discard that, for ever on a slow enough disk.
-    if (this.#node.raft.raftState !== 'candidate' || this.syncStalledMs === 0) this.#node.tick()
+    // An election waits for the syncs of its candidate and voters. Another would discard them, for ever on a slow disk.
+    if (this.#node.raft.lead !== 0n || this.syncStalledMs === 0) this.#node.tick()
     if (this.#isLeader) transferIfDiskStalled(this.#node, this.#writer, this.#options)
     // Without this, the WAL of an idle member would not record that its last entries are committed.
     this.saveCommit()
@@ -544,7 +544,7 @@ export class RaftLoop {
     if (message.entries.some(isConfChange)) {
       // Without this commit index, a restart could need the vote of a member that has been removed and has exited.
       this.saveCommit()
-      this.#writer.sync(() => undefined, this.#fail)
+      this.#options.wal.sync().catch(this.#fail)
     }
     this.#applyQueue.add(message)
   }

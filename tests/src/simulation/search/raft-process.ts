@@ -69,6 +69,8 @@ export class RaftProcess {
     parts.push(log.describe(), log.firstIndex, log.term(log.firstIndex - 1))
     parts.push(log.entries(log.firstIndex, NO_LIMIT).map(entryKey), ...this.#waiting.keys())
     if ('votes' in role) parts.push(tracker.ids.map((voter) => role.votes.get(voter)))
+    if ('election' in role)
+      parts.push(role.election && tracker.ids.map((voter) => role.election?.votes.get(voter)))
     if (role.kind === 'leader') {
       parts.push(role.pendingConfIndex > log.applied && role.pendingConfIndex)
       for (const progress of tracker.progress.values())
