@@ -47,7 +47,7 @@ void test('an append skips what is compacted', () => {
   storage.compact(4)
   storage.append(entries(3, 4, 2))
   assert.deepEqual([storage.firstIndex(), storage.lastIndex(), storage.term(5)], [5, 6, 2])
-  storage.append(entries(1, 2, 2))
+  for (const count of [2, 4]) storage.append(entries(1, count, 2))
   assert.equal(storage.lastIndex(), 6)
 })
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { raftpb } from '@etcd-ts/api'
 import { SimDisk } from '@etcd-ts/testkit'
-import type { Entry } from './frame.ts'
+import { type Entry, FrameReader, RecordType } from './frame.ts'
 import { Wal } from './wal.ts'
 import { WalError, type WalErrorReason } from './wal-error.ts'
 
@@ -390,6 +390,21 @@ void test('an unfinished log of an earlier start is made anew', async () => {
     assert.equal(Wal.open(next, DIR, START).entries.length, 0)
     if (isDone) break
   }
+})
+
+void test('a hard state whose type is corrupted does not replace entries', async () => {
+  const disk = new SimDisk()
+  const wal = Wal.create(disk, DIR, { metadata })
+  wal.append(undefined, entries(1, 3))
+  await wal.sync()
+  // Read as an entry, it has index 2.
+  wal.append({ term: 5, vote: 1n, commit: 2 }, [])
+  const path = `${DIR}/${disk.list(DIR)[0]}`
+  const reader = new FrameReader(disk.readFile(path), undefined)
+  while (reader.next() === undefined);
+  // The type follows the frame's length and a tag, and no CRC covers it.
+  disk.damage(path, reader.start + 9, () => RecordType.entry)
+  assert.throws(() => Wal.read(disk, DIR, START), isWalError('corrupt', /not an entry/))
 })
 
 void test('a second log is not made over the first', () => {

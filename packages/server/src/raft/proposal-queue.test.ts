@@ -1,9 +1,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError } from '@etcd-ts/api'
-import { EntryType, type Message, MessageType, newEntry, newMessage } from '@etcd-ts/raft'
-import { SimClock } from '@etcd-ts/testkit'
-import { ForwardedProposals, LostProposals } from './proposal-queue.ts'
+import {
+  EntryType,
+  MemoryStorage,
+  type Message,
+  MessageType,
+  RawNode,
+  newEntry,
+  newMessage,
+} from '@etcd-ts/raft'
+import { SeededRandom, SimClock } from '@etcd-ts/testkit'
+import { ForwardedProposals, LostProposals, ProposalQueue } from './proposal-queue.ts'
 import { Proposals } from './proposals.ts'
 import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
@@ -35,6 +43,29 @@ void test('the proposals that wait are bounded in bytes, and room comes back', (
   assert.equal(forwarded.take().length, 2)
   forwarded.hold(half)
   assert.equal(forwarded.take().length, 1)
+})
+
+void test('a proposal that waits for a leader stays queued when an earlier one is cancelled', () => {
+  const node = new RawNode({
+    id: 1n,
+    electionTicks: 10,
+    heartbeatTicks: 1,
+    storage: new MemoryStorage(),
+    random: new SeededRandom(1),
+  })
+  const proposals = new Proposals(failingBarrier)
+  const queue = new ProposalQueue(node, proposals, new SimClock(), 1000)
+  for (const id of [1, 2]) {
+    const data = Uint8Array.of(id)
+    proposals.register(
+      id,
+      { deadlineMs: Infinity, entry: undefined, ended: id === 1, applied() {}, failed() {} },
+      data,
+    )
+    queue.add(id, newEntry(EntryType.EntryNormal, data))
+  }
+  for (let sweep = 0; sweep < 2; sweep++) queue.dropAbandoned()
+  assert.ok(!queue.isEmpty)
 })
 
 void test('only proposals lost with the old leader fail at the first entry of the next term', () => {
