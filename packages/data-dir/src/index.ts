@@ -9,7 +9,7 @@ export {
   finishAdoption,
   removeUnusedDatabase,
 } from './database/adopt-database.ts'
-export { type DatabaseFormat, formatOf, rewriteDatabase } from './database/copy-database.ts'
+export { type DatabaseFormat, formatOf, rewriteDatabase, copyDatabase } from './database/copy-database.ts'
 export {
   corruptionIn,
   describeCorruption,

@@ -29,6 +29,7 @@ import {
   cutSegment,
   founded,
   joined,
+  leaveRows,
   restored,
   takenOver,
   undoInstallation,
@@ -265,6 +266,18 @@ void suite('lost files', { skip: skipUnlessOurs }, () => {
     const backup = { from: site.paths, to: dataPaths(makeTempDir(t)), withV3: true, logger: silentLogger }
     await assert.rejects(backUpMember(backup), /the log has lost entries/)
   })
+
+  for (const [age, version] of [
+    ['unstarted', '3.5.0'],
+    ['young', '3.4.0'],
+  ] as const) {
+    void test(`the old cluster's term, which a restore by etcd 3.4 keeps, is accepted: ${age}`, async (t) => {
+      const { site } = await prepare(t, { origin: restored, age })
+      await leaveRows(site.paths, { version, term: 99 })
+      assert.deepEqual((await checkData(site.paths)).problems, [])
+      await (await site.start(t)).write('later')
+    })
+  }
 
   void test('a restored WAL without its last record is rejected', async (t) => {
     const { site } = await prepare(t, { origin: restored, age: 'unstarted' })

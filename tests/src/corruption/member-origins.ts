@@ -3,9 +3,11 @@ import assert from 'node:assert/strict'
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { etcdserverpb } from '@etcd-ts/api'
+import { readConsistentIndex, writeConsistentIndex } from '@etcd-ts/backend'
 import { Client } from '@etcd-ts/client'
 import {
   type DataPaths,
+  copyDatabase,
   dataPaths,
   newMembers,
   openLog,
@@ -169,6 +171,19 @@ export const takenOver =
     await running.client.maintenance.disarm({ memberID: ID, alarm: etcdserverpb.AlarmType.NOSPACE })
     await running.close()
   }
+
+/** Writes rows that etcd's restore keeps from the old cluster, and ours does not. */
+export async function leaveRows({ db }: DataPaths, left: { version: string; term: number }): Promise<void> {
+  await copyDatabase({
+    source: db,
+    target: `${db}.new`,
+    change(rows) {
+      rows.put('cluster', Buffer.from('clusterVersion'), Buffer.from(left.version))
+      writeConsistentIndex(rows, { ...readConsistentIndex(rows), term: left.term })
+    },
+  })
+  renameSync(`${db}.new`, db)
+}
 
 /** Starts a new WAL segment, upon which the member will take a snapshot. */
 export async function cutSegment({ paths }: Site): Promise<void> {

@@ -1,10 +1,14 @@
 import { hexId, raftpb } from '@etcd-ts/api'
 import { readConsistentIndex } from '@etcd-ts/backend'
-import type { Rows } from '../members/cluster-state.ts'
+import { type Rows, readClusterVersion } from '../members/cluster-state.ts'
 import type { DataPaths } from '../paths.ts'
+import { minorOf } from '../storage-version.ts'
 import { LostLogError, StaleDatabaseError } from './lost-files.ts'
 import { pointOf } from './start-snapshot.ts'
 import { type StoredLog, lastEntryOf } from './stored-log.ts'
+
+/** The first etcd 3.N that stores the term of the consistent index. */
+const MINOR_WITH_TERM = 5
 
 /** @throws Error if a WAL and a backend do not belong together, or if one of them has lost entries */
 export function checkMatch(rows: Rows, log: StoredLog, paths: DataPaths): void {
@@ -14,8 +18,9 @@ export function checkMatch(rows: Rows, log: StoredLog, paths: DataPaths): void {
       `the backend (${paths.db}) ends at entry ${index}, before the snapshot at ${log.snapshotIndex}: it does not belong to this log`,
     )
   }
-  // The restore of etcd 3.4 leaves the old cluster's members in the backend.
-  if (!isRestored(log, index)) checkSameCluster(rows, log, paths)
+  // The restore of etcd 3.4 leaves the old cluster's members, version and term in the backend.
+  if (isRestored(log, index)) return
+  checkSameCluster(rows, log, paths)
   // An entry is applied only after it is durable in the WAL, so a WAL that ends earlier is truncated.
   const lastIndex = lastEntryOf(log).index
   if (index > lastIndex) {
@@ -23,10 +28,10 @@ export function checkMatch(rows: Rows, log: StoredLog, paths: DataPaths): void {
       `the log in ${paths.wal} ends at entry ${lastIndex}, but the backend (${paths.db}) contains entry ${index}: the log has lost entries`,
     )
   }
-  // An old copy of the WAL may reach the index with entries that a later leader replaced. A lower term in the backend
-  // proves nothing, because etcd 3.4 does not update it. Nor does that of a backup, whose entries are renumbered.
+  // An old copy of the WAL may reach the index with entries that a later leader replaced. etcd 3.4 keeps whatever term
+  // it finds in the backend, even another cluster's. A backup, whose entries are renumbered, has no cluster version.
   const logged = log.entries[index - log.snapshotIndex - 1] ?? pointOf(log.snapshot)
-  if (term > logged.term && rows.range('members').length > 0) {
+  if (term > logged.term && minorOf(readClusterVersion(rows)) >= MINOR_WITH_TERM) {
     throw new LostLogError(
       `entry ${index} is of term ${logged.term} in ${paths.wal}, but of term ${term} in the backend (${paths.db}): the log has lost entries`,
     )
