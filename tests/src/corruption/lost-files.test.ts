@@ -279,6 +279,15 @@ void suite('lost files', { skip: skipUnlessOurs }, () => {
     })
   }
 
+  void test('an automatic start founds no cluster beside the snapshots of a lost member', async (t) => {
+    const { site } = await prepare(t, { origin: founded, age: 'old' })
+    for (const path of [site.paths.db, site.paths.wal]) remove(path)
+    await assert.rejects(
+      site.start(t, { initialClusterState: 'auto' }),
+      /\.snap contains data, but there is no log/,
+    )
+  })
+
   void test('a restored WAL without its last record is rejected', async (t) => {
     const { site } = await prepare(t, { origin: restored, age: 'unstarted' })
     filesIn(site.paths.wal, '.wal').forEach(edit((bytes, length) => bytes.subarray(0, length - 4)))

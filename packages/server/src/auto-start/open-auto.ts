@@ -17,6 +17,7 @@ import {
   verifyNew,
 } from '@etcd-ts/data-dir'
 import { Wal, WalError } from '@etcd-ts/wal'
+import { checkNoSnapshots } from '../bootstrap/missing-files.ts'
 import { lockStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { ConfigError, type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
@@ -95,6 +96,7 @@ async function provideLog(
       )
     removeUnusedDatabase(paths, disk)
     if (disk.exists(paths.db)) throw missingLog(paths)
+    checkNoSnapshots(paths, disk)
     const listed = await listedMembers(config, ports)
     const peerUrls = config.advertisePeerUrls.map(({ text }) => text)
     const newcomer = new Newcomer(config, listed, ports, await foundingIdOf(paths, peerUrls, ports))
