@@ -15,6 +15,7 @@ import { type LocalIdentity, SNAPSHOT_PATHS, requestHeaders } from './compatibil
 import { Deadline } from './deadline.ts'
 import { type DialLimits, type PeerAddress, type PeerTls, dialPeer } from './peer-address.ts'
 import { readPostResponse } from './pipeline.ts'
+import { CHECKSUM_HEADER, checksumOf } from './snapshot-checksum.ts'
 
 /** Longer than a stream's idle timeout, because the receiver writes to disk as it reads. */
 const STALL_TIMEOUT_MS = 60_000
@@ -43,12 +44,14 @@ export async function postSnapshot(
   options: SnapshotPostOptions,
 ): Promise<void> {
   const { local, address, tls, limits, clock, signal } = options
+  const head = headOf(message)
   const request = httpRequest({
     method: 'POST',
     path: SNAPSHOT_PATHS[database.format],
     headers: {
       Host: address.authority,
       ...requestHeaders(local),
+      [CHECKSUM_HEADER]: await checksumOf(head.slice(1)),
       'Content-Type': 'application/octet-stream',
       'Transfer-Encoding': 'chunked',
     },
@@ -59,7 +62,7 @@ export async function postSnapshot(
   signal.addEventListener('abort', onAbort, { once: true })
   if (signal.aborted) onAbort()
   const response = responseTo(request)
-  const sending = sendBody(request, message, database, deadline, options.onSent)
+  const sending = sendBody(request, head, database, deadline, options.onSent)
   try {
     // A response that arrives before the body is complete is a rejection, and aborts the transfer.
     const isSent = await Promise.race([sending.then(() => true), response.then(() => false)])
@@ -101,12 +104,12 @@ function responseTo(request: ClientRequest): Promise<IncomingMessage> {
 
 async function sendBody(
   request: ClientRequest,
-  message: Message,
+  head: readonly Uint8Array[],
   database: DatabaseExport,
   deadline: Deadline,
   onSent: (sizeBytes: number) => void,
 ): Promise<void> {
-  for (const chunk of headOf(message)) {
+  for (const chunk of head) {
     await write(request, chunk)
     onSent(chunk.length)
   }
@@ -125,7 +128,7 @@ async function sendBody(
   request.end()
 }
 
-/** A large v2 store goes in a second `snapshot` field, which protobuf merges with the first. */
+/** The size, then the message. A large v2 store goes in a second `snapshot` field, which protobuf merges with the first. */
 function headOf(message: Message): Uint8Array[] {
   const { data, metadata } = message.snapshot ?? {}
   const chunks =

@@ -5,6 +5,7 @@ import { messageOf } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { sendError } from '../http/responses.ts'
 import { ChunkReader } from './chunk-reader.ts'
+import { headerOf } from './compatibility.ts'
 import {
   MESSAGE_BYTES_MAX,
   ProtocolError,
@@ -13,6 +14,7 @@ import {
   decodeMessage,
 } from './message-check.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
+import { CHECKSUM_HEADER, checksumOf } from './snapshot-checksum.ts'
 import { requestChunks } from './bodies.ts'
 
 /** How long the connection stays open after an error response. */
@@ -44,7 +46,7 @@ export class SnapshotReceiver {
     let message: Message
     let rest: Uint8Array
     try {
-      ;({ message, rest } = await readHead(chunks))
+      ;({ message, rest } = await readHead(chunks, headerOf(request.headers, CHECKSUM_HEADER)))
       checkSender(message)
       if (message.from !== senderId) throw new ProtocolError(`unexpected message from ${hexId(message.from)}`)
     } catch (error) {
@@ -134,7 +136,8 @@ interface Head {
   readonly rest: Uint8Array
 }
 
-async function readHead(chunks: AsyncGenerator<Uint8Array>): Promise<Head> {
+/** @param checksum empty if the sender gave none */
+async function readHead(chunks: AsyncGenerator<Uint8Array>, checksum: string): Promise<Head> {
   const reader = new ChunkReader()
   let sizeBytes = -1
   for (;;) {
@@ -145,6 +148,8 @@ async function readHead(chunks: AsyncGenerator<Uint8Array>): Promise<Head> {
     reader.push(chunk.value)
   }
   const end = reader.at + sizeBytes
+  if (checksum !== '' && checksum !== (await checksumOf([reader.bytes.subarray(reader.at, end)])))
+    throw new ProtocolError('wrong checksum')
   const message = decodeMessage(reader.bytes, reader.at, end)
   reader.at = end
   return { message, rest: reader.takeRest() }
