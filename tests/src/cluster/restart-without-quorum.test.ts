@@ -2,7 +2,17 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { etcdserverpb, healthpb } from '@etcd-ts/api'
-import { ClusterProcess, GrpcClient, freeAfter, makeTempDir, ourCtlCommand } from '@etcd-ts/testkit'
+import { dataPaths } from '@etcd-ts/data-dir'
+import {
+  ClusterProcess,
+  GrpcClient,
+  ServerProcess,
+  freeAfter,
+  makeTempDir,
+  ourCtlCommand,
+  ourUtlCommand,
+} from '@etcd-ts/testkit'
+import { Site, founded, leaveRows } from '../corruption/member-origins.ts'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { runWell } from '../ctl/run-tool.ts'
 
@@ -45,5 +55,32 @@ void test(
       (await grpc.call(etcdserverpb.MaintenanceService.Status, {})).errors.join(),
       /not ready/,
     )
+  },
+)
+
+void test(
+  'a member that etcd has restored serves the backup before its peers start',
+  { skip: skipUnlessOurs },
+  async (t) => {
+    const old = await Site.create(t)
+    await founded(t, old)
+    const dataDir = join(makeTempDir(t), 'restored')
+    const server = await ServerProcess.create(t, { dataDir })
+    await runWell(
+      ourUtlCommand(),
+      'snapshot',
+      'restore',
+      old.paths.db,
+      '--skip-hash-check',
+      `--data-dir=${dataDir}`,
+      `--initial-advertise-peer-urls=${server.peerUrl}`,
+      `--initial-cluster=default=${server.peerUrl},${old.listing}`,
+    )
+    await leaveRows(dataPaths(dataDir), { version: '3.7.0', term: 1 })
+    server.spawn()
+    await server.log.waitFor(/rejecting clients until|serving clients before/, { timeoutMs: 60_000 })
+    const client = new GrpcClient(server.endpoint)
+    freeAfter(t, () => client.close())
+    assert.equal((await client.call(Range, { key: Buffer.from('first'), serializable: true })).count, 1)
   },
 )

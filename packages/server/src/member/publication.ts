@@ -1,6 +1,7 @@
 import { hexId } from '@etcd-ts/api'
-import { attributesJson } from '@etcd-ts/data-dir'
+import { attributesJson, isOfRestore } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
+import type { MemoryStorage } from '@etcd-ts/raft'
 import { MIN_CLUSTER_VERSION, type ServerConfig } from '../config/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { VersionGate } from '../membership/cluster-version.ts'
@@ -57,15 +58,21 @@ export async function publish(parts: PublicationParts, signal: AbortSignal): Pro
 /**
  * Whether the applied state has been current at some time since the member was added. An earlier state may predate
  * `auth enable`. Only the member itself publishes its client URLs, so that entry follows all that were committed before it
- * first started.
+ * first started. The state of a restore counts too: it was current when it was saved, with the permissions of that time.
  */
 export function hasBeenCurrent({
   memberId,
   cluster,
+  log,
+  loop,
 }: {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'member'>
+  readonly log: Pick<MemoryStorage, 'snapshot'>
+  readonly loop: Pick<RaftLoop, 'appliedIndex'>
 }): boolean {
+  const { metadata } = log.snapshot()
+  if (isOfRestore(metadata) && loop.appliedIndex === metadata.index) return true
   return (cluster.member(memberId)?.clientUrls.length ?? 0) > 0
 }
 
