@@ -10,6 +10,11 @@ type Edit = readonly [file: string, text: string, replacement: string]
 const earlyVotes: Edit = ['/raft.js', '!this.options.unsafeEarlyVoteRequests', 'false']
 const noOwnVote: Edit = ['/election.js', '!role.votes.has(raft.id)', 'false']
 const noImpliedCommit: Edit = ['/raft.js', 'log.committed === 0', 'true']
+/** These checks would end the search before any harm is done. */
+const onlyConsequences: Edit[] = [
+  ['/group.js', 'claim !== undefined', 'false'],
+  ['/group.js', 'this.#checkMatches(next, before)', ''],
+]
 const SEARCH = 'search/search.test.js'
 const RAFT_SIMULATION = '../../../packages/raft/dist/simulation/simulation.test.js'
 
@@ -28,15 +33,21 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
   },
   {
     rule: 'a leader has its term on disk',
-    // Without the checks of claims and matches, which would stop the search before the second election.
+    // With a proposal, the search finds the fault of the next case first.
     edits: [
       earlyVotes,
       noOwnVote,
-      ['/group.js', 'claim !== undefined', 'false'],
-      ['/group.js', 'this.#checkMatches(next, before)', ''],
+      ...onlyConsequences,
+      ['/bounds.js', 'timeout: 2, proposal: 1', 'timeout: 2'],
     ],
     run: [SEARCH, 'elections'],
     finds: /is won twice/,
+  },
+  {
+    rule: 'vote requests wait for the disk',
+    edits: [earlyVotes, ...onlyConsequences],
+    run: [SEARCH, 'elections'],
+    finds: /lacks committed entry/,
   },
   {
     rule: 'vote requests wait for the disk',

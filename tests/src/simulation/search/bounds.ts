@@ -46,7 +46,7 @@ const diskCopies = {
 
 /** The searches of CI. */
 export const shortBounds: Record<string, Bounds> = {
-  elections: { ...elections, faulty: 3 },
+  elections: { ...elections, faulty: 3, budget: { ...elections.budget, partition: 1 } },
   growth: { ...growth, faulty: 3 },
   snapshots: { ...snapshots, faulty: 1 },
   diskCopies: { ...diskCopies, faulty: 1 },
