@@ -67,9 +67,11 @@ const changes: [(job: Job) => Partial<Job>, object][] = [
   [({ steps }) => ({ steps: steps.toReversed() }), { steps: [b, a] }],
   [({ steps }) => ({ steps: steps.slice(1) }), { steps: [b] }],
   [({ steps }) => ({ steps: [{ n: 0 }, ...steps] }), { steps: [{ n: 0 }, a, b] }],
-  [({ steps }) => ({ steps: steps.with(1, { n: 9 }) }), { steps: [a, { ...b, n: 9 }] }],
-  [({ steps }) => ({ steps: steps.map(({ n }) => ({ n: -n })) }), /elements of steps would lose fields/],
-  [({ wait }) => ({ wait: wait + 1000 }), /transforms wait.*without a schema/],
+  [({ steps }) => ({ steps: steps.with(1, { ...steps[1], n: 9 }) }), { steps: [a, { ...b, n: 9 }] }],
+  [({ steps }) => ({ steps: steps.with(1, { n: 9 }) }), { steps: [a, { n: 9 }] }],
+  [({ steps }) => ({ steps: structuredClone(steps).reverse() }), { steps: [b, a] }],
+  [({ steps }) => ({ steps: steps.map(({ n }) => ({ n: -n })) }), { steps: [{ n: -1 }, { n: -2 }] }],
+  [({ wait }) => ({ wait: wait + 1000 }), { wait: 6000 }],
   [() => ({ name: 7 as never }), /name: /],
 ]
 
@@ -98,7 +100,7 @@ void test('json(schema)', async (t) => {
       await assert.rejects(storeOf(date).put('date', new Date()), /could not be read back.*coerce/)
       assert.equal(await etcd.exists('date'), false)
       await check(ms, 5, (same) => same, 5)
-      await check<number>(ms, 5, (wait) => 2 * wait, /transforms the value/)
+      await check<number>(ms, 5, (wait) => 2 * wait, 10_000)
       await check<number>(parsed, '5', (n) => String(n + 1), '6')
       for (const [change, to] of changes) {
         const expected = to instanceof RegExp ? to : { ...stored, ...to }
@@ -107,6 +109,33 @@ void test('json(schema)', async (t) => {
       }
     })
   }
+
+  await t.test('the result alone is stored if what is kept would hide it', async () => {
+    const url = z.string().nullish()
+    const proxy = z
+      .object({ proxy: url, old: url })
+      .transform(({ proxy, old }) => ({ proxy: proxy ?? old ?? null }))
+    await check(proxy, { old: 'a' }, () => ({ proxy: null }), { proxy: null })
+    const versions = z.union([
+      z.object({ version: z.literal(2), ms: z.number() }),
+      z.object({ version: z.literal(1), s: z.number() }).transform(({ s }) => ({ version: 2, ms: toMs(s) })),
+    ])
+    await check<object>(versions, { version: 1, s: 5 }, (value) => ({ ...value, ms: 7 }), {
+      version: 2,
+      ms: 7,
+    })
+  })
+
+  await t.test('a random default is stored once the function has seen it', async () => {
+    await raw.put('k', [{ newer: 1 }])
+    let seen: object[] = []
+    await storeOf<object[]>(z.array(z.object({ id: z.number().default(Math.random) }))).update('k', (all) => [
+      ...(seen = all!),
+      {},
+    ])
+    // This also shows that the symbols are gone.
+    assert.deepEqual((await raw.get('k')).value, [{ ...seen[0], newer: 1 }, {}])
+  })
 
   await t.test('an invalid result is not stored as null', async () => {
     await check(z.number().nullable(), 1, () => NaN, /NaN/)
@@ -128,7 +157,8 @@ void test('json(schema)', async (t) => {
       shape.transform((job) => new Timer(job)),
       shape.transform((job) => ({ ...job, wait: toMs(job.wait), reads: reads++ })),
     ]) {
-      await check<Timer>(schema, stored, (job) => Object.assign(job, { wait: 6000 }), /transforms wait/)
+      await check<Timer>(schema, stored, (job) => Object.assign(job, { wait: 6 }), { ...stored, wait: 6 })
+      await raw.put('k', stored)
       await storeOf<Timer>(schema).update('k', (job) => Object.assign(job!, { name: 'y' }))
       const { value } = await raw.get('k')
       assert.deepEqual({ ...(value as object), reads }, { ...stored, name: 'y', reads })
@@ -138,11 +168,17 @@ void test('json(schema)', async (t) => {
   await t.test('elements that cannot be told apart keep their unknown fields', async () => {
     const steps = z.array(z.object({ n: z.number() }))
     const rest = (all: unknown[]) => all.slice(1)
-    await check(steps, [a, { ...b, n: a.n }], rest, /would lose fields/)
+    await check(steps, [a, { ...b, n: a.n }], rest, [{ ...b, n: a.n }])
     await check(steps, [b, a, { n: a.n }], rest, [a, { n: a.n }])
     await check(z.array(z.object({ n: z.coerce.bigint() })), [a, b], rest, [b])
     await check(steps, [a, a], rest, [a])
-    await check(steps.transform(rest), [a, a, b], rest, /would lose fields/)
+    await check<unknown[]>(steps, [a, { ...b, n: a.n }], (all) => rest(structuredClone(all)), [{ n: 1 }])
+    await check<object[]>(
+      z.array(steps.element.readonly()).readonly(),
+      [a, b],
+      ([, last]) => [{ ...last, n: 3 }],
+      [{ ...b, n: 3 }],
+    )
     await check(
       steps.transform((all) => all.slice(-2)),
       [{ n: 1 }, { n: 2 }, { n: 3 }],
@@ -161,13 +197,11 @@ void test('json(schema)', async (t) => {
     await check<string[]>(sorted, ['b', 'a'], (names) => names.slice(1), ['b'])
     const renamed = z.object({ user_id: z.number() }).transform(({ user_id }) => ({ id: user_id }))
     await check<{ id: number }>(renamed, { user_id: 1 }, ({ id }) => ({ user_id: id + 1 }), { user_id: 2 })
-    await check(renamed, { user_id: 1 }, () => ({ id: 2 }), /transforms id/)
+    await check(renamed, { user_id: 1 }, () => ({ id: 2 }), /user_id/)
     for (const id of [2n ** 53n + 1n, 2n ** 128n]) {
       await etcd.put('k', `{"at":1,"id":${id}}`)
-      await assert.rejects(
-        storeOf(day).update('k', (same) => same),
-        new RegExp(`${id} would be rounded`),
-      )
+      await storeOf<object>(day).update('k', (value) => ({ ...value, note: '"1.0' }))
+      assert.equal((await etcd.get('k')).value, `{"at":1,"id":${id},"note":"\\"1.0"}`)
     }
   })
 })

@@ -1,5 +1,5 @@
 import { bytesOf, textOf } from '@etcd-ts/api'
-import { updatedJson } from './json-update.ts'
+import { type Edit, editJson } from './json-update/json-update.ts'
 
 /**
  * Converts a store's values to bytes and back. `Written` is the type that `put` takes and `Read` the type that `get`
@@ -10,8 +10,8 @@ export interface Codec<Read, Written = Read> {
   encode(value: Written): Uint8Array
   /** Decodes stored bytes. `bytes` is a view into a shared buffer: copy whatever the result keeps. */
   decode(bytes: Uint8Array): Read
-  /** Replaces `encode` when `update` changes an existing value. @internal */
-  encodeUpdate?(value: Written, stored: Uint8Array): Uint8Array
+  /** Replaces both when `update` changes an existing value. @internal */
+  beginUpdate?(stored: Uint8Array): Edit
 }
 
 /**
@@ -46,8 +46,13 @@ export function json<Value>(): Codec<Value>
  * ```
  *
  * The schema's input is stored. Defaults and transformations are applied when it is read. A value that could not be
- * read back, such as that of `z.date()`, is rejected. `update` leaves what its function did not change as it is stored,
- * including fields that the schema does not know, and fails where it cannot.
+ * read back, such as that of `z.date()`, is rejected. `update` follows three rules:
+ *
+ * - What its function left unchanged keeps its stored form. What it changed is stored as `put` would store it.
+ * - Fields that the schema does not know stay with the object that had them. The root is always the same object. Any other
+ *   may be moved, modified or copied with `...`, for which it carries a symbol while the function runs. One that is rebuilt
+ *   or cloned, and changed, is a new object.
+ * - If what is kept would change how the result reads back, the result alone is stored.
  */
 export function json<Read, Written>(schema: StandardSchema<Written, Read>): Codec<Read, Written>
 export function json(schema?: StandardSchema<unknown, unknown>): Codec<unknown> {
@@ -76,8 +81,8 @@ export function json(schema?: StandardSchema<unknown, unknown>): Codec<unknown> 
     decode: (value) => read(JSON.parse(textOf(value))),
   }
   // Not enumerable, so that a codec such as `{ ...json(schema), encode }` does not inherit it.
-  return Object.defineProperty(codec, 'encodeUpdate', {
-    value: (value: unknown, stored: Uint8Array) => encode(updatedJson(read, textOf(stored), value)),
+  return Object.defineProperty(codec, 'beginUpdate', {
+    value: (stored: Uint8Array) => editJson(codec, stored),
   })
 }
 

@@ -6,6 +6,7 @@ import type { Codec } from './codecs.ts'
 import type { Entry } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import { InvalidValueError, textOfError } from './invalid-value.ts'
+import type { Edit } from './json-update/json-update.ts'
 import { bytesOfKey, endOfPrefix, isKeys, type Key, type Keys } from './keys.ts'
 import { withToJson } from './to-json.ts'
 
@@ -69,13 +70,15 @@ export class Keyspace<Read, Written> {
     return textOf(this.prefix.length === 0 ? key : key.subarray(this.prefix.length))
   }
 
-  /**
-   * @param stored the value from which `update` has derived this one
-   * @throws EtcdError `invalidValue` if the codec rejects the value
-   */
-  encode(key: Key, value: Written, stored?: Uint8Array): Uint8Array {
+  /** For a codec whose result of an update depends on the stored value, which must be valid. */
+  beginUpdate(stored: Uint8Array): Edit | undefined {
+    return this.#codec.beginUpdate?.(stored)
+  }
+
+  /** @throws EtcdError `invalidValue` if the codec rejects the value */
+  encode(key: Key, value: Written, edit?: Edit): Uint8Array {
     try {
-      return (stored && this.#codec.encodeUpdate?.(value, stored)) ?? this.#codec.encode(value)
+      return (edit ?? this.#codec).encode(value)
     } catch (cause) {
       const name = typeof key === 'string' ? key : textOf(key)
       throw new EtcdError('invalidValue', `cannot write ${JSON.stringify(name)}: ${textOfError(cause)}`, {

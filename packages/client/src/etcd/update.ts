@@ -40,9 +40,16 @@ export async function update<Read, Written>(
   try {
     for (;;) {
       const entry = decoded(space, name, state)
-      const changed = await change(entry.value, entry)
-      if (changed === undefined) return entry
-      const put = { put: key, value: space.encode(key, changed, state.value), lease }
+      const edit = state.value && space.beginUpdate(state.value)
+      if (edit !== undefined) Object.assign(entry, { value: edit.value })
+      let value: Uint8Array
+      try {
+        const changed = await change(entry.value, entry)
+        if (changed === undefined) return entry
+        value = space.encode(key, changed, edit)
+      } finally {
+        edit?.end()
+      }
       if (turn === undefined) {
         turn = await takeTurn(calls, textOf(space.keyOf(key)), limits())
         if (turn.latest !== undefined && turn.latest.revision !== state.revision) {
@@ -53,7 +60,7 @@ export async function update<Read, Written>(
       const keepLease = lease === undefined && state.revision > 0
       const guards = { ...limits(), ifRevision: state.revision, holding }
       try {
-        const steps = [{ ...put, keepLease }, { get: key }] as const
+        const steps = [{ put: key, value, lease, keepLease }, { get: key }] as const
         const [, written] = await changeIf(raw, key, steps, guards, unchanged(key, state.revision))
         turn.end(written)
         return afterWrite(() => decoded(space, name, written))

@@ -1,0 +1,121 @@
+/**
+ * What `update` stores with `json(schema)`, whose documentation has the rules. The function sees the schema's output, but
+ * its input is stored, and a schema cannot be run backwards. So the result is merged with the stored JSON, and read back.
+ */
+import { bytesOf, textOf } from '@etcd-ts/api'
+import { type Origin, Origins } from './origins.ts'
+import {
+  at,
+  fieldsOf,
+  groupBy,
+  isPlain,
+  mapped,
+  parseExact,
+  print,
+  rounded,
+  stringifyExact,
+} from './values.ts'
+
+/** One attempt of `update` to change an existing value. */
+export interface Edit {
+  /** The argument of the function. */
+  readonly value: unknown
+  encode(result: unknown): Uint8Array
+  end(): void
+}
+
+/** What a merge keeps: the stored form of known fields, also the unknown fields, or also the absence of defaults. */
+type Kept = 'forms' | 'fields' | 'all'
+
+const REJECTED = Symbol('rejected')
+
+export function editJson(
+  codec: { encode(value: unknown): Uint8Array; decode(bytes: Uint8Array): unknown },
+  bytes: Uint8Array,
+): Edit {
+  const read = (input: unknown): unknown => {
+    try {
+      return codec.decode(codec.encode(mapped(input, rounded)))
+    } catch {
+      return REJECTED
+    }
+  }
+  const stored = parseExact(textOf(bytes))
+  const rotated = mapped(stored, (part) =>
+    Array.isArray(part) ? part.slice(1).concat(part.slice(0, 1)) : part,
+  )
+  const origins = new Origins()
+  const [value, root] = origins.trace(codec.decode(bytes), stored, read(rotated), true)
+  const isIdempotent = print(read(value)) === root.text
+  const encode = (result: unknown): Uint8Array => {
+    const alone = read(result)
+    // A schema that changes its own output, such as seconds to milliseconds, must not get the unchanged parts again.
+    const known = isIdempotent ? result : merge(origins, 'forms', result, root, true)
+    for (const kept of ['all', 'fields'] as const) {
+      const merged = merge(origins, kept, result, root, true)
+      const [expected, actual, again] = [known, merged, known].map(read)
+      if (actual !== REJECTED && readsBack([actual, result, alone, expected, again]))
+        return bytesOf(stringifyExact(merged))
+    }
+    return codec.encode(mapped(result))
+  }
+  return { value, encode, end: () => origins.clear() }
+}
+
+/** @param isSame whether `value` is the object of `base`, and not only in its place */
+function merge(
+  origins: Origins,
+  kept: Kept,
+  value: unknown,
+  base: Origin | undefined,
+  isSame: boolean,
+): unknown {
+  const stored = base?.stored
+  const isUnchanged = print(value) === base?.text
+  const part = (value: unknown, base: Origin | undefined, isSame: boolean): unknown => {
+    const origin = origins.of(value, base)
+    const isInPlace = isSame && (Array.isArray(value) || print(value) === base?.text)
+    return merge(origins, kept, value, origin ?? base, origin !== undefined || isInPlace)
+  }
+  if (isUnchanged && stored === undefined) return isSame && kept === 'all' ? undefined : value
+  if (Array.isArray(value) && (Array.isArray(stored) || !isUnchanged)) {
+    const before = [...(base?.parts.values() ?? [])]
+    const traced = new Set(value.map((element) => origins.of(element)))
+    const isInOrder =
+      isUnchanged && value.every((element, i) => (origins.of(element) ?? before[i]) === before[i])
+    if (isInOrder && isSame && kept === 'all') return stored
+    // The other elements are found by value. Of several equal ones, the function may have removed any.
+    const untraced = groupBy(
+      before.filter((origin) => !traced.has(origin)),
+      ({ text }) => text,
+    )
+    return value.map((element: unknown, i) => {
+      const equal = untraced.get(print(element))
+      const merged = part(element, equal?.[0] ?? before[i], isSame && equal?.length === 1)
+      return merged === undefined ? element : merged
+    })
+  }
+  const fields = isPlain(stored) || (isPlain(value) && !isUnchanged) ? fieldsOf(value) : undefined
+  if (fields === undefined) return isUnchanged ? stored : value
+  const own = isSame && kept !== 'forms' && isPlain(stored) ? stored : {}
+  const entries = Object.keys({ ...own, ...fields }).map((name) => {
+    const isKnown = Object.hasOwn(fields, name) || base?.parts.has(name)
+    return [name, isKnown ? part(at(fields, name), base?.parts.get(name), isSame) : own[name]]
+  })
+  return Object.fromEntries(entries.filter(([, field]) => field !== undefined))
+}
+
+/**
+ * Whether each part of `actual` is what the function returned, or what the schema makes of that in any case. Where two
+ * readings differ (`expected` and `again`), the schema makes the part up, for example from the clock.
+ */
+function readsBack(readings: readonly unknown[]): boolean {
+  const [actual, result, alone, expected, again] = readings.map((value) => print(value))
+  if (actual === result || actual === alone) return true
+  const views = readings.map((value) => (Array.isArray(value) ? (value as object) : fieldsOf(value)))
+  if (views[0] === undefined || views[1] === undefined)
+    return alone !== result && (actual === expected || expected !== again)
+  return Object.keys({ ...views[0], ...views[1] }).every((name) =>
+    readsBack(views.map((view, i) => (readings[i] === REJECTED ? REJECTED : at(view, name)))),
+  )
+}
