@@ -64,7 +64,36 @@ void test('a task wakes one of 50 idle workers', async (t) => {
   await Promise.all([etcd.close(), ...workers])
 })
 
+void test('a successful task revokes its lease once', async (t) => {
+  const [etcd, metric] = await metered(t)
+  const queue = new Queue(etcd)
+  const add = (): Promise<void> => queue.add('')
+  for (let i = 0; i < 20; i++) {
+    await add()
+    const task = await queue.take(LONG)
+    await task.done()
+    await task.release()
+  }
+  assert.equal(await metric(/^grpc_server_started_total.*LeaseRevoke/), 20)
+  const misspelt = { delay: 600, signal: t.signal }
+  await assert.rejects(queue.add('', misspelt), /did you mean "delaySeconds"/)
+})
+
 onServers('queue workers', ({ connect, storeFor, server }) => {
+  void test('work follows a release or dead letter that its handler has not awaited', async (t) => {
+    const queue = new Queue(storeFor(t), { retryDelaySeconds: 10_000 })
+    const stop = new AbortController()
+    for (const value of ['later', 'never']) await queue.add(value)
+    await queue.work(
+      (task) => {
+        void (task.value === 'later' ? task.release() : task.deadLetter('no'))
+        if (task.value === 'never') stop.abort()
+      },
+      { ...LONG, signal: stop.signal },
+    )
+    assert.deepEqual(await queue.count(), { ...EMPTY, delayed: 1, dead: 1 })
+  })
+
   void test('a delayed task keeps its ID and its place, and each task is counted once', async (t) => {
     const store = storeFor(t)
     const queue = new Queue(store)

@@ -38,6 +38,7 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   lease: 'leaseId',
   keepLease: 'ignoreLease',
   ttl: 'ttlSeconds expire expires',
+  delaySeconds: 'delay delayMs delayMillis delaySec delaySecs retryDelay retryDelaySeconds',
   serializable: 'consistency linearizable',
   sort: 'sortBy sortTarget',
   reverse: 'order sortOrder descend descending',

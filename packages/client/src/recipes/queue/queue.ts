@@ -133,9 +133,13 @@ export class Queue<Read, Written> {
    * Appends a task. If the response is lost, the request is sent again; a task that was finished in between is then
    * delivered once more, with the same `id`.
    *
-   * @returns the task's `id`
+   * @returns the task's `id`. The promise can also be returned as a `Promise<void>`
    * @throws RangeError if `ttl` would delete the task before its delay ends
    */
+  add<Id extends string | void = string>(value: Written, options?: AddOptions): Promise<Id>
+  /** A subclass or a stand-in need not return the ID. */
+  // oxlint-disable-next-line typescript/no-explicit-any -- no other type is compatible with both `string` and `void`
+  add(value: Written, options?: AddOptions): Promise<any>
   async add(value: Written, options: AddOptions = {}): Promise<string> {
     ADD.check(options)
     const { holding, ttl, lease, signal, timeoutMs } = options

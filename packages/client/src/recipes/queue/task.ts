@@ -60,6 +60,7 @@ export class Task<Value> implements Claim, AsyncDisposable {
   readonly #keys: QueueKeys
   readonly #taken: Taken
   readonly #policy: RetryPolicy
+  #givingUp: Promise<void> | undefined
 
   /** @internal Use `Queue.take`. */
   constructor(keys: QueueKeys, taken: Taken, value: Value, policy: RetryPolicy) {
@@ -89,6 +90,15 @@ export class Task<Value> implements Claim, AsyncDisposable {
    * was its last attempt. Has no effect if the task is no longer held.
    */
   async release(options: ReleaseOptions = {}): Promise<void> {
+    await (this.#givingUp = this.#release(options))
+  }
+
+  /** @internal The latest call of `release` or `deadLetter`, which a handler of `work` may not have awaited. */
+  get givingUp(): Promise<void> | undefined {
+    return this.#givingUp
+  }
+
+  async #release(options: ReleaseOptions): Promise<void> {
     RELEASE.check(options)
     const { reason, delaySeconds, signal, timeoutMs } = options
     const seconds = delaySeconds === undefined ? undefined : secondsOf('delaySeconds', delaySeconds)
@@ -115,7 +125,10 @@ export class Task<Value> implements Claim, AsyncDisposable {
    */
   async deadLetter(reason: unknown, options?: Limits): Promise<void> {
     DEAD_LETTER.check(options)
-    await this.#end((limits) => this.#keys.bury(this.#taken, textOfError(reason), limits), options)
+    await (this.#givingUp = this.#end(
+      (limits) => this.#keys.bury(this.#taken, textOfError(reason), limits),
+      options,
+    ))
   }
 
   /** For `JSON.stringify`: `id`, `value`, `attempt` and `revision`. */

@@ -102,10 +102,12 @@ class Slot<Value> {
     const { store, handler } = this.#worker
     try {
       await handler(task)
-      await acknowledge(task)
+      await (task.givingUp ?? acknowledge(task))
     } catch (reason) {
       const [id, text] = [task.id, textOfError(reason)].map((each) => JSON.stringify(each))
       store.clientLog.warn(`attempt ${task.attempt} of the task ${id} failed: ${text}`)
+      // The handler's own decision comes first. If that failed, the task is still held.
+      await task.givingUp?.catch(() => undefined)
       await task.release({ reason })
     }
   }
