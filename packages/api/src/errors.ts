@@ -9,6 +9,7 @@ const code = {
   resourceExhausted: 8,
   failedPrecondition: 9,
   outOfRange: 11,
+  unimplemented: 12,
   unavailable: 14,
   dataLoss: 15,
   unauthenticated: 16,
@@ -18,7 +19,12 @@ const code = {
 export interface ErrorRow {
   readonly code: number
   readonly text: string
+  /** `failed` if a write that ends with this error has had no effect, and never will. */
+  readonly outcome: 'failed' | 'unknown'
 }
+
+const rejection = (code: number, text: string): ErrorRow => ({ code, text, outcome: 'failed' })
+const inDoubt = (code: number, text: string): ErrorRow => ({ code, text, outcome: 'unknown' })
 
 /**
  * Every error that etcd 3.5 returns to a v3 client, by reason.
@@ -29,144 +35,169 @@ export interface ErrorRow {
  */
 export const errorTable = {
   // Keys and transactions
-  emptyKey: { code: code.invalidArgument, text: 'etcdserver: key is not provided' },
-  keyNotFound: { code: code.invalidArgument, text: 'etcdserver: key not found' },
-  valueProvided: { code: code.invalidArgument, text: 'etcdserver: value is provided' },
-  leaseProvided: { code: code.invalidArgument, text: 'etcdserver: lease is provided' },
-  tooManyOps: { code: code.invalidArgument, text: 'etcdserver: too many operations in txn request' },
-  duplicateKey: { code: code.invalidArgument, text: 'etcdserver: duplicate key given in txn request' },
-  invalidSortOption: { code: code.invalidArgument, text: 'etcdserver: invalid sort option' },
-  compacted: { code: code.outOfRange, text: 'etcdserver: mvcc: required revision has been compacted' },
-  futureRevision: { code: code.outOfRange, text: 'etcdserver: mvcc: required revision is a future revision' },
-  noSpace: { code: code.resourceExhausted, text: 'etcdserver: mvcc: database space exceeded' },
-  watchCanceled: { code: code.canceled, text: 'etcdserver: watch canceled' },
+  emptyKey: rejection(code.invalidArgument, 'etcdserver: key is not provided'),
+  keyNotFound: rejection(code.invalidArgument, 'etcdserver: key not found'),
+  valueProvided: rejection(code.invalidArgument, 'etcdserver: value is provided'),
+  leaseProvided: rejection(code.invalidArgument, 'etcdserver: lease is provided'),
+  tooManyOps: rejection(code.invalidArgument, 'etcdserver: too many operations in txn request'),
+  duplicateKey: rejection(code.invalidArgument, 'etcdserver: duplicate key given in txn request'),
+  invalidSortOption: rejection(code.invalidArgument, 'etcdserver: invalid sort option'),
+  compacted: rejection(code.outOfRange, 'etcdserver: mvcc: required revision has been compacted'),
+  futureRevision: rejection(code.outOfRange, 'etcdserver: mvcc: required revision is a future revision'),
+  // A member may raise the alarm after it has applied the write.
+  noSpace: inDoubt(code.resourceExhausted, 'etcdserver: mvcc: database space exceeded'),
+  watchCanceled: inDoubt(code.canceled, 'etcdserver: watch canceled'),
 
   // Leases
-  leaseNotFound: { code: code.notFound, text: 'etcdserver: requested lease not found' },
-  leaseExist: { code: code.failedPrecondition, text: 'etcdserver: lease already exists' },
-  leaseTtlTooLarge: { code: code.outOfRange, text: 'etcdserver: too large lease TTL' },
-  notPrimaryLessor: { code: code.unknown, text: 'not a primary lessor' },
+  leaseNotFound: rejection(code.notFound, 'etcdserver: requested lease not found'),
+  leaseExist: rejection(code.failedPrecondition, 'etcdserver: lease already exists'),
+  leaseTtlTooLarge: rejection(code.outOfRange, 'etcdserver: too large lease TTL'),
+  notPrimaryLessor: inDoubt(code.unknown, 'not a primary lessor'),
 
   // Members
-  memberExist: { code: code.failedPrecondition, text: 'etcdserver: member ID already exist' },
-  peerUrlExist: { code: code.failedPrecondition, text: 'etcdserver: Peer URLs already exists' },
-  memberNotEnoughStarted: {
-    code: code.unknown,
-    text: 'etcdserver: re-configuration failed due to not enough started members',
-  },
-  memberBadUrls: { code: code.invalidArgument, text: 'etcdserver: given member URLs are invalid' },
-  memberNotFound: { code: code.notFound, text: 'etcdserver: member not found' },
-  memberNotLearner: { code: code.failedPrecondition, text: 'etcdserver: can only promote a learner member' },
-  learnerNotReady: {
-    code: code.failedPrecondition,
-    text: 'etcdserver: can only promote a learner member which is in sync with leader',
-  },
-  tooManyLearners: { code: code.failedPrecondition, text: 'etcdserver: too many learner members in cluster' },
-  notSupportedForLearner: { code: code.unavailable, text: 'etcdserver: rpc not supported for learner' },
-  badLeaderTransferee: { code: code.failedPrecondition, text: 'etcdserver: bad leader transferee' },
-  timeoutLeaderTransfer: {
-    code: code.unknown,
-    text: 'etcdserver: request timed out, leader transfer took too long',
-  },
+  memberExist: rejection(code.failedPrecondition, 'etcdserver: member ID already exist'),
+  peerUrlExist: rejection(code.failedPrecondition, 'etcdserver: Peer URLs already exists'),
+  memberNotEnoughStarted: rejection(
+    code.unknown,
+    'etcdserver: re-configuration failed due to not enough started members',
+  ),
+  memberBadUrls: rejection(code.invalidArgument, 'etcdserver: given member URLs are invalid'),
+  memberNotFound: rejection(code.notFound, 'etcdserver: member not found'),
+  memberNotLearner: rejection(code.failedPrecondition, 'etcdserver: can only promote a learner member'),
+  learnerNotReady: rejection(
+    code.failedPrecondition,
+    'etcdserver: can only promote a learner member which is in sync with leader',
+  ),
+  tooManyLearners: rejection(code.failedPrecondition, 'etcdserver: too many learner members in cluster'),
+  notSupportedForLearner: rejection(code.unavailable, 'etcdserver: rpc not supported for learner'),
+  badLeaderTransferee: rejection(code.failedPrecondition, 'etcdserver: bad leader transferee'),
+  timeoutLeaderTransfer: inDoubt(
+    code.unknown,
+    'etcdserver: request timed out, leader transfer took too long',
+  ),
 
   // The state of the cluster or of the responding member
-  noLeader: { code: code.unavailable, text: 'etcdserver: no leader' },
-  notLeader: { code: code.failedPrecondition, text: 'etcdserver: not leader' },
-  leaderChanged: { code: code.unavailable, text: 'etcdserver: leader changed' },
-  notCapable: { code: code.unavailable, text: 'etcdserver: not capable' },
-  stopped: { code: code.unavailable, text: 'etcdserver: server stopped' },
-  unhealthy: { code: code.unavailable, text: 'etcdserver: unhealthy cluster' },
-  corrupt: { code: code.dataLoss, text: 'etcdserver: corrupt cluster' },
-  clusterIdMismatch: { code: code.failedPrecondition, text: 'etcdserver: cluster ID mismatch' },
-  invalidClientApiVersion: { code: code.invalidArgument, text: 'etcdserver: invalid client api version' },
+  noLeader: rejection(code.unavailable, 'etcdserver: no leader'),
+  notLeader: rejection(code.failedPrecondition, 'etcdserver: not leader'),
+  leaderChanged: inDoubt(code.unavailable, 'etcdserver: leader changed'),
+  notCapable: rejection(code.unavailable, 'etcdserver: not capable'),
+  stopped: inDoubt(code.unavailable, 'etcdserver: server stopped'),
+  unhealthy: rejection(code.unavailable, 'etcdserver: unhealthy cluster'),
+  corrupt: rejection(code.dataLoss, 'etcdserver: corrupt cluster'),
+  clusterIdMismatch: rejection(code.failedPrecondition, 'etcdserver: cluster ID mismatch'),
+  invalidClientApiVersion: rejection(code.invalidArgument, 'etcdserver: invalid client api version'),
 
   // Rejected, timed-out and canceled requests
-  requestTooLarge: { code: code.invalidArgument, text: 'etcdserver: request is too large' },
-  tooManyRequests: { code: code.unknown, text: 'etcdserver: too many requests' },
-  proposalDropped: { code: code.unknown, text: 'raft proposal dropped' },
-  timeout: { code: code.unavailable, text: 'etcdserver: request timed out' },
-  timeoutDueToLeaderFail: {
-    code: code.unavailable,
-    text: 'etcdserver: request timed out, possibly due to previous leader failure',
-  },
-  timeoutDueToConnectionLost: {
-    code: code.unavailable,
-    text: 'etcdserver: request timed out, possibly due to connection lost',
-  },
-  timeoutWaitAppliedIndex: {
-    code: code.unavailable,
-    text: 'etcdserver: request timed out, waiting for the applied index took too long',
-  },
-  requestCancelled: { code: code.unknown, text: 'etcdserver: request cancelled' },
-  canceled: { code: code.canceled, text: 'etcdserver: request canceled' },
-  deadlineExceeded: { code: code.deadlineExceeded, text: 'etcdserver: context deadline exceeded' },
-  contextCanceled: { code: code.canceled, text: 'context canceled' },
-  contextDeadlineExceeded: { code: code.deadlineExceeded, text: 'context deadline exceeded' },
+  requestTooLarge: rejection(code.invalidArgument, 'etcdserver: request is too large'),
+  tooManyRequests: rejection(code.unknown, 'etcdserver: too many requests'),
+  proposalDropped: rejection(code.unknown, 'raft proposal dropped'),
+  timeout: inDoubt(code.unavailable, 'etcdserver: request timed out'),
+  timeoutDueToLeaderFail: inDoubt(
+    code.unavailable,
+    'etcdserver: request timed out, possibly due to previous leader failure',
+  ),
+  timeoutDueToConnectionLost: inDoubt(
+    code.unavailable,
+    'etcdserver: request timed out, possibly due to connection lost',
+  ),
+  timeoutWaitAppliedIndex: inDoubt(
+    code.unavailable,
+    'etcdserver: request timed out, waiting for the applied index took too long',
+  ),
+  requestCancelled: inDoubt(code.unknown, 'etcdserver: request cancelled'),
+  canceled: inDoubt(code.canceled, 'etcdserver: request canceled'),
+  deadlineExceeded: inDoubt(code.deadlineExceeded, 'etcdserver: context deadline exceeded'),
+  contextCanceled: inDoubt(code.canceled, 'context canceled'),
+  contextDeadlineExceeded: inDoubt(code.deadlineExceeded, 'context deadline exceeded'),
 
   // Downgrade
-  downgradeInProcess: {
-    code: code.failedPrecondition,
-    text: 'etcdserver: cluster has a downgrade job in progress',
-  },
-  noInflightDowngrade: { code: code.failedPrecondition, text: 'etcdserver: no inflight downgrade job' },
-  invalidDowngradeTargetVersion: {
-    code: code.invalidArgument,
-    text: 'etcdserver: invalid downgrade target version',
-  },
-  wrongDowngradeVersionFormat: {
-    code: code.invalidArgument,
-    text: 'etcdserver: wrong downgrade target version format',
-  },
-  clusterVersionUnavailable: {
-    code: code.unavailable,
-    text: 'etcdserver: cluster version not found during downgrade',
-  },
-  unknownMethod: { code: code.unknown, text: 'etcdserver: unknown method' },
+  downgradeInProcess: rejection(
+    code.failedPrecondition,
+    'etcdserver: cluster has a downgrade job in progress',
+  ),
+  noInflightDowngrade: rejection(code.failedPrecondition, 'etcdserver: no inflight downgrade job'),
+  invalidDowngradeTargetVersion: rejection(
+    code.invalidArgument,
+    'etcdserver: invalid downgrade target version',
+  ),
+  wrongDowngradeVersionFormat: rejection(
+    code.invalidArgument,
+    'etcdserver: wrong downgrade target version format',
+  ),
+  clusterVersionUnavailable: inDoubt(
+    code.unavailable,
+    'etcdserver: cluster version not found during downgrade',
+  ),
+  unknownMethod: rejection(code.unknown, 'etcdserver: unknown method'),
 
   // Authentication and permissions
-  authNotEnabled: { code: code.failedPrecondition, text: 'etcdserver: authentication is not enabled' },
-  authFailed: {
-    code: code.invalidArgument,
-    text: 'etcdserver: authentication failed, invalid user ID or password',
-  },
-  authOldRevision: { code: code.invalidArgument, text: 'etcdserver: revision of auth store is old' },
-  invalidAuthToken: { code: code.unauthenticated, text: 'etcdserver: invalid auth token' },
-  invalidAuthManagement: { code: code.invalidArgument, text: 'etcdserver: invalid auth management' },
-  permissionDenied: { code: code.permissionDenied, text: 'etcdserver: permission denied' },
-  permissionNotGiven: { code: code.invalidArgument, text: 'etcdserver: permission not given' },
-  permissionNotGranted: {
-    code: code.failedPrecondition,
-    text: 'etcdserver: permission is not granted to the role',
-  },
-  rootUserNotExist: { code: code.failedPrecondition, text: 'etcdserver: root user does not exist' },
-  rootRoleNotExist: { code: code.failedPrecondition, text: 'etcdserver: root user does not have root role' },
-  userEmpty: { code: code.invalidArgument, text: 'etcdserver: user name is empty' },
-  userNotFound: { code: code.failedPrecondition, text: 'etcdserver: user name not found' },
-  userAlreadyExist: { code: code.failedPrecondition, text: 'etcdserver: user name already exists' },
-  roleEmpty: { code: code.invalidArgument, text: 'etcdserver: role name is empty' },
-  roleNotFound: { code: code.failedPrecondition, text: 'etcdserver: role name not found' },
-  roleAlreadyExist: { code: code.failedPrecondition, text: 'etcdserver: role name already exists' },
-  roleNotGranted: { code: code.failedPrecondition, text: 'etcdserver: role is not granted to the user' },
+  authNotEnabled: rejection(code.failedPrecondition, 'etcdserver: authentication is not enabled'),
+  authFailed: rejection(
+    code.invalidArgument,
+    'etcdserver: authentication failed, invalid user ID or password',
+  ),
+  authOldRevision: rejection(code.invalidArgument, 'etcdserver: revision of auth store is old'),
+  invalidAuthToken: rejection(code.unauthenticated, 'etcdserver: invalid auth token'),
+  invalidAuthManagement: rejection(code.invalidArgument, 'etcdserver: invalid auth management'),
+  permissionDenied: rejection(code.permissionDenied, 'etcdserver: permission denied'),
+  permissionNotGiven: rejection(code.invalidArgument, 'etcdserver: permission not given'),
+  permissionNotGranted: rejection(
+    code.failedPrecondition,
+    'etcdserver: permission is not granted to the role',
+  ),
+  rootUserNotExist: rejection(code.failedPrecondition, 'etcdserver: root user does not exist'),
+  rootRoleNotExist: rejection(code.failedPrecondition, 'etcdserver: root user does not have root role'),
+  userEmpty: rejection(code.invalidArgument, 'etcdserver: user name is empty'),
+  userNotFound: rejection(code.failedPrecondition, 'etcdserver: user name not found'),
+  userAlreadyExist: rejection(code.failedPrecondition, 'etcdserver: user name already exists'),
+  roleEmpty: rejection(code.invalidArgument, 'etcdserver: role name is empty'),
+  roleNotFound: rejection(code.failedPrecondition, 'etcdserver: role name not found'),
+  roleAlreadyExist: rejection(code.failedPrecondition, 'etcdserver: role name already exists'),
+  roleNotGranted: rejection(code.failedPrecondition, 'etcdserver: role is not granted to the user'),
 
   // The variants that Defragment, Snapshot, Hash and HashKV return before etcd 3.6, and one of Authenticate
-  adminUserEmpty: { code: code.unknown, text: 'auth: user name is empty' },
-  adminUserNotFound: { code: code.unknown, text: 'auth: user not found' },
-  adminInvalidToken: { code: code.unknown, text: 'auth: invalid auth token' },
-  adminPermissionDenied: { code: code.unknown, text: 'auth: permission denied' },
-  passwordForNoPasswordUser: {
-    code: code.unknown,
-    text: 'auth: authentication failed, password was given for no password user',
-  },
+  adminUserEmpty: rejection(code.unknown, 'auth: user name is empty'),
+  adminUserNotFound: rejection(code.unknown, 'auth: user not found'),
+  adminInvalidToken: rejection(code.unknown, 'auth: invalid auth token'),
+  adminPermissionDenied: rejection(code.unknown, 'auth: permission denied'),
+  passwordForNoPasswordUser: rejection(
+    code.unknown,
+    'auth: authentication failed, password was given for no password user',
+  ),
 
   // Lock and election
-  sessionExpired: { code: code.unknown, text: 'mutex: session is expired' },
-  leaderFieldMissing: { code: code.unknown, text: '"leader" field must be provided' },
-  electionNoLeader: { code: code.unknown, text: 'election: no leader' },
-  electionNotLeader: { code: code.unknown, text: 'election: not leader' },
+  sessionExpired: inDoubt(code.unknown, 'mutex: session is expired'),
+  leaderFieldMissing: rejection(code.unknown, '"leader" field must be provided'),
+  electionNoLeader: inDoubt(code.unknown, 'election: no leader'),
+  electionNotLeader: inDoubt(code.unknown, 'election: not leader'),
 
   // Health
-  unknownHealthService: { code: code.notFound, text: 'unknown service' },
+  unknownHealthService: rejection(code.notFound, 'unknown service'),
 } as const satisfies Record<string, ErrorRow>
+
+/** The errors of gRPC and of etcd-ts that have no reason of their own. `text` is how the message begins. */
+export const statusTable = {
+  diskFull: rejection(code.resourceExhausted, 'etcdserver: the disk of member'),
+  evictedBeforeStart: rejection(code.resourceExhausted, 'etcdserver: clients hold too much memory'),
+  evicted: inDoubt(code.canceled, 'etcdserver: clients hold too much memory'),
+  notReading: inDoubt(code.resourceExhausted, 'the client does not read'),
+  stalled: inDoubt(code.resourceExhausted, 'the client has read nothing of its response'),
+  headersTooLarge: rejection(code.resourceExhausted, 'request header list larger than max'),
+  // A proxy says the same of a response.
+  messageTooLarge: inDoubt(code.resourceExhausted, 'grpc: received message larger than max'),
+  responseTooLarge: inDoubt(code.resourceExhausted, 'grpc: trying to send message larger than max'),
+  missingService: rejection(code.unimplemented, 'unknown service'),
+  missingMethod: rejection(code.unimplemented, 'unknown method'),
+} as const satisfies Record<string, ErrorRow>
+
+/** The outcome of a write to which a server has responded with this status. Without a row, it is unknown. */
+export function outcomeOf(status: { readonly code: number; readonly message: string }): ErrorRow['outcome'] {
+  const reason = errorReason(status.message)
+  if (reason !== undefined) return errorTable[reason].outcome
+  const matches = ({ code, text }: ErrorRow): boolean =>
+    code === status.code && status.message.startsWith(text)
+  return Object.values(statusTable).find(matches)?.outcome ?? 'unknown'
+}
 
 /** Why a request failed: a row of `errorTable`. */
 export type ErrorReason = keyof typeof errorTable

@@ -3,7 +3,15 @@ export { decodeBase64 } from './base64.ts'
 export { bytesOf, textOf } from './byte-text.ts'
 export type { AnyCodec, Codec, Field, Service, ServiceMethod } from './codec.ts'
 export { editDistance } from './edit-distance.ts'
-export { ApiError, errorReason, errorTable, type ErrorReason, type ErrorRow } from './errors.ts'
+export {
+  ApiError,
+  errorReason,
+  errorTable,
+  outcomeOf,
+  statusTable,
+  type ErrorReason,
+  type ErrorRow,
+} from './errors.ts'
 export { GoFlagError, parseGoFlags, splitGoFlag } from './go-flags.ts'
 export {
   formatDuration,

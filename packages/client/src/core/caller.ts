@@ -23,7 +23,7 @@ import {
   sleep,
   TIMER_MS_MAX,
 } from './clock.ts'
-import { clientError, statusText } from './errors.ts'
+import { clientError, statusText, withSizeChecked } from './errors.ts'
 import { Log, type Logger } from './log.ts'
 import { checkMessage } from '../options/messages.ts'
 import { LIMITS, settingsShape } from '../options/shape.ts'
@@ -176,6 +176,7 @@ export class Caller {
     const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : deadlineOf(clock, timeoutMs)
     const call: Call = {
       idempotence,
+      retryPolicy,
       signal,
       requireLeader,
       attemptsMax: retryPolicy.attemptsMax ?? Infinity,
@@ -198,10 +199,12 @@ export class Caller {
         timeline.observe(method.path, request, response, seen, this.log)
         return response
       } catch (error) {
-        await this.#prepareRetry(call, error, token).catch((failure: unknown) => {
-          call.authRetry = undefined
-          return retryPolicy.backOff(failure)
-        })
+        await this.#prepareRetry(call, withSizeChecked(error, bytes.length), token).catch(
+          (failure: unknown) => {
+            call.authRetry = undefined
+            return retryPolicy.backOff(failure)
+          },
+        )
       }
     }
   }
@@ -223,6 +226,7 @@ export class Caller {
     }
     const isRetryable = mayFailOver(error, call.idempotence) || (this.#quorum > 1 && isFromLearner(failure))
     if (!this.retries || call.failures >= call.attemptsMax || !isRetryable) throw failure
+    call.retryPolicy.record?.(failure)
     // Fail over without delay until a majority of the endpoints has been tried.
     if (call.failures % this.#quorum === 0) await this.#pause(this.#remaining(call))
   }
@@ -330,6 +334,7 @@ interface KnownMetadata {
 /** The state of one unary call across its attempts. */
 interface Call {
   readonly idempotence: Idempotence
+  readonly retryPolicy: RetryPolicy
   readonly signal: AbortSignal | undefined
   readonly requireLeader: boolean
   readonly attemptsMax: number

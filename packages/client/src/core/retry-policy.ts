@@ -10,6 +10,8 @@ export interface RetryPolicy {
   readonly isRepeatable: boolean
   /** Without this limit, a call fails over and tries to authenticate until its deadline. @internal */
   readonly attemptsMax?: number
+  /** Told of an attempt after which the call fails over without asking. @internal */
+  record?(error: unknown): unknown
   /** Backs off and resolves if the request should be sent again. Otherwise rejects, which ends the call. */
   backOff(error: unknown): Promise<void>
 }

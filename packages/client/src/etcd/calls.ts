@@ -31,7 +31,7 @@ type Attempt<Response> = (options: CallOptions) => Promise<Response>
  * Whether a request may be retried after an unknown outcome: always (`repeatable`), never (`once`), or because it is
  * conditional, in which case the function tells from the response whether the condition held.
  */
-type Effect<Response> = 'repeatable' | 'once' | ((response: Response) => boolean)
+type Effect<Response> = 'repeatable' | 'idempotent' | 'once' | ((response: Response) => boolean)
 
 /** The default of `EtcdOptions.timeoutMs`. */
 export const TIMEOUT_MS = 10_000
@@ -123,12 +123,21 @@ export class Calls {
   }
 
   /**
-   * Sends an idempotent request.
+   * Sends a read, or a request whose effect nobody relies on unless it succeeds.
    *
    * @throws EtcdError
    */
   repeatable<Response>(terms: RequestTerms | undefined, attempt: Attempt<Response>): Promise<Response> {
     return this.#make(terms, attempt, 'repeatable')
+  }
+
+  /**
+   * Sends a write that may be applied twice.
+   *
+   * @throws EtcdError as `once` does
+   */
+  idempotent<Response>(limits: Limits | undefined, attempt: Attempt<Response>): Promise<Response> {
+    return this.#make(limits, attempt, 'idempotent')
   }
 
   /**
@@ -217,7 +226,7 @@ class Retries implements RetryPolicy {
   }
 
   get isRepeatable(): boolean {
-    return this.#effect === 'repeatable'
+    return this.#effect === 'repeatable' || this.#effect === 'idempotent'
   }
 
   record(cause: unknown): EtcdError {

@@ -8,22 +8,13 @@ import { clientError } from '../core/errors.ts'
 import { errorOf } from './errors.ts'
 import { Etcd } from './etcd.ts'
 
-for (const [message, outcome] of [
-  ['the client has read nothing of its response for too long', 'unknown'],
-  [
-    'the client does not read, and there is no memory for another response that waits for it; the write has been applied',
-    'unknown',
-  ],
-  ['grpc: trying to send message larger than max (9 vs. 8)', 'unknown'],
-  ['grpc: received message larger than max (9 vs. 8)', 'failed'],
-  ['etcdserver: the disk of member 8e9e05c52164694d is full', 'failed'],
-] as const) {
-  void test(`a write has the outcome ${outcome} after: ${message}`, () => {
-    const error = clientError(new GrpcError(Code.ResourceExhausted, message))
-    assert.equal(errorOf(error, true, undefined).outcome, outcome)
+void test('a write has an unknown outcome after any status that has no row', () => {
+  for (const code of Object.values(Code)) {
+    const error = clientError(new GrpcError(code, 'from a later release'))
+    assert.equal(errorOf(error, true, undefined).outcome, 'unknown')
     assert.equal(errorOf(error, false, undefined).outcome, 'failed')
-  })
-}
+  }
+})
 
 for (const code of ['FLOW_CONTROL_ERROR', 'ENHANCE_YOUR_CALM', 'INADEQUATE_SECURITY'] as const) {
   void test(`a write has an unknown outcome after a stream reset with ${code}`, async (t) => {

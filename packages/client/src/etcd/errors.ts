@@ -1,4 +1,4 @@
-import { ApiError, type ErrorReason } from '@etcd-ts/api'
+import { ApiError, type ErrorReason, outcomeOf } from '@etcd-ts/api'
 import { Code, GrpcError } from '@etcd-ts/grpc/call'
 import { RpcError } from '../core/errors.ts'
 import type { UnavailableEndpoint } from '../core/sockets/endpoint-problem.ts'
@@ -120,38 +120,6 @@ const statusReasons: ReadonlyMap<number, Reason> = new Map(
   Object.entries(Code).map(([name, code]) => [code, (name[0]!.toLowerCase() + name.slice(1)) as Reason]),
 )
 
-/** Status codes that a member returns only before it has applied any part of a write. */
-const REJECTION_CODES: ReadonlySet<number> = new Set([
-  Code.InvalidArgument,
-  Code.NotFound,
-  Code.AlreadyExists,
-  Code.PermissionDenied,
-  Code.ResourceExhausted,
-  Code.FailedPrecondition,
-  Code.OutOfRange,
-  Code.Unimplemented,
-  Code.DataLoss,
-  Code.Unauthenticated,
-])
-
-/**
- * The exception: a member drops the response to an applied write with `ResourceExhausted` if the client does not read,
- * or if the response is too large to send.
- */
-const DROPPED_RESPONSE =
-  /^(?:the client (?:has read nothing|does not read)|grpc: trying to send message larger)/
-
-/** Errors with the same guarantee, but a less specific status code. */
-const REJECTION_REASONS: ReadonlySet<Reason> = new Set([
-  'noLeader',
-  'notCapable',
-  'notSupportedForLearner',
-  'unhealthy',
-  'requestTooLarge',
-  'tooManyRequests',
-  'proposalDropped',
-])
-
 /**
  * Converts an error of the low-level client and determines its outcome.
  *
@@ -165,19 +133,17 @@ export function errorOf(error: unknown, changes: boolean, signal: AbortSignal | 
   }
   const { code } = error
   const reason = error instanceof ApiError ? error.reason : (statusReasons.get(code) ?? 'unknown')
-  const outcome = changes && !isRejection(error, reason) ? 'unknown' : 'failed'
+  const outcome = changes && !isRejection(error) ? 'unknown' : 'failed'
   // The low-level error adds no information, so it is not kept as the cause.
   const cause: unknown = reason === 'contextCanceled' ? signal?.reason : undefined
   const endpoint = error.cause instanceof GrpcError ? error.cause.authority : undefined
   return new EtcdError(reason, textOf(error), { code, endpoint, outcome, cause })
 }
 
-function isRejection({ code, cause }: ApiError | RpcError, reason: Reason): boolean {
+function isRejection({ cause }: ApiError | RpcError): boolean {
   // Without a status from a member, the call ended before it was sent or while backing off after a rejection.
   if (!(cause instanceof GrpcError) || cause.unprocessed) return true
-  if (cause.isLocal || DROPPED_RESPONSE.test(cause.message)) return false
-  // A member may report NOSPACE after it has applied the write.
-  return (REJECTION_CODES.has(code) && reason !== 'noSpace') || REJECTION_REASONS.has(reason)
+  return !cause.isLocal && outcomeOf(cause) === 'failed'
 }
 
 function textOf(error: ApiError | RpcError): string {

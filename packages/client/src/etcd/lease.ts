@@ -42,6 +42,8 @@ export class Lease implements AsyncDisposable {
   readonly #kept: KeptLease
   readonly #abort = new AbortController()
   readonly #forget: () => void
+  /** The latest revocation, and whether it succeeded. */
+  #revoked: Promise<boolean> | undefined
 
   private constructor(calls: Calls, kept: KeptLease, ttl: number) {
     this.id = kept.id
@@ -82,7 +84,7 @@ export class Lease implements AsyncDisposable {
     const { timeoutMs } = limits
     const signal = signalForRelease(limits.signal, this.signal, () => this.#stop())
     try {
-      await revoke(this.#calls, this.id, { signal, timeoutMs: timeoutMs ?? this.ttl * 1000 })
+      await this.#revokeOnce({ signal, timeoutMs: timeoutMs ?? this.ttl * 1000 })
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
       const isExpired = timeoutMs === undefined && isTransient(error)
@@ -120,6 +122,25 @@ export class Lease implements AsyncDisposable {
     })
   }
 
+  /** A second request would fail with `leaseNotFound`, which shows in traces and in the members' metrics. */
+  async #revokeOnce(limits: Limits): Promise<void> {
+    const left = this.#calls.sharedLimits(limits)
+    const earlier = this.#revoked
+    const outcome = (signal: AbortSignal): Promise<boolean> =>
+      new Promise((resolve) => {
+        if (signal.aborted) resolve(false)
+        signal.addEventListener('abort', () => resolve(false))
+        void earlier?.then(resolve)
+      })
+    if (earlier !== undefined && (await this.#calls.waiting(left(), outcome))) return
+    const revoking = revoke(this.#calls, this.id, left())
+    this.#revoked = revoking.then(
+      () => true,
+      () => false,
+    )
+    await revoking
+  }
+
   #stop(): void {
     this.#kept.stop()
     this.#abort.abort(new EtcdError('lost', 'the lease was revoked'))
@@ -148,7 +169,7 @@ export async function grant(
 /** Revokes a lease. Succeeds if it does not exist. */
 export async function revoke(calls: Calls, id: bigint, limits?: Limits): Promise<void> {
   try {
-    await calls.repeatable(limits, (options) => calls.core.lease.revoke({ ID: id }, options))
+    await calls.idempotent(limits, (options) => calls.core.lease.revoke({ ID: id }, options))
   } catch (error) {
     if (!(error instanceof EtcdError && error.reason === 'leaseNotFound')) throw error
   }

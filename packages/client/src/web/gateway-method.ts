@@ -1,5 +1,5 @@
 /** Translates between the client's protobuf bytes and the JSON of a member's gateway. */
-import { gatewayMethods, JsonError, type JsonValue, type ServiceMethod } from '@etcd-ts/api'
+import { gatewayMethods, JsonError, type JsonValue, type ServiceMethod, statusTable } from '@etcd-ts/api'
 import { Code, GrpcError } from '@etcd-ts/grpc/call'
 
 const methods = new Map<string, GatewayMethod>()
@@ -72,8 +72,11 @@ export function errorIn(text: string, authority: string, httpStatus = 0): GrpcEr
   const json = parsed(text)
   if (isObject(json)) {
     const { grpc_code, code = grpc_code, message = '' } = isObject(json['error']) ? json['error'] : json
-    if (typeof code === 'number' && typeof message === 'string')
-      return new GrpcError(code, message, { authority })
+    if (typeof code === 'number' && typeof message === 'string') {
+      // The gateway is part of a member, and limits only requests.
+      const unprocessed = message.startsWith(statusTable.messageTooLarge.text)
+      return new GrpcError(code, message, { authority, unprocessed })
+    }
   }
   const detail = `${authority} responded${httpStatus === 0 ? '' : ` with status ${httpStatus}`}: ${text.trim().slice(0, 200)}`
   const fallback = httpStatus === 404 ? Code.Unimplemented : Code.Unknown

@@ -2,6 +2,7 @@
 import { type ServiceMethod, etcdts, services } from '@etcd-ts/api'
 import {
   type CallContext,
+  Code,
   GrpcError,
   MetadataList,
   type Method,
@@ -84,7 +85,17 @@ async function forwardUnary(
     const response = await transport.unary(call.path, rewriting.request(Uint8Array.from(request)), options)
     call.respond(rewriting.response(response))
   } catch (error) {
-    call.fail(statusOfError(error))
+    // The proxy's own limit must not pass for a member's rejection.
+    const isOwn =
+      error instanceof GrpcError &&
+      error.code === Code.ResourceExhausted &&
+      error.isLocal &&
+      !error.unprocessed
+    call.fail(
+      isOwn
+        ? { code: error.code, message: `${error.message}; the proxy has dropped the member's response` }
+        : statusOfError(error),
+    )
   }
 }
 

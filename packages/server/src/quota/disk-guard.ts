@@ -1,5 +1,5 @@
 import { dirname } from 'node:path'
-import { hexId } from '@etcd-ts/api'
+import { hexId, statusTable } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import { dataPaths } from '@etcd-ts/data-dir'
 import { Code, GrpcError } from '@etcd-ts/grpc'
@@ -81,7 +81,7 @@ export class DiskGuard {
   }
 
   #describe(detail: string): string {
-    return `etcdserver: the disk of member ${hexId(this.#parts.memberId)} is full: ${detail}`
+    return `${statusTable.diskFull.text} ${hexId(this.#parts.memberId)} is full: ${detail}`
   }
 
   /** Decides on a write that adds `cost` bytes. @returns why it must be rejected, if it must */

@@ -101,7 +101,7 @@ export class Maintenance {
     const { memberId, type } = alarm
     if (memberId === undefined || !type) throw new TypeError('an alarm needs "memberId" and "type"')
     const request = { memberID: memberId, alarm: alarmTypes[type] }
-    await this.#calls.repeatable(limits, (options) => this.#calls.core.maintenance.disarm(request, options))
+    await this.#calls.idempotent(limits, (options) => this.#calls.core.maintenance.disarm(request, options))
   }
 
   /**
@@ -133,7 +133,7 @@ export class Maintenance {
       const status = await this.status(endpoint, left())
       // Only the leader accepts this request.
       if (status.leaderId !== status.memberId) continue
-      await this.#calls.repeatable(left(), (options) =>
+      await this.#calls.idempotent(left(), (options) =>
         core.maintenance.moveLeader(endpoint, memberId, options),
       )
       return
