@@ -1,4 +1,6 @@
 /** Copies and compares the values that schemas take and return. */
+import { defaultRandom } from '../../core/clock.ts'
+
 type Fields = Readonly<Record<string, unknown>>
 
 export function isPlain(value: unknown): value is Fields {
@@ -53,7 +55,7 @@ export function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => str
 }
 
 /** Other languages write numbers that `JSON.parse` would round. They are carried as strings with this prefix. */
-const EXACT = `exact${Math.random().toString(36).slice(2)}:`
+const EXACT = `exact${defaultRandom.below(2 ** 48)}:`
 
 export function parseExact(text: string): unknown {
   const quote = (token: string): string =>
