@@ -27,7 +27,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { type Disk, errorCode, isDiskFull } from '@etcd-ts/platform'
+import { type Disk, copyAccess, errorCode, isDiskFull } from '@etcd-ts/platform'
 import type { Bucket } from './buckets.ts'
 import { BackendError, corruptFile } from './error.ts'
 
@@ -96,6 +96,7 @@ export function reserveLockFile(path: string): void {
   const lockFile = lockFileOf(path)
   try {
     writeFileSync(lockFile, new Uint8Array(LOCK_BYTES), { flag: 'wx', mode: FILE_MODE })
+    copyAccess(path, lockFile, FILE_MODE)
   } catch (error) {
     if (!isDiskFull(error)) return // it exists, or LMDB will report the error
     rmSync(lockFile, { force: true })

@@ -1,7 +1,7 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
+import { copyAccess, isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
 import type {
   Backend,
   DatabaseExport,
@@ -283,6 +283,7 @@ export class LmdbStore implements RowStore {
         },
       )
       onStep('copied')
+      copyAccess(this.#path, temporary)
       await syncPath(temporary)
       onStep('synced')
       next = this.#map(temporary)

@@ -1,7 +1,7 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { messageOf } from '@etcd-ts/platform'
+import { copyAccess, messageOf } from '@etcd-ts/platform'
 import type { ImportOptions, ImportProgress, Imported } from './bbolt/import.ts'
 import { type SentError, fromSent } from './thread-messages.ts'
 import { BackendError, isCorruptFile } from './error.ts'
@@ -106,6 +106,7 @@ export async function rebuildDataFile(
     pages.close()
     if (digests === undefined) return false
     await rewriteRows({ source: path, format: 'lmdb', target, discardsCorruptKeys }, { signal })
+    copyAccess(path, target)
     renameSync(target, path)
     rmSync(lockFileOf(path), { force: true })
     await syncPath(dirname(path))

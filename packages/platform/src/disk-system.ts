@@ -143,7 +143,13 @@ export class SystemDisk implements Disk {
       return
     }
     // Blocks are freed when the last descriptor closes. Closing asynchronously moves that work to the libuv pool.
-    const descriptor = openSync(path, O_RDONLY)
+    let descriptor: number
+    try {
+      descriptor = openSync(path, O_RDONLY)
+    } catch {
+      // What an interrupted tool of another user has left behind can be removed, but not opened.
+      return unlinkSync(path)
+    }
     unlinkSync(path)
     close(descriptor, () => {
       // The file is already unlinked, so a close error loses nothing.

@@ -18,6 +18,7 @@ export {
   makeDurableDirectory,
 } from './disk.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
+export { copyAccess, giveToOwnerOf } from './disk-owner.ts'
 export { releaseMemoryPeriodically, releaseMemorySoon } from './runtime/release-memory.ts'
 export { BulkFile } from './bulk-file.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'

@@ -14,6 +14,7 @@ import { type StoredLog, readLog } from '../log/stored-log.ts'
 import type { DataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 import { backupLog } from './backup-log.ts'
+import { giveMemberToOwner } from '../ownership.ts'
 
 const READ_ATTEMPTS_MAX = 5
 
@@ -83,6 +84,7 @@ async function copy({ from, to, withV3, logger }: BackupOptions): Promise<void> 
   const point = snapshotIndex > 0 ? { index: snapshotIndex, term: snapshotTerm, confState } : undefined
   wal.append({ term, vote, commit: last.index }, log.entries, point)
   await wal.close()
+  giveMemberToOwner(to)
 }
 
 /**

@@ -12,7 +12,7 @@ import {
   openLmdbBackend,
 } from '@etcd-ts/backend'
 import { revisionOf, skipTo, storeRevision } from '@etcd-ts/mvcc'
-import { systemClock, systemDisk } from '@etcd-ts/platform'
+import { copyAccess, systemClock, systemDisk } from '@etcd-ts/platform'
 import { writeFileFrom } from './write-file.ts'
 
 /** `etcd` is bbolt, and `etcd-ts` is LMDB. */
@@ -199,6 +199,7 @@ export async function rewriteDatabase(
   await rm(target, { force: true })
   await copyDatabase({ source: path, ...options, target })
   try {
+    copyAccess(options.source ?? path, target)
     await options.onCopied?.()
     await rename(target, path)
   } finally {

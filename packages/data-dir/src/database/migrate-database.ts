@@ -1,6 +1,6 @@
 import { parseJson, raftpb } from '@etcd-ts/api'
 import { type RowEditor, writeConsistentIndex } from '@etcd-ts/backend'
-import { messageOf, systemDisk } from '@etcd-ts/platform'
+import { type Disk, messageOf, systemDisk } from '@etcd-ts/platform'
 import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { lockMember } from '../lock-member.ts'
 import {
@@ -27,6 +27,7 @@ import {
   checkStorageVersion,
   minorOf,
 } from '../storage-version.ts'
+import { MemberDisk } from '../ownership.ts'
 
 const DOWNGRADE_ROW = Buffer.from('downgrade')
 const CONF_STATE_ROW = Buffer.from('confState')
@@ -66,7 +67,9 @@ export async function migrateDatabase(paths: DataPaths, options: MigrationOption
         logger.info('migrating', { rows })
       },
       async onCopied() {
-        if (plan.needsSnapshot) await addSnapshot(paths, plan, logger)
+        if (!plan.needsSnapshot) return
+        const disk = new MemberDisk(source)
+        await addSnapshot(disk, paths, plan, logger).finally(() => disk.close())
       },
     })
     logger.info('updated storage version', { 'new-storage-version': `3.${minor}.0` })
@@ -175,10 +178,10 @@ function changeRows(rows: RowEditor, { applied, cluster, endsDowngrade }: Plan, 
   }
 }
 
-async function addSnapshot(paths: DataPaths, plan: Plan, logger: Reporter): Promise<void> {
+async function addSnapshot(disk: Disk, paths: DataPaths, plan: Plan, logger: Reporter): Promise<void> {
   const { snapshot, hardState } = takeSnapshot(plan)
-  await new SnapshotStore(systemDisk, paths.snap).save(snapshot)
-  const { wal } = Wal.open(systemDisk, paths.wal, pointOf(plan.log.snapshot))
+  await new SnapshotStore(disk, paths.snap).save(snapshot)
+  const { wal } = Wal.open(disk, paths.wal, pointOf(plan.log.snapshot))
   try {
     wal.append(hardState, [], snapshot.metadata)
     await wal.sync()

@@ -15,6 +15,7 @@ import { type DataPaths, dataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 import { checkDigest, requireDigest } from './check-digest.ts'
 import { MEMBER_DRAFT, fillNewDirectory } from './new-directory.ts'
+import { giveMemberToOwner } from '../ownership.ts'
 
 export interface RestoreOptions {
   /** A file from `snapshot save`, or a database from a data directory. */
@@ -92,6 +93,7 @@ export async function restoreMember(options: RestoreOptions): Promise<void> {
   if (Wal.exists(systemDisk, wal)) throw new Error(`a member has started on ${wal} during the restore`)
   try {
     await createMemberLog(draft, options)
+    giveMemberToOwner(draft)
     await rename(member, target.member)
     systemDisk.syncDirectoryNow(dataDir)
   } catch (error) {
