@@ -58,12 +58,14 @@ for (const [program, skip] of [
       const bytes = readFileSync(join(directory, 'db'))
       bytes[bytes.indexOf(value.slice(0, 20))]! ^= 1
       writeFileSync(join(directory, 'changed'), bytes)
+      writeFileSync(join(directory, 'db.zst'), Buffer.from('28b52ffd240001000099e9d851', 'hex'))
       const files = readdirSync(directory)
       for (const [input, error] of [
         ['changed', /expected sha256/],
         ['--stdin < changed', /expected sha256/],
         ['bare', /missing hash/],
         ['<(head -c 9000 db.gz)', /cannot decompress/],
+        ['db.zst', /unpack it first .* written by zstd/],
         ['<(yes)', /not a snapshot/],
         ['--stdin < /dev/null', /is empty/],
       ] as const) {

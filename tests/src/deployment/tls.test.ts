@@ -11,7 +11,7 @@ import { after, before, describe, test } from 'node:test'
 import { connect } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { etcdserverpb } from '@etcd-ts/api'
-import { Client } from '@etcd-ts/client'
+import { Client, probeEndpoint } from '@etcd-ts/client'
 import { GrpcClient } from '@etcd-ts/grpc'
 import {
   ManualScope,
@@ -203,3 +203,22 @@ void test('SIGHUP has a member look at its certificates, and tell of a broken on
   assert.match(warning, /--cert-file .*cert\.pem: found no certificate/)
   assert.equal((await fetch(`${server.clientUrl}/health`)).status, 200)
 })
+
+for (const version of ['TLS1.3', 'TLS1.2'])
+  void test(`a member logs that our client has rejected its certificate in ${version}`, async (t) => {
+    const url = `https://127.0.0.1:${await reservePort(t)}`
+    const server = await ServerProcess.start(t, {
+      flags: [
+        `--listen-metrics-urls=${url}`,
+        `--tls-max-version=${version}`,
+        `--cert-file=${file('localhost.crt')}`,
+        `--key-file=${file('localhost.key')}`,
+      ],
+    })
+    const tls = { ca, serverName: 'other' }
+    assert.equal((await probeEndpoint(url, { tls, signal: t.signal }))?.kind, 'wrongHost')
+    assert.match(
+      await server.log.waitFor(/rejected connection/),
+      /"warn".*"127\.0\.0\.1:.*may have rejected it/,
+    )
+  })

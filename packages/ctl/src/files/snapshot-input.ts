@@ -15,7 +15,21 @@ type Chunks = AsyncIterable<Uint8Array>
 const GZIP_MAGIC = Buffer.from('1f8b', 'hex')
 /** Of bbolt and of LMDB, in either byte order. Each follows the header of the first page. */
 const DATABASE_MAGIC = /edda0ced|ed0cdaed|dec0efbe|beefc0de/
-const HEAD_BYTES = 64
+const MAGIC_BYTES = 64
+/** How the files of other tools begin, in hexadecimal. */
+const PACKINGS: Readonly<Record<string, RegExp>> = {
+  zstd: /^(28b52ffd|502a4d18)/,
+  xz: /^fd377a585a00/,
+  bzip2: /^425a68/,
+  lz4: /^04224d18/,
+  zip: /^504b0304/,
+  '7z': /^377abcaf271c/,
+  tar: /^.{514}7573746172/,
+  age: /^6167652d656e6372797074696f6e/,
+  openssl: /^53616c7465645f5f/,
+  gpg: /^(8c..04|84..03|85....03|2d2d2d2d2d424547494e20504750)/,
+}
+const HEAD_BYTES = 512
 const REPORT_EVERY_MS = 1000
 
 export const inputFlags: readonly FlagSpec[] = [
@@ -46,19 +60,24 @@ export function streamedInput(path: string, { flags, io }: Invocation): Chunks |
   if (flags.bool('stdin')) return unpacked(() => process.stdin, path, io)
   const found = statSync(path, { throwIfNoEntry: false })
   if (!found && path === '-') throw new Error('there is no file named -; use --stdin for standard input')
-  if (!found || found.isDirectory() || (found.isFile() && !isGzipFile(path))) return undefined
+  if (!found || found.isDirectory() || (found.isFile() && !isPackedFile(path))) return undefined
   return unpacked(() => createReadStream(path), path, io)
 }
 
-function isGzipFile(path: string): boolean {
-  const head = Buffer.alloc(GZIP_MAGIC.length)
+function isPackedFile(path: string): boolean {
+  const head = Buffer.alloc(HEAD_BYTES)
   const descriptor = openSync(path, 'r')
   try {
     readSync(descriptor, head, 0, head.length, 0)
-    return head.equals(GZIP_MAGIC)
+    return head.indexOf(GZIP_MAGIC) === 0 || packingOf(head) !== undefined
   } finally {
     closeSync(descriptor)
   }
+}
+
+function packingOf(head: Buffer): string | undefined {
+  const hex = head.toString('hex', 0, HEAD_BYTES)
+  return Object.entries(PACKINGS).find(([, magic]) => magic.test(hex))?.[0]
 }
 
 async function* unpacked(open: () => Chunks, path: string, io: Io): Chunks {
@@ -66,8 +85,11 @@ async function* unpacked(open: () => Chunks, path: string, io: Io): Chunks {
   if (input.head.indexOf(GZIP_MAGIC) === 0) input = await peek(gunzipped(input.chunks, path))
   if (input.head.length === 0) throw new Error(`${path} is empty`)
   // Checked now, so that the wrong stream does not fill the disk first.
-  if (!DATABASE_MAGIC.test(input.head.toString('hex', 0, HEAD_BYTES)))
-    throw new Error(`${path} is not a snapshot; decrypt or unpack it first (only gzip is built in)`)
+  if (!DATABASE_MAGIC.test(input.head.toString('hex', 0, MAGIC_BYTES))) {
+    const tool = packingOf(input.head)
+    const hint = tool === undefined ? '' : `: it was written by ${tool}`
+    throw new Error(`${path} is not a snapshot; decrypt or unpack it first (only gzip is built in)${hint}`)
+  }
   let sizeBytes = 0
   let reportedMs = performance.now()
   for await (const chunk of input.chunks) {

@@ -561,6 +561,10 @@ for (const { args, error } of [
     'jwt,sign-method=RS256,sign-method=x',
   ].map((token) => ({ args: ['--auth-token', token], error: 'auth: invalid auth options' })),
   {
+    args: ['--listen-metrics-urls', 'https://127.0.0.1:1'],
+    error: 'client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url',
+  },
+  {
     args: ['--listen-client-urls', 'https://127.0.0.1:1', '--advertise-client-urls', 'https://127.0.0.1:1'],
     error:
       'TLS key/cert (--cert-file, --key-file) must be provided for client url https://127.0.0.1:1 with HTTPS scheme',

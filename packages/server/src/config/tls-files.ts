@@ -29,6 +29,10 @@ export function checkTlsFiles(config: ServerConfig): readonly Note[] {
     }
   }
   if (clientsUseTls(config)) checkPair(config.clientTls)
+  if (config.listenMetricsUrls.some(isSecure) && !hasCertificate(config.clientTls))
+    throw new ConfigError(
+      'client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url',
+    )
   return [
     ...warnings('peer-url', config.listenPeerUrls, config.peerTls),
     ...warnings('client-url', [...config.listenClientUrls, ...config.listenClientHttpUrls], config.clientTls),

@@ -64,7 +64,9 @@ export class Listener {
    */
   static async open(url: EndpointUrl, tls?: CurrentTls, options: ListenerOptions = {}): Promise<Listener> {
     if ((isSecure(url) || options.alsoTls) && tls === undefined) {
-      throw new Error(`TLS key/cert must be provided for client url ${url.text} with HTTPS scheme`)
+      throw new Error(
+        `TLS key/cert (--cert-file, --key-file) must be provided for url ${url.text} with HTTPS scheme`,
+      )
     }
     const listener = new Listener(url, tls, options)
     listener.#servers = await bind(

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { type Server, type TLSSocket, createServer } from 'node:tls'
-import { messageOf } from '@etcd-ts/platform'
+import { messageOf, systemClock } from '@etcd-ts/platform'
 import { destroyWhenReset, underlyingSocket } from '@etcd-ts/platform/sockets'
 import { CertificateError, TrustedCas } from '@etcd-ts/platform/tls'
 import { setVerifiedNames } from '../auth/common-name.ts'
@@ -11,6 +11,11 @@ import type { ListenerTls } from './tls.ts'
 /** How long a rejected client gets to read the rejection before its connection is destroyed. */
 const REJECTION_TIMEOUT_MS = 1000
 const HANDSHAKE_TIMEOUT_MS = 10_000
+
+/** Node cannot send a TLS alert, so our peers and tools just disconnect when they reject a certificate. */
+const ABANDONED =
+  "EOF: the client disconnected after receiving this server's certificate, and may have rejected it"
+const UNUSED_REPORT_EVERY_MS = 60_000
 
 /**
  * Sent to an HTTP/1.1 client whose certificate is rejected. etcd sends a TLS alert, but Node has already completed
@@ -51,6 +56,7 @@ export class TlsGate {
   #used: ListenerTls
   /** The CAs of `#used`, parsed on first use. */
   #cas: TrustedCas | undefined
+  #nextUnusedReportMs = 0
 
   constructor(tls: CurrentTls, outcome: TlsOutcome) {
     this.#tls = tls
@@ -61,11 +67,14 @@ export class TlsGate {
       // An HTTP/1.1 client may half-close before it has read the response.
       socket.allowHalfOpen = true
       destroyWhenReset(socket)
+      if (this.#used.options.maxVersion === 'TLSv1.2') this.#reportIfUnused(socket)
       void this.#admit(socket)
     })
     server.on('tlsClientError', (error, socket) => {
       // The client may have disconnected. Only the TCP socket then still has its address.
-      outcome.rejected(peerErrorText(error), underlyingSocket(socket))
+      const raw = underlyingSocket(socket)
+      const text = peerErrorText(error)
+      outcome.rejected(text === 'EOF' && raw.bytesWritten > 0 ? ABANDONED : text, raw)
       socket.destroy() // node:tls leaves it open after a handshake timeout
     })
     this.#server = server
@@ -84,6 +93,19 @@ export class TlsGate {
     // Reading the address caches it, so it is still available after the socket closes.
     void socket.remoteAddress
     this.#server.emit('connection', socket)
+  }
+
+  /**
+   * In TLS 1.2, Node's clients complete the handshake before they verify the certificate. A load balancer's health check
+   * looks the same, so the reports are limited.
+   */
+  #reportIfUnused(socket: TLSSocket): void {
+    socket.once('end', () => {
+      const nowMs = systemClock.monotonicMs()
+      if (socket.bytesRead > 0 || socket.writableEnded || nowMs < this.#nextUnusedReportMs) return
+      this.#nextUnusedReportMs = nowMs + UNUSED_REPORT_EVERY_MS
+      this.#outcome.rejected(ABANDONED, underlyingSocket(socket))
+    })
   }
 
   async #admit(socket: TLSSocket): Promise<void> {
