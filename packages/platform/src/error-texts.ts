@@ -30,3 +30,6 @@ export const systemTexts: Readonly<Record<string, string>> = {
 
 /** The `code` of a certificate verification error. Its message is already worded as in Go. */
 export const CERTIFICATE_REJECTED = 'ERR_TLS_CERTIFICATE_REJECTED'
+
+/** The `code` of a failure to connect through an HTTP proxy. */
+export const TUNNEL_FAILED = 'ERR_TUNNEL_FAILED'

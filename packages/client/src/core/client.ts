@@ -8,7 +8,7 @@ import { COMMON_SETTINGS } from '../options/settings.ts'
 import { type Fields, settingsShape } from '../options/shape.ts'
 import type { BalancerOptions, ConnectionEvent } from './sockets/balancer.ts'
 import { traceChannel } from './sockets/call-channel.ts'
-import type { TlsOptions } from './sockets/dial.ts'
+import type { OpenTunnel, TlsOptions } from './sockets/dial.ts'
 import { SocketTransport } from './sockets/socket-transport.ts'
 import type { Credentials } from './tokens.ts'
 import { TransportClient } from './transport-client.ts'
@@ -55,6 +55,8 @@ export interface ClientOptions {
   readonly onConnection?: ((event: ConnectionEvent) => void) | undefined
   /** The clock for timeouts, backoff and lease renewals. Default: the system clock. */
   readonly clock?: Clock | undefined
+  /** @internal For etcdctl. The library itself never reads the proxy variables. */
+  readonly openTunnel?: OpenTunnel | undefined
 }
 
 export const CLIENT_SETTINGS: Fields<ClientOptions> = {
@@ -73,6 +75,7 @@ export const CLIENT_SETTINGS: Fields<ClientOptions> = {
   maxReceiveBytes: 'numberOrNull',
   onLog: 'functionOrOff',
   onConnection: 'function',
+  openTunnel: 'function',
 }
 const SETTINGS = settingsShape<ClientOptions>(CLIENT_SETTINGS)
 
@@ -190,6 +193,7 @@ function socketOptions(options: ClientOptions, clock: Clock, dialTimeoutMs: numb
   return {
     clock,
     healthChecks,
+    openTunnel: options.openTunnel,
     log: new Log(options.logger),
     timeoutMs: Math.min(dialTimeoutMs, TIMER_MS_MAX),
     ...(tls && { tls }),

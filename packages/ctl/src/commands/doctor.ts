@@ -13,6 +13,7 @@ import { counted } from '../output/counted.ts'
 import { checkFormat, display } from '../output/display.ts'
 import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
 import { CHECKS, type FindingText, findingText, namesOf, type Problems, purposeText } from './doctor-text.ts'
+import { openTunnel } from '../connection/tunnel.ts'
 
 export const doctor: Command = {
   name: 'doctor',
@@ -86,7 +87,10 @@ async function probeFailures(
     .filter(({ endpoint }) => !isCovered(endpoint))
     .map(async ({ endpoint, hasResponded }) => {
       const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
-      return [endpoint, hasResponded ? undefined : await probeEndpoint(endpoint, { tls, signal })] as const
+      return [
+        endpoint,
+        hasResponded ? undefined : await probeEndpoint(endpoint, { tls, signal, openTunnel }),
+      ] as const
     })
   return new Map(await Promise.all(probes))
 }

@@ -3,6 +3,7 @@ import { request as requestTls } from 'node:https'
 import { TLSSocket } from 'node:tls'
 import { type FetchPage, type HttpPage, isSecure, parseEndpoint, type TlsOptions } from '@etcd-ts/client'
 import { dialerOf } from '@etcd-ts/platform/tls'
+import { openTunnel } from './tunnel.ts'
 
 /** The metrics of a member take a few hundred kilobytes. */
 const PAGE_CHARS_MAX = 16 * 1024 * 1024
@@ -22,11 +23,13 @@ export async function fetchPage(
     headers: { connection: 'close' },
     signal,
   }
-  const target = socketPath === undefined ? { host, port } : { path: socketPath }
+  const address = socketPath === undefined ? { host, port } : { path: socketPath }
+  const tunnel = socketPath === undefined ? openTunnel({ host, port }) : undefined
+  const target = tunnel ? { host, socket: tunnel } : address
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = isSecure(parsed, tls)
       ? requestTls({ ...options, ...dialerOf(tls).requestOptions(target) }, resolve)
-      : requestPlain(options, resolve)
+      : requestPlain({ ...options, ...(tunnel && { createConnection: () => tunnel }) }, resolve)
     request.on('error', reject).end(body)
   })
   const { socket, headers, statusCode: status = 0 } = response

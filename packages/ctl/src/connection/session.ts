@@ -82,10 +82,12 @@ export async function openSession(invocation: Invocation, options?: SessionOptio
       { access = { tls, credentials }, warns = true, defersLogin = false, healthChecks = false } = {},
     ) {
       const { Client } = await import('@etcd-ts/client')
+      const { openTunnel } = await import('./tunnel.ts')
       try {
         return await Client[defersLogin ? 'create' : 'connect']({
           ...base,
           healthChecks,
+          openTunnel,
           ...hints?.follow(access.tls, access.prefix ?? '', warns),
           ...(warns && (debug || hints === undefined) && { onRetry: logAttempt }),
           ...(access.tls && { tls: access.tls }),

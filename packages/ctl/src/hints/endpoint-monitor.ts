@@ -98,8 +98,10 @@ export class EndpointMonitor {
 
   #start(endpoint: string): Probe {
     const abort = new AbortController()
-    const result = import('@etcd-ts/client')
-      .then(({ probeEndpoint }) => probeEndpoint(endpoint, { tls: this.tls, signal: abort.signal }))
+    const result = Promise.all([import('@etcd-ts/client'), import('../connection/tunnel.ts')])
+      .then(([{ probeEndpoint }, { openTunnel }]) =>
+        probeEndpoint(endpoint, { tls: this.tls, signal: abort.signal, openTunnel }),
+      )
       .catch(() => undefined) // a hint must never replace the command's own result
       .finally(() => (probe.isDone = true))
     const probe: Probe = { startedMs: performance.now(), abort, result, isDone: false }

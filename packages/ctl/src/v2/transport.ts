@@ -13,6 +13,7 @@ import { unescape } from 'node:querystring'
 import { TlsDialer } from '@etcd-ts/platform/tls'
 import { TransportError, transportError } from './transport-error.ts'
 import { urlText, type HttpUrl } from './url.ts'
+import { openTunnel } from '../connection/tunnel.ts'
 
 export interface HttpRequest {
   readonly method: string
@@ -89,11 +90,13 @@ function send({ method, url, headers, body }: HttpRequest, options: TransportOpt
     ...(url.user !== '' && { auth: unescape(url.user.includes(':') ? url.user : `${url.user}:`) }),
     ...(isUnix ? { socketPath: url.host } : address),
   }
+  const tunnel = url.scheme === 'https' ? openTunnel(address) : undefined
+  const remote = tunnel ? { host: address.host, socket: tunnel } : address
   // Use a new connection for each request, so that a stale pooled connection cannot fail it.
   const sent = isTls
     ? requestTls({
         ...target,
-        ...new TlsDialer(options).requestOptions(isUnix ? { path: url.host } : address),
+        ...new TlsDialer(options).requestOptions(isUnix ? { path: url.host } : remote),
       })
     : requestPlain({ ...target, agent: false })
   return sent.end(body)
@@ -128,6 +131,8 @@ function headOf(
   return new Promise<IncomingMessage>((resolve, reject) => {
     let ends: string | undefined
     sent.on('socket', (socket) => {
+      // TLS over a tunnel has no `connect` event.
+      socket.on('secureConnect', () => clearTimeout(timers[0]))
       socket.on('connect', () => {
         // Record the addresses now, because a closed socket no longer reports them.
         ends = endsOf(socket)

@@ -1,5 +1,5 @@
 /** Formats socket errors as grpc-go does, because etcd's users search their logs for those texts. */
-import { CERTIFICATE_REJECTED, firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
+import { CERTIFICATE_REJECTED, TUNNEL_FAILED, firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
 import { handshakeErrorText } from './handshake-error.ts'
 
 interface SocketError extends Error {
@@ -18,6 +18,7 @@ export function dialErrorMessage(failure: SocketError): string {
   // Node reports EPROTO if the TLS handshake fails while the preface is being written.
   if (code.startsWith('ERR_TLS') || code.startsWith('ERR_SSL') || code === 'EPROTO')
     return handshakeFailed(handshakeErrorText(error) ?? error.message)
+  if (code === TUNNEL_FAILED) return dialing(error.message)
   if (syscall === 'getaddrinfo') return dialing(`dial tcp: lookup ${hostname ?? ''}: no such host`)
   const text = systemTexts[code] ?? error.message
   if (syscall === 'connect' && address !== undefined) {

@@ -6,7 +6,7 @@ import { dial, type DialOptions } from './dial.ts'
 import type { EndpointProblem, UnavailableEndpoint } from './endpoint-problem.ts'
 import { authorityOf, parseEndpoint, type Endpoint } from './endpoint.ts'
 import { Health, HealthChecks } from './health-checks.ts'
-import { probeEndpoint } from './probe.ts'
+import { probeEndpoint, type ProbeOptions } from './probe.ts'
 import { unavailableText } from './unavailable-text.ts'
 
 /** A step of a connection attempt. */
@@ -78,7 +78,7 @@ export class Balancer {
   readonly #onConnection: BalancerOptions['onConnection']
   readonly #clock: Clock
   readonly #failsFast: boolean
-  readonly #tls: DialOptions['tls']
+  readonly #route: Pick<ProbeOptions, 'tls' | 'openTunnel'>
   readonly #healthChecks: HealthChecks | undefined
   readonly #probes = new Set<AbortController>()
   readonly #timers = new Set<Timer>()
@@ -109,7 +109,7 @@ export class Balancer {
     this.#onReconnected = onReconnected
     this.#onConnection = onConnection
     this.#clock = options.clock
-    this.#tls = options.tls
+    this.#route = { tls: options.tls, openTunnel: options.openTunnel }
     if (healthChecks) {
       this.#healthChecks = new HealthChecks({
         clock: options.clock,
@@ -321,7 +321,7 @@ export class Balancer {
     const timer = this.#clock.setTimer(PROBE_TIMEOUT_MS, () => probe.abort())
     this.#probes.add(probe)
     try {
-      const problem = await probeEndpoint(link.endpoint.text, { tls: this.#tls, signal: probe.signal })
+      const problem = await probeEndpoint(link.endpoint.text, { ...this.#route, signal: probe.signal })
       if (problem !== undefined) failure.problem = problem
       failure.isProbed = !probe.signal.aborted
     } catch {

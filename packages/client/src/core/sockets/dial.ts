@@ -1,5 +1,5 @@
-import { connect as connectPlain, Socket } from 'node:net'
-import { type ClientTlsOptions, dialerOf } from '@etcd-ts/platform/tls'
+import { connect, Socket } from 'node:net'
+import { type ClientTlsOptions, type TlsTarget, dialerOf } from '@etcd-ts/platform/tls'
 import type { Clock } from '../clock.ts'
 import type { Endpoint } from './endpoint.ts'
 
@@ -9,7 +9,11 @@ export interface TlsOptions extends ClientTlsOptions {
   readonly onlyOnRequest?: boolean | undefined
 }
 
+/** Returns a socket that is connecting through a proxy, or undefined for a direct connection. */
+export type OpenTunnel = (target: { readonly host: string; readonly port: number }) => Socket | undefined
+
 export interface DialOptions {
+  readonly openTunnel?: OpenTunnel | undefined
   readonly tls?: TlsOptions
   /** Timeout for connecting, including the TLS handshake. */
   readonly timeoutMs: number
@@ -22,15 +26,14 @@ export function isSecure(endpoint: Endpoint, tls: TlsOptions | undefined): boole
 }
 
 /** Returns a socket that is connecting to `endpoint`. The socket is destroyed with an error on timeout. */
-export function dial(endpoint: Endpoint, { tls, timeoutMs, clock }: DialOptions): Socket {
+export function dial(endpoint: Endpoint, { tls, timeoutMs, clock, openTunnel }: DialOptions): Socket {
   if (endpoint.path === undefined && endpoint.port === 0) {
     const missing = new Error(`dial tcp: address ${endpoint.text}: missing port in address`)
     return new Socket().destroy(missing)
   }
   const secure = isSecure(endpoint, tls)
-  const socket = secure
-    ? dialerOf(tls).connect(addressOf(endpoint), ['h2'])
-    : connectPlain(addressOf(endpoint))
+  const target = targetOf(endpoint, openTunnel)
+  const socket = secure ? dialerOf(tls).connect(target, ['h2']) : connectPlain(target)
   const timer = clock.setTimer(timeoutMs, () => {
     socket.destroy(new Error(`dial tcp ${endpoint.host}:${endpoint.port}: i/o timeout`))
   })
@@ -40,6 +43,12 @@ export function dial(endpoint: Endpoint, { tls, timeoutMs, clock }: DialOptions)
   return socket
 }
 
-export function addressOf({ host, port, path }: Endpoint): { path: string } | { host: string; port: number } {
-  return path === undefined ? { host, port } : { path }
+export function targetOf({ host, port, path }: Endpoint, openTunnel: OpenTunnel | undefined): TlsTarget {
+  if (path !== undefined) return { path }
+  const socket = openTunnel?.({ host, port })
+  return socket ? { host, socket } : { host, port }
+}
+
+export function connectPlain(target: TlsTarget): Socket {
+  return 'socket' in target ? target.socket : connect(target)
 }

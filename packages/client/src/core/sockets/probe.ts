@@ -1,9 +1,9 @@
 /** Finds out why an endpoint does not work, on connections of its own. */
-import { connect, isIP, type Socket } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import { errorReason, etcdserverpb, USER_AGENT } from '@etcd-ts/api'
 import { Code, GrpcClient, GrpcError, MetadataList } from '@etcd-ts/grpc'
 import { certificatesIn, dialerOf, validToMs } from '@etcd-ts/platform/tls'
-import { addressOf, isSecure, type TlsOptions } from './dial.ts'
+import { connectPlain, isSecure, type OpenTunnel, targetOf, type TlsOptions } from './dial.ts'
 import { type ConnectionTrace, type EndpointProblem, problemOf } from './endpoint-problem.ts'
 import { authorityOf, type Endpoint, parseEndpoint } from './endpoint.ts'
 
@@ -13,6 +13,8 @@ export interface ProbeOptions {
   readonly tls?: TlsOptions | undefined
   /** Ends the probe, which then reports the step that it was waiting for. Usually `AbortSignal.timeout(ms)`. */
   readonly signal: AbortSignal
+  /** @internal As for `Client`. */
+  readonly openTunnel?: OpenTunnel | undefined
 }
 
 const { Status } = etcdserverpb.MaintenanceService
@@ -28,18 +30,19 @@ const RECEIVED_BYTES_MAX = 1024
  */
 export async function probeEndpoint(
   text: string,
-  { tls, signal }: ProbeOptions,
+  options: ProbeOptions,
 ): Promise<EndpointProblem | undefined> {
+  const { tls } = options
   const endpoint = parseEndpoint(text)
   if (endpoint.path === undefined && (endpoint.port === 0 || endpoint.port > PORT_MAX))
     return { kind: 'missingPort' }
   const used = isSecure(endpoint, tls) ? (tls ?? {}) : undefined
-  const problem = await askStatus(endpoint, used, signal)
+  const problem = await askStatus(endpoint, used, options)
   if (problem?.kind === 'clientCertificateRejected') return expiryOf(used!) ?? problem
   if (problem?.kind !== 'closed' && problem?.kind !== 'notEtcd') return problem
   const [same, other] = await Promise.all([
-    getMembers(endpoint, used, signal),
-    getMembers(endpoint, used ? undefined : { skipVerify: true }, signal),
+    getMembers(endpoint, used, options),
+    getMembers(endpoint, used ? undefined : { skipVerify: true }, options),
   ])
   if (used === undefined && (other.stage === 'authenticating' || other.stage === 'open'))
     return { kind: 'tlsRequired' }
@@ -53,9 +56,9 @@ export async function probeEndpoint(
 async function askStatus(
   endpoint: Endpoint,
   tls: TlsOptions | undefined,
-  signal: AbortSignal,
+  { signal, openTunnel }: ProbeOptions,
 ): Promise<EndpointProblem | undefined> {
-  const { socket, trace } = open(endpoint, tls, ['h2'])
+  const { socket, trace } = open(endpoint, tls, openTunnel, ['h2'])
   const client = new GrpcClient({
     connect: () => socket,
     authority: authorityOf(endpoint),
@@ -90,9 +93,9 @@ async function askStatus(
 async function getMembers(
   endpoint: Endpoint,
   tls: TlsOptions | undefined,
-  signal: AbortSignal,
+  { signal, openTunnel }: ProbeOptions,
 ): Promise<ConnectionTrace> {
-  const { socket, trace } = open(endpoint, tls)
+  const { socket, trace } = open(endpoint, tls, openTunnel)
   socket.write(`GET /members HTTP/1.1\r\nHost: ${authorityOf(endpoint)}\r\nConnection: close\r\n\r\n`)
   const end = (): void => void socket.destroy()
   signal.addEventListener('abort', end)
@@ -106,14 +109,16 @@ async function getMembers(
 function open(
   endpoint: Endpoint,
   tls: TlsOptions | undefined,
+  openTunnel: OpenTunnel | undefined,
   protocols?: string[],
 ): { socket: Socket; trace: ConnectionTrace } {
-  const address = addressOf(endpoint)
-  const socket: Socket = tls ? dialerOf(tls).connect(address, protocols) : connect(address)
-  const stage = endpoint.path === undefined && isIP(endpoint.host) === 0 ? 'resolving' : 'connecting'
+  const target = targetOf(endpoint, openTunnel)
+  const socket: Socket = tls ? dialerOf(tls).connect(target, protocols) : connectPlain(target)
+  const carrier = 'socket' in target ? target.socket : socket
+  const stage = 'port' in target && isIP(endpoint.host) === 0 ? 'resolving' : 'connecting'
   const trace: ConnectionTrace = { stage, received: '', error: undefined, isClosed: false }
   socket.once('lookup', () => (trace.stage = 'connecting'))
-  socket.once('connect', () => (trace.stage = tls ? 'negotiating' : 'open'))
+  carrier.once('connect', () => (trace.stage = tls ? 'negotiating' : 'open'))
   socket.once('keylog', () => (trace.stage = 'authenticating'))
   socket.once('secureConnect', () => (trace.stage = 'open'))
   socket.once('data', (chunk: Buffer) => (trace.received = chunk.toString('latin1', 0, RECEIVED_BYTES_MAX)))
