@@ -8,6 +8,7 @@ const { Script } = require('node:vm')
 
 /** Like `load`, for a program that owns the process. */
 exports.loadMain = function loadMain(name) {
+  keepIgnoringHangup()
   require('./exit.js').exitWithoutWaiting()
   process.on('uncaughtException', (error) => {
     if (error && error.code === 'ERR_UNSUPPORTED_SYSTEM') {
@@ -17,6 +18,18 @@ exports.loadMain = function loadMain(name) {
     require('../dist/stack-trace.js').exitWithTrace(error)
   })
   return exports.load(name)
+}
+
+/**
+ * `nohup` starts a program with SIGHUP ignored, but Node resets all signals before it runs a script. So the shell at the
+ * top of each program tests whether a child survives SIGHUP, and sets ETCD_TS_NOHUP if it does. The packages get the
+ * result from `isHangupIgnored` in `platform`.
+ */
+function keepIgnoringHangup() {
+  if (!process.env.ETCD_TS_NOHUP) return
+  delete process.env.ETCD_TS_NOHUP
+  process.on('SIGHUP', () => {})
+  process[Symbol.for('etcd-ts.nohup')] = true
 }
 
 /** @returns the program's exports */

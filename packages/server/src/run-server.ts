@@ -10,6 +10,7 @@ import {
   systemDisk,
 } from '@etcd-ts/platform'
 import { allowsColor } from '@etcd-ts/platform/terminal'
+import { isHangupIgnored } from '@etcd-ts/platform/hangup'
 import { describeStartFailure } from './bootstrap/start-failure.ts'
 import {
   type ServerConfig,
@@ -162,8 +163,8 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
 
 /** SIGHUP reloads the certificates, or stops the member if it means that the controlling terminal has closed. */
 function onHangup(refresh: (signal: NodeJS.Signals) => void, stop: (signal: NodeJS.Signals) => void): void {
-  const hadTerminal = hasTerminal()
-  process.on('SIGHUP', (signal) => (hadTerminal && !hasTerminal() ? stop(signal) : refresh(signal)))
+  const needsTerminal = hasTerminal() && !isHangupIgnored()
+  process.on('SIGHUP', (signal) => (needsTerminal && !hasTerminal() ? stop(signal) : refresh(signal)))
 }
 
 /** Whether the process has a controlling terminal. Becomes false when the terminal is closed. */

@@ -1,5 +1,6 @@
 /** `etcd-test-cluster`: a cluster for tests in other languages, which exits together with its parent process. */
 import { parseArgs } from 'node:util'
+import { exitSignals } from '@etcd-ts/platform/hangup'
 import { startCluster } from './embedded/start-cluster.ts'
 import { exitWhenFlushed } from './exit.ts'
 
@@ -52,7 +53,7 @@ async function runUntilEnd(members: number): Promise<void> {
     process.stdin.once('end', end).on('error', end).resume()
     process.stdout.on('error', end) // the parent has closed the pipe
     // `once` restores the default action, so a second signal kills the process immediately.
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, end)
+    for (const signal of exitSignals()) process.once(signal, end)
   })
   const cluster = await startCluster({ members })
   if (!isEnding) process.stdout.write(`${JSON.stringify({ endpoints: cluster.endpoints })}\n`)

@@ -104,6 +104,31 @@ for (const { program, options } of [
       }
     })
 
+    await t.test('a signal to the process group arrives once', async () => {
+      const lockInGroup = async (...command: string[]): Promise<RunningCtl> => {
+        const words = [`--endpoints=${endpoint}`, 'lock', `lock${++locks}`, '--', ...command]
+        const holder = new RunningCtl(t, ['setsid', ...ourCtlCommand()], words)
+        await holder.printed('ready')
+        process.kill(-holder.pid, 'SIGTERM')
+        return holder
+      }
+      const counter = (onTerm: string): string[] => [
+        process.execPath,
+        '-e',
+        `process.on('SIGTERM', () => { console.log('term'); ${onTerm} }).on('SIGUSR2', () => process.exit())
+        setTimeout(() => {}, 300_000)
+        console.log('ready')`,
+      ]
+      // SIGUSR2 comes back through etcdctl, and so after a SIGTERM that it would have passed on.
+      const echoing = counter(`setTimeout(() => process.kill(process.ppid, 'SIGUSR2'), 50)`)
+      const leftBehind = ['sh', '-c', '"$@" & wait', 'sh', ...counter('setTimeout(process.exit, 500)')]
+      for (const command of [echoing, ['setsid', ...echoing], leftBehind]) {
+        const holder = await lockInGroup(...command)
+        await holder.exit
+        assert.equal(holder.stdout, 'ready\nterm\n', command[0])
+      }
+    })
+
     await t.test('after a signal, child processes have time to clean up', async () => {
       const holder = await hold(
         `(trap 'sleep 2; echo cleaned; exit' TERM; sleep 300 & echo ready; wait) & wait`,

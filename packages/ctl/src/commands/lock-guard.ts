@@ -2,19 +2,20 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { mvccpb } from '@etcd-ts/api'
 import { type KeptLease, LeaseExpiredError, type Mutex, type Session } from '@etcd-ts/client'
+import { exitSignals } from '@etcd-ts/platform/hangup'
 import { callErrorText } from '../connection/call-error.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { firstAborted } from '../process/interruption.ts'
-import { isInForeground, ProcessTree, sendSignal } from '../process/process-tree.ts'
+import { ownGroup, ProcessTree, sendSignal } from '../process/process-tree.ts'
 import type { ProgramFailure } from '../process/run-program.ts'
+import { SignalWitness } from '../process/signal-witness.ts'
 
 /** The command gets SIGTERM this long before the lease can expire, and SIGKILL half as long before. */
 const MARGIN = { ttlShare: 1 / 4, msMax: 20_000 }
 /** The time from SIGTERM to SIGKILL for the processes that a signalled command leaves behind, while the lock is held. */
 const CLEAN_UP_MS = 30_000
 const RETRY_MS = 1000
-const TYPED: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT']
-const TERMINATING: readonly NodeJS.Signals[] = [...TYPED, 'SIGTERM', 'SIGHUP']
+const TERMINATING: readonly NodeJS.Signals[] = [...exitSignals(), 'SIGQUIT']
 const FORWARDED: readonly NodeJS.Signals[] = [...TERMINATING, 'SIGUSR1', 'SIGUSR2']
 const NOT_RENEWED = 'its lease could not be renewed in time'
 
@@ -35,24 +36,42 @@ export async function runGuarded(
   variable: string,
   run: (onStarted: (pid: number) => void) => Promise<ProgramFailure | undefined>,
 ): Promise<ProgramFailure | undefined> {
-  const { lease, marginMs } = await renewWithMargin(holder, interrupted)
+  const witness = new SignalWitness(FORWARDED)
+  await witness.ready
+  const { lease, marginMs } = await renewWithMargin(holder, interrupted).catch((error: unknown) => {
+    witness.close()
+    throw error
+  })
   const over = new AbortController()
   let child: { readonly pid: number; readonly tree: ProcessTree } | undefined
   let isSignalled = false
+  let isGroupTerminated = false
+  let hasExited = false
+  const passOn = async (signal: NodeJS.Signals, pid: number): Promise<void> => {
+    const isShared = await witness.hasReceived(signal)
+    pending.delete(signal)
+    isGroupTerminated ||= isShared && signal === 'SIGTERM'
+    // Many programs skip their clean-up at a second signal.
+    if (hasExited || (isShared && ownGroup().includes(pid))) return
+    child?.tree.scan() // it may have started more processes meanwhile
+    sendSignal(pid, signal)
+  }
+  const pending = new Map<NodeJS.Signals, Promise<void>>()
   const forward = (signal: NodeJS.Signals): void => {
-    if (child === undefined) return
+    if (child === undefined || pending.has(signal)) return
     isSignalled ||= TERMINATING.includes(signal)
     child.tree.scan() // while its children still have their parent
-    // The terminal has sent it to the command too, and many programs skip their clean-up at a second Ctrl-C.
-    if (!TYPED.includes(signal) || !isInForeground(child.pid)) sendSignal(child.pid, signal)
+    pending.set(signal, passOn(signal, child.pid))
   }
   for (const signal of FORWARDED) process.on(signal, forward)
   try {
     const exited = run((pid) => (child = { pid, tree: new ProcessTree(pid, variable) }))
     const loss = await Promise.race([
       exited.then(async () => {
+        hasExited = true
+        await Promise.all(pending.values())
         // A shell that dies of a signal leaves its children running.
-        if (isSignalled && !over.signal.aborted) await child?.tree.terminate(CLEAN_UP_MS)
+        if (isSignalled && !over.signal.aborted) await child?.tree.terminate(CLEAN_UP_MS, isGroupTerminated)
         // After a pause of this process, the exit may be noticed before the expiry.
         return lease.live ? undefined : NOT_RENEWED
       }),
@@ -71,6 +90,7 @@ export async function runGuarded(
     throw new ExitError(ExitCode.Error, `lock lost (${loss}); ${outcome}`)
   } finally {
     for (const signal of FORWARDED) process.off(signal, forward)
+    witness.close()
     over.abort()
     lease.stop()
   }

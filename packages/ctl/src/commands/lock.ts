@@ -28,9 +28,9 @@ export const lock: Command = {
     'left, and SIGKILL after half of that time. The same follows when the key is deleted or the lease revoked. etcdctl',
     'then exits with 1. If etcdctl itself is paused or killed, only the fencing token protects the next holder.',
     '',
-    'SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1 and SIGUSR2 are passed on to the command. In the foreground of a terminal,',
-    'SIGINT and SIGQUIT are not, because the terminal sends them to the command too. Processes that the command leaves',
-    'behind after one of the first four get SIGTERM, and SIGKILL after 30s; the lock is held until then.',
+    'SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1 and SIGUSR2 are passed on to the command, unless it has received them too',
+    'as part of the process group, as with Ctrl-C. Processes that the command leaves behind after one of the first four',
+    'get SIGTERM, and SIGKILL after 30s; the lock is held until then. Under nohup, etcdctl and the command ignore SIGHUP.',
   ].join('\n'),
   flags: [
     {

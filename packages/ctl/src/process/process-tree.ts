@@ -13,7 +13,7 @@ interface ProcessEntry {
   readonly parentPid: number
   /** Tells it from a later process with the same ID. */
   readonly identity: string
-  readonly isInForeground: boolean
+  readonly groupId: number
 }
 
 /** A child process, its descendants and, on Linux, the orphans that have inherited a variable. */
@@ -43,10 +43,17 @@ export class ProcessTree {
     return Array.from(found, ({ pid }) => pid)
   }
 
-  /** Sends SIGTERM, and SIGKILL after `graceMs`. @returns the processes that this user may not kill */
-  async terminate(graceMs: number): Promise<number[]> {
+  /**
+   * Sends SIGTERM, and SIGKILL after `graceMs`.
+   *
+   * @param isGroupSignalled whether our own process group has had its SIGTERM already
+   * @returns the processes that this user may not kill
+   */
+  async terminate(graceMs: number, isGroupSignalled = false): Promise<number[]> {
     const deadlineMs = performance.now() + graceMs
-    for (const pid of this.scan()) sendSignal(pid, 'SIGTERM')
+    const running = this.scan()
+    const signalled = isGroupSignalled ? ownGroup() : []
+    for (const pid of running) if (!signalled.includes(pid)) sendSignal(pid, 'SIGTERM')
     while (this.scan().length > 0 && performance.now() + POLL_MS < deadlineMs) await sleep(POLL_MS)
     // Stopping them first keeps them from forking between the last scan and the kill.
     const stopped = new Set<number>()
@@ -59,9 +66,11 @@ export class ProcessTree {
   }
 }
 
-/** Whether a process receives the signals that are typed at its terminal. */
-export function isInForeground(pid: number): boolean {
-  return processes().some((entry) => entry.pid === pid && entry.isInForeground)
+/** The IDs of the processes in our process group. */
+export function ownGroup(): number[] {
+  const all = processes()
+  const own = all.find(({ pid }) => pid === process.pid)
+  return all.filter(({ groupId }) => groupId === own?.groupId).map(({ pid }) => pid)
 }
 
 /** @returns false if the process has exited or belongs to another user */
@@ -86,26 +95,26 @@ function processesInProc(): ProcessEntry[] {
     .flatMap((pid) => {
       const stat = procFile(pid, 'stat')
       const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-      const { 0: state, 1: parent, 2: group, 5: foregroundGroup, 19: startTime } = fields
+      const { 0: state, 1: parent, 2: group, 19: startTime } = fields
       if (stat === '' || state === 'Z') return []
       return {
         pid,
         parentPid: Number(parent),
         identity: `${pid} ${startTime}`,
-        isInForeground: group === foregroundGroup,
+        groupId: Number(group),
       }
     })
 }
 
 function processesOfPs(): ProcessEntry[] {
-  const ps = spawnSync('/bin/ps', ['-A', '-o', 'pid,ppid,stat,lstart'], { encoding: 'utf8' })
+  const ps = spawnSync('/bin/ps', ['-A', '-o', 'pid,ppid,pgid,stat,lstart'], { encoding: 'utf8' })
   return Array.from(
-    ps.stdout.matchAll(/^ *(\d+) +(\d+) +([^Z ]\S*) +(.*)/gm),
-    ([, pid, parent, state, startTime]) => ({
+    ps.stdout.matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]\S* +(.*)/gm),
+    ([, pid, parent, group, startTime]) => ({
       pid: Number(pid),
       parentPid: Number(parent),
       identity: `${pid} ${startTime}`,
-      isInForeground: state!.includes('+'),
+      groupId: Number(group),
     }),
   )
 }

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
 import { join } from 'node:path'
 import { systemTexts } from '@etcd-ts/platform/error-texts'
+import { isHangupIgnored } from '@etcd-ts/platform/hangup'
 import type { Io } from './io.ts'
 
 /** Go's descriptions of fatal signals. */
@@ -52,7 +53,10 @@ export async function runProgram(
     }
     let child: ChildProcess
     try {
-      child = spawn(program, args, { stdio: ['ignore', 'inherit', 'inherit'], env })
+      child = spawn(...keepingNohup(program, args, env['PATH']), {
+        stdio: ['ignore', 'inherit', 'inherit'],
+        env,
+      })
     } catch (error) {
       onError(error as NodeJS.ErrnoException) // Node throws some spawn errors instead of emitting them
       return
@@ -65,6 +69,13 @@ export async function runProgram(
       else resolve(code === 0 ? undefined : { text: `exit status ${code}`, exitCode: code ?? 1, started })
     })
   })
+}
+
+/** Node resets the signals of a child process, so under `nohup` a shell has to ignore SIGHUP again. */
+function keepingNohup(program: string, args: string[], dirs: string | undefined): [string, string[]] {
+  // A missing program is left to `spawn`, because the shell's failure would look like the program's own.
+  if (!isHangupIgnored() || find(program, dirs) === undefined) return [program, args]
+  return ['/bin/sh', ['-c', 'trap "" HUP; exec "$@"', 'sh', program, ...args]]
 }
 
 function spawnFailure(
@@ -86,8 +97,6 @@ function find(program: string, dirs = ''): string | undefined {
       return false
     }
   }
-  return dirs
-    .split(':')
-    .map((dir) => join(dir, program))
-    .find(isExecutable)
+  const paths = program.includes('/') ? [program] : dirs.split(':').map((dir) => join(dir, program))
+  return paths.find(isExecutable)
 }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiError, hexId, milliseconds } from '@etcd-ts/api'
+import { exitSignals } from '@etcd-ts/platform/hangup'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { callErrorText } from '../../connection/call-error.ts'
 import { openSession } from '../../connection/session.ts'
@@ -51,7 +52,7 @@ async function run(invocation: Invocation): Promise<void> {
 
   const isText = session.format !== 'json'
   const screen = isText && Screen.isAvailable(io) ? new Screen(io) : undefined
-  const stops = [interruption(['SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGHUP']), ...(screen ? [screen.quit] : [])]
+  const stops = [interruption([...exitSignals(), 'SIGQUIT']), ...(screen ? [screen.quit] : [])]
   const refresh = async (): Promise<void> => {
     for (let waitMs = intervalMs; !stops.some(({ aborted }) => aborted);) {
       if (screen !== undefined) screen.show((size) => frame(snapshot, size, 'Press q to quit.'))
