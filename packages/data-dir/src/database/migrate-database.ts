@@ -69,7 +69,11 @@ export async function migrateDatabase(paths: DataPaths, options: MigrationOption
       async onCopied() {
         if (!plan.needsSnapshot) return
         const disk = new MemberDisk(source)
-        await addSnapshot(disk, paths, plan, logger).finally(() => disk.close())
+        try {
+          await addSnapshot(disk, paths, plan, logger)
+        } finally {
+          await disk.close()
+        }
       },
     })
     logger.info('updated storage version', { 'new-storage-version': `3.${minor}.0` })
