@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'
-import { ClusterProcess, freeAfter, ServerProcess, skipLong } from '@etcd-ts/testkit'
+import { ClusterProcess, freeAfter, longCase, ServerProcess, skipLong } from '@etcd-ts/testkit'
 import type { Locator, Page } from 'playwright-core'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
@@ -114,4 +114,26 @@ test('signing in again works after a failover', { skip: skip || skipLong }, asyn
   await signIn('other')
   await page.getByRole('button', { name: 'Create' }).click()
   await page.getByRole('heading', { name: 'app' }).waitFor()
+})
+
+test('keys are browsed and exported without a quorum, with a warning', { skip, ...longCase() }, async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  const others = cluster.members.map(({ server }) => server.clientUrl)
+  const etcd = new Etcd(others.slice(0, 1))
+  freeAfter(t, () => etcd.close())
+  await etcd.put('/app/color', 'blue')
+  for (const member of cluster.members.slice(1)) await member.kill()
+  const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/keys?folder=/app/' })
+  expect(/ERR_|WebSocket|status of 50/)
+  await page.getByText('may be stale').waitFor()
+  await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Export' }).click()])
+  await page.getByRole('link', { name: 'color' }).first().click()
+  await page.getByRole('treeitem', { name: 'color' }).waitFor()
+  const value = page.getByRole('textbox', { name: 'Value' })
+  await value.getByText('blue').waitFor()
+
+  await cluster.members[1]!.server.start()
+  await page.getByText('may be stale').waitFor({ state: 'detached' })
+  await etcd.put('/app/color', 'green')
+  await value.getByText('green').waitFor()
 })

@@ -78,6 +78,7 @@ test('a folder is exported and imported again', { skip }, async (t) => {
   await etcd.put('/config/color', 'green')
   await page.getByLabel('Import…').last().setInputFiles(path)
   await page.getByText('New: 1. Changed: 0. Unchanged: 1.').waitFor()
+  await page.getByText('1 of the new keys was deleted after the export.').waitFor()
   await assertReadable(page)
   await page.getByRole('button', { name: 'Import 1 key' }).waitFor()
   await page.getByRole('checkbox', { name: /modified after the export/ }).check()

@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
-import { bytesOf, shellWord, textOf } from '@etcd-ts/api'
-import { Client, prefixEnd } from '@etcd-ts/client'
+import { ApiError, bytesOf, shellWord, textOf } from '@etcd-ts/api'
+import { changesBetween, Client, prefixEnd, undoChanges } from '@etcd-ts/client'
 import { applyImport, checkFile, exportKeys, planRevision, type Target } from '@etcd-ts/client/key-tools'
 import {
   ClientLink,
@@ -122,6 +122,30 @@ for (const release of [undefined, ...etcdReleases]) {
       assert.deepEqual(await stored('/t/'), {})
     })
 
+    await t.test(
+      'a plan shows what was deleted after the export, and the lease of a key to prune',
+      async () => {
+        await put('/n/gone')
+        const exported = await runWell(ctl, 'export', '--prefix', '/n/')
+        writeFileSync(path, exported.replace('[', '[{"key": "/n/added", "value": ""},'))
+        await client.kv.deleteRange({ key: bytesOf('/n/gone') })
+        const { header } = await put('/n/lock/1c', '', (await client.lease.grant({ ID: 28n, TTL: 600n })).ID)
+        assert.equal(
+          await runWell(ctl, 'import', path, '--prune'),
+          '+ /n/added: ""\n+ /n/gone (deleted after the export): ""\n- /n/lock/1c (modified after the export) (lease 1c)\n',
+        )
+        await client.kv.compact({ revision: BigInt(header!.revision) })
+        assert.match(await runWell(ctl, 'import', path), /gone \(new, or deleted after the export\)/)
+      },
+    )
+
+    await t.test('an undo adapts to the limits', async () => {
+      const before = await stored('/r/')
+      const { header } = await client.kv.deleteRange({ key: bytesOf('/r/'), rangeEnd: bytesOf('/r0') })
+      await runWell(ctl, 'undo', '--prefix', '/r/', '--apply', `--rev=${header!.revision - 1}`)
+      assert.deepEqual(await stored('/r/'), before)
+    })
+
     await t.test('a value that is too large, or a truncated file, changes nothing', async () => {
       await put('/s/kept')
       for (const size of [150_000, 1_000_000, 3_000_000]) {
@@ -182,13 +206,17 @@ void test('failures and prompts', async (t) => {
     },
   )
 
-  await t.test('an import prints the revision that undoes it', async () => {
-    await put('/v/a', 'old')
-    write('/v/', { '/v/b': 'new' })
-    const { stderr } = await runTool(ctl, 'import', path, '--prune', '--apply')
-    await runWell(ctl, 'undo', '--prefix', '/v/', '--apply', `--rev=${/import: (\d+)/.exec(stderr)![1]}`)
-    assert.deepEqual(await stored('/v/'), { '/v/a': 'old' })
-  })
+  await t.test(
+    'an import prints the revision that undoes it, and not the writes during its review',
+    async () => {
+      const { header } = await put('/v/a', 'old')
+      await put('/v/c', 'theirs')
+      write('/v/', { '/v/b': 'new' })
+      const { stderr } = await runTool(ctl, 'import', path, '--prune', '--apply', `--rev=${header!.revision}`)
+      await runWell(ctl, 'undo', '--prefix', '/v/', '--apply', `--rev=${/import: (\d+)/.exec(stderr)![1]}`)
+      assert.deepEqual(await stored('/v/'), { '/v/a': 'old', '/v/c': 'theirs' })
+    },
+  )
 
   await t.test('errors give no false advice', async () => {
     write('/w/', numbered('/w/', 300))
@@ -201,10 +229,20 @@ void test('failures and prompts', async (t) => {
       assert.match((await shell(script)).stderr, error)
   })
 
+  // The lease 1 also holds a key of another user, 2 does not, and 3 is revoked.
+  for (const ID of [1n, 2n, 3n])
+    await put(`/k/lease${ID}`, '', (await client.lease.grant({ ID, TTL: 600n })).ID)
+  await Promise.all(Object.keys(numbered('/k/', 150)).map((key) => put(key)))
+  const from = BigInt((await put('/foreign', '', 1n)).header!.revision)
+  const undone = { key: bytesOf('/k/'), rangeEnd: bytesOf('/k0') }
+  await client.kv.deleteRange(undone)
+  await client.lease.revoke({ ID: 3n })
+
   await client.auth.roleAdd({ name: 'some' })
   for (const [permType, key, end] of [
     [0, '/d', '/e'],
     [2, '/d/', '/d/1200'],
+    [2, '/k/', '/k0'],
   ] as const)
     await client.auth.roleGrantPermission({
       name: 'some',
@@ -219,13 +257,33 @@ void test('failures and prompts', async (t) => {
   await t.test(
     'a denied import lists exactly what it wrote, and a prompt stays out of an export',
     async () => {
-      write('/d/', numbered('/d/', 400))
+      write('/', { '/c/unreadable': '', '/d/readable': 'the largest', ...numbered('/d/', 201) })
       const { stdout, stderr } = await runTool(ctl, '--user=some:pw', 'import', path, '--apply')
-      assert.match(stderr, /^128 created.*\nError: .*permission denied.*"\/d\/1128" \(line 129\)/)
+      assert.match(stderr, /^200 created.* 3 skipped\n[^]*Error: .*permission denied for 3 keys/)
       const { keys } = JSON.parse((await shell('echo pw | ctl --user=some export /d/')).stdout) as {
         keys: { key: string }[]
       }
-      assert.equal(stdout, keys.map(({ key }) => `+ ${key}\n`).join(''))
+      const denied = (key: string): string => `! ${key} (skipped: permission denied)\n`
+      const written = keys.map(({ key }) => `+ ${key}\n`).join('')
+      assert.equal(stdout, denied('/c/unreadable') + denied('/d/readable') + written + denied('/d/1200'))
+    },
+  )
+
+  await t.test(
+    'an undo by a user who may not list leases skips only the keys that are rejected',
+    async () => {
+      const run = await runTool(ctl, '--user=some:pw', 'undo', '--prefix', '/k/', '--apply', `--rev=${from}`)
+      assert.deepEqual([run.code, run.stdout], [1, '151 keys restored\n'])
+      assert.match(run.stderr, /^! \/k\/lease1 .*permission denied.*\n! \/k\/lease3 .*lease does not exist/)
+
+      const user = await Client.connect({
+        endpoints: [server.endpoint],
+        credentials: { name: 'some', password: 'pw' },
+      })
+      freeAfter(t, () => user.close())
+      assert.equal((await user.kv.deleteRange(undone)).deleted, 151)
+      await assert.rejects(undoChanges(user, changesBetween(user.kv, undone, { from })), ApiError)
+      assert.equal((await user.kv.range(undone)).count, 151)
     },
   )
 })
@@ -269,5 +327,23 @@ void test('imports into a cluster', async (t) => {
       keys.map(({ key }) => `created ${key}`),
     )
     assert.equal(await planRevision(target, file), revision + Math.ceil(keys.length / 128))
+  })
+
+  await t.test('ls and export read from the last member with --consistency=s', async () => {
+    const last = await cluster.leader()
+    await planRevision(targetOf([last], 30_000), file)
+    for (const member of cluster.members) if (member !== last) await member.kill()
+    const endpoints = `--endpoints=${cluster.members.map(({ endpoint }) => endpoint).join(',')}`
+    for (const command of ['ls', 'export']) {
+      const { code, stdout, stderr } = await runTool(
+        ourCtlCommand(),
+        endpoints,
+        command,
+        '/f/',
+        '--consistency=s',
+      )
+      assert.deepEqual([code, stdout.match(/\/f\/\d/g)?.length], [0, keys.length], stderr)
+      assert.match(stderr, /may be stale/)
+    }
   })
 })

@@ -25,6 +25,11 @@ for (const { program, skip } of [
     assert.equal(await ctl('diff', '4', '0', 'app/', '--prefix'), forth)
     assert.equal(await ctl('diff', '4', '5'), 'app/color\n-blue\n+green\n')
 
+    for (const flags of [[], ['--rev=4'], ['--rev=4', '--apply']]) {
+      const { stderr } = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, 'undo', 'app/', ...flags)
+      assert.match(stderr, /add --prefix/)
+    }
+
     const undo = ['undo', 'app/', '--prefix', '--rev=4']
     assert.equal(await ctl(...undo), 'app/color\n-green\n+blue\napp/gone\n+kept\napp/new\n-extra\n')
     assert.equal(await ctl('get', 'app/color'), 'app/color\ngreen\n')
@@ -73,11 +78,11 @@ void test('keys that another program changes meanwhile are left alone, and those
   for await (const change of changesBetween(client.kv, range, { from })) changes.push(change)
   assert.equal(changes.length, 1501)
   await client.kv.put({ key: keyOf(250), value: Buffer.from('newer') })
-  assert.deepEqual(await undoChanges(client, changes), { restored: 1400, refused: 100, expired: 1 })
+  assert.deepEqual(await undoChanges(client, changes), { restored: 1499, refused: 1, expired: 1 })
   const valueOf = async (i: number): Promise<string> =>
     Buffer.from((await client.kv.range({ key: keyOf(i) })).kvs[0]!.value).toString()
-  assert.deepEqual([await valueOf(0), await valueOf(249), await valueOf(250)], ['old', 'new', 'newer'])
+  assert.deepEqual([await valueOf(0), await valueOf(249), await valueOf(250)], ['old', 'old', 'newer'])
   // Another attempt takes the newer value for what is to be undone.
   const again = await undoChanges(client, changesBetween(client.kv, range, { from }))
-  assert.deepEqual(again, { restored: 100, refused: 0, expired: 1 })
+  assert.deepEqual(again, { restored: 1, refused: 0, expired: 1 })
 })

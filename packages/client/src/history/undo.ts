@@ -1,76 +1,86 @@
-import { etcdserverpb } from '@etcd-ts/api'
 import type { KvClient } from '../core/services/kv.ts'
 import type { LeaseClient } from '../core/lease/lease-client.ts'
+import type { EtcdError } from '../etcd/errors.ts'
+import { batchesOf } from './batches.ts'
 import type { KeyChange } from './changes-between.ts'
+import { isDenied, type Target } from './requests.ts'
+import { type Skip, writeEdits, WriteError } from './write-edits.ts'
 
-const { CompareResult, CompareTarget } = etcdserverpb
-
-/** Below the default of `--max-txn-ops`, 128. */
-const CHANGES_MAX = 100
-/** Below the default of `--max-request-bytes`, 1.5 MiB. */
-const BYTES_MAX = 1024 * 1024
+type UndoTarget = Target<Parameters<typeof undoChanges>[0]>
 
 /** The key counts that `undoChanges` returns. */
 export interface UndoResult {
   /** Keys that were restored. */
   readonly restored: number
-  /** Keys that were skipped because a key in the same transaction had changed since the comparison. */
+  /** Keys that were skipped because they had changed since the comparison. */
   readonly refused: number
   /** Keys that were skipped because their former lease no longer exists, so they would have expired anyway. */
   readonly expired: number
 }
 
 /**
- * Restores keys to their `before` state, in transactions of up to 100 keys. A transaction writes nothing if any of
- * its keys no longer has its `after` revision.
+ * Restores keys to their `before` state, in transactions of up to 128 keys. A key that no longer has its `after`
+ * revision is skipped.
  *
- * @throws ApiError or RpcError
+ * @throws ApiError or RpcError. If a key is denied or too large, that is thrown after the others have been restored.
  */
 export async function undoChanges(
   { kv, lease }: { readonly kv: Pick<KvClient, 'txn'>; readonly lease: Pick<LeaseClient, 'list'> },
   changes: AsyncIterable<KeyChange> | Iterable<KeyChange>,
 ): Promise<UndoResult> {
   const undone = { restored: 0, refused: 0, expired: 0 }
-  let leases: ReadonlySet<bigint> | undefined
-  let batch: KeyChange[] = []
-  let bytes = 0
-  const flush = async (): Promise<void> => {
-    if (batch.length === 0) return
-    const { succeeded } = await kv.txn({ compare: batch.map(unchanged), success: batch.map(restored) })
-    undone[succeeded ? 'restored' : 'refused'] += batch.length
-    batch = []
-    bytes = 0
+  let failure: EtcdError | undefined
+  try {
+    await restoreKeys(
+      (send) => send({ kv, lease }),
+      changes,
+      (_, result, rejection) => {
+        if (result === 'denied' || result === 'tooLarge') failure ??= rejection
+        else undone[result === 'conflict' ? 'refused' : result]++
+      },
+    )
+  } catch (error) {
+    if (!(error instanceof WriteError)) throw error
+    failure = error.cause
   }
-  for await (const change of changes) {
-    const { before } = change
-    if (before !== undefined && before.lease !== 0n) {
-      leases ??= new Set((await lease.list()).leases.map(({ ID }) => ID))
-      if (!leases.has(before.lease)) {
-        undone.expired++
-        continue
-      }
-    }
-    const size = 2 * change.key.length + (before?.value.length ?? 0)
-    if (batch.length === CHANGES_MAX || bytes + size > BYTES_MAX) await flush()
-    batch.push(change)
-    bytes += size
-  }
-  await flush()
+  if (failure) throw failure.cause
   return undone
 }
 
-/** A compare that holds while the key is in its `after` state. A missing key has mod revision 0. */
-function unchanged({ key, after }: KeyChange): etcdserverpb.CompareInit {
-  return {
-    key,
-    target: CompareTarget.MOD,
-    result: CompareResult.EQUAL,
-    targetUnion: { case: 'modRevision', value: BigInt(after?.modRevision ?? 0) },
+/** `undoChanges` with the result of each key. @throws WriteError, ApiError, RpcError */
+export async function restoreKeys(
+  target: UndoTarget,
+  changes: AsyncIterable<KeyChange> | Iterable<KeyChange>,
+  onResult: (key: Uint8Array, result: 'restored' | Skip, rejection?: EtcdError) => void,
+): Promise<void> {
+  const isExpired = expiryCheck(target)
+  async function* edits() {
+    for await (const { key, before, after } of changes) {
+      if (before?.lease && (await isExpired(before.lease))) onResult(key, 'expired')
+      else yield [{ key, value: before?.value ?? new Uint8Array(), wanted: before, stored: after }]
+    }
+  }
+  for await (const batch of batchesOf(edits())) {
+    await writeEdits(target, batch, ({ key }, result, rejection) =>
+      onResult(key, result === 'written' || result === 'found' ? 'restored' : result, rejection),
+    )
   }
 }
 
-function restored({ key, before }: KeyChange): etcdserverpb.RequestOpInit {
-  return before === undefined
-    ? { request: { case: 'requestDeleteRange', value: { key } } }
-    : { request: { case: 'requestPut', value: { key, value: before.value, lease: before.lease } } }
+/**
+ * Tells which leases are known not to exist. Listing them needs permission to read every leased key in the store.
+ * Without it, an expired lease shows only when the member rejects the write.
+ */
+export function expiryCheck(target: UndoTarget): (leaseId: bigint) => Promise<boolean> {
+  let live: Promise<ReadonlySet<bigint> | undefined> | undefined
+  return async (leaseId) => {
+    live ??= target(({ lease }, options) => lease.list(options)).then(
+      ({ leases }) => new Set(leases.map(({ ID }) => ID)),
+      (error: unknown) => {
+        if (!isDenied(error)) throw error
+        return undefined
+      },
+    )
+    return (await live)?.has(leaseId) === false
+  }
 }

@@ -1,7 +1,7 @@
 import { prefix } from '../etcd/keys.ts'
 import { entryText, FILE_END, fileStart } from './file-format.ts'
 import { type PageOptions, pagesOf, wireRange } from './pages.ts'
-import type { Target } from './requests.ts'
+import type { Target } from '../history/requests.ts'
 
 export interface ExportPart {
   readonly text: string
@@ -22,7 +22,12 @@ export async function* exportKeys(
   paging: Omit<PageOptions, 'keysOnly'>,
 ): AsyncGenerator<ExportPart, void, undefined> {
   const keys = prefix(start)
-  const request = { ...wireRange(keys), countOnly: true, revision: BigInt(paging.revision ?? 0) }
+  const request = {
+    ...wireRange(keys),
+    countOnly: true,
+    serializable: paging.serializable,
+    revision: BigInt(paging.revision ?? 0),
+  }
   const { header, count: total } = await target(({ kv }, options) => kv.range(request, options))
   const revision = paging.revision || header!.revision
   let done = 0

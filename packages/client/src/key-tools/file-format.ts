@@ -17,7 +17,7 @@
 import { base64Text, decodeBase64, JsonError, JsonNumber, type JsonValue, mvccpb } from '@etcd-ts/api'
 import { utf8Bytes, utf8Text } from '@etcd-ts/platform/bytes'
 import { printable } from '@etcd-ts/platform/terminal'
-import { excerpt, FileError, type JsonObject, LIST } from './json-objects.ts'
+import { excerpt, FileError, type JsonObject, lineOf, LIST } from './json-objects.ts'
 
 export interface FileHeader {
   readonly prefix?: Uint8Array | undefined
@@ -26,6 +26,7 @@ export interface FileHeader {
 }
 
 export interface FileEntry extends Pick<mvccpb.KeyValue, 'key' | 'value' | 'lease'> {
+  /** Of its key. */
   readonly line: number
   /** Only in protobuf JSON. */
   readonly modRevision?: number
@@ -63,7 +64,7 @@ export function isBinary(bytes: Uint8Array): boolean {
 export function headerOf(object: JsonObject): FileHeader {
   checkNames(object, HEADER_FIELDS)
   if (object.fields.get('keys') !== LIST)
-    throw new FileError(object.line, `"keys" must be a list: ${EXAMPLE}`)
+    throw new FileError(lineOf(object, 'keys'), `"keys" must be a list: ${EXAMPLE}`)
   return {
     prefix: bytesField(object, 'prefix'),
     clusterId: idField(object, 'cluster'),
@@ -78,9 +79,10 @@ export function entryOf(object: JsonObject): FileEntry | undefined {
     checkNames(object, ENTRY_FIELDS)
     const key = bytesField(object, 'key')
     const value = bytesField(object, 'value')
-    if (!key?.length) throw new FileError(line, '"key" is missing or empty')
+    const keyLine = lineOf(object, fields.has('key') ? 'key' : 'key_base64')
+    if (!key?.length) throw new FileError(keyLine, '"key" is missing or empty')
     if (value === undefined) throw new FileError(line, '"value" is missing; write "" for an empty value')
-    return { line, key, value, lease: BigInt.asIntN(64, idField(object, 'lease') ?? 0n) }
+    return { line: keyLine, key, value, lease: BigInt.asIntN(64, idField(object, 'lease') ?? 0n) }
   }
   if (parent === 'value') throw new FileError(line, '"value" must be a string; write quotes in it as \\"')
   if (fields.has('key')) return protobufEntryOf(object)
@@ -88,19 +90,34 @@ export function entryOf(object: JsonObject): FileEntry | undefined {
   throw new FileError(line, `expected an export of keys, such as ${EXAMPLE}`)
 }
 
-function protobufEntryOf({ line, fields }: JsonObject): FileEntry {
+function protobufEntryOf(object: JsonObject): FileEntry {
+  const { fields } = object
+  const line = lineOf(object, 'key')
   for (const name of ['key', 'value']) {
     const text = fields.get(name) ?? ''
     if (typeof text !== 'string' || text.length % 4 !== 0 || /[^A-Za-z0-9+/=]/.test(text))
-      throw notBase64(line, name)
-    if (fields.has(`${name}_base64`)) throw new FileError(line, `"${name}_base64" is valid only in "keys"`)
+      throw notBase64(lineOf(object, name), name)
+    if (fields.has(`${name}_base64`))
+      throw new FileError(lineOf(object, `${name}_base64`), `"${name}_base64" is valid only in "keys"`)
   }
-  const json = Object.fromEntries([...fields].filter(([, value]) => typeof value !== 'symbol')) as JsonValue
-  const { key, value, lease, modRevision } = atLine(line, () => mvccpb.KeyValue.fromJson(json))
+  const { key, value, lease, modRevision } = keyValueOf(object)
   if (key.length === 0) throw new FileError(line, '"key" is empty')
   // A typed key such as /app/foo is valid base64 by chance. An entry that a server wrote has a revision.
   if (modRevision === 0 && isBinary(key)) throw notBase64(line, 'key')
   return { line, key, value, lease, modRevision }
+}
+
+function keyValueOf(object: JsonObject): mvccpb.KeyValue {
+  const fields = [...object.fields].filter(([, value]) => typeof value !== 'symbol')
+  const decode = (line: number, some: typeof fields): mvccpb.KeyValue =>
+    atLine(line, () => mvccpb.KeyValue.fromJson(Object.fromEntries(some) as JsonValue))
+  try {
+    return decode(object.line, fields)
+  } catch (error) {
+    // Find the field that the codec rejects, for its line.
+    for (const field of fields) decode(lineOf(object, field[0]), [field])
+    throw error
+  }
 }
 
 export function notBase64(line: number, name: string): FileError {
@@ -108,27 +125,33 @@ export function notBase64(line: number, name: string): FileError {
   return new FileError(line, `"${name}" looks like text, but this kind of file holds base64: ${advice}`)
 }
 
-function checkNames({ line, fields }: JsonObject, known: readonly string[]): void {
-  for (const name of fields.keys()) {
+function checkNames(object: JsonObject, known: readonly string[]): void {
+  for (const name of object.fields.keys()) {
     if (!known.includes(name))
-      throw new FileError(line, `unknown field ${excerpt(name)}; expected ${known.join(', ')}`)
+      throw new FileError(
+        lineOf(object, name),
+        `unknown field ${excerpt(name)}; expected ${known.join(', ')}`,
+      )
   }
 }
 
-function stringField({ line, fields }: JsonObject, name: string): string | undefined {
-  const value = fields.get(name)
+function stringField(object: JsonObject, name: string): string | undefined {
+  const value = object.fields.get(name)
   if (value === undefined || typeof value === 'string') return value
-  throw new FileError(line, `"${name}" must be a string in double quotes`)
+  throw new FileError(lineOf(object, name), `"${name}" must be a string in double quotes`)
 }
 
 function bytesField(object: JsonObject, name: string): Uint8Array | undefined {
   const text = stringField(object, name)
   const encoded = stringField(object, `${name}_base64`)
   if (text === undefined)
-    return encoded === undefined ? undefined : atLine(object.line, () => decodeBase64(encoded))
-  if (encoded !== undefined) throw new FileError(object.line, `give "${name}" or "${name}_base64", not both`)
+    return encoded === undefined
+      ? undefined
+      : atLine(lineOf(object, `${name}_base64`), () => decodeBase64(encoded))
+  if (encoded !== undefined)
+    throw new FileError(lineOf(object, name), `give "${name}" or "${name}_base64", not both`)
   if (!text.isWellFormed())
-    throw new FileError(object.line, `"${name}" is not Unicode text; use "${name}_base64"`)
+    throw new FileError(lineOf(object, name), `"${name}" is not Unicode text; use "${name}_base64"`)
   return utf8Bytes(text)
 }
 
@@ -136,16 +159,16 @@ function idField(object: JsonObject, name: string): bigint | undefined {
   const text = stringField(object, name)
   if (text === undefined) return undefined
   const [, minus, digits] = /^(-?)([\da-f]{1,16})$/i.exec(text) ?? []
-  if (digits === undefined) throw new FileError(object.line, `"${name}" must be a hexadecimal ID`)
+  if (digits === undefined) throw new FileError(lineOf(object, name), `"${name}" must be a hexadecimal ID`)
   return BigInt(`0x${digits}`) * (minus ? -1n : 1n)
 }
 
 /** Accepts a string too, as the JSON gateway writes it. @throws FileError */
-export function integerField({ line, fields }: JsonObject, name: string): bigint | undefined {
-  const value = fields.get(name)
+export function integerField(object: JsonObject, name: string): bigint | undefined {
+  const value = object.fields.get(name)
   if (value === undefined) return undefined
   const text = value instanceof JsonNumber ? value.text : String(value)
-  if (!/^\d{1,20}$/.test(text)) throw new FileError(line, `"${name}" must be a whole number`)
+  if (!/^\d{1,20}$/.test(text)) throw new FileError(lineOf(object, name), `"${name}" must be a whole number`)
   return BigInt(text)
 }
 

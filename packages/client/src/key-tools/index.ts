@@ -1,5 +1,8 @@
-/** Listing, export and import, which `etcdctl` and the console share. Not part of the published client. */
-export { applyImport, ImportError, type Settled } from './apply-import.ts'
+/** Listing, export, import and undo, which `etcdctl` and the console share. Not part of the published client. */
+export { isDenied, type Target } from '../history/requests.ts'
+export { expiryCheck, restoreKeys } from '../history/undo.ts'
+export { isAsWanted, type Skip, WriteError } from '../history/write-edits.ts'
+export { applyImport, type Settled } from './apply-import.ts'
 export {
   type Child,
   type Children,
@@ -12,5 +15,5 @@ export { exportKeys } from './export-keys.ts'
 export { FileError } from './json-objects.ts'
 export { checkFile, type FileSource, type KeyFile } from './key-file.ts'
 export { type PageOptions, pagesOf, wireRange } from './pages.ts'
-export { type Change, type Plan, planImport, planRevision } from './plan-import.ts'
-export type { Target } from './requests.ts'
+export { type Change, type Plan, planRevision } from './plan-import.ts'
+export { type PreviewedChange, previewImport } from './preview-import.ts'

@@ -23,14 +23,24 @@ type Value = string | JsonNumber | boolean | null | typeof LIST | typeof OBJECT
 export interface JsonObject {
   /** Of its opening brace, from 1. */
   readonly line: number
+  /** Where the top-level value around it starts. */
+  readonly rootLine: number
+  /** The lines of the fields that are not on `line`. */
+  readonly fieldLines?: ReadonlyMap<string, number>
   /** The field that holds it or its list; undefined at the top level. */
   readonly parent: string | undefined
   readonly fields: ReadonlyMap<string, Value>
 }
 
+export function lineOf({ line, fieldLines }: JsonObject, field: string): number {
+  return fieldLines?.get(field) ?? line
+}
+
 /** An object, or a list if it has no `fields`, whose end has not been read. */
 interface Open {
   readonly line: number
+  readonly rootLine: number
+  fieldLines?: Map<string, number>
   readonly parent: string | undefined
   readonly fields: Map<string, Value> | undefined
   /** `#room` at its start. */
@@ -66,6 +76,11 @@ class Parser {
   readonly #open: Open[] = []
   #closed: JsonObject[] = []
   #line = 1
+  /** The lines of the latest field name, and of the latest name, value or bracket. An omission shows only later. */
+  #nameLine = 1
+  #tokenLine = 1
+  /** Whether the latest token is a string that was taken for a value. */
+  #isAfterText = false
   /** How many more characters the strings of all open objects may have. */
   #room = STRINGS_LENGTH_MAX
   /** The field whose value comes next. */
@@ -88,7 +103,10 @@ class Parser {
     this.#rest = text.slice(at)
     this.#retryLength = Math.min(2 * this.#rest.length, this.#room)
     if (isLast && (this.#open.length > 0 || this.#rest !== ''))
-      this.#fail('the file ends early: it is truncated, or a closing quote or bracket is missing')
+      this.#fail(
+        'the file ends early: it is truncated, or a closing quote or bracket is missing',
+        this.#rest === '' ? this.#tokenLine : this.#line,
+      )
     return this.#closed
   }
 
@@ -109,6 +127,8 @@ class Parser {
         this.#line++
         break
       case ':':
+        if (this.#isAfterText && this.#nameLine < this.#line)
+          this.#fail('a field has no value', this.#nameLine)
         if (!this.#needsColon) this.#fail('unexpected ":"')
         this.#needsColon = false
         break
@@ -143,13 +163,16 @@ class Parser {
     this.#room -= end - at
     let value = text.slice(at + 1, end)
     if (NOT_PLAIN.test(value)) value = this.#unescape(value)
-    const fields = this.#open.at(-1)?.fields
-    if (fields === undefined || this.#name !== undefined) {
+    const open = this.#open.at(-1)
+    if (open?.fields === undefined || this.#name !== undefined) {
       this.#value(value)
     } else {
-      if (fields.has(value)) this.#fail(`the field ${excerpt(value)} appears twice`)
-      if (fields.size === FIELDS_MAX) this.#fail('too many fields: this is not an export of keys')
+      if (open.fields.has(value)) this.#fail(`the field ${excerpt(value)} appears twice`)
+      if (open.fields.size === FIELDS_MAX) this.#fail('too many fields: this is not an export of keys')
+      if (this.#line !== open.line) (open.fieldLines ??= new Map()).set(value, this.#line)
       this.#name = value
+      this.#nameLine = this.#tokenLine = this.#line
+      this.#isAfterText = false
       this.#needsColon = true
     }
     return end + 1
@@ -167,13 +190,17 @@ class Parser {
   }
 
   #value(value: Value): void {
+    const lineBefore = this.#tokenLine
+    this.#tokenLine = this.#line
+    this.#isAfterText = typeof value === 'string'
     const fields = this.#open.at(-1)?.fields
     if (fields === undefined) {
       if (typeof value !== 'symbol') this.#fail('expected an object, such as {"key": "a", "value": "b"}')
       return
     }
-    if (this.#name === undefined) this.#fail('expected a field name in double quotes, or "}"')
-    if (this.#needsColon) this.#fail(`expected ":" after ${excerpt(this.#name)}`)
+    if (this.#name === undefined)
+      this.#fail('expected a field name in double quotes, or "}"', value === OBJECT ? lineBefore : this.#line)
+    if (this.#needsColon) this.#fail(`expected ":" after ${excerpt(this.#name)}`, this.#nameLine)
     fields.set(this.#name, value)
     this.#name = undefined
   }
@@ -182,19 +209,29 @@ class Parser {
     const parent = this.#name ?? this.#open.at(-1)?.parent
     this.#value(isObject ? OBJECT : LIST)
     if (this.#open.length === DEPTH_MAX) this.#fail('nested too deeply: this is not an export of keys')
-    this.#open.push({ line: this.#line, parent, fields: isObject ? new Map() : undefined, room: this.#room })
+    this.#open.push({
+      line: this.#line,
+      rootLine: this.#open[0]?.line ?? this.#line,
+      parent,
+      fields: isObject ? new Map() : undefined,
+      room: this.#room,
+    })
   }
 
   #end(bracket: string): void {
     const open = this.#open.pop()
-    if (this.#name !== undefined) this.#fail(`the field ${excerpt(this.#name)} has no value`)
+    if (this.#name !== undefined) this.#fail(`the field ${excerpt(this.#name)} has no value`, this.#nameLine)
+    if (open?.fields && open.parent !== undefined && bracket === ']')
+      this.#fail('unexpected "]": a "}" is missing', this.#tokenLine)
     if (open === undefined || bracket !== (open.fields ? '}' : ']')) this.#fail(`unexpected "${bracket}"`)
     this.#room = open.room
+    this.#tokenLine = this.#line
+    this.#isAfterText = false
     if (open.fields) this.#closed.push(open as JsonObject)
   }
 
-  #fail(cause: string): never {
-    throw new FileError(this.#line, cause)
+  #fail(cause: string, line = this.#line): never {
+    throw new FileError(line, cause)
   }
 }
 

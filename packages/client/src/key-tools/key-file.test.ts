@@ -104,6 +104,32 @@ for (const [line, cause] of [
   })
 }
 
+test('an error is reported for the line of its field, not that of its object or the next token', async () => {
+  for (const [before, faults, after] of [
+    [
+      '{"keys": []',
+      ['"revision": "x"', '"revision":', '"revision"', '"cluster": "x"', '"prefix": 1', '"x": 1'],
+      '}',
+    ],
+    ['{', ['"revision": ,', '"revision"', '"prefix_base64": "%"'], '"keys": []}'],
+    ['{', ['"keys": 1'], '}'],
+    ['{"keys": [{"key": "a"', ['"value": 1', '"value": "", "lease": "x"'], '}]}'],
+    [
+      '{"prefix": "a", "keys": [{"key": "a", "value": ""}, {',
+      ['"key": "a"', '"key": "b"', '"key": ""'],
+      '"value": ""}]}',
+    ],
+    ['{"keys": [', ['{"key": "a", "value": ""'], '{"key": "b", "value": ""}]}'],
+    ['{"keys": [', ['{"key": "a", "value": ""'], ']}'],
+    ['{"keys": [', ['{"key": "a", "value": ""}'], ''],
+    ['{"keys": []}', ['{"keys": ['], '{"key": "a", "value": ""}]}'],
+    ['{"key": "YQ=="', ['"value": "x"', '"lease": "x"', '"value_base64": ""'], '}'],
+    ['{"header": {', ['"cluster_id": "x"'], '}}'],
+  ] as const)
+    for (const fault of faults)
+      await assert.rejects(read(`${before}\n\n${fault}\n${after}`, 1), /line 3: /, fault)
+})
+
 test('a key typed into a base64 file is not decoded', async () => {
   for (const fields of ['"key":"/app/foo"', '"key":"color"', '"key":"/app/foo","mod_revision":3'])
     await assert.rejects(read(old.replace(']', `,\n{${fields}}]`)), /line 2: "key" looks like text/)

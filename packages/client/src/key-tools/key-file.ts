@@ -1,5 +1,6 @@
 /** An import reads its file twice: all of it is checked before any of it is compared or written. */
 import { compareBytes } from '@etcd-ts/api'
+import { sizeOf } from '../history/batches.ts'
 import {
   entryOf,
   EXAMPLE,
@@ -25,11 +26,6 @@ export interface KeyFile extends FileHeader {
   readonly largest: FileEntry | undefined
 }
 
-/** The default of `--max-txn-ops`. */
-const BATCH_KEYS = 128
-/** A third of the default of `--max-request-bytes`. */
-const BATCH_BYTES = 512 * 1024
-
 /** @param onKeys called with the number of keys so far; it may throw to cancel @throws FileError */
 export async function checkFile(source: FileSource, onKeys: (count: number) => void): Promise<KeyFile> {
   const keys = new KeyLines()
@@ -44,7 +40,8 @@ export async function checkFile(source: FileSource, onKeys: (count: number) => v
   let countBefore = 0
   for await (const objects of objectsOf(source())) {
     for (const object of objects) {
-      if (header) throw new FileError(object.line, 'more follows the end of the export; import one at a time')
+      if (header)
+        throw new FileError(object.rootLine, 'more follows the end of the export; import one at a time')
       const entry = entryOf(object)
       if (entry) {
         const { key, line } = entry
@@ -86,31 +83,4 @@ function checkPrefix({ key, line }: FileEntry, prefix: Uint8Array): void {
 export async function* entriesOf({ source }: KeyFile): AsyncGenerator<readonly FileEntry[]> {
   for await (const objects of objectsOf(source()))
     yield objects.map(entryOf).filter((entry) => entry !== undefined)
-}
-
-type Pair = Pick<FileEntry, 'key' | 'value'>
-
-/** Regroups pairs into batches that each fit into one transaction under the default limits. */
-export async function* batchesOf<Item extends Pair>(
-  parts: AsyncIterable<readonly Item[]>,
-): AsyncGenerator<readonly Item[]> {
-  let batch: Item[] = []
-  let bytes = 0
-  for await (const part of parts) {
-    for (const item of part) {
-      if (batch.length === BATCH_KEYS || (batch.length > 0 && bytes + sizeOf(item) > BATCH_BYTES)) {
-        yield batch
-        batch = []
-        bytes = 0
-      }
-      batch.push(item)
-      bytes += sizeOf(item)
-    }
-  }
-  if (batch.length > 0) yield batch
-}
-
-/** A transaction names each key three times: in its compare and in both branches. */
-function sizeOf({ key, value }: Pair): number {
-  return 3 * key.length + value.length
 }

@@ -1,7 +1,7 @@
 import { type etcdserverpb, joinBytes } from '@etcd-ts/api'
 import type { Keys } from '../etcd/keys.ts'
 import type { KeyRange } from '../history/key-values-at.ts'
-import { isTooLarge, type Target } from './requests.ts'
+import { isTooLarge, type Target } from '../history/requests.ts'
 
 /** The first page is short, because value sizes are unknown. */
 const KEYS_AT_FIRST = 64
@@ -11,6 +11,8 @@ const ZERO = Uint8Array.of(0)
 
 export interface PageOptions {
   readonly keysOnly?: boolean
+  /** Reads without a quorum, so the keys may be stale. */
+  readonly serializable?: boolean
   /** By default, each page is read at the then current revision. */
   readonly revision?: number | undefined
   /** The size to aim for. The default is large, because etcd counts the rest of the range for every page. */
@@ -21,13 +23,14 @@ export interface PageOptions {
 export async function* pagesOf(
   target: Target,
   { from, to }: Keys,
-  { keysOnly = false, revision = 0, pageBytes = 2_000_000 }: PageOptions,
+  { keysOnly = false, serializable = false, revision = 0, pageBytes = 2_000_000 }: PageOptions,
 ): AsyncGenerator<etcdserverpb.RangeResponse['kvs'], void, undefined> {
   let limit = KEYS_AT_FIRST
   for (let next = from; ;) {
     const page = {
       ...wireRange({ from: next, to }),
       keysOnly,
+      serializable,
       limit: BigInt(limit),
       revision: BigInt(revision),
     }

@@ -1,9 +1,19 @@
-import { compareBytes, type mvccpb } from '@etcd-ts/api'
+import type { mvccpb } from '@etcd-ts/api'
 import { prefix } from '../etcd/keys.ts'
+import { batchesOf } from '../history/batches.ts'
+import { isAsWanted } from '../history/write-edits.ts'
 import type { FileEntry } from './file-format.ts'
-import { batchesOf, entriesOf, type KeyFile } from './key-file.ts'
+import { entriesOf, type KeyFile } from './key-file.ts'
 import { pagesOf, wireRange } from './pages.ts'
-import { foundBy, getOperation, halvesOf, isTooLarge, repeatableTxn, type Target } from './requests.ts'
+import {
+  foundBy,
+  getOperation,
+  halvesOf,
+  isDenied,
+  isTooLarge,
+  repeatableTxn,
+  type Target,
+} from '../history/requests.ts'
 
 /** Determines the changes of an import, so that they can be computed again instead of being kept in memory. */
 export interface Plan {
@@ -17,8 +27,8 @@ export interface Plan {
 
 /** A key that differs between the file and the store. */
 export interface Change {
-  /** `expired`: its lease does not exist, so it is not written. */
-  readonly type: 'created' | 'changed' | 'deleted' | 'expired'
+  /** A key is not written if its lease has `expired`, or if reading it is `denied`. */
+  readonly type: 'created' | 'changed' | 'deleted' | 'expired' | 'denied'
   readonly key: Uint8Array
   /** Undefined for a deletion. */
   readonly wanted: FileEntry | undefined
@@ -26,19 +36,37 @@ export interface Change {
   readonly stored: mvccpb.KeyValue | undefined
   /** Whether the key was modified after the export. Known only in the cluster that the file came from. */
   readonly isNewer: boolean
+  /** The revision that `wanted` was exported at, if that was from this cluster. */
+  readonly exportRevision?: number | undefined
 }
 
-export interface PlanPart {
+export interface PlanPart<Item = Change> {
   /** As many as fit into one transaction. */
-  readonly changes: readonly Change[]
+  readonly changes: readonly Item[]
   /** The number of the file's keys up to and including this part. */
   readonly done: number
 }
 
-/** The cluster's current revision. It reads a key that the import needs permission for anyway. @throws ApiError, RpcError */
+/** The cluster's current revision, from a key of the file that the user may read. @throws ApiError, RpcError */
 export async function planRevision(target: Target, file: KeyFile): Promise<number> {
+  async function* keys(): AsyncGenerator<Uint8Array> {
+    yield wireRange(prefix(file.lowest?.key ?? file.prefix ?? '')).key
+    for await (const entries of entriesOf(file)) yield* entries.map(({ key }) => key)
+  }
+  let denial: unknown
+  for await (const key of keys()) {
+    try {
+      return await currentRevision(target, key)
+    } catch (error) {
+      if (!isDenied(error)) throw error
+      denial = error
+    }
+  }
+  throw denial
+}
+
+export async function currentRevision(target: Target, key: Uint8Array): Promise<number> {
   // An empty transaction would not do: it is serializable, so a member that is behind responds with its own revision.
-  const { key } = wireRange(prefix(file.lowest?.key ?? file.prefix ?? ''))
   return (await target(({ kv }, options) => kv.range({ key, countOnly: true }, options))).header!.revision
 }
 
@@ -62,31 +90,40 @@ export async function* planImport(plan: Plan): AsyncGenerator<PlanPart, void, un
 }
 
 export async function compare(plan: Plan, entries: readonly FileEntry[]): Promise<Change[]> {
-  const { target, file } = plan
-  const revision = BigInt(plan.revision)
-  const success = entries.map(({ key }) => getOperation(key, revision))
-  const response = await repeatableTxn(target, { success }).catch((error: unknown) => {
-    if (entries.length === 1 || !isTooLarge(error)) throw error
-  })
-  if (response === undefined)
-    return (await Promise.all(halvesOf(entries).map((half) => compare(plan, half)))).flat()
-  const isOrigin = response.header!.clusterId === file.clusterId
+  const { target, file, revision } = plan
+  const reads = await readKeys(
+    target,
+    entries.map(({ key }) => ({ key, revision })),
+  )
   const expired = await expiredLeases(target, entries)
-  const changes: Change[] = []
-  for (const [i, wanted] of entries.entries()) {
-    const stored = foundBy(response.responses[i]!)
-    if (isAsWanted(stored, wanted)) continue
+  return entries.flatMap((wanted, i): Change | [] => {
+    const { key } = wanted
+    if (reads[i] === undefined) return { type: 'denied', key, wanted, stored: undefined, isNewer: false }
+    const { stored, clusterId } = reads[i]
+    if (isAsWanted(stored, wanted)) return []
     const type = expired.has(wanted.lease) ? 'expired' : stored ? 'changed' : 'created'
-    const isNewer =
-      type === 'changed' && isOrigin && stored!.modRevision > (wanted.modRevision ?? file.revision!)
-    changes.push({ type, key: wanted.key, wanted, stored, isNewer })
-  }
-  return changes
+    const exportRevision = clusterId === file.clusterId ? (wanted.modRevision ?? file.revision) : undefined
+    const isNewer = type === 'changed' && stored!.modRevision > (exportRevision ?? Infinity)
+    return { type, key, wanted, stored, isNewer, exportRevision }
+  })
 }
 
-export function isAsWanted(stored: Change['stored'], wanted: Change['wanted']): boolean {
-  if (stored === undefined || wanted === undefined) return stored === wanted
-  return stored.lease === wanted.lease && compareBytes(stored.value, wanted.value) === 0
+/** Reads a batch of keys. @returns undefined for each that the user may not read @throws EtcdError */
+export async function readKeys(
+  target: Target,
+  keys: readonly { readonly key: Uint8Array; readonly revision: number }[],
+): Promise<({ readonly stored: Change['stored']; readonly clusterId: bigint } | undefined)[]> {
+  if (keys.length === 0) return []
+  try {
+    const success = keys.map(({ key, revision }) => getOperation(key, BigInt(revision)))
+    const { header, responses } = await repeatableTxn(target, { success })
+    return responses.map((response) => ({ stored: foundBy(response), clusterId: header!.clusterId }))
+  } catch (error) {
+    if (keys.length > 1 && (isTooLarge(error) || isDenied(error)))
+      return (await Promise.all(halvesOf(keys).map((half) => readKeys(target, half)))).flat()
+    if (isDenied(error)) return [undefined]
+    throw error
+  }
 }
 
 async function expiredLeases(target: Target, entries: readonly FileEntry[]): Promise<ReadonlySet<bigint>> {

@@ -22,7 +22,7 @@ const ALL: Access = { read: [everything], write: [everything], isRoot: true }
 /** @throws EtcdError `userEmpty` if authentication is enabled and `user` is undefined (anonymous) */
 export async function accessOf(etcd: Etcd, user: string | undefined): Promise<Access> {
   if (user === undefined) {
-    await etcd.exists('/') // probes whether authentication is enabled
+    await etcd.exists('/', { serializable: true }) // probes whether authentication is enabled, even without a quorum
     return ALL
   }
   const roles = await etcd.users.roles(user)

@@ -33,7 +33,8 @@ export class Feed {
   async run(ranges: RangeSet): Promise<void> {
     const [first] = ranges
     if (first === undefined) return
-    const now = await this.#revision(first)
+    // A stale revision only starts the watch earlier, and needs no quorum.
+    const now = await this.#revision(first, { serializable: true })
     await Promise.all(ranges.map((keys) => this.#follow(keys, now)))
   }
 
@@ -47,8 +48,8 @@ export class Feed {
     return () => this.#listeners.delete(listener)
   }
 
-  async #revision(keys: Keys): Promise<number> {
-    const listing = this.#etcd.list(keys, { limit: 1, keysOnly: true })
+  async #revision(keys: Keys, { serializable = false } = {}): Promise<number> {
+    const listing = this.#etcd.list(keys, { limit: 1, keysOnly: true, serializable })
     await listing.all()
     return listing.revision!
   }

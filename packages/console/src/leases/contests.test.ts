@@ -21,3 +21,11 @@ test('nobody holds a lock while an older key is under its name', () => {
   assert.deepEqual(placesIn(entries), ['1 /jobs/2b', '2 /jobs/1a'])
   assert.deepEqual(placesIn(entries.slice(0, 2)), ['0 /jobs/2b', '1 /jobs/1a'])
 })
+
+test('the idle workers of a queue are not contenders', () => {
+  const countAt = (name: string, value = ''): number =>
+    contendersOf(name, [{ key: `${name}/1a`, value, lease: 0x1an, created: 9 }]).length
+  for (const name of ['/mails/waiting', '/mails/taken/waiting', 'mails:waiting', 'waiting'])
+    assert.equal(countAt(name), 0)
+  assert.deepEqual([countAt('/awaiting'), countAt('/waiting', 'a candidate')], [1, 1])
+})

@@ -24,6 +24,8 @@ export function contestNames(
  * @param entries all keys under `NAME/`
  */
 export function contendersOf(name: string, entries: readonly Queued[]): Contender[] {
+  // The idle workers of a queue write keys of the same form, `QUEUE/waiting/LEASE`, and hold nothing.
+  if (/(^|[/:])waiting$/.test(name) && entries.every(({ value }) => value === '')) return []
   return entries
     .toSorted((a, b) => a.created - b.created)
     .map((entry, place) => ({ ...entry, place }))

@@ -1,5 +1,5 @@
 import { type Client, prefixEnd } from '@etcd-ts/client'
-import { ApiError, bytesOf, etcdserverpb, type mvccpb, quote } from '@etcd-ts/api'
+import { ApiError, bytesOf, etcdserverpb, type mvccpb } from '@etcd-ts/api'
 import { TIMER_MS_MAX } from '@etcd-ts/platform/clock'
 import type { Command, Invocation } from '../cli/command.ts'
 import type { FlagSet } from '../cli/flags.ts'
@@ -9,6 +9,7 @@ import { fieldLine, headerFields, keyValueFields } from '../output/fields.ts'
 import { pairLines } from '../output/pairs.ts'
 import type { Style } from '../output/style.ts'
 import { type Session, openSession } from '../connection/session.ts'
+import { isSerializable } from './consistency.ts'
 
 const { RangeResponse, SortOrder, SortTarget } = etcdserverpb
 
@@ -140,15 +141,12 @@ export function rangeRequest(flags: FlagSet, args: readonly string[]): etcdserve
   if (flags.bool('keys-only') && flags.bool('count-only')) {
     throw badArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one')
   }
-  const consistency = flags.text('consistency')
-  if (consistency !== 's' && consistency !== 'l') {
-    throw new ExitError(ExitCode.BadFeature, `unknown consistency flag ${quote(consistency)}`)
-  }
+  const serializable = isSerializable(flags)
   const range = keyRange(flags, key, end)
   const revision = flags.integer('rev')
   return {
     ...range,
-    serializable: consistency === 's',
+    serializable,
     limit: flags.integer('limit'),
     revision: revision > 0n ? revision : 0n,
     ...sortOf(flags),

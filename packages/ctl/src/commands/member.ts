@@ -11,8 +11,9 @@ import { display, messageViews, type Views } from '../output/display.ts'
 import { fieldLine, headerFields, idField } from '../output/fields.ts'
 import { messageJson } from '../output/json.ts'
 import type { Style } from '../output/style.ts'
-import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
+import { badArguments } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
+import { isSerializable } from './consistency.ts'
 
 const {
   MemberAddResponse,
@@ -114,11 +115,7 @@ const list = clientCommand({
     },
   ],
   parse({ flags }) {
-    const consistency = flags.text('consistency')
-    if (consistency !== 'l' && consistency !== 's') {
-      throw new ExitError(ExitCode.BadFeature, `unknown consistency flag ${quote(consistency)}`)
-    }
-    return { linearizable: consistency === 'l' }
+    return { linearizable: !isSerializable(flags) }
   },
   async call({ client, session }, request) {
     const response = await client.cluster.memberList(request, session)

@@ -4,9 +4,10 @@
  */
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import { ApiError, compareBytes, etcdserverpb, hexId, type mvccpb } from '@etcd-ts/api'
-import { changesBetween, diagnose, undoChanges } from '@etcd-ts/client'
-import type { Client, KeyChange, KeyRange, MemberFacts, UndoResult } from '@etcd-ts/client'
+import { ApiError, etcdserverpb, hexId, type mvccpb } from '@etcd-ts/api'
+import { changesBetween, diagnose } from '@etcd-ts/client'
+import type { Client, KeyChange, KeyRange, MemberFacts } from '@etcd-ts/client'
+import { expiryCheck, isAsWanted, restoreKeys } from '@etcd-ts/client/key-tools'
 import { callErrorText } from '../connection/call-error.ts'
 import type { Connected } from '../connection/client-command.ts'
 import { pageFetcher } from '../connection/http-page.ts'
@@ -15,6 +16,7 @@ import { humanSize } from '../output/size.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { Progress } from './check/progress.ts'
 import { base64, saveChanges, savedChanges } from './undo-file.ts'
+import { callErrorOf, UndoReport } from './undo-report.ts'
 
 /** About what the quota counts for a revision, apart from its key and value. */
 const ROW_BYTES = 45
@@ -40,7 +42,7 @@ export async function undoMakingRoom(
   range: KeyRange,
   from: bigint,
   path: string,
-): Promise<UndoResult> {
+): Promise<UndoReport> {
   const { client, session, io } = connected
   const { header } = await client.kv.range({ key: range.key, countOnly: true }, session)
   const heading = JSON.stringify({
@@ -53,7 +55,7 @@ export async function undoMakingRoom(
   if (!existsSync(path))
     await saveChanges(path, heading, ifFitting(connected, changesBetween(client.kv, range, { from })))
   const plan = await planOf(client, () => savedChanges(path, heading))
-  const undone = await restoreInStages(connected, plan, from).catch((error: unknown) => {
+  const report = await restoreInStages(connected, plan, from).catch((error: unknown) => {
     const lines = [
       callErrorText(error),
       ...(isNoSpace(error) ? [LARGER_QUOTA] : []),
@@ -64,24 +66,18 @@ export async function undoMakingRoom(
     ]
     throw new ExitError(ExitCode.Error, lines.join('\n'))
   })
-  if (undone.restored === plan.keys) await rm(path)
+  if (report.counts.restored === plan.keys) await rm(path)
   else io.err(`The values of the skipped keys remain in ${path}\n`)
-  return undone
+  return report
 }
 
 /** No history is discarded for keys that are already restored, or will be skipped. */
 async function planOf(client: Client, changes: Plan['changes']): Promise<Plan> {
   const plan = { changes, keys: 0, bytes: 0 }
-  let leases: ReadonlySet<bigint> | undefined
-  for await (const batch of batchesOf(changes())) {
-    plan.keys += batch.length
-    for (const { key, before } of (await compareWithStore(client, batch)).pending) {
-      if (before?.lease) {
-        leases ??= new Set((await client.lease.list()).leases.map(({ ID }) => ID))
-        if (!leases.has(before.lease)) continue
-      }
-      plan.bytes += sizeOf(key, before)
-    }
+  const isExpired = expiryCheck((send) => send(client))
+  for await (const { key, before } of pendingOf(client, changes(), () => plan.keys++)) {
+    plan.keys++
+    if (!before?.lease || !(await isExpired(before.lease))) plan.bytes += sizeOf(key, before)
   }
   return plan
 }
@@ -105,7 +101,7 @@ async function* ifFitting(
 }
 
 /** Discards no history, then that before `from`, then all, until the values fit. */
-async function restoreInStages(connected: Connected, plan: Plan, from: bigint): Promise<UndoResult> {
+async function restoreInStages(connected: Connected, plan: Plan, from: bigint): Promise<UndoReport> {
   for (const revision of [undefined, from]) {
     if (revision !== undefined) await compact(connected, revision)
     const members = await membersOf(connected)
@@ -116,17 +112,17 @@ async function restoreInStages(connected: Connected, plan: Plan, from: bigint): 
       members.some(({ quotaBytes = Infinity }) => usedBytes + plan.bytes > FULL_SHARE * quotaBytes)
     )
       continue
-    const { isFull, ...undone } = await restore(connected, plan)
-    if (!isFull) return undone
+    const { isFull, report } = await restore(connected, plan)
+    if (!isFull) return report
   }
   // The values that a round overwrites become history, so the next one may get further.
   for (let restored = -1; ;) {
     const members = await membersOf(connected)
     await compact(connected, BigInt(Math.max(...members.map(({ revision }) => revision))))
-    const { isFull, ...undone } = await restore(connected, plan)
-    if (!isFull) return undone
-    if (undone.restored <= restored) throw new ApiError('noSpace')
-    restored = undone.restored
+    const { isFull, report } = await restore(connected, plan)
+    if (!isFull) return report
+    if (report.counts.restored <= restored) throw new ApiError('noSpace')
+    restored = report.counts.restored
   }
 }
 
@@ -144,58 +140,50 @@ async function compact(connected: Connected, revision: bigint): Promise<void> {
 }
 
 /** Clears the NOSPACE alarm if there are values to write, and writes until the store is full. */
-async function restore(
-  { client, session, io }: Connected,
-  plan: Plan,
-): Promise<UndoResult & { isFull: boolean }> {
+async function restore(connected: Connected, plan: Plan): Promise<{ report: UndoReport; isFull: boolean }> {
+  const { client, session, io } = connected
   for (const alarm of (await client.maintenance.alarms(session)).alarms)
     if (plan.bytes > 0 && alarm.alarm === etcdserverpb.AlarmType.NOSPACE)
       await client.maintenance.disarm(alarm, session)
-  const total = { restored: 0, refused: 0, expired: 0, isFull: false }
+  const report = new UndoReport()
   const progress = io.errIsTerminal && plan.keys > BATCH_KEYS ? new Progress(io, plan.keys, 'err') : undefined
-  let leases: Promise<etcdserverpb.LeaseLeasesResponse> | undefined
-  const writer = { kv: client.kv, lease: { list: () => (leases ??= client.lease.list()) } }
-  try {
-    for await (let batch of batchesOf(plan.changes())) {
-      // A concurrent write to one key fails the transaction for the others too.
-      for (let isRaced = true; isRaced;) {
-        const { pending, restored, refused } = await compareWithStore(client, batch)
-        total.restored += restored
-        const undone = await undoChanges(writer, pending)
-        isRaced = undone.refused > 0
-        total.refused += refused
-        if (isRaced) batch = pending
-        else {
-          total.restored += undone.restored
-          total.expired += undone.expired
-        }
-      }
-      progress?.show(total.restored + total.refused + total.expired)
-    }
-  } catch (error) {
-    if (!isNoSpace(error)) throw error
-    total.isFull = true
-  } finally {
-    progress?.erase()
+  const onResult: UndoReport['add'] = (key, result) => {
+    report.add(key, result)
+    if (report.keys % BATCH_KEYS === 0) progress?.show(report.keys)
   }
-  if (total.isFull) io.err(`The store is full after ${total.restored} of ${counted(plan.keys, 'key')}\n`)
-  return total
+  try {
+    await restoreKeys((send) => send(client), pendingOf(client, plan.changes(), onResult), onResult).finally(
+      () => progress?.erase(),
+    )
+    return { report, isFull: false }
+  } catch (error) {
+    if (!isNoSpace(callErrorOf(error))) {
+      report.print(connected, error)
+      throw callErrorOf(error)
+    }
+    io.err(`The store is full after ${report.counts.restored} of ${counted(plan.keys, 'key')}\n`)
+    return { report, isFull: true }
+  }
 }
 
-/** Counts the keys that have their old value, and those that have changed since they were saved. The rest is pending. */
-async function compareWithStore(
+/**
+ * Reports the keys that have their old value or have changed since they were saved, and yields the rest. A full store
+ * would reject even a transaction whose compares fail.
+ */
+async function* pendingOf(
   client: Client,
-  batch: readonly KeyChange[],
-): Promise<{ pending: KeyChange[]; restored: number; refused: number }> {
-  const reads = await Promise.all(batch.map(({ key }) => client.kv.range({ key })))
-  const pending: KeyChange[] = []
-  let restored = 0
-  for (const [at, change] of batch.entries()) {
-    const [current] = reads[at]!.kvs
-    if (isSame(current, change.before)) restored++
-    else if ((current?.modRevision ?? 0) === change.after?.modRevision) pending.push(change)
+  changes: AsyncIterable<KeyChange>,
+  onResult: UndoReport['add'],
+): AsyncGenerator<KeyChange> {
+  for await (const batch of batchesOf(changes)) {
+    const reads = await Promise.all(batch.map(({ key }) => client.kv.range({ key })))
+    for (const [at, change] of batch.entries()) {
+      const [current] = reads[at]!.kvs
+      if (isAsWanted(current, change.before)) onResult(change.key, 'restored')
+      else if ((current?.modRevision ?? 0) === change.after?.modRevision) yield change
+      else onResult(change.key, 'conflict')
+    }
   }
-  return { pending, restored, refused: batch.length - pending.length - restored }
 }
 
 async function* batchesOf(changes: AsyncIterable<KeyChange>): AsyncGenerator<KeyChange[]> {
@@ -215,10 +203,6 @@ async function membersOf({ client, session }: Connected): Promise<(MemberFacts &
   )
   if (responding.length === 0) throw new Error("no member reports its size; run 'etcdctl doctor'")
   return responding
-}
-
-function isSame(a: mvccpb.KeyValue | undefined, b: mvccpb.KeyValue | undefined): boolean {
-  return a && b ? a.lease === b.lease && compareBytes(a.value, b.value) === 0 : a === b
 }
 
 function sizeOf(key: Uint8Array, kv: mvccpb.KeyValue | undefined): number {

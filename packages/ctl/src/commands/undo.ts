@@ -1,4 +1,6 @@
-import { type KeyChange, type KeyRange, type UndoResult, changesBetween, undoChanges } from '@etcd-ts/client'
+import { quote, textOf } from '@etcd-ts/api'
+import { type KeyChange, type KeyRange, changesBetween } from '@etcd-ts/client'
+import { restoreKeys, WriteError } from '@etcd-ts/client/key-tools'
 import type { Command, Invocation } from '../cli/command.ts'
 import { callErrorText } from '../connection/call-error.ts'
 import type { Connected } from '../connection/client-command.ts'
@@ -6,9 +8,12 @@ import { commandLine } from '../connection/command-line.ts'
 import { openSession } from '../connection/session.ts'
 import { allOf, changeViews } from '../output/changes.ts'
 import { counted } from '../output/counted.ts'
-import { type Views, checkFormat, display } from '../output/display.ts'
+import { checkFormat, display } from '../output/display.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
+import { interruption } from '../process/interruption.ts'
 import { checkRangeFlags, keyRange } from './get.ts'
+import { checkSkips } from './keys/common.ts'
+import { callErrorOf, UndoReport } from './undo-report.ts'
 import { notableRevisions } from './undo-revisions.ts'
 import { isNoSpace, undoMakingRoom } from './undo-room.ts'
 
@@ -51,8 +56,8 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('--make-room needs a file name and --apply')
   const range = keyRange(flags, key, end)
   const session = await openSession(invocation)
-  // Making room and listing revisions expect some requests to fail.
-  const client = await session.connect(undefined, { warns: file === '' && from > 0n })
+  // Applying and listing revisions expect some requests to fail.
+  const client = await session.connect(undefined, { warns: !flags.bool('apply') && from > 0n })
   const connected = { ...invocation, session, client }
   if (from === 0n) {
     const advice = await revisionAdvice(connected, range).catch(
@@ -60,32 +65,49 @@ async function run(invocation: Invocation): Promise<void> {
     )
     throw badArguments(`${NEEDS_REVISION}\n${advice}`)
   }
-  const changes = changesBetween(client.kv, range, { from })
   if (!flags.bool('apply')) {
-    const planned = (await allOf(changes)).map(reversed)
+    const planned = (await allOf(changesBetween(client.kv, range, { from }))).map(reversed)
     display(io, session.format, changeViews(planned, session))
     if (planned.length > 0) {
       io.err(`${counted(planned.length, 'key')} would change; add --apply to make the changes\n`)
     }
-    return
+    return hintAtPrefix(connected, range, planned.length)
   }
-  let undone: UndoResult = { restored: 0, refused: 0, expired: 0 }
-  const views: Views = {
-    simple: () => `${counted(undone.restored, 'key')} restored\n`,
-    json: () => `${JSON.stringify(undone)}\n`,
+  checkFormat(session.format, new UndoReport().views) // before anything changes
+  const report = await (file === ''
+    ? apply(connected, range, from)
+    : undoMakingRoom(connected, range, from, file))
+  report.print(connected)
+  hintAtPrefix(connected, range, report.keys)
+  const { counts } = report
+  checkSkips(
+    counts,
+    `${counted(counts.conflict, 'key')} skipped because of a concurrent write${file === '' ? '; try again' : ''}`,
+  )
+}
+
+async function apply(connected: Connected, range: KeyRange, from: bigint): Promise<UndoReport> {
+  const { client } = connected
+  const report = new UndoReport()
+  const options = { signal: interruption() }
+  const changes = changesBetween({ range: (request) => client.kv.range(request, options) }, range, { from })
+  try {
+    await restoreKeys((send) => send(client, options), changes, report.add)
+    return report
+  } catch (error) {
+    report.print(connected, error)
+    const cause = callErrorOf(error)
+    if (isNoSpace(cause)) throw noSpaceAdvice(cause, connected, from)
+    if (report.keys === 0 && !(error instanceof WriteError)) throw cause
+    const text = `${callErrorText(cause)}\nThe undo is incomplete. Without --apply, it lists the keys that remain.`
+    throw new ExitError(ExitCode.Error, text, { cause })
   }
-  checkFormat(session.format, views) // before anything changes
-  undone =
-    file === ''
-      ? await undoChanges(client, changes).catch((error: unknown) => explainNoSpace(error, connected, from))
-      : await undoMakingRoom(connected, range, from, file)
-  const { refused, expired } = undone
-  display(io, session.format, views)
-  if (expired > 0) io.err(`${counted(expired, 'key')} skipped: lease expired\n`)
-  if (refused > 0) {
-    const text = `${counted(refused, 'key')} skipped because of a concurrent write${file === '' ? '; try again' : ''}`
-    throw new ExitError(ExitCode.Error, text)
-  }
+}
+
+/** `ls` and `export` take a prefix without a flag, so it is easily forgotten here. */
+function hintAtPrefix({ io }: Connected, { key, rangeEnd }: KeyRange, changes: number): void {
+  if (rangeEnd?.length || (changes > 0 && !textOf(key).endsWith('/'))) return
+  io.err(`This covers only the key ${quote(key)}; add --prefix for all keys that start with it\n`)
 }
 
 /** This command for the same keys, with other options. */
@@ -98,6 +120,7 @@ function undoCommand(connected: Connected, ...options: string[]): string {
 
 async function revisionAdvice(connected: Connected, range: KeyRange): Promise<string> {
   const revisions = await notableRevisions(connected, range)
+  hintAtPrefix(connected, range, revisions.length)
   if (revisions.length === 0) return 'These keys have no changes since the last compaction.'
   return [
     'The latest and the largest changes of these keys follow. Each command previews the undo of one and all after it.',
@@ -108,8 +131,7 @@ async function revisionAdvice(connected: Connected, range: KeyRange): Promise<st
   ].join('\n')
 }
 
-function explainNoSpace(error: unknown, connected: Connected, from: bigint): never {
-  if (!isNoSpace(error)) throw error
+function noSpaceAdvice(error: Error, connected: Connected, from: bigint): ExitError {
   const lines = [
     error.message,
     `The undo is incomplete. Do not compact beyond revision ${from}: that would discard the values to restore.`,
@@ -118,7 +140,7 @@ function explainNoSpace(error: unknown, connected: Connected, from: bigint): nev
     'defragments members of etcd, clears the alarm and restores the keys:',
     `  ${undoCommand(connected, `--rev=${from}`, '--apply', `--make-room=undo-${from}.jsonl`)}`,
   ]
-  throw new ExitError(ExitCode.Error, lines.join('\n'))
+  return new ExitError(ExitCode.Error, lines.join('\n'))
 }
 
 function reversed({ key, before, after }: KeyChange): KeyChange {

@@ -22,10 +22,7 @@ export function DeleteFolder({
     const deleted = await deleteFolder(path, revision)
     if (deleted === undefined) throw new Error(words.folderConflict)
     const restore = (): void => {
-      revertFolder(path, deleted - 1, deleted).then(
-        ({ restored }) => notify({ text: words.restoredKeys(restored, 0) }),
-        notifyError,
-      )
+      revertFolder(path, deleted - 1, deleted).then((text) => notify({ text }), notifyError)
     }
     notify({ text: words.deleted, action: { text: words.undo, run: restore } })
   }

@@ -40,8 +40,7 @@ export function FolderChanges({ path, newest }: { readonly path: string; readonl
     }
   }
   const undo = async (revision: number): Promise<void> => {
-    const { restored, refused, expired } = await revertFolder(path, revision)
-    notify({ text: words.restoredKeys(restored, refused + expired) })
+    notify({ text: await revertFolder(path, revision) })
     await compare()
   }
   const onSubmit = (event: SubmitEvent): void => {

@@ -1,6 +1,10 @@
-import { wireRange } from '@etcd-ts/client/key-tools'
-import { changesBetween, type KeyChange, prefix, type UndoResult, undoChanges } from '@etcd-ts/client/web'
+import { restoreKeys, wireRange, WriteError } from '@etcd-ts/client/key-tools'
+import { changesBetween, type KeyChange, prefix } from '@etcd-ts/client/web'
 import { request } from '../../session/session.ts'
+import { failureText } from '../../words/failure.ts'
+import { words } from '../../words/words.ts'
+import { target } from '../target.ts'
+import { mayBeStale } from '../staleness.ts'
 
 export interface FolderState {
   readonly keys: number
@@ -34,7 +38,7 @@ export function findChanges(
 ): Promise<void> {
   return request(async (_, { core }) => {
     const kv: Parameters<typeof changesBetween>[0] = {
-      range: (request) => core.kv.range(request, { signal }),
+      range: (request) => core.kv.range({ ...request, serializable: mayBeStale.peek() }, { signal }),
     }
     const changes: KeyChange[] = []
     try {
@@ -50,13 +54,28 @@ export function findChanges(
 }
 
 /**
- * Reverts the keys under `path` to the revision `from`, skipping those modified after `to`. @param to default: the
- * current revision
+ * Reverts the keys under `path` to the revision `from`, skipping those modified after `to`.
+ *
+ * @param to default: the current revision
+ * @returns a text that says what was done, as does the message of an error
  */
-export function revertFolder(path: string, from: number, to?: number): Promise<UndoResult> {
-  return request((_, { core }) =>
-    undoChanges(core, changesBetween(core.kv, wireRange(prefix(path)), revisions(from, to))),
+export async function revertFolder(path: string, from: number, to?: number): Promise<string> {
+  const changes = changesBetween(
+    { range: (range) => target(({ kv }) => kv.range(range)) },
+    wireRange(prefix(path)),
+    revisions(from, to),
   )
+  let [restored, skipped] = [0, 0]
+  try {
+    await restoreKeys(target, changes, (_, result) => (result === 'restored' ? restored++ : skipped++))
+    return words.restoredKeys(restored, skipped)
+  } catch (error) {
+    const isWrite = error instanceof WriteError
+    if (!isWrite && restored === 0) throw error
+    const stopped = words.undoStopped(isWrite && error.cause.outcome === 'unknown' ? error.edits.length : 0)
+    const why = failureText(isWrite ? error.cause : error)
+    throw new Error(`${words.restoredKeys(restored, skipped)} ${stopped} ${why}`, { cause: error })
+  }
 }
 
 function revisions(from: number, to: number | undefined): { readonly from: bigint; readonly to?: bigint } {

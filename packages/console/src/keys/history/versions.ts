@@ -3,6 +3,7 @@ import { bytesOf } from '@etcd-ts/api'
 import { EtcdError, historyOf, range } from '@etcd-ts/client/web'
 import { endOf } from '../../access/key-order.ts'
 import { request } from '../../session/session.ts'
+import { mayBeStale } from '../staleness.ts'
 
 export interface Version {
   readonly revision: number
@@ -52,7 +53,7 @@ export async function readAllVersions(key: string): Promise<Versions> {
 }
 
 async function versionAt(key: string, revision: number): Promise<Version | 'compacted' | undefined> {
-  const options = { revision, keysOnly: true, limit: 1 } as const
+  const options = { revision, keysOnly: true, limit: 1, serializable: mayBeStale.peek() } as const
   try {
     const [entry] = await request((etcd) => etcd.list(range(key, endOf(key)), options).all())
     return entry

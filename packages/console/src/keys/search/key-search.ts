@@ -7,6 +7,7 @@ import { type RangeSet, within } from '../../access/access.ts'
 import { PAGE_BYTES, target } from '../target.ts'
 import type { Row } from '../tree/key-tree.ts'
 import { type Criteria, matcherOf, needsValues } from './criteria.ts'
+import { mayBeStale } from '../staleness.ts'
 
 /** The search pauses after this many matches, until the user scrolls to the end. */
 const PAGE_FOUND = 100
@@ -63,6 +64,7 @@ export class KeySearch {
     for (const part of within(this.#ranges, this.#left)) {
       for await (const pairs of pagesOf(target, part, {
         pageBytes: PAGE_BYTES,
+        serializable: mayBeStale.peek(),
         keysOnly: !needsValues(this.#criteria),
       })) {
         if (over.aborted) return false

@@ -6,10 +6,11 @@ import {
   type Change,
   checkFile,
   FileError,
-  ImportError,
   type Plan,
-  planImport,
   planRevision,
+  type PreviewedChange,
+  previewImport,
+  WriteError,
 } from '@etcd-ts/client/key-tools'
 import { writeFileCommands } from '../../commands/transfer-commands.ts'
 import { notify } from '../../parts/notices.ts'
@@ -30,7 +31,9 @@ type Kind = keyof typeof words.differenceTypes
 interface Preview {
   readonly plan: Plan
   readonly counts: Readonly<Record<Kind, number>>
-  readonly listed: readonly Change[]
+  readonly listed: readonly PreviewedChange[]
+  /** How many of the keys to create were deleted after the export. */
+  readonly deleted: number
 }
 
 export function FilePreview({ file, onEnd }: { readonly file: File; readonly onEnd: () => void }): VNode {
@@ -56,7 +59,7 @@ export function FilePreview({ file, onEnd }: { readonly file: File; readonly onE
   }, [file])
   const write = (): Promise<void> =>
     run(async (signal) => {
-      const settled = { created: 0, changed: 0, deleted: 0, expired: 0, conflict: 0 }
+      const settled = { created: 0, changed: 0, deleted: 0, expired: 0, conflict: 0, denied: 0, tooLarge: 0 }
       try {
         await applyImport(preview!.plan, {
           withNewer,
@@ -66,13 +69,15 @@ export function FilePreview({ file, onEnd }: { readonly file: File; readonly onE
         })
       } finally {
         const written = settled.created + settled.changed
-        notify({ text: words.fileWritten(written, count(written), settled.conflict, settled.expired) })
+        const { conflict, expired, denied, tooLarge } = settled
+        notify({ text: words.fileWritten(written, count(written), conflict, expired, denied, tooLarge) })
       }
       onEnd()
     })
-  const { counts, listed = [], plan } = preview ?? {}
+  const { counts, listed = [], deleted = 0, plan } = preview ?? {}
   const pairs = plan?.file.count
-  const differing = counts === undefined ? 0 : counts.created + counts.changed + counts.newer + counts.expired
+  const differing =
+    counts === undefined ? 0 : counts.created + counts.changed + counts.newer + counts.expired + counts.denied
   const writable = counts === undefined ? 0 : counts.created + counts.changed + (withNewer ? counts.newer : 0)
   return (
     <div class="file-preview">
@@ -99,6 +104,7 @@ export function FilePreview({ file, onEnd }: { readonly file: File; readonly onE
               ? words.fileIsSame
               : words.fileWould(count(counts.created), count(counts.changed), count(pairs! - differing))}
           </p>
+          {deleted > 0 && <p class="note warn">{words.recreatesDeleted(deleted, count(deleted))}</p>}
           {counts.newer > 0 && (
             <label class="check note warn">
               <input
@@ -140,14 +146,16 @@ async function compare(file: File, onStep: (pairs: number) => void, signal: Abor
   }
   const checked = await checkFile(() => chunksOf(file), onKeys)
   const plan = { target, file: checked, revision: await planRevision(target, checked), prunes: false }
-  const counts = { created: 0, changed: 0, newer: 0, expired: 0 }
-  const listed: Change[] = []
-  for await (const { changes, done } of planImport(plan)) {
+  const counts = { created: 0, changed: 0, newer: 0, expired: 0, denied: 0 }
+  const listed: PreviewedChange[] = []
+  let deleted = 0
+  for await (const { changes, done } of previewImport(plan)) {
     for (const change of changes) counts[kindOf(change)]++
+    deleted += changes.filter(({ wasDeleted }) => wasDeleted === 'certainly').length
     listed.push(...changes.slice(0, LISTED_MAX - listed.length))
     onKeys(done)
   }
-  return { plan, counts, listed }
+  return { plan, counts, listed, deleted }
 }
 
 const CHUNK_BYTES = 256 * 1024
@@ -164,15 +172,15 @@ function kindOf({ type, isNewer }: Change): Kind {
 
 function importFailureText(error: unknown): string {
   if (error instanceof FileError) return words.invalidFile(error.message)
-  if (!(error instanceof ImportError)) return failureText(error)
-  const { cause, changes } = error
-  return `${words.importStopped(changes[0]!.wanted!.line, cause.outcome === 'unknown' ? changes.length : 0)} ${failureText(cause)}`
+  if (!(error instanceof WriteError)) return failureText(error)
+  const { cause, edits } = error as WriteError<Change>
+  return `${words.importStopped(edits[0]!.wanted!.line, cause.outcome === 'unknown' ? edits.length : 0)} ${failureText(cause)}`
 }
 
 const SAMPLE_MAX = 60
 
-function DifferingKey({ difference }: { readonly difference: Change }): VNode {
-  const { key, wanted, stored } = difference
+function DifferingKey({ difference }: { readonly difference: PreviewedChange }): VNode {
+  const { key, wanted, stored, wasDeleted } = difference
   const type = kindOf(difference)
   return (
     <li>
@@ -181,16 +189,22 @@ function DifferingKey({ difference }: { readonly difference: Change }): VNode {
       <span class="aside">
         {stored && (
           <>
-            <Sample value={stored.value} /> →{' '}
+            <Sample value={stored.value} lease={stored.lease} /> →{' '}
           </>
         )}
-        <Sample value={wanted!.value} />
+        <Sample value={wanted!.value} lease={wanted!.lease} />
+        {wasDeleted && ` (${words.wasDeleted[wasDeleted]})`}
       </span>
     </li>
   )
 }
 
-function Sample({ value }: { readonly value: Uint8Array }): VNode {
+function Sample({ value, lease }: { readonly value: Uint8Array; readonly lease: bigint }): VNode {
   const text = textOf(value.subarray(0, SAMPLE_MAX))
-  return <PlainText text={value.length > SAMPLE_MAX ? `${text}…` : text || '""'} />
+  return (
+    <>
+      <PlainText text={value.length > SAMPLE_MAX ? `${text}…` : text || '""'} />
+      {lease !== 0n && ` (${words.leaseWithId(lease.toString(16))})`}
+    </>
+  )
 }

@@ -1,5 +1,6 @@
 import { exportKeys } from '@etcd-ts/client/key-tools'
 import { PAGE_BYTES, target } from '../target.ts'
+import { mayBeStale } from '../staleness.ts'
 
 export interface Steps {
   readonly done: number
@@ -14,7 +15,10 @@ export async function readIntoFile(
 ): Promise<Blob | undefined> {
   // Browsers spill large blobs to disk, so the export need not fit in memory.
   const parts: Blob[] = []
-  for await (const { text, done, total } of exportKeys(target, path, { pageBytes: PAGE_BYTES })) {
+  for await (const { text, done, total } of exportKeys(target, path, {
+    pageBytes: PAGE_BYTES,
+    serializable: mayBeStale.peek(),
+  })) {
     if (signal.aborted) return undefined
     parts.push(new Blob([text]))
     onStep({ done, total })

@@ -19,6 +19,7 @@ import { drafts } from '../value/key-drafts.ts'
 import { KeyTree } from './key-tree.ts'
 import { sourceWithin } from './tree-source.ts'
 import { TreeView } from './tree-view.tsx'
+import { mayBeStale } from '../staleness.ts'
 
 /** The key tree with its prefix filter. @param children extra links below the tree */
 export function TreePane({ children }: { readonly children: ComponentChildren }): VNode {
@@ -37,7 +38,9 @@ export function TreePane({ children }: { readonly children: ComponentChildren })
   useShortcut('/', words.search, () => search.current?.select())
   useShortcut('f', words.searchMore, () => setSearching(!isSearching))
   useEffect(() => {
-    if (shown !== undefined) tree?.reveal(shown).catch(notifyError)
+    let isShown = true
+    if (shown !== undefined) tree?.reveal(shown).catch((error: unknown) => isShown && notifyError(error))
+    return () => void (isShown = false)
   }, [tree, shown])
   const onInput = ({ currentTarget: { value } }: { readonly currentTarget: HTMLInputElement }): void =>
     go({ ...keysRoute(), find: value === '' ? undefined : value }, { replace: true })
@@ -101,11 +104,12 @@ function useTree(store: Live | undefined, find: string): KeyTree | undefined {
   const [round, setRound] = useState(0)
   const tree = useMemo(
     () => store && new KeyTree(sourceWithin(store.access.read), find),
-    [store, find, round],
+    [store, find, round, mayBeStale.value],
   )
   useEffect(() => {
     if (tree === undefined || store === undefined) return undefined
-    tree.start().catch(notifyError)
+    let isShown = true
+    tree.start().catch((error: unknown) => isShown && notifyError(error))
     const { feed } = store
     const gaps = feed.gaps.subscribe((gaps) => setRound(gaps))
     const stop = feed.listen((changes) => {
@@ -116,6 +120,7 @@ function useTree(store: Live | undefined, find: string): KeyTree | undefined {
       )
     })
     return () => {
+      isShown = false
       gaps()
       stop()
     }

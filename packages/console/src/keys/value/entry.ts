@@ -3,6 +3,7 @@ import { bytes, type Entry, type Missing } from '@etcd-ts/client/web'
 import { live } from '../../feed/live.ts'
 import { throttled } from '../../parts/throttled.ts'
 import { request } from '../../session/session.ts'
+import { mayBeStale } from '../staleness.ts'
 
 export type Found = Entry<Uint8Array> | Missing
 
@@ -13,7 +14,7 @@ export type Reading<Entry = Found> =
 
 /** @param revision undefined for the current revision */
 export function readEntry(key: string, revision?: number): Promise<Found> {
-  return request((etcd) => etcd.at('', bytes).get(key, { revision }))
+  return request((etcd) => etcd.at('', bytes).get(key, { revision, serializable: mayBeStale.peek() }))
 }
 
 /**
@@ -44,7 +45,7 @@ export function useEntry(key: string, revision: number | undefined, pauseMs?: nu
       isStale = true
       if (stop) stop()
     }
-  }, [key, revision, feed, pauseMs])
+  }, [key, revision, feed, pauseMs, mayBeStale.value])
   // Do not show the previous key's result while this one is loading.
   return reading.key === key ? reading : { is: 'reading' }
 }

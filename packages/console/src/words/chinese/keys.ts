@@ -74,13 +74,25 @@ export const keys: typeof english = {
   fileIsSame: '文件中的所有键均已存在，且值相同。',
   fileWould: (created, changed, same) => `新增：${created}。更新：${changed}。不变：${same}。`,
   replaceNewer: (_newer, text) => `同时覆盖导出后被修改过的 ${text} 个键`,
-  differenceTypes: { created: '新增', changed: '更新', newer: '冲突', expired: '租约已过期' },
+  differenceTypes: {
+    created: '新增',
+    changed: '更新',
+    newer: '冲突',
+    expired: '租约已过期',
+    denied: '无权限',
+  },
+  wasDeleted: { certainly: '导出后被删除', possibly: '新增，或导出后被删除' },
+  recreatesDeleted: (_keys, text) => `新增的键中有 ${text} 个是导出后被删除的。`,
+  mayBeStale: '键读取自单个成员，未经多数成员确认，可能已过时。',
+  undoStopped: (unknown) => `撤销未完成。${unknown > 0 ? `另有 ${unknown} 个键可能已恢复。` : ''}`,
   writeKeys: (_keys, text) => `导入 ${text} 个键`,
-  fileWritten: (_keys, text, changed, expired) =>
+  fileWritten: (_keys, text, changed, expired, denied, tooLarge) =>
     [
       `已导入 ${text} 个键。`,
       changed > 0 && `${changed} 个键因并发写入被跳过。`,
       expired > 0 && `${expired} 个键因租约过期被跳过。`,
+      denied > 0 && `${denied} 个键因权限不足被跳过。`,
+      tooLarge > 0 && `${tooLarge} 个键因超出请求大小限制被跳过。`,
     ]
       .filter(Boolean)
       .join(''),

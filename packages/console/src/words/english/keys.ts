@@ -78,13 +78,34 @@ export const keys = {
     `New: ${created}. Changed: ${changed}. Unchanged: ${same}.`,
   replaceNewer: (newer: number, text: string) =>
     `Also overwrite ${text} ${newer === 1 ? 'key' : 'keys'} modified after the export`,
-  differenceTypes: { created: 'new', changed: 'changed', newer: 'conflict', expired: 'lease expired' },
+  differenceTypes: {
+    created: 'new',
+    changed: 'changed',
+    newer: 'conflict',
+    expired: 'lease expired',
+    denied: 'denied',
+  },
+  wasDeleted: { certainly: 'deleted after the export', possibly: 'new, or deleted after the export' },
+  recreatesDeleted: (keys: number, text: string) =>
+    `${text} of the new keys ${keys === 1 ? 'was' : 'were'} deleted after the export.`,
+  mayBeStale: 'Keys are read from one member without a quorum, and may be stale.',
+  undoStopped: (unknown: number) =>
+    `The undo is incomplete.${unknown > 0 ? ` ${unknown} more may have been restored.` : ''}`,
   writeKeys: (keys: number, text: string) => (keys === 1 ? 'Import 1 key' : `Import ${text} keys`),
-  fileWritten: (keys: number, text: string, changed: number, expired: number) =>
+  fileWritten: (
+    keys: number,
+    text: string,
+    changed: number,
+    expired: number,
+    denied: number,
+    tooLarge: number,
+  ) =>
     [
       keys === 1 ? 'Imported 1 key.' : `Imported ${text} keys.`,
       changed > 0 && `Skipped ${changed} because of concurrent writes.`,
       expired > 0 && `Skipped ${expired} because of expired leases.`,
+      denied > 0 && `Skipped ${denied} because of missing permissions.`,
+      tooLarge > 0 && `Skipped ${tooLarge} because of the request size limit.`,
     ]
       .filter(Boolean)
       .join(' '),

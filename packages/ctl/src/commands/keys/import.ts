@@ -4,11 +4,12 @@ import {
   type Change,
   checkFile,
   FileError,
-  ImportError,
   type Plan,
-  planImport,
   planRevision,
+  type PreviewedChange,
+  previewImport,
   type Settled,
+  WriteError,
 } from '@etcd-ts/client/key-tools'
 import { printable } from '@etcd-ts/platform/terminal'
 import type { Command, Invocation } from '../../cli/command.ts'
@@ -21,18 +22,12 @@ import { ExitCode, ExitError, badArguments } from '../../process/exit.ts'
 import { fileErrorText } from '../../process/file-error.ts'
 import { interruption } from '../../process/interruption.ts'
 import type { Io } from '../../process/io.ts'
-import { isCompacted, progressLog, revisionOf, shownKey, targetOf } from './common.ts'
+import { checkSkips, isCompacted, progressLog, revisionOf, shownKey, SKIP_TEXTS, targetOf } from './common.ts'
 
-const MARKS: Readonly<Record<Settled, string>> = {
-  created: '+',
-  changed: '~',
-  deleted: '-',
-  expired: '!',
-  conflict: '!',
-}
-const SKIPPED: Partial<Record<Settled, string>> = {
-  expired: ' (skipped: its lease does not exist)',
-  conflict: ' (skipped: modified after the plan)',
+const MARKS = { created: '+', changed: '~', deleted: '-' }
+const DELETION_NOTES = {
+  certainly: ' (deleted after the export)',
+  possibly: ' (new, or deleted after the export)',
 }
 const SAMPLE_BYTES = 40
 
@@ -84,23 +79,26 @@ async function run(invocation: Invocation): Promise<void> {
 
 async function show(plan: Plan, session: Session, io: Io): Promise<void> {
   const { file, revision } = plan
-  const counts = { created: 0, changed: 0, deleted: 0, expired: 0 }
+  const counts = { created: 0, changed: 0, deleted: 0, expired: 0, denied: 0 }
   const report = progressLog(io, 'comparing')
-  for await (const { changes, done } of planImport(plan)) {
+  for await (const { changes, done } of previewImport(plan)) {
     for (const { type } of changes) counts[type]++
     io.out(changes.map((change) => `${lineOf(change, change.type, session)}${detailsOf(change)}\n`).join(''))
     await io.flush()
     report(done, file.count)
   }
-  const { created, changed, deleted, expired } = counts
-  const rest = `${expired} to skip, ${file.count - created - changed - expired} unchanged`
+  const { created, changed, deleted, expired, denied } = counts
+  const rest = `${expired + denied} to skip, ${file.count - created - changed - expired - denied} unchanged`
   io.err(`Plan: ${created} to create, ${changed} to change, ${deleted} to delete, ${rest}\n`)
   if (created + changed + deleted > 0) io.err(`To make these changes, add: --apply --rev=${revision}\n`)
 }
 
 async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
   const { file, revision } = plan
-  const counts = { created: 0, changed: 0, deleted: 0, expired: 0, conflict: 0 }
+  const counts = { created: 0, changed: 0, deleted: 0, expired: 0, conflict: 0, denied: 0, tooLarge: 0 }
+  let revisionBefore: number | undefined
+  let found = 0
+  let unknown: readonly Change[] = []
   const report = progressLog(io, 'importing')
   const signal = interruption()
   const lines: string[] = []
@@ -115,8 +113,16 @@ async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
     }
   }
   const summarize = (): void => {
-    const { created, changed, deleted, expired, conflict } = counts
-    io.err(`${created} created, ${changed} changed, ${deleted} deleted, ${expired + conflict} skipped\n`)
+    const { created, changed, deleted, expired, conflict, denied, tooLarge } = counts
+    const skipped = expired + conflict + denied + tooLarge
+    io.err(`${created} created, ${changed} changed, ${deleted} deleted, ${skipped} skipped\n`)
+    if (created + changed + deleted + unknown.length === 0) return
+    io.err(`Revision before the import: ${revisionBefore}\n`)
+    io.err('An undo to it also reverts what others have written since, so review its dry run.\n')
+    if (found > 0)
+      io.err(
+        `${found} of the changes had been made already. To revert an earlier run too, use the revision that it printed.\n`,
+      )
   }
   // The process exits as soon as its output is closed, as by `| head`.
   const onExit = (): void => {
@@ -128,7 +134,9 @@ async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
     await applyImport(plan, {
       withNewer: true,
       signal,
-      onSettled(change, result) {
+      onStart: (current) => (revisionBefore = current),
+      onSettled(change, result, wasFound) {
+        if (wasFound) found++
         counts[result]++
         lines.push(`${lineOf(change, result, session)}\n`)
       },
@@ -140,13 +148,14 @@ async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
     })
   } catch (error) {
     if (error instanceof FileError || error instanceof ExitError) throw error
-    const isUnknown = error instanceof ImportError && error.cause.outcome === 'unknown'
-    if (isUnknown) lines.push(...error.changes.map(({ key }) => `? ${shownKey(key, session)}\n`))
+    if (error instanceof WriteError && error.cause.outcome === 'unknown')
+      unknown = (error as WriteError<Change>).edits
+    lines.push(...unknown.map(({ key }) => `? ${shownKey(key, session)}\n`))
     print()
     const text = [
       error === signal.reason ? 'interrupted' : failureText(error),
       'The import is incomplete: only the listed changes were made.',
-      isUnknown && `Of the ${error.changes.length} marked with ?, either all or none were made.`,
+      unknown.length > 0 && `Of the ${unknown.length} marked with ?, either all or none were made.`,
       !isCompacted(error) && resume,
     ]
     throw new ExitError(ExitCode.Error, text.filter(Boolean).join('\n'), { cause: error })
@@ -154,36 +163,44 @@ async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
     process.off('exit', onExit)
     summarize()
   }
-  if (counts.created + counts.changed + counts.deleted > 0)
-    io.err(`Revision before the import: ${revision}\n`)
-  if (counts.conflict === 0) return
-  const text = `${counts.conflict} of the keys changed after the plan; review a new plan, without --apply and --rev`
-  throw new ExitError(ExitCode.Error, text)
+  checkSkips(
+    counts,
+    `${counts.conflict} of the keys changed after the plan; review a new plan, without --apply and --rev`,
+  )
 }
 
 function failureText(error: unknown): string {
   if (isCompacted(error)) return 'the revision of the plan has been compacted; make a new plan, without --rev'
-  if (error instanceof ImportError) {
-    const { key, wanted } = error.changes[0]!
+  if (error instanceof WriteError) {
+    const { key, wanted } = (error as WriteError<Change>).edits[0]!
     return `${error.message}, in the transaction that starts at ${quote(key)}${wanted ? ` (line ${wanted.line})` : ''}`
   }
   return error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)
 }
 
-function lineOf({ key, isNewer }: Change, result: Settled, session: Session): string {
-  return `${MARKS[result]} ${shownKey(key, session)}${SKIPPED[result] ?? (isNewer ? ' (modified after the export)' : '')}`
+function lineOf({ key, isNewer, wasDeleted }: PreviewedChange, result: Settled, session: Session): string {
+  const name = shownKey(key, session)
+  if (result !== 'created' && result !== 'changed' && result !== 'deleted')
+    return `! ${name} (skipped: ${SKIP_TEXTS[result]})`
+  const note = wasDeleted ? DELETION_NOTES[wasDeleted] : isNewer ? ' (modified after the export)' : ''
+  return `${MARKS[result]} ${name}${note}`
+}
+
+function leaseNote(lease = 0n): string {
+  return lease === 0n ? '' : ` (lease ${lease.toString(16)})`
 }
 
 /** The old and the new value. Long ones are shown from shortly before their first difference. */
 function detailsOf({ type, stored, wanted }: Change): string {
-  if (wanted === undefined || type === 'expired') return ''
+  if (wanted === undefined) return leaseNote(stored?.lease)
+  if (type === 'expired' || type === 'denied') return ''
   let same = 0
   while (same < wanted.value.length && wanted.value[same] === stored?.value[same]) same++
   const from = same < SAMPLE_BYTES ? 0 : same - SAMPLE_BYTES / 2
   const samples = (stored ? [stored, wanted] : [wanted]).map(({ value, lease }) => {
     const text =
       quote(value.subarray(from, from + SAMPLE_BYTES)) + (value.length > from + SAMPLE_BYTES ? '...' : '')
-    return `${from > 0 ? '...' : ''}${text}${lease === 0n ? '' : ` (lease ${lease.toString(16)})`}`
+    return `${from > 0 ? '...' : ''}${text}${leaseNote(lease)}`
   })
   return `: ${samples.join(' -> ')}`
 }

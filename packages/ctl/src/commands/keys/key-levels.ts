@@ -6,15 +6,17 @@ const PAGE_CHILDREN = 256
 /** Reads the keyspace level by level, all at the revision of the first response. */
 export class KeyLevels {
   readonly #target: Target
+  readonly #serializable: boolean
   #revision = 0n
 
-  constructor(target: Target) {
+  constructor(target: Target, serializable = false) {
     this.#target = target
+    this.#serializable = serializable
   }
 
   async range(request: etcdserverpb.RangeRequestInit): Promise<etcdserverpb.RangeResponse> {
     const response = await this.#target(({ kv }, options) =>
-      kv.range({ ...request, revision: this.#revision }, options),
+      kv.range({ ...request, revision: this.#revision, serializable: this.#serializable }, options),
     )
     this.#revision ||= BigInt(response.header!.revision)
     return response

@@ -5,8 +5,10 @@ import type { Command, Invocation } from '../../cli/command.ts'
 import { openSession } from '../../connection/session.ts'
 import { checkFormat } from '../../output/display.ts'
 import { badArguments } from '../../process/exit.ts'
-import { shownKey, targetOf } from './common.ts'
+import { isSerializable } from '../consistency.ts'
+import { shownKey } from './common.ts'
 import { KeyLevels } from './key-levels.ts'
+import { CONSISTENCY_FLAG, readTargetOf } from './read-target.ts'
 
 /** Fixed, so that lines can be printed as they arrive. */
 const WIDTHS = [8, 8, 10, 16]
@@ -29,6 +31,7 @@ export const ls: Command = {
     },
     { name: 'tree', type: 'bool', usage: 'also list the levels below, indented' },
     { name: 'depth', type: 'uint', usage: 'with --tree: number of levels; 0: all' },
+    CONSISTENCY_FLAG,
   ],
   run,
 }
@@ -39,9 +42,10 @@ async function run(invocation: Invocation): Promise<void> {
   if (flags.changed('depth') && !flags.bool('tree')) throw badArguments('--depth needs --tree')
   const depth = flags.bool('tree') ? Number(flags.integer('depth')) || Infinity : 1
   const isLong = flags.bool('long')
+  const serializable = isSerializable(flags)
   const session = await openSession(invocation)
   checkFormat(session.format, { simple: () => '' })
-  const levels = new KeyLevels(await targetOf(session))
+  const levels = new KeyLevels(await readTargetOf(session, io, serializable), serializable)
   let heading = isLong ? `${columns('KEYS', 'BYTES', 'REVISION', 'LEASE')}NAME\n` : ''
   const list = async (prefix: string, level: number): Promise<void> => {
     for await (const children of levels.under(prefix)) {

@@ -1,26 +1,28 @@
 import type { etcdserverpb, mvccpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
-import { errorOf, withUnknownOutcome } from '../etcd/errors.ts'
+import { errorOf, EtcdError } from '../etcd/errors.ts'
 import type { KvClient } from '../core/services/kv.ts'
 import type { LeaseClient } from '../core/lease/lease-client.ts'
 
 /** Sends one request to a cluster. The owner adds its timeout, or a prompt to authenticate. */
-export type Target = <Response>(
+export type Target<Client = { readonly kv: KvClient; readonly lease: LeaseClient }> = <Response>(
   send: (
-    client: { readonly kv: KvClient; readonly lease: LeaseClient },
-    options?: { readonly timeoutMs: number },
+    client: Client,
+    options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
   ) => Promise<Response>,
 ) => Promise<Response>
+
+export type TxnTarget = Target<{ readonly kv: Pick<KvClient, 'txn'> }>
 
 const ATTEMPTS_MAX = 3
 
 /**
  * Sends a transaction that is safe to repeat, and repeats it if its response is lost, as in a failover.
  *
- * @throws EtcdError whose `outcome` covers all attempts
+ * @throws EtcdError whose `outcome` covers all attempts, and whose `cause` is the client's last error
  */
 export async function repeatableTxn(
-  target: Target,
+  target: TxnTarget,
   request: etcdserverpb.TxnRequestInit,
 ): Promise<etcdserverpb.TxnResponse> {
   for (let attempt = 1; ; attempt++) {
@@ -28,8 +30,10 @@ export async function repeatableTxn(
       return await target(({ kv }, options) => kv.txn(request, options))
     } catch (cause) {
       const error = errorOf(cause, true, undefined)
-      if (error.outcome === 'failed' || isTooLarge(error) || attempt === ATTEMPTS_MAX)
-        throw attempt === 1 ? error : withUnknownOutcome(error)
+      if (error.outcome === 'unknown' && !isTooLarge(error) && attempt < ATTEMPTS_MAX) continue
+      const { reason, message, code, endpoint } = error
+      const outcome = attempt === 1 ? error.outcome : 'unknown'
+      throw new EtcdError(reason, message, { code, endpoint, outcome, cause })
     }
   }
 }
@@ -39,6 +43,10 @@ export function isTooLarge(error: unknown): boolean {
   const { reason, code, message } = error as Error & { readonly reason?: string; readonly code?: number }
   if (reason === 'tooManyOps' || reason === 'requestTooLarge') return true
   return code === Code.ResourceExhausted && message.includes('larger than max')
+}
+
+export function isDenied(error: unknown): boolean {
+  return error instanceof Error && 'reason' in error && error.reason === 'permissionDenied'
 }
 
 export function halvesOf<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
