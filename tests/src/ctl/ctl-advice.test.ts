@@ -210,7 +210,7 @@ void suite('advice', { concurrency: 4, skip: skipLong }, () => {
     const { server } = cluster.member('m1')
     const restart = async (share: number): Promise<void> => {
       await server.stop()
-      server.flags = [`--quota-backend-bytes=${share * QUOTA_BYTES}`]
+      server.flags = [`--quota-backend-bytes=${share * QUOTA_BYTES}`, '--backend-batch-limit=1']
       await server.start()
     }
     await restart(0.625)
