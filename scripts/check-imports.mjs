@@ -53,6 +53,7 @@ const layers = {
   server: [
     'embedded',
     'proxy',
+    'lifecycle',
     'frontend',
     'auto-start',
     'repair',

@@ -35,4 +35,4 @@ export { ResponseBudget, type ResponseReader } from './budget/response-budget.ts
 export { HpackDecoder } from './http2/hpack/decoder.ts'
 export { isTls } from './http2/is-tls.ts'
 export { defaultLimits, type Limits, windowsWithin } from './http2/limits.ts'
-export { sniff, type SniffHandlers } from './http2/sniff.ts'
+export { peekRequest, sniff, type SniffHandlers } from './http2/sniff.ts'

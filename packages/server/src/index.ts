@@ -1,6 +1,6 @@
 export { clientRoutes, peerRoutes } from './auth/access-table.ts'
-export type { AutoPorts, WaitingMember } from './auto-start/auto-ports.ts'
-export { openAuto } from './auto-start/open-auto.ts'
+export type { Phase } from './lifecycle/phase.ts'
+export { Supervisor, type SupervisorPorts } from './lifecycle/supervisor.ts'
 export { methodTable } from './rpc/method-table.ts'
 export { setVerifiedNames } from './auth/common-name.ts'
 export {
@@ -13,7 +13,7 @@ export { LocalCall, type LocalCaller, type LocalCallOptions } from './rpc/local-
 export { LocalTransport } from './rpc/local-transport.ts'
 export { type Logger, silentLogger } from './log/index.ts'
 export { Member } from './member/member.ts'
-export type { MemberPorts } from './member/member-ports.ts'
+export type { MemberPorts, PeerHandler } from './member/member-ports.ts'
 export { Counters } from './metrics/index.ts'
 export { runServer } from './run-server.ts'
 export { runTestCluster } from './run-test-cluster.ts'

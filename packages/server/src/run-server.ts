@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process'
-import { corruptionIn } from '@etcd-ts/data-dir'
 import {
   type SchedulerOptions,
   collectShortLivedBuffers,
@@ -20,7 +19,7 @@ import {
 } from './config/index.ts'
 import { exitWhenFlushed } from './exit.ts'
 import { consoleNotice } from './frontend/console-notice.ts'
-import { type ServedMember, serveMember } from './frontend/serve-member.ts'
+import { type ServedMember, serveMember } from './lifecycle/serve-member.ts'
 import {
   type LogFields,
   type RootLogger,
@@ -82,83 +81,52 @@ export async function runServer(
 
 /** Runs a member until it is signalled, is removed from the cluster, or fails. */
 async function runMember(config: ServerConfig, logger: RootLogger, options: RunServerOptions): Promise<void> {
-  const exit = (code: number): never => {
-    logger.close()
-    process.exit(code)
-  }
   const fail = (message: string, fields: LogFields): never => {
     logger.fatal(message, fields)
-    return exit(1)
+    logger.close()
+    process.exit(1)
   }
   const failToStart = (error: unknown): never => {
     const { message, advice } = describeStartFailure(error)
     // Logging an Error adds its stack trace, which only unexpected failures need.
     return fail(message, advice === undefined ? { error } : { error: messageOf(error), advice })
   }
-  let member: ServedMember
-  let isOpen = false
-  let isShuttingDown = false
-  const shutDown = async (exitProcess: () => void): Promise<void> => {
-    if (isShuttingDown) return
-    isShuttingDown = true
-    if (isOpen) await member.close()
+  let member: ServedMember | undefined
+  let stoppedBy: NodeJS.Signals | undefined
+  const finish = (): void => {
     logger.close()
-    exitProcess()
-  }
-  const repairs: unknown[] = []
-  const open = async (): Promise<void> => {
-    // Forcing a new cluster again would split off the members that have joined since the start.
-    const forceNewCluster = config.forceNewCluster && repairs.length === 0
-    member = await serveMember(
-      { ...config, forceNewCluster },
-      {
-        logger,
-        repairs,
-        scheduler: options.scheduler,
-        removed: () => void shutDown(() => process.exit(0)),
-        fatal: (error) => void reopen(error),
-      },
-    ).catch(failToStart)
-    isOpen = true
-  }
-  /** A member that has stopped because its database is corrupt is repaired as it opens again. */
-  const reopen = async (error: unknown): Promise<void> => {
-    if (!isOpen || isShuttingDown || corruptionIn(error) === undefined)
-      fail('the member cannot continue', { error })
-    isOpen = false
-    repairs.push(error)
-    await member.close(true).catch(() => undefined) // the backend can no longer be written
-    await open()
-    await untilReady()
-  }
-  let hasBeenReady = false
-  const untilReady = async (): Promise<void> => {
-    const served = member
-    const isReady = await served.ready.catch(
-      (error: unknown) => isOpen && member === served && failToStart(error),
-    )
-    if (!isReady || hasBeenReady) return
-    hasBeenReady = true
-    options.onReady?.(served.addresses, served.consoleUrl)
+    if (stoppedBy === undefined) process.exit(0)
+    exitBySignal(stoppedBy)
   }
   const stop = (signal: NodeJS.Signals): void => {
     logger.info('received signal; shutting down', { signal })
-    void shutDown(() => exitBySignal(signal))
+    stoppedBy ??= signal
+    const supervisor = member?.supervisor
+    // A member that is not open has nothing to hand over, and survives an exit at any moment.
+    if (supervisor === undefined || !('member' in supervisor.phase || supervisor.phase.is === 'stopped'))
+      finish()
+    else supervisor.stop('gracefully')
   }
   process.on('SIGINT', stop)
   process.on('SIGTERM', stop)
   const refresh = (signal: NodeJS.Signals): void => {
     logger.info('received signal; checking the TLS files for changes', { signal })
-    if (isOpen) member.refreshCertificates()
+    member?.refreshCertificates()
   }
   onHangup(refresh, stop)
-  // Signals are handled from here on, because a repair can make this wait indefinitely.
-  await open()
+  const fatal = (error: unknown): never => fail('the member cannot continue', { error })
+  member = await serveMember(config, { logger, scheduler: options.scheduler, removed() {}, fatal }).catch(
+    failToStart,
+  )
+  member.stopped.then(finish, (error: unknown) =>
+    stoppedBy === undefined ? failToStart(error) : fatal(error),
+  )
   collectShortLivedBuffers()
   releaseMemoryPeriodically().catch((error: unknown) =>
     logger.warn('failed to release unused memory', { error: messageOf(error) }),
   )
-  await untilReady()
+  await member.ready
+  options.onReady?.(member.addresses, member.consoleUrl)
 }
 
 /** SIGHUP reloads the certificates, or stops the member if it means that the controlling terminal has closed. */

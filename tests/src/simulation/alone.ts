@@ -1,11 +1,16 @@
-import type { MemberPorts } from '@etcd-ts/server'
+import type { SupervisorPorts } from '@etcd-ts/server'
 
 const nobody = (): never => {
   throw new Error('a cluster of one member has nobody to talk to')
 }
 
 /** The network of a member without peers. */
-export const alone: Pick<MemberPorts, 'importBackend' | 'openTransport' | 'peerHttp' | 'removed'> = {
+export const alone: Pick<
+  SupervisorPorts,
+  'connect' | 'frontend' | 'importBackend' | 'openTransport' | 'peerHttp' | 'removed'
+> = {
+  connect: nobody,
+  frontend: { serve() {}, servePeers() {}, drain: () => Promise.resolve(), close() {} },
   importBackend: nobody,
   openTransport: () => ({
     addPeer: nobody,

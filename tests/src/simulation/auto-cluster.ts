@@ -1,15 +1,15 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc'
 import { makeDurableDirectory } from '@etcd-ts/platform'
-import { type AutoPorts, Member, type MemberPorts, type ServerConfig, openAuto } from '@etcd-ts/server'
+import type { Member, SupervisorPorts } from '@etcd-ts/server'
 import { HistoryError, SimHost, hexOfId } from '@etcd-ts/testkit'
-import { type Place, SimCluster, WAL_DIR } from './sim-cluster.ts'
+import { SimCluster, WAL_DIR } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
 
 const { Put, Range } = etcdserverpb.KVService
 
 /** Changes what a member sees of the world. */
-export type Tamper = (ports: AutoPorts, node: Node) => Partial<AutoPorts>
+export type Tamper = (ports: SupervisorPorts, node: Node) => Partial<SupervisorPorts>
 
 interface Identity {
   readonly node: Node
@@ -35,20 +35,16 @@ export class AutoCluster extends SimCluster {
     return [...super.flagsOf(node), ...auto, ...(this.#impostors.get(node) ?? [])]
   }
 
-  protected override async open(
-    config: ServerConfig,
-    base: MemberPorts,
-    { node, station }: Place,
-  ): Promise<Member> {
+  protected override portsOf(node: Node, base: SupervisorPorts): SupervisorPorts {
     if (this.#corruptVolumes.delete(node.host)) {
       makeDurableDirectory(base.disk, WAL_DIR)
       base.disk.writeFile(`${WAL_DIR}/${'0'.repeat(16)}-${'0'.repeat(16)}.wal`, this.random.bytes(100))
     }
-    let ports: AutoPorts = {
+    let ports: SupervisorPorts = {
       ...base,
-      serveWaiting(member) {
-        station.answers(member)
-        return () => station.answers(undefined)
+      entered: (phase) => {
+        if (phase.is === 'joining') this.#checkIdentity(node, phase.member)
+        base.entered(phase)
       },
       connect: (url) => ({
         unary: (path, request, options) =>
@@ -60,9 +56,7 @@ export class AutoCluster extends SimCluster {
       }),
     }
     for (const tamper of this.tampers) ports = { ...ports, ...tamper(ports, node) }
-    const member = await openAuto(config, ports, () => Member.open(config, base))
-    this.#checkIdentity(node, member)
-    return member
+    return ports
   }
 
   /** The request may arrive after its sender has died, and its response may be lost. */

@@ -1,11 +1,11 @@
 // One scenario for each safety rule of `--initial-cluster-state=auto`. It passes, and fails once the rule is disabled.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AutoPorts } from '@etcd-ts/server'
+import type { SupervisorPorts } from '@etcd-ts/server'
 import { AutoCluster, type Tamper } from './auto-cluster.ts'
 import type { Node } from './sim-node.ts'
 
-type Send = AutoPorts['peerHttp']['request']
+type Send = SupervisorPorts['peerHttp']['request']
 type Members = readonly [Node, Node, Node]
 
 interface Rule {

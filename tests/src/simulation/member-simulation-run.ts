@@ -1,6 +1,6 @@
 /** Runs a member on a simulated host, sends it requests, and checks it after each restart. */
 import type { Backend, BufferedBackendOptions } from '@etcd-ts/backend'
-import { Counters, Member, type ServerConfig, silentLogger } from '@etcd-ts/server'
+import { Counters, type Phase, Supervisor, type ServerConfig, silentLogger } from '@etcd-ts/server'
 import {
   LogHistory,
   SeededRandom,
@@ -131,19 +131,24 @@ export class Simulation {
       running.hasGivenUp = true
       process.clock.setTimer(LINGER_MS, stop)
     }
-    const opening = this.#open(process, fatal).catch((error: unknown) => {
-      // Without injected faults, a failed start is a bug.
-      if (options.faults === undefined) throw error
-      fatal(error)
-      return undefined
+    let onReady = (): void => undefined
+    const ready = new Promise<void>((resolve) => (onReady = resolve))
+    const supervisor = this.#supervisor(process, fatal, (phase) => {
+      if (phase.is === 'ready') onReady()
+      if (phase.is !== 'joining') return
+      checkStorage(process, this.#walDir)
+      running = new RunningMember(process, phase.member, () => (supervisor.stop('suddenly'), ended))
+      if (stopAfterMs < Infinity) process.clock.setTimer(stopAfterMs, stop)
     })
-    const member = await this.host.settle(opening)
-    if (member === undefined) return undefined
-    checkStorage(process, this.#walDir)
-    running = new RunningMember(process, member)
+    const ended = supervisor.run().catch((error: unknown) => {
+      if (running?.hasGivenUp === true) return
+      // Without injected faults, a failed start is a bug.
+      if (running !== undefined || options.faults === undefined) throw error
+      fatal(error)
+    })
+    await this.host.settle(Promise.race([ready, ended]))
+    if (running === undefined) return undefined
     const checked = new CheckedMember('the member', running, this.history, this.#fail)
-    if (stopAfterMs < Infinity) process.clock.setTimer(stopAfterMs, stop)
-    await this.host.settle(unlessGivenUp(running, member.run()))
     await this.host.settle(checked.readAll().catch(this.#fail))
     if (!running.isOver) {
       await this.host.settle(this.#callAll(checked, calls).catch(this.#fail))
@@ -151,7 +156,7 @@ export class Simulation {
     }
     if (this.#fault !== undefined) throw this.#fault
     this.history.finish()
-    if (stopped !== undefined) await this.host.settle(unlessGivenUp(running, stopped))
+    if (stopped !== undefined) await this.host.settle(stopped)
     return running.isOver ? undefined : running
   }
 
@@ -187,9 +192,18 @@ export class Simulation {
     this.#fault ??= error
   }
 
-  #open(process: SimProcess, fatal: (error: unknown) => void): Promise<Member> {
-    return Member.open(this.#config, {
+  #supervisor(
+    process: SimProcess,
+    fatal: (error: unknown) => void,
+    entered: (phase: Phase) => void,
+  ): Supervisor {
+    return new Supervisor(this.#config, {
       ...alone,
+      entered,
+      frontend: {
+        ...alone.frontend,
+        drain: async () => void (this.gaveUp.length > 0 && (await process.clock.sleep(LINGER_MS))),
+      },
       disk: process.disk,
       clock: process.clock,
       scheduler: process.scheduler,
@@ -219,14 +233,5 @@ export class Simulation {
       }
     }
     await Promise.all(Array.from({ length: this.#callers }, caller))
-  }
-}
-
-/** After a fatal error, starting or stopping the member may fail. */
-async function unlessGivenUp(running: RunningMember, work: Promise<void>): Promise<void> {
-  try {
-    await work
-  } catch (error) {
-    if (!running.hasGivenUp) throw error
   }
 }

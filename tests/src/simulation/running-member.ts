@@ -43,6 +43,7 @@ export class RunningMember {
   /** Aborts when the process dies or the member has stopped. */
   readonly over: AbortSignal
   readonly #process: SimProcess
+  readonly #stop: () => Promise<void>
   /** By user. */
   readonly #transports = new Map<string, LocalTransport>()
   readonly #end = new AbortController()
@@ -50,7 +51,8 @@ export class RunningMember {
   hasGivenUp = false
   #isStopped = false
 
-  constructor(process: SimProcess, member: Member) {
+  constructor(process: SimProcess, member: Member, stop: () => Promise<void>) {
+    this.#stop = stop
     this.member = member
     this.over = this.#end.signal
     this.#process = process
@@ -63,7 +65,7 @@ export class RunningMember {
 
   async stop(): Promise<void> {
     this.#isStopped = true
-    await this.member.stop()
+    await this.#stop()
     this.#giveUp()
   }
 

@@ -3,9 +3,10 @@ import type { Backend, BufferedBackendOptions } from '@etcd-ts/backend'
 import {
   Counters,
   type Logger,
-  Member,
+  type Phase,
+  Supervisor,
+  type SupervisorPorts,
   type MemberPorts,
-  type ServerConfig,
   silentLogger,
 } from '@etcd-ts/server'
 import {
@@ -21,6 +22,7 @@ import {
   simImporter,
 } from '@etcd-ts/testkit'
 import { RunningMember, checkStorage, configOf } from './running-member.ts'
+import { alone } from './alone.ts'
 import { type ClusterMember, Node } from './sim-node.ts'
 import { SimPeerNetwork, type StationPorts } from './sim-peer-network.ts'
 
@@ -57,12 +59,6 @@ export interface ClusterOptions {
    * @throws on a violation
    */
   readonly check?: () => void
-}
-
-/** Where a member is starting. */
-export interface Place {
-  readonly node: Node
-  readonly station: StationPorts
 }
 
 /** Bugs that are injected to verify that the checks detect them. */
@@ -189,25 +185,35 @@ export class SimCluster {
   async #run(node: Node, process: SimProcess): Promise<void> {
     const station = this.network.attach(node.address, process)
     const ports = { ...this.#ports(node, process, station), ...this.#options.ports?.(node, process) }
-    const member = await this.open(
-      configOf(this.flagsOf(node)),
-      this.#options.plant?.ports?.(ports, process) ?? ports,
-      { node, station },
-    )
-    checkStorage(process, WAL_DIR)
-    if (this.removedIds.has(member.id) && !member.cluster.isRemoved(member.id)) {
-      this.note(`${node.name} does not know yet that it was removed`)
+    const entered = (phase: Phase): void => {
+      if (phase.is === 'ready' && process.isAlive) node.isReady = true
+      if (phase.is !== 'joining') return
+      const { member } = phase
+      checkStorage(process, WAL_DIR)
+      if (this.removedIds.has(member.id) && !member.cluster.isRemoved(member.id))
+        this.note(`${node.name} does not know yet that it was removed`)
+      node.running = new RunningMember(process, member, () => (supervisor.stop('suddenly'), ended))
+      this.#options.opened?.(node, node.running)
     }
-    const running = new RunningMember(process, member)
-    node.running = running
-    this.#options.opened?.(node, running)
-    station.answers(member)
-    await member.run()
-    if (process.isAlive) node.isReady = true
+    const supervisor = new Supervisor(
+      configOf(this.flagsOf(node)),
+      this.portsOf(node, {
+        ...(this.#options.plant?.ports?.(ports, process) ?? ports),
+        connect: alone.connect,
+        frontend: {
+          ...alone.frontend,
+          serve: ({ member }) => station.answers(member),
+          servePeers: (handlePeerRequest) => station.answers({ handlePeerRequest }),
+        },
+        entered,
+      }),
+    )
+    const ended = supervisor.run()
+    await ended
   }
 
-  protected open(config: ServerConfig, ports: MemberPorts, _place: Place): Promise<Member> {
-    return Member.open(config, ports)
+  protected portsOf(_node: Node, ports: SupervisorPorts): SupervisorPorts {
+    return ports
   }
 
   protected flagsOf(node: Node): string[] {

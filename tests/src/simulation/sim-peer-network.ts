@@ -3,7 +3,7 @@ import { IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
-import type { MemberPorts, WaitingMember } from '@etcd-ts/server'
+import type { MemberPorts, PeerHandler } from '@etcd-ts/server'
 import { type LinkOptions, type SeededRandom, SimNetwork, type SimProcess } from '@etcd-ts/testkit'
 
 type TransportOptions = Parameters<MemberPorts['openTransport']>[0]
@@ -401,4 +401,8 @@ class CapturedResponse extends ServerResponse {
 
 function copyOf(message: Message): Message {
   return { ...message, entries: message.entries.map((entry) => ({ ...entry })) }
+}
+
+interface WaitingMember {
+  readonly handlePeerRequest: PeerHandler
 }

@@ -1,6 +1,7 @@
 /** Distinguishes HTTP/2, HTTP/1.1 and TLS on one port. */
 import type { Socket } from 'node:net'
-import { PREFACE } from './frames.ts'
+import { FRAME_HEADER_BYTES, Flag, FrameType, PREFACE } from './frames.ts'
+import { HpackDecoder } from './hpack/decoder.ts'
 
 export interface SniffHandlers {
   /** The connection starts with the HTTP/2 client preface. */
@@ -54,4 +55,35 @@ export function sniff(socket: Socket, handlers: SniffHandlers): void {
   socket.on('end', onGone)
   socket.on('error', onGone)
   socket.on('close', onClose)
+}
+
+/** What the first bytes of a connection say about its first request. `path` is undefined until that is known. */
+export function peekRequest(bytes: Buffer): {
+  readonly protocol: 'tls' | 'http1' | 'http2' | 'grpc'
+  readonly path?: string | undefined
+} {
+  if (bytes[0] === TLS_HANDSHAKE) return { protocol: 'tls', path: '' }
+  if (bytes.toString('latin1', 0, 4) !== 'PRI ')
+    return { protocol: 'http1', path: /^\S+ (\S+) /.exec(bytes.toString('latin1'))?.[1] }
+  for (let at = PREFACE.length, end; at + FRAME_HEADER_BYTES <= bytes.length; at = end) {
+    end = at + FRAME_HEADER_BYTES + bytes.readUIntBE(at, 3)
+    if (bytes[at + 3] !== FrameType.Headers || end > bytes.length) continue
+    const flags = bytes[at + 4]!
+    const decoder = new HpackDecoder(Infinity)
+    try {
+      decoder.decode(
+        bytes,
+        at + FRAME_HEADER_BYTES + (flags & Flag.Padded ? 1 : 0) + (flags & Flag.Priority ? 5 : 0),
+        end,
+      )
+    } catch {
+      // The block is padded, continued or malformed. The path comes first in any case.
+    }
+    const field = (wanted: string): string => decoder.fields.find(({ name }) => name === wanted)?.value ?? ''
+    return {
+      protocol: field('content-type').startsWith('application/grpc') ? 'grpc' : 'http2',
+      path: field(':path'),
+    }
+  }
+  return { protocol: 'http2' }
 }

@@ -5,7 +5,7 @@ import { messageOf } from '@etcd-ts/platform'
 import { type InitialCluster, type ServerConfig, formatInitialCluster } from '../config/index.ts'
 import { sendError } from '../http/responses.ts'
 import { PAUSE_MAX_MS } from '../peer/backoff.ts'
-import type { AutoPorts, WaitingMember } from './auto-ports.ts'
+import type { AutoPorts } from './auto-ports.ts'
 import { MembershipClient } from './membership-client.ts'
 import {
   FOUNDING_HEADER,
@@ -29,7 +29,7 @@ const REPEAT_MS = 30_000
 export type Survey = ReadonlyMap<string, Sighting>
 
 /** A member that has no identity yet: what it tells its peers, and what it learns from them. */
-export class Newcomer implements WaitingMember {
+export class Newcomer {
   readonly name: string
   readonly ports: AutoPorts
   /** The peer URLs in `--initial-cluster`, by name. */
@@ -98,20 +98,24 @@ export class Newcomer implements WaitingMember {
   }
 
   /**
-   * Serves the member's URLs, and repeats `attempt` until it resolves. Its errors are logged as the reason for waiting.
+   * Serves the peer URLs, and repeats `attempt` until it resolves. Its errors are logged as the reason for waiting.
    *
-   * @throws the reason of `lockSignal`
+   * @throws the reason of `stopSignal`
    */
   async until<Result>(attempt: (survey: Survey) => Promise<Result>): Promise<Result> {
-    const { clock, logger, lockSignal } = this.ports
-    const stopServing = this.ports.serveWaiting(this)
+    const { clock, logger, stopSignal } = this.ports
+    this.ports.servePeers((request, response) => this.handlePeerRequest(request, response))
     try {
       for (let repeats = 0, previous = '', loggedMs = 0; ;) {
-        lockSignal?.throwIfAborted()
+        stopSignal.throwIfAborted()
         try {
-          return await attempt(await this.survey())
+          const result = await attempt(await this.survey())
+          // It is no longer empty, so it must not say so while it writes its log.
+          this.ports.servePeers(() => false)
+          return result
         } catch (error) {
           const reason = messageOf(error)
+          this.ports.reportWait(reason)
           repeats = reason === previous ? repeats + 1 : 0
           previous = reason
           if (repeats === 0 || clock.monotonicMs() >= loggedMs + REPEAT_MS) {
@@ -119,10 +123,9 @@ export class Newcomer implements WaitingMember {
             loggedMs = clock.monotonicMs()
           }
         }
-        await clock.sleep(Math.min(RETRY_MS * (repeats + 1), RETRY_MS_MAX), lockSignal)
+        await clock.sleep(Math.min(RETRY_MS * (repeats + 1), RETRY_MS_MAX), stopSignal)
       }
     } finally {
-      stopServing()
       this.membership.close()
     }
   }

@@ -55,6 +55,11 @@ export function isGivenUp({ member }: DataPaths, disk: Disk): boolean {
   return disk.exists(join(member, GIVEN_UP))
 }
 
+/** Whether a crash has left one of the first two entries above. */
+export function isUnsettled(paths: DataPaths, disk: Disk): boolean {
+  return isGivenUp(paths, disk) || disk.exists(join(paths.member, FOUNDING_ID))
+}
+
 /** Moves the files of an identity that was given up out of the way. @returns the directory that has them now */
 export async function setAside(paths: DataPaths, disk: Disk): Promise<string> {
   const move = async (from: string, to: string): Promise<void> => {

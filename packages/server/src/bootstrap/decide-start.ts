@@ -49,10 +49,10 @@ export interface StartPorts {
   readonly resolver?: Resolver
   /** For reading the TLS files of a discovery service. */
   readonly disk: Pick<Disk, 'readFile'>
-  /** Rejects requests to the peer URLs, which would otherwise be queued, until the returned function is called. */
-  readonly turnPeersAway?: () => () => void
+  /** Serves the peer URLs, whose requests would otherwise be queued. */
+  readonly servePeers?: (handle: () => false) => void
   /** Aborts the wait for a cluster that is still starting. */
-  readonly lockSignal?: AbortSignal | undefined
+  readonly stopSignal?: AbortSignal | undefined
 }
 
 /** Timeout for probing whether the cluster already exists. Without a response, it is taken to be new. */
@@ -70,8 +70,8 @@ export async function decideStart(config: ServerConfig, ports: StartPorts): Prom
     if (!joins) return startNew(config, cluster, token, ports)
     // Members that join together query each other, and the leader queries them all before it decides the cluster
     // version. Each queued request would hold up its sender for a whole timeout.
-    const stop = ports.turnPeersAway?.()
-    return joinExisting(config, cluster, ports).finally(stop)
+    ports.servePeers?.(() => false)
+    return joinExisting(config, cluster, ports)
   })
 }
 
@@ -183,7 +183,7 @@ async function joinExisting(
   cluster: InitialCluster,
   ports: StartPorts,
 ): Promise<Start> {
-  const { peerHttp, clock, logger, lockSignal } = ports
+  const { peerHttp, clock, logger, stopSignal } = ports
   verifyExisting(config, cluster)
   if (usesToken(config)) {
     throw new ConfigError('discovery URL should not be set when joining existing initial cluster')
@@ -191,7 +191,7 @@ async function joinExisting(
   const urls = otherUrls(cluster, config.name)
   const deadlineMs = clock.monotonicMs() + STARTING_CLUSTER_MS
   const mayRetry = async (): Promise<boolean> =>
-    clock.monotonicMs() < deadlineMs && clock.sleep(RETRY_MS, lockSignal)
+    clock.monotonicMs() < deadlineMs && clock.sleep(RETRY_MS, stopSignal)
   let running: RemoteCluster | undefined
   while (running === undefined) {
     try {

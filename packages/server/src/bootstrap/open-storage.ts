@@ -19,7 +19,6 @@ import {
   dataPaths,
   finishAdoption,
   forceNewCluster,
-  isBboltFile,
   lockDataDirectory,
   missingLog,
   openLog,
@@ -34,7 +33,7 @@ import {
   makeDurableDirectory,
 } from '@etcd-ts/platform'
 import { type ConfState, MemoryStorage } from '@etcd-ts/raft'
-import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
+import { SnapshotStore, type Wal, type WalOptions } from '@etcd-ts/wal'
 import { BACKEND_PENDING_BYTES_MAX } from '../quota/space-alarm.ts'
 import { ConfigError, type ServerConfig, systemErrorText } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
@@ -45,7 +44,7 @@ import type { PeerHttp } from '../membership/peer-http.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../v2/wall-time.ts'
-import { type StartPorts, decideStart } from './decide-start.ts'
+import type { Start } from './decide-start.ts'
 import { absentDatabase, checkNoSnapshots, reportSkippedSnapshot } from './missing-files.ts'
 import { Takeover } from './takeover.ts'
 
@@ -74,7 +73,7 @@ export interface OpenStorage {
   close(): Promise<void>
 }
 
-export interface StoragePorts extends Pick<StartPorts, 'turnPeersAway'> {
+export interface StoragePorts {
   readonly disk: Disk
   readonly clock: Clock
   readonly scheduler: Scheduler
@@ -84,10 +83,10 @@ export interface StoragePorts extends Pick<StartPorts, 'turnPeersAway'> {
   readonly openBackend: (options: LmdbBackendOptions) => Backend
   /** Converts etcd's bbolt database. */
   readonly importBackend: BackendImporter
-  /** Used to query peers if there is no WAL yet. */
+  /** Asks the peers before a takeover. */
   readonly peerHttp: PeerHttp
   /** Cancels the wait for a locked data directory. */
-  readonly lockSignal?: AbortSignal | undefined
+  readonly stopSignal?: AbortSignal | undefined
   readonly dataWrites: Pick<WaitingWrites, 'retry'>
   readonly walWrites: Pick<WaitingWrites, 'retry'>
   /** Called after a failed backend write. The member must stop. */
@@ -98,19 +97,22 @@ export interface StoragePorts extends Pick<StartPorts, 'turnPeersAway'> {
 
 const LOCK_RETRY_MS = 100
 
-/** Opens or creates the data directory. @throws WalError, BackendError or ConfigError if it cannot be used */
-export async function openStorage(config: ServerConfig, ports: StoragePorts): Promise<OpenStorage> {
-  const { disk } = ports
+/** The identity of a new member, or the kind of its existing files: ours or etcd's. */
+export type StorageSource = Start | 'restart' | 'takeover'
+
+/** Opens or fills the locked data directory. @throws WalError, BackendError or ConfigError if it cannot be used */
+export async function openStorage(
+  config: ServerConfig,
+  ports: StoragePorts,
+  lock: MemberLock,
+  from: StorageSource,
+): Promise<OpenStorage> {
   const paths = dataPaths(config.dataDir, config.walDir)
-  const lock = await lockStorage(paths, ports)
-  let takeover: Takeover | undefined
+  const takeover = from === 'takeover' ? await Takeover.prepare(paths, ports, lock) : undefined
   try {
-    if (Wal.exists(disk, paths.wal) && isBboltFile(disk, paths.db))
-      takeover = await Takeover.prepare(paths, ports, lock)
-    return await openLocked(config, ports, lock, takeover)
+    return await openFiles(config, ports, lock, typeof from === 'string' ? undefined : from, takeover)
   } catch (error) {
     await takeover?.discard()
-    lock.release()
     throw error
   }
 }
@@ -123,7 +125,7 @@ export async function openStorage(config: ServerConfig, ports: StoragePorts): Pr
  */
 export async function lockStorage(
   paths: DataPaths,
-  { disk, clock, logger, lockSignal }: Pick<StoragePorts, 'disk' | 'clock' | 'logger' | 'lockSignal'>,
+  { disk, clock, logger, stopSignal }: Pick<StoragePorts, 'disk' | 'clock' | 'logger' | 'stopSignal'>,
 ): Promise<MemberLock> {
   try {
     makeDurableDirectory(disk, paths.snap)
@@ -132,7 +134,7 @@ export async function lockStorage(
     throw new ConfigError(`cannot access data directory: ${reason}`, { cause: error })
   }
   for (let isFirst = true; ; isFirst = false) {
-    lockSignal?.throwIfAborted()
+    stopSignal?.throwIfAborted()
     try {
       return lockDataDirectory(disk, paths)
     } catch (error) {
@@ -148,17 +150,16 @@ export async function lockStorage(
   }
 }
 
-async function openLocked(
+async function openFiles(
   config: ServerConfig,
   ports: StoragePorts,
   lock: MemberLock,
+  start: Start | undefined,
   takeover: Takeover | undefined,
 ): Promise<OpenStorage> {
   const { disk, clock, logger } = ports
   const paths = dataPaths(config.dataDir, config.walDir)
-  const hasLog = Wal.exists(disk, paths.wal)
-  // A new member passes all checks before it creates its WAL or database.
-  const start = hasLog ? undefined : await decideStart(config, ports)
+  const hasLog = start === undefined
   if (!hasLog && !removeUnusedDatabase(paths, disk)) throw missingLog(paths)
   const snapshots = new SnapshotStore(disk, paths.snap, ports.scheduler)
   if (start?.kind === 'new') checkNoSnapshots(paths, disk)
@@ -237,7 +238,7 @@ async function openLocked(
           await takeover?.discard()
           await opened.wal.close()
         } finally {
-          await backend.close().finally(() => lock.release())
+          await backend.close()
         }
       },
     }

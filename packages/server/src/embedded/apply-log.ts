@@ -1,4 +1,5 @@
 import { importBbolt, openLmdbBackend } from '@etcd-ts/backend'
+import { type MemberLock, dataPaths, isBboltFile, lockDataDirectory } from '@etcd-ts/data-dir'
 import { Scheduler, SystemDisk, systemClock, systemRandom } from '@etcd-ts/platform'
 import { readMemberOptions } from '../config/index.ts'
 import { silentLogger } from '../log/index.ts'
@@ -35,27 +36,37 @@ export async function applyLog(dataDir: string): Promise<string> {
   const disk = new SystemDisk({ isSynced: false })
   const clock = systemClock
   const failure = new AbortController()
+  let lock: MemberLock | undefined
   try {
-    const member = await Member.open(config, {
-      ...noNetwork,
-      disk,
-      clock,
-      scheduler: new Scheduler(clock),
-      random: systemRandom,
-      logger: silentLogger,
-      metrics: new Counters(false),
-      openBackend: openLmdbBackend,
-      importBackend: importBbolt,
-      removed: () => undefined, // the only member cannot be removed
-      fatal: (error) => failure.abort(error),
-    })
+    const paths = dataPaths(dataDir, config.walDir)
+    lock = lockDataDirectory(disk, paths)
+    const from = isBboltFile(disk, paths.db) ? 'takeover' : 'restart'
+    const member = await Member.open(
+      config,
+      {
+        ...noNetwork,
+        disk,
+        clock,
+        scheduler: new Scheduler(clock),
+        random: systemRandom,
+        logger: silentLogger,
+        metrics: new Counters(false),
+        openBackend: openLmdbBackend,
+        importBackend: importBbolt,
+        removed: () => undefined, // the only member cannot be removed
+        fatal: (error) => failure.abort(error),
+      },
+      lock,
+      from,
+    )
     try {
-      await Promise.race([member.run(), rejection(failure.signal)])
+      await Promise.race([member.start().then(() => member.join()), rejection(failure.signal)])
       return member.parts.cluster.v2.format()
     } finally {
       await member.stop()
     }
   } finally {
+    lock?.release()
     await disk.close()
   }
 }

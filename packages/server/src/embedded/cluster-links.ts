@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { ServerConfig } from '../config/index.ts'
-import type { MemberNetwork } from '../frontend/serve-member.ts'
+import type { MemberNetwork } from '../lifecycle/serve-member.ts'
 import type { MemberParts } from '../member/parts.ts'
 
 interface Link {

@@ -1,10 +1,12 @@
 /** The lifecycle of an in-process member and its clients, shared by `startMember` and `startCluster`. */
 import { Etcd, GrpcError as ClientGrpcError, TransportClient } from '@etcd-ts/client'
-import { GrpcError, type StreamListener, type Transport } from '@etcd-ts/grpc'
+import { Code, GrpcError, type ServiceTable, type StreamListener, type Transport } from '@etcd-ts/grpc'
 import { systemClock } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import { LocalTransport } from '../rpc/local-transport.ts'
-import { type MemberHost, type ServedMember, serveMember } from '../frontend/serve-member.ts'
+import { type MemberHost, type ServedMember, serveMember } from '../lifecycle/serve-member.ts'
+import { clientsIn } from '../lifecycle/phase.ts'
+import type { Member } from '../member/member.ts'
 import type { MemberParts } from '../member/parts.ts'
 
 /** A member that runs in this process. */
@@ -35,7 +37,8 @@ export interface EmbeddedMember {
 
 /** Adds `kill`, which stops the member without notifying its cluster, as in a crash. */
 export interface KillableMember extends EmbeddedMember {
-  readonly parts: MemberParts
+  /** Undefined during a repair. */
+  readonly parts: MemberParts | undefined
   kill(): Promise<void>
 }
 
@@ -57,7 +60,8 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
       // Close the transports first, so that the clients do not wait to revoke their leases on a member that is gone.
       if (isAbrupt) for (const transport of clients.values()) transport.close()
       await Promise.all([...clients.keys()].map((client) => client.close()))
-      await served?.close(isAbrupt)
+      served?.supervisor.stop(isAbrupt ? 'suddenly' : 'gracefully')
+      await served?.stopped
     } finally {
       await host.close()
     }
@@ -79,13 +83,12 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
       clock: host.clock,
       disk: host.disk,
       connected: host.connected,
-      lockSignal: host.signal,
       removed: () => lose(new Error('the member has been removed from its cluster')),
       fatal: lose,
     })
+    const stopped = served.stopped.catch((error: unknown) => closing === undefined && lose(error))
     host.signal?.throwIfAborted()
-    lost.signal.throwIfAborted()
-    await served.ready
+    await Promise.race([served.ready, stopped])
     host.signal?.throwIfAborted()
     lost.signal.throwIfAborted()
   } catch (error) {
@@ -94,13 +97,19 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
   } finally {
     host.signal?.removeEventListener('abort', end)
   }
-  const { clientUrls: endpoints, member } = served
+  const { clientUrls: endpoints, supervisor, barrier } = served
+  const servingMember = (): Member | undefined => {
+    const { phase } = supervisor
+    return 'member' in phase && clientsIn[phase.is] === 'served' ? phase.member : undefined
+  }
+  const services = (): ServiceTable => {
+    const member = servingMember()
+    if (member?.parts.tasks.isStopped === false) return member.services
+    throw new GrpcError(Code.Unavailable, `the member is ${supervisor.phase.is}`, { unprocessed: true })
+  }
   const client = (): Etcd => {
     if (closing !== undefined) throw new Error('the member is closed')
-    const transport = new LocalTransport(() => member.services, {
-      clock: systemClock,
-      barrier: member.parts.barrier,
-    })
+    const transport = new LocalTransport(services, { clock: systemClock, barrier })
     const onClose = (): void => {
       transport.close()
       clients.delete(etcd)
@@ -112,7 +121,9 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
   }
   return {
     endpoints,
-    parts: member.parts,
+    get parts() {
+      return servingMember()?.parts
+    },
     dataDir: config.dataDir,
     signal: lost.signal,
     client,
@@ -127,7 +138,8 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
  * own `GrpcError` class and would not recognize the server's.
  */
 function withClientErrors(transport: Transport): Transport {
-  const convert = ({ code, message }: GrpcError): GrpcError => new ClientGrpcError(code, message)
+  const convert = ({ code, message, unprocessed }: GrpcError): GrpcError =>
+    new ClientGrpcError(code, message, { unprocessed })
   const rethrow = (error: unknown): never => {
     throw error instanceof GrpcError ? convert(error) : error
   }

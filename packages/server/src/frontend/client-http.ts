@@ -76,12 +76,19 @@ function hostOf(header: string): string {
 }
 
 /** Guards against DNS rebinding, where a hostile site points its hostname at this member. TLS prevents that too. */
-function isHostAllowed({ hostWhitelist: allowed }: ClientHttpParts, request: HttpRequest): boolean {
+function isHostAllowed(
+  { hostWhitelist: allowed }: Pick<ClientHttpParts, 'hostWhitelist'>,
+  request: HttpRequest,
+): boolean {
   if ('encrypted' in request.socket || allowed.length === 0 || allowed.includes('*')) return true
   return allowed.includes(hostOf(request.headers.host ?? ''))
 }
 
-function rejectsHost(parts: ClientHttpParts, request: HttpRequest, response: HttpResponse): boolean {
+export function rejectsHost(
+  parts: Pick<ClientHttpParts, 'hostWhitelist'>,
+  request: HttpRequest,
+  response: HttpResponse,
+): boolean {
   if (isHostAllowed(parts, request)) return false
   const host = hostOf(request.headers.host ?? '')
   sendError(
@@ -116,7 +123,11 @@ const NO_COMMON_NAME =
 
 const DISALLOWED_ORIGIN = 'the origin of this page is not allowed; to allow it, add it to --cors'
 
-function addCorsHeaders(parts: ClientHttpParts, request: HttpRequest, response: HttpResponse): void {
+export function addCorsHeaders(
+  parts: Pick<ClientHttpParts, 'cors'>,
+  request: HttpRequest,
+  response: HttpResponse,
+): void {
   const origin = request.headers.origin
   const allowsAll = allowsAllOrigins(parts.cors)
   if (!allowsAll && (origin === undefined || !isListed(parts.cors, origin))) return

@@ -12,7 +12,7 @@ import { Listener, type ListenerOptions } from '../listen/listener.ts'
 import type { TlsSource } from '../listen/tls-source.ts'
 import { clientListenerTls, peerListenerTls } from '../listen/tls.ts'
 
-/** The listeners of a member. They are bound before the member opens, and serve clients only once it is ready. */
+/** The listeners of a member. They are bound before its first phase. */
 export interface Listeners {
   readonly client: readonly Listener[]
   readonly clientHttp: readonly Listener[]
@@ -66,9 +66,15 @@ export async function openListeners(config: ServerConfig, source: TlsSource): Pr
   }
 }
 
-/** Releases the addresses of a member that failed to open. */
+export function eachListener(listeners: Listeners): [kind: keyof Listeners, Listener][] {
+  const kinds = Object.keys(listeners) as (keyof Listeners)[]
+  return kinds.flatMap((kind) =>
+    listeners[kind].map((listener): [keyof Listeners, Listener] => [kind, listener]),
+  )
+}
+
 export function closeListeners(listeners: Listeners): void {
-  for (const listener of Object.values(listeners).flat() as Listener[]) listener.close()
+  for (const [, listener] of eachListener(listeners)) listener.close()
 }
 
 /** Replaces port 0 in the advertised URLs and the initial cluster with the ports that the OS assigned. */

@@ -6,6 +6,9 @@ import type { Listener } from '../listen/listener.ts'
 /** Time limit for a new connection to send the bytes that identify its protocol. */
 const SNIFF_TIMEOUT_MS = 10_000
 
+/** Closes HTTP/2 connections, because a gRPC client sends requests to every open connection. */
+export const NO_HTTP2: Pick<GrpcServer, 'handle'> = { handle: (socket) => void socket.destroy() }
+
 /** Hands a connection to the HTTP/2 or the HTTP/1.1 server, by ALPN with TLS and by sniffing without. */
 export function split(
   listener: Listener,

@@ -5,6 +5,7 @@ import { type Alarms, alarmName } from '../apply/alarms.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
+import { NOT_READY } from '../rpc/readiness.ts'
 import { sendOk, sendError, sendNotFound, rejectsMethod, targetOf } from './responses.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
@@ -16,6 +17,13 @@ export interface HealthParts {
   readonly alarms: Pick<Alarms, 'list'>
   readonly clock: Clock
   readonly metrics: Counters
+  /** Describes the phase of a member that is not ready. */
+  readonly unready?: () => string | undefined
+}
+
+/** The line of a failed `/readyz` that names the member's phase. */
+export function phaseLine(description: string): string {
+  return `[-]phase failed: ${description}\n`
 }
 
 const firstKey = etcdserverpb.RangeRequest.create({
@@ -32,12 +40,13 @@ function activeAlarms({ alarms }: HealthParts): string[] {
 
 /** Reads one key. As in etcd, the read counts as a Range request in the metrics. @throws ApiError */
 async function read(
-  { cluster, loop, store, clock, metrics }: HealthParts,
+  { cluster, loop, store, clock, metrics, unready }: HealthParts,
   { serializable }: { readonly serializable: boolean },
 ): Promise<void> {
   const arrivedMs = clock.monotonicMs()
   let success = false
   try {
+    if (!serializable && unready?.() !== undefined) throw new Error(NOT_READY)
     if (!serializable) await loop.catchUp()
     const startMs = clock.monotonicMs()
     store.range(firstKey)
@@ -125,6 +134,8 @@ async function serveProbe(
     }
   }
   if (failed) {
+    const phase = parts.unready?.()
+    if (phase !== undefined) lines.push(phaseLine(phase))
     sendError(response, 503, lines.join(''))
     return
   }

@@ -1,3 +1,4 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Backend, BackendImporter, LmdbBackendOptions } from '@etcd-ts/backend'
 import type { Clock, Disk, Scheduler, Random } from '@etcd-ts/platform'
 import type { AuditFile } from '../audit/audit-file.ts'
@@ -33,12 +34,21 @@ export interface MemberPorts {
   readonly openTransport: (options: TransportOptions) => PeerTransport
   /** HTTP client for all other requests to peers. */
   readonly peerHttp: PeerHttp
-  /** Rejects requests to the peer URLs, which would otherwise be queued, until the returned function is called. */
-  readonly turnPeersAway?: () => () => void
-  /** Aborts the wait for a data directory that another process has locked. */
-  readonly lockSignal?: AbortSignal | undefined
   /** Called when the member has been removed from the cluster. The owner must stop it and never restart it. */
   removed(): void
   /** Called after the member has stopped on an unrecoverable error, such as a failed sync or a violated invariant. */
   fatal(error: unknown): void
+}
+
+/** Serves a request to a peer URL. @returns false for an unknown path */
+export type PeerHandler = (request: IncomingMessage, response: ServerResponse) => boolean
+
+/** What the supervisor adds for the phases before a member is open. */
+export interface PhasePorts {
+  /** Aborts when the member is told to stop. */
+  readonly stopSignal: AbortSignal
+  /** Says what the phase waits for. Anyone who can reach `/readyz` may read it. */
+  reportWait(this: void, text: string): void
+  /** Serves the peer URLs until the phase ends. */
+  servePeers(this: void, handle: PeerHandler): void
 }

@@ -1,18 +1,18 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError } from '@etcd-ts/api'
 import { type BackendError, writeConsistentIndex } from '@etcd-ts/backend'
+import type { MemberLock } from '@etcd-ts/data-dir'
 import type { ServiceTable } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import { isDiskFull, messageOf } from '@etcd-ts/platform'
 import { addChecksums } from '../bootstrap/add-checksums.ts'
-import { openStorage } from '../bootstrap/open-storage.ts'
+import { type StorageSource, openStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { runAutoCompaction } from '../compactor/auto-compaction.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { runScrubs } from '../corruption/scrub.ts'
 import { isSuspect } from '../corruption/suspect.ts'
 import { openLessor } from '../lease/open-lessor.ts'
-import { becomeVoter } from '../membership/become-voter.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { cancelledBy } from '../membership/peer-http.ts'
 import { peerEndpoints } from '../peer/endpoints.ts'
@@ -28,7 +28,6 @@ import { memberServices } from './member-services.ts'
 import { openStore } from './open-store.ts'
 import { type MemberParts, assembleParts } from './parts.ts'
 import { publish } from './publication.ts'
-import { untilStranded } from './stranded.ts'
 
 /** Interval at which auth tokens are saved. A crash loses at most the tokens issued during one interval. */
 const SAVE_TOKENS_MS = 10_000
@@ -38,8 +37,7 @@ const QUORUM_CHECK_MS = 20
 /**
  * One cluster member: storage, Raft node, state machine and services. It owns no listeners.
  *
- * Lifecycle: `Member.open` restores the state, `run` joins the cluster, `stop` shuts down. All of it runs on one
- * thread.
+ * Its supervisor calls `open`, `start`, `join` and `stop`. All of it runs on one thread.
  */
 export class Member {
   readonly parts: MemberParts
@@ -86,9 +84,14 @@ export class Member {
   /**
    * Opens or creates the data directory and restores the state. No requests are served yet.
    *
-   * @throws if the directory is locked, is corrupt, belongs to another cluster or conflicts with the configuration
+   * @throws if the directory is corrupt, belongs to another cluster or conflicts with the configuration
    */
-  static async open(config: ServerConfig, ports: MemberPorts): Promise<Member> {
+  static async open(
+    config: ServerConfig,
+    ports: MemberPorts,
+    lock: MemberLock,
+    from: StorageSource,
+  ): Promise<Member> {
     const tasks = new Tasks(ports.clock, (error) => ports.fatal(error))
     const waits = {
       dataWrites: new WaitingWrites(ports, tasks.signal),
@@ -100,7 +103,9 @@ export class Member {
       // Until the member exists, the error that is thrown ends the start.
       foundCorrupt: (error: BackendError) => member?.parts.corruptionReports.found(error),
     }
-    const storage = await during('storage', () => openStorage(config, { ...ports, ...waits, ...failures }))
+    const storage = await during('storage', () =>
+      openStorage(config, { ...ports, ...waits, ...failures }, lock, from),
+    )
     try {
       const lessor = during('storage', () => openLessor(config, { ...ports, backend: storage.backend }))
       const store = await during('storage', () =>
@@ -119,12 +124,8 @@ export class Member {
     }
   }
 
-  /**
-   * Joins the cluster. Resolves once this member has published its attributes and the cluster version is known.
-   *
-   * @param onStranded called before that if the member has replayed its log, but cannot join for now
-   */
-  async run(onStranded?: () => void): Promise<void> {
+  /** Starts Raft and the background tasks. */
+  async start(): Promise<void> {
     const { parts } = this
     const { config, cluster, storage, tasks, loop, transport, versionGate } = parts
     const { signal } = tasks
@@ -158,9 +159,14 @@ export class Member {
     tasks.track(parts.corruptionChecks.run(signal))
     tasks.track(parts.resync.run(signal))
     void runScrubs(parts, signal)
-    if (onStranded !== undefined) tasks.track(this.#reportStranded(onStranded))
+  }
+
+  /** Resolves once this member has published its attributes and the cluster version is known, or has been stopped. */
+  async join(): Promise<void> {
+    const { parts } = this
+    const { config, tasks } = parts
+    const { signal } = tasks
     await publish(parts, signal)
-    if (config.becomeVoter) tasks.track(becomeVoter(parts, signal))
     await parts.storageVersion.start(parts.snapshots)
     if (tasks.isStopped) return
     parts.versionMonitor.warnIfAboveMax()
@@ -171,15 +177,6 @@ export class Member {
     tasks.track(parts.autoDefrag.run(signal))
     if (config.quotaWarnings) tasks.every(parts.spaceCheckMs, () => parts.spaceWarnings.check())
     parts.readiness.set()
-  }
-
-  async #reportStranded(onStranded: () => void): Promise<void> {
-    const { tasks, readiness } = this.parts
-    try {
-      if (await untilStranded(this.parts, AbortSignal.any([tasks.signal, readiness.signal]))) onStranded()
-    } catch (error) {
-      tasks.fail(error)
-    }
   }
 
   /** Serves a request to a peer URL: Raft traffic or another peer endpoint. @returns false for an unknown path */

@@ -29,8 +29,8 @@ export class Removal {
   }
 
   /** Called when a peer rejects this member as removed. The entry that removed it may never arrive. */
-  reportedBy(byId: bigint): void {
-    this.#end({ 'remote-peer-id': hexId(byId) })
+  reportedBy(byId?: bigint): void {
+    this.#end(byId === undefined ? {} : { 'remote-peer-id': hexId(byId) })
   }
 
   #end(fields: Readonly<Record<string, string>>): void {

@@ -1,11 +1,10 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId } from '@etcd-ts/api'
 import type { Member, StoredLog } from '@etcd-ts/data-dir'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { Snapshot } from '@etcd-ts/raft'
 import { requestState } from '../corruption/state-request.ts'
 import { createBarrier } from '../log/index.ts'
-import type { MemberPorts } from '../member/member-ports.ts'
+import type { MemberPorts, PhasePorts } from '../member/member-ports.ts'
 import { Removal } from '../membership/removal.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
@@ -16,10 +15,7 @@ const ACTIVE_CHECK_MS = 2000
 /** While nothing changes, one round in this many is logged. */
 const ROUNDS_PER_WARNING = 30
 
-export interface FetchPorts extends MemberPorts {
-  /** Serves the peer URLs with `handle`, which returns false for an unknown path, until the result is called. */
-  servePeers(handle: (request: IncomingMessage, response: ServerResponse) => boolean): () => void
-}
+export type FetchPorts = MemberPorts & PhasePorts
 
 export interface FetchOptions {
   readonly log: StoredLog
@@ -36,17 +32,14 @@ export interface FetchOptions {
  * until it has one that is no older than the snapshot of `log`.
  *
  * @returns undefined if the leader would build a new member from the log alone, which this member can do itself
- * @throws the reason of `ports.lockSignal`; Error, after `ports.removed`, if the member has been removed from its cluster
+ * @throws the reason of `ports.stopSignal`; Error, after `ports.removed`, if the member has been removed from its cluster
  */
 export async function fetchSnapshot(options: FetchOptions, ports: FetchPorts): Promise<Snapshot | undefined> {
   const { log, peers, removed, snapshotDirectory } = options
   const { memberId } = log
   const cluster = { id: log.clusterId, isRemoved: (id: bigint) => removed.includes(id) }
   const ended = new AbortController()
-  const signal = AbortSignal.any([
-    ended.signal,
-    ...(ports.lockSignal === undefined ? [] : [ports.lockSignal]),
-  ])
+  const signal = AbortSignal.any([ended.signal, ports.stopSignal])
   let outcome: { readonly snapshot: Snapshot | undefined } | Error | undefined
   const end = (result: typeof outcome): void => {
     outcome ??= result
@@ -101,7 +94,7 @@ export async function fetchSnapshot(options: FetchOptions, ports: FetchPorts): P
       },
     })
   }
-  const stopServing = ports.servePeers((request, response) => transport.handle(request, response))
+  ports.servePeers((request, response) => transport.handle(request, response))
   try {
     for (const { id, peerUrls } of peers) transport.addPeer(id, peerUrls)
     const ask = (peer: Member): Promise<boolean> =>
@@ -115,7 +108,6 @@ export async function fetchSnapshot(options: FetchOptions, ports: FetchPorts): P
   } finally {
     ended.abort()
     await transport.stop()
-    stopServing()
   }
   if (outcome === undefined || outcome instanceof Error) throw outcome ?? signal.reason
   return outcome.snapshot

@@ -17,8 +17,6 @@ import {
   describeCorruption,
   findCorruption,
   hasWholeLog,
-  isBboltFile,
-  lockDataDirectory,
   memberDatabase,
   openLog,
   readLog,
@@ -27,27 +25,22 @@ import {
 } from '@etcd-ts/data-dir'
 import { type Disk, messageOf } from '@etcd-ts/platform'
 import type { Snapshot } from '@etcd-ts/raft'
-import { SnapshotStore, Wal } from '@etcd-ts/wal'
+import { SnapshotStore } from '@etcd-ts/wal'
 import { replayCluster } from '../bootstrap/replay-cluster.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { mayHaveState } from '../corruption/state-request.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { type FetchPorts, fetchSnapshot } from './fetch-snapshot.ts'
 
-/** Whether `error`, which ended a start or a run, is about a database that `repairDatabase` may replace. */
-export function isRepairable(error: unknown, config: ServerConfig, disk: Disk): boolean {
-  const paths = dataPaths(config.dataDir, config.walDir)
-  return corruptionIn(error) !== undefined && Wal.exists(disk, paths.wal) && !isBboltFile(disk, paths.db)
-}
-
 /**
- * @param cause an error that `isRepairable` accepts
+ * @param cause an error in which `corruptionIn` finds something
  * @param mayRebuild whether to try a copy of the member's own rows first
  * @throws BackendError `corruptFile` that names the corrupt rows, if no other member has a copy; as `fetchSnapshot`
  */
 export async function repairDatabase(
   config: ServerConfig,
   ports: FetchPorts,
+  lock: MemberLock,
   cause: unknown,
   mayRebuild: boolean,
 ): Promise<void> {
@@ -56,35 +49,30 @@ export async function repairDatabase(
   const corruption = corruptionIn(cause)!
   metrics.disk.corruptions.database++
   logger.error('the database is corrupt', { error: describeCorruption(corruption) })
-  const lock = lockDataDirectory(disk, paths)
-  try {
-    lock.releaseDatabase()
-    const log = readLog(disk, paths)
-    if (mayRebuild && mayHaveAllRows(corruption) && (await rebuild(paths, log, ports))) {
-      logger.info('repaired the database; all its rows were intact')
-      return
-    }
-    const { members } = clusterAt(log, Infinity)
-    const peers = config.forceNewCluster ? [] : members.filter(({ id }) => id !== log.memberId)
-    if (!peers.some(mayHaveState)) throw withAllPlaces(corruption, paths)
-    logger.info('repairing the database from another member')
-    removeReceivedDatabases(disk, paths.snap, () => false)
-    // A peer exits if it is told that it has been removed, so only a committed removal counts.
-    const { removed } = clusterAt(log, log.hardState?.commit ?? 0)
-    const options = {
-      log,
-      peers,
-      removed,
-      snapshotDirectory: paths.snap,
-      hasWholeLog: () => hasWholeLog(disk, paths),
-    }
-    const snapshot = await fetchSnapshot(options, ports)
-    if (snapshot === undefined) await forgetState(disk, paths)
-    else await install(snapshot, disk, paths, lock)
-    logger.info('repaired the database', { 'snapshot-index': snapshot?.metadata.index ?? 0 })
-  } finally {
-    lock.release()
+  lock.releaseDatabase()
+  const log = readLog(disk, paths)
+  if (mayRebuild && mayHaveAllRows(corruption) && (await rebuild(paths, log, ports))) {
+    logger.info('repaired the database; all its rows were intact')
+    return
   }
+  const { members } = clusterAt(log, Infinity)
+  const peers = config.forceNewCluster ? [] : members.filter(({ id }) => id !== log.memberId)
+  if (!peers.some(mayHaveState)) throw withAllPlaces(corruption, paths)
+  logger.info('repairing the database from another member')
+  removeReceivedDatabases(disk, paths.snap, () => false)
+  // A peer exits if it is told that it has been removed, so only a committed removal counts.
+  const { removed } = clusterAt(log, log.hardState?.commit ?? 0)
+  const options = {
+    log,
+    peers,
+    removed,
+    snapshotDirectory: paths.snap,
+    hasWholeLog: () => hasWholeLog(disk, paths),
+  }
+  const snapshot = await fetchSnapshot(options, ports)
+  if (snapshot === undefined) await forgetState(disk, paths)
+  else await install(snapshot, disk, paths, lock)
+  logger.info('repaired the database', { 'snapshot-index': snapshot?.metadata.index ?? 0 })
 }
 
 /** The membership after the entry `indexMax`, according to the WAL alone. */
@@ -101,15 +89,15 @@ function mayHaveAllRows(corruption: Error): boolean {
 async function rebuild(
   paths: DataPaths,
   log: StoredLog,
-  { lockSignal, logger }: FetchPorts,
+  { stopSignal, logger }: FetchPorts,
 ): Promise<boolean> {
   try {
     // The rows are too old if a received database was about to replace them.
     if ((await memberDatabase(paths)) !== paths.db) return false
-    if (!(await rebuildDataFile(paths.db, { signal: lockSignal }))) return false
+    if (!(await rebuildDataFile(paths.db, { signal: stopSignal }))) return false
     return (await withDatabase(paths.db, readConsistentIndex)).index >= log.snapshotIndex
   } catch (error) {
-    lockSignal?.throwIfAborted()
+    stopSignal.throwIfAborted()
     logger.warn('failed to copy the rows of the database', { error: messageOf(error) })
     return false
   }

@@ -11,10 +11,10 @@ export function healthService(readiness: Readiness): [path: string, method: Meth
     readiness.isReady ? ServingStatus.SERVING : ServingStatus.NOT_SERVING
   /** The Watch calls that have been told NOT_SERVING. */
   const waiting = new Set<StreamCall>()
-  readiness.signal.addEventListener('abort', () => {
+  readiness.onReady = () => {
     for (const call of waiting) if (!call.ended) call.write(HealthCheckResponse.encode({ status: current() }))
     waiting.clear()
-  })
+  }
   const check = unary((call, bytes) => {
     if (HealthCheckRequest.decode(bytes).service === '') {
       call.respond(HealthCheckResponse.encode({ status: current() }))

@@ -2,36 +2,31 @@ import type { Socket } from 'node:net'
 import { COMPAT_VERSION, OWN_VERSION } from '@etcd-ts/api'
 import { importBbolt, openLmdbBackend } from '@etcd-ts/backend'
 import {
+  type Barrier,
   type Clock,
   Scheduler,
   type SchedulerOptions,
   SystemDisk,
-  isDiskFull,
   systemClock,
   systemRandom,
 } from '@etcd-ts/platform'
 import { MIN_CLUSTER_VERSION, RUNTIME_VERSION, type ServerConfig, platformName } from '../config/index.ts'
 import { AuditFile } from '../audit/audit-file.ts'
 import { during } from '../bootstrap/start-failure.ts'
-import { Frontend } from './frontend.ts'
-import { closeListeners, openListeners, withBoundPorts } from './listeners.ts'
-import { openMember } from './open-member.ts'
-import { loadOptionalBundles } from './optional-bundles.ts'
-import { grpcDialer } from './peer-grpc.ts'
+import { Frontend, consoleUrlOf } from '../frontend/frontend.ts'
+import { closeListeners, eachListener, openListeners, withBoundPorts } from '../frontend/listeners.ts'
+import { loadOptionalBundles } from '../frontend/optional-bundles.ts'
+import { grpcDialer } from '../frontend/peer-grpc.ts'
 import { watchCertificates } from '../listen/certificate-expiry.ts'
-import type { Listener } from '../listen/listener.ts'
 import { withSelfSignedCertificates } from '../listen/self-signed.ts'
 import { peerTlsOf } from '../listen/tls.ts'
 import { TlsSource } from '../listen/tls-source.ts'
-import type { Logger } from '../log/index.ts'
+import { type Logger, createBarrier } from '../log/index.ts'
 import type { Member } from '../member/member.ts'
-import type { MemberPorts } from '../member/member-ports.ts'
 import { createMetrics } from '../metrics/index.ts'
 import { HttpPeerTransport } from '../peer/http-peer-transport.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
-
-/** Grace period for in-flight requests at shutdown. A slow leadership transfer uses up at most half of it. */
-const DRAIN_MS = 1000
+import { Supervisor } from './supervisor.ts'
 
 /** Hooks for a cluster whose members all run in one process. */
 export interface MemberNetwork {
@@ -58,20 +53,19 @@ export interface MemberHost {
   readonly scheduler?: SchedulerOptions | undefined
   /** Called for each incoming and outgoing connection of the member. */
   readonly connected?: ((socket: Socket) => void) | undefined
-  /** The corruption that stopped each earlier run of the member in this process. The last is yet to be repaired. */
-  readonly repairs?: readonly unknown[]
-  /** Aborts the wait for a data directory that another process has locked, for a repair, or for a cluster to join. */
-  readonly lockSignal?: AbortSignal | undefined
-  /** Called when the member has been removed from the cluster. The host must close it and never restart it. */
+  /** Called when the member has been removed from the cluster, before it stops. */
   removed(): void
-  /** Called after an unrecoverable error has stopped the member. */
+  /** Called after an unrecoverable error has halted the member, before it closes. */
   fatal(error: unknown): void
 }
 
 export interface ServedMember {
-  readonly member: Member
-  /** Resolves to true once the member has joined its cluster and serves clients, or to false if it is closed first. */
-  readonly ready: Promise<boolean>
+  readonly supervisor: Pick<Supervisor, 'phase' | 'stop'>
+  readonly barrier: Barrier
+  /** Resolves when the member is ready for the first time, which may be never. */
+  readonly ready: Promise<void>
+  /** Settles as `Supervisor.run` does, once everything is released. */
+  readonly stopped: Promise<void>
   /** The bound client addresses, as `HOST:PORT` or a socket path. */
   readonly addresses: readonly string[]
   readonly clientUrls: readonly string[]
@@ -79,19 +73,12 @@ export interface ServedMember {
   readonly consoleUrl: string | undefined
   /** Reloads changed TLS files. New connections do that anyway, but this logs any problem immediately. */
   refreshCertificates(): void
-  /**
-   * Transfers leadership, drains in-flight requests, and closes sockets and files.
-   *
-   * @param isSudden skips the leadership transfer and ends streams abruptly, so peers have to detect the loss
-   */
-  close(isSudden?: boolean): Promise<void>
 }
 
 /**
- * Starts a member on the real disk, clock and network.
+ * Binds a member's addresses, and starts its supervisor on the real disk, clock and network.
  *
- * @returns the member, once its addresses are bound and its state is restored
- * @throws Error if an address or the data directory cannot be used, or the cluster cannot be joined
+ * @throws Error if an address, a TLS file or the audit file cannot be used
  */
 export async function serveMember(config: ServerConfig, host: MemberHost): Promise<ServedMember> {
   const { logger, network, connected, clock = systemClock } = host
@@ -111,13 +98,13 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   const disk = host.disk ?? new SystemDisk({ isSynced: !config.unsafeNoFsync })
   const system = { disk, clock, random: systemRandom, logger }
   const metrics = createMetrics({ extensive: config.extensiveMetrics })
-  metrics.disk.corruptions.database = Math.max(0, (host.repairs?.length ?? 0) - 1)
+  const barrier = createBarrier({ ...system, metrics })
   const secured = during('tls', () => withSelfSignedCertificates(config, system))
   const source = new TlsSource(disk, logger)
   const tls = during('tls', () => peerTlsOf(secured, source, config.discovery.srvDomain || undefined))
   const listeners = await during('listen', () => openListeners(secured, source))
   const scheduler = new Scheduler(clock, host.scheduler)
-  for (const listener of Object.values(listeners).flat() as Listener[]) {
+  for (const [, listener] of eachListener(listeners)) {
     listener.onArrived = () => scheduler.expectMore()
     if (connected !== undefined) listener.onAccepted = connected
   }
@@ -126,14 +113,22 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     network?.dialled(socket, url)
   }
   let auditFile: AuditFile | undefined
-  let member: Member
+  const watching = new AbortController()
+  const release = async (): Promise<void> => {
+    watching.abort()
+    await auditFile?.close()
+    await disk.close()
+  }
+  let onReady = (): void => undefined
+  const ready = new Promise<void>((resolve) => (onReady = resolve))
   try {
     if (config.auditFile !== '') auditFile = during('audit', () => new AuditFile(config.auditFile, system))
     const bound = withBoundPorts(config, listeners)
     const complete = (await network?.complete(bound)) ?? bound
-    const ports: MemberPorts = {
+    const bundles = await loadOptionalBundles(config, system)
+    const supervisor = new Supervisor(complete, {
       ...system,
-      ...(await loadOptionalBundles(config, system)),
+      ...bundles,
       scheduler,
       metrics,
       auditFile,
@@ -152,75 +147,33 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
           minClusterVersion: MIN_CLUSTER_VERSION,
           advertisePeerUrls: bound.advertisePeerUrls.map((url) => url.text).sort(),
         }),
-      lockSignal: host.lockSignal,
+      connect: grpcDialer(secured, { tls, source, clock, dialled }),
+      frontend: new Frontend(listeners, { ...system, config, metrics, scheduler, source, barrier }),
       removed: () => host.removed(),
       fatal: (error) => host.fatal(error),
+      entered(phase) {
+        if (phase.is === 'joining') network?.opened(phase.member)
+        if (phase.is === 'ready') onReady()
+      },
+    })
+    void watchCertificates(source, clock, logger, watching.signal)
+    const run = async (): Promise<void> => {
+      await supervisor.run().finally(() => Promise.all([bundles.tracing?.close(), release()]))
+      logger.info('closed etcd server', { name: config.name })
     }
-    const connect = grpcDialer(secured, { tls, source, clock, dialled })
-    member = await openMember(complete, { ...ports, connect }, listeners, host.repairs?.at(-1))
+    return {
+      supervisor,
+      barrier,
+      ready,
+      addresses: listeners.client.map(({ address }) => address),
+      clientUrls: listeners.client.map(({ boundUrl }) => boundUrl.text),
+      consoleUrl: consoleUrlOf(config, listeners),
+      refreshCertificates: () => source.refresh(),
+      stopped: run(),
+    }
   } catch (error) {
     closeListeners(listeners)
-    await auditFile?.close()
-    await disk.close()
+    await release()
     throw error
-  }
-  network?.opened(member)
-  return serve(member, new Frontend(listeners, member, metrics, source), { disk, source })
-}
-
-/** Resources that are owned outside the member and released when it closes. */
-interface Resources {
-  readonly disk: SystemDisk
-  readonly source: TlsSource
-}
-
-function serve(member: Member, frontend: Frontend, { disk, source }: Resources): ServedMember {
-  const { config, logger, clock } = member.parts
-  const watching = new AbortController()
-  void watchCertificates(source, clock, logger, watching.signal)
-  let closing: Promise<void> | undefined
-  const serveStranded = (): void => {
-    if (closing === undefined) frontend.serveStranded()
-  }
-  const run = async (): Promise<boolean> => {
-    frontend.servePeers()
-    try {
-      await member.run(serveStranded)
-    } catch (error) {
-      // Closing ends the wait for room with the disk's error.
-      if (closing === undefined || !isDiskFull(error)) throw error
-    }
-    if (closing !== undefined) return false
-    frontend.serveClients()
-    frontend.logReady()
-    return true
-  }
-  const close = async (isSudden: boolean): Promise<void> => {
-    watching.abort()
-    const startedMs = clock.monotonicMs()
-    try {
-      if (isSudden) member.parts.streams.end()
-      else await member.endStreams()
-      const drained = new AbortController()
-      void member.failWithoutQuorum(drained.signal)
-      await frontend.closeClients(Math.max(DRAIN_MS / 2, startedMs + DRAIN_MS - clock.monotonicMs()))
-      drained.abort()
-      await Promise.all([member.stop(), member.parts.tracing?.close()])
-    } finally {
-      await frontend.closePeers()
-      await member.parts.auditFile?.close()
-      await disk.close()
-    }
-    logger.info('closed etcd server', { name: config.name })
-  }
-  const { addresses, clientUrls, consoleUrl } = frontend
-  return {
-    member,
-    ready: run(),
-    addresses,
-    clientUrls,
-    consoleUrl,
-    refreshCertificates: () => source.refresh(),
-    close: (isSudden = false) => (closing ??= close(isSudden)),
   }
 }

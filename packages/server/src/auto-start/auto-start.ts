@@ -6,7 +6,6 @@
 import { ApiError, etcdserverpb, hexId } from '@etcd-ts/api'
 import {
   type DataPaths,
-  LostLogError,
   type MemberLock,
   type NewLog,
   createLog,
@@ -16,9 +15,9 @@ import {
   systemResolver,
   verifyNew,
 } from '@etcd-ts/data-dir'
-import { Wal, WalError } from '@etcd-ts/wal'
+import { messageOf } from '@etcd-ts/platform'
+import { Wal } from '@etcd-ts/wal'
 import { checkNoSnapshots } from '../bootstrap/missing-files.ts'
-import { lockStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { ConfigError, type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
 import type { Member } from '../member/member.ts'
@@ -31,63 +30,40 @@ import { MembershipClient } from './membership-client.ts'
 import { Newcomer, type Survey } from './newcomer.ts'
 import { forgetFoundingId, foundingIdOf, giveUpIdentity, isGivenUp, setAside } from './volume.ts'
 
-/**
- * Waits for as long as the member cannot tell what to do.
- *
- * @param open opens the member once it has a WAL
- * @throws as `open`; ConfigError if `--initial-cluster` does not match this member
- */
-export async function openAuto(
+/** Has the cluster remove the identity whose WAL is lost. Waits for as long as that cannot be done. */
+export async function retire(
   config: ServerConfig,
+  paths: DataPaths,
   ports: AutoPorts,
-  open: () => Promise<Member>,
-): Promise<Member> {
-  const paths = dataPaths(config.dataDir, config.walDir)
-  const locked = (work: (lock: MemberLock) => Promise<void>): Promise<void> =>
-    during('storage', async () => {
-      const lock = await lockStorage(paths, ports)
-      await work(lock).finally(() => lock.release())
-    })
-  const start = async (): Promise<Member> => {
-    await locked((lock) => provideLog(config, paths, lock, ports))
-    const member = await open()
-    member.parts.readiness.signal.addEventListener('abort', () => void promote(member, ports))
-    return member
-  }
-  try {
-    return await start()
-  } catch (error) {
-    if (!isLostLog(error) || config.forceNewCluster || parseInitialCluster(config.initialCluster).size < 2)
-      throw error
-    ports.logger.error('the WAL is corrupt or missing; this member will rejoin under a new ID', {
-      error: error.message,
-    })
-    await locked(async () => {
-      // The files stay in place until a quorum has shown that `etcdutl recover` will not need them.
-      const newcomer = new Newcomer(config, await listedMembers(config, ports), ports)
-      await newcomer.until((survey) => removeOldIdentity(newcomer, runningIn(survey)))
-      giveUpIdentity(paths, ports.disk)
-    })
-    return start()
-  }
+  cause: unknown,
+): Promise<void> {
+  ports.logger.error('the WAL is corrupt or missing; this member will rejoin under a new ID', {
+    error: messageOf(cause),
+  })
+  // The files stay in place until a quorum has shown that `etcdutl recover` will not need them.
+  const newcomer = new Newcomer(config, await listedMembers(config, ports), ports)
+  await newcomer.until((survey) => removeOldIdentity(newcomer, runningIn(survey)))
+  giveUpIdentity(paths, ports.disk)
 }
 
-function isLostLog(error: unknown): error is Error {
-  if (error instanceof LostLogError) return true
-  return error instanceof WalError && error.reason !== 'failed' && error.reason !== 'misuse'
-}
-
-async function provideLog(
+/**
+ * Founds or joins a cluster, and creates the WAL. Waits for as long as the member cannot tell what to do.
+ *
+ * @throws LostLogError if other files show that there was a WAL; ConfigError if `--initial-cluster` does not match this member
+ */
+export async function provideLog(
   config: ServerConfig,
   paths: DataPaths,
   lock: MemberLock,
   ports: AutoPorts,
 ): Promise<void> {
   const { disk, logger } = ports
-  if (isGivenUp(paths, disk))
+  if (isGivenUp(paths, disk)) {
     logger.warn('kept the files of the earlier identity; delete them when they are no longer needed', {
       path: await setAside(paths, disk),
     })
+    lock.log.release()
+  }
   if (!Wal.exists(disk, paths.wal)) {
     const usual = dataPaths(config.dataDir).wal
     if (Wal.exists(disk, usual))
@@ -134,7 +110,7 @@ function listedMembers(config: ServerConfig, ports: AutoPorts): Promise<InitialC
 }
 
 /** Makes a learner a voter. With authentication enabled, a leader that runs etcd accepts that only from a client. */
-async function promote({ parts }: Member, ports: AutoPorts): Promise<void> {
+export async function promote({ parts }: Member, ports: AutoPorts): Promise<void> {
   const { config, cluster, loop, tasks } = parts
   const client = new MembershipClient(config, ports)
   const request = (ID: bigint): Promise<unknown> =>
