@@ -116,6 +116,7 @@ export class Simulation {
     this.#process = process
     process.dieAtCall(dieAtCall)
     let running: RunningMember | undefined
+    let checked: CheckedMember | undefined
     let stopped: Promise<void> | undefined
     const stop = (): void => {
       stopped ??= running?.stop()
@@ -138,6 +139,7 @@ export class Simulation {
       if (phase.is !== 'joining') return
       checkStorage(process, this.#walDir)
       running = new RunningMember(process, phase.member, () => (supervisor.stop('suddenly'), ended))
+      checked = new CheckedMember('the member', running, this.history, this.#fail)
       if (stopAfterMs < Infinity) process.clock.setTimer(stopAfterMs, stop)
     })
     const ended = supervisor.run().catch((error: unknown) => {
@@ -147,8 +149,7 @@ export class Simulation {
       fatal(error)
     })
     await this.host.settle(Promise.race([ready, ended]))
-    if (running === undefined) return undefined
-    const checked = new CheckedMember('the member', running, this.history, this.#fail)
+    if (running === undefined || checked === undefined) return undefined
     await this.host.settle(checked.readAll().catch(this.#fail))
     if (!running.isOver) {
       await this.host.settle(this.#callAll(checked, calls).catch(this.#fail))

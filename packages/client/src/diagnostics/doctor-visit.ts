@@ -22,6 +22,8 @@ export interface Visit {
   readonly facts: MemberFacts | undefined
   /** Why the gRPC calls failed. */
   readonly error: Error | undefined
+  /** See `Diagnosis.notReady`. */
+  readonly phase: string | undefined
   /** Monotonic time at which the facts arrived. */
   readonly atMs: number
 }
@@ -55,13 +57,24 @@ export async function visit(visitor: Visitor, endpoint: string, knownError?: Err
   const early = await Promise.race([called, sleep(clock, METRICS_DELAY_MS, waiting.signal)])
   waiting.abort()
   const hasReport = typeof early === 'object' && 'report' in early
-  const metrics = hasReport ? undefined : await readMetrics(visitor, endpoint)
+  const [page, trip] = await timed(async () =>
+    hasReport ? undefined : pageOf(visitor, endpoint, '/metrics'),
+  )
+  const metrics = page && factsOfMetrics(page, trip)
   const metricsAtMs = clock.monotonicMs()
   const result = await called
-  if (result instanceof Error) return { facts: metrics, error: result, atMs: metricsAtMs }
+  if (result instanceof Error) {
+    const phase = page?.text.includes('\netcd_ts_') ? await readPhase(visitor, endpoint) : undefined
+    // In the other phases, the metrics describe no state that the member serves.
+    const facts = phase === undefined || phase.startsWith('stranded') ? metrics : undefined
+    return { facts, error: result, phase, atMs: metricsAtMs }
+  }
+  const atMs = clock.monotonicMs()
+  const mayBeStranded = result.report && (!result.hasLeader || result.disks?.some(({ isFull }) => isFull))
+  const phase = mayBeStranded ? await readPhase(visitor, endpoint) : undefined
   // Behind a proxy, the two may come from different members.
   const facts = result.report === undefined && metrics?.id === result.id ? { ...metrics, ...result } : result
-  return { facts, error: undefined, atMs: clock.monotonicMs() }
+  return { facts, error: undefined, phase, atMs }
 }
 
 async function call({ client, timeoutMs }: Visitor, endpoint: string): Promise<MemberFacts | Error> {
@@ -74,9 +87,9 @@ async function call({ client, timeoutMs }: Visitor, endpoint: string): Promise<M
   }
 }
 
-async function readMetrics(visitor: Visitor, endpoint: string): Promise<MemberFacts | undefined> {
-  const [page, trip] = await timed(() => pageOf(visitor, endpoint, '/metrics'))
-  return page && factsOfMetrics(page, trip)
+async function readPhase(visitor: Visitor, endpoint: string): Promise<string | undefined> {
+  const page = await pageOf(visitor, endpoint, '/readyz/phase')
+  return /^\[-\]phase failed: (.+)/.exec(page?.text ?? '')?.[1]
 }
 
 async function pageOf(

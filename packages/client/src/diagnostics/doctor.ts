@@ -43,6 +43,11 @@ export interface Diagnosis extends ClusterFacts {
   readonly findings: readonly Finding[]
   /** The checks that lacked facts. */
   readonly skipped: readonly SkippedCheck[]
+  /**
+   * The endpoints whose members have not become ready, if there are any and `fetchPage` is given. `phase` is a text
+   * that names the phase, how long it has lasted, and what it waits for.
+   */
+  readonly notReady?: readonly { readonly endpoint: string; readonly phase: string }[]
   /** The endpoints at which gRPC calls failed. `hasResponded`: the metrics could be read there. */
   readonly failures: readonly {
     readonly endpoint: string
@@ -197,15 +202,31 @@ class Examination {
       visits.every(([endpoint, { last }]) => isMember(last) || !endpoints.includes(endpoint))
     const verdict =
       all.length === 0 ? 'unknown' : (findings[0]?.severity ?? (isComplete ? 'healthy' : 'unknown'))
-    return { ...cluster, verdict, findings, skipped: skippedChecksOf(cluster), failures }
+    const notReady = visits.flatMap(([endpoint, { last }]) =>
+      last.phase ? [{ endpoint, phase: last.phase }] : [],
+    )
+    const skipped = skippedChecksOf(cluster)
+    return { ...cluster, verdict, findings, skipped, failures, ...(notReady.length > 0 && { notReady }) }
   }
 
   #examined({ ID: id, name, peerURLs, clientURLs, isLearner }: etcdserverpb.Member): ExaminedMember {
-    const member = { id, name, peerUrls: peerURLs, clientUrls: clientURLs, isLearner }
+    const isOwn = (endpoint: string): boolean =>
+      clientURLs.some((url) => addressOf(url) === addressOf(endpoint))
+    const phase = [...this.#visits].find(
+      ([endpoint, { last }]) => last.phase && (last.facts ? last.facts.id === id : isOwn(endpoint)),
+    )?.[1].last.phase
+    const member = {
+      id,
+      name,
+      peerUrls: peerURLs,
+      clientUrls: clientURLs,
+      isLearner,
+      ...(phase && { phase }),
+    }
     // Any other endpoint may be a proxy, which leads to a different member each time.
     const found = highest(
       [...this.#visits].filter(([, { last }]) => last.facts?.id === id),
-      ([endpoint]) => Number(clientURLs.some((url) => addressOf(url) === addressOf(endpoint))),
+      ([endpoint]) => Number(isOwn(endpoint)),
     )
     if (found === undefined)
       return { ...member, endpoint: clientURLs[0], facts: undefined, earlier: undefined }

@@ -51,7 +51,7 @@ function absentMembers(view: ClusterView): Finding[] {
     const spare = facts.isListed ? Math.max(0, view.spareVoters([...down, ...cutOff])) : undefined
     const remove = ({ id }: ExaminedMember): Remedy[] =>
       view.remedy('removeLost', ['member', 'remove', id.toString(16)])
-    const remedies = facts.isListed ? down.flatMap(remove) : []
+    const remedies = facts.isListed ? down.filter(({ phase }) => phase === undefined).flatMap(remove) : []
     findings.push({ kind: 'unreachable', severity: 'warning', members: down, remedies, spare })
   }
   if (cutOff.length > 0)

@@ -80,7 +80,7 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
 
 /** Members of etcd tell their quota only in their metrics. Their other pages are too costly to probe on each poll. */
 const fetchMetrics: FetchPage = async (endpoint, { path, timeoutMs }) => {
-  if (path !== '/metrics') throw new Error(`the console does not read ${path}`)
+  if (path !== '/metrics' && path !== '/readyz/phase') throw new Error(`the console does not read ${path}`)
   const url = `${endpoint.replace(/\/$/, '')}${path}`
   const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) })
   return { status: response.status, text: await response.text() }

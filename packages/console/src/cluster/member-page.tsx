@@ -42,7 +42,7 @@ function Overview(props: MemberProps): VNode {
           <h1>
             <PlainText text={member.label} />
           </h1>
-          <p>{words.memberStates[member.state]}</p>
+          <p>{member.phase ? <PlainText text={member.phase} /> : words.memberStates[member.state]}</p>
         </div>
       </div>
       <Findings findings={findings.filter(({ members }) => members.some(isConcerned))} />

@@ -20,11 +20,11 @@ export function isWorthAsking(url: string): boolean {
   return /^https?:/.test(url) && allowed?.has(url) !== false && isDue
 }
 
-export function noteReach({ members, isListed, failures }: Diagnosis): void {
+export function noteReach({ members, isListed, failures, notReady = [] }: Diagnosis): void {
   if (isListed) allowed ??= new Set(members.flatMap(({ clientUrls }) => clientUrls))
   for (const { endpoint, facts } of members) if (facts && endpoint) unreached.delete(endpoint)
   for (const { endpoint, hasResponded } of failures) {
-    if (hasResponded) continue
+    if (hasResponded || notReady.some((each) => each.endpoint === endpoint)) continue
     const pauseMs = Math.min(2 * (unreached.get(endpoint)?.pauseMs ?? PAUSE_FIRST_MS / 2), PAUSE_MAX_MS)
     unreached.set(endpoint, { pauseMs, againAtMs: performance.now() + pauseMs })
   }

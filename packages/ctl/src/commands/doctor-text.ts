@@ -189,6 +189,7 @@ function absenceAdvice(members: readonly ExaminedMember[], problems: Problems): 
   const addressOf = (url: string): string => url.replace(/^https?:\/\//, '')
   return members.map((member) => {
     const name = namesOf([member])
+    if (member.phase !== undefined) return `${name} is running, but not ready. A restart does not help.`
     const [, problem] =
       [...problems].find(([url]) => member.clientUrls.map(addressOf).includes(addressOf(url))) ?? []
     if (problem?.kind === 'silent')

@@ -74,7 +74,7 @@ function ownCertificates({ flags }: Invocation, { tls }: Session): CertificateFa
 }
 
 async function probeFailures(
-  { failures, members }: Diagnosis,
+  { failures, members, notReady = [] }: Diagnosis,
   { tls }: Session,
   ownEndpoints: readonly string[],
 ): Promise<Problems> {
@@ -85,6 +85,9 @@ async function probeFailures(
     members.some(({ facts, endpoint, clientUrls }) => facts && endpoint !== url && clientUrls.includes(url))
   const probes = failures
     .filter(({ endpoint }) => !isCovered(endpoint))
+    .filter(
+      ({ endpoint, hasResponded }) => hasResponded || !notReady.some((each) => each.endpoint === endpoint),
+    )
     .map(async ({ endpoint, hasResponded }) => {
       const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
       return [
@@ -160,14 +163,16 @@ function plainText(diagnosis: Diagnosis, { gaps, textOf, commandOf }: Wording): 
     ])
     return [`${finding.severity.toUpperCase()}: ${message}`, ...advice, ...commands]
   })
+  const phases = diagnosis.notReady?.map(({ endpoint, phase }) => `${endpoint}: ${phase}`)
+  if (phases !== undefined) paragraphs.push(['Not ready:', ...phases])
   if (gaps.length > 0) paragraphs.push(['Not checked:', ...gaps])
   paragraphs.push([summary(diagnosis)])
   return paragraphs.map((lines) => `${lines.map(printable).join('\n  ')}\n`).join('\n')
 }
 
-function summary({ verdict, findings, members }: Diagnosis): string {
+function summary({ verdict, findings, members, notReady }: Diagnosis): string {
   const checked = members.filter(({ facts }) => facts).length
-  if (checked === 0) return 'Could not check the cluster: no member responded.'
+  if (checked === 0) return `Could not check the cluster: no member ${notReady ? 'is ready' : 'responded'}.`
   const scope = `Checked ${checked < members.length ? `${checked} of ` : ''}${counted(members.length, 'member')}`
   if (verdict === 'healthy') return `${scope}: no problems found.`
   if (verdict === 'unknown') return `${scope}: no problems found, but the check is incomplete.`
@@ -175,7 +180,7 @@ function summary({ verdict, findings, members }: Diagnosis): string {
 }
 
 function jsonText(diagnosis: Diagnosis, { gaps, textOf, commandOf }: Wording): string {
-  const { verdict, members } = diagnosis
+  const { verdict, members, notReady } = diagnosis
   const findings = diagnosis.findings.map((finding: Finding) => ({
     ...finding,
     ...textOf(finding),
@@ -192,7 +197,7 @@ function jsonText(diagnosis: Diagnosis, { gaps, textOf, commandOf }: Wording): s
       })),
     }),
   }))
-  return `${printable(JSON.stringify({ verdict, findings, members: members.map(memberJson), notChecked: gaps }))}\n`
+  return `${printable(JSON.stringify({ verdict, findings, members: members.map(memberJson), notReady, notChecked: gaps }))}\n`
 }
 
 function memberJson({ id, name, endpoint, facts }: ExaminedMember): object {

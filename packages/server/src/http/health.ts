@@ -154,6 +154,12 @@ export async function handleHealth(
     await serveHealth(parts, request, response)
     return true
   }
+  if (pathname === '/readyz/phase') {
+    const phase = parts.unready?.()
+    if (phase === undefined) sendOk(response, TEXT, 'ok\n')
+    else sendError(response, 503, phaseLine(phase))
+    return true
+  }
   for (const [probe, names] of Object.entries(probes)) {
     if (pathname === probe) {
       const excluded = searchParams.getAll('exclude')

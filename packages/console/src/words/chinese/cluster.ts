@@ -247,6 +247,7 @@ export const cluster: typeof english = {
   startMember: '启动新成员',
   startMemberHow: '集群正在等待该成员加入。请在其所在主机上运行：',
   noSuchMember: '集群中没有该成员。',
+  notReady: '未就绪',
   joinedSince: '该成员在此页面加载之后加入。重新加载页面后即可查看它的状态。',
   reload: '重新加载',
   memberId: '成员 ID',

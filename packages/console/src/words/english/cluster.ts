@@ -274,6 +274,7 @@ export const cluster = {
   startMember: 'Start the new member',
   startMemberHow: 'The cluster is waiting for it to join. Run this on its host:',
   noSuchMember: 'Member not found.',
+  notReady: 'Not ready',
   joinedSince: 'This member joined after the page was loaded. Reload to see its status.',
   reload: 'Reload',
   memberId: 'ID',
