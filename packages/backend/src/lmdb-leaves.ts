@@ -101,7 +101,7 @@ export class Leaves {
 
   /** Moves to the next leaf. @returns false at the end */
   next(): boolean {
-    if (this.current === undefined) return this.#descend(0, () => 0)
+    if (this.current === undefined && this.#path.length === 0) return this.#descend(0, () => 0)
     const depth = this.#path.findLastIndex(({ branch, at }) => at + 1 < branch.children.length)
     if (depth < 0) return false
     this.#path[depth]!.at++

@@ -6,7 +6,7 @@ import { type Borrowed, endLoan } from '@etcd-ts/platform'
 import type { RowCursor, RowVisitor } from './backend.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from './checksums.ts'
-import { type BackendError, corruptRow } from './error.ts'
+import { type BackendError, corruptRow, isCorruptFile } from './error.ts'
 import { compareBytes } from './key-order.ts'
 import { hasIntactRows } from './leaf-checksums.ts'
 import { DIGESTS_KEY, tableKey } from './lmdb-file.ts'
@@ -22,6 +22,9 @@ import {
   uint16,
 } from './lmdb-pages.ts'
 import type { StoreReader } from './row-store.ts'
+
+/** Beyond this many corrupt rows and pages, a table is given up. */
+const SALVAGE_ERRORS_MAX = 10_000
 
 export const NO_TABLE: PagedTable = { depth: 0, root: 0, rows: 0, compare: compareBytes }
 
@@ -146,6 +149,24 @@ export class PagedRows implements RowCursor {
     return true
   }
 
+  /** Yields this new cursor at each intact row from the leaf of `from` on, and undefined for each corrupt row or page. */
+  *salvage(from: Uint8Array): Generator<this | undefined> {
+    for (let errors = 0; ;) {
+      try {
+        if (!this.#hasSought) {
+          this.#hasSought = true
+          if (this.#leaves.seek(from)) this.#enterLeaf()
+        }
+        while (this.next()) yield this
+        return
+      } catch (error) {
+        if (!isCorruptFile(error) || ++errors > SALVAGE_ERRORS_MAX) throw error
+        this.keyAt = this.end = 0
+        yield undefined
+      }
+    }
+  }
+
   /** @returns false if the row is skipped */
   #readRow(): boolean {
     const pages = this.#pages
@@ -186,8 +207,8 @@ export class PagedRows implements RowCursor {
 
   #enterLeaf(): void {
     const pages = this.#pages
+    this.#row = this.#rows = 0
     this.#leafAt = this.#leaves.read()
-    this.#row = 0
     this.#rows = pages.checkLeaf(this.#table, this.#leaves.current!, this.#leafAt)
     const bucket = this.#options.checksums?.bucket
     this.#isLeafIntact = bucket !== undefined && hasIntactRows(pages, this.#leafAt, this.#rows, bucket)

@@ -7,6 +7,7 @@ import { type SentError, fromSent } from './thread-messages.ts'
 import { BackendError, isCorruptFile } from './error.ts'
 import { lockFileOf, syncPath, temporaryFileOf } from './lmdb-file.ts'
 import { openBuckets } from './lmdb-rows.ts'
+import type { Patches } from './lmdb-salvage.ts'
 import { startAddonThread } from './addon-thread.ts'
 
 export interface RewriteTask {
@@ -17,6 +18,7 @@ export interface RewriteTask {
   readonly target: string
   /** @see RebuildOptions.discardsCorruptKeys */
   readonly discardsCorruptKeys?: boolean
+  readonly patches?: Patches
 }
 
 export type RewriteMessage =
@@ -85,6 +87,8 @@ export async function importBbolt(options: ImportOptions): Promise<Imported> {
 export interface RebuildOptions {
   /** Leaves out the rows of the bucket `key` whose checksum is wrong. Default: false */
   readonly discardsCorruptKeys?: boolean
+  /** The rows that the file has lost. Default: none */
+  readonly patches?: Patches
   readonly signal?: AbortSignal | undefined
 }
 
@@ -97,7 +101,7 @@ export interface RebuildOptions {
  */
 export async function rebuildDataFile(
   path: string,
-  { discardsCorruptKeys = false, signal }: RebuildOptions,
+  { discardsCorruptKeys = false, patches = {}, signal }: RebuildOptions,
 ): Promise<boolean> {
   const target = temporaryFileOf(path)
   removeFile(target)
@@ -105,7 +109,7 @@ export async function rebuildDataFile(
     const { pages, digests } = openBuckets(path)
     pages.close()
     if (digests === undefined) return false
-    await rewriteRows({ source: path, format: 'lmdb', target, discardsCorruptKeys }, { signal })
+    await rewriteRows({ source: path, format: 'lmdb', target, discardsCorruptKeys, patches }, { signal })
     copyAccess(path, target)
     renameSync(target, path)
     rmSync(lockFileOf(path), { force: true })

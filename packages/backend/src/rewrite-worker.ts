@@ -10,6 +10,7 @@ import { BackendError } from './error.ts'
 import { DataFileBuilder } from './lmdb-builder.ts'
 import { FILE_MODE, checkRoom } from './lmdb-file.ts'
 import { openBuckets } from './lmdb-rows.ts'
+import { patchedRows } from './lmdb-salvage.ts'
 import { threadTask, outsideAddons } from './addon-thread.ts'
 import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
 
@@ -17,7 +18,7 @@ import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
 type Rows = Generator<readonly [bucket: Bucket, row: BboltRow, checksum?: number | undefined]>
 
 const port = parentPort!
-const { source, format, target, discardsCorruptKeys } = threadTask<RewriteTask>()
+const { source, format, target, discardsCorruptKeys, patches } = threadTask<RewriteTask>()
 let isStopped = false
 port.once('message', () => (isStopped = true))
 
@@ -31,6 +32,11 @@ function* dataFileRows(): Rows {
   const buckets = openBuckets(source)
   try {
     for (const bucket of bucketNames) {
+      const patch = patches?.[bucket]
+      if (patch !== undefined) {
+        for (const [key, value] of patchedRows(buckets, bucket, patch)) yield [bucket, { key, value }]
+        continue
+      }
       const onCorruptRow = discardsCorruptKeys === true && bucket === 'key' ? () => undefined : undefined
       for (const row = buckets.allRows(bucket, { onCorruptRow }); row.next();) {
         const { bytes, keyAt, valueAt, end, checksum } = row

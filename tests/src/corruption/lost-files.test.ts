@@ -8,7 +8,7 @@ import {
   backUpMember,
   checkData,
   dataPaths,
-  hasWholeLog,
+  wholeLog,
   lastEntryOf,
   openLog,
   planRecovery,
@@ -212,7 +212,7 @@ void suite('lost files', { skip: skipUnlessOurs }, () => {
   void test('the programs name the lost snapshot of a restored member, and say what to do', async (t) => {
     const { site } = await prepare(t, { origin: restored, age: 'young' })
     const { dataDir, snap } = site.paths
-    assert.equal(hasWholeLog(systemDisk, site.paths), false)
+    assert.equal(wholeLog(systemDisk, site.paths) !== undefined, false)
     const whole = await surveyDirectory(dataPaths(join(site.copy(t), 'data')))
     filesIn(snap, '.snap').forEach(remove)
     const server = await ServerProcess.create(t, { dataDir })

@@ -54,13 +54,14 @@ export function findStartSnapshot(disk: Disk, paths: DataPaths): StartSnapshot {
   )
 }
 
-/** Whether the entries of the WAL alone, applied to an empty database, give the whole state. */
-export function hasWholeLog(disk: Disk, paths: DataPaths): boolean {
+/** Returns all entries of the WAL if they alone, applied to an empty database, give the whole state. */
+export function wholeLog(disk: Disk, paths: DataPaths): readonly raftpb.Entry[] | undefined {
   try {
-    if (Wal.snapshotsIn(disk, paths.wal).some(isOfRestore)) return false
-    return Wal.read(disk, paths.wal, BEGINNING).entries[0]?.index === 1
+    if (Wal.snapshotsIn(disk, paths.wal).some(isOfRestore)) return undefined
+    const { entries } = Wal.read(disk, paths.wal, BEGINNING)
+    return entries[0]?.index === 1 ? entries : undefined
   } catch (error) {
-    if (error instanceof WalError) return false
+    if (error instanceof WalError) return undefined
     throw error
   }
 }

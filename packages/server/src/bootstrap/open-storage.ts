@@ -22,6 +22,7 @@ import {
   lockDataDirectory,
   missingLog,
   openLog,
+  pointOf,
   removeUnusedDatabase,
   receivedDatabaseName,
 } from '@etcd-ts/data-dir'
@@ -32,7 +33,7 @@ import {
   type Scheduler,
   makeDurableDirectory,
 } from '@etcd-ts/platform'
-import { type ConfState, MemoryStorage } from '@etcd-ts/raft'
+import { type ConfState, type Entry, MemoryStorage } from '@etcd-ts/raft'
 import { SnapshotStore, type Wal, type WalOptions } from '@etcd-ts/wal'
 import { BACKEND_PENDING_BYTES_MAX } from '../quota/space-alarm.ts'
 import { ConfigError, type ServerConfig, systemErrorText } from '../config/index.ts'
@@ -64,8 +65,10 @@ export interface OpenStorage {
   readonly backend: Backend
   /** The in-memory Raft log, rebuilt from the latest snapshot and the WAL. */
   readonly log: MemoryStorage
-  /** The index of the latest snapshot, or 0. */
+  /** The index of the snapshot that `log` continues from, or 0. */
   readonly snapshotIndex: number
+  /** That of the WAL. It differs only for a `Replay`. */
+  readonly savedSnapshotIndex: number
   readonly confState: ConfState
   readonly consistent: ConsistentIndex
   /** Set if the directory is still etcd's. The member must complete the takeover before it applies or sends anything. */
@@ -97,8 +100,14 @@ export interface StoragePorts {
 
 const LOCK_RETRY_MS = 100
 
+/** A restart without a database. The entries up to the WAL's snapshot take its place, and are kept only in memory. */
+export interface Replay {
+  readonly kind: 'replay'
+  readonly entries: readonly Entry[]
+}
+
 /** The identity of a new member, or the kind of its existing files: ours or etcd's. */
-export type StorageSource = Start | 'restart' | 'takeover'
+export type StorageSource = Start | Replay | 'restart' | 'takeover'
 
 /** Opens or fills the locked data directory. @throws WalError, BackendError or ConfigError if it cannot be used */
 export async function openStorage(
@@ -154,11 +163,12 @@ async function openFiles(
   config: ServerConfig,
   ports: StoragePorts,
   lock: MemberLock,
-  start: Start | undefined,
+  from: Start | Replay | undefined,
   takeover: Takeover | undefined,
 ): Promise<OpenStorage> {
   const { disk, clock, logger } = ports
   const paths = dataPaths(config.dataDir, config.walDir)
+  const start = from?.kind === 'replay' ? undefined : from
   const hasLog = start === undefined
   if (!hasLog && !removeUnusedDatabase(paths, disk)) throw missingLog(paths)
   const snapshots = new SnapshotStore(disk, paths.snap, ports.scheduler)
@@ -193,8 +203,9 @@ async function openFiles(
       const members = kind === 'new' ? start.members : []
       await createLog(disk, paths.wal, { memberId, clusterId, members }, walOptions)
     }
-    const stored = takeover?.openLog(walOptions) ?? openLog(disk, paths, walOptions)
-    wal = stored.wal
+    const saved = takeover?.openLog(walOptions) ?? openLog(disk, paths, walOptions)
+    wal = saved.wal
+    const stored = from?.kind === 'replay' ? withoutSnapshot(saved, from) : saved
     const opened = restore(stored, log, { nowNs: () => wallNs(clock) })
     if (takeover === undefined) {
       const received = pendingDatabase(backend, opened.snapshotIndex, paths, disk)
@@ -210,7 +221,7 @@ async function openFiles(
       checkMatch(backend, stored, paths)
       // Only now: after a refusal, any of these files may be the best that is left.
       removeReceivedDatabases(disk, paths.snap, (index) => index === opened.snapshotIndex)
-      reportSkippedSnapshot(stored, snapshots, logger)
+      reportSkippedSnapshot(saved, snapshots, logger)
     }
     const consistent = readConsistentIndex(backend)
     raiseCommitIndex(log, consistent.index)
@@ -223,6 +234,7 @@ async function openFiles(
     })
     return {
       ...opened,
+      savedSnapshotIndex: saved.snapshotIndex,
       isRestart: hasLog,
       remotes: start?.kind === 'join' ? start.members.filter((member) => member.id !== opened.memberId) : [],
       snapshotStore: snapshots,
@@ -249,6 +261,13 @@ async function openFiles(
     absent?.undoCreation()
     throw error
   }
+}
+
+function withoutSnapshot<Log extends StoredLog>(log: Log, { entries }: Replay): Log {
+  const { index, term } = pointOf(log.snapshot)
+  if (entries.length !== index || (entries.at(-1)?.term ?? 0) !== term)
+    throw new Error(`the entries to replay do not end with the snapshot at ${index} of term ${term}`)
+  return { ...log, snapshot: undefined, snapshotIndex: 0, entries: [...entries, ...log.entries] }
 }
 
 function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): Backend {

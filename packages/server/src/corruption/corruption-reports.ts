@@ -8,6 +8,7 @@ import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import type { RepairTurn } from './repair-turn.ts'
 import { mayHaveState } from './state-request.ts'
 
 const { ACTIVATE } = etcdserverpb.AlarmAction
@@ -22,6 +23,7 @@ export interface CorruptionReportsParts {
   readonly cluster: Pick<Cluster, 'othersThan'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly alarms: { list(type: etcdserverpb.AlarmType): readonly unknown[] }
+  readonly repairTurn: RepairTurn
   readonly tasks: Tasks
   readonly clock: Clock
   readonly metrics: Counters
@@ -44,9 +46,24 @@ export function statusOfCorruption(error: BackendError): Status {
   return { code, message }
 }
 
+const reported = new WeakSet<Error>()
+
+/** Logs and counts a corruption, unless that has been done. */
+export function reportCorruption(
+  error: Error,
+  { logger, metrics }: Pick<CorruptionReportsParts, 'logger' | 'metrics'>,
+  fields: { readonly advice?: string } = {},
+): void {
+  if (reported.has(error)) return
+  reported.add(error)
+  metrics.disk.corruptions.database++
+  logger.error('the database is corrupt', { error: describeCorruption(error), ...fields })
+}
+
 /**
- * Acts on corruption that the backend finds while the member runs. A member with peers stops, so that its host can
- * repair the database. A single member raises the CORRUPT alarm, and goes on serving the rows that are intact: its key
+ * Acts on corruption that the backend finds while the member runs. A member with peers stops to be repaired: at once for a
+ * corrupt page, which LMDB must not write to, and in its turn for a corrupt row.
+ * A single member raises the CORRUPT alarm, and goes on serving the rows that are intact: its key
  * index is in memory, so it knows which those are.
  */
 export class CorruptionReports {
@@ -59,11 +76,15 @@ export class CorruptionReports {
   }
 
   found(error: BackendError): void {
-    const { memberId, cluster, tasks, clock, metrics, logger } = this.#parts
+    const { memberId, cluster, tasks, clock, repairTurn } = this.#parts
     if (tasks.isStopped) return
     if (cluster.othersThan(memberId).some(mayHaveState)) {
       // Stopping closes the file, which the caller is still reading.
-      clock.soon(() => tasks.fail(error))
+      if (error.row === undefined) clock.soon(() => tasks.fail(error))
+      else if (repairTurn.state === undefined) {
+        reportCorruption(error, this.#parts)
+        tasks.track(repairTurn.wait(error))
+      }
       return
     }
     permanent.add(error)
@@ -71,8 +92,7 @@ export class CorruptionReports {
     const place = describeCorruption(error)
     if (this.#logged.has(place) || this.#logged.size === LOGGED_PLACES_MAX) return
     this.#logged.add(place)
-    metrics.disk.corruptions.database++
-    logger.error('the database is corrupt', { error: place, advice: RESTORE_ADVICE })
+    reportCorruption(error, this.#parts, { advice: RESTORE_ADVICE })
   }
 
   async #raiseAlarm(): Promise<void> {

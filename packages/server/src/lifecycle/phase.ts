@@ -1,5 +1,5 @@
 /** The phases of a member. ARCHITECTURE.md draws the transitions, and `supervisor.ts` makes them. */
-import type { Start } from '../bootstrap/decide-start.ts'
+import type { StorageSource } from '../bootstrap/open-storage.ts'
 import type { Serving } from '../frontend/frontend.ts'
 import type { Member } from '../member/member.ts'
 
@@ -20,7 +20,7 @@ export type Phase =
   /** Replaces its corrupt database. */
   | { readonly is: 'repairing'; readonly cause: unknown }
   /** Reads its files, or creates them for a new member. */
-  | { readonly is: 'opening'; readonly from: Start | 'restart' | 'takeover' }
+  | { readonly is: 'opening'; readonly from: StorageSource }
   /** Takes part in Raft, and catches up. */
   | { readonly is: 'joining'; readonly member: Member }
   /** Cannot join for lack of a leader or of disk space. A member that is `behind` has never caught up. */

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { COMPAT_VERSION, OWN_VERSION } from '@etcd-ts/api'
-import { importBbolt, openLmdbBackend } from '@etcd-ts/backend'
+import { findLosses, importBbolt, openLmdbBackend, readGaps, rebuildDataFile } from '@etcd-ts/backend'
 import {
   type Barrier,
   type Clock,
@@ -134,6 +134,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
       auditFile,
       openBackend: openLmdbBackend,
       importBackend: importBbolt,
+      salvage: { findLosses, readGaps, rebuildDataFile },
       peerHttp: systemPeerHttp(tls, clock, dialled),
       openTransport: (options) =>
         new HttpPeerTransport({

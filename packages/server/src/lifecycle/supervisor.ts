@@ -119,8 +119,10 @@ export class Supervisor {
         return this.#plan()
       case 'repairing':
         await this.#pauseBeforeRecovery()
-        await repairDatabase(config, ports, this.#lock!, phase.cause, this.#recoveries === 1)
-        return this.#plan()
+        return {
+          is: 'opening',
+          from: await repairDatabase(config, ports, this.#lock!, phase.cause, this.#recoveries === 1),
+        }
       case 'opening': {
         this.#corruption = undefined
         const member = await Member.open(config, ports, this.#lock!, phase.from)

@@ -6,6 +6,7 @@ import type { Profiler } from '../http/pprof.ts'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import type { Counters } from '../metrics/index.ts'
+import type { Salvage } from '../peer/lost-rows.ts'
 import type { TransportOptions } from '../peer/peer-context.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import type { Tracing } from '../tracing/tracing.ts'
@@ -31,6 +32,7 @@ export interface MemberPorts {
   readonly openBackend: (options: LmdbBackendOptions) => Backend
   /** Converts the bbolt file of a snapshot into a backend data file. */
   readonly importBackend: BackendImporter
+  readonly salvage?: Salvage | undefined
   readonly openTransport: (options: TransportOptions) => PeerTransport
   /** HTTP client for all other requests to peers. */
   readonly peerHttp: PeerHttp

@@ -182,7 +182,8 @@ export class Member {
   /** Serves a request to a peer URL: Raft traffic or another peer endpoint. @returns false for an unknown path */
   handlePeerRequest(request: IncomingMessage, response: ServerResponse): boolean {
     if (this.parts.transport.handle(request, response)) return true
-    if (!this.parts.tasks.isStopped) return this.#peerEndpoints(request, response)
+    if (!this.parts.tasks.isStopped)
+      return this.parts.lostRows.handle(request, response) || this.#peerEndpoints(request, response)
     // The peer listeners outlive the backend, which these endpoints read.
     response.destroy()
     return true

@@ -16,6 +16,8 @@ import { during } from '../bootstrap/start-failure.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { CorruptionChecks } from '../corruption/corruption-checks.ts'
 import { CorruptionReports } from '../corruption/corruption-reports.ts'
+import { RepairTurn } from '../corruption/repair-turn.ts'
+import { LostRows } from '../peer/lost-rows.ts'
 import { History } from '../diagnostics/history.ts'
 import { LeaderLeases } from '../lease/leader-leases.ts'
 import { LeaseExpiry } from '../lease/lease-expiry.ts'
@@ -167,6 +169,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const v2Barrier = new V2Barrier(state)
   const snapshots = new Snapshots({ ...state, v2Barrier })
   const resync = new Resync({ ...state, corruptionChecks, leaderTransfer })
+  const repairTurn = new RepairTurn({ ...member, resync })
 
   // Space management.
   const defragmenter = new Defragmenter(member)
@@ -197,7 +200,9 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     watches,
     snapshots,
     resync,
-    corruptionReports: new CorruptionReports(state),
+    corruptionReports: new CorruptionReports({ ...state, repairTurn }),
+    repairTurn,
+    lostRows: new LostRows(member),
     defragmenter,
     autoDefrag,
     autoDisarm,

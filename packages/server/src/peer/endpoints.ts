@@ -4,6 +4,7 @@ import { jsonFields, membersJson } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import type { Barrier } from '@etcd-ts/platform'
 import { HASH_KV_PATH } from '../corruption/peer-hashes.ts'
+import { REPAIR_HEADER, type RepairTurn } from '../corruption/repair-turn.ts'
 import { STATE_PATH } from '../corruption/state-request.ts'
 import { sendOk, sendError, rejectsMethod, targetOf } from '../http/responses.ts'
 import { type VersionParts, handleVersion } from '../http/version.ts'
@@ -28,6 +29,7 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly snapshots: Pick<SnapshotKeeper, 'deliver'>
   readonly reconfiguration: Reconfiguration
   readonly transport: Pick<PeerTransport, 'activeSinceMs'>
+  readonly repairTurn?: Pick<RepairTurn, 'state'>
   readonly ownSpace: () => MemberSpace
   /** Whether this member's data has been found to differ from the majority's, and has not been verified since. */
   readonly isDiverged: () => boolean
@@ -85,6 +87,7 @@ function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, respo
   setClusterId(parts, response)
   const members = parts.cluster.members()
   const connected = members.filter(({ id }) => parts.transport.activeSinceMs(id) !== undefined)
+  if (parts.repairTurn?.state !== undefined) response.setHeader(REPAIR_HEADER, parts.repairTurn.state)
   if (connected.length > 0) response.setHeader(CONNECTED_HEADER, connected.map(({ id }) => hexId(id)).join())
   sendOk(response, 'application/json', `${membersJson(members)}\n`)
   return true
@@ -218,6 +221,10 @@ async function serveStateRequest(
   // A repair compares no hashes first, and a second copy of wrong data could outvote the right one.
   if (indexMin !== Infinity && parts.isDiverged()) {
     sendError(response, 503, 'the data of this member may be inconsistent')
+    return
+  }
+  if (parts.repairTurn?.state !== undefined) {
+    sendError(response, 503, 'the database of this member is corrupt')
     return
   }
   if (!(loop.appliedIndex >= indexMin)) await loop.catchUp()

@@ -6,7 +6,14 @@ import { EmptyFollower } from './empty-follower.ts'
 void test('a member under repair grants no vote, acknowledges no entry and confirms no read', () => {
   const sent: Message[] = []
   const send = (message: Message): void => void sent.push(message)
-  const follower = new EmptyFollower({ memberId: 1n, term: 2, voters: () => [2n, 3n], send, onWholeLog() {} })
+  const follower = new EmptyFollower({
+    memberId: 1n,
+    term: 2,
+    voters: () => [2n, 3n],
+    send,
+    snapshotIndex: 0,
+    onEntries() {},
+  })
   for (const type of Object.values(MessageType))
     for (const index of [0, 5])
       follower.receive({

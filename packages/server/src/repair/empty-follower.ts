@@ -1,4 +1,4 @@
-import { type Message, MessageType, NONE, newMessage } from '@etcd-ts/raft'
+import { type Entry, type Message, MessageType, NONE, newMessage } from '@etcd-ts/raft'
 
 /** How many heartbeats pass between two requests for a leadership transfer. */
 const HEARTBEATS_PER_TRANSFER = 50
@@ -10,36 +10,52 @@ export interface EmptyFollowerOptions {
   /** The other voters that can be reached. */
   voters(): readonly bigint[]
   send(message: Message): void
-  /** Called if the leader sends its log from the first entry, and therefore no snapshot. */
-  onWholeLog(): void
+  /** The index of the WAL's snapshot. */
+  readonly snapshotIndex: number
+  /** Called with the entries up to that index, if the leader sends those and therefore no snapshot. */
+  onEntries(entries: readonly Entry[]): void
 }
 
 /**
  * Makes a leader that runs etcd send a snapshot, for which it has no endpoint, by answering as a follower whose log is
- * empty. It never votes, accepts an entry or confirms a read, so no decision of the cluster depends on it.
+ * empty. It never votes or confirms a read, and acknowledges only entries that its WAL knows to be committed, so no decision
+ * of the cluster depends on it.
  *
  * A leader does not go back behind the entries that a follower has acknowledged to it. It is then asked to transfer
  * leadership, since a new leader knows nothing about its followers.
  */
 export class EmptyFollower {
   readonly #options: EmptyFollowerOptions
+  readonly #entries: Entry[] = []
   #heartbeats = 0
+  #hasLeader = false
 
   constructor(options: EmptyFollowerOptions) {
     this.#options = options
   }
 
-  receive({ type, from, term, index, commit }: Message): void {
-    const options = this.#options
+  /** Whether a leader has sent a heartbeat since the last call. */
+  hasLeader(): boolean {
+    const has = this.#hasLeader
+    this.#hasLeader = false
+    return has
+  }
+
+  receive({ type, from, term, index, commit, entries }: Message): void {
+    const [options, kept] = [this.#options, this.#entries]
     if (term < options.term) return
     const respond = (type: MessageType, fields: Partial<Message>): void =>
       options.send({ ...newMessage(type, from), from: options.memberId, term, ...fields })
     if (type === MessageType.MsgApp) {
-      if (index === 0) options.onWholeLog()
-      else respond(MessageType.MsgAppResp, { index, reject: true })
+      if (index > kept.length)
+        return respond(MessageType.MsgAppResp, { index, reject: true, rejectHint: kept.length })
+      for (const entry of entries.slice(kept.length - index, options.snapshotIndex - index)) kept.push(entry)
+      if (kept.length === options.snapshotIndex) options.onEntries(kept)
+      else respond(MessageType.MsgAppResp, { index: kept.length })
     } else if (type === MessageType.MsgHeartbeat) {
+      this.#hasLeader = true
       // The commit index of a heartbeat is at most what the follower has acknowledged.
-      if (commit === 0) return respond(MessageType.MsgHeartbeatResp, {})
+      if (commit <= kept.length) return respond(MessageType.MsgHeartbeatResp, {})
       if (this.#heartbeats++ % HEARTBEATS_PER_TRANSFER !== 0) return
       const successor = options.voters().find((id) => id !== from) ?? NONE
       if (successor !== NONE) respond(MessageType.MsgTransferLeader, { from: successor })

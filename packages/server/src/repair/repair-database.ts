@@ -5,7 +5,7 @@
  * @see docs/internals/decisions/0029-checksums.md
  */
 import { join } from 'node:path'
-import { BackendError, readConsistentIndex, rebuildDataFile } from '@etcd-ts/backend'
+import { BackendError } from '@etcd-ts/backend'
 import {
   type ClusterState,
   type DataPaths,
@@ -14,28 +14,28 @@ import {
   type StoredLog,
   corruptionIn,
   dataPaths,
-  describeCorruption,
   findCorruption,
-  hasWholeLog,
-  memberDatabase,
   openLog,
   readLog,
   receivedDatabaseName,
-  withDatabase,
+  wholeLog,
 } from '@etcd-ts/data-dir'
-import { type Disk, messageOf } from '@etcd-ts/platform'
+import type { Disk } from '@etcd-ts/platform'
 import type { Snapshot } from '@etcd-ts/raft'
 import { SnapshotStore } from '@etcd-ts/wal'
+import type { Replay } from '../bootstrap/open-storage.ts'
 import { replayCluster } from '../bootstrap/replay-cluster.ts'
 import type { ServerConfig } from '../config/index.ts'
+import { reportCorruption } from '../corruption/corruption-reports.ts'
 import { mayHaveState } from '../corruption/state-request.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
-import { type FetchPorts, fetchSnapshot } from './fetch-snapshot.ts'
+import { type FetchPorts, fetchState } from './fetch-state.ts'
+import { OwnRows } from './own-rows.ts'
 
 /**
  * @param cause an error in which `corruptionIn` finds something
  * @param mayRebuild whether to try a copy of the member's own rows first
- * @throws BackendError `corruptFile` that names the corrupt rows, if no other member has a copy; as `fetchSnapshot`
+ * @throws BackendError `corruptFile` that names the corrupt rows, if no other member has a copy; as `fetchState`
  */
 export async function repairDatabase(
   config: ServerConfig,
@@ -43,20 +43,27 @@ export async function repairDatabase(
   lock: MemberLock,
   cause: unknown,
   mayRebuild: boolean,
-): Promise<void> {
-  const { disk, logger, metrics } = ports
+): Promise<Replay | 'restart'> {
+  const { disk, logger } = ports
   const paths = dataPaths(config.dataDir, config.walDir)
   const corruption = corruptionIn(cause)!
-  metrics.disk.corruptions.database++
-  logger.error('the database is corrupt', { error: describeCorruption(corruption) })
+  reportCorruption(corruption, ports)
   lock.releaseDatabase()
   const log = readLog(disk, paths)
-  if (mayRebuild && mayHaveAllRows(corruption) && (await rebuild(paths, log, ports))) {
-    logger.info('repaired the database; all its rows were intact')
-    return
-  }
   const { members } = clusterAt(log, Infinity)
   const peers = config.forceNewCluster ? [] : members.filter(({ id }) => id !== log.memberId)
+  const ownRows = new OwnRows(paths, log.snapshotIndex, ports)
+  // With peers, the member waits for room instead of exiting.
+  const unlessAlone = (error: unknown): false | Promise<never> =>
+    !peers.some(mayHaveState) && Promise.reject(error)
+  if (
+    mayRebuild &&
+    mayHaveAllRows(corruption) &&
+    (await ownRows.rebuild(ports.stopSignal).catch(unlessAlone))
+  ) {
+    logger.info('repaired the database; all its rows were intact')
+    return 'restart'
+  }
   if (!peers.some(mayHaveState)) throw withAllPlaces(corruption, paths)
   logger.info('repairing the database from another member')
   removeReceivedDatabases(disk, paths.snap, () => false)
@@ -67,12 +74,17 @@ export async function repairDatabase(
     peers,
     removed,
     snapshotDirectory: paths.snap,
-    hasWholeLog: () => hasWholeLog(disk, paths),
+    config,
+    ownRows,
+    wholeLog: () => wholeLog(disk, paths),
   }
-  const snapshot = await fetchSnapshot(options, ports)
-  if (snapshot === undefined) await forgetState(disk, paths)
-  else await install(snapshot, disk, paths, lock)
-  logger.info('repaired the database', { 'snapshot-index': snapshot?.metadata.index ?? 0 })
+  const state = await fetchState(options, ports)
+  if (state.kind === 'snapshot') await install(state.snapshot, disk, paths, lock)
+  if (state.kind === 'replay' && disk.exists(paths.db)) disk.unlink(paths.db)
+  logger.info('repaired the database', {
+    'snapshot-index': state.kind === 'snapshot' ? state.snapshot.metadata.index : 0,
+  })
+  return state.kind === 'replay' ? state : 'restart'
 }
 
 /** The membership after the entry `indexMax`, according to the WAL alone. */
@@ -84,23 +96,6 @@ function clusterAt(log: StoredLog, indexMax: number): ClusterState {
 function mayHaveAllRows(corruption: Error): boolean {
   if (corruption instanceof StaleDatabaseError) return false
   return corruption instanceof BackendError && corruption.row === undefined
-}
-
-async function rebuild(
-  paths: DataPaths,
-  log: StoredLog,
-  { stopSignal, logger }: FetchPorts,
-): Promise<boolean> {
-  try {
-    // The rows are too old if a received database was about to replace them.
-    if ((await memberDatabase(paths)) !== paths.db) return false
-    if (!(await rebuildDataFile(paths.db, { signal: stopSignal }))) return false
-    return (await withDatabase(paths.db, readConsistentIndex)).index >= log.snapshotIndex
-  } catch (error) {
-    stopSignal.throwIfAborted()
-    logger.warn('failed to copy the rows of the database', { error: messageOf(error) })
-    return false
-  }
 }
 
 function withAllPlaces(corruption: Error, { db }: DataPaths): Error {
@@ -124,11 +119,4 @@ async function install(snapshot: Snapshot, disk: Disk, paths: DataPaths, lock: M
   } finally {
     await wal.close()
   }
-}
-
-/** Removes the snapshots and then the database, so that the next start applies the log from its first entry. */
-async function forgetState(disk: Disk, paths: DataPaths): Promise<void> {
-  await new SnapshotStore(disk, paths.snap).purge({ keep: 0 })
-  await disk.syncDirectory(paths.snap)
-  if (disk.exists(paths.db)) disk.unlink(paths.db)
 }

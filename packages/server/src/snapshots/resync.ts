@@ -10,6 +10,7 @@ import { type StateRequestParts, requestState } from '../corruption/state-reques
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { LeaderTransfer } from '../membership/leader-transfer.ts'
+import type { PeerReleases } from '../membership/peer-releases.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type StateParts, installDatabase } from './install-state.ts'
@@ -29,6 +30,7 @@ export interface ResyncParts extends StateParts, StateRequestParts {
   readonly corruptionChecks: Pick<CorruptionChecks, 'majority'>
   readonly leaderTransfer: Pick<LeaderTransfer, 'move'>
   readonly proposer: Pick<Proposer, 'alarm'>
+  readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
   readonly heartbeatMs: number
   readonly requestTimeoutMs: number
   readonly clock: Clock
@@ -94,6 +96,14 @@ export class Resync {
     )
   }
 
+  /** Replaces a corrupt database, while the member keeps voting and appending. @returns as `#fetchFrom` */
+  async repairFrom(voter: Member, signal: AbortSignal): Promise<boolean> {
+    const { loop, leaderTransfer, peerReleases } = this.#parts
+    if (peerReleases.releaseOf(voter.id)?.isEtcdTs === false) return false
+    if (loop.isLeader) await leaderTransfer.move(voter.id, { remainingMs: () => undefined, ended: false })
+    return this.#fetchFrom(voter, signal)
+  }
+
   /**
    * Apply is suspended from the request until the new database is installed. @returns false if the peer cannot send
    * its database
@@ -110,7 +120,11 @@ export class Resync {
   async #replace(other: Member, signal: AbortSignal): Promise<boolean> {
     const parts = this.#parts
     const { log, wal, clock, heartbeatMs, requestTimeoutMs, snapshotInbox } = parts
-    const asking = snapshotInbox.receivedFrom(other.id, () => requestState(other, parts))
+    // With an index, a peer whose own data is in doubt refuses. Only a comparison of hashes may overrule that.
+    const options = isSuspect(parts.backend)
+      ? {}
+      : { indexMin: Math.max(parts.loop.appliedIndex, parts.applier.consistentIndex) }
+    const asking = snapshotInbox.receivedFrom(other.id, () => requestState(other, parts, options))
     const received = await Promise.race([asking, rejection(signal)])
     if (received === undefined) return false
     const { path, last } = received

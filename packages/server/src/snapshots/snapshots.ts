@@ -46,7 +46,7 @@ export interface SnapshotsParts extends StateParts, DiscardedV2DataParts {
   readonly logger: Logger
   readonly metrics: Counters
   /** The index of the newest snapshot, or 0 if there is none. */
-  readonly snapshotIndex: number
+  readonly savedSnapshotIndex: number
   readonly config: Pick<ServerConfig, 'snapshotCount' | 'snapshotCatchupEntries'>
 }
 
@@ -69,7 +69,7 @@ export class Snapshots implements SnapshotKeeper {
 
   constructor(parts: SnapshotsParts) {
     this.#parts = parts
-    this.#index = parts.snapshotIndex
+    this.#index = parts.savedSnapshotIndex
     this.#recentLog = new RecentLog(parts)
   }
 

@@ -1,0 +1,88 @@
+import { hexId } from '@etcd-ts/api'
+import type { Member } from '@etcd-ts/data-dir'
+import { type Clock, type Random, messageOf } from '@etcd-ts/platform'
+import type { Logger } from '../log/index.ts'
+import type { Cluster } from '../membership/cluster.ts'
+import type { PeerHttp } from '../membership/peer-http.ts'
+import type { Tasks } from '../raft/tasks.ts'
+
+/** In the response to `/members`: `RepairTurn.state`. */
+export const REPAIR_HEADER = 'x-etcd-ts-repair'
+const TIMEOUT_MS = 1000
+const RETRY_MS = 1000
+/** A fetch suspends apply, so one that has failed is not repeated in every round. */
+const ROUNDS_PER_FETCH = 60
+
+export interface RepairTurnParts {
+  readonly memberId: bigint
+  readonly cluster: Pick<Cluster, 'id' | 'voters' | 'isLearner'>
+  readonly resync: { repairFrom(peer: Member, signal: AbortSignal): Promise<boolean> }
+  readonly peerHttp: PeerHttp
+  readonly tasks: Pick<Tasks, 'signal' | 'fail'>
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+/**
+ * Keeps a member with a corrupt row running for as long as the quorum needs it.
+ *
+ * Invariant: two members never stop in reliance on each other. Each says that it is `leaving` before it asks, and until it
+ * has decided, so at least one of them hears that from the other.
+ */
+export class RepairTurn {
+  state: 'leaving' | 'corrupt' | undefined
+  readonly #parts: RepairTurnParts
+
+  constructor(parts: RepairTurnParts) {
+    this.#parts = parts
+  }
+
+  /** Stops the member with `error` once it can be spared, unless a peer's database has replaced its own by then. */
+  async wait(error: Error): Promise<void> {
+    const { memberId, cluster, tasks, clock, random, logger } = this.#parts
+    for (let round = 0, fetchRound = 0; !tasks.signal.aborted; round++) {
+      this.state = 'leaving'
+      const voters = cluster.voters()
+      const others = voters.filter(({ id }) => id !== memberId)
+      const states = await Promise.all(others.map((peer) => this.#stateOf(peer)))
+      const staying = states.filter((state) => state !== 'leaving').length
+      if (staying > voters.length / 2 || cluster.isLearner(memberId)) return tasks.fail(error)
+      this.state = 'corrupt'
+      if (round % ROUNDS_PER_FETCH === 0)
+        logger.warn('serving the intact rows, because the quorum needs this member', {
+          advice:
+            'start the members that are down; or restart this one, which stops the cluster until it is repaired',
+        })
+      const intact = others.filter((_, i) => states[i] === undefined)
+      if (round >= fetchRound && intact.length > 0) {
+        fetchRound = round + ROUNDS_PER_FETCH
+        if (await this.#repairFrom(intact)) return (this.state = undefined)
+      }
+      await clock.sleep(RETRY_MS + random.below(RETRY_MS), tasks.signal)
+    }
+  }
+
+  async #repairFrom(peers: readonly Member[]): Promise<boolean> {
+    const { resync, tasks, logger } = this.#parts
+    for (const peer of peers) {
+      try {
+        if (tasks.signal.aborted || !(await resync.repairFrom(peer, tasks.signal))) continue
+        logger.info('repaired the database', { 'remote-member-id': hexId(peer.id) })
+        return true
+      } catch (error) {
+        logger.warn('failed to resync the database', { error: messageOf(error) })
+      }
+    }
+    return false
+  }
+
+  /** A member that takes no part in Raft counts as leaving. */
+  async #stateOf({ peerUrls }: Member): Promise<string | undefined> {
+    const { cluster, peerHttp } = this.#parts
+    const asked = peerUrls.map((url) => peerHttp.request({ url: `${url}/members`, timeoutMs: TIMEOUT_MS }))
+    const response = await Promise.any(asked).catch(() => undefined)
+    const isRunning = response?.status === 200 && response.headers['x-etcd-cluster-id'] === hexId(cluster.id)
+    return isRunning ? response.headers[REPAIR_HEADER] : 'leaving'
+  }
+}

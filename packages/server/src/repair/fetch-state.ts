@@ -1,0 +1,200 @@
+import { hexId } from '@etcd-ts/api'
+import type { Member, StoredLog } from '@etcd-ts/data-dir'
+import { type Clock, isDiskFull, messageOf } from '@etcd-ts/platform'
+import type { Entry, Snapshot } from '@etcd-ts/raft'
+import type { Replay } from '../bootstrap/open-storage.ts'
+import type { ServerConfig } from '../config/index.ts'
+import { requestState } from '../corruption/state-request.ts'
+import { createBarrier } from '../log/index.ts'
+import type { MemberPorts, PhasePorts } from '../member/member-ports.ts'
+import { cancelledBy } from '../membership/peer-http.ts'
+import { Removal } from '../membership/removal.ts'
+import { LostRows } from '../peer/lost-rows.ts'
+import type { PeerTransport } from '../raft/transport.ts'
+import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
+import { EmptyFollower } from './empty-follower.ts'
+import type { OwnRows } from './own-rows.ts'
+
+const RETRY_MS = 1000
+const ACTIVE_CHECK_MS = 2000
+/** While nothing changes, one round in this many is logged. */
+const ROUNDS_PER_WARNING = 30
+const LEADERLESS_ROUNDS = 5
+
+const PEER_ADVICE =
+  'start the other members, even if they are corrupt too; if that does not help, restore a backup (docs/operations/recovery.md)'
+const DISK_ADVICE =
+  'free space for another copy of the database, or enlarge the disk; delete nothing in the data directory'
+
+export type FetchPorts = MemberPorts & PhasePorts
+
+export interface FetchOptions {
+  readonly log: StoredLog
+  readonly peers: readonly Member[]
+  /** Former members. After `--force-new-cluster` they have the same cluster id, but may have other data. */
+  readonly removed: readonly bigint[]
+  readonly snapshotDirectory: string
+  readonly config: ServerConfig
+  readonly ownRows: OwnRows
+  /** The entries of the WAL, if it still has every one. */
+  wholeLog(): readonly Entry[] | undefined
+}
+
+/** A snapshot whose database is next to the corrupt one; or the entries that give the WAL's snapshot; or a mended database. */
+export type FetchedState =
+  { readonly kind: 'snapshot'; readonly snapshot: Snapshot } | Replay | { readonly kind: 'mended' }
+
+/**
+ * Gets a state that is no older than the snapshot of `log` from the peers, without taking part in Raft. It tries until it has one.
+ *
+ * @throws the reason of `ports.stopSignal`, which also aborts if the member has been removed from its cluster
+ */
+export async function fetchState(options: FetchOptions, ports: FetchPorts): Promise<FetchedState> {
+  const { config, log, peers, removed, snapshotDirectory, ownRows } = options
+  const { memberId } = log
+  const cluster = {
+    id: log.clusterId,
+    isRemoved: (id: bigint) => removed.includes(id),
+    member: (id: bigint) => peers.find((peer) => peer.id === id),
+  }
+  const ended = new AbortController()
+  const signal = AbortSignal.any([ended.signal, ports.stopSignal])
+  let outcome: FetchedState | undefined
+  const end = (result: FetchedState): void => {
+    outcome ??= result
+    ended.abort()
+  }
+  const replay = (entries: readonly Entry[]): void =>
+    end({ kind: 'replay', entries: entries.slice(0, log.snapshotIndex) })
+  let wasFull = false
+  let diskError: string | undefined
+  const noteDisk = (error: unknown): never => {
+    diskError = isDiskFull(error) ? messageOf(error) : undefined
+    throw error
+  }
+  const indexMin = Math.max(1, log.snapshotIndex)
+  const snapshotInbox = new ReceivedSnapshots({
+    ...ports,
+    snapshotDirectory,
+    tasks: { signal },
+    dataWrites: { error: undefined },
+    walWrites: { error: undefined },
+    loop: {
+      appliedIndex: indexMin - 1,
+      holdsSnapshot: false,
+      receive({ snapshot }) {
+        if (snapshot !== undefined && snapshot.metadata.index >= indexMin) end({ kind: 'snapshot', snapshot })
+      },
+    },
+  })
+  /** Set once no member of etcd-ts has sent a snapshot and one of etcd has responded, since it costs an election. */
+  let follower: EmptyFollower | undefined
+  const transport: PeerTransport = ports.openTransport({
+    memberId,
+    cluster,
+    snapshotInbox: { receive: (...snapshot) => snapshotInbox.receive(...snapshot).catch(noteDisk) },
+    barrier: createBarrier(ports),
+    loop: { receive: (message) => follower?.receive(message), reportUnreachable() {}, reportGone() {} },
+    removal: new Removal({ ...ports, memberId, tasks: { signal, isStopped: false, track() {} } }),
+    peerReleases: { connected() {} },
+  })
+  const isActive = ({ id }: Member): boolean => transport.activeSinceMs(id) !== undefined
+  const follow = (): void => {
+    follower ??= new EmptyFollower({
+      memberId,
+      term: log.hardState?.term ?? 0,
+      snapshotIndex: log.snapshotIndex,
+      voters: () => peers.filter((peer) => !peer.isLearner && isActive(peer)).map(({ id }) => id),
+      send: (message) => transport.send([message]),
+      onEntries: replay,
+    })
+  }
+  const lostRows = new LostRows({
+    ...ports,
+    config,
+    memberId,
+    cluster,
+    peerHttp: cancelledBy(signal, ports.peerHttp),
+  })
+  const ask = (peer: Member): Promise<boolean> =>
+    whileActive(peer, { ...ports, transport, signal }, (signal) =>
+      requestState(peer, { ...ports, memberId, cluster }, { indexMin, signal }),
+    )
+  ports.servePeers(
+    (request, response) => transport.handle(request, response) || lostRows.handle(request, response),
+  )
+  try {
+    for (const { id, peerUrls } of peers) transport.addPeer(id, peerUrls)
+    for (
+      let round = 0, leaderlessRounds = 0;
+      round === 0 || (await ports.clock.sleep(RETRY_MS, signal));
+      round++
+    ) {
+      const errors: Record<string, string> = {}
+      let hasEtcd = false
+      for (const peer of peers) {
+        try {
+          if (!signal.aborted && !(await ask(peer))) hasEtcd = true
+        } catch (error) {
+          errors[hexId(peer.id)] = messageOf(error)
+        }
+      }
+      if (signal.aborted) break
+      if (hasEtcd) follow()
+      // etcd supplies nothing without a leader, and may need this member to elect one.
+      const entries =
+        hasEtcd && !follower!.hasLeader() && ++leaderlessRounds === LEADERLESS_ROUNDS && options.wholeLog()
+      if (entries) replay(entries)
+      const mending = ownRows.mend(signal, (loss) => lostRows.request(peers.filter(isActive), loss))
+      if (await mending.catch(noteDisk).catch(() => false)) end({ kind: 'mended' })
+      const isLogged = round % ROUNDS_PER_WARNING === 1 || (diskError !== undefined && !wasFull)
+      wasFull = diskError !== undefined
+      if (!signal.aborted) explainWait(ports, { errors, diskError, isLogged })
+    }
+  } finally {
+    ended.abort()
+    await transport.stop()
+  }
+  if (outcome === undefined) throw signal.reason
+  return outcome
+}
+
+interface Wait {
+  /** By member ID. */
+  readonly errors: Readonly<Record<string, string>>
+  readonly diskError: string | undefined
+  readonly isLogged: boolean
+}
+
+function explainWait({ logger, reportWait }: FetchPorts, { errors, diskError, isLogged }: Wait): void {
+  const message =
+    diskError === undefined
+      ? 'waiting for a snapshot from another member'
+      : 'waiting for disk space to repair the database'
+  reportWait(message)
+  if (!isLogged) return
+  if (diskError === undefined) logger.warn(message, { errors, advice: PEER_ADVICE })
+  else logger.warn(message, { error: diskError, advice: DISK_ADVICE })
+}
+
+/** Cancels `request` if its peer is not connected. A paused one would otherwise be given the time of a whole transfer. */
+async function whileActive<T>(
+  { id }: Member,
+  { clock, transport, signal }: { clock: Clock; transport: PeerTransport; signal: AbortSignal },
+  request: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const ended = new AbortController()
+  const end = (): void => ended.abort(new Error('the member does not respond'))
+  const watch = async (): Promise<void> => {
+    while (await clock.sleep(ACTIVE_CHECK_MS, ended.signal))
+      if (transport.activeSinceMs(id) === undefined) end()
+  }
+  signal.addEventListener('abort', end)
+  void watch()
+  try {
+    return await request(ended.signal)
+  } finally {
+    signal.removeEventListener('abort', end)
+    end()
+  }
+}
