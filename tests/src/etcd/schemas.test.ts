@@ -126,6 +126,31 @@ void test('json(schema)', async (t) => {
     })
   })
 
+  await t.test('unchanged parts keep their stored form when unknown fields have to go', async () => {
+    const mode = z.union([z.object({ is: z.literal('a') }), z.strictObject({ is: z.literal('b') })])
+    await check<{ mode: object }>(
+      z.object({ wait: libraries.Zod.ms, mode }),
+      { wait: 5, mode: { is: 'a', newer: 1 } },
+      (value) => ({ ...value, mode: { ...value.mode, is: 'b' } }),
+      { wait: 5, mode: { is: 'b' } },
+    )
+  })
+
+  await t.test('elements that read the same keep their own stored forms', async () => {
+    const roles = z.array(z.enum(['user', 'other']).catch('other'))
+    await check<string[]>(roles, ['admin', 'guest'], (all) => ['user', ...all], ['user', 'admin', 'guest'])
+    await etcd.put('k', '[9007199254740993,9007199254740992]')
+    await storeOf<number[]>(z.array(z.number())).update('k', (ids) => [...ids!, 1])
+    assert.equal((await etcd.get('k')).value, '[9007199254740993,9007199254740992,1]')
+  })
+
+  await t.test('an ordinary update runs the schema only a few times', async () => {
+    let runs = 0
+    const counted = z.number().refine(() => ++runs)
+    await check(counted, 1, () => 2, 2)
+    assert.ok(runs <= 9, `${runs} runs`)
+  })
+
   await t.test('a random default is stored once the function has seen it', async () => {
     await raw.put('k', [{ newer: 1 }])
     let seen: object[] = []
@@ -195,6 +220,8 @@ void test('json(schema)', async (t) => {
     await check(day, { at: 1 }, () => ({ at: new Date(0) }), { at: '1970-01-01T00:00:00.000Z' })
     const sorted = z.array(z.string()).transform((names) => names.toSorted())
     await check<string[]>(sorted, ['b', 'a'], (names) => names.slice(1), ['b'])
+    const reversed = z.array(z.object({ n: z.number() })).transform((all) => all.toReversed())
+    await check<object[]>(reversed, [a, b], ([last]) => [{ ...last, n: 3 }], [{ ...b, n: 3 }])
     const renamed = z.object({ user_id: z.number() }).transform(({ user_id }) => ({ id: user_id }))
     await check<{ id: number }>(renamed, { user_id: 1 }, ({ id }) => ({ user_id: id + 1 }), { user_id: 2 })
     await check(renamed, { user_id: 1 }, () => ({ id: 2 }), /user_id/)

@@ -52,7 +52,12 @@ export function json<Value>(): Codec<Value>
  * - Fields that the schema does not know stay with the object that had them. The root is always the same object. Any other
  *   may be moved, modified or copied with `...`, for which it carries a symbol while the function runs. One that is rebuilt
  *   or cloned, and changed, is a new object.
- * - If what is kept would change how the result reads back, the result alone is stored.
+ * - If what is kept would change how the result reads back, the unknown fields are dropped. If that is not enough, the
+ *   result alone is stored.
+ *
+ * `z.record` rejects the symbol, so leave validating the result to `update`. If a schema both transforms the elements of an
+ * array and sorts or filters them, they need a unique field that it leaves alone. Otherwise a change of the array counts as
+ * a change of every element.
  */
 export function json<Read, Written>(schema: StandardSchema<Written, Read>): Codec<Read, Written>
 export function json(schema?: StandardSchema<unknown, unknown>): Codec<unknown> {

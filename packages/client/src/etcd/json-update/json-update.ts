@@ -11,7 +11,8 @@ import {
   isPlain,
   mapped,
   parseExact,
-  print,
+  type Print,
+  printer,
   rounded,
   stringifyExact,
 } from './values.ts'
@@ -46,15 +47,19 @@ export function editJson(
   )
   const origins = new Origins()
   const [value, root] = origins.trace(codec.decode(bytes), stored, read(rotated), true)
-  const isIdempotent = print(read(value)) === root.text
   const encode = (result: unknown): Uint8Array => {
-    const alone = read(result)
-    // A schema that changes its own output, such as seconds to milliseconds, must not get the unchanged parts again.
-    const known = isIdempotent ? result : merge(origins, 'forms', result, root, true)
-    for (const kept of ['all', 'fields'] as const) {
-      const merged = merge(origins, kept, result, root, true)
-      const [expected, actual, again] = [known, merged, known].map(read)
-      if (actual !== REJECTED && readsBack([actual, result, alone, expected, again]))
+    const print = printer()
+    const keeping = (kept: Kept): unknown => merge({ origins, kept, print }, result, root, true)
+    const otherReadings = (): unknown[] => {
+      // A schema that changes its own output, such as seconds to milliseconds, must not get the unchanged parts again.
+      const known = print(read(codec.decode(bytes))) === root.text ? result : keeping('forms')
+      return [result, known, known].map(read)
+    }
+    for (const kept of ['all', 'fields', 'forms'] as const) {
+      const merged = keeping(kept)
+      const actual = read(merged)
+      if (actual === REJECTED) continue
+      if (print(actual) === print(result) || readsBack([actual, result, ...otherReadings()], print))
         return bytesOf(stringifyExact(merged))
     }
     return codec.encode(mapped(result))
@@ -64,43 +69,47 @@ export function editJson(
 
 /** @param isSame whether `value` is the object of `base`, and not only in its place */
 function merge(
-  origins: Origins,
-  kept: Kept,
+  context: { origins: Origins; kept: Kept; print: Print },
   value: unknown,
   base: Origin | undefined,
   isSame: boolean,
 ): unknown {
+  const { origins, kept, print } = context
   const stored = base?.stored
   const isUnchanged = print(value) === base?.text
   const part = (value: unknown, base: Origin | undefined, isSame: boolean): unknown => {
     const origin = origins.of(value, base)
     const isInPlace = isSame && (Array.isArray(value) || print(value) === base?.text)
-    return merge(origins, kept, value, origin ?? base, origin !== undefined || isInPlace)
+    return merge(context, value, origin ?? base, origin !== undefined || isInPlace)
   }
   if (isUnchanged && stored === undefined) return isSame && kept === 'all' ? undefined : value
   if (Array.isArray(value) && (Array.isArray(stored) || !isUnchanged)) {
-    const before = [...(base?.parts.values() ?? [])]
-    const traced = new Set(value.map((element) => origins.of(element)))
+    const before = [...(base?.parts?.values() ?? [])]
     const isInOrder =
       isUnchanged && value.every((element, i) => (origins.of(element) ?? before[i]) === before[i])
     if (isInOrder && isSame && kept === 'all') return stored
-    // The other elements are found by value. Of several equal ones, the function may have removed any.
+    const traced = new Set(value.map((element) => origins.of(element)))
+    // The other elements are found by value. Equal ones get their stored forms in order, but no unknown fields, because
+    // the function may have removed any of them.
+    const used = new Map<unknown, number>()
     const untraced = groupBy(
       before.filter((origin) => !traced.has(origin)),
       ({ text }) => text,
     )
     return value.map((element: unknown, i) => {
-      const equal = untraced.get(print(element))
-      const merged = part(element, equal?.[0] ?? before[i], isSame && equal?.length === 1)
+      const equal = origins.of(element) ? undefined : untraced.get(print(element))
+      const index = used.get(equal) ?? 0
+      used.set(equal, index + 1)
+      const merged = part(element, equal?.[index] ?? equal?.[0] ?? before[i], isSame && equal?.length === 1)
       return merged === undefined ? element : merged
     })
   }
   const fields = isPlain(stored) || (isPlain(value) && !isUnchanged) ? fieldsOf(value) : undefined
   if (fields === undefined) return isUnchanged ? stored : value
   const own = isSame && kept !== 'forms' && isPlain(stored) ? stored : {}
-  const entries = Object.keys({ ...own, ...fields }).map((name) => {
-    const isKnown = Object.hasOwn(fields, name) || base?.parts.has(name)
-    return [name, isKnown ? part(at(fields, name), base?.parts.get(name), isSame) : own[name]]
+  const entries = [...new Set([...Object.keys(own), ...Object.keys(fields)])].map((name) => {
+    const isKnown = Object.hasOwn(fields, name) || base?.parts?.has(name)
+    return [name, isKnown ? part(at(fields, name), base?.parts?.get(name), isSame) : own[name]]
   })
   return Object.fromEntries(entries.filter(([, field]) => field !== undefined))
 }
@@ -109,13 +118,16 @@ function merge(
  * Whether each part of `actual` is what the function returned, or what the schema makes of that in any case. Where two
  * readings differ (`expected` and `again`), the schema makes the part up, for example from the clock.
  */
-function readsBack(readings: readonly unknown[]): boolean {
-  const [actual, result, alone, expected, again] = readings.map((value) => print(value))
+function readsBack(readings: readonly unknown[], print: Print): boolean {
+  const [actual, result, alone, expected, again] = readings.map(print)
   if (actual === result || actual === alone) return true
   const views = readings.map((value) => (Array.isArray(value) ? (value as object) : fieldsOf(value)))
   if (views[0] === undefined || views[1] === undefined)
     return alone !== result && (actual === expected || expected !== again)
   return Object.keys({ ...views[0], ...views[1] }).every((name) =>
-    readsBack(views.map((view, i) => (readings[i] === REJECTED ? REJECTED : at(view, name)))),
+    readsBack(
+      views.map((view, i) => (readings[i] === REJECTED ? REJECTED : at(view, name))),
+      print,
+    ),
   )
 }

@@ -1,18 +1,20 @@
 /** Relates the objects that an update's function receives, and its spread copies of them, to the stored JSON. */
-import { at, fieldsOf, groupBy, isPlain, print } from './values.ts'
+import { at, fieldsOf, groupBy, isPlain, type Print, printer } from './values.ts'
 
 /** A part of the value before the update. */
 export interface Origin {
   readonly stored: unknown
-  /** What the schema reads, by `print`. */
+  /** What the schema reads, as `Print` shows it. */
   readonly text: string
-  readonly parts: ReadonlyMap<string, Origin>
+  readonly parts?: ReadonlyMap<string, Origin>
 }
 
 export class Origins {
   /** By object, and by the symbol that a spread carries along. */
   readonly #origins = new Map<unknown, Origin>()
   readonly #seen = new Set<object>()
+  readonly #print = printer()
+  readonly #unordered = printer({ ignoresOrder: true })
 
   /**
    * @param value the schema's output for `stored`
@@ -20,13 +22,16 @@ export class Origins {
    * @returns the value to pass to the function, and its origin
    */
   trace(value: unknown, stored: unknown, rotated: unknown, isRoot = false): [unknown, Origin] {
-    const origin = { stored, text: print(value), parts: new Map<string, Origin>() }
+    const text = this.#print(value)
     const isList = Array.isArray(value) && Array.isArray(stored)
     const fields = isList ? value : isPlain(stored) && fieldsOf(value)
-    if (!fields) return [value, origin]
+    if (!fields) return [value, { stored, text }]
+    const origin = { stored, text, parts: new Map<string, Origin>() }
     const needsCopy = Object.isFrozen(value) && (isList || isPlain(value))
     const given = needsCopy ? Object.assign(isList ? [] : {}, value) : value!
-    const [forms, probe] = isList ? pair(value, stored, rotated) : [stored, fieldsOf(rotated)]
+    const [forms, probe] = isList
+      ? pair(value, stored, rotated, this.#unordered)
+      : [stored, fieldsOf(rotated)]
     for (const [name, field] of Object.entries(fields)) {
       const [traced, part] = this.trace(field, at(forms, name), at(probe, name))
       origin.parts.set(name, part)
@@ -36,8 +41,8 @@ export class Origins {
     // Strict comparisons see the symbol, so an object gets one only if it has something to keep.
     const differs = (name: string): boolean =>
       !(isPlain(at(stored, name)) && isPlain(at(given, name))) &&
-      print(at(stored, name)) !== origin.parts.get(name)?.text
-    if (!isList && !isRoot && [stored!, fields].flatMap(Object.keys).some(differs)) {
+      this.#print(at(stored, name)) !== origin.parts.get(name)?.text
+    if (!isList && !isRoot && [...Object.keys(stored!), ...origin.parts.keys()].some(differs)) {
       const symbol = Symbol('stored form')
       this.#origins.set(symbol, origin)
       this.#seen.add(given)
@@ -63,14 +68,20 @@ export class Origins {
 }
 
 /** For each element, its stored form and its counterpart in `rotated`, which shows whether the schema keeps the order. */
-function pair(elements: unknown[], stored: unknown[], rotated: unknown): [unknown[], unknown[]] {
-  const unordered = (element: unknown): string => print(element, true)
+function pair(
+  elements: unknown[],
+  stored: unknown[],
+  rotated: unknown,
+  unordered: Print,
+): [unknown[], unknown[]] {
   const probe: unknown[] = Array.isArray(rotated) ? rotated : []
   const byText = groupBy(probe, unordered)
   const counterparts = elements.map((element) => byText.get(unordered(element))?.[0])
   const isWhole = elements.length === stored.length
-  if (isWhole && elements.every((element, i) => unordered(element) === unordered(probe.at(i - 1))))
-    return [stored, counterparts]
+  const isInOrder = elements.every((element, i) => unordered(element) === unordered(probe.at(i - 1)))
+  // Rotating two elements does not show whether the schema reverses them.
+  if (isWhole && isInOrder && elements.length !== 2) return [stored, counterparts]
+  const print = printer()
   // Sorted or filtered elements are found by a field that tells them apart.
   for (const name of Object.keys(fieldsOf(elements[0]) ?? {})) {
     const byField = groupBy(stored, (element) => print(at(element, name)))
@@ -79,5 +90,5 @@ function pair(elements: unknown[], stored: unknown[], rotated: unknown): [unknow
       return [found.flat(), counterparts]
   }
   // A schema that reads other elements in another order, as for a tuple, goes by position itself.
-  return [isWhole && counterparts.includes(undefined) ? stored : [], counterparts]
+  return [isWhole && (isInOrder || counterparts.includes(undefined)) ? stored : [], counterparts]
 }

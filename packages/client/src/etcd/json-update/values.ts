@@ -10,6 +10,7 @@ export function isPlain(value: unknown): value is Fields {
 
 /** The fields that JSON has of a plain object, or of an instance of a class that has any. */
 export function fieldsOf(value: unknown): Fields | undefined {
+  if (isPlain(value) && typeof value['toJSON'] !== 'function') return value
   if (Object.prototype.toString.call(value) !== '[object Object]') return undefined
   const { toJSON } = value as Fields
   const fields: unknown = typeof toJSON === 'function' ? toJSON.call(value) : { ...(value as Fields) }
@@ -29,19 +30,29 @@ export function mapped(value: unknown, change = (part: unknown) => part): unknow
 
 let opaqueCount = 0
 
-/** A text that is equal for equal values. An instance that shows none of its state equals nothing. */
-export function print(value: unknown, ignoresOrder = false): string {
-  if (typeof value === 'string') return JSON.stringify(value)
-  if (typeof value !== 'object' || value === null || value instanceof RegExp) return String(value)
-  if (Symbol.iterator in value) {
-    const elements = Array.from(value as Iterable<unknown>, (element) => print(element, ignoresOrder))
-    return `[${(ignoresOrder ? elements.sort() : elements).join()}]`
+/** A text that is equal for equal values. An instance that shows none of its state equals no other. */
+export type Print = (value: unknown) => string
+
+/** Remembers the text of each object, which therefore must not change while the result is in use. */
+export function printer({ ignoresOrder = false } = {}): Print {
+  const texts = new Map<object, string>()
+  const print: Print = (value) => {
+    if (typeof value === 'string') return `"${value.length}:${value}`
+    if (typeof value !== 'object' || value === null || value instanceof RegExp) return String(value)
+    return texts.get(value) ?? texts.set(value, printObject(value)).get(value)!
   }
-  const fields = fieldsOf(value)
-  if (fields === undefined) return 'toJSON' in value ? `@${JSON.stringify(value)}` : `#${opaqueCount++}`
-  const names = Object.keys(fields).filter((name) => fields[name] !== undefined)
-  const entries = names.sort().map((name) => print(name) + print(fields[name], ignoresOrder))
-  return `{${entries.join()}}`
+  const printObject = (value: object): string => {
+    if (Symbol.iterator in value) {
+      const elements = [...(value as Iterable<unknown>)].map(print)
+      return `[${(ignoresOrder ? elements.sort() : elements).join()}]`
+    }
+    const fields = fieldsOf(value)
+    if (fields === undefined) return 'toJSON' in value ? `@${JSON.stringify(value)}` : `#${opaqueCount++}`
+    const names = Object.keys(fields).filter((name) => fields[name] !== undefined)
+    const entries = names.sort().map((name) => print(name) + print(fields[name]))
+    return `{${entries.join()}}`
+  }
+  return print
 }
 
 /** As `Map.groupBy`, which Node 20 lacks. */
