@@ -1,5 +1,8 @@
 // `etcdctl diff` and `undo`, on servers of this project and of etcd, and the functions of the client behind them.
 import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { text as readText } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { Client, type KeyChange, changesBetween, prefixEnd, undoChanges } from '@etcd-ts/client'
 import { ServerProcess, freeAfter, ourCtlCommand } from '@etcd-ts/testkit'
@@ -85,4 +88,42 @@ void test('keys that another program changes meanwhile are left alone, and those
   // Another attempt takes the newer value for what is to be undone.
   const again = await undoChanges(client, changesBetween(client.kv, range, { from }))
   assert.deepEqual(again, { restored: 1, refused: 0, expired: 1 })
+})
+
+void test('undo reports what it has done when a key is too large, and when it is interrupted', async (t) => {
+  const { endpoint } = await ServerProcess.start(t, { flags: ['--max-request-bytes=1024'] })
+  const client = await Client.connect({ endpoints: [endpoint] })
+  freeAfter(t, () => client.close())
+  const rangeOf = (prefix: string) => ({ key: Buffer.from(prefix), rangeEnd: prefixEnd(Buffer.from(prefix)) })
+  const putAndDelete = async (prefix: string, names: string[]) => {
+    await Promise.all(names.map((name) => client.kv.put({ key: Buffer.from(prefix + name) })))
+    const { revision } = (await client.kv.deleteRange(rangeOf(prefix))).header!
+    const undo = [`--endpoints=${endpoint}`, 'undo', prefix, '--prefix', `--rev=${revision - 1}`, '--apply']
+    return { revision, undo }
+  }
+
+  // A put names its key once, and an undo three times.
+  const large = await runTool(
+    ourCtlCommand(),
+    ...(await putAndDelete('l/', ['a', 'b'.repeat(500), 'c'])).undo,
+  )
+  assert.deepEqual([large.code, large.stdout], [1, '2 keys restored\n'])
+  assert.match(large.stderr, /^! l\/b+ \(skipped: exceeds --max-request-bytes\)$/m)
+  assert.equal((await client.kv.range(rangeOf('l/'))).count, 2)
+
+  // Each of these needs a transaction of its own, so the undo has far to go when the signal arrives.
+  const names = Array.from({ length: 2000 }, (_, i) => String(i).padStart(200, '0'))
+  const { revision, undo } = await putAndDelete('i/', names)
+  const [program, ...args] = [...ourCtlCommand(), ...undo]
+  const child = spawn(program!, args)
+  freeAfter(t, () => void child.kill('SIGKILL'))
+  const ended = Promise.all([readText(child.stdout), readText(child.stderr), once(child, 'exit')])
+  for await (const { events } of client.watch({ ...rangeOf('i/'), startRevision: BigInt(revision + 2) }))
+    if (events.length > 0) break
+  child.kill('SIGINT')
+  const [stdout, stderr] = await ended
+  assert.equal(child.exitCode, 1)
+  assert.match(stderr, /The undo is incomplete/)
+  const unreported = (await client.kv.range(rangeOf('i/'))).count - Number.parseInt(stdout)
+  assert.ok([0, stderr.match(/^\? /gm)?.length].includes(unreported), stdout + stderr)
 })

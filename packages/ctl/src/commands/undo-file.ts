@@ -7,6 +7,7 @@ import { open, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { mvccpb } from '@etcd-ts/api'
 import type { KeyChange } from '@etcd-ts/client'
+import { exitSignals } from '@etcd-ts/platform/hangup'
 import { fileErrorText } from '../process/file-error.ts'
 import { Input } from '../process/input.ts'
 
@@ -20,7 +21,6 @@ interface SavedChange {
 }
 
 const END = '{"end":true}'
-const SIGNALS = ['SIGHUP', 'SIGINT', 'SIGTERM'] as const
 const CHUNK_CHARS = 1 << 16
 
 export async function saveChanges(
@@ -37,13 +37,13 @@ export async function saveChanges(
     rmSync(partial, { force: true })
     process.kill(process.pid, signal)
   }
-  for (const signal of SIGNALS) process.once(signal, onSignal)
+  for (const signal of exitSignals()) process.once(signal, onSignal)
   try {
     await writeFile(file, chunksOf(heading, changes))
     await file.sync()
     await rename(partial, path)
   } finally {
-    for (const signal of SIGNALS) process.off(signal, onSignal)
+    for (const signal of exitSignals()) process.off(signal, onSignal)
     await file.close()
     await rm(partial, { force: true })
   }
