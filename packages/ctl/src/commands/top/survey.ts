@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiError, type etcdserverpb, type etcdts, hexId } from '@etcd-ts/api'
-import { type Activity, type Client, RpcError, mergeActivity } from '@etcd-ts/client'
+import { type Client, RpcError, mergeActivity } from '@etcd-ts/client'
 import { printable } from '@etcd-ts/platform/terminal'
 import { callErrorText } from '../../connection/call-error.ts'
 
@@ -14,7 +14,7 @@ export interface MissingMember {
   readonly error: unknown
 }
 
-export interface Snapshot extends Activity {
+export interface Snapshot extends ReturnType<typeof mergeActivity> {
   readonly missing: readonly MissingMember[]
   /** The lowest threshold for slow requests among the members. */
   readonly slowMs: number
