@@ -92,5 +92,25 @@ for (const [program, skip] of [
         5,
       )
     })
+
+    await t.test("status verifies a copy of a member's database, and says what a restore needs", async () => {
+      await server.stop()
+      const bytes = readFileSync(join(server.dataDir, 'member', 'snap', 'db'))
+      writeFileSync(join(directory, 'copy'), bytes)
+      for (const input of ['copy', '--stdin < copy']) {
+        const { code, stdout, stderr } = await runTool(bash, `${utl} status ${input}`)
+        assert.match(stdout, /^\w+, 2, /)
+        assert.match(stderr, /a restore needs --skip-hash-check/)
+        assert.equal(code, 0)
+      }
+      writeFileSync(join(directory, 'half'), bytes.subarray(0, 512 * 1024))
+      bytes[bytes.indexOf(value.slice(0, 20))]! ^= 1
+      writeFileSync(join(directory, 'copy'), bytes)
+      for (const input of ['copy', 'half']) {
+        const { code, stderr } = await runTool(bash, `${utl} status ${input}`)
+        assert.match(stderr, /integrity check failed/)
+        assert.equal(code, 1)
+      }
+    })
   })
 }

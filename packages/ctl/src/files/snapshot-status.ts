@@ -2,7 +2,13 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { type DatabaseFacts, checkDigest, checkFirstRevision, inspectDatabase } from '@etcd-ts/data-dir'
+import {
+  type DatabaseFacts,
+  checkDigest,
+  checkFirstRevision,
+  formatOf as databaseFormatOf,
+  inspectDatabase,
+} from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { printBackupStatus } from '../backups/backup-directory.ts'
 import type { Invocation } from '../cli/command.ts'
@@ -91,7 +97,12 @@ async function printFileStatus(path: string, { flags, io }: Invocation): Promise
       (version === undefined ? '' : `"Version" : ${version}\n`),
   })
   try {
-    if (!flags.bool('skip-hash-check') && !isMemberDatabase(path)) await checkDigest(path)
+    if (!flags.bool('skip-hash-check') && !isMemberDatabase(path)) {
+      // No snapshot has our own format, so this is a copied database, whose rows were verified as they were read.
+      if (databaseFormatOf(path) !== 'etcd')
+        logLine(io, 'warn', "this is a copy of a member's database; a restore needs --skip-hash-check", {})
+      else await checkDigest(path)
+    }
     checkFirstRevision(revision)
   } catch (error) {
     throw new ExitError(ExitCode.Error, `a restore will fail: ${fileErrorText(error)}`, { cause: error })
