@@ -90,6 +90,8 @@ export interface DatabaseExport {
   readonly format: ExportFormat
   /** Known only for a bbolt file. */
   readonly sizeBytes: number | undefined
+  /** For a stream of rows, the size of the data file that they come from. */
+  readonly fileBytes?: number
   /**
    * Streams the copy in chunks of at most 128 KiB, which the consumer owns unless `lendsChunks` is set. May be called
    * once. Encoding runs only a few chunks ahead of the consumer. Ending the iteration early closes the export.

@@ -259,8 +259,8 @@ export class BufferedBackend implements Backend {
     return this.#export('bbolt', options) as Promise<BboltExport>
   }
 
-  exportRows(options: ExportOptions = {}): Promise<DatabaseExport> {
-    return this.#export('rows', options)
+  async exportRows(options: ExportOptions = {}): Promise<DatabaseExport> {
+    return { fileBytes: this.size(), ...(await this.#export('rows', options)) }
   }
 
   #export(format: ExportFormat, options: ExportOptions): Promise<DatabaseExport> {

@@ -33,8 +33,9 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     assert.deepEqual([error.code, error.text], [14, 'etcdserver: the database of this member is corrupt'])
     await assertRepaired(cluster, leader, revision)
     assert.match(leader.server.log.find(/the database is corrupt/)!, /revision \d+ of the key \\"precious\\"/)
-    const sent = cluster.members.flatMap(({ server }) => server.log.find(/sending database snapshot/) ?? [])
-    assert.match(sent.join(), /"format":"rows"/)
+    const { log } = cluster.members.find(({ server }) => server.log.find(/sending database snapshot/))!.server
+    for (const line of [/sending database snapshot/, /sent database snapshot/])
+      assert.match(await log.waitFor(line), /"bytes":[1-9]\d*,"format":"rows"/)
   })
 
   void test(

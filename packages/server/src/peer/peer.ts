@@ -191,7 +191,8 @@ export class Peer {
     const fields = {
       'snapshot-index': message.snapshot?.metadata.index,
       'remote-peer-id': hexId(this.id),
-      bytes: database.sizeBytes,
+      // The length of a stream of rows is known only at its end.
+      bytes: database.sizeBytes ?? database.fileBytes,
       format: database.format,
     }
     if (address === undefined) {
@@ -200,6 +201,7 @@ export class Peer {
     }
     const counters = this.metrics.snapshotsSent
     const startMs = clock.monotonicMs()
+    let sentBytes = 0
     counters.inFlight++
     logger.info('sending database snapshot', fields)
     try {
@@ -211,11 +213,14 @@ export class Peer {
         clock,
         signal: this.#stopped.signal,
         onRemoved: () => this.#context.removedFromCluster(this.id),
-        onSent: (sizeBytes) => (this.metrics.sentBytes += sizeBytes),
+        onSent: (sizeBytes) => {
+          sentBytes += sizeBytes
+          this.metrics.sentBytes += sizeBytes
+        },
       })
       counters.successes++
       counters.seconds.observe((clock.monotonicMs() - startMs) / 1000)
-      logger.info('sent database snapshot', fields)
+      logger.info('sent database snapshot', { ...fields, bytes: database.sizeBytes ?? sentBytes })
       return true
     } catch (error) {
       counters.failures++
