@@ -8,10 +8,12 @@ import { writeNotices } from './notices.mjs'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
-/** The directories that `tsc -b` builds: the packages and the tests. */
+/** The directories that `tsc -b` builds: the packages, the typed scripts and the tests. */
 export function workspaceFolders(from = root) {
   const packages = readdirSync(join(from, 'packages')).map((name) => join(from, 'packages', name))
-  return [...packages, join(from, 'tests')].filter((folder) => existsSync(join(folder, 'package.json')))
+  return [...packages, join(from, 'scripts'), join(from, 'tests')].filter((folder) =>
+    existsSync(join(folder, 'package.json')),
+  )
 }
 
 function run(title, command, args) {

@@ -10,6 +10,7 @@ const leftOut = [
   'tests/src/mixed/',
   // These start the most processes, or move the most data.
   'packages/ctl/src/backups/backup-model',
+  'scripts/src/surface/',
   'tests/src/corruption/',
   'tests/src/ctl/ctl-backup',
   'tests/src/ctl/kept-backups',
