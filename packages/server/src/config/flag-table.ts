@@ -198,9 +198,12 @@ function gated<const Name extends string>(
   return flag('bool', name, byDefault, `Same as feature-gates=${gate}=true.`, { gate })
 }
 
+const ownOlderNames = group('Flags of earlier releases', [
+  renamed('uint64', 'max-unread-answer-bytes', '268435456', 'max-unread-response-bytes'),
+])
+
 // prettier-ignore
 const olderNames = group('Flags of earlier releases', [
-  renamed('uint64', 'max-unread-answer-bytes', '268435456', 'max-unread-response-bytes'),
   // Flags that etcd 3.5 removed. They are accepted so that a 3.4 command line still starts this server.
   flag('bool', 'debug', 'false', 'Same as log-level=debug.'),
   renamed('set', 'log-output', 'default', 'log-outputs'),
@@ -256,12 +259,13 @@ export const flagTable = [
   ...logging,
   ...tuning,
   ...proxy,
+  ...ownOlderNames,
   ...olderNames,
   ...unsafe,
   ...outside,
 ] as const
 
-/** The options of an embedded member: all flags but old names, the v2 proxy, `--version` and `--config-file`. */
+/** The options of an embedded member: all flags but etcd's old names, the v2 proxy, `--version` and `--config-file`. */
 export const optionTable = [
   ...member,
   ...clustering,
@@ -271,6 +275,7 @@ export const optionTable = [
   ...monitoring,
   ...logging,
   ...tuning,
+  ...ownOlderNames,
   ...unsafe,
 ] as const
 
