@@ -266,11 +266,12 @@ function isErrorBoilerplate(member) {
 function renderMembers(item) {
   const { node } = item
   const members = membersOf(item).filter((member) => !isErrorBoilerplate(member))
-  const isProperty = (member) => member.parameters === undefined || ts.isGetAccessor(member)
+  const isProperty = (member) =>
+    member.parameters === undefined || ts.isGetAccessor(member) || ts.isIndexSignatureDeclaration(member)
   const rows = members
     .filter(isProperty)
     .map((member) => [
-      code(nameOf(member) + (member.questionToken ? '?' : '')),
+      code((nameOf(member) ?? nameOf(member.parameters[0])) + (member.questionToken ? '?' : '')),
       code(
         sourceOf(member.type ?? member.initializer).replace(
           member.questionToken ? / \| undefined$/ : /$/,

@@ -32,327 +32,92 @@ interface Codec$1<Message, Init = Message> {
   fromJson(value: JsonValue): Message;
 }
 type AnyCodec = Codec$1<unknown, unknown>;
+interface ErrorRow {
+  readonly code: number;
+  readonly text: string;
+  readonly outcome: "failed" | "unknown";
+}
 declare const errorTable: {
-  readonly emptyKey: {
-    readonly code: 3;
-    readonly text: "etcdserver: key is not provided";
-  };
-  readonly keyNotFound: {
-    readonly code: 3;
-    readonly text: "etcdserver: key not found";
-  };
-  readonly valueProvided: {
-    readonly code: 3;
-    readonly text: "etcdserver: value is provided";
-  };
-  readonly leaseProvided: {
-    readonly code: 3;
-    readonly text: "etcdserver: lease is provided";
-  };
-  readonly tooManyOps: {
-    readonly code: 3;
-    readonly text: "etcdserver: too many operations in txn request";
-  };
-  readonly duplicateKey: {
-    readonly code: 3;
-    readonly text: "etcdserver: duplicate key given in txn request";
-  };
-  readonly invalidSortOption: {
-    readonly code: 3;
-    readonly text: "etcdserver: invalid sort option";
-  };
-  readonly compacted: {
-    readonly code: 11;
-    readonly text: "etcdserver: mvcc: required revision has been compacted";
-  };
-  readonly futureRevision: {
-    readonly code: 11;
-    readonly text: "etcdserver: mvcc: required revision is a future revision";
-  };
-  readonly noSpace: {
-    readonly code: 8;
-    readonly text: "etcdserver: mvcc: database space exceeded";
-  };
-  readonly watchCanceled: {
-    readonly code: 1;
-    readonly text: "etcdserver: watch canceled";
-  };
-  readonly leaseNotFound: {
-    readonly code: 5;
-    readonly text: "etcdserver: requested lease not found";
-  };
-  readonly leaseExist: {
-    readonly code: 9;
-    readonly text: "etcdserver: lease already exists";
-  };
-  readonly leaseTtlTooLarge: {
-    readonly code: 11;
-    readonly text: "etcdserver: too large lease TTL";
-  };
-  readonly notPrimaryLessor: {
-    readonly code: 2;
-    readonly text: "not a primary lessor";
-  };
-  readonly memberExist: {
-    readonly code: 9;
-    readonly text: "etcdserver: member ID already exist";
-  };
-  readonly peerUrlExist: {
-    readonly code: 9;
-    readonly text: "etcdserver: Peer URLs already exists";
-  };
-  readonly memberNotEnoughStarted: {
-    readonly code: 2;
-    readonly text: "etcdserver: re-configuration failed due to not enough started members";
-  };
-  readonly memberBadUrls: {
-    readonly code: 3;
-    readonly text: "etcdserver: given member URLs are invalid";
-  };
-  readonly memberNotFound: {
-    readonly code: 5;
-    readonly text: "etcdserver: member not found";
-  };
-  readonly memberNotLearner: {
-    readonly code: 9;
-    readonly text: "etcdserver: can only promote a learner member";
-  };
-  readonly learnerNotReady: {
-    readonly code: 9;
-    readonly text: "etcdserver: can only promote a learner member which is in sync with leader";
-  };
-  readonly tooManyLearners: {
-    readonly code: 9;
-    readonly text: "etcdserver: too many learner members in cluster";
-  };
-  readonly notSupportedForLearner: {
-    readonly code: 14;
-    readonly text: "etcdserver: rpc not supported for learner";
-  };
-  readonly badLeaderTransferee: {
-    readonly code: 9;
-    readonly text: "etcdserver: bad leader transferee";
-  };
-  readonly timeoutLeaderTransfer: {
-    readonly code: 2;
-    readonly text: "etcdserver: request timed out, leader transfer took too long";
-  };
-  readonly noLeader: {
-    readonly code: 14;
-    readonly text: "etcdserver: no leader";
-  };
-  readonly notLeader: {
-    readonly code: 9;
-    readonly text: "etcdserver: not leader";
-  };
-  readonly leaderChanged: {
-    readonly code: 14;
-    readonly text: "etcdserver: leader changed";
-  };
-  readonly notCapable: {
-    readonly code: 14;
-    readonly text: "etcdserver: not capable";
-  };
-  readonly stopped: {
-    readonly code: 14;
-    readonly text: "etcdserver: server stopped";
-  };
-  readonly unhealthy: {
-    readonly code: 14;
-    readonly text: "etcdserver: unhealthy cluster";
-  };
-  readonly corrupt: {
-    readonly code: 15;
-    readonly text: "etcdserver: corrupt cluster";
-  };
-  readonly clusterIdMismatch: {
-    readonly code: 9;
-    readonly text: "etcdserver: cluster ID mismatch";
-  };
-  readonly invalidClientApiVersion: {
-    readonly code: 3;
-    readonly text: "etcdserver: invalid client api version";
-  };
-  readonly requestTooLarge: {
-    readonly code: 3;
-    readonly text: "etcdserver: request is too large";
-  };
-  readonly tooManyRequests: {
-    readonly code: 2;
-    readonly text: "etcdserver: too many requests";
-  };
-  readonly proposalDropped: {
-    readonly code: 2;
-    readonly text: "raft proposal dropped";
-  };
-  readonly timeout: {
-    readonly code: 14;
-    readonly text: "etcdserver: request timed out";
-  };
-  readonly timeoutDueToLeaderFail: {
-    readonly code: 14;
-    readonly text: "etcdserver: request timed out, possibly due to previous leader failure";
-  };
-  readonly timeoutDueToConnectionLost: {
-    readonly code: 14;
-    readonly text: "etcdserver: request timed out, possibly due to connection lost";
-  };
-  readonly timeoutWaitAppliedIndex: {
-    readonly code: 14;
-    readonly text: "etcdserver: request timed out, waiting for the applied index took too long";
-  };
-  readonly requestCancelled: {
-    readonly code: 2;
-    readonly text: "etcdserver: request cancelled";
-  };
-  readonly canceled: {
-    readonly code: 1;
-    readonly text: "etcdserver: request canceled";
-  };
-  readonly deadlineExceeded: {
-    readonly code: 4;
-    readonly text: "etcdserver: context deadline exceeded";
-  };
-  readonly contextCanceled: {
-    readonly code: 1;
-    readonly text: "context canceled";
-  };
-  readonly contextDeadlineExceeded: {
-    readonly code: 4;
-    readonly text: "context deadline exceeded";
-  };
-  readonly downgradeInProcess: {
-    readonly code: 9;
-    readonly text: "etcdserver: cluster has a downgrade job in progress";
-  };
-  readonly noInflightDowngrade: {
-    readonly code: 9;
-    readonly text: "etcdserver: no inflight downgrade job";
-  };
-  readonly invalidDowngradeTargetVersion: {
-    readonly code: 3;
-    readonly text: "etcdserver: invalid downgrade target version";
-  };
-  readonly wrongDowngradeVersionFormat: {
-    readonly code: 3;
-    readonly text: "etcdserver: wrong downgrade target version format";
-  };
-  readonly clusterVersionUnavailable: {
-    readonly code: 14;
-    readonly text: "etcdserver: cluster version not found during downgrade";
-  };
-  readonly unknownMethod: {
-    readonly code: 2;
-    readonly text: "etcdserver: unknown method";
-  };
-  readonly authNotEnabled: {
-    readonly code: 9;
-    readonly text: "etcdserver: authentication is not enabled";
-  };
-  readonly authFailed: {
-    readonly code: 3;
-    readonly text: "etcdserver: authentication failed, invalid user ID or password";
-  };
-  readonly authOldRevision: {
-    readonly code: 3;
-    readonly text: "etcdserver: revision of auth store is old";
-  };
-  readonly invalidAuthToken: {
-    readonly code: 16;
-    readonly text: "etcdserver: invalid auth token";
-  };
-  readonly invalidAuthManagement: {
-    readonly code: 3;
-    readonly text: "etcdserver: invalid auth management";
-  };
-  readonly permissionDenied: {
-    readonly code: 7;
-    readonly text: "etcdserver: permission denied";
-  };
-  readonly permissionNotGiven: {
-    readonly code: 3;
-    readonly text: "etcdserver: permission not given";
-  };
-  readonly permissionNotGranted: {
-    readonly code: 9;
-    readonly text: "etcdserver: permission is not granted to the role";
-  };
-  readonly rootUserNotExist: {
-    readonly code: 9;
-    readonly text: "etcdserver: root user does not exist";
-  };
-  readonly rootRoleNotExist: {
-    readonly code: 9;
-    readonly text: "etcdserver: root user does not have root role";
-  };
-  readonly userEmpty: {
-    readonly code: 3;
-    readonly text: "etcdserver: user name is empty";
-  };
-  readonly userNotFound: {
-    readonly code: 9;
-    readonly text: "etcdserver: user name not found";
-  };
-  readonly userAlreadyExist: {
-    readonly code: 9;
-    readonly text: "etcdserver: user name already exists";
-  };
-  readonly roleEmpty: {
-    readonly code: 3;
-    readonly text: "etcdserver: role name is empty";
-  };
-  readonly roleNotFound: {
-    readonly code: 9;
-    readonly text: "etcdserver: role name not found";
-  };
-  readonly roleAlreadyExist: {
-    readonly code: 9;
-    readonly text: "etcdserver: role name already exists";
-  };
-  readonly roleNotGranted: {
-    readonly code: 9;
-    readonly text: "etcdserver: role is not granted to the user";
-  };
-  readonly adminUserEmpty: {
-    readonly code: 2;
-    readonly text: "auth: user name is empty";
-  };
-  readonly adminUserNotFound: {
-    readonly code: 2;
-    readonly text: "auth: user not found";
-  };
-  readonly adminInvalidToken: {
-    readonly code: 2;
-    readonly text: "auth: invalid auth token";
-  };
-  readonly adminPermissionDenied: {
-    readonly code: 2;
-    readonly text: "auth: permission denied";
-  };
-  readonly passwordForNoPasswordUser: {
-    readonly code: 2;
-    readonly text: "auth: authentication failed, password was given for no password user";
-  };
-  readonly sessionExpired: {
-    readonly code: 2;
-    readonly text: "mutex: session is expired";
-  };
-  readonly leaderFieldMissing: {
-    readonly code: 2;
-    readonly text: "\"leader\" field must be provided";
-  };
-  readonly electionNoLeader: {
-    readonly code: 2;
-    readonly text: "election: no leader";
-  };
-  readonly electionNotLeader: {
-    readonly code: 2;
-    readonly text: "election: not leader";
-  };
-  readonly unknownHealthService: {
-    readonly code: 5;
-    readonly text: "unknown service";
-  };
+  readonly emptyKey: ErrorRow;
+  readonly keyNotFound: ErrorRow;
+  readonly valueProvided: ErrorRow;
+  readonly leaseProvided: ErrorRow;
+  readonly tooManyOps: ErrorRow;
+  readonly duplicateKey: ErrorRow;
+  readonly invalidSortOption: ErrorRow;
+  readonly compacted: ErrorRow;
+  readonly futureRevision: ErrorRow;
+  readonly noSpace: ErrorRow;
+  readonly watchCanceled: ErrorRow;
+  readonly leaseNotFound: ErrorRow;
+  readonly leaseExist: ErrorRow;
+  readonly leaseTtlTooLarge: ErrorRow;
+  readonly notPrimaryLessor: ErrorRow;
+  readonly memberExist: ErrorRow;
+  readonly peerUrlExist: ErrorRow;
+  readonly memberNotEnoughStarted: ErrorRow;
+  readonly memberBadUrls: ErrorRow;
+  readonly memberNotFound: ErrorRow;
+  readonly memberNotLearner: ErrorRow;
+  readonly learnerNotReady: ErrorRow;
+  readonly tooManyLearners: ErrorRow;
+  readonly notSupportedForLearner: ErrorRow;
+  readonly badLeaderTransferee: ErrorRow;
+  readonly timeoutLeaderTransfer: ErrorRow;
+  readonly noLeader: ErrorRow;
+  readonly notLeader: ErrorRow;
+  readonly leaderChanged: ErrorRow;
+  readonly notCapable: ErrorRow;
+  readonly stopped: ErrorRow;
+  readonly unhealthy: ErrorRow;
+  readonly corrupt: ErrorRow;
+  readonly clusterIdMismatch: ErrorRow;
+  readonly invalidClientApiVersion: ErrorRow;
+  readonly requestTooLarge: ErrorRow;
+  readonly tooManyRequests: ErrorRow;
+  readonly proposalDropped: ErrorRow;
+  readonly timeout: ErrorRow;
+  readonly timeoutDueToLeaderFail: ErrorRow;
+  readonly timeoutDueToConnectionLost: ErrorRow;
+  readonly timeoutWaitAppliedIndex: ErrorRow;
+  readonly requestCancelled: ErrorRow;
+  readonly canceled: ErrorRow;
+  readonly deadlineExceeded: ErrorRow;
+  readonly contextCanceled: ErrorRow;
+  readonly contextDeadlineExceeded: ErrorRow;
+  readonly downgradeInProcess: ErrorRow;
+  readonly noInflightDowngrade: ErrorRow;
+  readonly invalidDowngradeTargetVersion: ErrorRow;
+  readonly wrongDowngradeVersionFormat: ErrorRow;
+  readonly clusterVersionUnavailable: ErrorRow;
+  readonly unknownMethod: ErrorRow;
+  readonly authNotEnabled: ErrorRow;
+  readonly authFailed: ErrorRow;
+  readonly authOldRevision: ErrorRow;
+  readonly invalidAuthToken: ErrorRow;
+  readonly invalidAuthManagement: ErrorRow;
+  readonly permissionDenied: ErrorRow;
+  readonly permissionNotGiven: ErrorRow;
+  readonly permissionNotGranted: ErrorRow;
+  readonly rootUserNotExist: ErrorRow;
+  readonly rootRoleNotExist: ErrorRow;
+  readonly userEmpty: ErrorRow;
+  readonly userNotFound: ErrorRow;
+  readonly userAlreadyExist: ErrorRow;
+  readonly roleEmpty: ErrorRow;
+  readonly roleNotFound: ErrorRow;
+  readonly roleAlreadyExist: ErrorRow;
+  readonly roleNotGranted: ErrorRow;
+  readonly adminUserEmpty: ErrorRow;
+  readonly adminUserNotFound: ErrorRow;
+  readonly adminInvalidToken: ErrorRow;
+  readonly adminPermissionDenied: ErrorRow;
+  readonly passwordForNoPasswordUser: ErrorRow;
+  readonly sessionExpired: ErrorRow;
+  readonly leaderFieldMissing: ErrorRow;
+  readonly electionNoLeader: ErrorRow;
+  readonly electionNotLeader: ErrorRow;
+  readonly unknownHealthService: ErrorRow;
 };
 type ErrorReason = keyof typeof errorTable;
 declare class ApiError extends Error {
@@ -2620,7 +2385,8 @@ interface DeadLetter<Value> {
 declare class Queue<Read, Written> {
   #private;
   constructor(store: Store<Read, Written>, options?: QueueOptions);
-  add(value: Written, options?: AddOptions): Promise<string>;
+  add<Id extends string | void = string>(value: Written, options?: AddOptions): Promise<Id>;
+  add(value: Written, options?: AddOptions): Promise<any>;
   take(options?: AcquireOptions): Promise<Task<Read>>;
   work(handler: (task: Task<Read>) => unknown, options?: WorkOptions): Promise<void>;
   count(limits?: Limits): Promise<QueueCounts>;
@@ -2863,6 +2629,8 @@ declare const optionTable: readonly (((FlagDefinition<"force-new-cluster", "bool
 }) | ((FlagDefinition<"auto-tls", "bool"> | FlagDefinition<"cert-file", "string"> | FlagDefinition<"cipher-suites", "strings"> | FlagDefinition<"client-cert-allowed-hostname", "set"> | FlagDefinition<"client-cert-auth", "bool"> | FlagDefinition<"client-cert-file", "string"> | FlagDefinition<"client-crl-file", "string"> | FlagDefinition<"client-key-file", "string"> | FlagDefinition<"cors", "origins"> | FlagDefinition<"host-whitelist", "set"> | FlagDefinition<"key-file", "string"> | FlagDefinition<"peer-auto-tls", "bool"> | FlagDefinition<"peer-cert-allowed-cn", "set"> | FlagDefinition<"peer-cert-allowed-hostname", "set"> | FlagDefinition<"peer-cert-file", "string"> | FlagDefinition<"peer-client-cert-auth", "bool"> | FlagDefinition<"peer-client-cert-file", "string"> | FlagDefinition<"peer-client-key-file", "string"> | FlagDefinition<"peer-crl-file", "string"> | FlagDefinition<"peer-key-file", "string"> | FlagDefinition<"peer-skip-client-san-verification", "bool"> | FlagDefinition<"peer-trusted-ca-file", "string"> | FlagDefinition<"self-signed-cert-validity", "uint"> | FlagDefinition<"tls-max-version", "string"> | FlagDefinition<"tls-min-version", "string"> | FlagDefinition<"trusted-ca-file", "string">) & {
   readonly group: HelpGroup;
 }) | ((FlagDefinition<"auto-defrag", "bool"> | FlagDefinition<"auto-disarm-nospace", "bool"> | FlagDefinition<"backend-batch-interval", "duration"> | FlagDefinition<"backend-batch-limit", "int"> | FlagDefinition<"backend-bbolt-freelist-type", "string"> | FlagDefinition<"data-dir", "string"> | FlagDefinition<"disk-reserve-bytes", "int64"> | FlagDefinition<"election-timeout", "uint"> | FlagDefinition<"grpc-keepalive-interval", "duration"> | FlagDefinition<"grpc-keepalive-min-time", "duration"> | FlagDefinition<"grpc-keepalive-timeout", "duration"> | FlagDefinition<"heartbeat-interval", "uint"> | FlagDefinition<"initial-election-tick-advance", "bool"> | FlagDefinition<"listen-client-http-urls", "urls"> | FlagDefinition<"listen-client-urls", "urls"> | FlagDefinition<"listen-peer-urls", "urls"> | FlagDefinition<"max-client-memory-bytes", "uint64"> | FlagDefinition<"max-concurrent-streams", "uint32"> | FlagDefinition<"max-request-bytes", "uint"> | FlagDefinition<"max-snapshots", "uint"> | FlagDefinition<"max-txn-ops", "uint"> | FlagDefinition<"max-unread-response-bytes", "uint64"> | FlagDefinition<"max-wals", "uint"> | FlagDefinition<"name", "string"> | FlagDefinition<"quota-backend-bytes", "int64"> | FlagDefinition<"quota-warnings", "bool"> | FlagDefinition<"raft-read-timeout", "duration"> | FlagDefinition<"raft-write-timeout", "duration"> | FlagDefinition<"snapshot-catchup-entries", "uint64"> | FlagDefinition<"snapshot-count", "uint64"> | FlagDefinition<"socket-reuse-address", "bool"> | FlagDefinition<"socket-reuse-port", "bool"> | FlagDefinition<"wal-dir", "string">) & {
+  readonly group: HelpGroup;
+}) | (FlagDefinition<"max-unread-answer-bytes", "uint64"> & {
   readonly group: HelpGroup;
 }))[];
 interface OptionOfKind {

@@ -60,6 +60,7 @@ const BREAKING = [
   '«class→interface» X {}',
 ]
 const COMPATIBLE = [
+  'interface XOptions { a?: string «→| number» }',
   'interface X { a: string; «→b?: number» }',
   'type X = "a" | "b" «→| "c"»',
   'type X = { kind: "a" } «→| { kind: "b" }»',

@@ -60,8 +60,9 @@ class Comparison {
         this.#types(checker.getDeclaredTypeOfSymbol(old), checker.getDeclaredTypeOfSymbol(now), use, path)
       return [
         ...(old.flags & Value ? this.#values(old, now, 'read', path) : []),
-        // A program can do both with a type that it can name.
-        ...(old.flags & Type ? [...declared('read'), ...declared('supply')] : []),
+        // A program can do both with a type that it can name. Options exist to be supplied, and may accept more.
+        ...(old.flags & Type ? declared('supply') : []),
+        ...(old.flags & Type && !path.endsWith('Options') ? declared('read') : []),
       ]
     })
   }
@@ -120,7 +121,8 @@ class Comparison {
     if (this.#expanding.filter((symbol) => symbol && symbol === old.getSymbol()).length >= NESTING_MAX)
       return []
     this.#expanding.push(old.getSymbol())
-    const breaks = this.#objects(old, now, hasFactory(old) ? 'read' : use, nameOf(old) ?? path)
+    const name = nameOf(old) === nameOf(now) ? nameOf(old) : undefined
+    const breaks = this.#objects(old, now, hasFactory(old) && hasFactory(now) ? 'read' : use, name ?? path)
     this.#expanding.pop()
     return breaks
   }

@@ -77,7 +77,7 @@ export interface Activity {
   /** The hottest first. */
   readonly prefixes: readonly HotPrefix[]
   // Some programs build an `Activity` without `keys`, and others read it without a check. No property allows both.
-  /** `keys`: the keys with at least 5% of a member's requests, the hottest first. `mergeActivity` always sets it. */
+  /** The keys with at least 5% of a member's requests, the hottest first. `mergeActivity` always sets it. */
   readonly [keys: `keys${string}`]: readonly HotKey[]
   /** Those that lag most first, then those with the most watchers. */
   readonly watchers: readonly WatchingClient[]
