@@ -2499,7 +2499,7 @@ interface ProbeOptions {
   readonly tls?: TlsOptions | undefined;
   readonly signal: AbortSignal;
 }
-declare function probeEndpoint(text: string, { tls, signal }: ProbeOptions): Promise<EndpointProblem | undefined>;
+declare function probeEndpoint(text: string, options: ProbeOptions): Promise<EndpointProblem | undefined>;
 type WithoutHosts<Options> = Options & ({
   readonly endpoints: {};
 } | Instead<{
