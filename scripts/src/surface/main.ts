@@ -3,9 +3,14 @@ import { ManualScope } from '@etcd-ts/testkit'
 import { recordDirectory, surfaceOfBuild, updateRecord } from './record.ts'
 
 const scope = new ManualScope()
-const surface = await surfaceOfBuild(scope).finally(() => scope.end())
-const breaks = updateRecord(recordDirectory, surface)
-if (breaks.length > 0) {
-  console.error(`This build breaks existing programs, so the record is unchanged:\n  ${breaks.join('\n  ')}`)
-  process.exitCode = 1
+try {
+  const breaks = updateRecord(recordDirectory, await surfaceOfBuild(scope))
+  if (breaks.length > 0) {
+    console.error(
+      `This build breaks existing programs, so the record is unchanged:\n  ${breaks.join('\n  ')}`,
+    )
+    process.exitCode = 1
+  }
+} finally {
+  await scope.end()
 }

@@ -98,10 +98,8 @@ for (const [program, skip] of [
       const bytes = readFileSync(join(server.dataDir, 'member', 'snap', 'db'))
       writeFileSync(join(directory, 'copy'), bytes)
       for (const input of ['copy', '--stdin < copy']) {
-        const { code, stdout, stderr } = await runTool(bash, `${utl} status ${input}`)
-        assert.match(stdout, /^\w+, 2, /)
-        assert.match(stderr, /a restore needs --skip-hash-check/)
-        assert.equal(code, 0)
+        assert.match(await runWell(bash, `${utl} status ${input} 2> log`), /^\w+, 2, /)
+        assert.match(readFileSync(join(directory, 'log'), 'utf8'), /a restore needs --skip-hash-check/)
       }
       writeFileSync(join(directory, 'half'), bytes.subarray(0, 512 * 1024))
       bytes[bytes.indexOf(value.slice(0, 20))]! ^= 1
