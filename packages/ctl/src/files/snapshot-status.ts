@@ -10,6 +10,7 @@ import {
   inspectDatabase,
 } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform/error-texts'
+import { exitSignals } from '@etcd-ts/platform/hangup'
 import { printBackupStatus } from '../backups/backup-directory.ts'
 import type { Invocation } from '../cli/command.ts'
 import type { FlagSpec } from '../cli/flags.ts'
@@ -50,7 +51,7 @@ async function withCopy(
   content: AsyncIterable<Uint8Array>,
   use: (path: string) => Promise<void>,
 ): Promise<void> {
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP']
+  const signals = exitSignals()
   const remove = (): void => {
     rmSync(directory, { recursive: true, force: true })
     process.off('exit', remove)
