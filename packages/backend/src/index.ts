@@ -38,10 +38,10 @@ export {
   isCorruptFile,
   isReportedCorruption,
 } from './error.ts'
-export { checkPages } from './lmdb-check.ts'
-export { type DataFile, type DataFileOptions, openDataFile } from './lmdb-reader.ts'
-export { type LmdbBackendOptions, openLmdbBackend } from './lmdb-store.ts'
+export { checkPages } from './lmdb/check.ts'
+export { type DataFile, type DataFileOptions, openDataFile } from './lmdb/reader.ts'
+export { type LmdbBackendOptions, openLmdbBackend } from './lmdb/store.ts'
 export { REMOVED, type RowBatch } from './row-batch.ts'
 export { rowBytes } from './row-bytes.ts'
 export type { RowStore, StoreReader, StoreReplacement, StoreSnapshot } from './row-store.ts'
-export { LOST_BYTES_MAX, type Loss, type Patches, findLosses, patchFor, readGaps } from './lmdb-salvage.ts'
+export { LOST_BYTES_MAX, type Loss, type Patches, findLosses, patchFor, readGaps } from './lmdb/salvage.ts'

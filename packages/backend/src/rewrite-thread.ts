@@ -5,9 +5,9 @@ import { copyAccess, messageOf } from '@etcd-ts/platform'
 import type { ImportOptions, ImportProgress, Imported } from './bbolt/import.ts'
 import { type SentError, fromSent } from './thread-messages.ts'
 import { BackendError, isCorruptFile } from './error.ts'
-import { lockFileOf, syncPath, temporaryFileOf } from './lmdb-file.ts'
-import { openBuckets } from './lmdb-rows.ts'
-import type { Patches } from './lmdb-salvage.ts'
+import { lockFileOf, syncPath, temporaryFileOf } from './lmdb/file.ts'
+import { openBuckets } from './lmdb/rows.ts'
+import type { Patches } from './lmdb/salvage.ts'
 import { startAddonThread } from './addon-thread.ts'
 
 export interface RewriteTask {

@@ -2,8 +2,8 @@ import { basename, dirname, join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { BulkFile, type Disk } from '@etcd-ts/platform'
 import { INDEX_ROW, decodeCounter } from './consistent-index.ts'
-import { DataFileBuilder } from './lmdb-builder.ts'
-import { FILE_MODE, checkRoom } from './lmdb-file.ts'
+import { DataFileBuilder } from './lmdb/builder.ts'
+import { FILE_MODE, checkRoom } from './lmdb/file.ts'
 import { RowDecoder, invalidStream } from './row-stream.ts'
 
 const INDEX_KEY = Buffer.from(INDEX_ROW)

@@ -13,7 +13,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemClock, systemDisk } from '@etcd-ts/platform'
-import { openLmdbBackend } from '../lmdb-store.ts'
+import { openLmdbBackend } from '../lmdb/store.ts'
 import { importBbolt } from '../rewrite-thread.ts'
 
 const ROWS = Number(process.argv[2] ?? 1_000_000)

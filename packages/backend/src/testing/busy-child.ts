@@ -1,6 +1,6 @@
 // Commits to the data file in its argument without a pause, until it is killed or its parent exits.
 import { systemClock } from '@etcd-ts/platform'
-import { openLmdbBackend } from '../lmdb-store.ts'
+import { openLmdbBackend } from '../lmdb/store.ts'
 
 const ROWS = 30_000
 

@@ -1,4 +1,4 @@
-// Run by lmdb-crash.test.ts: writes to the backend at argv[2] until it is killed. argv[3] selects the mode.
+// Run by lmdb/crash.test.ts: writes to the backend at argv[2] until it is killed. argv[3] selects the mode.
 //
 // After step i, the backend has the rows `key`/j for i - WINDOW < j <= i, each with a value derived from j, and
 // `meta`/at = i, which the commit hook writes. The process prints the step of each acknowledged commit.
@@ -7,7 +7,7 @@ import { appendFileSync, rmSync, writeFileSync } from 'node:fs'
 import { systemClock } from '@etcd-ts/platform'
 import type { DefragmentStep } from '../backend.ts'
 import { importBbolt } from '../rewrite-thread.ts'
-import { openLmdbBackend } from '../lmdb-store.ts'
+import { openLmdbBackend } from '../lmdb/store.ts'
 import { AT, WINDOW, rowKey, rowValue, stepOf } from './crash-state.ts'
 
 type InstallStep = 'importing' | 'imported' | 'opened' | 'swapped' | 'installed'

@@ -1,4 +1,4 @@
-// The state that crash-child.ts writes and lmdb-crash.test.ts checks.
+// The state that crash-child.ts writes and lmdb/crash.test.ts checks.
 import assert from 'node:assert/strict'
 import type { RowReader } from '../backend.ts'
 

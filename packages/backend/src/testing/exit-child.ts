@@ -4,7 +4,7 @@ import { systemClock } from '@etcd-ts/platform'
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { importBbolt } from '../rewrite-thread.ts'
 import { openCloser } from '../closer-thread.ts'
-import { openLmdbBackend } from '../lmdb-store.ts'
+import { openLmdbBackend } from '../lmdb/store.ts'
 
 const [path = '', kind = '', delayMs = '0'] = process.argv.slice(2)
 

@@ -13,9 +13,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
-import type { Backend } from './backend.ts'
-import { BackendError } from './error.ts'
-import { openLmdbBackend } from './lmdb-store.ts'
+import type { Backend } from '../backend.ts'
+import { BackendError } from '../error.ts'
+import { openLmdbBackend } from './store.ts'
 
 const isReason =
   (reason: string) =>

@@ -1,11 +1,11 @@
 /**
  * Writes a new, densely packed data file from rows in key order, without LMDB, whose every `put` is a native call and a
- * lookup. `lmdb-pages.ts` and `lmdb-file.ts` describe the pages. Children precede their parents in the file.
+ * lookup. `lmdb/pages.ts` and `lmdb/file.ts` describe the pages. Children precede their parents in the file.
  */
-import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
-import { CHECKSUM_BYTES, checksumAt, emptyDigests, encodeDigests } from './checksums.ts'
-import { compareBytes } from './key-order.ts'
-import { DIGESTS_KEY, PAGE_BYTES, encodeMetaPage, tableKey } from './lmdb-file.ts'
+import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
+import { CHECKSUM_BYTES, checksumAt, emptyDigests, encodeDigests } from '../checksums.ts'
+import { compareBytes } from '../key-order.ts'
+import { DIGESTS_KEY, PAGE_BYTES, encodeMetaPage, tableKey } from './file.ts'
 import {
   Flag,
   HEADER_BYTES,
@@ -20,7 +20,7 @@ import {
   TRANSACTION_AT,
   nodeAt,
   uint16,
-} from './lmdb-pages.ts'
+} from './pages.ts'
 
 /** The file looks as if this transaction had written all of it. */
 const TRANSACTION = 2

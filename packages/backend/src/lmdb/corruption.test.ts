@@ -7,14 +7,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
-import type { Backend, DatabaseExport } from './backend.ts'
-import { isReportedCorruption } from './error.ts'
-import { checkPages } from './lmdb-check.ts'
-import { PAGE_BYTES, tableName } from './lmdb-file.ts'
-import { OFFSETS_END_AT, nodeAt } from './lmdb-pages.ts'
-import { openDataFile } from './lmdb-reader.ts'
-import { openLmdbBackend } from './lmdb-store.ts'
-import { rebuildDataFile } from './rewrite-thread.ts'
+import type { Backend, DatabaseExport } from '../backend.ts'
+import { isReportedCorruption } from '../error.ts'
+import { checkPages } from './check.ts'
+import { PAGE_BYTES, tableName } from './file.ts'
+import { OFFSETS_END_AT, nodeAt } from './pages.ts'
+import { openDataFile } from './reader.ts'
+import { openLmdbBackend } from './store.ts'
+import { rebuildDataFile } from '../rewrite-thread.ts'
 
 const ROWS = 200
 
@@ -166,7 +166,7 @@ void test('a corrupt row does not hide a missing one', async (t) => {
 
 void test('a file that another process writes to is not taken for corrupt', async (t) => {
   const path = newPath(t)
-  const child = fork(new URL('./testing/busy-child.js', import.meta.url), [path], { execArgv: [] })
+  const child = fork(new URL('../testing/busy-child.js', import.meta.url), [path], { execArgv: [] })
   const exited = once(child, 'exit')
   try {
     await once(child, 'message')

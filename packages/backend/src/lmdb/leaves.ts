@@ -1,4 +1,4 @@
-/** Navigates the B-tree of a table in a data file. `lmdb-pages.ts` describes the pages. */
+/** Navigates the B-tree of a table in a data file. `lmdb/pages.ts` describes the pages. */
 import {
   NODE_HEADER_BYTES,
   type PageFile,
@@ -7,7 +7,7 @@ import {
   type Subtree,
   nodeAt,
   uint16,
-} from './lmdb-pages.ts'
+} from './pages.ts'
 
 /** A verified copy of a branch page. */
 export class Branch {

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { systemClock, systemDisk } from '@etcd-ts/platform'
-import { type Backend, KEY_BYTES_MAX } from './backend.ts'
-import { DataFileBuilder } from './lmdb-builder.ts'
-import { checkPages } from './lmdb-check.ts'
-import { openLmdbBackend } from './lmdb-store.ts'
-import { seeded } from './testing/seeded.ts'
+import { type Backend, KEY_BYTES_MAX } from '../backend.ts'
+import { DataFileBuilder } from './builder.ts'
+import { checkPages } from './check.ts'
+import { openLmdbBackend } from './store.ts'
+import { seeded } from '../testing/seeded.ts'
 
 type Rows = [key: Buffer, value: Buffer][]
 

@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { systemClock } from '@etcd-ts/platform'
-import type { RowReader } from './backend.ts'
-import { openDataFile } from './lmdb-reader.ts'
-import { openLmdbBackend } from './lmdb-store.ts'
+import type { RowReader } from '../backend.ts'
+import { openDataFile } from './reader.ts'
+import { openLmdbBackend } from './store.ts'
 
 function directory(t: TestContext): string {
   const dir = mkdtempSync(join(tmpdir(), 'etcd-ts-live-'))
@@ -22,7 +22,7 @@ function directory(t: TestContext): string {
 function writer(path: string, work: string): string[] {
   const script = `
     import { systemClock } from '${import.meta.resolve('@etcd-ts/platform')}'
-    import { openLmdbBackend } from '${import.meta.resolve('./lmdb-store.js')}'
+    import { openLmdbBackend } from '${import.meta.resolve('./store.js')}'
     const backend = openLmdbBackend({ path: process.argv[1], clock: systemClock, isSynced: false })
     const put = (from, to) => {
       for (let i = from; i < to; i++) backend.put('key', Buffer.from('k' + i), Buffer.alloc(200))
@@ -101,7 +101,7 @@ void test('a reader keeps pages from being reused until its process is killed', 
   try {
     await growthOfRewrites()
     const script = `
-      import { openDataFile } from '${import.meta.resolve('./lmdb-reader.js')}'
+      import { openDataFile } from '${import.meta.resolve('./reader.js')}'
       globalThis.cursor = openDataFile(process.argv[1]).allRows('key')
       console.log('open')
       process.stdin.resume()`

@@ -1,13 +1,13 @@
 /** Verifies a data file before LMDB may map it. */
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { statSync } from 'node:fs'
-import { type Bucket, bucketNames } from './buckets.ts'
-import type { BackendError } from './error.ts'
-import type { compareBytes } from './key-order.ts'
-import { Leaves } from './lmdb-leaves.ts'
-import { Flag, PageFile } from './lmdb-pages.ts'
-import { PagedBuckets, PagedRows } from './lmdb-rows.ts'
-import { UNFINISHED } from './unfinished-change.ts'
+import { type Bucket, bucketNames } from '../buckets.ts'
+import type { BackendError } from '../error.ts'
+import type { compareBytes } from '../key-order.ts'
+import { Leaves } from './leaves.ts'
+import { Flag, PageFile } from './pages.ts'
+import { PagedBuckets, PagedRows } from './rows.ts'
+import { UNFINISHED } from '../unfinished-change.ts'
 
 /** LMDB's flag for keys that are little-endian integers. */
 const INTEGER_KEYS = 8

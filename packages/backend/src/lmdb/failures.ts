@@ -3,7 +3,7 @@ import { constants } from 'node:os'
 import { setImmediate } from 'node:timers'
 import type { RootDatabase } from 'lmdb'
 import { isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
-import { corruptFile } from './error.ts'
+import { corruptFile } from '../error.ts'
 
 const { EDQUOT, EIO, ENOSPC } = constants.errno
 /** Small enough that `unlink` frees it immediately. */

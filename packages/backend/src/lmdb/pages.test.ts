@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
-import { BackendError } from './error.ts'
-import { openLmdbBackend } from './lmdb-store.ts'
-import { checkPages } from './lmdb-check.ts'
+import { BackendError } from '../error.ts'
+import { openLmdbBackend } from './store.ts'
+import { checkPages } from './check.ts'
 
 const PAGE_BYTES = 4096
 

@@ -5,7 +5,7 @@
 // oxlint-disable-next-line no-restricted-imports -- these files describe the process, not a disk
 import { readFileSync } from 'node:fs'
 import { processLimit } from '@etcd-ts/platform'
-import { BackendError } from './error.ts'
+import { BackendError } from '../error.ts'
 
 const MIB = 1024 * 1024
 const MAP_BYTES_MAX = 2 ** 40

@@ -7,12 +7,12 @@ import { createInterface } from 'node:readline'
 import { after, before, describe, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { systemClock } from '@etcd-ts/platform'
-import type { Backend, DefragmentStep } from './backend.ts'
-import { checkState } from './testing/crash-state.ts'
-import { openLmdbBackend } from './lmdb-store.ts'
-import { inCi } from './testing/in-ci.ts'
+import type { Backend, DefragmentStep } from '../backend.ts'
+import { checkState } from '../testing/crash-state.ts'
+import { openLmdbBackend } from './store.ts'
+import { inCi } from '../testing/in-ci.ts'
 
-const child = fileURLToPath(new URL('./testing/crash-child.js', import.meta.url))
+const child = fileURLToPath(new URL('../testing/crash-child.js', import.meta.url))
 const kills = inCi ? 12 : 2
 const steps: readonly DefragmentStep[] = ['copied', 'synced', 'opened', 'renamed', 'finished']
 

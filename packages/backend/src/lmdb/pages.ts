@@ -12,9 +12,9 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { type Borrowed, errorCode } from '@etcd-ts/platform'
-import { type BackendError, type CorruptRow, corruptFile } from './error.ts'
-import { type Head, newestHead } from './lmdb-file.ts'
-import { compareBytes } from './key-order.ts'
+import { type BackendError, type CorruptRow, corruptFile } from '../error.ts'
+import { type Head, newestHead } from './file.ts'
+import { compareBytes } from '../key-order.ts'
 
 export const HEADER_BYTES = 24
 export const NODE_HEADER_BYTES = 8

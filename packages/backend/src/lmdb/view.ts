@@ -4,14 +4,14 @@
  */
 import type { Transaction } from 'lmdb'
 import { type Borrowed, endLoan } from '@etcd-ts/platform'
-import type { RowCursor, RowVisitor } from './backend.ts'
-import { type Bucket, bucketIndex } from './buckets.ts'
-import { CHECKSUM_BYTES, type Digest, checksumOf, decodeDigests } from './checksums.ts'
-import { type BackendError, type CorruptRow, corruptRow, isCorruptFile } from './error.ts'
-import { DIGESTS_KEY, tableKey } from './lmdb-file.ts'
-import { PageFile, TABLE_BYTES } from './lmdb-pages.ts'
-import { NO_TABLE, PagedRows } from './lmdb-rows.ts'
-import type { Table } from './lmdb-writing.ts'
+import type { RowCursor, RowVisitor } from '../backend.ts'
+import { type Bucket, bucketIndex } from '../buckets.ts'
+import { CHECKSUM_BYTES, type Digest, checksumOf, decodeDigests } from '../checksums.ts'
+import { type BackendError, type CorruptRow, corruptRow, isCorruptFile } from '../error.ts'
+import { DIGESTS_KEY, tableKey } from './file.ts'
+import { PageFile, TABLE_BYTES } from './pages.ts'
+import { NO_TABLE, PagedRows } from './rows.ts'
+import type { Table } from './writing.ts'
 
 /**
  * The buckets whose rows are overwritten, and read again while a member runs. A stale row has a valid checksum, so a

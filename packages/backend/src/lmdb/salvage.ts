@@ -3,11 +3,11 @@
  * The digests of the first file prove that the rows are the lost ones, so it does not matter what state the other has.
  */
 import type { Task } from '@etcd-ts/platform'
-import type { Row } from './backend.ts'
-import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
-import { Digest, checksumOf } from './checksums.ts'
-import { type PagedBuckets, type PagedRows, openBuckets } from './lmdb-rows.ts'
-import { compareRows } from './long-keys.ts'
+import type { Row } from '../backend.ts'
+import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
+import { Digest, checksumOf } from '../checksums.ts'
+import { type PagedBuckets, type PagedRows, openBuckets } from './rows.ts'
+import { compareRows } from '../long-keys.ts'
 
 const NO_KEY = new Uint8Array(0)
 const ROWS_PER_STEP = 256

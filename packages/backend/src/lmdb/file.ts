@@ -28,8 +28,8 @@ import {
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { type Disk, copyAccess, errorCode, isDiskFull } from '@etcd-ts/platform'
-import type { Bucket } from './buckets.ts'
-import { BackendError, corruptFile } from './error.ts'
+import type { Bucket } from '../buckets.ts'
+import { BackendError, corruptFile } from '../error.ts'
 
 const BBOLT_MAGIC = 0xed0cdaed
 const BBOLT_MAGIC_AT = 16

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
-import { openLmdbBackend } from './lmdb-store.ts'
-import { capacityOf, chooseMapBytes, largestGap } from './lmdb-map.ts'
+import { openLmdbBackend } from './store.ts'
+import { capacityOf, chooseMapBytes, largestGap } from './map.ts'
 
 const GIB = 2 ** 30
 

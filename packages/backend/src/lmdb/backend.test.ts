@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { backendSuite } from './testing/backend-suite.ts'
-import { importBbolt } from './rewrite-thread.ts'
-import { openLmdbBackend } from './lmdb-store.ts'
+import { backendSuite } from '../testing/backend-suite.ts'
+import { importBbolt } from '../rewrite-thread.ts'
+import { openLmdbBackend } from './store.ts'
 
 backendSuite('LMDB backend', () => {
   const folder = mkdtempSync(join(tmpdir(), 'etcd-ts-backend-'))

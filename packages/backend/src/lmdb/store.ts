@@ -10,18 +10,18 @@ import type {
   ExportOptions,
   RowCursor,
   RowVisitor,
-} from './backend.ts'
-import { type Bucket, bucketNames } from './buckets.ts'
-import { BufferedBackend, type BufferedBackendOptions } from './buffered-backend.ts'
-import { type Closer, openCloser } from './closer-thread.ts'
-import { ExportThread } from './export-thread.ts'
-import { type Digest, encodeDigests } from './checksums.ts'
-import { BackendError, isCorruptFile } from './error.ts'
-import { checkPages } from './lmdb-check.ts'
-import { commitFailure, isCorruption, probeRoom, transactionEnd, trueCause } from './lmdb-failures.ts'
-import { capacityOf, chooseMapBytes } from './lmdb-map.ts'
-import { LmdbFile } from './lmdb-open.ts'
-import { RowWriter } from './lmdb-writing.ts'
+} from '../backend.ts'
+import { type Bucket, bucketNames } from '../buckets.ts'
+import { BufferedBackend, type BufferedBackendOptions } from '../buffered-backend.ts'
+import { type Closer, openCloser } from '../closer-thread.ts'
+import { ExportThread } from '../export-thread.ts'
+import { type Digest, encodeDigests } from '../checksums.ts'
+import { BackendError, isCorruptFile } from '../error.ts'
+import { checkPages } from './check.ts'
+import { commitFailure, isCorruption, probeRoom, transactionEnd, trueCause } from './failures.ts'
+import { capacityOf, chooseMapBytes } from './map.ts'
+import { LmdbFile } from './open.ts'
+import { RowWriter } from './writing.ts'
 import {
   lockFileOf,
   newestHead,
@@ -30,10 +30,10 @@ import {
   syncPath,
   syncPathNow,
   temporaryFileOf,
-} from './lmdb-file.ts'
-import { rewriteRows } from './rewrite-thread.ts'
-import { type PendingRow, REMOVED, type RowBatch } from './row-batch.ts'
-import { PAGE_OVERHEAD_MAX, type RowStore, type StoreReplacement, type StoreSnapshot } from './row-store.ts'
+} from './file.ts'
+import { rewriteRows } from '../rewrite-thread.ts'
+import { type PendingRow, REMOVED, type RowBatch } from '../row-batch.ts'
+import { PAGE_OVERHEAD_MAX, type RowStore, type StoreReplacement, type StoreSnapshot } from '../row-store.ts'
 
 /** Approximate upper bound on the page bytes that one row dirties, excluding the row itself. */
 const PAGE_BYTES_PER_ROW = 8 * 1024

@@ -2,8 +2,8 @@
  * Estimates how densely a table's leaves are filled. LMDB merges a leaf with its neighbor only when it is less than a
  * quarter full, so after a compaction most of the reclaimable space can be inside pages that are still in use.
  */
-import type { Bucket } from './buckets.ts'
-import { Branch } from './lmdb-leaves.ts'
+import type { Bucket } from '../buckets.ts'
+import { Branch } from './leaves.ts'
 import {
   Flag,
   type PageFile,
@@ -13,8 +13,8 @@ import {
   OFFSETS_END_AT,
   nodeAt,
   uint16,
-} from './lmdb-pages.ts'
-import { openBuckets } from './lmdb-rows.ts'
+} from './pages.ts'
+import { openBuckets } from './rows.ts'
 
 /** Approximate sample size, independent of the size of the table. */
 const SAMPLED_LEAVES = 128

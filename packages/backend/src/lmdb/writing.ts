@@ -1,6 +1,6 @@
 import type { Database } from 'lmdb'
-import { CHECKSUM_BYTES, checksumAt } from './checksums.ts'
-import { type PendingRow, REMOVED } from './row-batch.ts'
+import { CHECKSUM_BYTES, checksumAt } from '../checksums.ts'
+import { type PendingRow, REMOVED } from '../row-batch.ts'
 
 /** Keys and values are raw bytes, read without decoding or copying. */
 export type Table = Database<Uint8Array, Uint8Array>

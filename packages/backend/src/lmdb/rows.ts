@@ -3,14 +3,14 @@
  * verifies nothing, and costs a native call and several allocations per row.
  */
 import { type Borrowed, endLoan } from '@etcd-ts/platform'
-import type { RowCursor, RowVisitor } from './backend.ts'
-import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
-import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from './checksums.ts'
-import { type BackendError, corruptRow, isCorruptFile } from './error.ts'
-import { compareBytes } from './key-order.ts'
-import { hasIntactRows } from './leaf-checksums.ts'
-import { DIGESTS_KEY, tableKey } from './lmdb-file.ts'
-import { Leaves } from './lmdb-leaves.ts'
+import type { RowCursor, RowVisitor } from '../backend.ts'
+import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
+import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from '../checksums.ts'
+import { type BackendError, corruptRow, isCorruptFile } from '../error.ts'
+import { compareBytes } from '../key-order.ts'
+import { hasIntactRows } from '../leaf-checksums.ts'
+import { DIGESTS_KEY, tableKey } from './file.ts'
+import { Leaves } from './leaves.ts'
 import {
   Flag,
   HEADER_BYTES,
@@ -20,8 +20,8 @@ import {
   TABLE_BYTES,
   nodeAt,
   uint16,
-} from './lmdb-pages.ts'
-import type { StoreReader } from './row-store.ts'
+} from './pages.ts'
+import type { StoreReader } from '../row-store.ts'
 
 /** Beyond this many corrupt rows and pages, a table is given up. */
 const SALVAGE_ERRORS_MAX = 10_000
