@@ -23,6 +23,7 @@ export { releaseMemoryPeriodically, releaseMemorySoon } from './runtime/release-
 export { BulkFile } from './bulk-file.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
 export { messageOf, systemTexts } from './error-texts.ts'
+export { type Network, systemNetwork } from './network.ts'
 export { workerWithoutPreloads } from './preloads.ts'
 export { anonymousBytes, memoryLimitBytes, processLimit } from './process-limit.ts'
 export { type Random, systemRandom } from './random.ts'

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import type { Clock } from '@etcd-ts/platform/clock'
 import type { ReadQuota } from './read-quota.ts'
 import type { ReadTurns } from './read-turns.ts'
 import type { ResponseBudget } from './response-budget.ts'
@@ -11,6 +12,7 @@ const OVERDRAFT = 9 / 8
 
 /** The `MemoryBudget`, as its accounts see it. */
 interface SharedBudget {
+  readonly clock: Clock
   readonly limitBytes: number
   readonly responses: ResponseBudget
   readonly contention: Contention

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { underlyingSocket } from '@etcd-ts/platform/sockets'
+import { type Clock, systemClock } from '@etcd-ts/platform/clock'
 import { Account } from './account.ts'
 import { ReadQuota } from './read-quota.ts'
 import { ReadTurns } from './read-turns.ts'
@@ -32,8 +33,9 @@ export class MemoryBudget {
   /** The part of the budget for unsent responses: at most half. */
   readonly responses: ResponseBudget
   readonly contention = new Contention()
-  readonly reads = new ReadQuota()
-  readonly turns = new ReadTurns()
+  readonly reads: ReadQuota
+  readonly turns: ReadTurns
+  readonly clock: Clock
   usedBytes = 0
   /** How often a connection was made to give up memory. */
   evictions = 0
@@ -50,9 +52,12 @@ export class MemoryBudget {
   #isRelieving = false
 
   /** @param responseBytesMax lowers the part for unsent responses */
-  constructor(limitBytes: number, responseBytesMax = Infinity) {
+  constructor(limitBytes: number, responseBytesMax = Infinity, clock = systemClock) {
+    this.clock = clock
+    this.reads = new ReadQuota(clock)
+    this.turns = new ReadTurns(clock)
     this.limitBytes = limitBytes
-    this.responses = new ResponseBudget(Math.min(responseBytesMax, limitBytes / 2))
+    this.responses = new ResponseBudget(Math.min(responseBytesMax, limitBytes / 2), clock)
   }
 
   /** The account of a connection. It is opened on first use, and closes with the socket. */

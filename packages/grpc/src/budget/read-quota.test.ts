@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
 import { readBorrowed } from '@etcd-ts/platform/sockets'
+import { systemClock } from '@etcd-ts/platform/clock'
 import { testCertificate, testKey } from '../testing/certificate.ts'
 import { ReadQuota } from './read-quota.ts'
 
@@ -58,7 +59,7 @@ for (const [kind, options] of Object.entries({
 })) {
   void test(`${kind}: sockets beyond the quota wait for their turn, and all get one`, async (t) => {
     const links = await openLinks(t, SOCKETS, options)
-    const quota = new ReadQuota()
+    const quota = new ReadQuota(systemClock)
     for (const { socket } of links) quota.spend(socket, BEYOND_QUOTA_BYTES)
     const iterations = await Promise.all(links.map((link) => link.send()))
     assert.ok(iterations.at(-1)! >= 4, `read after ${iterations.at(-1)} iterations`)
@@ -67,7 +68,7 @@ for (const [kind, options] of Object.entries({
 
 void test('an upload in small TLS records counts too', async (t) => {
   const links = await openLinks(t, SOCKETS)
-  const quota = new ReadQuota()
+  const quota = new ReadQuota(systemClock)
   for (const { socket } of links)
     for (let bytes = 0; bytes < BEYOND_QUOTA_BYTES; bytes += 8000) quota.spend(socket, 8000)
   const iterations = await links.at(-1)!.send()
@@ -76,7 +77,7 @@ void test('an upload in small TLS records counts too', async (t) => {
 
 void test('a socket that is stopped many times takes one place in the queue', async (t) => {
   const [busy, other] = (await openLinks(t, 2)) as [Link, Link]
-  const quota = new ReadQuota()
+  const quota = new ReadQuota(systemClock)
   for (let i = 0; i < 100_000; i++) quota.spend(busy.socket, BEYOND_QUOTA_BYTES)
   quota.spend(other.socket, BEYOND_QUOTA_BYTES)
   const [otherIterations, busyIterations] = await Promise.all([other.send(), busy.send()])
@@ -85,7 +86,7 @@ void test('a socket that is stopped many times takes one place in the queue', as
 
 void test('its turn does not resume a socket that the protocol has paused', async (t) => {
   const [paused, other] = (await openLinks(t, 2, { isBorrowed: true })) as [Link, Link]
-  const quota = new ReadQuota()
+  const quota = new ReadQuota(systemClock)
   for (const { socket } of [paused, other]) quota.spend(socket, BEYOND_QUOTA_BYTES)
   const { bytesRead } = paused.socket.pause()
   const sent = paused.send()

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { resumeReading, stopReading } from '@etcd-ts/platform/sockets'
+import type { Clock } from '@etcd-ts/platform/clock'
 
 /** Bulk input that all connections together may read per event-loop iteration. */
 const ITERATION_BYTES_MAX = 4 * 1024 * 1024
@@ -18,6 +19,11 @@ export class ReadQuota {
   readonly #stopped = new Set<Socket>()
   #lastSocket: Socket | undefined
   #uncountedBytes = 0
+  readonly #clock: Clock
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
 
   /** Counts a read. Beyond the quota, the socket is not read again until its turn comes. */
   spend(socket: Socket, bytes: number): void {
@@ -32,7 +38,7 @@ export class ReadQuota {
     }
     if (this.#isRefillScheduled) return
     this.#isRefillScheduled = true
-    setImmediate(this.#refill)
+    this.#clock.soon(this.#refill)
   }
 
   readonly #refill = (): void => {
@@ -44,6 +50,6 @@ export class ReadQuota {
       resumeReading(socket)
     }
     this.#isRefillScheduled = this.#stopped.size > 0
-    if (this.#isRefillScheduled) setImmediate(this.#refill)
+    if (this.#isRefillScheduled) this.#clock.soon(this.#refill)
   }
 }

@@ -1,3 +1,5 @@
+import type { Clock } from '@etcd-ts/platform/clock'
+
 /**
  * How long connections may handle their input in one event-loop iteration: once for new reads, and once for those that
  * have waited. Waiting costs a copy and two system calls, so this is more than a thousand small requests need.
@@ -16,11 +18,16 @@ export class ReadTurns {
   #isScheduled = false
   /** In the order of their turns. */
   readonly #waiting: (() => void)[] = []
+  readonly #clock: Clock
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
 
   /**
    * Counts a read.
    *
-   * @param nowMs on the clock of `performance.now`
+   * @param nowMs monotonic time
    * @returns whether it may be handled now. Otherwise its connection must `wait`
    */
   admits(nowMs: number): boolean {
@@ -40,7 +47,7 @@ export class ReadTurns {
   #schedule(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
-    setImmediate(this.#endIteration)
+    this.#clock.soon(this.#endIteration)
   }
 
   readonly #endIteration = (): void => {
@@ -51,10 +58,10 @@ export class ReadTurns {
     // A connection that waits again gets its next turn in a later iteration.
     const count = waiting.length
     if (count === 0) return
-    const endMs = performance.now() + ITERATION_MS
+    const endMs = this.#clock.monotonicMs() + ITERATION_MS
     let served = 0
     do waiting[served++]!()
-    while (served < count && performance.now() < endMs)
+    while (served < count && this.#clock.monotonicMs() < endMs)
     waiting.splice(0, served)
     if (waiting.length > 0) this.#schedule()
   }

@@ -1,3 +1,5 @@
+import { type Clock, systemClock } from '@etcd-ts/platform/clock'
+
 /** The receiving side of a response, as the budget sees it. */
 export interface ResponseReader {
   /** Identifies the connection that the call shares with others. Compared by reference only. */
@@ -40,8 +42,10 @@ export class ResponseBudget {
   #waiters: Waiter[] = []
   #isPollScheduled = false
   #isAdmitScheduled = false
+  readonly #clock: Clock
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, clock = systemClock) {
+    this.#clock = clock
     this.#bytesMax = bytesMax
   }
 
@@ -74,7 +78,7 @@ export class ResponseBudget {
    */
   reserve(reader: ResponseReader, bytes: number, isWanted: () => boolean): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#waiters.push({ reader, bytes, isWanted, sinceMs: performance.now(), resolve })
+      this.#waiters.push({ reader, bytes, isWanted, sinceMs: this.#clock.monotonicMs(), resolve })
       if (this.#waiters.length === 1) this.#admit() // otherwise a poll is already scheduled
     })
   }
@@ -89,7 +93,7 @@ export class ResponseBudget {
     // Batched: scanning all waiters on every release would be quadratic when many callers disconnect together.
     if (this.#waiters.length === 0 || this.#isAdmitScheduled) return
     this.#isAdmitScheduled = true
-    setImmediate(() => {
+    this.#clock.soon(() => {
       this.#isAdmitScheduled = false
       this.#admit()
     })
@@ -116,7 +120,7 @@ export class ResponseBudget {
   }
 
   #admit(): void {
-    const nowMs = performance.now()
+    const nowMs = this.#clock.monotonicMs()
     const waiting = this.#waiters
     this.#waiters = []
     // Hundreds may wait for a minute, so sort only when at least one can be admitted.
@@ -134,9 +138,9 @@ export class ResponseBudget {
     this.isContended = this.#waiters.some(({ reader }) => reader.isReading)
     if (this.#waiters.length === 0 || this.#isPollScheduled) return
     this.#isPollScheduled = true
-    setTimeout(() => {
+    this.#clock.setTimer(POLL_INTERVAL_MS, () => {
       this.#isPollScheduled = false
       this.#admit()
-    }, POLL_INTERVAL_MS).unref()
+    })
   }
 }

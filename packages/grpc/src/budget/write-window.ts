@@ -1,4 +1,5 @@
 import { Fifo } from '@etcd-ts/platform/fifo'
+import type { Clock } from '@etcd-ts/platform/clock'
 
 /** Other clients count as active for this long after a request. */
 const ACTIVE_MS = 10_000
@@ -26,7 +27,7 @@ export class Contention {
   #earlierLatencyMs = 0
   #periodEndMs = 0
 
-  /** @param nowMs on the clock of `performance.now` */
+  /** @param nowMs monotonic time */
   requested(account: object, nowMs: number): void {
     if (account !== this.#last && this.#last !== undefined) this.#switchedAtMs = nowMs
     this.#last = account
@@ -50,7 +51,7 @@ export class Contention {
 }
 
 interface WindowOwner {
-  readonly budget: { readonly contention: Contention; readonly limitBytes: number }
+  readonly budget: { readonly contention: Contention; readonly limitBytes: number; readonly clock: Clock }
   charge(bytes: number): void
 }
 
@@ -104,7 +105,7 @@ export class WriteWindow {
     this.#bytes -= bytes
     if (this.#waiting.size === 0 || this.#isAdmitScheduled) return
     this.#isAdmitScheduled = true
-    setImmediate(() => this.#admit())
+    this.#account.budget.clock.soon(() => this.#admit())
   }
 
   #admit(): void {
@@ -117,6 +118,6 @@ export class WriteWindow {
       this.#account.charge(-WAITING_BYTES)
       this.#waiting.shift()!.onTurn()
     }
-    setImmediate(() => this.#admit())
+    this.#account.budget.clock.soon(() => this.#admit())
   }
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { systemClock } from '@etcd-ts/platform/clock'
 import { DeadlineWheel, type DeadlineItem } from './deadline-wheel.ts'
 
 class Item implements DeadlineItem {
@@ -27,7 +28,7 @@ const alive = setInterval(() => undefined, 1000)
 test.after(() => clearInterval(alive))
 
 void test('deadlines come in order, none early, whatever the order of adding', async () => {
-  const wheel = new DeadlineWheel()
+  const wheel = new DeadlineWheel(systemClock)
   const items = [60, 5, 120, 30, 5, 0, -20].map((ms) => new Item(ms))
   for (const item of items) wheel.add(item)
   const times = await Promise.all(items.map((item) => item.fired))
@@ -35,7 +36,7 @@ void test('deadlines come in order, none early, whatever the order of adding', a
 })
 
 void test('a removed deadline does not come, and its neighbours do', async () => {
-  const wheel = new DeadlineWheel()
+  const wheel = new DeadlineWheel(systemClock)
   const items = [20, 20, 20].map((ms) => new Item(ms))
   const sameSlot = items[0]!.deadlineAtMs
   for (const item of items) {
@@ -51,7 +52,7 @@ void test('a removed deadline does not come, and its neighbours do', async () =>
 })
 
 void test('a deadline more than one revolution away does not fire early', async () => {
-  const wheel = new DeadlineWheel()
+  const wheel = new DeadlineWheel(systemClock)
   const far = new Item(24 * 60 * 60 * 1000)
   const near = new Item(20)
   // The same slot as the near item, many revolutions later.
@@ -66,7 +67,7 @@ void test('a deadline more than one revolution away does not fire early', async 
 })
 
 void test('a handler may remove other items: each one that is already due still fires exactly once', async () => {
-  const wheel = new DeadlineWheel()
+  const wheel = new DeadlineWheel(systemClock)
   const due = [10, 10, 10].map((ms) => new Item(ms))
   const atMs = due[0]!.deadlineAtMs
   for (const item of due) item.deadlineAtMs = atMs

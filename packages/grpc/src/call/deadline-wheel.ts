@@ -1,10 +1,12 @@
+import type { Clock, Timer } from '@etcd-ts/platform/clock'
+
 /** The wheel's resolution. A deadline is rounded up to it, so it never fires early. */
 const SLOT_MS = 10
 const SLOT_COUNT = 1024
 
 /** An item with a deadline. Only the wheel may modify the links and the slot. */
 export interface DeadlineItem {
-  /** On the `performance.now()` clock. */
+  /** In the monotonic time of the wheel's clock. */
   deadlineAtMs: number
   deadlineNext: DeadlineItem | undefined
   deadlinePrevious: DeadlineItem | undefined
@@ -24,11 +26,16 @@ export class DeadlineWheel {
   )
   #size = 0
   #tick = 0
-  #timer: NodeJS.Timeout | undefined
+  #timer: Timer | undefined
   #timerTick = Infinity
+  readonly #clock: Clock
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
 
   add(item: DeadlineItem): void {
-    const nowTick = Math.floor(performance.now() / SLOT_MS)
+    const nowTick = Math.floor(this.#clock.monotonicMs() / SLOT_MS)
     if (this.#size === 0) this.#tick = nowTick
     const tick = Math.max(Math.ceil(item.deadlineAtMs / SLOT_MS), this.#tick)
     const slot = tick % SLOT_COUNT
@@ -57,16 +64,16 @@ export class DeadlineWheel {
 
   #wakeAt(tick: number): void {
     if (tick >= this.#timerTick) return
-    clearTimeout(this.#timer)
+    this.#timer?.cancel()
     this.#timerTick = tick
-    const delayMs = Math.max(1, tick * SLOT_MS - performance.now())
-    this.#timer = setTimeout(() => this.#advance(), delayMs).unref()
+    const delayMs = Math.max(1, tick * SLOT_MS - this.#clock.monotonicMs())
+    this.#timer = this.#clock.setTimer(delayMs, () => this.#advance())
   }
 
   #advance(): void {
     this.#timer = undefined
     this.#timerTick = Infinity
-    const nowMs = performance.now()
+    const nowMs = this.#clock.monotonicMs()
     const last = Math.min(Math.floor(nowMs / SLOT_MS), this.#tick + SLOT_COUNT - 1)
     const due: DeadlineItem[] = []
     for (; this.#tick <= last; this.#tick++) this.#collect(this.#slots[this.#tick % SLOT_COUNT], nowMs, due)

@@ -58,7 +58,8 @@ export class ClientCall extends MessageStream implements CallStream {
     this.path = path
     this.options = options
     this.#listener = listener
-    this.deadlineAtMs = options.deadlineMs === undefined ? Infinity : performance.now() + options.deadlineMs
+    this.deadlineAtMs =
+      options.deadlineMs === undefined ? Infinity : this.connection.clock.monotonicMs() + options.deadlineMs
     if (options.signal !== undefined) {
       this.#onAbort = () => this.cancel()
       options.signal.addEventListener('abort', this.#onAbort, { once: true })
@@ -199,7 +200,7 @@ export class ClientCall extends MessageStream implements CallStream {
   onReset(code: number, byPeer: boolean): void {
     const refused = byPeer && code === ErrorCode.RefusedStream
     // A Go server cancels the stream at the call's deadline, which may be before the timer here has fired.
-    const isTimeout = code === ErrorCode.Cancel && performance.now() >= this.deadlineAtMs
+    const isTimeout = code === ErrorCode.Cancel && this.connection.clock.monotonicMs() >= this.deadlineAtMs
     this.#end(isTimeout ? DEADLINE_EXCEEDED : resetStatus(code), MetadataList.empty, refused)
   }
 

@@ -12,19 +12,16 @@ import { HpackDecoder } from '../http2/hpack/decoder.ts'
 import { fieldBytesMax, HpackEncoder, writePlainField, writeSecretField } from '../http2/hpack/encoder.ts'
 import { FIELD_OVERHEAD_BYTES } from '../http2/hpack/header-field.ts'
 import { isTls } from '../http2/is-tls.ts'
-import type { Limits } from '../http2/limits.ts'
-import type { KeepaliveProbe } from '../http2/liveness.ts'
+import type { ConnectionSettings } from '../http2/connection.ts'
 import type { Stream } from '../http2/stream.ts'
 import { dialErrorMessage, handshakeFailed, lostMessage } from './dial-error.ts'
 
-export interface ClientSettings {
+export interface ClientSettings extends ConnectionSettings {
   readonly authority: string
   readonly userAgent: string
-  readonly limits: Limits
   readonly deadlines: DeadlineWheel
   readonly receiveBytesMax: number
   readonly sendBytesMax: number
-  readonly probe: KeepaliveProbe | undefined
   receivedBytes: number
   /** The status with which the server last ended a call, unless it has sent a message since. */
   lastStatus: Status | undefined
@@ -84,7 +81,7 @@ export class ClientConnection extends FramedConnection<CallStream> {
   protected readonly withholdsWindow = false
 
   constructor(socket: Socket, settings: ClientSettings) {
-    super(socket, settings.limits, false, settings.probe)
+    super(socket, settings, false)
     this.settings = settings
     this.#scheme = isTls(socket) ? 'https' : 'http'
     this.#decoder = new HpackDecoder(settings.limits.headerListBytesMax)
@@ -150,7 +147,12 @@ export class ClientConnection extends FramedConnection<CallStream> {
     let at = this.#writeFixedFields(call.path)
     const out = this.#scratch
     if (call.deadlineAtMs !== Infinity)
-      at = writePlainField(out, at, 'grpc-timeout', encodeTimeout(call.deadlineAtMs - performance.now()))
+      at = writePlainField(
+        out,
+        at,
+        'grpc-timeout',
+        encodeTimeout(call.deadlineAtMs - this.clock.monotonicMs()),
+      )
     if (metadata === undefined) return at
     for (const [name, value] of metadata.entries())
       at = secretNames.has(name)

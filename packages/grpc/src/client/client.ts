@@ -1,5 +1,6 @@
 /** The gRPC client: one server, one connection, no retries. */
 import type { Socket } from 'node:net'
+import { type Clock, systemClock } from '@etcd-ts/platform/clock'
 import { DeadlineWheel } from '../call/deadline-wheel.ts'
 import { GrpcError } from '../call/grpc-error.ts'
 import { MetadataList } from '../call/metadata.ts'
@@ -11,6 +12,7 @@ import {
   RECEIVE_MESSAGE_BYTES_MAX,
   SEND_MESSAGE_BYTES_MAX,
 } from '../http2/limits.ts'
+import { perClock } from '../http2/per-clock.ts'
 import { Sweeper } from '../http2/sweeper.ts'
 import { type CallListener, ClientCall } from './client-call.ts'
 import { ClientConnection, type ClientSettings, type OpenCall } from './client-connection.ts'
@@ -43,6 +45,7 @@ export interface GrpcClientOptions {
   readonly replaceFullConnection?: boolean
   /** Overrides for `clientLimits`. */
   readonly limits?: Partial<Limits>
+  readonly clock?: Clock
 }
 
 /** A streaming call. Set the handlers synchronously after opening it. */
@@ -70,7 +73,7 @@ export interface ClientStream {
 const USER_AGENT = 'grpc-node-etcd-ts'
 
 /** Shared by all clients, so that the process has a single deadline timer. */
-const deadlines = new DeadlineWheel()
+const deadlinesOf = perClock(DeadlineWheel)
 
 /**
  * Calls one server over one connection, which is opened on demand and reopened by the first call after a failure. The
@@ -86,16 +89,17 @@ export class GrpcClient {
   #readyWaiters: { resolve: () => void; reject: (error: GrpcError) => void }[] = []
 
   constructor(options: GrpcClientOptions) {
-    const { keepalive } = options
+    const { keepalive, clock = systemClock } = options
     const limits = { ...clientLimits, ...options.limits }
     this.#connect = options.connect
     this.#replacesFull = options.replaceFullConnection ?? false
-    this.#sweeper = new Sweeper(limits.sweepIntervalMs)
+    this.#sweeper = new Sweeper(limits.sweepIntervalMs, clock)
     this.#settings = {
       authority: options.authority,
       userAgent: options.userAgent ?? USER_AGENT,
       limits,
-      deadlines,
+      clock,
+      deadlines: deadlinesOf(clock),
       receiveBytesMax: options.maxRecvMessageBytes ?? RECEIVE_MESSAGE_BYTES_MAX,
       sendBytesMax: options.maxSendMessageBytes ?? SEND_MESSAGE_BYTES_MAX,
       probe:

@@ -11,6 +11,7 @@
  */
 import type { Socket } from 'node:net'
 import { AscendingMap } from '@etcd-ts/platform/ascending-map'
+import type { Clock } from '@etcd-ts/platform/clock'
 import type { Account } from '../budget/account.ts'
 import { AssemblyBudget } from './assembly-budget.ts'
 import type { BufferPool } from './buffer-pool.ts'
@@ -34,10 +35,17 @@ const closeReasons = {
   stalled: 'the peer has stopped reading',
 } as const
 
+export interface ConnectionSettings {
+  readonly limits: Limits
+  readonly clock: Clock
+  readonly probe: KeepaliveProbe | undefined
+}
+
 /** `fail` raises a connection error and `resetStream` a stream error, with the scopes and codes of RFC 9113, 5.4. */
 export abstract class Connection<S extends Stream = Stream> implements Sweepable {
   readonly socket: Socket
   readonly limits: Limits
+  readonly clock: Clock
   /** Is charged with all that the connection buffers. Undefined in a client. */
   readonly account: Account | undefined
   readonly output: Output
@@ -64,16 +72,17 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
   #lastStream: S | undefined
   #lingerUntilMs = 0
 
-  constructor(socket: Socket, limits: Limits, probe: KeepaliveProbe | undefined, account?: Account) {
+  constructor(socket: Socket, { limits, clock, probe }: ConnectionSettings, account?: Account) {
     this.socket = socket
     this.limits = limits
+    this.clock = clock
     this.account = account
     this.receiveWindow = limits.connectionWindowBytes
-    this.liveness = new Liveness(limits, probe)
-    this.guard = new FloodGuard(limits)
+    this.liveness = new Liveness(limits, probe, clock.monotonicMs())
+    this.guard = new FloodGuard(limits, clock)
     this.assembly = new AssemblyBudget(limits.grantBytesMax)
     this.output = new Output(socket, isTls(socket), account)
-    this.sender = new Sender(this.output, limits, this.guard, account)
+    this.sender = new Sender(this.output, limits, this.guard, account, clock)
     socket.setNoDelay(true)
     socket.setKeepAlive(true, limits.tcpKeepAliveMs)
     socket.on('end', () => this.lost('EOF'))
@@ -192,7 +201,7 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
    */
   protected finish(reason: string): void {
     if (this.closed) return
-    this.#lingerUntilMs = performance.now() + this.limits.goAwayLingerMs
+    this.#lingerUntilMs = this.clock.monotonicMs() + this.limits.goAwayLingerMs
     this.output.flush()
     this.lost(reason)
     this.socket.resume()

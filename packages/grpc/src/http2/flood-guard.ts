@@ -1,3 +1,4 @@
+import type { Clock } from '@etcd-ts/platform/clock'
 import { FloodCredit, type Limits } from './limits.ts'
 
 /**
@@ -11,13 +12,18 @@ export class FloodGuard {
   readonly rapidResets: Balance
   responseFrames = 0
 
-  constructor(limits: Limits) {
+  constructor(limits: Limits, clock: Clock) {
     // All streams may close together, and the frames that the peer sends in reaction arrive only after the last has
     // closed. The bucket must be able to hold the credit for all of them.
     const creditPerStream = FloodCredit.call + FloodCredit.responseFrame + FloodCredit.earlyEnd
     const earnedMax = limits.floodCreditMax + limits.streamsMax * creditPerStream
-    this.frames = new Balance(limits.floodCreditMax, limits.floodCreditPerSecond, earnedMax)
-    this.rapidResets = new Balance(limits.rapidResetsMax, limits.rapidResetsPerSecond, limits.rapidResetsMax)
+    this.frames = new Balance(clock, limits.floodCreditMax, limits.floodCreditPerSecond, earnedMax)
+    this.rapidResets = new Balance(
+      clock,
+      limits.rapidResetsMax,
+      limits.rapidResetsPerSecond,
+      limits.rapidResetsMax,
+    )
   }
 
   /** Called for every response frame. */
@@ -34,14 +40,17 @@ export class Balance {
   readonly #perSecond: number
   readonly #earnedMax: number
   #credit: number
-  #refilledAtMs = performance.now()
+  #refilledAtMs: number
+  readonly #clock: Clock
 
   /** `refillMax` is the initial credit and caps refilling by time. `earnedMax` caps `earn`. */
-  constructor(refillMax: number, perSecond: number, earnedMax: number) {
+  constructor(clock: Clock, refillMax: number, perSecond: number, earnedMax: number) {
     this.#refillMax = refillMax
     this.#perSecond = perSecond
     this.#earnedMax = earnedMax
     this.#credit = refillMax
+    this.#clock = clock
+    this.#refilledAtMs = clock.monotonicMs()
   }
 
   earn(credit: number): void {
@@ -55,7 +64,7 @@ export class Balance {
   }
 
   #refill(): boolean {
-    const nowMs = performance.now()
+    const nowMs = this.#clock.monotonicMs()
     const earned = ((nowMs - this.#refilledAtMs) / 1000) * this.#perSecond
     this.#credit = Math.min(this.#refillMax, this.#credit + Math.floor(earned))
     this.#refilledAtMs = nowMs

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { Account } from '../budget/account.ts'
 import { readBorrowed } from '@etcd-ts/platform/sockets'
 import { BufferPool } from './buffer-pool.ts'
-import { Connection } from './connection.ts'
+import { Connection, type ConnectionSettings } from './connection.ts'
 import {
   PING_BYTES,
   type SettingPair,
@@ -27,8 +27,7 @@ import {
 } from './frames.ts'
 import { HeaderAssembler } from './header-assembler.ts'
 import { HpackError } from './hpack/decoder.ts'
-import { FloodCost, type Limits, RAPID_RESET_MS, TINY_DATA_BYTES } from './limits.ts'
-import type { KeepaliveProbe } from './liveness.ts'
+import { FloodCost, RAPID_RESET_MS, TINY_DATA_BYTES } from './limits.ts'
 import { MESSAGE_PREFIX_BYTES } from './sender.ts'
 import type { Stream } from './stream.ts'
 
@@ -75,16 +74,10 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   #inputBytes = 0
   #owesBdpAck = false
 
-  constructor(
-    socket: Socket,
-    limits: Limits,
-    isServer: boolean,
-    probe: KeepaliveProbe | undefined,
-    account?: Account,
-  ) {
-    super(socket, limits, probe, account)
+  constructor(socket: Socket, settings: ConnectionSettings, isServer: boolean, account?: Account) {
+    super(socket, settings, account)
     this.#isServer = isServer
-    this.#headers = new HeaderAssembler(limits)
+    this.#headers = new HeaderAssembler(this.limits)
     this.buffers = isServer ? serverBuffers : clientBuffers
     this.#reader = new FrameReader(this, isServer)
     this.output.onDrain = () => this.#onDrain()
@@ -143,7 +136,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   protected onBytes(chunk: Buffer, hasWaited: boolean): void {
     if (this.closed) return
     this.liveness.hasRead = true
-    this.readAtMs = Math.floor(performance.now())
+    this.readAtMs = Math.floor(this.clock.monotonicMs())
     // A TLS socket delivers the records that it has already decrypted, even while it is paused.
     if (this.#unread !== undefined) this.#unread = Buffer.concat([this.#unread, chunk])
     else {

@@ -18,14 +18,15 @@ export class Liveness {
   hasRead = false
   readonly #limits: Limits
   readonly #probe: KeepaliveProbe | undefined
-  readonly #openedAtMs = performance.now()
-  #readAtMs = this.#openedAtMs
+  readonly #openedAtMs: number
+  #readAtMs: number
   #pingSentAtMs = 0
   /** Total bytes that the kernel had accepted at the last check that saw progress or an empty buffer. */
   #takenBytes = 0
-  #takenAtMs = this.#openedAtMs
+  #takenAtMs: number
 
-  constructor(limits: Limits, probe: KeepaliveProbe | undefined) {
+  constructor(limits: Limits, probe: KeepaliveProbe | undefined, nowMs: number) {
+    this.#openedAtMs = this.#readAtMs = this.#takenAtMs = nowMs
     this.#limits = limits
     this.#probe = probe
   }

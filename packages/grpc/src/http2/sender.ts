@@ -1,3 +1,4 @@
+import type { Clock } from '@etcd-ts/platform/clock'
 import type { Account } from '../budget/account.ts'
 import { BufferPool } from './buffer-pool.ts'
 import { Fifo } from '@etcd-ts/platform/fifo'
@@ -15,7 +16,7 @@ import {
 import type { Limits } from './limits.ts'
 import type { Output } from './output.ts'
 import { PendingOutput, type Stream } from './stream.ts'
-import { writeQuota } from './write-quota.ts'
+import { type WriteQuota, writeQuotaOf } from './write-quota.ts'
 
 /** The prefix of a gRPC Length-Prefixed-Message: a Compressed-Flag byte and a four-byte big-endian length. */
 export const MESSAGE_PREFIX_BYTES = 5
@@ -49,10 +50,14 @@ export class Sender {
   readonly #account: Account | undefined
   readonly #limits: Limits
   readonly #guard: FloodGuard
+  readonly #clock: Clock
+  readonly #quota: WriteQuota
   readonly #ready = new Fifo<Stream>()
   #pumping = false
 
-  constructor(output: Output, limits: Limits, guard: FloodGuard, account: Account | undefined) {
+  constructor(output: Output, limits: Limits, guard: FloodGuard, account: Account | undefined, clock: Clock) {
+    this.#clock = clock
+    this.#quota = writeQuotaOf(clock)
     this.output = output
     this.#account = account
     this.#limits = limits
@@ -229,6 +234,7 @@ export class Sender {
   #expect(stream: Stream, messageBytes: number): void {
     if (stream.pending !== undefined) return
     stream.pending = new PendingOutput()
+    stream.pending.movedAtMs = this.#clock.monotonicMs()
     stream.pending.isOversized = this.#account?.isOversized(messageBytes) === true
   }
 
@@ -365,7 +371,7 @@ export class Sender {
   #pumpAll(): void {
     const { output } = this
     while (this.window > 0 && !output.blocked) {
-      if (this.#ready.size === 0 || writeQuota.isExhausted(this)) return
+      if (this.#ready.size === 0 || this.#quota.isExhausted(this)) return
       const stream = this.#ready.shift()!
       stream.queued = false
       const { pending } = stream
@@ -413,9 +419,9 @@ export class Sender {
     if (used > 0) chunks.splice(0, used)
     output.at = at
     pending.bytes -= count
-    pending.movedAtMs = performance.now()
+    pending.movedAtMs = this.#clock.monotonicMs()
     this.#count(pending, -count, -used)
-    writeQuota.spend(count)
+    this.#quota.spend(count)
     this.window -= count
     stream.sendWindow -= count
     this.#guard.earn()

@@ -1,5 +1,6 @@
 /** Distinguishes HTTP/2, HTTP/1.1 and TLS on one port. */
 import type { Socket } from 'node:net'
+import { type Clock, systemClock } from '@etcd-ts/platform/clock'
 import { FRAME_HEADER_BYTES, Flag, FrameType, PREFACE } from './frames.ts'
 import { HpackDecoder } from './hpack/decoder.ts'
 
@@ -22,9 +23,9 @@ const TLS_HANDSHAKE = 0x16
  * that closes, fails or times out first is destroyed. The listener should set `allowHalfOpen`, which node:http
  * requires.
  */
-export function sniff(socket: Socket, handlers: SniffHandlers): void {
+export function sniff(socket: Socket, handlers: SniffHandlers, clock: Clock = systemClock): void {
   let seen: Buffer | undefined
-  const timer = setTimeout(() => socket.destroy(), handlers.timeoutMs).unref()
+  const timer = clock.setTimer(handlers.timeoutMs, () => socket.destroy())
   const onGone = (): void => {
     socket.destroy()
   }
@@ -33,7 +34,7 @@ export function sniff(socket: Socket, handlers: SniffHandlers): void {
     const length = Math.min(seen.length, PREFACE.length)
     const matches = PREFACE.compare(seen, 0, length, 0, length) === 0
     if (matches && length < PREFACE.length) return
-    clearTimeout(timer)
+    timer.cancel()
     socket.pause()
     socket.off('data', onData)
     socket.off('end', onGone)
@@ -50,7 +51,7 @@ export function sniff(socket: Socket, handlers: SniffHandlers): void {
     // node:http needs the socket to be flowing.
     socket.resume()
   }
-  const onClose = (): void => clearTimeout(timer)
+  const onClose = (): void => timer.cancel()
   socket.on('data', onData)
   socket.on('end', onGone)
   socket.on('error', onGone)

@@ -24,7 +24,7 @@ export class PendingOutput {
   /** `write` has returned false, so `onDrain` must be called. */
   awaited = false
   /** When bytes were last sent. The stall timeout counts from here. */
-  movedAtMs = performance.now()
+  movedAtMs = 0
 }
 
 /** An HTTP/2 stream (RFC 9113, 5.1). The connection removes it once both of its directions have closed. */
@@ -47,7 +47,7 @@ export abstract class Stream {
   queued = false
   /** Remaining bytes of the declared `content-length`, or -1 if there is none. */
   contentLeft = -1
-  /** Server only: when the request was read, in whole milliseconds of `performance.now`. */
+  /** Server only: when the request was read, in whole milliseconds of monotonic time. */
   openedAtMs = 0
   /** Server only: the memory that the stream has charged to its connection's account, apart from `pending`. */
   heldBytes = 0

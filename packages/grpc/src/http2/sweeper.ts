@@ -1,3 +1,5 @@
+import type { Clock, Timer } from '@etcd-ts/platform/clock'
+
 export interface Sweepable {
   sweep(nowMs: number): void
 }
@@ -9,28 +11,37 @@ export interface Sweepable {
 export class Sweeper {
   readonly #intervalMs: number
   readonly #items = new Set<Sweepable>()
-  #timer: NodeJS.Timeout | undefined
+  readonly #clock: Clock
+  #timer: Timer | undefined
 
-  constructor(intervalMs: number) {
+  constructor(intervalMs: number, clock: Clock) {
+    this.#clock = clock
     this.#intervalMs = intervalMs
   }
 
   add(item: Sweepable): void {
     this.#items.add(item)
-    // setImmediate runs after the I/O poll. A process that was suspended must read its sockets before it declares a
-    // peer dead.
-    this.#timer ??= setInterval(() => setImmediate(() => this.#sweep()), this.#intervalMs).unref()
+    this.#timer ??= this.#arm()
+  }
+
+  #arm(): Timer {
+    return this.#clock.setTimer(this.#intervalMs, () => {
+      this.#timer = this.#arm()
+      // `soon` runs after the I/O poll. A process that was suspended must read its sockets before it declares a
+      // peer dead.
+      this.#clock.soon(() => this.#sweep())
+    })
   }
 
   delete(item: Sweepable): void {
     this.#items.delete(item)
     if (this.#items.size > 0) return
-    clearInterval(this.#timer)
+    this.#timer?.cancel()
     this.#timer = undefined
   }
 
   #sweep(): void {
-    const nowMs = performance.now()
+    const nowMs = this.#clock.monotonicMs()
     for (const item of this.#items) item.sweep(nowMs)
   }
 }

@@ -1,3 +1,6 @@
+import type { Clock } from '@etcd-ts/platform/clock'
+import { perClock } from './per-clock.ts'
+
 /** Buffered response bytes that all connections together may send per event-loop iteration. */
 const ITERATION_BYTES_MAX = 512 * 1024
 
@@ -9,10 +12,15 @@ interface Pump {
  * Bounds the time that one event-loop iteration spends on writing buffered responses. The kernel accepts megabytes at
  * a time for a fast reader, and copying them would delay every other request.
  */
-class WriteQuota {
+export class WriteQuota {
   #leftBytes = ITERATION_BYTES_MAX
   #isRefillScheduled = false
   readonly #waiting = new Set<Pump>()
+  readonly #clock: Clock
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
 
   /** Whether this iteration's quota is used up. If so, `pump` is called in the next iteration. */
   isExhausted(pump: Pump): boolean {
@@ -25,7 +33,7 @@ class WriteQuota {
     this.#leftBytes -= bytes
     if (this.#isRefillScheduled) return
     this.#isRefillScheduled = true
-    setImmediate(this.#refill)
+    this.#clock.soon(this.#refill)
   }
 
   readonly #refill = (): void => {
@@ -37,4 +45,4 @@ class WriteQuota {
   }
 }
 
-export const writeQuota = new WriteQuota()
+export const writeQuotaOf = perClock(WriteQuota)

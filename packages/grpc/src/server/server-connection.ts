@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import type { Clock } from '@etcd-ts/platform/clock'
 import type { Account } from '../budget/account.ts'
 import type { MemoryBudget } from '../budget/memory-budget.ts'
 import { writeGoAway, writePing } from '../http2/control-frames.ts'
@@ -19,6 +20,7 @@ import { type CallHost, ServerStream } from './server-stream.ts'
 export interface ServerHost extends CallHost {
   readonly methods: MethodTable
   readonly limits: Limits
+  readonly clock: Clock
   readonly budget: MemoryBudget
   /** SETTINGS_MAX_CONCURRENT_STREAMS, or Infinity. */
   readonly concurrentStreamsMax: number
@@ -71,7 +73,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   protected lastProcessedId = 0
 
   constructor(socket: Socket, host: ServerHost) {
-    super(socket, host.limits, true, host.probe, host.budget.accountOf(socket))
+    super(socket, host, true, host.budget.accountOf(socket))
     this.host = host
     this.account.evictCalls = (bytes) => this.#guard(() => this.#evictCalls(bytes))
     this.sender.onReleased = () => this.#resumeSoon()
@@ -282,7 +284,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   #resumeSoon(): void {
     if (this.#isResumeScheduled || !this.#mayResume) return
     this.#isResumeScheduled = true
-    setImmediate(() => {
+    this.clock.soon(() => {
       this.#isResumeScheduled = false
       this.#guard(() => this.#resumeHeld())
     })
@@ -319,7 +321,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   /** grpc-go's policy: a ping that arrives too early is a strike, and any response frame clears the strikes. */
   protected onPing(): void {
-    const nowMs = performance.now()
+    const nowMs = this.clock.monotonicMs()
     const { pingPolicy } = this.host
     const sinceMs = nowMs - this.#lastPingAtMs
     this.#lastPingAtMs = nowMs

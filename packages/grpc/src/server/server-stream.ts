@@ -95,13 +95,13 @@ export class ServerStream
       connection.host.receiveBytesMax,
     )
     this.#entry = entry
-    this.#startedMs = connection.host.onCallEnded === undefined ? 0 : performance.now()
+    this.#startedMs = connection.host.onCallEnded === undefined ? 0 : connection.clock.monotonicMs()
     if (entry.class === 'spared') this.spare()
     this.path = head.path
     this.metadata = head.metadata
     this.encoding = head.encoding
     this.contentLeft = head.contentLength
-    this.deadlineAtMs = head.timeoutMs < 0 ? Infinity : performance.now() + head.timeoutMs
+    this.deadlineAtMs = head.timeoutMs < 0 ? Infinity : connection.clock.monotonicMs() + head.timeoutMs
   }
 
   get account(): Account {
@@ -114,7 +114,7 @@ export class ServerStream
 
   remainingMs(): number | undefined {
     if (this.deadlineAtMs === Infinity) return undefined
-    return Math.max(0, this.deadlineAtMs - performance.now())
+    return Math.max(0, this.deadlineAtMs - this.connection.clock.monotonicMs())
   }
 
   get bufferedBytes(): number {
@@ -380,7 +380,10 @@ export class ServerStream
     this.connection.host.deadlines.remove(this)
     this.#entry.countEnd(code)
     this.onEnded?.(code)
-    this.connection.host.onCallEnded?.(this.#entry.path, performance.now() - this.#startedMs)
+    this.connection.host.onCallEnded?.(
+      this.#entry.path,
+      this.connection.clock.monotonicMs() - this.#startedMs,
+    )
     this.dropMessages()
     this.#takeWaiting()
     if (this.#startedBytes >= 0 && this.#entry.class === 'write')

@@ -1,6 +1,7 @@
 /** The gRPC server. It does not listen: the caller accepts connections and passes them to `handle`. */
 import type { Socket } from 'node:net'
 import { Barrier } from '@etcd-ts/platform/barrier'
+import type { Clock } from '@etcd-ts/platform/clock'
 import { MemoryBudget } from '../budget/memory-budget.ts'
 import { DeadlineWheel } from '../call/deadline-wheel.ts'
 import { statusOf } from '../call/grpc-error.ts'
@@ -42,7 +43,7 @@ export interface GrpcServerOptions {
   readonly keepalive?: ServerKeepalive
   /** Handles non-gRPC requests. By default they get HTTP status 415. */
   readonly onRequest?: ((stream: HttpStream) => void) | undefined
-  /** Bounds the memory that clients hold; several servers may share one. Default: unlimited. */
+  /** Bounds the memory that clients hold, and has the server's clock; several servers may share one. Default: unlimited. */
   readonly budget?: MemoryBudget
   /** Default: `other` for all methods. */
   readonly classOf?: (path: string) => MethodClass
@@ -68,7 +69,8 @@ export interface GrpcServerStats {
 class Host implements ServerHost {
   readonly methods: MethodTable
   readonly limits: Limits
-  readonly deadlines = new DeadlineWheel()
+  readonly clock: Clock
+  readonly deadlines: DeadlineWheel
   readonly receiveBytesMax: number
   readonly sendBytesMax: number
   readonly concurrentStreamsMax: number
@@ -103,6 +105,8 @@ class Host implements ServerHost {
     this.onRequest = options.onRequest
     this.onCallEnded = options.onCallEnded
     this.budget = options.budget ?? new MemoryBudget(Infinity)
+    this.clock = this.budget.clock
+    this.deadlines = new DeadlineWheel(this.clock)
     this.barrier = options.barrier ?? new Barrier(console.error)
     this.statusOf = options.statusOf ?? statusOf
     this.forget = forget
@@ -118,7 +122,7 @@ export class GrpcServer {
 
   constructor(options: GrpcServerOptions) {
     this.#host = new Host(options, (connection) => this.#forget(connection))
-    this.#sweeper = new Sweeper(this.#host.limits.sweepIntervalMs)
+    this.#sweeper = new Sweeper(this.#host.limits.sweepIntervalMs, this.#host.clock)
   }
 
   /**
@@ -158,9 +162,9 @@ export class GrpcServer {
         return
       }
       for (const connection of this.#connections) connection.drain()
-      setTimeout(() => {
+      this.#host.clock.setTimer(graceMs, () => {
         for (const connection of this.#connections) connection.socket.destroy()
-      }, graceMs).unref()
+      })
     })
     return this.#closing
   }

@@ -1,3 +1,4 @@
+import type { Network } from '@etcd-ts/platform'
 import { during } from '../bootstrap/start-failure.ts'
 import {
   type EndpointUrl,
@@ -25,7 +26,11 @@ export interface Listeners {
  *
  * @throws Error with etcd's message if an address cannot be bound
  */
-export async function openListeners(config: ServerConfig, source: TlsSource): Promise<Listeners> {
+export async function openListeners(
+  config: ServerConfig,
+  source: TlsSource,
+  network: Network,
+): Promise<Listeners> {
   const opened: Listener[] = []
   const clientTls = clientsUseTls(config) ? during('tls', () => clientListenerTls(config, source)) : undefined
   const peerTls = during('tls', () => peerListenerTls(config, source))
@@ -43,6 +48,7 @@ export async function openListeners(config: ServerConfig, source: TlsSource): Pr
       if (twin !== undefined && isSecure(url)) continue
       const listener = await Listener.open(url, tls, {
         ...options,
+        network,
         others,
         reusePort,
         alsoTls: twin !== undefined,

@@ -84,6 +84,7 @@ export class MemberServers {
       this.#gateway = new JsonGateway(member.services, {
         maxConcurrentCalls: config.maxConcurrentStreams,
         maxRequestMessageBytes: messageBytesMax(config),
+        clock: member.parts.budget.clock,
         scheduler,
         barrier,
         metrics: this.#metrics.grpc,

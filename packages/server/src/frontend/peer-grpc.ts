@@ -1,5 +1,5 @@
 import { GrpcClient } from '@etcd-ts/grpc'
-import type { Clock } from '@etcd-ts/platform'
+import type { Clock, Network } from '@etcd-ts/platform'
 import type { AutoPorts } from '../auto-start/auto-ports.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { TlsSource } from '../listen/tls-source.ts'
@@ -14,21 +14,23 @@ import {
 
 const DIAL_TIMEOUT_MS = 2000
 
-interface Network extends Pick<DialLimits, 'dialled'> {
+interface DialerParts extends Pick<DialLimits, 'dialled'> {
+  readonly network: Network
   readonly tls: PeerTls | undefined
   readonly source: TlsSource
   readonly clock: Clock
 }
 
-/** Implements `AutoPorts.connect` on the real network. */
+/** Implements `AutoPorts.connect`. */
 export function grpcDialer(
   config: ServerConfig,
-  { tls, source, clock, dialled }: Network,
+  { tls, source, clock, dialled, network }: DialerParts,
 ): AutoPorts['connect'] {
   const limits = {
     connectTimeoutMs: DIAL_TIMEOUT_MS,
     handshakeTimeoutMs: HANDSHAKE_TIMEOUT_MS,
     dialled,
+    network,
     protocols: ['h2'],
   }
   let clientTls: PeerTls | undefined
@@ -37,6 +39,7 @@ export function grpcDialer(
     if (address === undefined) throw new Error(`invalid URL: ${url}`)
     const settings = kind === 'peer' ? tls : (clientTls ??= clientTlsOf(config, source))
     return new GrpcClient({
+      clock: network.clock,
       authority: address.authority,
       connect: () => dialPeer(address, settings, limits, clock),
     })

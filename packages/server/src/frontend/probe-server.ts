@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { GrpcServer, isTls, peekRequest } from '@etcd-ts/grpc'
+import { GrpcServer, MemoryBudget, isTls, peekRequest } from '@etcd-ts/grpc'
 import type { Barrier, Timer } from '@etcd-ts/platform'
 import { NOT_JOINED } from '../auto-start/newcomer.ts'
 import type { ServerConfig } from '../config/index.ts'
@@ -98,7 +98,7 @@ export class ProbeServer {
         if (protocol === 'http2') closeAfter(HTTP2_TIMEOUT_MS)
       } else if (PROBE.test(path ?? '') || (!mayWait && protocol !== 'grpc')) {
         release()
-        this.#serve(socket, protocol === 'http2')
+        this.#serve(listener, socket, protocol === 'http2')
       } else if (mayWait) stopReading()
       else destroy()
     }
@@ -129,12 +129,13 @@ export class ProbeServer {
     for (const socket of [...this.#held.keys(), ...this.#served]) socket.destroy()
   }
 
-  #serve(socket: Socket, isHttp2: boolean): void {
+  #serve({ network }: Listener, socket: Socket, isHttp2: boolean): void {
     const { clock, barrier } = this.#parts
     this.#served.add(socket.on('close', () => this.#served.delete(socket)))
     if (!isHttp2) return serveByNode(this.#http1, socket)
     const onRequest = http2Handler(this.#handle, new HttpDate(clock), barrier)
-    this.#http2 ??= new GrpcServer({ services: new Map(), barrier, onRequest })
+    const budget = new MemoryBudget(Infinity, Infinity, network.clock)
+    this.#http2 ??= new GrpcServer({ services: new Map(), budget, barrier, onRequest })
     this.#http2.handle(socket)
     socket.resume()
   }

@@ -21,10 +21,11 @@ export function split(
     else serveHttp(socket)
     return
   }
-  sniff(socket, {
+  const handlers = {
     timeoutMs: SNIFF_TIMEOUT_MS,
-    onHttp2: (connection) => grpc.handle(connection),
+    onHttp2: (connection: Socket) => grpc.handle(connection),
     ...(listener.alsoTls ? { onTls: (connection: Socket) => listener.startTls(connection) } : {}),
     onHttp1: serveHttp,
-  })
+  }
+  sniff(socket, handlers, listener.network.clock)
 }

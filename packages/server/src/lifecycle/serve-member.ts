@@ -4,10 +4,13 @@ import { findLosses, importBbolt, openLmdbBackend, readGaps, rebuildDataFile } f
 import {
   type Barrier,
   type Clock,
+  type Disk,
+  type Network,
   Scheduler,
   type SchedulerOptions,
   SystemDisk,
   systemClock,
+  systemNetwork,
   systemRandom,
 } from '@etcd-ts/platform'
 import { MIN_CLUSTER_VERSION, RUNTIME_VERSION, type ServerConfig, platformName } from '../config/index.ts'
@@ -23,10 +26,10 @@ import { peerTlsOf } from '../listen/tls.ts'
 import { TlsSource } from '../listen/tls-source.ts'
 import { type Logger, createBarrier } from '../log/index.ts'
 import type { Member } from '../member/member.ts'
-import { createMetrics } from '../metrics/index.ts'
+import { type ServerMetrics, createMetrics } from '../metrics/index.ts'
 import { HttpPeerTransport } from '../peer/http-peer-transport.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
-import { Supervisor } from './supervisor.ts'
+import { Supervisor, type SupervisorPorts } from './supervisor.ts'
 
 /** Hooks for a cluster whose members all run in one process. */
 export interface MemberNetwork {
@@ -48,7 +51,13 @@ export interface MemberHost {
   /** Default: the system clock. */
   readonly clock?: Clock | undefined
   /** Default: the system disk, with fsync unless `unsafeNoFsync` is set. Closed with the member. */
-  readonly disk?: SystemDisk | undefined
+  readonly disk?: (Disk & Partial<Pick<SystemDisk, 'close'>>) | undefined
+  /** What a simulation replaces, besides the clock and the disk. */
+  readonly simulation?: {
+    readonly network: Network
+    readonly metrics: ServerMetrics
+    adapt(ports: SupervisorPorts): SupervisorPorts
+  }
   /** For tests that slice long work more finely. */
   readonly scheduler?: SchedulerOptions | undefined
   /** Called for each incoming and outgoing connection of the member. */
@@ -76,12 +85,13 @@ export interface ServedMember {
 }
 
 /**
- * Binds a member's addresses, and starts its supervisor on the real disk, clock and network.
+ * Binds a member's addresses, and starts its supervisor.
  *
  * @throws Error if an address, a TLS file or the audit file cannot be used
  */
 export async function serveMember(config: ServerConfig, host: MemberHost): Promise<ServedMember> {
-  const { logger, network, connected, clock = systemClock } = host
+  const { logger, simulation, connected, clock = systemClock } = host
+  const network = simulation?.network ?? systemNetwork
   logger.info('starting an etcd server', {
     'etcd-version': COMPAT_VERSION,
     'etcd-ts-version': OWN_VERSION,
@@ -96,13 +106,13 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     'quota-backend-bytes': config.quotaBackendBytes,
   })
   const disk = host.disk ?? new SystemDisk({ isSynced: !config.unsafeNoFsync })
-  const system = { disk, clock, random: systemRandom, logger }
-  const metrics = createMetrics({ extensive: config.extensiveMetrics })
+  const system = { disk, clock, network, random: systemRandom, logger }
+  const metrics = simulation?.metrics ?? createMetrics({ extensive: config.extensiveMetrics })
   const barrier = createBarrier({ ...system, metrics })
   const secured = during('tls', () => withSelfSignedCertificates(config, system))
   const source = new TlsSource(disk, logger)
   const tls = during('tls', () => peerTlsOf(secured, source, config.discovery.srvDomain || undefined))
-  const listeners = await during('listen', () => openListeners(secured, source))
+  const listeners = await during('listen', () => openListeners(secured, source, network))
   const scheduler = new Scheduler(clock, host.scheduler)
   for (const [, listener] of eachListener(listeners)) {
     listener.onArrived = () => scheduler.expectMore()
@@ -110,23 +120,23 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   }
   const dialled = (socket: Socket, url: string): void => {
     connected?.(socket)
-    network?.dialled(socket, url)
+    host.network?.dialled(socket, url)
   }
   let auditFile: AuditFile | undefined
   const watching = new AbortController()
   const release = async (): Promise<void> => {
     watching.abort()
     await auditFile?.close()
-    await disk.close()
+    await disk.close?.()
   }
   let onReady = (): void => undefined
   const ready = new Promise<void>((resolve) => (onReady = resolve))
   try {
     if (config.auditFile !== '') auditFile = during('audit', () => new AuditFile(config.auditFile, system))
     const bound = withBoundPorts(config, listeners)
-    const complete = (await network?.complete(bound)) ?? bound
+    const complete = (await host.network?.complete(bound)) ?? bound
     const bundles = await loadOptionalBundles(config, system)
-    const supervisor = new Supervisor(complete, {
+    const ports: SupervisorPorts = {
       ...system,
       ...bundles,
       scheduler,
@@ -135,7 +145,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
       openBackend: openLmdbBackend,
       importBackend: importBbolt,
       salvage: { findLosses, readGaps, rebuildDataFile },
-      peerHttp: systemPeerHttp(tls, clock, dialled),
+      peerHttp: systemPeerHttp(tls, clock, dialled, network),
       openTransport: (options) =>
         new HttpPeerTransport({
           ...options,
@@ -148,15 +158,16 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
           minClusterVersion: MIN_CLUSTER_VERSION,
           advertisePeerUrls: bound.advertisePeerUrls.map((url) => url.text).sort(),
         }),
-      connect: grpcDialer(secured, { tls, source, clock, dialled }),
+      connect: grpcDialer(secured, { tls, source, clock, dialled, network }),
       frontend: new Frontend(listeners, { ...system, config, metrics, scheduler, source, barrier }),
       removed: () => host.removed(),
       fatal: (error) => host.fatal(error),
       entered(phase) {
-        if (phase.is === 'joining') network?.opened(phase.member)
+        if (phase.is === 'joining') host.network?.opened(phase.member)
         if (phase.is === 'ready') onReady()
       },
-    })
+    }
+    const supervisor = new Supervisor(complete, simulation?.adapt(ports) ?? ports)
     void watchCertificates(source, clock, logger, watching.signal)
     const run = async (): Promise<void> => {
       await supervisor.run().finally(() => Promise.all([bundles.tracing?.close(), release()]))

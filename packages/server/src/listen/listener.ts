@@ -1,6 +1,6 @@
-import { type Server, type Socket, createServer } from 'node:net'
+import type { Server, Socket } from 'node:net'
 import type { MemoryBudget } from '@etcd-ts/grpc'
-import type { Barrier } from '@etcd-ts/platform'
+import { type Barrier, type Network, systemNetwork } from '@etcd-ts/platform'
 import { type EndpointUrl, isSecure, isUnix, socketPath, withHost } from '../config/index.ts'
 import { bind } from './bind.ts'
 import type { ConnectionLimit } from './connection-limit.ts'
@@ -21,6 +21,7 @@ export interface ListenerOptions {
   readonly reusePort?: boolean
   /** Connections over the limit are closed immediately. Default: no limit. */
   readonly limit?: ConnectionLimit
+  readonly network?: Network
 }
 
 /**
@@ -30,6 +31,7 @@ export interface ListenerOptions {
 export class Listener {
   readonly url: EndpointUrl
   readonly alsoTls: boolean
+  readonly network: Network
   /** One server per address of the URL's host, all on the same port. */
   #servers: readonly Server[] = []
   readonly #tls: TlsGate | undefined
@@ -46,7 +48,9 @@ export class Listener {
   #waiting: Socket[] = []
   #serve: ((socket: Socket) => void) | undefined
 
-  private constructor(url: EndpointUrl, tls: CurrentTls | undefined, { alsoTls = false }: ListenerOptions) {
+  private constructor(url: EndpointUrl, tls: CurrentTls | undefined, options: ListenerOptions) {
+    const { alsoTls = false, network = systemNetwork } = options
+    this.network = network
     this.url = url
     this.alsoTls = alsoTls
     const outcome: TlsOutcome = {
@@ -133,7 +137,7 @@ export class Listener {
       keepAlive: true,
       keepAliveInitialDelay: KEEPALIVE_MS,
     }
-    return createServer(options, (socket) => {
+    return this.network.createServer(options, (socket) => {
       this.onArrived()
       const reason = limit?.admit(socket)
       if (reason !== undefined) {

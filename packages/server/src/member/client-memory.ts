@@ -19,6 +19,7 @@ const LOG_INTERVAL_MS = 10_000
 export interface ClientMemoryParts {
   readonly logger: Logger
   readonly clock: Clock
+  readonly network?: { readonly clock: Clock } | undefined
   readonly metrics: Counters
   readonly barrier: Barrier
 }
@@ -33,10 +34,10 @@ export interface ClientMemoryLimits {
 /** Creates the budget of a member or proxy, which counts its evictions and logs one per interval. */
 export function createMemoryBudget(
   { maxClientMemoryBytes, maxUnreadResponseBytes, messageBytesMax }: ClientMemoryLimits,
-  { logger, clock, metrics, barrier }: ClientMemoryParts,
+  { logger, clock, network, metrics, barrier }: ClientMemoryParts,
 ): MemoryBudget {
   const limitBytes = Math.max(maxClientMemoryBytes || defaultLimitBytes(), REQUESTS_MIN * messageBytesMax)
-  const budget = new MemoryBudget(limitBytes, maxUnreadResponseBytes)
+  const budget = new MemoryBudget(limitBytes, maxUnreadResponseBytes, network?.clock)
   metrics.clientMemory = budget
   const tightBytes = memoryLimitBytes() * TIGHT_SHARE
   budget.onTurnover = () => {

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Backend, BackendImporter, LmdbBackendOptions } from '@etcd-ts/backend'
-import type { Clock, Disk, Scheduler, Random } from '@etcd-ts/platform'
+import type { Clock, Disk, Network, Scheduler, Random } from '@etcd-ts/platform'
 import type { AuditFile } from '../audit/audit-file.ts'
 import type { Profiler } from '../http/pprof.ts'
 import type { Logger } from '../log/index.ts'
@@ -15,6 +15,7 @@ import type { Tracing } from '../tracing/tracing.ts'
 export interface MemberPorts {
   readonly disk: Disk
   readonly clock: Clock
+  readonly network?: Network
   /** Does what takes longer than others should wait. */
   readonly scheduler: Scheduler
   readonly random: Random

@@ -18,10 +18,12 @@ export interface ServerMetrics extends Counters {
   render(scheduler?: Scheduler): Promise<MetricsPage>
 }
 
-/** @param options `extensive` adds gRPC latency histograms, which cost about a dozen series per method */
-export function createMetrics(options: { readonly extensive?: boolean } = {}): ServerMetrics {
-  const { extensive = false } = options
-  return withPage(new Counters(extensive), Object.values(familyGroups(extensive)).flat())
+/**
+ * @param options `extensive` adds gRPC latency histograms, which cost about a dozen series per method. `ofProcess` is
+ * replaced in a simulation, whose pages must not depend on the real process
+ */
+export function createMetrics({ extensive = false, ofProcess = processMetrics } = {}): ServerMetrics {
+  return withPage(new Counters(extensive), Object.values(familyGroups(extensive)).flat(), ofProcess)
 }
 
 /** Creates the metrics of a gRPC proxy, which cover only its calls, its watchers and its process. */
@@ -29,16 +31,18 @@ export function createProxyMetrics(): ServerMetrics {
   return withPage(new Counters(false), proxyFamilies)
 }
 
-function withPage(metrics: Counters, families: readonly Family[]): ServerMetrics {
+function withPage(metrics: Counters, families: readonly Family[], ofProcess = processMetrics): ServerMetrics {
   const registry = new Registry()
   for (const family of families) register(registry, family, metrics)
   return Object.assign(metrics, {
-    render: (scheduler = new Scheduler(systemClock)) => render(metrics, registry, scheduler),
+    render(scheduler = new Scheduler(systemClock)) {
+      for (const metric of ofProcess()) registry.registerMetric(metric)
+      return render(metrics, registry, scheduler)
+    },
   })
 }
 
 async function render(metrics: Counters, registry: Registry, scheduler: Scheduler): Promise<MetricsPage> {
-  for (const metric of processMetrics()) registry.registerMetric(metric)
   metrics.beforeRender()
   metrics.scrapes.inFlight++
   try {

@@ -27,6 +27,7 @@ export interface HttpPeerTransportOptions extends TransportOptions, Omit<LocalId
   readonly metrics: Pick<Counters, 'network'>
   readonly tls?: PeerTls | undefined
   readonly dialled?: DialLimits['dialled']
+  readonly network?: DialLimits['network']
 }
 
 /**
@@ -49,7 +50,7 @@ export class HttpPeerTransport implements PeerTransport {
     this.#options = options
     const { memberId, cluster, serverVersion, minClusterVersion, advertisePeerUrls } = options
     const local = { memberId, clusterId: cluster.id, serverVersion, minClusterVersion, advertisePeerUrls }
-    const { tls, logger, barrier } = options
+    const { tls, logger, barrier, network } = options
     const clock = guardedClock(options.clock, barrier)
     const dialled: DialLimits['dialled'] = (socket, url) => {
       barrier.guardEvents(socket, () => socket.destroy())
@@ -65,8 +66,9 @@ export class HttpPeerTransport implements PeerTransport {
         connectTimeoutMs: DIAL_TIMEOUT_MS + options.electionTimeoutMs,
         handshakeTimeoutMs: HANDSHAKE_TIMEOUT_MS,
         dialled,
+        network,
       },
-      http: systemPeerHttp(tls, clock, dialled),
+      http: systemPeerHttp(tls, clock, dialled, network),
       peerReleases: options.peerReleases,
       appendsSent: options.metrics.network.appendsSent,
       metricsOf: (id) => options.metrics.network.peer(hexId(id)),

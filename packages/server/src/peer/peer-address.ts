@@ -1,6 +1,6 @@
-import { type Socket, connect as connectTcp } from 'node:net'
+import type { Socket } from 'node:net'
 import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, type Network, systemNetwork } from '@etcd-ts/platform'
 import { type TlsDialer, dialerOf } from '@etcd-ts/platform/tls'
 
 /** TLS settings for dialing peers. Not needed for `http` and `unix` URLs. */
@@ -25,6 +25,7 @@ export interface DialLimits {
   readonly handshakeTimeoutMs: number
   /** The ALPN protocols to offer. Default: none, which means HTTP/1.1. */
   readonly protocols?: string[]
+  readonly network?: Network | undefined
   /** Called for each new connection, with the URL that it dials. */
   readonly dialled?: ((socket: Socket, url: string) => void) | undefined
 }
@@ -63,7 +64,7 @@ export function dialPeer(
       : { path: address.socketFile }
   const socket = address.secure
     ? (tls?.current ?? dialerOf()).connect(target, limits.protocols)
-    : connectTcp(target)
+    : (limits.network ?? systemNetwork).connect(target)
   socket.setNoDelay(true)
   socket.setKeepAlive(true, KEEPALIVE_MS)
   const failAfter = (timeoutMs: number, action: string, event: string): void => {

@@ -24,19 +24,17 @@ const POOLED_URLS_MAX = 64
  */
 const DIAL_TIMEOUT_MS = 5000
 
-/** Implements `PeerHttp` on the real network, with one-off or pooled connections. */
+/** Implements `PeerHttp` with one-off or pooled connections. */
 export function systemPeerHttp(
   tls: PeerTls | undefined,
   clock: Clock = systemClock,
   dialled?: DialLimits['dialled'],
+  network?: DialLimits['network'],
 ): PeerHttp {
-  const dial = (address: PeerAddress, timeoutMs: number): Socket =>
-    dialPeer(
-      address,
-      tls,
-      { connectTimeoutMs: timeoutMs, handshakeTimeoutMs: Math.min(timeoutMs, HANDSHAKE_TIMEOUT_MS), dialled },
-      clock,
-    )
+  const dial = (address: PeerAddress, connectTimeoutMs: number): Socket => {
+    const handshakeTimeoutMs = Math.min(connectTimeoutMs, HANDSHAKE_TIMEOUT_MS)
+    return dialPeer(address, tls, { connectTimeoutMs, handshakeTimeoutMs, dialled, network }, clock)
+  }
   const pool = new ConnectionPool(dial, clock)
   return { request: (request) => exchange(request, dial, pool, clock) }
 }

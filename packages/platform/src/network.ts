@@ -1,0 +1,13 @@
+import { type Server, type ServerOpts, type Socket, connect, createServer } from 'node:net'
+import { type Clock, systemClock } from './clock.ts'
+
+/** Byte streams without TLS. Simulations inject their own. */
+export interface Network {
+  /** Times the clients' connections. It is the system's even where a test steps a member's clock, unless the clients are simulated too. */
+  readonly clock: Clock
+  createServer(options: ServerOpts, accept: (socket: Socket) => void): Server
+  /** Looks up the host and dials it. The socket emits the failure of either. */
+  connect(target: { readonly host: string; readonly port: number } | { readonly path: string }): Socket
+}
+
+export const systemNetwork: Network = { clock: systemClock, createServer, connect }
