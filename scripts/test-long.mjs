@@ -24,7 +24,15 @@ const SEEDED = [
     ],
   },
   { scale: 3, patterns: ['cluster', 'member', 'lease', 'lock'].map((name) => `/${name}-simulation.test`) },
-  { scale: 10, patterns: ['/auto-simulation.test', 'raft/src/simulation/', '/raft-wal-simulation.test'] },
+  {
+    scale: 10,
+    patterns: [
+      '/auto-simulation.test',
+      '/whole-simulation.test',
+      'raft/src/simulation/',
+      '/raft-wal-simulation.test',
+    ],
+  },
 ]
 
 /** More than any test takes in one round. */

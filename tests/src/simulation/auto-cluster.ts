@@ -3,8 +3,9 @@ import { Code } from '@etcd-ts/grpc'
 import { makeDurableDirectory } from '@etcd-ts/platform'
 import type { Member, SupervisorPorts } from '@etcd-ts/server'
 import { HistoryError, SimHost, hexOfId } from '@etcd-ts/testkit'
-import { SimCluster, WAL_DIR } from './sim-cluster.ts'
+import { type ClusterOptions, SimCluster, WAL_DIR } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
+import { WireNetwork } from './whole/wire-network.ts'
 
 const { Put, Range } = etcdserverpb.KVService
 
@@ -29,6 +30,10 @@ export class AutoCluster extends SimCluster {
   readonly #acknowledged: string[] = []
   #writes = 0
 
+  constructor(seed: number, options?: ClusterOptions) {
+    super(seed, { ...options, network: (cluster) => new WireNetwork(cluster) })
+  }
+
   protected override flagsOf(node: Node): string[] {
     const list = this.listed.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()
     const auto = ['--initial-cluster-state=auto', `--initial-cluster=${list}`]
@@ -46,31 +51,9 @@ export class AutoCluster extends SimCluster {
         if (phase.is === 'joining') this.#checkIdentity(node, phase.member)
         base.entered(phase)
       },
-      connect: (url) => ({
-        unary: (path, request, options) =>
-          new Promise((resolve, reject) => {
-            base.clock.setTimer(options?.deadlineMs ?? 0, () => reject(new Error('deadline exceeded')))
-            this.#call(node, url, path, request).then(resolve, reject)
-          }),
-        close: () => undefined,
-      }),
     }
     for (const tamper of this.tampers) ports = { ...ports, ...tamper(ports, node) }
     return ports
-  }
-
-  /** The request may arrive after its sender has died, and its response may be lost. */
-  async #call(from: Node, url: string, path: string, request: Uint8Array): Promise<Uint8Array> {
-    const { clock } = from.process!
-    const to = this.nodes.find(({ name }) => name === new URL(url).hostname)!
-    await this.clock.sleep(this.random.below(this.random.chance(0.05) ? 1000 : 20))
-    const reply = this.network.reaches(from.address, to.address)
-      ? await to.running?.call(path, request)
-      : undefined
-    await clock.sleep(this.random.below(20))
-    if (reply === undefined || !this.network.reaches(to.address, from.address)) throw new Error('no response')
-    if (reply.status.code !== Code.Ok) throw new Error(reply.status.message)
-    return reply.bytes
   }
 
   #checkIdentity(node: Node, { id, cluster }: Member): void {

@@ -23,7 +23,8 @@ export async function simulateAutoStart(seed: number): Promise<readonly string[]
       unary(path, ...rest) {
         if (!isHealing && !path.endsWith('List') && random.chance(0.15))
           ports.clock.setTimer(random.below(50), () => process!.die())
-        return ports.connect(url, kind).unary(path, ...rest)
+        const client = ports.connect(url, kind)
+        return client.unary(path, ...rest).finally(() => client.close())
       },
     }),
   }))
@@ -84,5 +85,6 @@ export async function simulateAutoStart(seed: number): Promise<readonly string[]
     await cluster.pass(5000)
     if (cluster.leader !== undefined) await cluster.checkWrites(cluster.leader)
   }
+  await cluster.close()
   return cluster.journal
 }

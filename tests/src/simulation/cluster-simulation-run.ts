@@ -33,7 +33,10 @@ const FIRST_VERSION = '3.0.0'
 /** The maximum number of attempts for a call that must succeed. */
 const TRIES_MAX = 100
 
-export interface SimulationOptions extends Pick<ClusterOptions, 'members' | 'flags' | 'plant' | 'trace'> {
+export interface SimulationOptions extends Pick<
+  ClusterOptions,
+  'members' | 'flags' | 'plant' | 'trace' | 'network' | 'entered'
+> {
   /** Overrides the features that the seed would choose. */
   readonly features?: readonly Feature[] | undefined
 }
@@ -97,11 +100,16 @@ export class ClusterSimulation {
     const isCurrent = (node: Node): boolean => node.parts.cluster.version !== FIRST_VERSION
     await cluster.until('a cluster', () => cluster.isOne() && cluster.nodes.every(isCurrent))
     if (features.has('auth')) for (const call of authSetup) await this.#insist(cluster.founders[0]!, call)
+    await this.useWithFaults()
+    await this.recover()
+  }
+
+  protected async useWithFaults(): Promise<void> {
+    const { cluster, features } = this
     const { ms, paceMs, bursts } = lengthFor(features, this.#random)
-    const using = this.#useFor(ms, bursts)
+    const using = this.useFor(ms, bursts)
     await disturb(cluster, ms, { features, paceMs })
     await cluster.settle('the last call', using)
-    await this.recover()
   }
 
   /** Sends `times` writes through the leader. */
@@ -144,13 +152,13 @@ export class ClusterSimulation {
       this.#membership.checkStored(node),
     ])
     await cluster.settle('the state of all members', Promise.all(reads))
-    this.#count('watch events', await this.#watchers.check(nodes))
+    this.count('watch events', await this.#watchers.check(nodes))
     history.finish()
-    this.#count('entries', history.log.lastIndex)
-    this.#count('crashes', cluster.counts.crashes)
-    this.#count('elections', cluster.counts.elections)
-    this.#count('snapshots sent', cluster.network.transfers.whole)
-    this.#count(
+    this.count('entries', history.log.lastIndex)
+    this.count('crashes', cluster.counts.crashes)
+    this.count('elections', cluster.counts.elections)
+    this.count('snapshots sent', cluster.network.transfers.whole)
+    this.count(
       'members added',
       cluster.nodes.filter(({ process }) => process).length - cluster.founders.length,
     )
@@ -160,7 +168,7 @@ export class ClusterSimulation {
     return this.cluster.members().flatMap((member) => this.cluster.nodeOf(member) ?? [])
   }
 
-  #count(what: string, times = 1): void {
+  protected count(what: string, times = 1): void {
     this.counts.set(what, (this.counts.get(what) ?? 0) + times)
   }
 
@@ -188,7 +196,7 @@ export class ClusterSimulation {
   // ---- clients ----
 
   /** Sends bursts of calls without awaiting them. Most calls of a burst go to one member, like pipelined requests. */
-  async #useFor(ms: number, bursts: number): Promise<void> {
+  protected async useFor(ms: number, bursts: number): Promise<void> {
     const { cluster, history, features } = this
     const random = this.#random
     for (let burst = 0; burst < bursts; burst++) {
@@ -202,7 +210,7 @@ export class ClusterSimulation {
         const call = this.#generator.next(history.state)
         if (features.has('collidingIds') && !this.#isUnique(call)) continue
         const send = features.has('client') && random.chance(0.5) ? throughClient(cluster, call) : undefined
-        this.#call(node, call, this.#generator.userFor(call), send).catch((error: unknown) =>
+        this.call(node, call, this.#generator.userFor(call), send).catch((error: unknown) =>
           cluster.fail(error),
         )
       }
@@ -220,13 +228,18 @@ export class ClusterSimulation {
     return this.#requests.size < this.#requests.add(text).size
   }
 
-  async #call(node: Node, call: ServiceCall, user?: string, send?: Send): Promise<ServiceAnswer | undefined> {
+  protected async call(
+    node: Node,
+    call: ServiceCall,
+    user?: string,
+    send?: Send,
+  ): Promise<ServiceAnswer | undefined> {
     this.#trace?.(`${this.cluster.clock.monotonicMs()} ${node.name} is asked ${show(call)}`)
     this.#waitingCalls++
     const answer = await this.#checked.get(node)?.call(call, user, send)
     this.#waitingCalls--
     if (answer === undefined) return undefined
-    this.#count(answer.kind === 'error' ? answer.message : call.kind)
+    this.count(answer.kind === 'error' ? answer.message : call.kind)
     this.cluster.note(
       `${node.name} ${call.kind}: ${answer.kind === 'error' ? answer.message : answer.revision}`,
     )
@@ -237,7 +250,7 @@ export class ClusterSimulation {
   async #insist(node: Node, call: ServiceCall): Promise<void> {
     const { cluster } = this
     for (let tries = 0; tries < TRIES_MAX; tries++) {
-      const answer = await cluster.settle(`a response of ${node.name}`, this.#call(node, call))
+      const answer = await cluster.settle(`a response of ${node.name}`, this.call(node, call))
       if (answer !== undefined && (answer.kind !== 'error' || answer.message.includes('already exists')))
         return
       if (!cluster.members().some((member) => cluster.nodeOf(member) === node && !member.isLearner)) return

@@ -1,7 +1,14 @@
 /** Runs a member in this process, sends it requests, and inspects its storage. */
 import type { Socket } from 'node:net'
 import { raftpb, walpb } from '@etcd-ts/api'
-import { Code, MetadataList, type Status, type StreamListener, type TransportStream } from '@etcd-ts/grpc'
+import {
+  Code,
+  MetadataList,
+  type Status,
+  type StreamListener,
+  type Transport,
+  type TransportStream,
+} from '@etcd-ts/grpc'
 import type { Disk } from '@etcd-ts/platform'
 import {
   LocalTransport,
@@ -28,6 +35,8 @@ export interface OpenStream {
   cancel(): void
 }
 
+type Connect = (user: string) => Transport | undefined
+
 const OK: Status = { code: Code.Ok, message: '' }
 
 /** The connection of a client whose certificate names `user`. Members trust it with `--client-cert-auth`. */
@@ -44,14 +53,16 @@ export class RunningMember {
   readonly over: AbortSignal
   readonly #process: SimProcess
   readonly #stop: () => Promise<void>
+  readonly #connect: Connect | undefined
   /** By user. */
-  readonly #transports = new Map<string, LocalTransport>()
+  readonly #transports = new Map<string, Transport>()
   readonly #end = new AbortController()
   readonly #waiting = new Set<(reply: undefined) => void>()
   hasGivenUp = false
   #isStopped = false
 
-  constructor(process: SimProcess, member: Member, stop: () => Promise<void>) {
+  constructor(process: SimProcess, member: Member, stop: () => Promise<void>, connect?: Connect) {
+    this.#connect = connect
     this.#stop = stop
     this.member = member
     this.over = this.#end.signal
@@ -69,21 +80,29 @@ export class RunningMember {
     this.#giveUp()
   }
 
+  /** The member has closed, and its process lives on. */
+  closed(): void {
+    this.#isStopped = true
+    this.#giveUp()
+  }
+
   #giveUp(): void {
     for (const give of this.#waiting) give(undefined)
     this.#waiting.clear()
     this.#end.abort()
   }
 
-  #transportOf(user: string): LocalTransport {
+  #transportOf(user: string): Transport {
     let transport = this.#transports.get(user)
     if (transport === undefined) {
       const caller = { metadata: MetadataList.empty, socket: connectionOf(user) }
-      transport = new LocalTransport(
-        () => this.member.services,
-        { clock: this.#process.clock, barrier: this.member.parts.barrier },
-        caller,
-      )
+      transport =
+        this.#connect?.(user) ??
+        new LocalTransport(
+          () => this.member.services,
+          { clock: this.#process.clock, barrier: this.member.parts.barrier },
+          caller,
+        )
       this.#transports.set(user, transport)
     }
     return transport

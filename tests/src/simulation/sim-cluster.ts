@@ -1,10 +1,8 @@
 /** Runs real member code on simulated hosts and a simulated network. */
 import type { Backend, BufferedBackendOptions } from '@etcd-ts/backend'
 import {
-  Counters,
   type Logger,
   type Phase,
-  Supervisor,
   type SupervisorPorts,
   type MemberPorts,
   silentLogger,
@@ -22,9 +20,9 @@ import {
   simImporter,
 } from '@etcd-ts/testkit'
 import { RunningMember, checkStorage, configOf } from './running-member.ts'
-import { alone } from './alone.ts'
+import type { ClusterNetwork, NetworkPorts } from './cluster-network.ts'
 import { type ClusterMember, Node } from './sim-node.ts'
-import { SimPeerNetwork, type StationPorts } from './sim-peer-network.ts'
+import { SimPeerNetwork } from './sim-peer-network.ts'
 
 export const DATA_DIR = '/data'
 export const WAL_DIR = `${DATA_DIR}/member/wal`
@@ -38,6 +36,10 @@ const RECOVERY_MS_MAX = 60_000
 
 export interface ClusterOptions {
   readonly members?: number
+  /** Default: a `SimPeerNetwork`. */
+  readonly network?: (cluster: SimCluster) => ClusterNetwork
+  /** Called when a member has begun a phase. */
+  readonly entered?: (node: Node) => void
   /** Overrides the flags that the seed would choose. */
   readonly flags?: readonly string[]
   /** Further flags for one start of one member. */
@@ -77,7 +79,7 @@ export interface ClusterPlant {
 export class SimCluster {
   readonly clock = new SimClock()
   readonly random: SeededRandom
-  readonly network: SimPeerNetwork
+  readonly network: ClusterNetwork
   readonly counts = { crashes: 0, elections: 0 }
   /** One line per event. */
   readonly journal: string[] = []
@@ -97,12 +99,13 @@ export class SimCluster {
     const random = new SeededRandom(seed)
     this.random = random
     this.#options = options
-    this.network = new SimPeerNetwork(this.clock, random.fork())
+    this.network = options.network?.(this) ?? new SimPeerNetwork(this.clock, random.fork())
     this.#walSegmentBytes = random.pick([2000, 10_000, 64_000_000])
     const electionMs = HEARTBEAT_MS * random.pick([5, 10])
     this.#flags = [
       `--data-dir=${DATA_DIR}`,
       '--listen-peer-urls=http://0.0.0.0:2380',
+      '--listen-client-urls=http://0.0.0.0:2379',
       `--heartbeat-interval=${HEARTBEAT_MS}`,
       `--election-timeout=${electionMs}`,
       `--snapshot-count=${random.between(5, 40)}`,
@@ -175,6 +178,7 @@ export class SimCluster {
     node.diskFault = undefined
     node.failure = undefined
     node.isReady = false
+    node.phase = node.started = undefined
     node.starts++
     process.onDeath(() => this.note(`${node.name} is dead`))
     this.#run(node, process).catch((error: unknown) => {
@@ -183,33 +187,38 @@ export class SimCluster {
   }
 
   async #run(node: Node, process: SimProcess): Promise<void> {
-    const station = this.network.attach(node.address, process)
-    const ports = { ...this.#ports(node, process, station), ...this.#options.ports?.(node, process) }
     const entered = (phase: Phase): void => {
-      if (phase.is === 'ready' && process.isAlive) node.isReady = true
+      if (!process.isAlive) return
+      node.phase = phase.is
+      node.isReady = phase.is === 'ready'
+      if (phase.is === 'draining') node.drains++
+      if (!('member' in phase)) {
+        node.running?.closed()
+        node.running = undefined
+      }
+      this.#options.entered?.(node)
       if (phase.is !== 'joining') return
       const { member } = phase
       checkStorage(process, WAL_DIR)
       if (this.removedIds.has(member.id) && !member.cluster.isRemoved(member.id))
         this.note(`${node.name} does not know yet that it was removed`)
-      node.running = new RunningMember(process, member, () => (supervisor.stop('suddenly'), ended))
+      const stop = (): Promise<void> => (started.supervisor.stop('suddenly'), started.stopped)
+      node.running = new RunningMember(process, member, stop, (user) =>
+        this.network.transportTo?.(node, user),
+      )
       this.#options.opened?.(node, node.running)
     }
-    const supervisor = new Supervisor(
-      configOf(this.flagsOf(node)),
-      this.portsOf(node, {
+    const started = await this.network.start(node, configOf(this.flagsOf(node)), (ofNetwork) => {
+      const ports = { ...this.#ports(node, process, ofNetwork), ...this.#options.ports?.(node, process) }
+      return this.portsOf(node, {
+        ...ofNetwork,
         ...(this.#options.plant?.ports?.(ports, process) ?? ports),
-        connect: alone.connect,
-        frontend: {
-          ...alone.frontend,
-          serve: ({ member }) => station.answers(member),
-          servePeers: (handlePeerRequest) => station.answers({ handlePeerRequest }),
-        },
         entered,
-      }),
-    )
-    const ended = supervisor.run()
-    await ended
+      })
+    })
+    node.started = started
+    await started.stopped
+    process.die()
   }
 
   protected portsOf(_node: Node, ports: SupervisorPorts): SupervisorPorts {
@@ -232,14 +241,14 @@ export class SimCluster {
     ]
   }
 
-  #ports(node: Node, process: SimProcess, station: StationPorts): MemberPorts {
+  #ports(node: Node, process: SimProcess, ofNetwork: NetworkPorts): MemberPorts {
     return {
+      ...ofNetwork,
       disk: process.disk,
       clock: process.clock,
       scheduler: process.scheduler,
       random: process.random,
-      logger: this.#logger(node),
-      metrics: new Counters(false),
+      logger: this.loggerOf(node),
       walSegmentBytes: this.#walSegmentBytes,
       openBackend: (options: BufferedBackendOptions) => {
         const { pendingBytesMax } = this.#options
@@ -250,8 +259,6 @@ export class SimCluster {
         return backend
       },
       importBackend: simImporter(process.disk),
-      openTransport: station.openTransport,
-      peerHttp: station.peerHttp,
       removed: () => {
         if (!process.isAlive) return
         this.note(`${node.name} is told that it was removed`)
@@ -264,7 +271,8 @@ export class SimCluster {
     }
   }
 
-  #logger(node: Node): Logger {
+  loggerOf(node: Node): Logger {
+    const { process } = node
     return {
       ...silentLogger,
       isEnabled: () => this.#options.trace !== undefined,
@@ -276,7 +284,10 @@ export class SimCluster {
         if (/snapshot|lead/.test(message)) this.note(`${node.name} ${message} ${JSON.stringify(fields)}`)
       },
       warn: (message, fields) => this.note(`${node.name} ${message} ${JSON.stringify(fields)}`),
-      error: (message, fields) => this.note(`${node.name} ${message} ${JSON.stringify(fields)}`),
+      error: (message, fields) => {
+        this.note(`${node.name} ${message} ${JSON.stringify(fields)}`)
+        if (message.startsWith('internal error') && process?.isAlive === true) this.fail(fields?.['error'])
+      },
     }
   }
 
@@ -325,6 +336,12 @@ export class SimCluster {
     }
     this.#leaders.clear()
     this.isRestored = true
+  }
+
+  /** Kills all members. Node would keep those with HTTP servers in memory. */
+  async close(): Promise<void> {
+    for (const { process } of this.nodes) process?.die()
+    await this.clock.advance(STEP_MS)
   }
 
   /** Starts the initial members. */

@@ -1,5 +1,6 @@
-import type { Member } from '@etcd-ts/server'
+import type { Member, Phase } from '@etcd-ts/server'
 import type { SimFaults, SimHost, SimProcess } from '@etcd-ts/testkit'
+import type { Started } from './cluster-network.ts'
 import { type RunningMember, consistentIndexOf } from './running-member.ts'
 
 /** A member as the membership lists it. */
@@ -14,7 +15,11 @@ export class Node {
   running: RunningMember | undefined
   /** The current fault of its disk. A restart or the cluster's `rejoin` ends it. */
   diskFault: SimFaults | undefined
+  started: Started | undefined
+  phase: Phase['is'] | undefined
   starts = 0
+  /** How often it has begun to drain. */
+  drains = 0
   /** Whether the member has joined the cluster since it was started. */
   isReady = false
   /** Set once the member has learned of its removal. */

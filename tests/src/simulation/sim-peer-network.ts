@@ -3,8 +3,11 @@ import { IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
-import type { MemberPorts, PeerHandler } from '@etcd-ts/server'
+import { Counters, type MemberPorts, type PeerHandler, type ServerConfig, Supervisor } from '@etcd-ts/server'
 import { type LinkOptions, type SeededRandom, SimNetwork, type SimProcess } from '@etcd-ts/testkit'
+import { alone } from './alone.ts'
+import type { ClusterNetwork, Started } from './cluster-network.ts'
+import type { Node } from './sim-node.ts'
 
 type TransportOptions = Parameters<MemberPorts['openTransport']>[0]
 type PeerTransport = ReturnType<MemberPorts['openTransport']>
@@ -37,7 +40,7 @@ interface Station {
  * Connects processes by their peer URLs. A member is reachable while its process is alive and its links are not cut.
  * Messages in flight are lost when either process dies.
  */
-export class SimPeerNetwork {
+export class SimPeerNetwork implements ClusterNetwork {
   readonly clock: Clock
   readonly random: SeededRandom
   readonly #links: SimNetwork<Packet>
@@ -79,8 +82,12 @@ export class SimPeerNetwork {
     return !this.#links.isAttached(to) && !this.#links.isCut(from, to) && !this.#links.isCut(to, from)
   }
 
-  /** Connects a process to the network at `address`. */
-  attach(address: string, process: SimProcess): StationPorts {
+  async start(
+    node: Node,
+    config: ServerConfig,
+    complete: Parameters<ClusterNetwork['start']>[2],
+  ): Promise<Started> {
+    const [address, process] = [node.address, node.process!]
     const station: Station = { address, process, transport: undefined, member: undefined }
     this.#stations.set(address, station)
     this.#links.attach(address, (packet, from) =>
@@ -90,16 +97,21 @@ export class SimPeerNetwork {
       this.#links.detach(address)
       this.#stations.delete(address)
     })
-    return {
-      openTransport: (options) => {
-        station.transport = new SimPeerTransport(this, station, options)
-        return station.transport
-      },
-      peerHttp: { request: (request) => this.#request(station, request) },
-      answers: (member) => {
-        station.member = member
-      },
-    }
+    const supervisor = new Supervisor(
+      config,
+      complete({
+        metrics: new Counters(false),
+        connect: alone.connect,
+        frontend: {
+          ...alone.frontend,
+          serve: ({ member }) => (station.member = member),
+          servePeers: (handlePeerRequest) => (station.member = { handlePeerRequest }),
+        },
+        openTransport: (options) => (station.transport = new SimPeerTransport(this, station, options)),
+        peerHttp: { request: (request) => this.#request(station, request) },
+      }),
+    )
+    return { supervisor, stopped: supervisor.run() }
   }
 
   station(address: string): Station | undefined {
@@ -134,12 +146,6 @@ export class SimPeerNetwork {
     }
     throw new Error(`${host} did not answer in time`)
   }
-}
-
-/** A member's interface to the network. */
-export interface StationPorts extends Pick<MemberPorts, 'openTransport' | 'peerHttp'> {
-  /** Routes peer HTTP requests to `member` from now on. */
-  answers(member: WaitingMember | undefined): void
 }
 
 interface Peer {

@@ -26,6 +26,8 @@ export interface DisturbOptions {
   readonly features?: ReadonlySet<string>
   /** The longest time between two events. */
   readonly paceMs?: number
+  /** Further events, with their weights. */
+  readonly more?: readonly [number, () => void][]
 }
 
 const USUAL: ReadonlySet<Trouble> = new Set(['crashes', 'partitions', 'lossyLinks', 'pauses', 'leaderMoves'])
@@ -35,7 +37,7 @@ const MEMBERS_MAX = 5
 export async function disturb(
   cluster: SimCluster,
   ms: number,
-  { features = USUAL, paceMs = 1500 }: DisturbOptions = {},
+  { features = USUAL, paceMs = 1500, more = [] }: DisturbOptions = {},
 ): Promise<void> {
   const { random, network, clock } = cluster
   const isLossy = features.has('lossyLinks')
@@ -59,6 +61,7 @@ export async function disturb(
     [weight('diskFaults', [2, 4]), () => blockDisk(cluster)],
     [4, () => startSome(cluster)],
     [features.has('partitions') || features.has('pauses') ? 3 : 0, () => network.heal()],
+    ...more,
   ]
   const untilMs = clock.monotonicMs() + ms
   while (clock.monotonicMs() < untilMs) {

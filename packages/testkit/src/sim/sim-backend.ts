@@ -17,8 +17,10 @@ import {
   type StoreReplacement,
   type StoreSnapshot,
   bucketNames,
+  isBbolt,
 } from '@etcd-ts/backend'
 import type { Clock, Disk, Random } from '@etcd-ts/platform'
+import { rowsOfDataFile } from './lmdb-rows.ts'
 import { SimCrashError } from './sim-disk.ts'
 
 /** An operation on the data file, as passed to fault injection. */
@@ -280,7 +282,8 @@ export function simImporter(disk: Disk): BackendImporter {
 function readTables(disk: Disk, path: string): SimTables {
   const file = disk.open(path, 'read')
   const tables = new Map<Bucket, SimRow[]>(bucketNames.map((bucket) => [bucket, []]))
-  for (const [bucket, { key, value }] of new BboltRows(file).all()) {
+  const rows = isBbolt(file) ? new BboltRows(file).all() : rowsOfDataFile(disk.readFile(path))
+  for (const [bucket, { key, value }] of rows) {
     tables.get(bucket)!.push({ order: orderOf(key), key: new Uint8Array(key), value: new Uint8Array(value) })
   }
   file.close()

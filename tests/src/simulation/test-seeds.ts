@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { firstSeed, trace, underSeed } from '@etcd-ts/testkit'
+import type { ClusterSimulation, SimulationOptions } from './cluster-simulation-run.ts'
+
+type Constructor = new (seed: number, options: Pick<SimulationOptions, 'trace'>) => ClusterSimulation
+
+/** A long run prints each failure at once, and goes on. */
+const keepsGoing = process.env['ETCD_TS_KEEP_GOING'] === '1'
+
+function survivor(Simulation: Constructor, seed: number): Promise<ClusterSimulation> {
+  return underSeed(seed, async () => {
+    const simulation = new Simulation(seed, { trace })
+    await simulation.survive().catch((cause: unknown) => {
+      throw new Error(`with ${[...simulation.features].join(', ')}`, { cause })
+    })
+    return simulation
+  })
+}
+
+/** The messages of an error and of its causes. */
+function messagesOf(error: unknown): string[] {
+  return error instanceof Error ? [error.message, ...messagesOf(error.cause)] : []
+}
+
+export function testSeeds(what: string, tried: readonly number[], Simulation: Constructor): void {
+  void test(`${tried.length} ${what} in trouble give the responses of the model`, async (context) => {
+    const total = new Map<string, number>()
+    const failed: number[] = []
+    for (const seed of tried) {
+      try {
+        const { counts } = await survivor(Simulation, seed)
+        for (const [name, times] of counts) total.set(name, (total.get(name) ?? 0) + times)
+      } catch (error) {
+        if (!keepsGoing) throw error
+        failed.push(seed)
+        process.stdout.write(`${messagesOf(error).join('\n  ')}\n`)
+      }
+    }
+    context.diagnostic(JSON.stringify(Object.fromEntries([...total].sort(([a], [b]) => a.localeCompare(b)))))
+    assert.ok(failed.length === 0, `${failed.length} of ${tried.length} seeds fail: ${failed.join(',')}`)
+  })
+
+  void test('the same seed gives the same history', async () => {
+    const [first, second] = [await survivor(Simulation, firstSeed), await survivor(Simulation, firstSeed)]
+    assert.deepEqual(second.cluster.journal, first.cluster.journal)
+  })
+}

@@ -1,0 +1,109 @@
+import { type ServerConfig, createMetrics, serveMember, setVerifiedNames } from '@etcd-ts/server'
+import { type Route, type SimSocket, SimTcp, type SocketOwner } from '@etcd-ts/testkit'
+import type { ClusterNetwork, Started } from '../cluster-network.ts'
+import type { SimCluster } from '../sim-cluster.ts'
+import type { Node } from '../sim-node.ts'
+import { WireClient } from './wire-client.ts'
+
+const CLIENT_ROUTE: Route = { delayMaxMs: 1 }
+
+const hostOf = (address: string): string => address.split(':')[0]!
+export const isMemberHost = (host = ''): boolean => /^m\d/.test(host)
+
+/** Runs `serveMember`, as the `etcd` program does, on simulated TCP. A client's host has the name of its user. */
+export class WireNetwork implements ClusterNetwork {
+  readonly tcp: SimTcp
+  readonly transfers = { whole: 0, broken: 0 }
+  readonly clients = new Set<WireClient>()
+  readonly #cluster: SimCluster
+  readonly #clientProcess: SocketOwner
+  readonly #routes = new Map<string, Route>()
+  #peerRoute: Route = {}
+
+  constructor(cluster: SimCluster) {
+    const { clock, random } = cluster
+    this.#cluster = cluster
+    this.#clientProcess = { clock, isAlive: true, whenAwake: (run) => run(), onDeath() {} }
+    this.tcp = new SimTcp(clock, random.fork(), (from, to) => {
+      const usual = isMemberHost(from) && isMemberHost(to) ? this.#peerRoute : CLIENT_ROUTE
+      return this.#routes.get(`${from} ${to}`) ?? usual
+    })
+  }
+
+  setLinks(route: Route): void {
+    this.#peerRoute = route
+  }
+
+  /** Lasts until `heal`, or until the returned function is called. */
+  setRoute(from: string, to: string, route: Route): () => void {
+    this.#routes.set(`${from} ${to}`, route)
+    return () => this.#routes.delete(`${from} ${to}`)
+  }
+
+  cut(from: string, to: string): void {
+    this.setRoute(hostOf(from), hostOf(to), { lossProbability: 1 })
+  }
+
+  partition(one: readonly string[], other: readonly string[]): void {
+    for (const a of one) {
+      for (const b of other) {
+        this.cut(a, b)
+        this.cut(b, a)
+      }
+    }
+  }
+
+  heal(): void {
+    this.#routes.clear()
+    this.tcp.names.clear()
+  }
+
+  async start(
+    node: Node,
+    config: ServerConfig,
+    complete: Parameters<ClusterNetwork['start']>[2],
+  ): Promise<Started> {
+    const process = node.process!
+    const logger = this.#cluster.loggerOf(node)
+    return serveMember(config, {
+      disk: process.disk,
+      clock: process.clock,
+      logger: {
+        ...logger,
+        info: (message, fields) => {
+          if (message === 'sent database snapshot') this.transfers.whole++
+          logger.info(message, fields)
+        },
+      },
+      // Stands in for a client certificate.
+      connected: (socket) => setVerifiedNames(socket, [socket.remoteAddress ?? '']),
+      removed() {},
+      fatal() {},
+      simulation: {
+        network: this.tcp.networkOf(node.name, process),
+        metrics: createMetrics({ ofProcess: () => [] }),
+        adapt: (ports) => {
+          // The real timers of node:http would keep a dead member in memory.
+          process.onDeath(() => queueMicrotask(() => ports.frontend.close()))
+          return complete(ports)
+        },
+      },
+    })
+  }
+
+  /** Dials a member by its address, so that a client always knows which member responds. */
+  dial(from: string, { name }: Node, port: number): SimSocket {
+    return this.tcp.dial(from, this.#clientProcess, { delayMs: 0, host: name }, port)
+  }
+
+  transportTo(node: Node, user: string): WireClient {
+    const client = new WireClient(node, user, this.#cluster.clock, () => this.dial(user, node, 2379))
+    this.clients.add(client)
+    // The history holds a response against the state of one run of a member, so no call may reach the next.
+    node.running!.over.addEventListener('abort', () => {
+      this.clients.delete(client)
+      client.grpc.close()
+    })
+    return client
+  }
+}
