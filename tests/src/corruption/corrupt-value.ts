@@ -16,14 +16,14 @@ const last = Buffer.from('the last value')
 
 export const databaseOf = ({ server }: ClusterMember): string => join(server.dataDir, 'member', 'snap', 'db')
 
-/** Flips a bit in every copy of `value`. It waits for the last write of `fill`, after which that page is not copied. */
-export async function corrupt(path: string): Promise<void> {
+/** Flips a bit in every copy of `text`. It waits for the last write of `fill`, after which that page is not copied. */
+export async function corrupt(path: string, text = value): Promise<void> {
   const bytes = await eventually('a commit', SOON_MS, () => {
     const content = readFileSync(path)
     return Promise.resolve(content.includes(last) ? content : undefined)
   })
   const file = openSync(path, 'r+')
-  for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1))
+  for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1))
     writeSync(file, Uint8Array.of(bytes[at]! ^ 1), 0, 1, at)
   closeSync(file)
 }

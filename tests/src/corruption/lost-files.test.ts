@@ -212,7 +212,7 @@ void suite('lost files', { skip: skipUnlessOurs }, () => {
   void test('the programs name the lost snapshot of a restored member, and say what to do', async (t) => {
     const { site } = await prepare(t, { origin: restored, age: 'young' })
     const { dataDir, snap } = site.paths
-    assert.equal(wholeLog(systemDisk, site.paths) !== undefined, false)
+    assert.equal(wholeLog(systemDisk, site.paths), undefined)
     const whole = await surveyDirectory(dataPaths(join(site.copy(t), 'data')))
     filesIn(snap, '.snap').forEach(remove)
     const server = await ServerProcess.create(t, { dataDir })

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { suite, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import {
+  type ClusterMember,
   ClusterProcess,
   type Scope,
   type ServerProgram,
@@ -39,7 +40,7 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
   })
 
   void test(
-    'is found by the scrub, and repaired by a peer that has no quorum',
+    'is found by the scrub, and repaired without a stop if the quorum needs the member',
     { skip: skipLong },
     async (t) => {
       const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--scrub-interval=200ms'] })
@@ -48,6 +49,7 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
       await corrupt(databaseOf(member))
       await member.server.log.waitFor(/repaired the database/, { timeoutMs: SOON_MS })
       await assertRepaired(cluster, member, revision)
+      assert.equal(member.server.log.find(/restarting local member/), undefined)
     },
   )
 
@@ -66,6 +68,42 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     await peer.start()
     await assertRepaired(cluster, member, revision)
   })
+
+  void test(
+    'on every member, in another row, stops no quorum and is repaired',
+    { skip: skipLong },
+    async (t) => {
+      const cluster = await ClusterProcess.start(t)
+      const values = cluster.members.map(({ name }) => Buffer.from(`superseded on ${name}`))
+      for (const value of values) await cluster.call(KVService.Put, { key, value })
+      await fill(cluster)
+      const read = (member: ClusterMember, i: number) =>
+        member.grpc.call(KVService.Range, { key, revision: BigInt(2 + i) })
+      const assertWhole = async (): Promise<void> => {
+        for (const [i, member] of cluster.members.entries())
+          assert.deepEqual(
+            Buffer.from((await eventually('the value', SOON_MS, () => read(member, i))).kvs[0]!.value),
+            values[i],
+          )
+        await cluster.assertEqualHashes()
+      }
+      for (const [i, member] of cluster.members.entries()) await corrupt(databaseOf(member), values[i])
+      await Promise.all(cluster.members.map((member, i) => assert.rejects(read(member, i))))
+      await assertWhole()
+      const steps = cluster.members
+        .flatMap(({ server }) =>
+          server.log.lines.filter((line) => /"msg":"(repairing the database|restarting local)/.test(line)),
+        )
+        .map((line) => JSON.parse(line) as { ts: string; msg: string })
+        .sort((a, b) => a.ts.localeCompare(b.ts))
+      assert.match(steps.map(({ msg }) => msg.split(' ')[0]).join(), /^(repairing,restarting,?)+$/)
+
+      await Promise.all(cluster.members.map((member) => member.stop()))
+      for (const [i, member] of cluster.members.entries()) await corrupt(databaseOf(member), values[i])
+      await cluster.start()
+      await assertWhole()
+    },
+  )
 
   for (const [release, isLogShort] of [
     ['3.7', true],

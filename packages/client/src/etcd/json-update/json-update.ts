@@ -50,16 +50,18 @@ export function editJson(
   const encode = (result: unknown): Uint8Array => {
     const print = printer()
     const keeping = (kept: Kept): unknown => merge({ origins, kept, print }, result, root, true)
-    const otherReadings = (): unknown[] => {
+    const readings = (merged: unknown): unknown[] => {
       // A schema that changes its own output, such as seconds to milliseconds, must not get the unchanged parts again.
       const known = print(read(codec.decode(bytes))) === root.text ? result : keeping('forms')
-      return [result, known, known].map(read)
+      // In this order, a clock that has moved on shows between the first and the last.
+      const [expected, actual, again] = [known, merged, known].map(read)
+      return [actual, result, read(result), expected, again]
     }
     for (const kept of ['all', 'fields', 'forms'] as const) {
       const merged = keeping(kept)
       const actual = read(merged)
       if (actual === REJECTED) continue
-      if (print(actual) === print(result) || readsBack([actual, result, ...otherReadings()], print))
+      if (print(actual) === print(result) || readsBack(readings(merged), print))
         return bytesOf(stringifyExact(merged))
     }
     return codec.encode(mapped(result))
