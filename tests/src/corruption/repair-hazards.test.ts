@@ -1,18 +1,31 @@
 // Repairs among peers that cannot or must not help, and beside flags, probes and signals.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { readFileSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { connect } from 'node:http2'
-import { suite, test } from 'node:test'
+import { join } from 'node:path'
+import { type TestContext, suite, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type ClusterMember, ClusterProcess, eventually, longCase, reservePort } from '@etcd-ts/testkit'
+import {
+  type ClusterMember,
+  ClusterProcess,
+  eventually,
+  findEtcd,
+  longCase,
+  ourServer,
+  reservePort,
+  type ServerProgram,
+  skipWithout,
+} from '@etcd-ts/testkit'
 import { localhost } from '../common/certificates.ts'
 import { SOON_MS, refusal } from '../common/cluster-faults.ts'
+import { SmallDisk } from '../crash/small-disk.ts'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { assertRepaired, corrupt, databaseOf, fill, key, other } from './corrupt-value.ts'
 
 const { KVService, MaintenanceService, AlarmAction, AlarmType } = etcdserverpb
 const long = longCase()
+const etcd = findEtcd('3.7')
 
 const logged = ({ server }: ClusterMember, pattern: RegExp): Promise<string> =>
   server.log.waitFor(pattern, { timeoutMs: SOON_MS })
@@ -27,6 +40,17 @@ async function startCorrupt(member: ClusterMember): Promise<void> {
   await logged(member, /repairing the database/)
 }
 
+async function onSmallDisk(t: TestContext, peer: ServerProgram) {
+  const disk = SmallDisk.mount(t, 'tmpfs', 140 * 1024 * 1024)
+  if (disk === undefined) return undefined
+  const cluster = await ClusterProcess.create(t, { programs: [ourServer(), peer, peer] })
+  const member = cluster.members[0]!
+  rmSync(member.server.dataDir, { recursive: true, force: true })
+  symlinkSync(disk.path, member.server.dataDir)
+  await cluster.start()
+  return { cluster, member, disk }
+}
+
 void suite('a repair', { skip: skipUnlessOurs }, () => {
   void test('does not apply --force-new-cluster again', async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 1, flags: ['--force-new-cluster'] })
@@ -38,6 +62,48 @@ void suite('a repair', { skip: skipUnlessOurs }, () => {
     await logged(member, /repaired the database/)
     await assertRepaired(cluster, member, revision)
     assert.equal((await cluster.memberList()).length, 2)
+  })
+
+  void test(
+    'beside etcd needs no room for a copy, and no whole WAL, if the leader has its first entry',
+    { skip: skipWithout(etcd, 'etcd 3.7'), ...long },
+    async (t) => {
+      const started = await onSmallDisk(t, etcd!.server)
+      if (started === undefined) return
+      const { cluster, member } = started
+      // A tight disk has small segments, and keeps only the last.
+      for (let i = 0; i < 32; i++) await cluster.call(KVService.Put, { key: other, value: Buffer.alloc(500_000) })
+      const isPurged = () =>
+        readdirSync(join(member.server.dataDir, 'member', 'wal')).every(
+          (name) => !name.startsWith('0'.repeat(16)),
+        )
+      await eventually('a purge', SOON_MS, () => Promise.resolve(isPurged() || undefined))
+      const revision = await fill(cluster)
+      await member.stop()
+      await startCorrupt(member)
+      await logged(member, /"repaired the database","snapshot-index":0/)
+      await assertRepaired(cluster, member, revision)
+      await member.kill()
+      await member.start(SOON_MS)
+      await cluster.assertEqualHashes()
+    },
+  )
+
+  void test('says that it waits for disk space', long, async (t) => {
+    const started = await onSmallDisk(t, ourServer())
+    if (started === undefined) return
+    const { cluster, member, disk } = started
+    const revision = await fill(cluster)
+    await member.stop()
+    disk.fill(256 * 1024)
+    await startCorrupt(member)
+    assert.match(
+      await logged(member, /"waiting for (disk|a snapshot)/),
+      /disk space.*free space for another copy/,
+    )
+    assert.match(await (await fetch(`${member.server.clientUrl}/readyz`)).text(), /repairing .* disk space/)
+    disk.free()
+    await assertRepaired(cluster, member, revision)
   })
 
   void test('does not wait for a paused peer', long, async (t) => {

@@ -6,7 +6,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync, 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { systemClock } from '@etcd-ts/platform'
+import { runToCompletion, systemClock } from '@etcd-ts/platform'
 import type { Backend, DatabaseExport } from '../backend.ts'
 import { isReportedCorruption } from '../error.ts'
 import { checkPages } from './check.ts'
@@ -15,6 +15,7 @@ import { OFFSETS_END_AT, nodeAt } from './pages.ts'
 import { openDataFile } from './reader.ts'
 import { openLmdbBackend } from './store.ts'
 import { rebuildDataFile } from '../rewrite-thread.ts'
+import { findLosses, patchFor, readGaps } from './salvage.ts'
 
 const ROWS = 200
 
@@ -182,3 +183,35 @@ void test('a file that another process writes to is not taken for corrupt', asyn
     await exited
   }
 })
+
+const zeroLeaf = (file: Buffer, at: number): void =>
+  void file.fill(0, at - (at % PAGE_BYTES), at - (at % PAGE_BYTES) + PAGE_BYTES)
+const flipKey = (file: Buffer, at: number): void => flipBit(file, at - 3)
+
+for (const fault of [flipBit, flipKey, zeroLeaf]) {
+  void test(`the rows lost to ${fault.name} come from two corrupt peers that are ahead`, async (t) => {
+    const paths = [newPath(t), newPath(t), newPath(t)] as const
+    const [own, ...peers] = paths
+    for (const path of paths) {
+      const backend = await openFilled(path)
+      if (path !== own) backend.put('key', keyOf(ROWS), valueOf(ROWS))
+      await backend.close()
+    }
+    for (const row of [0, 100, ROWS - 1]) editFile(own, row, fault)
+    editFile(peers[0], 0, flipBit)
+    editFile(peers[1], 100, flipBit)
+    const [loss] = runToCompletion(findLosses(own))
+    const offers = peers.map((path) => runToCompletion(readGaps(path, loss!)))
+    assert.equal(patchFor(loss!, offers.slice(1)), undefined)
+    assert.equal(await rebuildDataFile(own, { patches: { key: offers[1]! } }), false)
+    assert.equal(await rebuildDataFile(own, { patches: { key: patchFor(loss!, offers)! } }), true)
+    checkPages(own)
+    const backend = openLmdbBackend({ path: own, clock: systemClock, onWriteFailed: assert.ifError })
+    const values = backend.range('key').map(([, value]) => Buffer.from(value))
+    await backend.close()
+    assert.deepEqual(
+      values,
+      Array.from({ length: ROWS }, (_, row) => valueOf(row)),
+    )
+  })
+}

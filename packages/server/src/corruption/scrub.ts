@@ -6,6 +6,7 @@ import { WalError, verifyWal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
+import type { RepairTurn } from './repair-turn.ts'
 
 const BYTES_PER_SECOND = 32 * 1024 * 1024
 const STEP_BYTES = 1024 * 1024
@@ -13,6 +14,7 @@ const STEP_BYTES = 1024 * 1024
 export interface ScrubParts {
   readonly config: Pick<ServerConfig, 'scrubIntervalMs' | 'dataDir' | 'walDir'>
   readonly backend: Pick<Backend, 'exportRows'>
+  readonly repairTurn: Pick<RepairTurn, 'state'>
   readonly disk: Disk
   readonly clock: Clock
   readonly metrics: Counters
@@ -25,7 +27,8 @@ export async function runScrubs(parts: ScrubParts, signal: AbortSignal): Promise
   if (config.scrubIntervalMs <= 0) return
   while (await clock.sleep(config.scrubIntervalMs, signal)) {
     try {
-      await scrubDatabase(parts, signal)
+      // It might report a file that a repair has just replaced.
+      if (parts.repairTurn.state === undefined) await scrubDatabase(parts, signal)
       await scrubWal(parts, signal)
       metrics.disk.scrubs++
     } catch (error) {

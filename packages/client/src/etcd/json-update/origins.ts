@@ -40,7 +40,7 @@ export class Origins {
     this.#origins.set(given, origin)
     // Strict comparisons see the symbol, so an object gets one only if it has something to keep.
     const differs = (name: string): boolean =>
-      !(isPlain(at(stored, name)) && isPlain(at(given, name))) &&
+      ![at(stored, name), at(given, name)].flat().every(isPlain) &&
       this.#print(at(stored, name)) !== origin.parts.get(name)?.text
     if (!isList && !isRoot && [...Object.keys(stored!), ...origin.parts.keys()].some(differs)) {
       const symbol = Symbol('stored form')
