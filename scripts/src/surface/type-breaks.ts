@@ -59,6 +59,8 @@ class Comparison {
       const declared = (use: Use) =>
         this.#types(checker.getDeclaredTypeOfSymbol(old), checker.getDeclaredTypeOfSymbol(now), use, path)
       return [
+        ...modifierBreaks(old.valueDeclaration, now.valueDeclaration, path),
+        ...(old.flags & Type ? typeArgumentBreaks(typeParametersOf(old), typeParametersOf(now), path) : []),
         ...(old.flags & Value ? this.#values(old, now, 'read', path) : []),
         // A program can do both with a type that it can name. Options exist to be supplied, and may accept more.
         ...(old.flags & Type ? declared('supply') : []),
@@ -87,6 +89,9 @@ class Comparison {
   #compare(old: ts.Type, now: ts.Type, use: Use, path: string): string[] {
     const checker = this.#checker
     const changed = () => [`${path} has changed from ${this.#text(old)} to ${this.#text(now)}`]
+    // `any` is assignable in both directions, which would hide every change from it.
+    if (old.flags & ts.TypeFlags.Any)
+      return use === 'supply' && now.flags & ts.TypeFlags.Unknown ? [] : changed()
     if (old.isUnion() || now.isUnion()) return this.#unions(old, now, use, path)
     if (old.isTypeParameter() && now.isTypeParameter()) {
       if (nameOf(old) !== nameOf(now) && positionOf(old) !== positionOf(now)) return changed()
@@ -159,7 +164,18 @@ class Comparison {
     const [before, after] = [propertiesOf(old), propertiesOf(now)]
     const breaks = [...before].flatMap(([name, property]) => {
       const found = after.get(name)
-      return found ? this.#values(property, found, use, `${path}.${name}`) : [`${path}.${name} is removed`]
+      const member = `${path}.${name}`
+      if (!found) return [`${member} is removed`]
+      return [
+        ...modifierBreaks(property.valueDeclaration, found.valueDeclaration, member),
+        ...(use === 'read' && isReadonly(found) && !isReadonly(property)
+          ? [`${member} is now readonly`]
+          : []),
+        ...(use === 'supply' && this.#acceptsUndefined(property) && this.#acceptsUndefined(found) === false
+          ? [`${member} can no longer be undefined`]
+          : []),
+        ...this.#values(property, found, use, member),
+      ]
     })
     for (const [name, property] of use === 'supply' ? after : []) {
       if (isRequired(property) && !isRequired(before.get(name)))
@@ -181,6 +197,23 @@ class Comparison {
     return breaks
   }
 
+  /** Under `exactOptionalPropertyTypes`, only the written type counts. A property of a mapped type has none. */
+  #acceptsUndefined({ valueDeclaration }: ts.Symbol): boolean | undefined {
+    const node = (valueDeclaration as ts.PropertySignature | undefined)?.type
+    const checker = this.#checker
+    return node && checker.isTypeAssignableTo(checker.getUndefinedType(), checker.getTypeFromTypeNode(node))
+  }
+
+  #predicates(old: ts.Signature, now: ts.Signature, path: string): string[] {
+    const [before, after] = [old, now].map((signature) =>
+      this.#checker.getTypePredicateOfSignature(signature),
+    )
+    if (!before) return []
+    if (before.kind !== after?.kind || (before.type && !after.type))
+      return [`${path} no longer narrows its argument`]
+    return before.type ? this.#types(before.type, after.type!, 'read', path) : []
+  }
+
   #signatures(old: ts.Signature, now: ts.Signature, use: Use, path: string): string[] {
     const breaks = old.parameters.flatMap((parameter, at) => {
       const [found, name] = [now.parameters[at], `${path}(${parameter.name})`]
@@ -188,8 +221,24 @@ class Comparison {
         ? this.#values(parameter, found, use === 'read' ? 'supply' : 'read', name)
         : [`${name} is removed`]
     })
-    if (use === 'read' && requiredArguments(now) > requiredArguments(old))
-      breaks.push(`${path}() requires more arguments`)
+    if (use === 'read') {
+      const call = `${path}()`
+      if (requiredArguments(now) > requiredArguments(old)) breaks.push(`${call} requires more arguments`)
+      if (hasRest(old) && !hasRest(now)) breaks.push(`${call} takes fewer arguments`)
+      // A call without type arguments infers them, so a function may become generic.
+      if (old.typeParameters)
+        breaks.push(
+          ...typeArgumentBreaks(
+            old.getDeclaration()?.typeParameters,
+            now.getDeclaration()?.typeParameters,
+            call,
+          ),
+        )
+      breaks.push(
+        ...modifierBreaks(old.declaration, now.declaration, call),
+        ...this.#predicates(old, now, call),
+      )
+    }
     return [...breaks, ...this.#types(old.getReturnType(), now.getReturnType(), use, `${path}()`)]
   }
 
@@ -235,7 +284,44 @@ function hasFactory(type: ts.Type): boolean {
 }
 
 function isPublic(declaration: ts.Declaration | undefined): boolean {
-  return !declaration || !(ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Private)
+  return !hasModifier(declaration, ts.ModifierFlags.Private)
+}
+
+function hasModifier(declaration: ts.Declaration | undefined, flag: ts.ModifierFlags): boolean {
+  return !!declaration && (ts.getCombinedModifierFlags(declaration) & flag) !== 0
+}
+
+function modifierBreaks(
+  old: ts.Declaration | undefined,
+  now: ts.Declaration | undefined,
+  path: string,
+): string[] {
+  return Object.entries({ protected: ts.ModifierFlags.Protected, abstract: ts.ModifierFlags.Abstract })
+    .filter(([, flag]) => hasModifier(now, flag) && !hasModifier(old, flag))
+    .map(([name]) => `${path} is now ${name}`)
+}
+
+function isReadonly({ flags, valueDeclaration }: ts.Symbol): boolean {
+  return flags & ts.SymbolFlags.Accessor
+    ? !(flags & ts.SymbolFlags.SetAccessor)
+    : hasModifier(valueDeclaration, ts.ModifierFlags.Readonly)
+}
+
+type TypeParameters = readonly ts.TypeParameterDeclaration[]
+
+function typeParametersOf({ declarations = [] }: ts.Symbol): TypeParameters | undefined {
+  return (declarations as ts.InterfaceDeclaration[]).find(({ typeParameters }) => typeParameters)
+    ?.typeParameters
+}
+
+function typeArgumentBreaks(old: TypeParameters = [], now: TypeParameters = [], path: string): string[] {
+  const required = (parameters: TypeParameters) => parameters.filter((parameter) => !parameter.default).length
+  if (now.length < old.length) return [`${path} takes fewer type arguments`]
+  return required(now) > required(old) ? [`${path} requires more type arguments`] : []
+}
+
+function hasRest({ declaration }: ts.Signature): boolean {
+  return !!declaration && ts.hasRestParameter(declaration)
 }
 
 function isRequired(property: ts.Symbol | undefined): boolean {
