@@ -2385,7 +2385,6 @@ interface DeadLetter<Value> {
 declare class Queue<Read, Written> {
   #private;
   constructor(store: Store<Read, Written>, options?: QueueOptions);
-  add<Id extends string | void = string>(value: Written, options?: AddOptions): Promise<Id>;
   add(value: Written, options?: AddOptions): Promise<any>;
   take(options?: AcquireOptions): Promise<Task<Read>>;
   work(handler: (task: Task<Read>) => unknown, options?: WorkOptions): Promise<void>;

@@ -133,14 +133,11 @@ export class Queue<Read, Written> {
    * Appends a task. If the response is lost, the request is sent again; a task that was finished in between is then
    * delivered once more, with the same `id`.
    *
-   * @returns the task's `id`. The promise can also be returned as a `Promise<void>`
+   * @returns the task's `id`, a string. It is untyped, so that the promise is also a `Promise<void>`
    * @throws RangeError if `ttl` would delete the task before its delay ends
    */
-  add<Id extends string | void = string>(value: Written, options?: AddOptions): Promise<Id>
-  /** A subclass or a stand-in need not return the ID. */
   // oxlint-disable-next-line typescript/no-explicit-any -- no other type is compatible with both `string` and `void`
-  add(value: Written, options?: AddOptions): Promise<any>
-  async add(value: Written, options: AddOptions = {}): Promise<string> {
+  async add(value: Written, options: AddOptions = {}): Promise<any> {
     ADD.check(options)
     const { holding, ttl, lease, signal, timeoutMs } = options
     const delay = Math.ceil(secondsOf('delaySeconds', options.delaySeconds ?? 0))
