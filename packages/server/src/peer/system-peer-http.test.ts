@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import { type RequestListener, createServer } from 'node:http'
-import { type Server, createServer as createTcpServer } from 'node:net'
+import { type Server, connect, createServer as createTcpServer } from 'node:net'
 import { join } from 'node:path'
 import test from 'node:test'
+import { SimClock, systemNetwork } from '@etcd-ts/platform'
 import { type Scope, freeAfter, makeTempDir } from '@etcd-ts/testkit'
 import { cancelledBy } from '../membership/peer-http.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
@@ -142,4 +143,16 @@ void test('a default signal cancels one-off requests, and pooled ones do not lis
   const oneOff = client.request(request)
   stopping.abort()
   await assert.rejects(oneOff, { name: 'AbortError' })
+})
+
+void test('a dial that hangs fails in seconds, although the response may take minutes', async () => {
+  const clock = new SimClock()
+  const hanging = { ...systemNetwork, connect: () => connect({ host: 'peer', port: 1, lookup() {} }) }
+  const request = systemPeerHttp(undefined, clock, undefined, hanging).request({
+    url: 'http://peer:1',
+    timeoutMs: 600_000,
+  })
+  const failedAtMs = request.catch(() => clock.monotonicMs())
+  for (let second = 0; second < 610; second++) await clock.advance(1000)
+  assert.ok(Number(await failedAtMs) < 15_000)
 })

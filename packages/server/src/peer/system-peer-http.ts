@@ -31,9 +31,10 @@ export function systemPeerHttp(
   dialled?: DialLimits['dialled'],
   network?: DialLimits['network'],
 ): PeerHttp {
-  const dial = (address: PeerAddress, connectTimeoutMs: number): Socket => {
-    const handshakeTimeoutMs = Math.min(connectTimeoutMs, HANDSHAKE_TIMEOUT_MS)
-    return dialPeer(address, tls, { connectTimeoutMs, handshakeTimeoutMs, dialled, network }, clock)
+  const dial = (address: PeerAddress, timeoutMs: number): Socket => {
+    // A request may allow minutes for its response. A look-up that hangs must not take those.
+    const ms = Math.min(timeoutMs, HANDSHAKE_TIMEOUT_MS)
+    return dialPeer(address, tls, { connectTimeoutMs: ms, handshakeTimeoutMs: ms, dialled, network }, clock)
   }
   const pool = new ConnectionPool(dial, clock)
   return { request: (request) => exchange(request, dial, pool, clock) }
