@@ -1,9 +1,9 @@
-// Each rule that keeps a member behind its disk is taken out of the compiled code, and a general test must then fail.
+// Each rule that keeps a member behind its disk, or available, is taken out of the compiled code, and a general test must then fail.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { skipLong } from '@etcd-ts/testkit'
+import { longCase, skipLong } from '@etcd-ts/testkit'
 
 type Edit = readonly [file: string, text: string, replacement: string]
 
@@ -16,6 +16,7 @@ const onlyConsequences: Edit[] = [
   ['/group.js', 'this.#checkMatches(next, before)', ''],
 ]
 const SEARCH = 'search/search.test.js'
+const WHOLE = 'whole/whole-simulation.test.js'
 const RAFT_SIMULATION = '../../../packages/raft/dist/simulation/simulation.test.js'
 
 const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: string]; finds: RegExp }[] = [
@@ -84,6 +85,37 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
     run: [SEARCH, 'snapshots'],
     finds: /commits another entry/,
   },
+  {
+    rule: 'reachability is derived from the open streams',
+    edits: [
+      [
+        '/peer-status.js',
+        'this.update(reason)',
+        "if (!action.startsWith('read') || error !== 'EOF') this.#sinceMs = undefined",
+      ],
+      ['/peer-status.js', 'forget();', 'return forget();'],
+    ],
+    run: [WHOLE, 'in trouble'],
+    finds: /serves no put.*etcdserver|one state of all members did not come/,
+  },
+  {
+    rule: 'discarded output resumes the held requests',
+    edits: [
+      ['/http2/sender.js', 'bytes < 0', 'bytes < 0 && this.#pumping'],
+      ['/server-connection.js', 'this.#guard(() => super.sweep', 'return this.#guard(() => super.sweep'],
+    ],
+    run: [WHOLE, 'in trouble'],
+    finds: /serves no put.*deadline exceeded/,
+  },
+  {
+    rule: 'a member stops only for its own removal',
+    edits: [
+      ['/message-check.js', '403 : 412', '403 : 403'],
+      ['/pipeline.js', '!body.includes(FROM_REMOVED)', 'false'],
+    ],
+    run: [WHOLE, 'in trouble'],
+    finds: /did not come.* removed/,
+  },
 ]
 
 const moduleOf = (source: string): string => `data:text/javascript,${encodeURIComponent(source)}`
@@ -104,8 +136,11 @@ function preloadOf(edits: readonly Edit[]): string {
 
 for (const { rule, edits, run, finds } of cases) {
   const [file, name] = run
-  void test(`${file.split('/').at(-1)} fails unless ${rule}`, { skip: skipLong }, (t) => {
+  const options = { skip: skipLong, ...longCase(file === WHOLE) }
+  void test(`${file.split('/').at(-1)} fails unless ${rule}`, options, (t) => {
     const { NODE_TEST_CONTEXT: _, ETCD_TS_SEED: __, ...env } = process.env
+    // It stops at the first seed that fails.
+    if (file === WHOLE) env['ETCD_TS_SCALE'] = '30'
     const args = [
       `--import=${new URL('../../../scripts/testing/simulation-process.mjs', import.meta.url).href}`,
       `--import=${preloadOf(edits)}`,

@@ -26,6 +26,7 @@ import { SimPeerNetwork } from './sim-peer-network.ts'
 
 export const DATA_DIR = '/data'
 export const WAL_DIR = `${DATA_DIR}/member/wal`
+export const METRICS_PORT = 2381
 const STEP_MS = 10
 /** The range of a process's clock rate, relative to simulated time. */
 export const CLOCK_SPEED_MIN = 0.8
@@ -106,6 +107,7 @@ export class SimCluster {
       `--data-dir=${DATA_DIR}`,
       '--listen-peer-urls=http://0.0.0.0:2380',
       '--listen-client-urls=http://0.0.0.0:2379',
+      `--listen-metrics-urls=http://0.0.0.0:${METRICS_PORT}`,
       `--heartbeat-interval=${HEARTBEAT_MS}`,
       `--election-timeout=${electionMs}`,
       `--snapshot-count=${random.between(5, 40)}`,
@@ -189,6 +191,7 @@ export class SimCluster {
   async #run(node: Node, process: SimProcess): Promise<void> {
     const entered = (phase: Phase): void => {
       if (!process.isAlive) return
+      this.#options.trace?.(`${this.clock.monotonicMs()} ${node.name} is ${phase.is}`)
       node.phase = phase.is
       node.isReady = phase.is === 'ready'
       if (phase.is === 'draining') node.drains++
@@ -283,7 +286,8 @@ export class SimCluster {
         if (message === 'applying snapshot' || message === 'applied snapshot') node.snapshotSteps++
         if (/snapshot|lead/.test(message)) this.note(`${node.name} ${message} ${JSON.stringify(fields)}`)
       },
-      warn: (message, fields) => this.note(`${node.name} ${message} ${JSON.stringify(fields)}`),
+      warn: (message, fields) =>
+        process?.isAlive && this.note(`${node.name} ${message} ${JSON.stringify(fields)}`),
       error: (message, fields) => {
         this.note(`${node.name} ${message} ${JSON.stringify(fields)}`)
         if (message.startsWith('internal error') && process?.isAlive === true) this.fail(fields?.['error'])
@@ -305,7 +309,9 @@ export class SimCluster {
     node.failure = error
     const isRefused = node.running === undefined && isRefusedStart(error)
     process.die()
-    if (!isRefused) this.fail(new Error(`${node.name} has given up`, { cause: error }))
+    // A member that is told to stop leaves the repair to its next start.
+    const isLeftCorrupt = node.phase === 'draining' && node.host.backend.isCorrupt
+    if (!isRefused && !isLeftCorrupt) this.fail(new Error(`${node.name} has given up`, { cause: error }))
   }
 
   /** Fails the simulation with `error`, from code that is not awaited. */
@@ -401,7 +407,7 @@ export class SimCluster {
       .map((node) => {
         if (node.isRemoved) return `${node.name} removed`
         if (!node.isUp) return `${node.name} down`
-        if (node.running === undefined) return `${node.name} starting`
+        if (node.running === undefined) return `${node.name} ${node.phase ?? 'starting'}`
         const { leader, term, committedIndex, appliedIndex } = node.loop
         return `${node.name} follows ${hexOfId(leader)} in term ${term}, committed ${committedIndex}, applied ${appliedIndex}`
       })

@@ -8,6 +8,7 @@ import {
   BufferedBackend,
   type BufferedBackendOptions,
   type DefragmentStep,
+  type LmdbBackendOptions,
   REMOVED,
   type Row,
   type RowBatch,
@@ -21,7 +22,7 @@ import {
 } from '@etcd-ts/backend'
 import type { Clock, Disk, Random } from '@etcd-ts/platform'
 import { rowsOfDataFile } from './lmdb-rows.ts'
-import { SimCrashError } from './sim-disk.ts'
+import { SimCrashError, type SimDisk } from './sim-disk.ts'
 
 /** An operation on the data file, as passed to fault injection. */
 export interface SimBackendCall {
@@ -52,6 +53,8 @@ interface SimRow {
   readonly order: string
   readonly key: Uint8Array
   readonly value: Uint8Array
+  /** A wrong checksum fails the reads of this row. A corrupt page also fails the opening of the file. */
+  corruption?: 'row' | 'page'
 }
 
 /** Immutable rows in ascending key order. */
@@ -67,8 +70,10 @@ interface SimFile {
   atStake: SimTables | undefined
   /** The file never shrinks on its own. */
   sizeBytes: number
+  wasCorrupted?: true
 }
 
+const ADOPTED = 0xff
 const PAGE_BYTES = 4096
 const ROW_OVERHEAD_BYTES = 16
 const DEFRAGMENT_STEPS: readonly DefragmentStep[] = ['copied', 'synced', 'opened', 'renamed', 'finished']
@@ -111,9 +116,30 @@ export class SimBackendFile {
   }
 
   /** Opens the backend of this process. Replacements of its rows are on `disk`, as `simImporter` leaves them. */
-  open(options: BufferedBackendOptions, disk?: Disk): Backend {
+  open(options: BufferedBackendOptions & Partial<LmdbBackendOptions>, disk?: SimDisk): Backend {
     this.#call('open')
-    return new BufferedBackend(this.#openStore(disk), options)
+    if (this.#file.wasCorrupted) this.#adoptRepair(disk!, options.path!)
+    for (const row of tableOf(this.#file.durable, 'key')) if (row.corruption === 'page') verified(row)
+    return new BufferedBackend(this.#openStore(disk, options.onCorrupt), options)
+  }
+
+  /** Corrupts a revision of a key, if there is one. */
+  corrupt(random: Random): void {
+    const rows = tableOf(this.#file.durable, 'key')
+    if (rows.length === 0) return
+    rows[random.below(rows.length)]!.corruption = random.below(2) === 0 ? 'row' : 'page'
+    this.#file.wasCorrupted = true
+  }
+
+  get isCorrupt(): boolean {
+    return tableOf(this.#file.durable, 'key').some(({ corruption }) => corruption !== undefined)
+  }
+
+  /** A repair renames a data file to `path`. Its rows live here from now on, so it is marked as read. */
+  #adoptRepair(disk: SimDisk, path: string): void {
+    if (!disk.exists(path) || disk.readFile(path)[0] === ADOPTED) return
+    this.#file.durable = readTables(disk, path)
+    disk.damage(path, 0, () => ADOPTED)
   }
 
   /** The rows of a bucket that are guaranteed to survive a crash. */
@@ -135,17 +161,18 @@ export class SimBackendFile {
     return new SimBackendFile(this.#options, this.#file)
   }
 
-  #openStore(disk: Disk | undefined): RowStore {
+  #openStore(disk: Disk | undefined, onCorrupt: OnCorrupt): RowStore {
     const file = this.#file
     let tables = file.durable
     const reader = (of: () => SimTables): StoreReader => ({
       peek: (bucket, key) => {
         this.#checkAlive()
-        return findRow(tableOf(of(), bucket), key)?.value
+        const row = findRow(tableOf(of(), bucket), key)
+        return row && verified(row, onCorrupt).value
       },
       scan: (bucket, from, to, visit) => {
         this.#checkAlive()
-        scanTable(tableOf(of(), bucket), from, to, visit)
+        scanTable(tableOf(of(), bucket), from, to, visit, onCorrupt)
       },
     })
     return {
@@ -320,10 +347,29 @@ function findRow(table: SimTable, key: Uint8Array): SimRow | undefined {
   return row?.order === order ? row : undefined
 }
 
-function scanTable(table: SimTable, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
+type OnCorrupt = LmdbBackendOptions['onCorrupt']
+
+function verified(row: SimRow, onCorrupt?: OnCorrupt): SimRow {
+  const { corruption, key, value } = row
+  if (corruption === undefined) return row
+  const error = new BackendError('corruptFile', `a ${corruption} is corrupt`, {
+    row: corruption === 'row' ? { bucket: 'key', key, start: value } : undefined,
+  })
+  error.isReported = onCorrupt !== undefined
+  onCorrupt?.(error)
+  throw error
+}
+
+function scanTable(
+  table: SimTable,
+  from: Uint8Array,
+  to: Uint8Array | undefined,
+  visit: RowVisitor,
+  onCorrupt?: OnCorrupt,
+): void {
   const end = to === undefined ? table.length : lowerBound(table, orderOf(to))
   for (let at = lowerBound(table, orderOf(from)); at < end; at++) {
-    const { key, value } = table[at]!
+    const { key, value } = verified(table[at]!, onCorrupt)
     if (!visit(key, value)) return
   }
 }

@@ -65,6 +65,10 @@ export class SimHost {
     return this.#process === undefined && this.#disk.list('/').length > 0
   }
 
+  get backend(): SimBackendFile {
+    return this.#backend
+  }
+
   /** Another host with the same files, which are not synced. No process may be running. */
   copy(): SimHost {
     const host = new SimHost(this.#random.fork(), { clock: this.clock })
@@ -198,7 +202,7 @@ export class SimProcess {
   }
 
   openBackend(options: BufferedBackendOptions): Backend {
-    return this.#backend.open(options, this.disk)
+    return this.#backend.open(options, this.#disk)
   }
 
   /** Crashes the process during its `call`-th I/O call (1-based). */

@@ -1,39 +1,59 @@
-import { HistoryError } from '@etcd-ts/testkit'
-import type { SimCluster } from '../sim-cluster.ts'
+import { HistoryError, type SimSocket } from '@etcd-ts/testkit'
+import { METRICS_PORT, type SimCluster } from '../sim-cluster.ts'
 import type { Node } from '../sim-node.ts'
-import type { WireNetwork } from './wire-network.ts'
 
-export const METRICS_PORT = 2381
 const STEP_MS = 200
 const STEPS_MAX = 10
+const OK = 'HTTP/1.1 200'
 
-/**
- * Requests `path` from a member, which must respond with 200 within two seconds of its own running time.
- *
- * @returns the phase in which it has responded, or undefined if it has died or closed its connections first
- */
-export async function probe(
-  cluster: SimCluster,
-  network: WireNetwork,
-  node: Node,
-  path: string,
-): Promise<string | undefined> {
-  const { process, phase, drains } = node
-  // A member that stops closes its client URLs first.
-  const socket = network.dial(
-    'prober',
-    node,
-    phase === 'draining' || cluster.random.chance(0.5) ? METRICS_PORT : 2379,
-  )
-  let [head, respondedIn] = ['', phase]
-  socket.on('error', (error) => (head ||= error.message))
-  socket.on('data', (chunk: Buffer) => {
-    if (head === '') respondedIn = node.phase
-    if (head.length < 12) head += chunk.toString('latin1', 0, 12)
-  })
-  socket.write(`GET ${path} HTTP/1.1\r\nHost: ${node.name}\r\nConnection: close\r\n\r\n`)
-  for (let step = 0; step < STEPS_MAX && !socket.destroyed; step++) await process!.clock.sleep(STEP_MS)
-  if (head.startsWith('HTTP/1.1 200')) return respondedIn
-  if (socket.destroyed && (phase === 'draining' || node.drains > drains)) return undefined
-  throw new HistoryError(`${node.name} gives "${head}" for ${path} while ${phase}, then ${node.phase}`)
+/** `/livez` and `/metrics` must respond with 200 in every phase, within two seconds of the member's running time. */
+export class ProbeCheck {
+  /** The path of each response, and the phase in which it arrived. */
+  readonly responses: string[] = []
+  readonly #cluster: SimCluster
+  readonly #dial: (node: Node, port: number) => SimSocket
+
+  constructor(cluster: SimCluster, dial: (node: Node, port: number) => SimSocket) {
+    this.#cluster = cluster
+    this.#dial = dial
+  }
+
+  /** Every start passes through the usual phases, so a sample of those is enough. Rendering the metrics is slow. */
+  entered(node: Node): void {
+    const isUsual = ['locking', 'bootstrapping', 'identifying', 'opening', 'joining', 'ready'].includes(
+      node.phase!,
+    )
+    if (!isUsual || this.#cluster.random.chance(0.15)) this.probe(node)
+  }
+
+  probe(node: Node): void {
+    const cluster = this.#cluster
+    if (!node.isUp || node.phase === undefined) return
+    this.#get(node, cluster.random.chance(0.2) ? '/metrics' : '/livez').catch((error: unknown) =>
+      cluster.fail(error),
+    )
+  }
+
+  async #get(node: Node, path: string): Promise<void> {
+    const { process, phase, drains } = node
+    // A member that stops closes its client URLs first.
+    const socket = this.#dial(
+      node,
+      phase === 'draining' || this.#cluster.random.chance(0.5) ? METRICS_PORT : 2379,
+    )
+    let head = ''
+    socket.on('error', (error) => (head ||= error.message))
+    socket.on('data', (chunk: Buffer) => {
+      if (head === OK) return
+      head += chunk.toString('latin1', 0, OK.length - head.length)
+      if (head === OK) this.responses.push(`${path} while ${node.phase}`)
+    })
+    socket.write(`GET ${path} HTTP/1.1\r\nHost: ${node.name}\r\nConnection: close\r\n\r\n`)
+    for (let step = 0; step < STEPS_MAX && !socket.destroyed; step++) await process!.clock.sleep(STEP_MS)
+    // Draining closes the connections that the member had accepted.
+    const wasClosed =
+      socket.destroyed && !/^HTTP\S+ [^2]/.test(head) && (phase === 'draining' || node.drains > drains)
+    if (head !== OK && !wasClosed)
+      throw new HistoryError(`${node.name} gives "${head}" for ${path} while ${phase}, then ${node.phase}`)
+  }
 }

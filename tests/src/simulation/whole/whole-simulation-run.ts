@@ -1,5 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code, type Status } from '@etcd-ts/grpc'
+import { DirectoryInUseError } from '@etcd-ts/platform'
 import {
   HistoryError,
   SeededRandom,
@@ -14,14 +15,13 @@ import { ClusterSimulation, type SimulationOptions } from '../cluster-simulation
 import { type Feature, chooseFeatures } from '../features.ts'
 import type { Node } from '../sim-node.ts'
 import { disturb } from '../troubles.ts'
-import { METRICS_PORT, probe } from './probe-check.ts'
 import type { WireClient } from './wire-client.ts'
 import { LARGE_KEY, wireFaults } from './wire-faults.ts'
 import { WireNetwork } from './wire-network.ts'
 
 const { Watch } = etcdserverpb.WatchService
 
-/** These reject the last writes, or spend their time on the state machine, which `ClusterSimulation` covers. */
+/** These hold up the last writes, or spend their time on the state machine, which `ClusterSimulation` covers. */
 const LEFT_OUT: readonly Feature[] = [
   'alarms',
   'corruptAlarms',
@@ -31,17 +31,22 @@ const LEFT_OUT: readonly Feature[] = [
   'indexChecks',
   'collidingIds',
   'finestSlices',
+  'slowEntries',
 ]
 /** By then, every connection from the time of the faults has recovered or timed out. */
 const QUIET_MS = 10_000
+const IO_CALLS_PER_REPAIR = 80
 
 /** The cluster simulation with whole members, which talk to their peers and clients in bytes. */
 export class WholeSimulation extends ClusterSimulation {
   readonly #network = this.cluster.network as WireNetwork
+  readonly #corrupts: boolean
+  #hasFaults = false
   #keys = 0
 
   constructor(seed: number, { trace }: Pick<SimulationOptions, 'trace'> = {}) {
     const random = new SeededRandom(seed).fork()
+    const corrupts = random.chance(0.35)
     super(seed, {
       trace,
       members: random.chance(0.1) ? 5 : 3,
@@ -50,17 +55,19 @@ export class WholeSimulation extends ClusterSimulation {
         // The slowest at which a lease may have the model's TTL of one second.
         '--heartbeat-interval=130',
         '--election-timeout=650',
-        `--listen-metrics-urls=http://0.0.0.0:${METRICS_PORT}`,
+        `--scrub-interval=${corrupts ? '3s' : '1h'}`,
         `--max-unread-response-bytes=${random.pick([200_000, 200_000, 100_000_000])}`,
       ],
       network: (cluster) => new WireNetwork(cluster),
-      entered: (node) => this.#probe(node),
+      entered: (node) => this.#entered(node),
     })
+    this.#corrupts = corrupts
   }
 
   override async survive(): Promise<void> {
     try {
       await super.survive()
+      for (const response of this.#network.probes.responses) this.count(response)
     } finally {
       await this.cluster.close()
     }
@@ -81,28 +88,58 @@ export class WholeSimulation extends ClusterSimulation {
     ])
     more.push(
       [1, () => void putLarge(random.pick(cluster.nodes)).catch((error: unknown) => cluster.fail(error))],
-      [1, () => this.#probe(random.pick(cluster.nodes))],
+      [this.#corrupts ? 6 : 0, () => this.#corruptOne()],
+      [1, () => this.#network.probes.probe(random.pick(cluster.nodes))],
     )
     const ms = random.pick([3000, 9000])
+    this.#hasFaults = true
     const using = this.useFor(ms, 15)
     await disturb(cluster, ms, { features, paceMs: ms / 10, more })
     await cluster.settle('the last call', using)
+    this.#hasFaults = false
     const endedMs = cluster.clock.monotonicMs()
     await cluster.rejoin()
+    const isCorrupt = (node?: Node): boolean => node?.host.backend.isCorrupt === true
+    await cluster.until(
+      'a repair',
+      () => !cluster.members().some((member) => isCorrupt(cluster.nodeOf(member))),
+    )
     await cluster.pass(endedMs + QUIET_MS - cluster.clock.monotonicMs())
     await cluster.rejoin()
     await this.#checkService()
   }
 
-  #probe(node: Node): void {
-    const { cluster } = this
-    if (!node.isUp || node.phase === undefined) return
-    // Rendering the metrics costs as much as a second of simulated time.
-    const path = cluster.random.chance(0.08) ? '/metrics' : '/livez'
-    probe(cluster, this.#network, node, path).then(
-      (phase) => phase && this.count(`${path} while ${phase}`),
-      (error: unknown) => cluster.fail(error),
-    )
+  /** One member at a time, so that an intact copy exists. */
+  #corruptOne(): void {
+    const { nodes, random } = this.cluster
+    const node = random.pick(nodes)
+    if (!node.isReady || this.#hasCorruption) return
+    this.cluster.note(`the database of ${node.name} is corrupted`)
+    node.host.backend.corrupt(random)
+    if (random.chance(0.3)) node.process?.die()
+  }
+
+  get #hasCorruption(): boolean {
+    return this.cluster.nodes.some(({ host, isRemoved }) => !isRemoved && host.backend.isCorrupt)
+  }
+
+  #entered(node: Node): void {
+    const { random, clock } = this.cluster
+    const process = node.process!
+    if (node.phase === 'repairing') this.count('repairs')
+    if (!this.#hasFaults) return
+    if (node.phase === 'repairing' && random.chance(0.6)) {
+      process.dieAtCall(process.calls + random.between(1, IO_CALLS_PER_REPAIR))
+      process.onDeath(() => node.phase === 'repairing' && this.count('crashes in a repair'))
+    }
+    if (node.phase !== 'locking' || random.chance(0.8)) return
+    const { disk } = process
+    const lockDirectory = disk.lockDirectory.bind(disk)
+    disk.lockDirectory = (path) => {
+      throw new DirectoryInUseError(path, 'another process')
+    }
+    clock.setTimer(random.below(500), () => (disk.lockDirectory = lockDirectory))
+    this.#network.probes.probe(node)
   }
 
   /** Every voter serves a new connection, and each one that is still open, at the first attempt. */

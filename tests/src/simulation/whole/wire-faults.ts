@@ -4,7 +4,7 @@ import { type Route, encodeServiceCall } from '@etcd-ts/testkit'
 import type { SimCluster } from '../sim-cluster.ts'
 import { type WireNetwork, isMemberHost } from './wire-network.ts'
 
-const { Txn } = etcdserverpb.KVService
+const { Range, Txn } = etcdserverpb.KVService
 
 /** Has a value of several kilobytes. */
 export const LARGE_KEY = '~large'
@@ -70,7 +70,13 @@ const cancels: Fault = (cluster, { clients }) => {
   const stream = grpc.stream(Txn.path)
   stream.write(request)
   stream.halfClose()
-  const giveUp = random.chance(0.8) ? () => stream.cancel() : () => socket!.destroy()
+  // Another caller shares the connection.
+  clock.setTimer(random.below(random.pick([5, 200])), () => {
+    grpc.unary(Range.path, encodeServiceCall(range)).catch(() => undefined) // the faults may fail it
+  })
+  let closes = random.chance(0.2)
+  stream.onEnd = () => (closes = false)
+  const giveUp = (): void => void (closes ? socket!.destroy() : stream.cancel())
   cluster.note(`a client of ${node.name} cancels a list`)
   random.pick([
     () => socket!.peer!.afterBytes(random.between(1, request.length + 40), giveUp),

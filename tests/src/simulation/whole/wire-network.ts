@@ -1,8 +1,9 @@
-import { type ServerConfig, createMetrics, serveMember, setVerifiedNames } from '@etcd-ts/server'
+import { type Phase, type ServerConfig, createMetrics, serveMember, setVerifiedNames } from '@etcd-ts/server'
 import { type Route, type SimSocket, SimTcp, type SocketOwner } from '@etcd-ts/testkit'
 import type { ClusterNetwork, Started } from '../cluster-network.ts'
 import type { SimCluster } from '../sim-cluster.ts'
 import type { Node } from '../sim-node.ts'
+import { ProbeCheck } from './probe-check.ts'
 import { WireClient } from './wire-client.ts'
 
 const CLIENT_ROUTE: Route = { delayMaxMs: 1 }
@@ -13,6 +14,7 @@ export const isMemberHost = (host = ''): boolean => /^m\d/.test(host)
 /** Runs `serveMember`, as the `etcd` program does, on simulated TCP. A client's host has the name of its user. */
 export class WireNetwork implements ClusterNetwork {
   readonly tcp: SimTcp
+  readonly probes: ProbeCheck
   readonly transfers = { whole: 0, broken: 0 }
   readonly clients = new Set<WireClient>()
   readonly #cluster: SimCluster
@@ -24,6 +26,7 @@ export class WireNetwork implements ClusterNetwork {
     const { clock, random } = cluster
     this.#cluster = cluster
     this.#clientProcess = { clock, isAlive: true, whenAwake: (run) => run(), onDeath() {} }
+    this.probes = new ProbeCheck(cluster, (node, port) => this.#dial('prober', node, port))
     this.tcp = new SimTcp(clock, random.fork(), (from, to) => {
       const usual = isMemberHost(from) && isMemberHost(to) ? this.#peerRoute : CLIENT_ROUTE
       return this.#routes.get(`${from} ${to}`) ?? usual
@@ -85,19 +88,25 @@ export class WireNetwork implements ClusterNetwork {
         adapt: (ports) => {
           // The real timers of node:http would keep a dead member in memory.
           process.onDeath(() => queueMicrotask(() => ports.frontend.close()))
-          return complete(ports)
+          const completed = complete(ports)
+          const entered = (phase: Phase): void => {
+            completed.entered(phase)
+            this.probes.entered(node)
+          }
+          // Salvage reads LMDB's pages from the real disk.
+          return { ...completed, salvage: undefined, entered }
         },
       },
     })
   }
 
   /** Dials a member by its address, so that a client always knows which member responds. */
-  dial(from: string, { name }: Node, port: number): SimSocket {
+  #dial(from: string, { name }: Node, port: number): SimSocket {
     return this.tcp.dial(from, this.#clientProcess, { delayMs: 0, host: name }, port)
   }
 
   transportTo(node: Node, user: string): WireClient {
-    const client = new WireClient(node, user, this.#cluster.clock, () => this.dial(user, node, 2379))
+    const client = new WireClient(node, user, this.#cluster.clock, () => this.#dial(user, node, 2379))
     this.clients.add(client)
     // The history holds a response against the state of one run of a member, so no call may reach the next.
     node.running!.over.addEventListener('abort', () => {
