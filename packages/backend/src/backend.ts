@@ -126,7 +126,7 @@ export interface RowSlot {
 export type DeferredTombstones = (reserve: Backend['reserve']) => boolean
 
 /** The steps of a defragmentation, in order. A crash after any of them leaves a complete data file. */
-export type DefragmentStep = 'copied' | 'synced' | 'opened' | 'renamed' | 'finished'
+export type DefragmentStep = 'synced' | 'opened' | 'renamed' | 'finished'
 
 /**
  * Ordered buckets of rows, with one writer and many readers.

@@ -1,11 +1,9 @@
-// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import { renameSync, rmSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
-import { copyAccess, messageOf } from '@etcd-ts/platform'
+import { messageOf } from '@etcd-ts/platform'
 import type { ImportOptions, ImportProgress, Imported } from './bbolt/import.ts'
 import { type SentError, fromSent } from './thread-messages.ts'
 import { BackendError, isCorruptFile } from './error.ts'
-import { lockFileOf, syncPath, temporaryFileOf } from './lmdb/file.ts'
+import { writeDatabase } from './replace-database.ts'
+import { lmdbDisk } from './lmdb/file.ts'
 import { openBuckets } from './lmdb/rows.ts'
 import type { Patches } from './lmdb/salvage.ts'
 import { startAddonThread } from './addon-thread.ts'
@@ -16,6 +14,8 @@ export interface RewriteTask {
   readonly format: 'bbolt' | 'lmdb'
   /** Must not exist yet. */
   readonly target: string
+  /** Gives the target the owner and mode of the source. Default: false */
+  readonly keepsAccess?: boolean
   /** @see RebuildOptions.discardsCorruptKeys */
   readonly discardsCorruptKeys?: boolean
   readonly patches?: Patches
@@ -69,16 +69,11 @@ export function rewriteRows(
 
 export async function importBbolt(options: ImportOptions): Promise<Imported> {
   const { source, target } = options
-  const temporary = join(dirname(target), `tmp.import.${basename(target)}`)
-  removeFile(temporary)
   try {
-    const task = { source, format: 'bbolt', target: temporary } as const
-    const imported = await rewriteRows(task, options)
-    renameSync(temporary, target)
-    await syncPath(dirname(target))
-    return imported!
+    const write = (draft: string): Promise<Imported | undefined> =>
+      rewriteRows({ source, format: 'bbolt', target: draft }, options)
+    return (await writeDatabase(lmdbDisk, target, write))!
   } catch (cause) {
-    removeFile(temporary)
     if (cause instanceof BackendError) throw cause
     throw new BackendError('transferFailed', `cannot import ${source}: ${messageOf(cause)}`, { cause })
   }
@@ -103,27 +98,15 @@ export async function rebuildDataFile(
   path: string,
   { discardsCorruptKeys = false, patches = {}, signal }: RebuildOptions,
 ): Promise<boolean> {
-  const target = temporaryFileOf(path)
-  removeFile(target)
   try {
     const { pages, digests } = openBuckets(path)
     pages.close()
     if (digests === undefined) return false
-    await rewriteRows({ source: path, format: 'lmdb', target, discardsCorruptKeys, patches }, { signal })
-    copyAccess(path, target)
-    renameSync(target, path)
-    rmSync(lockFileOf(path), { force: true })
-    await syncPath(dirname(path))
+    const task = { source: path, format: 'lmdb', keepsAccess: true, discardsCorruptKeys, patches } as const
+    await writeDatabase(lmdbDisk, path, (target) => rewriteRows({ ...task, target }, { signal }))
     return true
   } catch (error) {
     if (isCorruptFile(error)) return false
     throw error
-  } finally {
-    removeFile(target)
   }
-}
-
-function removeFile(path: string): void {
-  rmSync(path, { force: true })
-  rmSync(lockFileOf(path), { force: true })
 }

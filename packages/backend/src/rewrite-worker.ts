@@ -1,14 +1,13 @@
 /** The worker thread of `rewriteRows`. */
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
-import { BulkFile, systemDisk } from '@etcd-ts/platform'
+import { copyAccess, systemDisk } from '@etcd-ts/platform'
 import { BboltRows, type Imported } from './bbolt/import.ts'
 import { toSent } from './thread-messages.ts'
 import type { BboltRow } from './bbolt/reader.ts'
 import { type Bucket, bucketNames } from './buckets.ts'
 import { BackendError } from './error.ts'
-import { DataFileBuilder } from './lmdb/builder.ts'
-import { FILE_MODE, checkRoom } from './lmdb/file.ts'
+import { type Fill, buildDataFile } from './lmdb/builder.ts'
 import { openBuckets } from './lmdb/rows.ts'
 import { patchedRows } from './lmdb/salvage.ts'
 import { threadTask, outsideAddons } from './addon-thread.ts'
@@ -18,7 +17,7 @@ import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
 type Rows = Generator<readonly [bucket: Bucket, row: BboltRow, checksum?: number | undefined]>
 
 const port = parentPort!
-const { source, format, target, discardsCorruptKeys, patches } = threadTask<RewriteTask>()
+const { source, format, target, keepsAccess, discardsCorruptKeys, patches } = threadTask<RewriteTask>()
 let isStopped = false
 port.once('message', () => (isStopped = true))
 
@@ -49,18 +48,14 @@ function* dataFileRows(): Rows {
 }
 
 async function write(all: Rows, sourceBytes: number): Promise<void> {
-  const output = new BulkFile(systemDisk.open(target, 'create', FILE_MODE))
-  const builder = new DataFileBuilder((bytes, position) => {
-    checkRoom(systemDisk, target, bytes.length)
-    output.writeAt(bytes, position)
-  })
   const progress = { rows: 0, bytes: 0, sourceBytes }
   const pauseFor = async (sync: Promise<void>): Promise<void> => {
     await outsideAddons(Promise.all([sync, setImmediate()]))
     if (isStopped) throw new BackendError('closed', 'the import was aborted')
     send({ kind: 'progress', progress })
   }
-  try {
+  const fill: Fill = async (builder, output) => {
+    if (keepsAccess === true) copyAccess(source, target)
     for (const [bucket, { key, value }, checksum] of all) {
       if (!builder.add(bucket, key, value))
         throw new BackendError('corruptFile', `${source} is corrupt: its keys do not ascend`)
@@ -70,11 +65,9 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
       progress.bytes += key.length + value.length
       if (output.isSyncDue) await pauseFor(output.startSync())
     }
-    builder.finish()
-    await pauseFor(output.sync())
-  } finally {
-    await outsideAddons(output.close())
   }
+  await buildDataFile(systemDisk, target, fill, outsideAddons)
+  send({ kind: 'progress', progress })
 }
 
 async function run(): Promise<Imported | undefined> {

@@ -1,9 +1,8 @@
-import { basename, dirname, join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { BulkFile, type Disk } from '@etcd-ts/platform'
+import type { Disk } from '@etcd-ts/platform'
 import { INDEX_ROW, decodeCounter } from './consistent-index.ts'
-import { DataFileBuilder } from './lmdb/builder.ts'
-import { FILE_MODE, checkRoom } from './lmdb/file.ts'
+import { type Fill, buildDataFile } from './lmdb/builder.ts'
+import { writeDatabase } from './replace-database.ts'
 import { RowDecoder, invalidStream } from './row-stream.ts'
 
 const INDEX_KEY = Buffer.from(INDEX_ROW)
@@ -21,27 +20,8 @@ export async function importRows(
   chunks: AsyncIterable<Uint8Array>,
   target: string,
 ): Promise<number> {
-  const draft = join(dirname(target), `tmp.import.${basename(target)}`)
-  try {
-    const consistentIndex = await build(disk, chunks, draft)
-    disk.rename(draft, target)
-    await disk.syncDirectory(dirname(target))
-    return consistentIndex
-  } catch (error) {
-    // Whoever finds the target later takes its name for durable.
-    for (const path of [draft, target]) if (disk.exists(path)) disk.unlink(path)
-    throw error
-  }
-}
-
-async function build(disk: Disk, chunks: AsyncIterable<Uint8Array>, path: string): Promise<number> {
-  const output = new BulkFile(disk.open(path, 'replace', FILE_MODE))
-  try {
-    const builder = new DataFileBuilder((bytes, position) => {
-      checkRoom(disk, path, bytes.length)
-      output.writeAt(bytes, position)
-    })
-    let consistentIndex = 0
+  let consistentIndex = 0
+  const fill: Fill = async (builder, output) => {
     const decoder = new RowDecoder((bucket, key, value, checksum) => {
       if (!builder.add(bucket, key, value)) throw invalidStream('its keys do not ascend')
       if (checksum !== undefined && checksum !== builder.lastChecksum)
@@ -54,10 +34,7 @@ async function build(disk: Disk, chunks: AsyncIterable<Uint8Array>, path: string
       await (output.isSyncDue ? output.startSync() : setImmediate())
     }
     decoder.end()
-    builder.finish()
-    await output.sync()
-    return consistentIndex
-  } finally {
-    await output.close()
   }
+  await writeDatabase(disk, target, (draft) => buildDataFile(disk, draft, fill))
+  return consistentIndex
 }

@@ -5,7 +5,6 @@ export {
   type AdoptionPorts,
   convertDatabase,
   convertedOf,
-  discardConversion,
   finishAdoption,
   removeUnusedDatabase,
 } from './database/adopt-database.ts'

@@ -155,7 +155,7 @@ void test(
     for (let i = 0; i < 6; i++)
       await grpc.call(etcdserverpb.KVService.Put, { key: Buffer.from('large'), value: Buffer.alloc(2 ** 20) })
     const defragment = (): Promise<unknown> => grpc.call(etcdserverpb.MaintenanceService.Defragment, {})
-    const sync: Fault = { calls: ['fdatasync'], path: 'tmp\\.defragment$', times: 1 }
+    const sync: Fault = { calls: ['fdatasync'], path: 'tmp\\.new\\.db$', times: 1 }
     for (const passing of [0, 1]) {
       if (passing > 0) faults.inject({ ...sync, times: passing })
       faults.inject({ ...sync, error: 'EIO' })

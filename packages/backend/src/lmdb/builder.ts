@@ -2,10 +2,12 @@
  * Writes a new, densely packed data file from rows in key order, without LMDB, whose every `put` is a native call and a
  * lookup. `lmdb/pages.ts` and `lmdb/file.ts` describe the pages. Children precede their parents in the file.
  */
+import { dirname } from 'node:path'
+import { BulkFile, type Disk } from '@etcd-ts/platform'
 import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
 import { CHECKSUM_BYTES, checksumAt, emptyDigests, encodeDigests } from '../checksums.ts'
 import { compareBytes } from '../key-order.ts'
-import { DIGESTS_KEY, PAGE_BYTES, encodeMetaPage, tableKey } from './file.ts'
+import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, encodeMetaPage, tableKey } from './file.ts'
 import {
   Flag,
   HEADER_BYTES,
@@ -29,6 +31,8 @@ const OFFSET_BYTES = 2
 const NODE_BYTES_MAX = (PAGE_BYTES - HEADER_BYTES) / 2 - OFFSET_BYTES
 const REFERENCE_BYTES = 24
 const WRITE_BYTES = 256 * 1024
+/** Disk space that a copy leaves free. One that filled the disk would take the running member down. */
+const SPARE_BYTES = 1024 * 1024
 
 /** Writes `bytes` to the file at `position`. They are reused afterwards. */
 export type WriteAt = (bytes: Uint8Array, position: number) => void
@@ -297,5 +301,36 @@ export class DataFileBuilder {
     const entry = encodeNumbers([1, page])
     table.leaf.bytes.set(entry, table.add(encodeNumbers([TRANSACTION]), entry.length))
     return table.finish()
+  }
+}
+
+/** Adds the rows, and starts a sync of `output` whenever one is due. */
+export type Fill = (builder: DataFileBuilder, output: BulkFile) => Promise<void>
+
+/**
+ * Creates a data file and makes its content durable.
+ *
+ * @param wait wraps the waits for the disk that follow `fill`
+ * @throws a file system error, with the code `ENOSPC` before the disk is full
+ */
+export async function buildDataFile(
+  disk: Disk,
+  path: string,
+  fill: Fill,
+  wait = (io: Promise<void>): Promise<void> => io,
+): Promise<void> {
+  const output = new BulkFile(disk.open(path, 'create', FILE_MODE))
+  try {
+    const builder = new DataFileBuilder((bytes, position) => {
+      if (disk.space(dirname(path)).freeBytes >= bytes.length + SPARE_BYTES)
+        return output.writeAt(bytes, position)
+      const message = `ENOSPC: no space left on device for ${path}; a copy of the database needs room beside the original`
+      throw Object.assign(new Error(message), { code: 'ENOSPC' })
+    })
+    await fill(builder, output)
+    builder.finish()
+    await wait(output.sync())
+  } finally {
+    await wait(output.close())
   }
 }

@@ -14,7 +14,7 @@ import { inCi } from '../testing/in-ci.ts'
 
 const child = fileURLToPath(new URL('../testing/crash-child.js', import.meta.url))
 const kills = inCi ? 12 : 2
-const steps: readonly DefragmentStep[] = ['copied', 'synced', 'opened', 'renamed', 'finished']
+const steps: readonly DefragmentStep[] = ['synced', 'opened', 'renamed', 'finished']
 
 function openAt(path: string): Backend {
   return openLmdbBackend({
@@ -86,8 +86,8 @@ void describe('LMDB backend, killed', () => {
       'db.export',
       'db.import',
       'db.import-lock',
-      'tmp.import.db.import',
-      'tmp.import.db.import-lock',
+      'tmp.new.db.import',
+      'tmp.new.db.import-lock',
     ]) {
       rmSync(join(folder, name), { force: true })
     }
@@ -169,7 +169,7 @@ void describe('LMDB backend, killed', () => {
       const writer = limited([path, 'defragment-fails'], limitKib * 1024)
       await writer.gone
       assert.match(writer.lines.at(-1) ?? '', /^defragment failed at [1-9]/)
-      assert.ok(!existsSync(`${path}.tmp.defragment`))
+      assert.ok(!existsSync(join(folder, 'tmp.new.db')))
       await checkAfter(0)
     })
   }

@@ -133,7 +133,13 @@ void describe('opening a data file', () => {
 
   void test('what a defragmentation left is removed at start, and nothing else', async () => {
     replace(whole)
-    const leftovers = ['db.tmp.defragment', 'db.tmp.defragment-lock', 'db.tmp.123']
+    const leftovers = [
+      'db.tmp.defragment',
+      'db.tmp.defragment-lock',
+      'db.tmp.123',
+      'tmp.new.db',
+      'tmp.new.db-lock',
+    ]
     for (const name of leftovers) writeFileSync(join(folder, name), 'x')
     const others = ['0000000000000001-0000000000000001.snap', 'dbtmp', 'mydb.tmp.1']
     for (const name of others) writeFileSync(join(folder, name), 'x')

@@ -14,20 +14,10 @@
  * A bbolt file, as etcd writes it, has the magic 0xED0CDAED at offset 16.
  */
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import {
-  closeSync,
-  fstatSync,
-  fsync,
-  fsyncSync,
-  openSync,
-  readSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { closeSync, fstatSync, fsync, openSync, readSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { type Disk, copyAccess, errorCode, isDiskFull } from '@etcd-ts/platform'
+import { type Disk, SystemDisk, copyAccess, errorCode, isDiskFull } from '@etcd-ts/platform'
 import type { Bucket } from '../buckets.ts'
 import { BackendError, corruptFile } from '../error.ts'
 
@@ -58,8 +48,6 @@ const PAGE_BYTES_MAX = 65_536
 /** Slightly larger than the lock file that LMDB would create. */
 const LOCK_BYTES = 16_384
 export const FILE_MODE = 0o600
-/** Disk space that a copy of the rows leaves free. */
-const COPY_SPARE_BYTES = 1024 * 1024
 
 /**
  * The page size of new files, on every host. With larger pages, LMDB's page split can fail with MDB_PAGE_FULL
@@ -101,30 +89,6 @@ export function reserveLockFile(path: string): void {
     if (!isDiskFull(error)) return // it exists, or LMDB will report the error
     rmSync(lockFile, { force: true })
     throw error
-  }
-}
-
-/**
- * Checks that the file at `path` can grow by `bytes`. A copy that filled the disk would take the running member down.
- *
- * @throws an error with the code `ENOSPC`
- */
-export function checkRoom(disk: Disk, path: string, bytes: number): void {
-  if (disk.space(dirname(path)).freeBytes >= bytes + COPY_SPARE_BYTES) return
-  const message = `ENOSPC: no space left on device for ${path}; a copy of the database needs room beside the original`
-  throw Object.assign(new Error(message), { code: 'ENOSPC' })
-}
-
-export function temporaryFileOf(path: string): string {
-  return `${path}.tmp.defragment`
-}
-
-/** Removes the leftovers of interrupted defragmentations of `path`. Its directory must exist. */
-export function removeTemporaryFiles(path: string): void {
-  const dir = dirname(path)
-  const prefix = `${basename(path)}.tmp.`
-  for (const name of readdirSync(dir)) {
-    if (name.startsWith(prefix)) rmSync(join(dir, name), { force: true })
   }
 }
 
@@ -217,21 +181,11 @@ export function encodeMetaPage(page: number, head: Omit<Head, 'pageSize'>): Buff
   return bytes
 }
 
-export async function syncPath(path: string): Promise<void> {
-  // Not with a FileHandle: Yarn's Plug'n'Play replaces that class with one that cannot sync.
-  const file = openSync(path, 'r')
-  try {
-    await promisify(fsync)(file)
-  } finally {
-    closeSync(file)
+/** Syncs directories in the libuv pool. `systemDisk` would cost a member another thread, which may fail to start. */
+export const lmdbDisk: Disk = new (class extends SystemDisk {
+  override async syncDirectory(path: string): Promise<void> {
+    // Not with a FileHandle: Yarn's Plug'n'Play replaces that class with one that cannot sync.
+    const file = openSync(path, 'r')
+    await promisify(fsync)(file).finally(() => closeSync(file))
   }
-}
-
-export function syncPathNow(path: string): void {
-  const file = openSync(path, 'r')
-  try {
-    fsyncSync(file)
-  } finally {
-    closeSync(file)
-  }
-}
+})()

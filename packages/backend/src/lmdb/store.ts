@@ -1,7 +1,6 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
-import { dirname } from 'node:path'
-import { copyAccess, isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
+import { existsSync, fsyncSync, rmSync, statSync } from 'node:fs'
+import { isDiskFull, messageOf } from '@etcd-ts/platform'
 import type {
   Backend,
   DatabaseExport,
@@ -13,7 +12,7 @@ import type {
 } from '../backend.ts'
 import { type Bucket, bucketNames } from '../buckets.ts'
 import { BufferedBackend, type BufferedBackendOptions } from '../buffered-backend.ts'
-import { type Closer, openCloser } from '../closer-thread.ts'
+import { openCloser } from '../closer-thread.ts'
 import { ExportThread } from '../export-thread.ts'
 import { type Digest, encodeDigests } from '../checksums.ts'
 import { BackendError, isCorruptFile } from '../error.ts'
@@ -22,15 +21,8 @@ import { commitFailure, isCorruption, probeRoom, transactionEnd, trueCause } fro
 import { capacityOf, chooseMapBytes } from './map.ts'
 import { LmdbFile } from './open.ts'
 import { RowWriter } from './writing.ts'
-import {
-  lockFileOf,
-  newestHead,
-  removeStrayLocks,
-  removeTemporaryFiles,
-  syncPath,
-  syncPathNow,
-  temporaryFileOf,
-} from './file.ts'
+import { lmdbDisk, lockFileOf, newestHead, removeStrayLocks } from './file.ts'
+import { removeDrafts, replaceDatabase, writeDatabase } from '../replace-database.ts'
 import { rewriteRows } from '../rewrite-thread.ts'
 import { type PendingRow, REMOVED, type RowBatch } from '../row-batch.ts'
 import { PAGE_OVERHEAD_MAX, type RowStore, type StoreReplacement, type StoreSnapshot } from '../row-store.ts'
@@ -111,7 +103,7 @@ export class LmdbStore implements RowStore {
     this.#isSynced = isSynced
     this.#wantedBytes = PAGE_OVERHEAD_MAX * quotaBytes
     this.#file = this.#open(path, () => {
-      removeTemporaryFiles(path)
+      removeDrafts(lmdbDisk, path)
       removeStrayLocks(path)
     })
     this.#adopt()
@@ -153,7 +145,7 @@ export class LmdbStore implements RowStore {
       prepare()
       checkPages(path, { defersKeys: this.#defersKeys })
       const file = this.#map(path)
-      if (file.seedFreeList() && this.#isSynced) syncPathNow(path)
+      if (file.seedFreeList() && this.#isSynced) fsyncSync(file.descriptor)
       return file
     } catch (error) {
       if (error instanceof BackendError) throw error
@@ -200,7 +192,7 @@ export class LmdbStore implements RowStore {
     this.#file.checkFits(sizeBytes)
     // Each failed attempt costs as much as a commit, and LMDB prints it.
     if (this.#wasFull) probeRoom(this.#path)
-    const isTight = systemDisk.space(this.#path).freeBytes < sizeBytes - this.size()
+    const isTight = lmdbDisk.space(this.#path).freeBytes < sizeBytes - this.size()
     const { root, tables, hasChecksums } = this.#file
     // A tool that was killed while reading would keep pages from being reused. lmdb-js checks only every ten minutes.
     root.readerCheck()
@@ -271,34 +263,25 @@ export class LmdbStore implements RowStore {
    * The new file is opened before the rename, so reads are never without a file.
    */
   async defragment(onStep: (step: DefragmentStep) => void, signal?: AbortSignal): Promise<void> {
-    const temporary = temporaryFileOf(this.#path)
-    let next: LmdbFile | undefined
-    let closer: Closer | undefined
-    try {
-      removeTemporaryFiles(this.#path)
-      this.#checkLatest()
-      await rewriteRows({ source: this.#path, format: 'lmdb', target: temporary }, { signal }).catch(
-        (error: unknown) => {
-          throw this.#reported(error)
-        },
-      )
-      onStep('copied')
-      copyAccess(this.#path, temporary)
-      await syncPath(temporary)
+    this.#checkLatest()
+    const task = { source: this.#path, format: 'lmdb', keepsAccess: true } as const
+    const copy = (target: string): Promise<unknown> =>
+      rewriteRows({ ...task, target }, { signal }).catch((error: unknown) => {
+        throw this.#reported(error)
+      })
+    await writeDatabase(lmdbDisk, this.#path, copy, async (draft) => {
       onStep('synced')
-      next = this.#map(temporary)
-      if (next.rowCount() !== this.#file.rowCount()) throw this.corrupt('its pages do not hold all its rows')
-      onStep('opened')
-      closer = await openCloser(this.#path, this.size())
-      renameSync(temporary, this.#path)
-    } catch (error) {
-      closer?.close()
-      await next?.close()
-      removeTemporaryFiles(this.#path)
-      throw error
-    }
-    this.#useInstead(next, closer)
-    await this.#settle(temporary, () => onStep('renamed'))
+      const next = this.#map(draft)
+      const replacement = new LmdbReplacement(draft, next)
+      try {
+        if (next.rowCount() !== this.#file.rowCount())
+          throw this.corrupt('its pages do not hold all its rows')
+        onStep('opened')
+        await this.install(replacement, () => onStep('renamed'))
+      } finally {
+        await replacement.close()
+      }
+    })
     onStep('finished')
   }
 
@@ -328,47 +311,36 @@ export class LmdbStore implements RowStore {
   }
 
   async install(replacement: LmdbReplacement, swapped: () => void): Promise<void> {
-    const { path } = replacement
+    const old = this.#file
     const closer = await openCloser(this.#path, this.size())
     try {
-      renameSync(path, this.#path)
-    } catch (error) {
-      closer.close()
-      throw error
+      await this.#rename(replacement.path, this.#path, () => {
+        old.retire(closer)
+        this.#file = replacement.take()
+        this.#file.path = this.#path
+        this.#adopt()
+        this.#forgetLatest()
+        swapped()
+      })
+    } finally {
+      if (this.#file === old) closer.close()
     }
-    this.#useInstead(replacement.take(), closer)
-    swapped()
-    await this.#settle(path)
   }
 
-  async moveTo(path: string): Promise<void> {
-    const from = this.#path
-    renameSync(from, path)
-    this.#path = path
-    this.#file.path = path
-    await this.#settle(from)
+  moveTo(path: string): Promise<void> {
+    return this.#rename(this.#path, path, () => (this.#path = this.#file.path = path))
   }
 
-  /** Switches to `next`, which has already been renamed to the live path. */
-  #useInstead(next: LmdbFile, closer: Closer): void {
-    this.#file.retire(closer)
-    this.#file = next
-    next.path = this.#path
-    this.#adopt()
-    this.#forgetLatest()
-  }
-
-  /** Completes a rename from `from`: moves the lock file and syncs the directories. */
-  async #settle(from: string, onRenamed: () => void = () => undefined): Promise<void> {
-    try {
-      renameSync(lockFileOf(from), lockFileOf(this.#path))
+  async #rename(from: string, to: string, onRenamed: () => void): Promise<void> {
+    let isRenamed = false
+    await replaceDatabase(lmdbDisk, from, to, () => {
+      isRenamed = true
       onRenamed()
-      await syncPath(dirname(this.#path))
-      if (dirname(from) !== dirname(this.#path)) await syncPath(dirname(from))
-    } catch (cause) {
+    }).catch((cause: unknown) => {
+      if (!isRenamed) throw cause
       // After a power failure the name might still refer to the old file, which would lack all later commits.
-      throw new BackendError('writeFailed', `could not replace ${this.#path}: ${messageOf(cause)}`, { cause })
-    }
+      throw new BackendError('writeFailed', `could not replace ${to}: ${messageOf(cause)}`, { cause })
+    })
   }
 
   async close(): Promise<void> {

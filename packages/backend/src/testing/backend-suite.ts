@@ -550,7 +550,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         backend.put('meta', bytes('meanwhile'), bytes('1'))
         assert.equal(text(backend.get('meta', bytes('meanwhile'))), '1')
         await done
-        assert.deepEqual(steps, ['copied', 'synced', 'opened', 'renamed', 'finished'])
+        assert.deepEqual(steps, ['synced', 'opened', 'renamed', 'finished'])
         assert.ok(backend.size() < sizeBefore / 2, `${backend.size()} of ${sizeBefore}`)
         assert.ok(backend.reclaimableBytes() < backend.size())
         assert.deepEqual(rowsOf(backend, 'key'), before)

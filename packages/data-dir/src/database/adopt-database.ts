@@ -4,6 +4,7 @@ import {
   type BackendImporter,
   BboltEditor,
   readConsistentIndex,
+  replaceDatabase,
 } from '@etcd-ts/backend'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import { lockDatabase } from '../lock-member.ts'
@@ -41,15 +42,8 @@ export async function adoptDatabase(
 }
 
 /** Completes an `adoptDatabase` that a crash interrupted between its two renames, if there was one. */
-export function finishAdoption({ db, snap }: DataPaths, disk: Disk): void {
-  if (disk.exists(db) || !disk.exists(convertedOf(db))) return
-  disk.rename(convertedOf(db), db)
-  disk.syncDirectoryNow(snap)
-}
-
-/** Removes a conversion that has not replaced etcd's database, if there is one. */
-export function discardConversion({ db }: DataPaths, disk: Disk): void {
-  for (const path of [convertedOf(db), `${convertedOf(db)}-lock`]) if (disk.exists(path)) disk.unlink(path)
+export async function finishAdoption({ db }: DataPaths, disk: Disk): Promise<void> {
+  if (!disk.exists(db) && disk.exists(convertedOf(db))) await replaceDatabase(disk, convertedOf(db), db)
 }
 
 /**

@@ -1,15 +1,15 @@
 import { constants } from 'node:fs'
-import { chmod, copyFile, rename, rm } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { chmod, copyFile } from 'node:fs/promises'
 import {
   type Backend,
   BboltEditor,
   type ImportProgress,
   type RowEditor,
-  checkPages,
-  importBbolt,
   isBbolt,
   openLmdbBackend,
+  removeDatabase,
+  rewriteRows,
+  writeDatabase,
 } from '@etcd-ts/backend'
 import { revisionOf, skipTo, storeRevision } from '@etcd-ts/mvcc'
 import { copyAccess, systemClock, systemDisk } from '@etcd-ts/platform'
@@ -38,7 +38,6 @@ export interface DatabaseCopy extends RowEditor {
 export interface CopyOptions {
   /** A stopped member's database or a snapshot file; undefined for an empty database. */
   readonly source: string | undefined
-  /** Must not exist yet. */
   readonly target: string
   /** The format of the target. Default: that of the source, or `etcd-ts`. */
   readonly format?: DatabaseFormat
@@ -50,11 +49,13 @@ export interface CopyOptions {
   readonly prepare?: ((copy: Backend) => Promise<void>) | undefined
   /** Edits the copy before it is finalized. */
   readonly change?: (copy: DatabaseCopy) => void
+  /** Runs when the copy is durable, before it gets the name `target`. */
+  readonly onCopied?: (draft: string) => Promise<void>
   readonly onProgress?: (progress: ImportProgress) => void
 }
 
 /**
- * Copies and optionally edits a database. The copy is durable when this resolves, and is removed on failure.
+ * Copies and optionally edits a database. The copy atomically replaces any `target`, and is durable when this resolves.
  *
  * @throws BackendError or a file system error
  */
@@ -64,22 +65,17 @@ export async function copyDatabase(options: CopyOptions): Promise<void> {
   const format = options.format ?? sourceFormat ?? 'etcd-ts'
   const verified = source === undefined ? undefined : options.verify?.(source)
   verified?.catch(() => undefined) // it may reject before it is awaited
-  try {
-    const isRewritten = options.isCompact === true || options.prepare !== undefined
-    const staysBbolt = format === 'etcd' && sourceFormat === 'etcd' && !isRewritten
+  const isRewritten = options.isCompact === true || options.prepare !== undefined
+  const staysBbolt = format === 'etcd' && sourceFormat === 'etcd' && !isRewritten
+  await writeDatabase(systemDisk, target, async (draft) => {
     if (source !== undefined && staysBbolt && canEdit(source)) {
-      await copyBbolt(source, options, verified)
+      await copyBbolt(source, { ...options, target: draft }, verified)
     } else {
       await verified
-      const use = options.isCompact === true ? (copy: Backend) => copy.defragment() : undefined
-      await (format === 'etcd' ? exportCopy(sourceFormat, options) : copyRows(sourceFormat, options, use))
+      await copyRows(sourceFormat, { ...options, format, target: draft })
     }
-    await systemDisk.syncDirectory(dirname(target))
-  } catch (error) {
-    await rm(target, { force: true })
-    await verified
-    throw error
-  }
+    await options.onCopied?.(draft)
+  }).finally(() => verified)
 }
 
 function canEdit(path: string): boolean {
@@ -91,19 +87,15 @@ function canEdit(path: string): boolean {
   }
 }
 
-/** `copyFile` preserves the mode of the source, which may be read-only or world-readable. */
-async function copyPrivately(source: string, target: string): Promise<void> {
-  await copyFile(source, target, constants.COPYFILE_FICLONE)
-  await chmod(target, 0o600)
-}
-
 /** Copies a bbolt file byte for byte, then edits the copy. */
 async function copyBbolt(
   source: string,
   { target, change }: CopyOptions,
   verified: Promise<void> | undefined,
 ): Promise<void> {
-  await copyPrivately(source, target)
+  await copyFile(source, target, constants.COPYFILE_FICLONE)
+  // `copyFile` preserves the mode of the source, which may be read-only or world-readable.
+  await chmod(target, 0o600)
   const file = systemDisk.open(target, 'write')
   try {
     await file.datasync()
@@ -142,20 +134,14 @@ function editable(
   }
 }
 
-/** Copies the rows into an LMDB file. @param use called with the copy once it is complete and durable */
-async function copyRows(
-  sourceFormat: DatabaseFormat | undefined,
-  options: CopyOptions,
-  use: (backend: Backend) => Promise<void> = () => Promise.resolve(),
-): Promise<void> {
-  const { source, target, prepare, change } = options
-  if (source !== undefined && sourceFormat === 'etcd') await importBbolt({ ...options, source })
-  else if (source !== undefined) {
-    checkPages(source)
-    await copyPrivately(source, target)
-  }
+/** Copies the rows into an LMDB file. That is the target, or a temporary file from which a bbolt target is exported. */
+async function copyRows(sourceFormat: DatabaseFormat | undefined, options: CopyOptions): Promise<void> {
+  const { source, target, format, isCompact, prepare, change } = options
+  const path = format === 'etcd' ? `${target}.tmp.rows` : target
+  if (source !== undefined && systemDisk.stat(source)?.sizeBytes !== 0)
+    await rewriteRows({ source, format: sourceFormat === 'etcd' ? 'bbolt' : 'lmdb', target: path }, options)
   const backend = openLmdbBackend({
-    path: target,
+    path,
     clock: systemClock,
     onWriteFailed: () => undefined, // `commit` rejects with it
   })
@@ -164,47 +150,19 @@ async function copyRows(
     const append = (key: Uint8Array, value: Uint8Array): void => backend.put('key', key, value)
     change?.(editable(backend, () => storeRevision(backend), append))
     await backend.commit()
-    await use(backend)
+    if (format === 'etcd') await writeFileFrom(systemDisk, target, (await backend.exportBbolt()).chunks())
+    else if (isCompact === true && prepare !== undefined) await backend.defragment()
   } finally {
     await backend.close()
-    await rm(`${target}-lock`, { force: true })
   }
+  if (path !== target) removeDatabase(systemDisk, path)
 }
 
-/** Copies the rows into a bbolt file, through a temporary LMDB file. */
-async function exportCopy(sourceFormat: DatabaseFormat | undefined, options: CopyOptions): Promise<void> {
-  const { target } = options
-  const work = `${target}.tmp.rows`
-  try {
-    await copyRows(sourceFormat, { ...options, target: work }, async (backend) => {
-      const content = await backend.exportBbolt()
-      await writeFileFrom(systemDisk, target, content.chunks())
-    })
-  } finally {
-    await rm(work, { force: true })
+/** Replaces the database at `path` with a copy that has the owner and mode of `source`, which defaults to `path`. */
+export function rewriteDatabase(path: string, options: Partial<Omit<CopyOptions, 'target'>>): Promise<void> {
+  const onCopied = async (draft: string): Promise<void> => {
+    copyAccess(options.source ?? path, draft)
+    await options.onCopied?.(draft)
   }
-}
-
-/**
- * Atomically replaces the database at `path` with an edited or converted copy.
- *
- * @param options `source` defaults to `path`. `onCopied` runs when the copy is durable, before it replaces anything
- */
-export async function rewriteDatabase(
-  path: string,
-  options: Partial<Omit<CopyOptions, 'target'>> & { readonly onCopied?: () => Promise<void> },
-): Promise<void> {
-  // Both etcd and etcd-ts remove files with this prefix at startup.
-  const target = `${path}.tmp.copy`
-  await rm(target, { force: true })
-  await copyDatabase({ source: path, ...options, target })
-  try {
-    copyAccess(options.source ?? path, target)
-    await options.onCopied?.()
-    await rename(target, path)
-  } finally {
-    await rm(target, { force: true })
-  }
-  await rm(`${path}-lock`, { force: true })
-  await systemDisk.syncDirectory(dirname(path))
+  return copyDatabase({ source: path, ...options, target: path, onCopied })
 }

@@ -175,7 +175,7 @@ async function openFiles(
   if (start?.kind === 'new') checkNoSnapshots(paths, disk)
   if (takeover === undefined) {
     snapshots.removeTemporaries()
-    if (hasLog) finishAdoption(paths, disk)
+    if (hasLog) await finishAdoption(paths, disk)
     lock.releaseDatabase()
   }
   let absent = hasLog ? absentDatabase(paths, disk) : undefined

@@ -1,5 +1,5 @@
 import { hexId, raftpb } from '@etcd-ts/api'
-import type { Backend } from '@etcd-ts/backend'
+import { type Backend, removeDatabase } from '@etcd-ts/backend'
 import {
   type AdoptionPorts,
   type AppliedState,
@@ -11,7 +11,6 @@ import {
   checkStorageVersion,
   convertDatabase,
   convertedOf,
-  discardConversion,
   isRestored,
   memberDatabase,
   checkSupported,
@@ -122,7 +121,7 @@ export class Takeover {
   async discard(): Promise<void> {
     this.#completion ??= Promise.resolve()
     await this.#completion.catch(() => undefined) // the caller of `complete` has the error
-    discardConversion(this.#paths, this.#ports.disk)
+    removeDatabase(this.#ports.disk, this.database)
   }
 }
 

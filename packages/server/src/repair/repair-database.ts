@@ -5,7 +5,7 @@
  * @see docs/internals/decisions/0029-checksums.md
  */
 import { join } from 'node:path'
-import { BackendError } from '@etcd-ts/backend'
+import { BackendError, replaceDatabase } from '@etcd-ts/backend'
 import {
   type ClusterState,
   type DataPaths,
@@ -114,8 +114,7 @@ async function install(snapshot: Snapshot, disk: Disk, paths: DataPaths, lock: M
       wal.append({ ...voted, commit: Math.max(index, hardState?.commit ?? 0) }, [], snapshot.metadata)
       await wal.sync()
     }
-    disk.rename(join(paths.snap, receivedDatabaseName(index)), paths.db)
-    await disk.syncDirectory(paths.snap)
+    await replaceDatabase(disk, join(paths.snap, receivedDatabaseName(index)), paths.db)
   } finally {
     await wal.close()
   }

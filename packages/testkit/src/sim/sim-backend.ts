@@ -76,7 +76,7 @@ interface SimFile {
 const ADOPTED = 0xff
 const PAGE_BYTES = 4096
 const ROW_OVERHEAD_BYTES = 16
-const DEFRAGMENT_STEPS: readonly DefragmentStep[] = ['copied', 'synced', 'opened', 'renamed', 'finished']
+const DEFRAGMENT_STEPS: readonly DefragmentStep[] = ['synced', 'opened', 'renamed', 'finished']
 
 const emptyTables: SimTables = bucketNames.map(() => [])
 

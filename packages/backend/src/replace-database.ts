@@ -1,0 +1,67 @@
+/** The only way in which a database, of either format, gets its name. */
+import { basename, dirname, join } from 'node:path'
+import type { Disk } from '@etcd-ts/platform'
+import { lockFileOf } from './lmdb/file.ts'
+
+/** Both etcd and etcd-ts remove files with the prefix `tmp` at startup. */
+function draftOf(path: string): string {
+  return join(dirname(path), `tmp.new.${basename(path)}`)
+}
+
+/** Removes a database and its lock file, as far as they exist. */
+export function removeDatabase(disk: Disk, path: string): void {
+  for (const file of [path, lockFileOf(path)]) if (disk.exists(file)) disk.unlink(file)
+}
+
+/** Removes what an interrupted write of `path` has left. The drafts of earlier builds are named `<path>.tmp.*`. */
+export function removeDrafts(disk: Disk, path: string): void {
+  const prefixes = [path, draftOf(path)].map((file) => `${basename(file)}.tmp.`)
+  for (const name of disk.list(dirname(path)))
+    if (prefixes.some((prefix) => name.startsWith(prefix))) disk.unlink(join(dirname(path), name))
+  removeDatabase(disk, draftOf(path))
+}
+
+/**
+ * Durably renames a complete and durable database to `target`. After a crash or an error, `target` is either file.
+ *
+ * @param onRenamed for a file that LMDB has open, which keeps its lock file. Called synchronously with the rename
+ */
+export async function replaceDatabase(
+  disk: Disk,
+  from: string,
+  target: string,
+  onRenamed?: () => void,
+): Promise<void> {
+  disk.rename(from, target)
+  onRenamed?.()
+  // A lock file describes one data file, and a tool may still be reading the old one.
+  if (onRenamed !== undefined) disk.rename(lockFileOf(from), lockFileOf(target))
+  else for (const lock of [from, target].map(lockFileOf)) if (disk.exists(lock)) disk.unlink(lock)
+  for (const dir of new Set([dirname(target), dirname(from)])) await disk.syncDirectory(dir)
+}
+
+/**
+ * Atomically creates or replaces the database `target`. A crash may leave a draft beside it; an error leaves none.
+ *
+ * @param write creates the draft and makes its content durable
+ * @param replace for a caller that has to do more than `replaceDatabase`
+ */
+export async function writeDatabase<Result>(
+  disk: Disk,
+  target: string,
+  write: (draft: string) => Promise<Result>,
+  replace = (draft: string): Promise<void> => replaceDatabase(disk, draft, target),
+): Promise<Result> {
+  const isNew = !disk.exists(target)
+  removeDrafts(disk, target)
+  try {
+    const result = await write(draftOf(target))
+    await replace(draftOf(target))
+    return result
+  } catch (error) {
+    // Whoever finds a new file later takes its name for durable. One that has replaced another is the only copy.
+    if (isNew) removeDatabase(disk, target)
+    removeDrafts(disk, target)
+    throw error
+  }
+}
