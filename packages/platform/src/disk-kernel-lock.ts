@@ -11,9 +11,11 @@ import { callLibc } from './libc.ts'
 const LOCK_SH = 1
 const LOCK_EX = 2
 const LOCK_NB = 4
+const F_OFD_GETLK = 36
 const F_OFD_SETLK = 37
 const F_RDLCK = 0n
 const F_WRLCK = 1n
+const F_UNLCK = 2
 /**
  * The record lock covers only this byte, far past the end of any file. It still conflicts with a whole-file lock, but
  * does not block the holder's other descriptors on SMB, where locks are mandatory.
@@ -36,6 +38,17 @@ export function lockFile(path: string, kind: FileLockKind): DirectoryLock | unde
   }
   release()
   return undefined
+}
+
+/** Whether any part of a file may have an fcntl(2) lock. Linux only. Releases the POSIX locks of this process on it. */
+export function hasRecordLocks(path: string): boolean {
+  const descriptor = openSync(path, 'r')
+  try {
+    const range = Buffer.from(BigInt64Array.of(F_WRLCK, 0n, 0n, 0n).buffer)
+    return callLibc('fcntl', descriptor, F_OFD_GETLK, range) !== 0 || range.readInt16LE() !== F_UNLCK
+  } finally {
+    closeSync(descriptor)
+  }
 }
 
 function tryLock(descriptor: number, { call, isShared }: FileLockKind): boolean {

@@ -3,7 +3,16 @@ import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { type Backend, bucketNames, checkPages, isCorruptFile, openLmdbBackend } from '@etcd-ts/backend'
+import {
+  type Backend,
+  type RowReader,
+  bucketNames,
+  checkPages,
+  isCorruptFile,
+  openDataFile,
+  openLmdbBackend,
+  rebuildDataFile,
+} from '@etcd-ts/backend'
 import { crc32c, systemClock } from '@etcd-ts/platform'
 import { SeededRandom, count, makeTempDir, seeds, underSeed } from '@etcd-ts/testkit'
 import { faultKinds, injectFault } from './file-faults.ts'
@@ -25,7 +34,7 @@ function write(backend: Backend, round: number, random: SeededRandom): void {
 }
 
 /** Reads through LMDB's map, by scans and by lookups. */
-function contentOf(backend: Backend): number {
+function contentOf(backend: RowReader): number {
   let crc = 0
   for (const bucket of bucketNames)
     for (const [key, value] of backend.range(bucket)) {
@@ -78,3 +87,26 @@ for (const seed of seeds({ ci: 1, local: 1 }))
       }
       assert.ok(rejected > faults / 3, `${rejected} of ${faults}`)
     }))
+
+void test('the newest commit survives the loss of either meta page', async (t) => {
+  const random = new SeededRandom(1)
+  const dir = makeTempDir(t, 'meta')
+  const [path, copy] = [join(dir, 'db'), join(dir, 'copy')]
+  const backend = open(path)
+  for (let round = 0; round < 24; round++) {
+    write(backend, round, random)
+    await (round === 20 ? backend.defragment() : backend.commit())
+    for (const at of [0, 4096]) {
+      writeFileSync(copy, readFileSync(path).fill(0, at, at + 512))
+      assert.throws(() => open(copy), /meta pages are inconsistent/)
+      if (round === 23) assert.ok(await rebuildDataFile(copy, {}))
+      const file = openDataFile(copy)
+      assert.equal(contentOf(file), contentOf(backend), `round ${round}, offset ${at}`)
+      await file.close()
+    }
+  }
+  await backend.close()
+  checkPages(copy)
+  writeFileSync(copy, readFileSync(path).fill(0, 0, 8192))
+  assert.throws(() => openDataFile(copy), isCorruptFile)
+})

@@ -1,6 +1,7 @@
 // A member on a real file system that fills up. It names the disk, keeps serving, and resumes without a restart.
 import assert from 'node:assert/strict'
-import { readdirSync, rmSync, statSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client } from '@etcd-ts/client'
@@ -195,5 +196,39 @@ void test(
     assert.equal((await client.kv.range({ key: Buffer.from('key'), serializable: true })).count, 1)
     assert.equal((await server.stop()).signal, 'SIGTERM')
     assert.doesNotMatch(server.log.lines.join('\n'), NOISE)
+  },
+)
+
+void test(
+  'a full btrfs does not kill a member through its mapped lock file',
+  { skip: skipUnlessOurs, ...longCase() },
+  async (t) => {
+    const disk = SmallDisk.mount(t, 'btrfs', 200 * MIB)
+    if (disk === undefined) return
+    const { server, client, ctl, put } = await start(t, disk)
+    const fill = (): void => {
+      for (let i = 0; i < 4; i++) {
+        disk.fill()
+        execFileSync('sync', ['-f', disk.path])
+      }
+    }
+    await server.stop()
+    // An earlier build leaves a lock file with copy-on-write.
+    const lock = join(server.dataDir, 'member/snap/db-lock')
+    rmSync(lock)
+    writeFileSync(lock, Buffer.alloc(16_384))
+    await server.start()
+    await put('key', 1)
+    await client.kv.compact({ revision: 1n, physical: true })
+    fill()
+    // This begins a transaction, whose commit may find no room.
+    await runTool(ctl, 'snapshot', 'save', join(makeTempDir(t, 'snapshot'), 'saved.db'))
+    assert.equal((await client.kv.range({ key: Buffer.from('key'), serializable: true })).count, 1)
+    await server.kill()
+    fill()
+    const from = server.log.lines.length
+    server.spawn()
+    server.expectExit()
+    await server.log.waitFor(/ENOSPC|serving client/, { from, timeoutMs: WAIT_MS })
   },
 )

@@ -18,7 +18,7 @@ export class SmallDisk {
   }
 
   /** Mounts a file system until the end of the test. @returns undefined, and skips the test, if that is not allowed */
-  static mount(t: TestContext, type: 'tmpfs' | 'ext4', sizeBytes: number): SmallDisk | undefined {
+  static mount(t: TestContext, type: 'tmpfs' | 'ext4' | 'btrfs', sizeBytes: number): SmallDisk | undefined {
     const directory = makeTempDir(t, 'small-disk')
     const [path, image] = [join(directory, 'mount'), join(directory, 'image')]
     const run = (command: string, ...args: string[]): void =>
@@ -29,8 +29,8 @@ export class SmallDisk {
       else {
         writeFileSync(image, '')
         truncateSync(image, sizeBytes)
-        run('mkfs.ext4', '-q', '-b', '4096', image)
-        run('mount', '-o', 'loop,noinit_itable', image, path)
+        run(`mkfs.${type}`, '-q', ...(type === 'ext4' ? ['-b', '4096'] : []), image)
+        run('mount', '-o', type === 'ext4' ? 'loop,noinit_itable' : 'loop', image, path)
       }
     } catch {
       t.skip(`${type} cannot be mounted here`)

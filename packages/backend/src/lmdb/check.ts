@@ -4,6 +4,7 @@ import { statSync } from 'node:fs'
 import { type Bucket, bucketNames } from '../buckets.ts'
 import type { BackendError } from '../error.ts'
 import type { compareBytes } from '../key-order.ts'
+import type { Head } from './file.ts'
 import { Leaves } from './leaves.ts'
 import { Flag, PageFile } from './pages.ts'
 import { PagedBuckets, PagedRows } from './rows.ts'
@@ -21,6 +22,8 @@ export interface CheckOptions {
    * `allRows`, which verifies them, before any other access to it. Default: false
    */
   readonly defersKeys?: boolean | undefined
+  /** The commit to verify. Default: the latest, and both meta pages */
+  readonly head?: Head
   /** Receives the error for each row with a wrong checksum. Default: the first is thrown. */
   readonly onCorruptRow?: (error: BackendError) => void
 }
@@ -30,9 +33,12 @@ export interface CheckOptions {
  *
  * @throws BackendError `bboltFile`, `foreignFile`, or `corruptFile` with the place of the first corruption
  */
-export function checkPages(path: string, { defersKeys = false, onCorruptRow }: CheckOptions = {}): void {
+export function checkPages(
+  path: string,
+  { defersKeys = false, head, onCorruptRow }: CheckOptions = {},
+): void {
   if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0) return
-  const pages = new PageFile(path)
+  const pages = new PageFile(path, { head })
   const reach = pageAccounts(pages)
   pages.onReached = reach
   try {
@@ -45,7 +51,7 @@ export function checkPages(path: string, { defersKeys = false, onCorruptRow }: C
     if (skipsLeaves) for (const leaves = new Leaves(pages, buckets.tableOf('key')); leaves.next(););
     else checkRows(buckets, 'key', onCorruptRow)
     // A file without checksums is about to be rewritten, which discards its free list.
-    if (buckets.digests !== undefined) checkFreeList(pages, reach)
+    if (buckets.digests !== undefined && !pages.head.isRecovered) checkFreeList(pages, reach)
   } finally {
     pages.close()
   }

@@ -14,6 +14,7 @@ import {
   nodeAt,
   uint16,
 } from './pages.ts'
+import { newestHead } from './file.ts'
 import { openBuckets } from './rows.ts'
 
 /** Approximate sample size, independent of the size of the table. */
@@ -30,7 +31,7 @@ const LONG_VALUE_BYTES = 24
  * @throws BackendError `corruptFile`, or a file system error
  */
 export function leafDensity(path: string, bucket: Bucket): number {
-  const buckets = openBuckets(path)
+  const buckets = openBuckets(path, newestHead)
   const { pages } = buckets
   try {
     const capacity = pages.pageSize - HEADER_BYTES

@@ -17,9 +17,19 @@
 import { closeSync, fstatSync, fsync, openSync, readSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { type Disk, SystemDisk, copyAccess, errorCode, isDiskFull } from '@etcd-ts/platform'
+import {
+  type Disk,
+  SystemDisk,
+  copyAccess,
+  disableCopyOnWrite,
+  errorCode,
+  hasRecordLocks,
+  isDiskFull,
+  isOnBtrfs,
+  withPath,
+} from '@etcd-ts/platform'
 import type { Bucket } from '../buckets.ts'
-import { BackendError, corruptFile } from '../error.ts'
+import { BackendError, corruptFile, isCorruptFile } from '../error.ts'
 
 const BBOLT_MAGIC = 0xed0cdaed
 const BBOLT_MAGIC_AT = 16
@@ -76,20 +86,35 @@ export function lockFileOf(path: string): string {
 
 /**
  * Creates and allocates the lock file for the data file at `path`, unless it exists. LMDB would map a sparse file,
- * and touching that on a full disk would crash the process.
+ * and touching that on a full disk would crash the process. So would touching a page that btrfs has to copy.
  *
  * @throws a file system error if the disk is full
  */
 export function reserveLockFile(path: string): void {
   const lockFile = lockFileOf(path)
   try {
-    writeFileSync(lockFile, new Uint8Array(LOCK_BYTES), { flag: 'wx', mode: FILE_MODE })
+    const file = openSync(lockFile, 'wx', FILE_MODE)
+    try {
+      if (isOnBtrfs(lockFile)) disableCopyOnWrite(file)
+      writeFileSync(file, new Uint8Array(LOCK_BYTES))
+    } finally {
+      closeSync(file)
+    }
     copyAccess(path, lockFile, FILE_MODE)
   } catch (error) {
     if (!isDiskFull(error)) return // it exists, or LMDB will report the error
     rmSync(lockFile, { force: true })
-    throw error
+    throw withPath(error, lockFile)
   }
+}
+
+/**
+ * On btrfs, removes the lock file of `path` unless a process uses it. An existing one may need space to be written to: it
+ * may be from an earlier build, a copy, or part of a snapshot. This process must not have `path` open.
+ */
+export function discardCopyOnWriteLock(path: string): void {
+  const lockFile = lockFileOf(path)
+  if (isOnBtrfs(lockFile) && !hasRecordLocks(lockFile)) rmSync(lockFile)
 }
 
 /** Removes orphaned lock files, which a crash during the installation or deletion of a data file leaves behind. */
@@ -112,6 +137,8 @@ export interface Head {
   readonly mainTable: Uint8Array
   readonly lastPage: number
   readonly transaction: number
+  /** Set by `recoverHead` if a meta page is lost. LMDB must then not open the file, and `freeTable` may be stale. */
+  readonly isRecovered?: true
 }
 
 function readMeta(file: number, at: number, path: string): Buffer {
@@ -128,38 +155,64 @@ function isMeta(bytes: Buffer): boolean {
   return bytes.readUInt32LE(MAGIC_AT) === LMDB_MAGIC && bytes.readUInt16LE(VERSION_AT) === LMDB_VERSION
 }
 
+function isValidMeta(meta: Buffer, pageSize: number): boolean {
+  return (
+    isMeta(meta) &&
+    meta.readUInt16LE(KIND_AT) === META_KIND &&
+    meta.readUInt32LE(PAGE_SIZE_AT) === pageSize &&
+    (meta.readUInt16LE(FLAGS_AT) & FOREIGN_FLAGS) === 0
+  )
+}
+
+/** Returns the valid meta page of a file that has exactly one. It may be the older one. */
+export function survivingHead(file: number, path: string): Head | undefined {
+  const [meta, other] = [0, PAGE_BYTES].flatMap((at) => {
+    try {
+      return [readMeta(file, at, path)].filter((bytes) => isValidMeta(bytes, PAGE_BYTES))
+    } catch (error) {
+      if (isCorruptFile(error)) return []
+      throw error
+    }
+  })
+  return meta !== undefined && other === undefined ? headOf(meta) : undefined
+}
+
 /** Validates both meta pages. @returns the newer @throws BackendError `bboltFile`, `foreignFile`, `corruptFile` */
 export function newestHead(file: number, path: string): Head {
   const first = readMeta(file, 0, path)
   if (first.readUInt32LE(BBOLT_MAGIC_AT) === BBOLT_MAGIC)
     throw new BackendError('bboltFile', `${path} is a database of etcd (bbolt), not of etcd-ts`)
-  if (!isMeta(first)) throw new BackendError('foreignFile', `${path} is not a database of etcd-ts or etcd`)
+  if (!isMeta(first) && survivingHead(file, path) === undefined)
+    throw new BackendError('foreignFile', `${path} is not a database of etcd-ts or etcd`)
   const inconsistent = corruptFile.bind(undefined, path, 'its meta pages are inconsistent')
   const pageSize = first.readUInt32LE(PAGE_SIZE_AT)
   if (pageSize < PAGE_BYTES_MIN || pageSize > PAGE_BYTES_MAX || (pageSize & (pageSize - 1)) !== 0)
     throw inconsistent()
   const metas = [first, readMeta(file, pageSize, path)]
-  const isValid = (meta: Buffer): boolean =>
-    isMeta(meta) &&
-    meta.readUInt16LE(KIND_AT) === META_KIND &&
-    meta.readUInt32LE(PAGE_SIZE_AT) === pageSize &&
-    (meta.readUInt16LE(FLAGS_AT) & FOREIGN_FLAGS) === 0
   const ids = metas.map((meta) => Number(meta.readBigUInt64LE(TRANSACTION_AT)))
   const transaction = Math.max(...ids)
   // LMDB writes and reads a transaction in the meta page that has its parity.
-  if (!metas.every(isValid) || ids[transaction % 2] !== transaction || !Number.isSafeInteger(transaction))
+  if (
+    !metas.every((meta) => isValidMeta(meta, pageSize)) ||
+    ids[transaction % 2] !== transaction ||
+    !Number.isSafeInteger(transaction)
+  )
     throw inconsistent()
   const newest = metas[transaction % 2]!
   const root = newest.readBigUInt64LE(ROOT_AT)
   const sizeBytes = fstatSync(file).size
   if (root === 0n || (root !== NO_PAGE && root >= Math.floor(sizeBytes / pageSize)))
     throw corruptFile(path, `the file ends at byte ${sizeBytes}, before its root page`)
+  return headOf(newest)
+}
+
+function headOf(meta: Buffer): Head {
   return {
-    pageSize,
-    freeTable: newest.subarray(FREE_TABLE_AT, MAIN_TABLE_AT),
-    mainTable: newest.subarray(MAIN_TABLE_AT, LAST_PAGE_AT),
-    lastPage: Number(newest.readBigUInt64LE(LAST_PAGE_AT)),
-    transaction,
+    pageSize: meta.readUInt32LE(PAGE_SIZE_AT),
+    freeTable: meta.subarray(FREE_TABLE_AT, MAIN_TABLE_AT),
+    mainTable: meta.subarray(MAIN_TABLE_AT, LAST_PAGE_AT),
+    lastPage: Number(meta.readBigUInt64LE(LAST_PAGE_AT)),
+    transaction: Number(meta.readBigUInt64LE(TRANSACTION_AT)),
   }
 }
 

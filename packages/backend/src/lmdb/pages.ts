@@ -55,8 +55,8 @@ export interface Subtree {
 export interface PageFileParts {
   /** Has the file open, and is asked before each read, because it may close it. `close` must then not be called. */
   readonly owner?: { readonly descriptor: number }
-  /** The commit to read. Default: the latest */
-  readonly head?: Head
+  /** The commit to read, or how to find it. Default: `newestHead` */
+  readonly head?: Head | typeof newestHead | undefined
   /** That of another `PageFile` of the same file, which is no longer used. */
   readonly memory?: Buffer | undefined
 }
@@ -82,11 +82,11 @@ export class PageFile {
   /** Called with each corruption that is found. */
   onCorrupt: ((error: BackendError) => void) | undefined
 
-  constructor(path: string, { owner, head, memory }: PageFileParts = {}) {
+  constructor(path: string, { owner, head = newestHead, memory }: PageFileParts = {}) {
     this.#path = path
     this.#file = owner ?? { descriptor: openSync(path, 'r') }
     try {
-      this.head = head ?? newestHead(this.#file.descriptor, path)
+      this.head = typeof head === 'function' ? head(this.#file.descriptor, path) : head
     } catch (error) {
       if (owner === undefined) this.close()
       throw error
@@ -232,6 +232,6 @@ export function uint16(bytes: Uint8Array, at: number): number {
 }
 
 /** Exact below 2^53. */
-function uint64(view: DataView, at: number): number {
+export function uint64(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32
 }

@@ -1,23 +1,14 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import {
-  closeSync,
-  existsSync,
-  fstatSync,
-  mkdtempSync,
-  openSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from 'node:fs'
 import type { RowReader } from '../backend.ts'
 import { BackendError } from '../error.ts'
 import { checkPages } from './check.ts'
-import { lockFileOf } from './file.ts'
+import { type Head, lockFileOf, newestHead } from './file.ts'
 import { chooseMapBytes } from './map.ts'
 import { LmdbFile } from './open.ts'
 import { PageFile } from './pages.ts'
+import { recoverHead } from './lost-meta.ts'
+import { PagedBuckets } from './rows.ts'
 import { readerOf } from '../reading.ts'
 import { withoutUnfinished } from '../unfinished-change.ts'
 
@@ -48,7 +39,7 @@ export function openDataFile(path: string, options: DataFileOptions = {}): DataF
     const first = openSync(path, 'r')
     const isReplaced = (): boolean => fstatSync(first).ino !== statSync(path).ino
     try {
-      const file = openOnce(path, options)
+      const file = openOnce(path, first, options)
       if (!isReplaced()) return file
       void file.close()
     } catch (error) {
@@ -59,24 +50,21 @@ export function openDataFile(path: string, options: DataFileOptions = {}): DataF
   }
 }
 
-function openOnce(path: string, { isUnused = false }: DataFileOptions): DataFile {
+function openOnce(path: string, descriptor: number, { isUnused = false }: DataFileOptions): DataFile {
   const fileBytes = statSync(path).size
   // LMDB would crash when it tries to initialize the meta pages of a read-only file.
   if (fileBytes === 0) throw new BackendError('corruptFile', `${path} is empty`)
-  const verify = checkUnlessWritten(path) ? undefined : (): void => checkPages(path)
+  const head = recoverHead(descriptor, path)
+  if (isUnused || head.isRecovered) return openPages(path, head)
+  const verify = checkUnlessWritten(path, descriptor) ? undefined : (): void => checkPages(path)
   const mapBytes = chooseMapBytes(path, { fileBytes, wantedBytes: 0, leavesRoomForCopy: false })
-  // LMDB creates its lock file next to the path that it is given, so give it a symlink elsewhere.
-  const dir = isUnused ? mkdtempSync(join(tmpdir(), 'etcd-ts-')) : undefined
-  const name = dir === undefined ? path : join(dir, 'db')
-  if (dir !== undefined) symlinkSync(resolve(path), name)
-  const hadLockFile = existsSync(lockFileOf(name))
+  const hadLockFile = existsSync(lockFileOf(path))
   const removeTraces = (): void => {
-    if (dir !== undefined) rmSync(dir, { recursive: true, force: true })
-    else if (!hadLockFile) rmSync(lockFileOf(name), { force: true })
+    if (!hadLockFile) rmSync(lockFileOf(path), { force: true })
   }
   let file: LmdbFile
   try {
-    file = new LmdbFile(name, { readOnly: true, mapBytes, verify })
+    file = new LmdbFile(path, { readOnly: true, mapBytes, verify })
   } catch (cause) {
     removeTraces()
     if (cause instanceof BackendError) throw cause
@@ -93,24 +81,38 @@ function openOnce(path: string, { isUnused = false }: DataFileOptions): DataFile
   }
 }
 
+/** Reads without LMDB, so nothing keeps a writer from reusing the pages. */
+function openPages(path: string, head: Head): DataFile {
+  checkPages(path, { head })
+  const owner = { descriptor: openSync(path, 'r') }
+  // Each cursor needs its own buffer.
+  const open = (): PagedBuckets => new PagedBuckets(new PageFile(path, { owner, head }))
+  const lookups = open()
+  const rows = withoutUnfinished({
+    peek: (bucket, key) => lookups.peek(bucket, key),
+    scan: (bucket, from, to, visit) => open().scan(bucket, from, to, visit),
+    allRows: (bucket) => open().allRows(bucket),
+  })
+  return {
+    ...readerOf(rows),
+    sizeBytes: (head.lastPage + 1) * head.pageSize,
+    hasChecksums: lookups.digests !== undefined,
+    close: () => Promise.resolve(lookups.pages.close()),
+  }
+}
+
 /**
  * Verifies a file before LMDB sees any of it.
  *
  * @returns false if that failed while another process committed, which may have reused the pages
  */
-function checkUnlessWritten(path: string): boolean {
-  const transaction = lastTransactionOf(path)
+function checkUnlessWritten(path: string, descriptor: number): boolean {
+  const { transaction } = newestHead(descriptor, path)
   try {
     checkPages(path)
     return true
   } catch (error) {
-    if (lastTransactionOf(path) === transaction) throw error
+    if (newestHead(descriptor, path).transaction === transaction) throw error
     return false
   }
-}
-
-function lastTransactionOf(path: string): number {
-  const pages = new PageFile(path)
-  pages.close()
-  return pages.head.transaction
 }

@@ -11,6 +11,7 @@ import { compareBytes } from '../key-order.ts'
 import { hasIntactRows } from '../leaf-checksums.ts'
 import { DIGESTS_KEY, tableKey } from './file.ts'
 import { Leaves } from './leaves.ts'
+import { recoverHead } from './lost-meta.ts'
 import {
   Flag,
   HEADER_BYTES,
@@ -310,6 +311,9 @@ export class PagedBuckets implements StoreReader {
   constructor(pages: PageFile) {
     this.pages = pages
     this.digests = this.#readMainTable()
+    // Only digests can prove that the commit is whole.
+    if (pages.head.isRecovered && this.digests === undefined)
+      throw pages.corrupt('its meta pages are inconsistent')
   }
 
   #readMainTable(): Digest[] | undefined {
@@ -361,8 +365,8 @@ export class PagedBuckets implements StoreReader {
 }
 
 /** Opens the file at `path` for reading its pages. The caller closes `pages`. */
-export function openBuckets(path: string): PagedBuckets {
-  const pages = new PageFile(path)
+export function openBuckets(path: string, head = recoverHead): PagedBuckets {
+  const pages = new PageFile(path, { head })
   try {
     return new PagedBuckets(pages)
   } catch (error) {

@@ -21,7 +21,7 @@ import { commitFailure, isCorruption, probeRoom, transactionEnd, trueCause } fro
 import { capacityOf, chooseMapBytes } from './map.ts'
 import { LmdbFile } from './open.ts'
 import { RowWriter } from './writing.ts'
-import { lmdbDisk, lockFileOf, newestHead, removeStrayLocks } from './file.ts'
+import { discardCopyOnWriteLock, lmdbDisk, lockFileOf, newestHead, removeStrayLocks } from './file.ts'
 import { removeDrafts, replaceDatabase, writeDatabase } from '../replace-database.ts'
 import { rewriteRows } from '../rewrite-thread.ts'
 import { type PendingRow, REMOVED, type RowBatch } from '../row-batch.ts'
@@ -144,6 +144,7 @@ export class LmdbStore implements RowStore {
     try {
       prepare()
       checkPages(path, { defersKeys: this.#defersKeys })
+      discardCopyOnWriteLock(path)
       const file = this.#map(path)
       if (file.seedFreeList() && this.#isSynced) fsyncSync(file.descriptor)
       return file

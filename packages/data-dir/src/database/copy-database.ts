@@ -75,7 +75,10 @@ export async function copyDatabase(options: CopyOptions): Promise<void> {
       await copyRows(sourceFormat, { ...options, format, target: draft })
     }
     await options.onCopied?.(draft)
-  }).finally(() => verified)
+  }).catch(async (error: unknown) => {
+    await verified
+    throw error
+  })
 }
 
 function canEdit(path: string): boolean {
