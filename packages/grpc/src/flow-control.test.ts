@@ -173,6 +173,26 @@ void test('a service may pause between two messages of one frame', async () => {
   await server.stop()
 })
 
+void test('a paused client keeps the response of a server that has ended the call first', async (t) => {
+  const server = await startServer({
+    services: streaming((call) => {
+      call.write(Buffer.from('last'))
+      call.end()
+    }),
+  })
+  t.after(() => server.stop())
+  const client = server.client()
+  const stream = client.stream(DO)
+  stream.pause(true)
+  const got: unknown[] = []
+  stream.onMessage = (bytes) => got.push(Buffer.from(bytes).toString())
+  stream.onEnd = ({ code }) => got.push(code)
+  await client.unary(DO, Buffer.alloc(0))
+  stream.write(Buffer.from('late'))
+  stream.pause(false)
+  assert.deepEqual(got, ['last', Code.Ok])
+})
+
 void test('our client may pause, and the server is held back', async () => {
   let call: StreamCall | undefined
   const server = await startServer({ services: streaming((stream) => (call = stream)) })

@@ -198,6 +198,11 @@ export class ClientCall extends MessageStream implements CallStream {
   // ---- termination
 
   onReset(code: number, byPeer: boolean): void {
+    // That reset only ends the request. A paused call has yet to deliver the complete response (RFC 9113, 8.1).
+    if (code === ErrorCode.NoError && this.#finalStatus !== undefined) {
+      this.#halfClosed = true
+      return
+    }
     const refused = byPeer && code === ErrorCode.RefusedStream
     // A Go server cancels the stream at the call's deadline, which may be before the timer here has fired.
     const isTimeout = code === ErrorCode.Cancel && this.connection.clock.monotonicMs() >= this.deadlineAtMs
