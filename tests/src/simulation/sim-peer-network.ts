@@ -1,4 +1,7 @@
-/** The network between simulated members: Raft messages, snapshots with their databases, and HTTP requests. */
+/**
+ * Passes Raft messages, snapshots and HTTP requests between simulated members as objects. Unlike `WireNetwork`, it loses,
+ * duplicates and reorders single messages, and a healed link works immediately, so a history needs only a second of faults.
+ */
 import { IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'

@@ -2,6 +2,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import { type Route, encodeServiceCall } from '@etcd-ts/testkit'
 import type { SimCluster } from '../sim-cluster.ts'
+import type { WireClient } from './wire-client.ts'
 import { type WireNetwork, isMemberHost } from './wire-network.ts'
 
 const { Range, Txn } = etcdserverpb.KVService
@@ -59,11 +60,8 @@ const names: Fault = (cluster, { tcp }) => {
 }
 
 /** A client gives up a list, or its whole connection, at any byte of the request or the response. It may stop reading first. */
-const cancels: Fault = (cluster, { clients }) => {
+function cancelList(cluster: SimCluster, { grpc, socket, node }: WireClient): void {
   const { random, clock } = cluster
-  const connected = [...clients].filter(({ grpc }) => grpc.connected)
-  if (connected.length === 0) return
-  const { grpc, socket, node } = random.pick(connected)
   const range = { kind: 'range', key: LARGE_KEY, serializable: true } as const
   const success = Array.from({ length: random.pick([1, 128, 128]) }, () => range)
   const request = encodeServiceCall({ kind: 'txn', compare: [], success, failure: [] })
@@ -86,6 +84,10 @@ const cancels: Fault = (cluster, { clients }) => {
       clock.setTimer(random.below(2000), giveUp)
     },
   ])()
+}
+
+const cancels: Fault = (cluster, { clients }) => {
+  for (const client of clients) if (client.grpc.connected) cancelList(cluster, client)
 }
 
 const stops: Fault = ({ random, nodes }) => {

@@ -28,6 +28,8 @@ export class WireNetwork implements ClusterNetwork {
     this.#clientProcess = { clock, isAlive: true, whenAwake: (run) => run(), onDeath() {} }
     this.probes = new ProbeCheck(cluster, (node, port) => this.#dial('prober', node, port))
     this.tcp = new SimTcp(clock, random.fork(), (from, to) => {
+      // Without a delay, a probe also meets the short phases.
+      if (from === 'prober' || to === 'prober') return {}
       const usual = isMemberHost(from) && isMemberHost(to) ? this.#peerRoute : CLIENT_ROUTE
       return this.#routes.get(`${from} ${to}`) ?? usual
     })
