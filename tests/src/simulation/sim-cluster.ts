@@ -180,7 +180,7 @@ export class SimCluster {
     node.diskFault = undefined
     node.failure = undefined
     node.isReady = false
-    node.phase = node.started = undefined
+    node.phase = node.supervisor = undefined
     node.starts++
     process.onDeath(() => this.note(`${node.name} is dead`))
     this.#run(node, process).catch((error: unknown) => {
@@ -219,7 +219,7 @@ export class SimCluster {
         entered,
       })
     })
-    node.started = started
+    node.supervisor = started.supervisor
     await started.stopped
     process.die()
   }

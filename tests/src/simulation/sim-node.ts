@@ -1,6 +1,5 @@
-import type { Member, Phase } from '@etcd-ts/server'
+import type { Member, Phase, Supervisor } from '@etcd-ts/server'
 import type { SimFaults, SimHost, SimProcess } from '@etcd-ts/testkit'
-import type { Started } from './cluster-network.ts'
 import { type RunningMember, consistentIndexOf } from './running-member.ts'
 
 /** A member as the membership lists it. */
@@ -15,7 +14,7 @@ export class Node {
   running: RunningMember | undefined
   /** The current fault of its disk. A restart or the cluster's `rejoin` ends it. */
   diskFault: SimFaults | undefined
-  started: Started | undefined
+  supervisor: Pick<Supervisor, 'stop'> | undefined
   phase: Phase['is'] | undefined
   starts = 0
   /** How often it has begun to drain. */

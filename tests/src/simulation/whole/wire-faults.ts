@@ -92,7 +92,7 @@ const cancels: Fault = (cluster, { clients }) => {
 
 const stops: Fault = ({ random, nodes }) => {
   const node = random.pick(nodes)
-  node.process?.whenAwake(() => node.started?.supervisor.stop('gracefully'))
+  node.process?.whenAwake(() => node.supervisor?.stop('gracefully'))
 }
 
 export const wireFaults: Readonly<Record<string, Fault>> = {
