@@ -170,7 +170,11 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     const supervisor = new Supervisor(complete, simulation?.adapt(ports) ?? ports)
     void watchCertificates(source, clock, logger, watching.signal)
     const run = async (): Promise<void> => {
-      await supervisor.run().finally(() => Promise.all([bundles.tracing?.close(), release()]))
+      try {
+        await supervisor.run()
+      } finally {
+        await Promise.all([bundles.tracing?.close(), release()])
+      }
       logger.info('closed etcd server', { name: config.name })
     }
     return {

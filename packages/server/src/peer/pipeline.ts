@@ -150,6 +150,8 @@ export class Pipeline {
     barrier.guardEvents(request, () => request.destroy())
     request.once('error', done)
     request.once('response', (response) => {
+      // The name may have led to another member. Only a new connection looks it up again.
+      if (response.statusCode !== 204) request.shouldKeepAlive = false
       barrier.watch(readPostResponse(response, message, local, this.#options.onRemoved).then(done, done))
     })
     request.end(body)
