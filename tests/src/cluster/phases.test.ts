@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:http2'
 import { get } from 'node:https'
+import { createConnection } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { suite, test } from 'node:test'
@@ -88,6 +89,10 @@ void suite('phases', { skip: skipUnlessOurs }, () => {
     const [member, peer] = [cluster.members[0]!, cluster.members[1]!]
     member.server.spawn()
     await assertPhase(member.server, /joining for \d+s: waiting for a quorum/)
+    // Requests that were given up must not use up the descriptors that probes need.
+    const { hostname, port } = new URL(member.server.clientUrl)
+    const abandoned = createConnection(Number(port), hostname).end('GET /health HTTP/1.1\r\nHost: a\r\n\r\n')
+    await once(abandoned.resume(), 'close', { signal: AbortSignal.timeout(SOON_MS) })
     await member.stop()
     await cluster.start()
     await fill(cluster)

@@ -43,7 +43,7 @@ const REASONS: Readonly<Record<string, string>> = {
 
 /**
  * Takes the clients' connections while a member does not serve them, and tells by the first request which are probes.
- * The others wait unread, or are rejected. A gRPC client never gets a handshake, or it would send its requests here.
+ * The others wait, or are rejected. A gRPC client never gets a handshake, or it would send its requests here.
  */
 export class ProbeServer {
   readonly #parts: ProbeServerParts
@@ -99,8 +99,9 @@ export class ProbeServer {
       } else if (PROBE.test(path ?? '') || (!mayWait && protocol !== 'grpc')) {
         release()
         this.#serve(listener, socket, protocol === 'http2')
-      } else if (mayWait) stopReading()
-      else destroy()
+      } else if (!mayWait) destroy()
+      // Only a socket that is being read shows that its client has given up.
+      else if (seen.length >= PEEK_BYTES_MAX) stopReading()
     }
     if (socket.destroyed) return
     if (this.#parts.config.listenMetricsUrls.includes(listener.url)) this.#ofMetricsUrls.add(socket)
