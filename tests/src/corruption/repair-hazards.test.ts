@@ -72,7 +72,8 @@ void suite('a repair', { skip: skipUnlessOurs }, () => {
       if (started === undefined) return
       const { cluster, member } = started
       // A tight disk has small segments, and keeps only the last.
-      for (let i = 0; i < 32; i++) await cluster.call(KVService.Put, { key: other, value: Buffer.alloc(500_000) })
+      for (let i = 0; i < 32; i++)
+        await cluster.call(KVService.Put, { key: other, value: Buffer.alloc(500_000) })
       const isPurged = () =>
         readdirSync(join(member.server.dataDir, 'member', 'wal')).every(
           (name) => !name.startsWith('0'.repeat(16)),
@@ -112,6 +113,35 @@ void suite('a repair', { skip: skipUnlessOurs }, () => {
     const [paused, , member] = byId(cluster) as [ClusterMember, ClusterMember, ClusterMember]
     await member.stop()
     paused.pause()
+    await startCorrupt(member)
+    await logged(member, /repaired the database/)
+    await assertRepaired(cluster, member, revision)
+  })
+
+  void test('of a running member gives up a peer that pauses during the transfer', long, async (t) => {
+    const cluster = await ClusterProcess.start(t)
+    const [member, paused, absent] = cluster.members as [ClusterMember, ClusterMember, ClusterMember]
+    for (let i = 0; i < 16; i++)
+      await cluster.call(KVService.Put, { key: other, value: Buffer.alloc(1_000_000) })
+    const revision = await fill(cluster)
+    await cluster.moveLeader(paused)
+    await absent.stop()
+    await corrupt(databaseOf(member))
+    const receiving = logged(member, /receiving database snapshot/).then(() => paused.pause())
+    await refusal(member, KVService.Range, { key, revision })
+    await receiving
+    await absent.start(SOON_MS)
+    await eventually('a write', SOON_MS, () => member.grpc.call(KVService.Put, { key: other }))
+  })
+
+  void test('follows a leader that its WAL does not know', long, async (t) => {
+    const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
+    const revision = await fill(cluster)
+    const [member, ...known] = cluster.members as [ClusterMember, ...ClusterMember[]]
+    await member.stop()
+    await cluster.join()
+    await cluster.moveLeader(await cluster.join())
+    for (const peer of known) await cluster.remove(peer)
     await startCorrupt(member)
     await logged(member, /repaired the database/)
     await assertRepaired(cluster, member, revision)

@@ -52,7 +52,7 @@ export class RepairTurn {
       if (round % ROUNDS_PER_FETCH === 0)
         logger.warn('serving the intact rows, because the quorum needs this member', {
           advice:
-            'start the members that are down; or restart this one, which stops the cluster until it is repaired',
+            'start the members that are down, and keep this one running: it may not start again without them (docs/operations/recovery.md)',
         })
       const intact = others.filter((_, i) => states[i] === undefined)
       if (round >= fetchRound && intact.length > 0) {

@@ -17,7 +17,7 @@ export interface EmptyFollowerOptions {
 }
 
 /**
- * Makes a leader that runs etcd send a snapshot, for which it has no endpoint, by answering as a follower whose log is
+ * Makes a leader that cannot be asked for a snapshot, such as etcd, send one, by answering as a follower whose log is
  * empty. It never votes or confirms a read, and acknowledges only entries that its WAL knows to be committed, so no decision
  * of the cluster depends on it.
  *

@@ -1,10 +1,10 @@
 import { hexId } from '@etcd-ts/api'
 import type { Member, StoredLog } from '@etcd-ts/data-dir'
-import { type Clock, isDiskFull, messageOf } from '@etcd-ts/platform'
-import type { Entry, Snapshot } from '@etcd-ts/raft'
+import { isDiskFull, messageOf } from '@etcd-ts/platform'
+import type { Entry, Message, Snapshot } from '@etcd-ts/raft'
 import type { Replay } from '../bootstrap/open-storage.ts'
 import type { ServerConfig } from '../config/index.ts'
-import { requestState } from '../corruption/state-request.ts'
+import { StateRefusedError, requestState } from '../corruption/state-request.ts'
 import { createBarrier } from '../log/index.ts'
 import type { MemberPorts, PhasePorts } from '../member/member-ports.ts'
 import { cancelledBy } from '../membership/peer-http.ts'
@@ -16,7 +16,6 @@ import { EmptyFollower } from './empty-follower.ts'
 import type { OwnRows } from './own-rows.ts'
 
 const RETRY_MS = 1000
-const ACTIVE_CHECK_MS = 2000
 /** While nothing changes, one round in this many is logged. */
 const ROUNDS_PER_WARNING = 30
 const LEADERLESS_ROUNDS = 5
@@ -87,14 +86,19 @@ export async function fetchState(options: FetchOptions, ports: FetchPorts): Prom
       },
     },
   })
-  /** Set once no member of etcd-ts has sent a snapshot and one of etcd has responded, since it costs an election. */
+  /** Set only if a running member cannot be asked for a snapshot, since it may cost an election. */
   let follower: EmptyFollower | undefined
+  const senders = new Set<bigint>()
+  const receive = (message: Message): void => {
+    senders.add(message.from)
+    follower?.receive(message)
+  }
   const transport: PeerTransport = ports.openTransport({
     memberId,
     cluster,
     snapshotInbox: { receive: (...snapshot) => snapshotInbox.receive(...snapshot).catch(noteDisk) },
     barrier: createBarrier(ports),
-    loop: { receive: (message) => follower?.receive(message), reportUnreachable() {}, reportGone() {} },
+    loop: { receive, reportUnreachable() {}, reportGone() {} },
     removal: new Removal({ ...ports, memberId, tasks: { signal, isStopped: false, track() {} } }),
     peerReleases: { connected() {} },
   })
@@ -117,9 +121,7 @@ export async function fetchState(options: FetchOptions, ports: FetchPorts): Prom
     peerHttp: cancelledBy(signal, ports.peerHttp),
   })
   const ask = (peer: Member): Promise<boolean> =>
-    whileActive(peer, { ...ports, transport, signal }, (signal) =>
-      requestState(peer, { ...ports, memberId, cluster }, { indexMin, signal }),
-    )
+    requestState(peer, { ...ports, memberId, cluster, transport }, { indexMin, signal })
   ports.servePeers(
     (request, response) => transport.handle(request, response) || lostRows.handle(request, response),
   )
@@ -131,19 +133,25 @@ export async function fetchState(options: FetchOptions, ports: FetchPorts): Prom
       round++
     ) {
       const errors: Record<string, string> = {}
-      let hasEtcd = false
+      // These run etcd, or have joined or moved since the WAL ends.
+      const raftOnly = new Set(senders)
+      senders.clear()
       for (const peer of peers) {
         try {
-          if (!signal.aborted && !(await ask(peer))) hasEtcd = true
+          if (!signal.aborted && !(await ask(peer))) raftOnly.add(peer.id)
         } catch (error) {
+          if (error instanceof StateRefusedError) raftOnly.delete(peer.id)
           errors[hexId(peer.id)] = messageOf(error)
         }
       }
       if (signal.aborted) break
-      if (hasEtcd) follow()
-      // etcd supplies nothing without a leader, and may need this member to elect one.
+      if (raftOnly.size > 0) follow()
+      // Raft supplies nothing without a leader, and may need this member to elect one.
       const entries =
-        hasEtcd && !follower!.hasLeader() && ++leaderlessRounds === LEADERLESS_ROUNDS && options.wholeLog()
+        raftOnly.size > 0 &&
+        !follower!.hasLeader() &&
+        ++leaderlessRounds === LEADERLESS_ROUNDS &&
+        options.wholeLog()
       if (entries) replay(entries)
       const mending = ownRows.mend(signal, (loss) => lostRows.request(peers.filter(isActive), loss))
       if (await mending.catch(noteDisk).catch(() => false)) end({ kind: 'mended' })
@@ -175,26 +183,4 @@ function explainWait({ logger, reportWait }: FetchPorts, { errors, diskError, is
   if (!isLogged) return
   if (diskError === undefined) logger.warn(message, { errors, advice: PEER_ADVICE })
   else logger.warn(message, { error: diskError, advice: DISK_ADVICE })
-}
-
-/** Cancels `request` if its peer is not connected. A paused one would otherwise be given the time of a whole transfer. */
-async function whileActive<T>(
-  { id }: Member,
-  { clock, transport, signal }: { clock: Clock; transport: PeerTransport; signal: AbortSignal },
-  request: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const ended = new AbortController()
-  const end = (): void => ended.abort(new Error('the member does not respond'))
-  const watch = async (): Promise<void> => {
-    while (await clock.sleep(ACTIVE_CHECK_MS, ended.signal))
-      if (transport.activeSinceMs(id) === undefined) end()
-  }
-  signal.addEventListener('abort', end)
-  void watch()
-  try {
-    return await request(ended.signal)
-  } finally {
-    signal.removeEventListener('abort', end)
-    end()
-  }
 }

@@ -124,8 +124,9 @@ export class Resync {
     const options = isSuspect(parts.backend)
       ? {}
       : { indexMin: Math.max(parts.loop.appliedIndex, parts.applier.consistentIndex) }
-    const asking = snapshotInbox.receivedFrom(other.id, () => requestState(other, parts, options))
-    const received = await Promise.race([asking, rejection(signal)])
+    const received = await snapshotInbox.receivedFrom(other.id, () =>
+      requestState(other, parts, { ...options, signal }),
+    )
     if (received === undefined) return false
     const { path, last } = received
     // The database must never be ahead of the durable log. Raft's own commit index may cover entries that have yet to
@@ -140,10 +141,4 @@ export class Resync {
     await installDatabase(parts, path, last)
     return true
   }
-}
-
-function rejection(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true })
-  })
 }
