@@ -23,7 +23,7 @@ import { SmallDisk } from '../crash/small-disk.ts'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { assertRepaired, corrupt, databaseOf, fill, key, other } from './corrupt-value.ts'
 
-const { KVService, MaintenanceService, AlarmAction, AlarmType } = etcdserverpb
+const { KVService, LeaseService, MaintenanceService, AlarmAction, AlarmType } = etcdserverpb
 const long = longCase()
 const etcd = findEtcd('3.7')
 
@@ -145,6 +145,23 @@ void suite('a repair', { skip: skipUnlessOurs }, () => {
     await startCorrupt(member)
     await logged(member, /repaired the database/)
     await assertRepaired(cluster, member, revision)
+  })
+
+  void test('of the only voter copies a learner, and leases still expire', long, async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 1 })
+    const member = cluster.members[0]!
+    const revision = await fill(cluster)
+    await cluster.join({ learner: true })
+    await corrupt(databaseOf(member))
+    await refusal(member, KVService.Range, { key, revision })
+    await logged(member, /repaired the database/)
+    assert.equal((await member.grpc.call(KVService.Range, { key, revision })).count, 1)
+    await member.grpc.call(LeaseService.LeaseGrant, { TTL: 1n })
+    await eventually(
+      'the expiry',
+      SOON_MS,
+      async () => (await member.grpc.call(LeaseService.LeaseLeases, {})).leases.length === 0 || undefined,
+    )
   })
 
   void test('does not copy a member that has the CORRUPT alarm', long, async (t) => {

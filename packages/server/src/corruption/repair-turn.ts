@@ -15,7 +15,7 @@ const ROUNDS_PER_FETCH = 60
 
 export interface RepairTurnParts {
   readonly memberId: bigint
-  readonly cluster: Pick<Cluster, 'id' | 'voters' | 'isLearner'>
+  readonly cluster: Pick<Cluster, 'id' | 'voters' | 'othersThan' | 'isLearner'>
   readonly resync: { repairFrom(peer: Member, signal: AbortSignal): Promise<boolean> }
   readonly peerHttp: PeerHttp
   readonly tasks: Pick<Tasks, 'signal' | 'fail'>
@@ -44,9 +44,11 @@ export class RepairTurn {
     for (let round = 0, fetchRound = 0; !tasks.signal.aborted; round++) {
       this.state = 'leaving'
       const voters = cluster.voters()
-      const others = voters.filter(({ id }) => id !== memberId)
+      const others = cluster
+        .othersThan(memberId)
+        .toSorted((a, b) => Number(a.isLearner) - Number(b.isLearner))
       const states = await Promise.all(others.map((peer) => this.#stateOf(peer)))
-      const staying = states.filter((state) => state !== 'leaving').length
+      const staying = others.filter(({ isLearner }, i) => !isLearner && states[i] !== 'leaving').length
       if (staying > voters.length / 2 || cluster.isLearner(memberId)) return tasks.fail(error)
       this.state = 'corrupt'
       if (round % ROUNDS_PER_FETCH === 0)

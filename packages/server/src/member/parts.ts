@@ -168,7 +168,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const state = { ...member, versionGate, alarms, alarmOrigins, applier, watches }
   const v2Barrier = new V2Barrier(state)
   const snapshots = new Snapshots({ ...state, v2Barrier })
-  const resync = new Resync({ ...state, corruptionChecks, leaderTransfer })
+  const resync = new Resync({ ...state, corruptionChecks, leaderTransfer, leaseExpiry })
   const repairTurn = new RepairTurn({ ...member, resync })
 
   // Space management.

@@ -7,6 +7,7 @@ import type { Wal } from '@etcd-ts/wal'
 import type { CorruptionChecks } from '../corruption/corruption-checks.ts'
 import { clearSuspect, isSuspect, markSuspect } from '../corruption/suspect.ts'
 import { type StateRequestParts, requestState } from '../corruption/state-request.ts'
+import type { LeaseExpiry } from '../lease/lease-expiry.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { LeaderTransfer } from '../membership/leader-transfer.ts'
@@ -29,6 +30,7 @@ export interface ResyncParts extends StateParts, StateRequestParts {
   readonly snapshotInbox: ReceivedSnapshots
   readonly corruptionChecks: Pick<CorruptionChecks, 'majority'>
   readonly leaderTransfer: Pick<LeaderTransfer, 'move'>
+  readonly leaseExpiry: Pick<LeaseExpiry, 'termStarted'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
   readonly heartbeatMs: number
@@ -97,11 +99,12 @@ export class Resync {
   }
 
   /** Replaces a corrupt database, while the member keeps voting and appending. @returns as `#fetchFrom` */
-  async repairFrom(voter: Member, signal: AbortSignal): Promise<boolean> {
+  async repairFrom(peer: Member, signal: AbortSignal): Promise<boolean> {
     const { loop, leaderTransfer, peerReleases } = this.#parts
-    if (peerReleases.releaseOf(voter.id)?.isEtcdTs === false) return false
-    if (loop.isLeader) await leaderTransfer.move(voter.id, { remainingMs: () => undefined, ended: false })
-    return this.#fetchFrom(voter, signal)
+    if (peerReleases.releaseOf(peer.id)?.isEtcdTs === false) return false
+    if (loop.isLeader && !peer.isLearner)
+      await leaderTransfer.move(peer.id, { remainingMs: () => undefined, ended: false })
+    return this.#fetchFrom(peer, signal)
   }
 
   /**
@@ -139,6 +142,8 @@ export class Resync {
     }
     await wal.sync()
     await installDatabase(parts, path, last)
+    // That has demoted the lessor, also on a leader.
+    parts.leaseExpiry.termStarted(last.term)
     return true
   }
 }
