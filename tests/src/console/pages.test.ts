@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
+import { rmSync } from 'node:fs'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { after, before, test } from 'node:test'
@@ -188,5 +189,11 @@ test(
     freeAfter(t, () => etcd.close())
     await etcd.put('/written-later', 'x')
     await page.getByText('/written-later').first().waitFor()
+    const { server } = cluster.members[0]!
+    // Another process holds its data directory.
+    rmSync(server.dataDir, { recursive: true })
+    await ServerProcess.start(t, { dataDir: server.dataDir })
+    server.spawn()
+    await page.getByText('m1 is running, but not ready.').waitFor()
   },
 )

@@ -11,13 +11,17 @@ export interface FindingText {
 export function findingText(finding: Finding): FindingText {
   const { health: texts } = words
   const names = finding.members.map(labelOf)
+  const unlessRunning = (text: FindingText): FindingText =>
+    names.length > 0 && finding.members.every(({ phase }) => phase)
+      ? { ...text, advice: texts.waiting(names) }
+      : text
   switch (finding.kind) {
     case 'noLeader':
-      return texts.noLeader(names, finding.quorum)
+      return unlessRunning(texts.noLeader(names, finding.quorum))
     case 'unreachable':
       return finding.members.every(hasNeverStarted)
         ? texts.notStarted(names)
-        : texts.down(names, finding.spare)
+        : unlessRunning(texts.down(names, finding.spare))
     case 'partitioned':
     case 'corrupt':
     case 'openV2':

@@ -36,6 +36,7 @@ export const cluster: typeof english = {
         advice: `集群仍然可用${tolerance}。请启动或恢复该成员，或检查网络。`,
       }
     },
+    waiting: (names: readonly string[]) => `${members(names)} 正在运行，但尚未就绪。重启无济于事。`,
     partitioned: (names) => ({
       title: `${members(names)} 与 Leader 失去联系。`,
       advice: '请检查成员之间的网络、防火墙和 Peer 证书。',

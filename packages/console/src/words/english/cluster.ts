@@ -44,6 +44,8 @@ export const cluster = {
         advice: `The cluster is still available${tolerance}. Start or resume ${it(names)}, or check the network.`,
       }
     },
+    waiting: (names: readonly string[]) =>
+      `${members(names)} ${is(names)} running, but not ready. A restart does not help.`,
     partitioned: (names: readonly string[]) => ({
       title: `${members(names)} ${is(names)} cut off from the leader.`,
       advice: 'Check the network, the firewall and the peer certificates between the members.',
