@@ -4,8 +4,9 @@ import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
 export interface StrandedParts {
+  readonly memberId: bigint
   readonly isRestart: boolean
-  readonly cluster: Pick<Cluster, 'version'>
+  readonly cluster: Pick<Cluster, 'version' | 'voters'>
   readonly loop: Pick<RaftLoop, 'leader' | 'committedIndex' | 'appliedIndex'>
   readonly diskGuard: Pick<DiskGuard, 'problem'>
   readonly electionTimeoutMs: number
@@ -21,12 +22,14 @@ export interface StrandedParts {
  * @returns false if `signal` aborts first
  */
 export async function untilStranded(parts: StrandedParts, signal: AbortSignal): Promise<boolean> {
-  const { isRestart, cluster, loop, diskGuard, electionTimeoutMs, clock } = parts
+  const { memberId, isRestart, cluster, loop, diskGuard, electionTimeoutMs, clock } = parts
   if (!isRestart) return false
   const replayIndex = loop.committedIndex
   while (await clock.sleep(electionTimeoutMs, signal)) {
     if (loop.appliedIndex < replayIndex || cluster.version === undefined) continue
-    if (loop.leader === 0n || diskGuard.problem !== undefined) return true
+    // The only voter needs nobody's vote, however slowly its disk saves its own.
+    const lacksQuorum = loop.leader === 0n && cluster.voters().some(({ id }) => id !== memberId)
+    if (lacksQuorum || diskGuard.problem !== undefined) return true
   }
   return false
 }
