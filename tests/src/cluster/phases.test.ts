@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:http2'
 import { get } from 'node:https'
 import { createConnection } from 'node:net'
+import { createConnection } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { suite, test } from 'node:test'
@@ -93,6 +94,14 @@ void suite('phases', { skip: skipUnlessOurs }, () => {
     const { hostname, port } = new URL(member.server.clientUrl)
     const abandoned = createConnection(Number(port), hostname).end('GET /health HTTP/1.1\r\nHost: a\r\n\r\n')
     await once(abandoned.resume(), 'close', { signal: AbortSignal.timeout(SOON_MS) })
+    const locked = await ServerProcess.create(t, { dataDir: member.server.dataDir })
+    locked.spawn()
+    await assertPhase(locked, /locking/)
+    // The queue of peers is bounded.
+    const dials = Array.from({ length: 200 }, () => createConnection(locked.peerPort, '127.0.0.1').resume())
+    await Promise.race(dials.map((socket) => once(socket, 'end')))
+    for (const socket of dials) socket.destroy()
+    await locked.stop()
     await member.stop()
     await cluster.start()
     await fill(cluster)

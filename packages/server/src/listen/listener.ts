@@ -12,6 +12,9 @@ export const KEEPALIVE_MS = 30_000
 /** The buffers and the state of a TLS connection. */
 const TLS_BYTES = 48 * 1024
 
+/** Peers give up and dial again, which a socket that is not read does not show. */
+const WAITING_MAX = 128
+
 export interface ListenerOptions {
   /** Whether an http address also accepts TLS. Default: false. */
   readonly alsoTls?: boolean
@@ -157,6 +160,6 @@ export class Listener {
       return
     }
     socket.on('error', () => socket.destroy())
-    this.#waiting.push(socket)
+    if (this.#waiting.push(socket) > WAITING_MAX) this.#waiting.shift()!.destroy()
   }
 }
