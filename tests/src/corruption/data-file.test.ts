@@ -110,3 +110,34 @@ void test('the newest commit survives the loss of either meta page', async (t) =
   writeFileSync(copy, readFileSync(path).fill(0, 0, 8192))
   assert.throws(() => openDataFile(copy), isCorruptFile)
 })
+
+void test('a flipped bit in the main table or the transaction id of a meta page does not hide the newest commit', async (t) => {
+  const dir = makeTempDir(t, 'meta')
+  const [path, copy] = [join(dir, 'db'), join(dir, 'copy')]
+  const key = Buffer.from('round')
+  const backend = open(path)
+  t.after(() => backend.close())
+  for (let round = 0; round < 8; round++) {
+    backend.put('meta', key, Buffer.of(round))
+    await (round === 6 ? backend.defragment() : backend.commit())
+    for (const at of [96, 128, 136, 152].flatMap((field) => [field, 4096 + field]))
+      for (const bit of [0, 1, 2, 32, 63]) {
+        const bytes = readFileSync(path)
+        bytes[at + (bit >> 3)]! ^= 1 << (bit & 7)
+        rmSync(copy, { force: true })
+        writeFileSync(copy, bytes)
+        const fault = `round ${round}, offset ${at}, bit ${bit}`
+        const file = openDataFile(copy, { isUnused: true })
+        assert.equal(file.get('meta', key)?.[0], round, fault)
+        await file.close()
+        try {
+          const opened = open(copy)
+          const stored = opened.get('meta', key)?.[0]
+          await opened.close()
+          assert.equal(stored, round, fault)
+        } catch (error) {
+          if (!isCorruptFile(error)) throw error
+        }
+      }
+  }
+})

@@ -6,6 +6,7 @@ import type { BackendError } from '../error.ts'
 import type { compareBytes } from '../key-order.ts'
 import type { Head } from './file.ts'
 import { Leaves } from './leaves.ts'
+import { intactHead } from './lost-meta.ts'
 import { Flag, PageFile } from './pages.ts'
 import { PagedBuckets, PagedRows } from './rows.ts'
 import { UNFINISHED } from '../unfinished-change.ts'
@@ -38,7 +39,7 @@ export function checkPages(
   { defersKeys = false, head, onCorruptRow }: CheckOptions = {},
 ): void {
   if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0) return
-  const pages = new PageFile(path, { head })
+  const pages = new PageFile(path, { head: head ?? intactHead })
   const reach = pageAccounts(pages)
   pages.onReached = reach
   try {

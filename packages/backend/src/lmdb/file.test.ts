@@ -51,11 +51,14 @@ void describe('opening a data file', () => {
   }
 
   void test('the lock file has its space on the disk, so that a full one cannot end the process', async () => {
-    replace(whole)
-    const backend = openIt()
-    const { blocks, size } = statSync(`${path}-lock`)
-    await backend.close()
-    assert.ok(size > 0 && blocks * 512 >= size, `${blocks} blocks for ${size} bytes`)
+    for (const isLeftEmpty of [false, true]) {
+      replace(whole)
+      if (isLeftEmpty) writeFileSync(`${path}-lock`, '')
+      const backend = openIt()
+      const { blocks, size } = statSync(`${path}-lock`)
+      await backend.close()
+      assert.ok(size > 0 && blocks * 512 >= size, `${blocks} blocks for ${size} bytes`)
+    }
   })
 
   void test('an etcd database is named as such and left alone', () => {

@@ -14,7 +14,18 @@
  * A bbolt file, as etcd writes it, has the magic 0xED0CDAED at offset 16.
  */
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import { closeSync, fstatSync, fsync, openSync, readSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  fsync,
+  lstatSync,
+  openSync,
+  readSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import {
@@ -31,6 +42,7 @@ import {
 import type { Bucket } from '../buckets.ts'
 import { BackendError, corruptFile, isCorruptFile } from '../error.ts'
 
+const { O_APPEND, O_NOFOLLOW, O_WRONLY } = constants
 const BBOLT_MAGIC = 0xed0cdaed
 const BBOLT_MAGIC_AT = 16
 const LMDB_MAGIC = 0xbeefc0de
@@ -85,7 +97,7 @@ export function lockFileOf(path: string): string {
 }
 
 /**
- * Creates and allocates the lock file for the data file at `path`, unless it exists. LMDB would map a sparse file,
+ * Creates and allocates the lock file for the data file at `path`, unless that is done. LMDB would map a sparse file,
  * and touching that on a full disk would crash the process. So would touching a page that btrfs has to copy.
  *
  * @throws a file system error if the disk is full
@@ -93,7 +105,9 @@ export function lockFileOf(path: string): string {
 export function reserveLockFile(path: string): void {
   const lockFile = lockFileOf(path)
   try {
-    const file = openSync(lockFile, 'wx', FILE_MODE)
+    // A crash can leave it empty. Appending does no harm if another process has just begun to use it.
+    const isEmpty = lstatSync(lockFile, { throwIfNoEntry: false })?.size === 0
+    const file = openSync(lockFile, isEmpty ? O_WRONLY | O_APPEND | O_NOFOLLOW : 'ax', FILE_MODE)
     try {
       if (isOnBtrfs(lockFile)) disableCopyOnWrite(file)
       writeFileSync(file, new Uint8Array(LOCK_BYTES))
@@ -137,7 +151,7 @@ export interface Head {
   readonly mainTable: Uint8Array
   readonly lastPage: number
   readonly transaction: number
-  /** Set by `recoverHead` if a meta page is lost. LMDB must then not open the file, and `freeTable` may be stale. */
+  /** Set by `recoverHead` if a meta page is lost or wrong. LMDB must then not open the file, and `freeTable` may be stale. */
   readonly isRecovered?: true
 }
 
@@ -164,17 +178,16 @@ function isValidMeta(meta: Buffer, pageSize: number): boolean {
   )
 }
 
-/** Returns the valid meta page of a file that has exactly one. It may be the older one. */
-export function survivingHead(file: number, path: string): Head | undefined {
-  const [meta, other] = [0, PAGE_BYTES].flatMap((at) => {
+/** Returns those meta pages that are well-formed, in a file with pages of PAGE_BYTES. */
+export function survivingHeads(file: number, path: string): Head[] {
+  return [0, PAGE_BYTES].flatMap((at) => {
     try {
-      return [readMeta(file, at, path)].filter((bytes) => isValidMeta(bytes, PAGE_BYTES))
+      return [readMeta(file, at, path)].filter((bytes) => isValidMeta(bytes, PAGE_BYTES)).map(headOf)
     } catch (error) {
       if (isCorruptFile(error)) return []
       throw error
     }
   })
-  return meta !== undefined && other === undefined ? headOf(meta) : undefined
 }
 
 /** Validates both meta pages. @returns the newer @throws BackendError `bboltFile`, `foreignFile`, `corruptFile` */
@@ -182,7 +195,7 @@ export function newestHead(file: number, path: string): Head {
   const first = readMeta(file, 0, path)
   if (first.readUInt32LE(BBOLT_MAGIC_AT) === BBOLT_MAGIC)
     throw new BackendError('bboltFile', `${path} is a database of etcd (bbolt), not of etcd-ts`)
-  if (!isMeta(first) && survivingHead(file, path) === undefined)
+  if (!isMeta(first) && survivingHeads(file, path).length === 0)
     throw new BackendError('foreignFile', `${path} is not a database of etcd-ts or etcd`)
   const inconsistent = corruptFile.bind(undefined, path, 'its meta pages are inconsistent')
   const pageSize = first.readUInt32LE(PAGE_SIZE_AT)

@@ -1,58 +1,133 @@
 /**
- * Finds the newest commit of a data file that has lost one of its two meta pages.
+ * Finds the newest commit of a data file in which one of the two meta pages is lost or wrong. They have no checksum.
  *
  * The other page does not tell whether it is the newer one. But every commit writes the main table, which is a single leaf,
  * with its transaction id and the digests of all rows. That leaf is all that a reader needs.
  */
-import { isCorruptFile } from '../error.ts'
-import { DIGESTS_KEY, type Head, PAGE_BYTES, newestHead, survivingHead } from './file.ts'
+import { corruptFile, isCorruptFile } from '../error.ts'
+import { DIGESTS_KEY, type Head, PAGE_BYTES, newestHead, survivingHeads } from './file.ts'
 import {
   KIND_AT,
   Kind,
   META_PAGES,
   NODE_HEADER_BYTES,
+  OFFSETS_END_AT,
   PageFile,
   READ_PAGES_MAX,
-  TABLE_BYTES,
   TRANSACTION_AT,
   nodeAt,
   uint16,
   uint64,
 } from './pages.ts'
 
-/** Like `newestHead`, but reads the whole file if a meta page is lost. The rows must be verified against the digests. */
+/** Offsets in the record of a table. */
+const FLAGS_AT = 4
+const DEPTH_AT = 6
+const ROWS_AT = 32
+const ROOT_AT = 40
+
+/** Like `newestHead`, but also throws if the meta pages would lead LMDB to an earlier commit. */
+export function intactHead(descriptor: number, path: string): Head {
+  const head = confirmedHead(descriptor, path)
+  if (head.isRecovered) throw corruptFile(path, 'its meta pages are inconsistent')
+  return head
+}
+
+/** Like `newestHead`, but may read the whole file if a meta page is corrupt. The rows must be verified against the digests. */
 export function recoverHead(descriptor: number, path: string): Head {
   try {
-    return newestHead(descriptor, path)
+    return confirmedHead(descriptor, path)
   } catch (error) {
-    const head = isCorruptFile(error) ? survivingHead(descriptor, path) : undefined
+    const head = isCorruptFile(error) ? findHead(descriptor, path) : undefined
     if (head === undefined) throw error
-    const pages = new PageFile(path, { owner: { descriptor }, head })
-    const [root, ...others] = laterRoots(pages)
-    if (root === undefined) return { ...head, isRecovered: true }
-    // A failed attempt at a commit can leave such a page too, and so can a value that imitates one.
-    if (others.length > 0 || root.transaction !== head.transaction + 1) throw error
-    const mainTable = Buffer.from(head.mainTable)
-    mainTable.writeBigUInt64LE(BigInt(root.page), TABLE_BYTES - 8)
-    return {
-      ...head,
-      mainTable,
-      lastPage: pages.filePages - 1,
-      transaction: root.transaction,
-      isRecovered: true,
-    }
+    return head
   }
 }
 
-function* laterRoots(pages: PageFile): Generator<{ page: number; transaction: number }> {
-  const { memory, view, filePages, head } = pages
+/** Returns `newestHead`, unless the other pages prove it wrong. */
+function confirmedHead(descriptor: number, path: string): Head {
+  const stated = newestHead(descriptor, path)
+  const found = findHead(descriptor, path) ?? stated
+  if (found.transaction === stated.transaction && Buffer.compare(found.mainTable, stated.mainTable) === 0)
+    return stated
+  // They prove nothing if another process has committed meanwhile.
+  const latest = newestHead(descriptor, path)
+  return latest.transaction === stated.transaction ? found : latest
+}
+
+function findHead(descriptor: number, path: string): Head | undefined {
+  const heads = survivingHeads(descriptor, path)
+  if (heads[0] === undefined) return undefined
+  const pages = new PageFile(path, { owner: { descriptor }, head: heads[0] })
+  const [newer, older] = heads
+    .map((each) => renumbered(pages, each))
+    .sort((a, b) => b.transaction - a.transaction)
+  const head = { ...newer!, isRecovered: true } as const
+  if (older !== undefined) {
+    if (head.transaction > older.transaction + 1) return undefined
+    if (readRoot(pages, head.mainTable) === head.transaction && isMainTable(pages, 0))
+      return withRoot(pages, head, rootOf(head.mainTable))
+    // A file without digests has nothing to search for.
+    if (readRoot(pages, older.mainTable) === undefined || !isMainTable(pages, 0)) return undefined
+  }
+  const transaction = head.transaction + (older === undefined ? 1 : 0)
+  const [root, ...others] = rootsSince(pages, transaction)
+  if (root === undefined) return older === undefined ? head : undefined
+  // A failed attempt at a commit can leave such a page too, and so can a value that imitates one.
+  if (others.length > 0 || root.transaction !== transaction) return undefined
+  return withRoot(pages, { ...head, transaction }, root.page)
+}
+
+/** Derives the record of the main table from its only page. */
+function withRoot(pages: PageFile, head: Head, page: number): Head {
+  const mainTable = Buffer.from(head.mainTable)
+  mainTable.writeUInt8(0, FLAGS_AT)
+  mainTable.writeUInt16LE(1, DEPTH_AT)
+  mainTable.writeBigUInt64LE(BigInt(uint16(pages.read(page, 1), OFFSETS_END_AT) >> 1), ROWS_AT)
+  mainTable.writeBigUInt64LE(BigInt(page), ROOT_AT)
+  return { ...head, mainTable, lastPage: pages.filePages - 1 }
+}
+
+/** Every commit writes both roots, so together they outvote the transaction id in the meta page. */
+function renumbered(pages: PageFile, head: Head): Head {
+  const transaction = readRoot(pages, head.freeTable)
+  return transaction !== undefined && transaction === readRoot(pages, head.mainTable)
+    ? { ...head, transaction }
+    : head
+}
+
+function rootOf(table: Uint8Array): number {
+  return uint64(new DataView(table.buffer, table.byteOffset), ROOT_AT)
+}
+
+/** Reads the root of a table to the start of the memory. @returns the transaction that wrote it, if it is a page */
+function readRoot(pages: PageFile, table: Uint8Array): number | undefined {
+  const page = rootOf(table)
+  if (page < META_PAGES || page >= pages.filePages) return undefined
+  try {
+    pages.read(page, 1)
+  } catch (error) {
+    if (isCorruptFile(error)) return undefined
+    throw error
+  }
+  return uint64(pages.view, 0) === page ? uint64(pages.view, TRANSACTION_AT) : undefined
+}
+
+/** Whether the page at `memory[at]` is a main table with digests. */
+function isMainTable({ memory }: PageFile, at: number): boolean {
+  const keyAt = nodeAt(memory, at, 0) + NODE_HEADER_BYTES
+  const key = memory.subarray(keyAt, keyAt + uint16(memory, keyAt - 2))
+  const flags = uint16(memory, keyAt - 4)
+  return uint16(memory, at + KIND_AT) === Kind.leaf && flags === 0 && key.equals(DIGESTS_KEY)
+}
+
+function* rootsSince(pages: PageFile, first: number): Generator<{ page: number; transaction: number }> {
+  const { view, filePages } = pages
   for (let page = META_PAGES; page < filePages; page++) {
     const at = ((page - META_PAGES) % READ_PAGES_MAX) * PAGE_BYTES
     if (at === 0) pages.read(page, Math.min(READ_PAGES_MAX, filePages - page))
     const transaction = uint64(view, at + TRANSACTION_AT)
-    if (uint64(view, at) !== page || transaction <= head.transaction) continue
-    const keyAt = nodeAt(memory, at, 0) + NODE_HEADER_BYTES
-    const key = memory.subarray(keyAt, keyAt + uint16(memory, keyAt - 2))
-    if (uint16(memory, at + KIND_AT) === Kind.leaf && key.equals(DIGESTS_KEY)) yield { page, transaction }
+    if (uint64(view, at) === page && transaction >= first && isMainTable(pages, at))
+      yield { page, transaction }
   }
 }
