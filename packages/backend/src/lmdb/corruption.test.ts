@@ -2,7 +2,16 @@
 import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -182,6 +191,38 @@ void test('a file that another process writes to is not taken for corrupt', asyn
     child.kill('SIGKILL')
     await exited
   }
+})
+
+void test('a reader leaves the lock file to a process that has begun to write meanwhile', async (t) => {
+  const path = newPath(t)
+  await (await openFilled(path)).close()
+  rmSync(`${path}-lock`)
+  await openDataFile(path).close()
+  assert.ok(!existsSync(`${path}-lock`))
+  const file = openDataFile(path)
+  const child = fork(new URL('../testing/busy-child.js', import.meta.url), [path], { execArgv: [] })
+  const exited = once(child, 'exit')
+  try {
+    await once(child, 'message')
+    await file.close()
+    assert.ok(existsSync(`${path}-lock`))
+  } finally {
+    child.kill('SIGKILL')
+    await exited
+  }
+})
+
+void test('a commit that was cut off does not hide the one whose meta page is lost', async (t) => {
+  const path = newPath(t)
+  const backend = await openFilled(path)
+  const metas = readFileSync(path).subarray(0, 2 * PAGE_BYTES)
+  backend.put('key', keyOf(ROWS), valueOf(ROWS))
+  await backend.close()
+  const newer = metas.readBigUInt64LE(152) > metas.readBigUInt64LE(PAGE_BYTES + 152) ? 0 : PAGE_BYTES
+  writeFileSync(path, metas.fill(0, newer, newer + 512), { flag: 'r+' })
+  const file = openDataFile(path)
+  assert.equal(file.range('key').length, ROWS)
+  await file.close()
 })
 
 const zeroLeaf = (file: Buffer, at: number): void =>

@@ -71,10 +71,12 @@ function findHead(descriptor: number, path: string): Head | undefined {
     if (readRoot(pages, older.mainTable) === undefined || !isMainTable(pages, 0)) return undefined
   }
   const transaction = head.transaction + (older === undefined ? 1 : 0)
-  const [root, ...others] = rootsSince(pages, transaction)
-  if (root === undefined) return older === undefined ? head : undefined
+  const roots = [...rootsSince(pages, transaction)]
+  if (roots.length === 0) return older === undefined ? head : undefined
+  // The commit after that was cut off, or it would have replaced the older meta page.
+  const [root, ...others] = roots.filter((each) => each.transaction !== transaction + 1)
   // A failed attempt at a commit can leave such a page too, and so can a value that imitates one.
-  if (others.length > 0 || root.transaction !== transaction) return undefined
+  if (others.length > 0 || root?.transaction !== transaction) return undefined
   return withRoot(pages, { ...head, transaction }, root.page)
 }
 

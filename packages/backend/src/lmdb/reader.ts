@@ -51,7 +51,7 @@ export function openDataFile(path: string, options: DataFileOptions = {}): DataF
 }
 
 function openOnce(path: string, descriptor: number, { isUnused = false }: DataFileOptions): DataFile {
-  const fileBytes = statSync(path).size
+  const { size: fileBytes, mtimeMs } = statSync(path)
   // LMDB would crash when it tries to initialize the meta pages of a read-only file.
   if (fileBytes === 0) throw new BackendError('corruptFile', `${path} is empty`)
   const head = recoverHead(descriptor, path)
@@ -60,7 +60,9 @@ function openOnce(path: string, descriptor: number, { isUnused = false }: DataFi
   const mapBytes = chooseMapBytes(path, { fileBytes, wantedBytes: 0, leavesRoomForCopy: false })
   const hadLockFile = existsSync(lockFileOf(path))
   const removeTraces = (): void => {
-    if (!hadLockFile) rmSync(lockFileOf(path), { force: true })
+    // A member that has started since needs the lock file to see later readers.
+    const isWritten = (statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? mtimeMs) !== mtimeMs
+    if (!hadLockFile && !isWritten) rmSync(lockFileOf(path), { force: true })
   }
   let file: LmdbFile
   try {
