@@ -1925,6 +1925,7 @@ interface ExaminedMember {
   readonly clientUrls: readonly string[];
   readonly isLearner: boolean;
   readonly endpoint: string | undefined;
+  readonly phase?: string;
   readonly facts: MemberFacts | undefined;
   readonly earlier: MemberFacts | undefined;
 }
@@ -2022,6 +2023,10 @@ interface Diagnosis extends ClusterFacts {
   readonly verdict: "healthy" | "warning" | "critical" | "unknown";
   readonly findings: readonly Finding[];
   readonly skipped: readonly SkippedCheck[];
+  readonly notReady?: readonly {
+    readonly endpoint: string;
+    readonly phase: string;
+  }[];
   readonly failures: readonly {
     readonly endpoint: string;
     readonly error: Error;

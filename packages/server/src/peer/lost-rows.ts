@@ -40,7 +40,7 @@ export interface LostRowsParts {
   readonly peerHttp: PeerHttp
 }
 
-type Pairs = [string, string][]
+type Pairs = [unknown, unknown][]
 const encode = (pairs: readonly Row[]): string[][] =>
   pairs.map((pair) => pair.map((bytes) => Buffer.from(bytes).toString('base64')))
 const decode = (pairs: Pairs): Row[] =>
