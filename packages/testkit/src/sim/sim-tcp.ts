@@ -92,7 +92,8 @@ export class SimTcp implements Wire {
   #open(host: string, owner: SocketOwner, allowHalfOpen: boolean): SimSocket {
     const socket = new SimSocket(this, owner, host, allowHalfOpen)
     if (owner.isAlive) this.sockets.add(socket)
-    else socket.destroy()
+    // Not immediately: an HTTP agent that is given a destroyed socket dials again, without end.
+    else this.clock.setTimer(1, () => socket.destroy())
     return socket.on('close', () => this.sockets.delete(socket))
   }
 
