@@ -13,9 +13,9 @@ const server = {
   profiler: 'server/dist/profiles/profiler.js',
   // Worker scripts are resolved relative to the bundle that starts them.
   'disk-sync-worker': 'platform/dist/disk-sync-worker.js',
-  'closer-worker': 'backend/dist/closer-worker.js',
-  'rewrite-worker': 'backend/dist/rewrite-worker.js',
-  'export-worker': 'backend/dist/export-worker.js',
+  'closer-worker': 'backend/dist/lmdb/closer-worker.js',
+  'rewrite-worker': 'backend/dist/lmdb/rewrite-worker.js',
+  'export-worker': 'backend/dist/lmdb/export-worker.js',
   // Loaded by any program after an uncaught error.
   'stack-trace': 'platform/dist/stack-trace.js',
 }

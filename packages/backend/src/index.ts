@@ -24,8 +24,8 @@ export {
   type Imported,
 } from './bbolt/import.ts'
 export { isBbolt } from './bbolt/format.ts'
-export { importBbolt, rebuildDataFile, rewriteRows } from './rewrite-thread.ts'
-export { removeDatabase, replaceDatabase, writeDatabase } from './replace-database.ts'
+export { importBbolt, rebuildDataFile, rewriteRows } from './lmdb/rewrite-thread.ts'
+export { removeDatabase, replaceDatabase, writeDatabase } from './lmdb/replace-database.ts'
 export { importRows } from './row-stream-import.ts'
 export { BboltEditor } from './bbolt/editor.ts'
 export { BboltReader } from './bbolt/reader.ts'

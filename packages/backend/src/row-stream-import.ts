@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { Disk } from '@etcd-ts/platform'
 import { INDEX_ROW, decodeCounter } from './consistent-index.ts'
 import { type Fill, buildDataFile } from './lmdb/builder.ts'
-import { writeDatabase } from './replace-database.ts'
+import { writeDatabase } from './lmdb/replace-database.ts'
 import { RowDecoder, invalidStream } from './row-stream.ts'
 
 const INDEX_KEY = Buffer.from(INDEX_ROW)

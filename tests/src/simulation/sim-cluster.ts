@@ -311,10 +311,7 @@ export class SimCluster {
     process.die()
     // A member that is told to stop leaves the repair to its next start.
     const isLeftCorrupt = node.phase === 'draining' && node.host.backend.isCorrupt
-    // A repair waits for room for the database, but exits if it cannot record the snapshot.
-    const lacksRoom = node.phase === 'repairing' && String(error).includes('ENOSPC')
-    if (!isRefused && !isLeftCorrupt && !lacksRoom)
-      this.fail(new Error(`${node.name} has given up`, { cause: error }))
+    if (!isRefused && !isLeftCorrupt) this.fail(new Error(`${node.name} has given up`, { cause: error }))
   }
 
   /** Fails the simulation with `error`, from code that is not awaited. */

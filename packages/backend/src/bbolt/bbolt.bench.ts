@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemClock, systemDisk } from '@etcd-ts/platform'
 import { openLmdbBackend } from '../lmdb/store.ts'
-import { importBbolt } from '../rewrite-thread.ts'
+import { importBbolt } from '../lmdb/rewrite-thread.ts'
 
 const ROWS = Number(process.argv[2] ?? 1_000_000)
 const VALUE_BYTES = 300

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { backendSuite } from '../testing/backend-suite.ts'
-import { importBbolt } from '../rewrite-thread.ts'
+import { importBbolt } from './rewrite-thread.ts'
 import { openLmdbBackend } from './store.ts'
 
 backendSuite('LMDB backend', () => {

@@ -23,7 +23,7 @@ import { PAGE_BYTES, tableName } from './file.ts'
 import { OFFSETS_END_AT, nodeAt } from './pages.ts'
 import { openDataFile } from './reader.ts'
 import { openLmdbBackend } from './store.ts'
-import { rebuildDataFile } from '../rewrite-thread.ts'
+import { rebuildDataFile } from './rewrite-thread.ts'
 import { findLosses, patchFor, readGaps } from './salvage.ts'
 
 const ROWS = 200

@@ -13,7 +13,7 @@ import { ChunkWriter } from '../chunk-writer.ts'
 import { PageTree } from '../bbolt/page-tree.ts'
 import { BUCKET, PAGE_BYTES, writeMetaPage } from '../bbolt/format.ts'
 import type { ImportProgress, Imported } from '../bbolt/import.ts'
-import { importBbolt } from '../rewrite-thread.ts'
+import { importBbolt } from './rewrite-thread.ts'
 
 const isReason =
   (reason: string) =>

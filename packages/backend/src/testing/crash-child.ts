@@ -6,7 +6,7 @@
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs'
 import { systemClock } from '@etcd-ts/platform'
 import type { DefragmentStep } from '../backend.ts'
-import { importBbolt } from '../rewrite-thread.ts'
+import { importBbolt } from '../lmdb/rewrite-thread.ts'
 import { openLmdbBackend } from '../lmdb/store.ts'
 import { AT, WINDOW, rowKey, rowValue, stepOf } from './crash-state.ts'
 

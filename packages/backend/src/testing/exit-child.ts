@@ -2,8 +2,8 @@
 import { systemClock } from '@etcd-ts/platform'
 // oxlint-disable-next-line no-restricted-imports -- a test, of LMDB's own I/O
 import { appendFileSync, writeFileSync } from 'node:fs'
-import { importBbolt } from '../rewrite-thread.ts'
-import { openCloser } from '../closer-thread.ts'
+import { importBbolt } from '../lmdb/rewrite-thread.ts'
+import { openCloser } from '../lmdb/closer-thread.ts'
 import { openLmdbBackend } from '../lmdb/store.ts'
 
 const [path = '', kind = '', delayMs = '0'] = process.argv.slice(2)

@@ -1,4 +1,5 @@
 import { etcdserverpb } from '@etcd-ts/api'
+import { corruptionIn } from '@etcd-ts/data-dir'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import { type Alarms, alarmName } from '../apply/alarms.ts'
@@ -124,7 +125,10 @@ async function serveProbe(
   let failed = false
   for (const name of names) {
     try {
-      await checks[name]?.(parts)
+      await checks[name]?.(parts).catch((error: unknown) => {
+        // A member that serves around a corrupt row may not start again.
+        if (probe !== '/livez' || corruptionIn(error) === undefined) throw error
+      })
       lines.push(`[+]${name} ok\n`)
       countCheck(parts, probe, name, true)
     } catch (error) {

@@ -20,7 +20,6 @@ import {
   receivedDatabaseName,
   wholeLog,
 } from '@etcd-ts/data-dir'
-import type { Disk } from '@etcd-ts/platform'
 import type { Snapshot } from '@etcd-ts/raft'
 import { SnapshotStore } from '@etcd-ts/wal'
 import type { Replay } from '../bootstrap/open-storage.ts'
@@ -28,6 +27,7 @@ import { replayCluster } from '../bootstrap/replay-cluster.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { reportCorruption } from '../corruption/corruption-reports.ts'
 import { mayHaveState } from '../corruption/state-request.ts'
+import { WaitingWrites } from '../raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { type FetchPorts, fetchState } from './fetch-state.ts'
 import { OwnRows } from './own-rows.ts'
@@ -79,7 +79,7 @@ export async function repairDatabase(
     wholeLog: () => wholeLog(disk, paths),
   }
   const state = await fetchState(options, ports)
-  if (state.kind === 'snapshot') await install(state.snapshot, disk, paths, lock)
+  if (state.kind === 'snapshot') await install(state.snapshot, ports, paths, lock)
   if (state.kind === 'replay' && disk.exists(paths.db)) disk.unlink(paths.db)
   logger.info('repaired the database', {
     'snapshot-index': state.kind === 'snapshot' ? state.snapshot.metadata.index : 0,
@@ -104,17 +104,29 @@ function withAllPlaces(corruption: Error, { db }: DataPaths): Error {
 }
 
 /** The steps are those of a running member. After a crash between them, the next start repairs the database again. */
-async function install(snapshot: Snapshot, disk: Disk, paths: DataPaths, lock: MemberLock): Promise<void> {
+async function install(
+  snapshot: Snapshot,
+  ports: FetchPorts,
+  paths: DataPaths,
+  lock: MemberLock,
+): Promise<void> {
   const { index, term } = snapshot.metadata
-  const { wal, snapshotIndex, hardState } = openLog(disk, paths, { lock: lock.log })
+  const { disk } = ports
+  const writes = new WaitingWrites(ports, ports.stopSignal)
+  writes.onWait(() => ports.reportWait('waiting for disk space'))
+  const { wal, snapshotIndex, hardState } = await writes.retry(() =>
+    openLog(disk, paths, { lock: lock.log, retryWhileFull: writes.retry }),
+  )
   try {
     if (index > snapshotIndex) {
-      await new SnapshotStore(disk, paths.snap).save({ ...snapshot, data: snapshot.data ?? new Uint8Array() })
+      await writes.retry(() =>
+        new SnapshotStore(disk, paths.snap).save({ ...snapshot, data: snapshot.data ?? new Uint8Array() }),
+      )
       const voted = hardState !== undefined && hardState.term >= term ? hardState : { term, vote: 0n }
       wal.append({ ...voted, commit: Math.max(index, hardState?.commit ?? 0) }, [], snapshot.metadata)
       await wal.sync()
     }
-    await replaceDatabase(disk, join(paths.snap, receivedDatabaseName(index)), paths.db)
+    await writes.retry(() => replaceDatabase(disk, join(paths.snap, receivedDatabaseName(index)), paths.db))
   } finally {
     await wal.close()
   }

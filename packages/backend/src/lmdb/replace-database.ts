@@ -1,7 +1,7 @@
 /** The only way in which a database, of either format, gets its name. */
 import { basename, dirname, join } from 'node:path'
 import type { Disk } from '@etcd-ts/platform'
-import { lockFileOf } from './lmdb/file.ts'
+import { lockFileOf } from './file.ts'
 
 /** Both etcd and etcd-ts remove files with the prefix `tmp` at startup. */
 function draftOf(path: string): string {

@@ -7,8 +7,8 @@
  * exactly as by its own checksum, and several cancel out with a probability of 2^-32.
  */
 import { crc32cOfView } from '@etcd-ts/platform'
-import { CHECKSUM_BYTES } from './checksums.ts'
-import { Flag, HEADER_BYTES, NODE_HEADER_BYTES, type PageFile, nodeAt } from './lmdb/pages.ts'
+import { CHECKSUM_BYTES } from '../checksums.ts'
+import { Flag, HEADER_BYTES, NODE_HEADER_BYTES, type PageFile, nodeAt } from './pages.ts'
 
 /** A remainder of zero, as `crc32c` takes and returns it. */
 const NO_REMAINDER = 0xffff_ffff

@@ -1,10 +1,10 @@
 /** The worker of `ExportThread`, which encodes the pinned commit of an LMDB file. */
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
-import { PageFile } from './lmdb/pages.ts'
-import { PagedBuckets } from './lmdb/rows.ts'
+import { PageFile } from './pages.ts'
+import { PagedBuckets } from './rows.ts'
 import { threadTask, outsideAddons } from './addon-thread.ts'
-import { prepareEncoding } from './export.ts'
+import { prepareEncoding } from '../export.ts'
 import { type ExportMessage, type ExportRequest, type ExportTask, toSent } from './thread-messages.ts'
 
 const port = parentPort!

@@ -1,11 +1,11 @@
 import { messageOf } from '@etcd-ts/platform'
-import type { ImportOptions, ImportProgress, Imported } from './bbolt/import.ts'
+import type { ImportOptions, ImportProgress, Imported } from '../bbolt/import.ts'
 import { type SentError, fromSent } from './thread-messages.ts'
-import { BackendError, isCorruptFile } from './error.ts'
+import { BackendError, isCorruptFile } from '../error.ts'
 import { writeDatabase } from './replace-database.ts'
-import { lmdbDisk } from './lmdb/file.ts'
-import { openBuckets } from './lmdb/rows.ts'
-import type { Patches } from './lmdb/salvage.ts'
+import { lmdbDisk } from './file.ts'
+import { openBuckets } from './rows.ts'
+import type { Patches } from './salvage.ts'
 import { startAddonThread } from './addon-thread.ts'
 
 export interface RewriteTask {

@@ -1,7 +1,7 @@
 /** Worker thread that holds an LMDB file open until it receives a message. See `openCloser`. */
 import { once } from 'node:events'
 import { parentPort } from 'node:worker_threads'
-import { LmdbFile, SHARED_MAP } from './lmdb/open.ts'
+import { LmdbFile, SHARED_MAP } from './open.ts'
 import { threadTask, outsideAddons } from './addon-thread.ts'
 
 const port = parentPort!

@@ -1,6 +1,6 @@
 import type { Worker } from 'node:worker_threads'
-import type { DatabaseExport, ExportFormat, ExportOptions } from './backend.ts'
-import { BackendError } from './error.ts'
+import type { DatabaseExport, ExportFormat, ExportOptions } from '../backend.ts'
+import { BackendError } from '../error.ts'
 import { startAddonThread } from './addon-thread.ts'
 import { type ExportMessage, type ExportRequest, type ExportTask, fromSent } from './thread-messages.ts'
 

@@ -1,7 +1,7 @@
 /** The messages of the export worker, and the form in which any worker sends an error. */
-import type { ExportFormat } from './backend.ts'
-import { BackendError, type BackendErrorReason, type CorruptRow } from './error.ts'
-import type { Head } from './lmdb/file.ts'
+import type { ExportFormat } from '../backend.ts'
+import { BackendError, type BackendErrorReason, type CorruptRow } from '../error.ts'
+import type { Head } from './file.ts'
 
 /** Structured cloning would drop an error's `reason` and `code`. */
 export interface SentError {

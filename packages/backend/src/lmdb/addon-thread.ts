@@ -1,6 +1,6 @@
 import { Worker, workerData } from 'node:worker_threads'
 import { workerWithoutPreloads } from '@etcd-ts/platform'
-import { freeAddressSpace, noAddressSpace } from './lmdb/map.ts'
+import { freeAddressSpace, noAddressSpace } from './map.ts'
 
 interface Start {
   readonly task: unknown

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
-import { bucketIndex } from './buckets.ts'
-import { CHECKSUM_BYTES } from './checksums.ts'
+import { bucketIndex } from '../buckets.ts'
+import { CHECKSUM_BYTES } from '../checksums.ts'
 import { hasIntactRows } from './leaf-checksums.ts'
-import { NODE_HEADER_BYTES, nodeAt } from './lmdb/pages.ts'
-import { openBuckets } from './lmdb/rows.ts'
-import { openLmdbBackend } from './lmdb/store.ts'
+import { NODE_HEADER_BYTES, nodeAt } from './pages.ts'
+import { openBuckets } from './rows.ts'
+import { openLmdbBackend } from './store.ts'
 
 const LONG = 10_000
 const VALUE_LENGTHS = [0, 1, 2, LONG, 33, 256, 1000]
