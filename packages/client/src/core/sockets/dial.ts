@@ -9,8 +9,11 @@ export interface TlsOptions extends ClientTlsOptions {
   readonly onlyOnRequest?: boolean | undefined
 }
 
-/** Returns a socket that is connecting through a proxy, or undefined for a direct connection. */
-export type OpenTunnel = (target: { readonly host: string; readonly port: number }) => Socket | undefined
+/**
+ * Returns a `Socket` that is connecting through a proxy, or undefined for a direct connection. The published declarations
+ * must not name the types of Node.
+ */
+export type OpenTunnel = (target: { readonly host: string; readonly port: number }) => object | undefined
 
 export interface DialOptions {
   readonly openTunnel?: OpenTunnel | undefined
@@ -45,7 +48,7 @@ export function dial(endpoint: Endpoint, { tls, timeoutMs, clock, openTunnel }: 
 
 export function targetOf({ host, port, path }: Endpoint, openTunnel: OpenTunnel | undefined): TlsTarget {
   if (path !== undefined) return { path }
-  const socket = openTunnel?.({ host, port })
+  const socket = openTunnel?.({ host, port }) as Socket | undefined
   return socket ? { host, socket } : { host, port }
 }
 
