@@ -40,7 +40,7 @@ export {
   isReportedCorruption,
 } from './error.ts'
 export { checkPages } from './lmdb/check.ts'
-export { type DataFile, type DataFileOptions, openDataFile } from './lmdb/reader.ts'
+export { type DataFile, openDataFile } from './lmdb/reader.ts'
 export { type LmdbBackendOptions, openLmdbBackend } from './lmdb/store.ts'
 export { REMOVED, type RowBatch } from './row-batch.ts'
 export { rowBytes } from './row-bytes.ts'

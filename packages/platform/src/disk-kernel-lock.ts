@@ -11,6 +11,7 @@ import { callLibc } from './libc.ts'
 const LOCK_SH = 1
 const LOCK_EX = 2
 const LOCK_NB = 4
+const LOCK_UN = 8
 const F_OFD_GETLK = 36
 const F_OFD_SETLK = 37
 const F_RDLCK = 0n
@@ -51,13 +52,34 @@ export function hasRecordLocks(path: string): boolean {
   }
 }
 
+/** Makes `hasReaders` true for a file until `descriptor` is closed. Does nothing on a file system without locks. */
+export function announceReader(descriptor: number): void {
+  if (onRecord(descriptor, F_OFD_SETLK, recordOf(F_RDLCK)) === EINVAL) callLibc('flock', descriptor, LOCK_SH)
+}
+
+/** @see announceReader */
+export function hasReaders(descriptor: number): boolean {
+  const record = recordOf(F_WRLCK)
+  const errno = onRecord(descriptor, F_OFD_GETLK, record)
+  if (errno !== EINVAL) return errno === 0 && record.readInt16LE() !== F_UNLCK
+  if (callLibc('flock', descriptor, LOCK_EX | LOCK_NB) === EAGAIN) return true
+  callLibc('flock', descriptor, LOCK_UN)
+  return false
+}
+
+/** `struct flock`: type and whence, start, length, pid. All supported architectures are little-endian. */
+function recordOf(type: bigint): Buffer {
+  return Buffer.from(BigInt64Array.of(type, LOCKED_BYTE, 1n, 0n).buffer)
+}
+
+/** @returns `errno`, which is EINVAL on a system without open file description locks */
+function onRecord(descriptor: number, command: number, record: Buffer): number {
+  return process.platform === 'linux' ? callLibc('fcntl', descriptor, command, record) : EINVAL
+}
+
 function tryLock(descriptor: number, { call, isShared }: FileLockKind): boolean {
   let errno = EINVAL
-  if (call === 'fcntl' && process.platform === 'linux') {
-    // `struct flock`: type and whence, start, length, pid. All supported architectures are little-endian.
-    const range = BigInt64Array.of(isShared ? F_RDLCK : F_WRLCK, LOCKED_BYTE, 1n, 0n)
-    errno = callLibc('fcntl', descriptor, F_OFD_SETLK, Buffer.from(range.buffer))
-  }
+  if (call === 'fcntl') errno = onRecord(descriptor, F_OFD_SETLK, recordOf(isShared ? F_RDLCK : F_WRLCK))
   if (errno === EINVAL) errno = callLibc('flock', descriptor, (isShared ? LOCK_SH : LOCK_EX) | LOCK_NB)
   if (errno === 0) return true
   if (errno === EAGAIN || errno === EACCES) return false

@@ -20,7 +20,7 @@ export {
 } from './disk.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { disableCopyOnWrite, isOnBtrfs } from './disk-btrfs.ts'
-export { hasRecordLocks } from './disk-kernel-lock.ts'
+export { announceReader, hasReaders, hasRecordLocks } from './disk-kernel-lock.ts'
 export { copyAccess, giveToOwnerOf } from './disk-owner.ts'
 export { releaseMemoryPeriodically, releaseMemorySoon } from './runtime/release-memory.ts'
 export { BulkFile } from './bulk-file.ts'

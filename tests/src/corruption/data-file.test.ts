@@ -127,7 +127,7 @@ void test('a flipped bit in the main table or the transaction id of a meta page 
         rmSync(copy, { force: true })
         writeFileSync(copy, bytes)
         const fault = `round ${round}, offset ${at}, bit ${bit}`
-        const file = openDataFile(copy, { isUnused: true })
+        const file = openDataFile(copy)
         assert.equal(file.get('meta', key)?.[0], round, fault)
         await file.close()
         try {

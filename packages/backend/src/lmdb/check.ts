@@ -7,7 +7,7 @@ import type { compareBytes } from '../key-order.ts'
 import type { Head } from './file.ts'
 import { Leaves } from './leaves.ts'
 import { intactHead } from './lost-meta.ts'
-import { Flag, PageFile } from './pages.ts'
+import { Flag, PageFile, type PageFileParts } from './pages.ts'
 import { PagedBuckets, PagedRows } from './rows.ts'
 import { UNFINISHED } from '../unfinished-change.ts'
 
@@ -25,6 +25,7 @@ export interface CheckOptions {
   readonly defersKeys?: boolean | undefined
   /** The commit to verify. Default: the latest, and both meta pages */
   readonly head?: Head
+  readonly owner?: PageFileParts['owner']
   /** Receives the error for each row with a wrong checksum. Default: the first is thrown. */
   readonly onCorruptRow?: (error: BackendError) => void
 }
@@ -36,10 +37,10 @@ export interface CheckOptions {
  */
 export function checkPages(
   path: string,
-  { defersKeys = false, head, onCorruptRow }: CheckOptions = {},
+  { defersKeys = false, head, owner, onCorruptRow }: CheckOptions = {},
 ): void {
   if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0) return
-  const pages = new PageFile(path, { head: head ?? intactHead })
+  const pages = new PageFile(path, { owner, head: head ?? intactHead })
   const reach = pageAccounts(pages)
   pages.onReached = reach
   try {
@@ -54,7 +55,7 @@ export function checkPages(
     // A file without checksums is about to be rewritten, which discards its free list.
     if (buckets.digests !== undefined && !pages.head.isRecovered) checkFreeList(pages, reach)
   } finally {
-    pages.close()
+    if (owner === undefined) pages.close()
   }
 }
 

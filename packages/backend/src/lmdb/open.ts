@@ -1,7 +1,7 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { closeSync, openSync } from 'node:fs'
 import type { RootDatabase, Transaction } from 'lmdb'
-import { messageOf } from '@etcd-ts/platform'
+import { hasReaders, messageOf } from '@etcd-ts/platform'
 import type { RowCursor, RowVisitor } from '../backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
@@ -72,11 +72,6 @@ export interface LmdbFileOptions {
   /** Skips the sync after each commit. */
   readonly noSync?: boolean
   readonly readOnly?: boolean
-  /**
-   * Called when LMDB has read only the meta pages. Meanwhile no process reuses the pages of the latest commit, or of
-   * later ones. If it throws, the file is closed.
-   */
-  readonly verify?: (() => void) | undefined
 }
 
 /** An open LMDB data file, with one table per bucket. */
@@ -93,18 +88,18 @@ export class LmdbFile implements StoreReader {
   #descriptor: number | undefined
   idleCursor: PageCursor | undefined
   #latest: { readonly transaction: Transaction; readonly view: LmdbView } | undefined
+  #readersPin: Transaction | undefined
   #snapshots = 0
   /** Set once the file has been replaced. It is then closed with its last snapshot. */
   #closer: Closer | undefined
 
   /** @param options with `noSync` the caller has to sync the file */
-  constructor(path: string, { mapBytes, verify, ...options }: LmdbFileOptions) {
+  constructor(path: string, { mapBytes, ...options }: LmdbFileOptions) {
     this.path = path
     this.mapBytes = mapBytes
     reserveLockFile(path)
     this.root = openEnvironment(path, { ...rootOptions, ...options, mapSize: mapBytes })
     silenceFullDisk(this.root)
-    if (verify !== undefined) this.#verify(verify)
     if (options.readOnly !== true && this.#statsOf(this.root).root.entryCount === 0)
       this.#commitUnsynced(() => this.putDigests(emptyDigests()))
     // In an earlier format, the row under this key is the record of a table.
@@ -165,18 +160,19 @@ export class LmdbFile implements StoreReader {
     }
   }
 
-  #verify(verify: () => void): void {
-    const pinned = this.#pin()
-    try {
-      try {
-        verify()
-      } finally {
-        pinned.done()
-      }
-    } catch (error) {
-      void this.root.close()
-      throw error
-    }
+  /**
+   * Runs a commit. A tool that has opened the file by its end may be reading the previous one, whose pages are then kept from
+   * reuse until a commit finds no such tool.
+   */
+  async besideReaders(commit: () => Promise<void>): Promise<void> {
+    this.#readersPin ??= this.#pin()
+    await commit()
+    if (!hasReaders(this.descriptor)) this.#releaseReaders()
+  }
+
+  #releaseReaders(): void {
+    this.#readersPin?.done()
+    this.#readersPin = undefined
   }
 
   /** Adds the digests to the current transaction, or to that of this event-loop iteration. */
@@ -320,6 +316,7 @@ export class LmdbFile implements StoreReader {
 
   async close(): Promise<void> {
     if (this.#descriptor === undefined) return
+    this.#releaseReaders()
     this.refresh()
     closeSync(this.#descriptor)
     this.#descriptor = undefined

@@ -54,7 +54,7 @@ export interface Subtree {
 /** What a `PageFile` can take over instead of creating its own. */
 export interface PageFileParts {
   /** Has the file open, and is asked before each read, because it may close it. `close` must then not be called. */
-  readonly owner?: { readonly descriptor: number }
+  readonly owner?: { readonly descriptor: number } | undefined
   /** The commit to read, or how to find it. Default: `newestHead` */
   readonly head?: Head | typeof newestHead | undefined
   /** That of another `PageFile` of the same file, which is no longer used. */

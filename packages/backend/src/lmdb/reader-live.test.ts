@@ -116,3 +116,23 @@ void test('a reader keeps pages from being reused until its process is killed', 
     await backend.close()
   }
 })
+
+void test('a reader beside a stream of commits sees whole commits, and undoes none', async (t) => {
+  const path = join(directory(t), 'db')
+  commitRows(path, 0, 100)
+  const work = `for (let i = 0; i < 1000; i++) {
+    put(0, 100)
+    backend.put('meta', Buffer.of(1), Buffer.from(String(i)))
+    await backend.commit()
+  }`
+  const child = spawn(process.execPath, writer(path, work), { stdio: 'inherit' })
+  t.after(() => child.kill('SIGKILL'))
+  while (child.exitCode === null && child.signalCode === null) {
+    const file = openDataFile(path)
+    const rows = countScanned(file)
+    await file.close()
+    assert.equal(rows, 100)
+    await setImmediate()
+  }
+  assert.equal(child.exitCode, 0)
+})

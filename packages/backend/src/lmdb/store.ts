@@ -188,15 +188,17 @@ export class LmdbStore implements RowStore {
     return this.#file
   }
 
-  async commit(batch: RowBatch): Promise<void> {
+  commit(batch: RowBatch): Promise<void> {
+    return this.#file.besideReaders(() => this.#commit(batch))
+  }
+
+  async #commit(batch: RowBatch): Promise<void> {
     const sizeBytes = sizeAfter(batch, this.size())
     this.#file.checkFits(sizeBytes)
     // Each failed attempt costs as much as a commit, and LMDB prints it.
     if (this.#wasFull) probeRoom(this.#path)
     const isTight = lmdbDisk.space(this.#path).freeBytes < sizeBytes - this.size()
     const { root, tables, hasChecksums } = this.#file
-    // A tool that was killed while reading would keep pages from being reused. lmdb-js checks only every ten minutes.
-    root.readerCheck()
     const writer = new RowWriter()
     // This may throw, so it comes before the first write: lmdb-js would commit a part of the batch.
     const digests = this.#checkLatest()

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type DataFileOptions, importBbolt, openDataFile } from '@etcd-ts/backend'
+import { importBbolt, openDataFile } from '@etcd-ts/backend'
 import { type HashKvResult, hashStoredHistory } from '@etcd-ts/mvcc'
 import { systemClock, systemRandom } from '@etcd-ts/platform'
 import { formatOf } from './copy-database.ts'
@@ -13,13 +13,8 @@ import { formatOf } from './copy-database.ts'
  * @param compacted the member's compaction revision, if it is later than the file's
  * @throws BackendError; ApiError `compacted`, `futureRevision`; DamagedRowsError
  */
-export async function hashKvOf(
-  path: string,
-  revision: bigint,
-  compacted?: number,
-  options?: DataFileOptions,
-): Promise<HashKvResult> {
-  if (formatOf(path) === 'etcd-ts') return hashDataFile(path, revision, compacted, options)
+export async function hashKvOf(path: string, revision: bigint, compacted?: number): Promise<HashKvResult> {
+  if (formatOf(path) === 'etcd-ts') return hashDataFile(path, revision, compacted)
   const dir = await mkdtemp(join(tmpdir(), 'etcd-ts-'))
   try {
     const target = join(dir, 'db')
@@ -34,9 +29,8 @@ async function hashDataFile(
   path: string,
   revision: bigint,
   compacted: number | undefined,
-  options?: DataFileOptions,
 ): Promise<HashKvResult> {
-  const file = openDataFile(path, options)
+  const file = openDataFile(path)
   try {
     const ports = { clock: systemClock, random: systemRandom }
     return await hashStoredHistory(file, revision, ports, compacted)

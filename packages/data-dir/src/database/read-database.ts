@@ -23,7 +23,7 @@ export async function withDataFile<Result>(
   path: string,
   read: (rows: DataFile) => Result | Promise<Result>,
 ): Promise<Result> {
-  const file = openDataFile(path, { isUnused: true })
+  const file = openDataFile(path)
   try {
     return await read(file)
   } finally {

@@ -59,7 +59,6 @@ async function hashesOf(
   compacted?: number,
 ): Promise<HashKvResult[]> {
   const hashes: HashKvResult[] = []
-  for (const { database } of surveys)
-    hashes.push(await hashKvOf(database!.path, BigInt(revision), compacted, { isUnused: true }))
+  for (const { database } of surveys) hashes.push(await hashKvOf(database!.path, BigInt(revision), compacted))
   return hashes
 }
