@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ApiError, etcdserverpb, leasepb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb, hexId, leasepb } from '@etcd-ts/api'
 import { Scheduler, systemClock } from '@etcd-ts/platform'
 import { sampleCluster, sampleMember } from '../membership/testing/sample-cluster.ts'
 import type { PeerRequest, PeerResponse } from '../membership/peer-http.ts'
@@ -75,7 +75,11 @@ void test("a follower forwards to the leader in etcd's wire format", async () =>
   const [{ url, method, headers, body }] = world.requests as [PeerRequest]
   assert.deepEqual(
     [url, method, headers],
-    ['http://m2:1/leases', 'POST', { 'Content-Type': 'application/protobuf' }],
+    [
+      'http://m2:1/leases',
+      'POST',
+      { 'Content-Type': 'application/protobuf', 'X-Etcd-Cluster-ID': hexId(sampleCluster().id) },
+    ],
   )
   assert.equal(Buffer.from(body ?? []).toString('hex'), '0888b080aee5c0a8b123')
 })

@@ -1,4 +1,4 @@
-import { ApiError, etcdserverpb, leasepb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb, hexId, leasepb } from '@etcd-ts/api'
 import type { Clock, Scheduler } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
@@ -33,7 +33,6 @@ const RETRY_PAUSE_MS = 50
 const RESPONSE_MS = 1000
 /** A TimeToLive response lists every key of the lease, so it gets the maximum size of any peer message. */
 const RESPONSE_BYTES_MAX = 512 * 1024 * 1024
-const headers = { 'Content-Type': 'application/protobuf' }
 
 /** Routes renewals and TimeToLive requests to the leader: locally if this member is the leader, otherwise over HTTP. */
 export class LeaseRouter {
@@ -116,7 +115,7 @@ export class LeaseRouter {
   }
 
   async #post(url: string, body: Uint8Array, deadlineMs: number): Promise<LeaderResponse> {
-    const { clock, peerHttp, electionTimeoutMs } = this.#parts
+    const { clock, cluster, peerHttp, electionTimeoutMs } = this.#parts
     const leftMs = deadlineMs - clock.monotonicMs()
     if (leftMs <= 0) return undefined
     const timeoutMs = Math.min(leftMs, RESPONSE_MS + electionTimeoutMs)
@@ -124,7 +123,8 @@ export class LeaseRouter {
       const response = await peerHttp.request({
         url,
         method: 'POST',
-        headers,
+        // The leader of another cluster would report that the lease has expired.
+        headers: { 'Content-Type': 'application/protobuf', 'X-Etcd-Cluster-ID': hexId(cluster.id) },
         body,
         timeoutMs,
         responseBytesMax: RESPONSE_BYTES_MAX,

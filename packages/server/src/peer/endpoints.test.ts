@@ -236,3 +236,9 @@ for (const [reason, status, body] of [
     assert.deepEqual([answered.status, answered.body], [status, body])
   })
 }
+
+void test('lease requests from another cluster are rejected', async (context) => {
+  const ask = await serve(context)
+  for (const path of ['/leases', '/leases/renewals', '/leases/internal'])
+    assert.equal((await ask(path, { method: 'POST', headers: { 'X-Etcd-Cluster-ID': 'abc' } })).status, 412)
+})

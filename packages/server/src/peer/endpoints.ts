@@ -68,7 +68,11 @@ export function peerEndpoints(
       const id = pathname.slice(STATE_PATH.length)
       return run(serveStateRequest(parts, id, request, response), response)
     }
-    if (isLeasePath(pathname)) return run(serveLease(parts, pathname, request, response), response)
+    if (isLeasePath(pathname))
+      return (
+        rejectsOtherCluster(parts, request, response) ||
+        run(serveLease(parts, pathname, request, response), response)
+      )
     if (pathname === '/downgrade/enabled') return run(serveDowngrade(parts, request, response), response)
     if (pathname.startsWith(PROMOTE_PREFIX)) {
       const id = pathname.slice(PROMOTE_PREFIX.length)

@@ -156,3 +156,21 @@ void test('a dial that hangs fails in seconds, although the response may take mi
   for (let second = 0; second < 610; second++) await clock.advance(1000)
   assert.ok(Number(await failedAtMs) < 15_000)
 })
+
+for (const status of [400, 404, 412, 500])
+  void test(`a pooled connection that keeps getting ${status} is dialled again`, async (context) => {
+    const wrong = await serve(context, (_, response) => response.writeHead(status).end())
+    const right = await serve(context, (_, response) => response.end())
+    const urls = [wrong, right]
+    const clock = new SimClock()
+    const moving = {
+      ...systemNetwork,
+      connect: () => connect(Number(new URL(urls.shift()!).port), '127.0.0.1'),
+    }
+    const client = systemPeerHttp(undefined, clock, undefined, moving)
+    const request = { url: 'http://leader:1/leases', timeoutMs: 60_000, keepsConnection: true }
+    assert.equal((await client.request(request)).status, status)
+    await clock.advance(2000)
+    await client.request(request)
+    assert.equal((await client.request(request)).status, 200)
+  })

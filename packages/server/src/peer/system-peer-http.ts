@@ -23,6 +23,8 @@ const POOLED_URLS_MAX = 64
  * Dial timeout of a pooled connection. It is independent of the request that opens the connection, which it outlives.
  */
 const DIAL_TIMEOUT_MS = 5000
+/** How long a pooled connection outlives error responses, so that a burst of them does not cost a TLS handshake each. */
+const REDIAL_AFTER_MS = 2000
 
 /** Implements `PeerHttp` with one-off or pooled connections. */
 export function systemPeerHttp(
@@ -52,6 +54,7 @@ interface Target {
 
 class ConnectionPool {
   readonly #targets = new Map<string, Target>()
+  readonly #dialledMs = new WeakMap<Socket, number>()
   readonly #dial: Dial
   readonly #clock: Clock
 
@@ -64,6 +67,16 @@ class ConnectionPool {
     return this.#targets.get(url) ?? this.#add(url)
   }
 
+  isDueForRedial(socket: Socket): boolean {
+    return this.#clock.monotonicMs() - (this.#dialledMs.get(socket) ?? Infinity) >= REDIAL_AFTER_MS
+  }
+
+  #connect(address: PeerAddress): Socket {
+    const socket = this.#dial(address, DIAL_TIMEOUT_MS)
+    this.#dialledMs.set(socket, this.#clock.monotonicMs())
+    return socket
+  }
+
   #add(url: string): Target | undefined {
     const split = splitPeerUrl(url)
     if (split === undefined) return undefined
@@ -74,7 +87,7 @@ class ConnectionPool {
     }
     const agent = new Agent({ keepAlive: true, maxSockets: POOLED_CONNECTIONS_MAX, timeout: KEPT_IDLE_MS })
     // A request with an agent ignores its own `createConnection`, so the agent has to dial.
-    Object.assign(agent, { createConnection: () => this.#dial(split.address, DIAL_TIMEOUT_MS) })
+    Object.assign(agent, { createConnection: () => this.#connect(split.address) })
     const target = { ...split, agent, backoff: new Backoff(this.#clock) }
     this.#targets.set(url, target)
     return target
@@ -114,6 +127,9 @@ function exchange(
     }
     outgoing.once('error', fail)
     outgoing.once('response', (response) => {
+      // The name may have led to another member. Only a new connection looks it up again, and retries never let this one idle.
+      if (response.statusCode !== 200 && pool.isDueForRedial(response.socket))
+        outgoing.shouldKeepAlive = false
       readBody(response, responseBytesMax)
         .then((responseBody) => {
           timer.cancel()
