@@ -73,6 +73,7 @@ const layers = {
     'apply',
     'audit',
     'auth',
+    'progress',
     'quota',
     'compactor',
     'corruption',

@@ -21,7 +21,7 @@ export function minTtlSeconds(electionTicks: number, tickMs: number): number {
 export interface LessorOptions extends ReadingOptions {
   /** Not owned: the lessor does not close it. */
   readonly backend: Backend
-  readonly clock: Clock
+  readonly clock: Pick<Clock, 'monotonicMs'>
   /** Interval at which the primary checkpoints each lease whose TTL is longer. 0 disables checkpoints. */
   readonly checkpointIntervalMs?: number
 }

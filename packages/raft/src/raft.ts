@@ -54,6 +54,8 @@ export class Raft implements RaftCore {
   electionElapsed = 0
   /** Redrawn from `[electionTicks, 2 * electionTicks)` whenever the role or term changes. */
   randomizedElectionTimeout = 0
+  /** Set by a driver that would make a bad leader. The member then campaigns only after the others have had their chance. */
+  isReluctant = false
 
   /** Messages that may be sent immediately. */
   messages: Message[] = []
@@ -203,9 +205,10 @@ export class Raft implements RaftCore {
 
   tick(): void {
     this.electionElapsed++
+    const delay = this.isReluctant ? 2 * this.options.electionTicks : 0
     if (this.role.kind === 'leader') {
       tickLeader(this, this.role)
-    } else if (this.isPromotable && this.electionElapsed >= this.randomizedElectionTimeout) {
+    } else if (this.isPromotable && this.electionElapsed >= this.randomizedElectionTimeout + delay) {
       this.electionElapsed = 0
       this.campaign()
     }
@@ -218,7 +221,14 @@ export class Raft implements RaftCore {
 
   /** Starts an election at the leader's request: without a pre-vote, and overriding the followers' leader lease. */
   campaignForTransfer(): void {
-    this.#hup('vote', leaderTransfer)
+    if (!this.isReluctant) this.#hup('vote', leaderTransfer)
+  }
+
+  /** Gives up leadership at once, and asks `successor` to campaign with the log that it has. Uncommitted entries may be lost. */
+  stepDown(successor: bigint): void {
+    if (this.role.kind !== 'leader') return
+    this.send(newMessage(MessageType.MsgTimeoutNow, successor))
+    this.becomeFollower(this.term, NONE)
   }
 
   /**
@@ -233,7 +243,7 @@ export class Raft implements RaftCore {
     // followers waiting out the timeout.
     if (!preVote || !checkQuorum || readOnlyOption === 'leaseBased') return
     role.lead = NONE
-    if (this.isPromotable) this.#hup('preVote', leaderIsGone)
+    if (this.isPromotable && !this.isReluctant) this.#hup('preVote', leaderIsGone)
   }
 
   #hup(kind: 'preVote' | 'vote', context: Uint8Array | undefined): void {

@@ -59,7 +59,7 @@ void test('a defragmenting leader stops applying, but keeps its term and renews 
   const { term } = loop
   assert.equal(await cluster.ask(LeaseGrant, { ID: 7n, TTL: 3n }), '')
   await cluster.settle('a commit', backend.commit())
-  const defragmented = backend.defragment()
+  const defragmented = slow.parts.defragmenter.defragment()
   await rewriteValue(cluster, cluster.follower, 12)
   for (let i = 0; i < 6; i++) {
     assert.ok(loop.appliedIndex < loop.committedIndex)
@@ -108,7 +108,7 @@ void test('a defragmenting follower takes only a bounded number of entries that 
   const slow = cluster.follower
   await slowDown(cluster, slow, 'defragment', 4000)
   const { term } = slow.loop
-  const defragmented = slow.parts.backend.defragment()
+  const defragmented = slow.parts.defragmenter.defragment()
   const value = new Uint8Array(MIB)
   await rewriteValue(cluster, cluster.leader!, 5)
   // These fail in apply, so that the simulated backends stay small.

@@ -66,12 +66,11 @@ export async function visit(visitor: Visitor, endpoint: string, knownError?: Err
   if (result instanceof Error) {
     const phase = page?.text.includes('\netcd_ts_') ? await readPhase(visitor, endpoint) : undefined
     // In the other phases, the metrics describe no state that the member serves.
-    const facts = phase === undefined || phase.startsWith('stranded') ? metrics : undefined
+    const facts = phase === undefined || /^(stranded|stalled)/.test(phase) ? metrics : undefined
     return { facts, error: result, phase, atMs: metricsAtMs }
   }
   const atMs = clock.monotonicMs()
-  const mayBeStranded = result.report && (!result.hasLeader || result.disks?.some(({ isFull }) => isFull))
-  const phase = mayBeStranded ? await readPhase(visitor, endpoint) : undefined
+  const phase = result.report ? await readPhase(visitor, endpoint) : undefined
   // Behind a proxy, the two may come from different members.
   const facts = result.report === undefined && metrics?.id === result.id ? { ...metrics, ...result } : result
   return { facts, error: undefined, phase, atMs }

@@ -44,7 +44,7 @@ export interface Diagnosis extends ClusterFacts {
   /** The checks that lacked facts. */
   readonly skipped: readonly SkippedCheck[]
   /**
-   * The endpoints whose members have not become ready, if there are any and `fetchPage` is given. `phase` is a text
+   * The endpoints whose members have not become ready or have stalled, if there are any and `fetchPage` is given. `phase` is a text
    * that names the phase, how long it has lasted, and what it waits for.
    */
   readonly notReady?: readonly { readonly endpoint: string; readonly phase: string }[]

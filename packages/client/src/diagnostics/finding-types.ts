@@ -15,7 +15,7 @@ export interface ExaminedMember {
   readonly isLearner: boolean
   /** The endpoint at which it responded, or else its first client URL, if that is known. */
   readonly endpoint: string | undefined
-  /** Set if it is running, but has not become ready: see `Diagnosis.notReady`. */
+  /** Set if it is running, but has not become ready or has stalled: see `Diagnosis.notReady`. */
   readonly phase?: string
   /** Its latest state. Undefined if it did not respond. */
   readonly facts: MemberFacts | undefined

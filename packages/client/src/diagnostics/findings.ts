@@ -85,18 +85,23 @@ function frequentElections(view: ClusterView): Finding[] {
   return [{ kind: 'frequentElections', severity: 'warning', members: [], remedies, leaderChanges }]
 }
 
-/** A member lags if it has not applied what was committed when the check began. That holds at any write rate. */
+/** A member lags if it has stalled, or has not applied what was committed when the check began. That holds at any write rate. */
 function lagging(view: ClusterView, explained: readonly RespondingMember[]): Finding[] {
   const { working } = view
   const begunIndex = Math.max(...working.map(({ facts, earlier = facts }) => earlier.committedIndex))
   const members = working.filter(
-    (member) => member.facts.appliedIndex < begunIndex && !explained.includes(member),
+    (member) => (member.facts.appliedIndex < begunIndex || isStalled(member)) && !explained.includes(member),
   )
   if (members.length === 0) return []
   const entries =
     Math.max(...working.map(({ facts }) => facts.committedIndex)) -
     Math.min(...members.map(({ facts }) => facts.appliedIndex))
-  return [{ kind: 'lagging', severity: 'warning', members, remedies: showLoad(view), entries }]
+  const severity = view.leader !== undefined && isStalled(view.leader) ? 'critical' : 'warning'
+  return [{ kind: 'lagging', severity, members, remedies: showLoad(view), entries }]
+}
+
+function isStalled({ phase }: ExaminedMember): boolean {
+  return phase?.startsWith('stalled') === true
 }
 
 function clockSkew({ responding }: ClusterView): Finding[] {

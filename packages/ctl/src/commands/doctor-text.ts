@@ -120,6 +120,11 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
         "If the database fills it, delete keys, compact (which discards their history permanently), and run 'etcdctl defrag'.",
       )
     case 'lagging':
+      if (finding.members.every(({ phase }) => phase !== undefined))
+        return text(
+          `${names} ${is} making no progress.`,
+          "'Not ready' below says why. Check that disk, or the network between the members for packet loss and a wrong MTU.",
+        )
       return text(
         `${names} ${is} lagging by more than two seconds and up to ${finding.entries} log ${finding.entries === 1 ? 'entry' : 'entries'}.`,
         'That is normal for a while after a start. If it lasts, check CPU and the network to the leader.',

@@ -95,7 +95,7 @@ export class MemberServers {
     if (v2 !== undefined) this.#watchV2(v2.gate)
     const probed = {
       ...member.parts,
-      unready: () => (member.parts.readiness.isReady ? undefined : this.#describePhase()),
+      unready: () => (member.parts.readiness.isReady ? member.parts.progress.problem : this.#describePhase()),
     }
     const parts: ClientHttpParts = {
       member: probed,

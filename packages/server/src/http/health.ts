@@ -5,6 +5,7 @@ import { type Clock, messageOf } from '@etcd-ts/platform'
 import { type Alarms, alarmName } from '../apply/alarms.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
+import type { Progress } from '../progress/progress.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { NOT_READY } from '../rpc/readiness.ts'
 import { sendOk, sendError, sendNotFound, rejectsMethod, targetOf } from './responses.ts'
@@ -18,7 +19,8 @@ export interface HealthParts {
   readonly alarms: Pick<Alarms, 'list'>
   readonly clock: Clock
   readonly metrics: Counters
-  /** Describes the phase of a member that is not ready. */
+  readonly progress?: Pick<Progress, 'problem'>
+  /** Describes the phase or the stall of a member that is not ready. */
   readonly unready?: () => string | undefined
 }
 
@@ -41,13 +43,13 @@ function activeAlarms({ alarms }: HealthParts): string[] {
 
 /** Reads one key. As in etcd, the read counts as a Range request in the metrics. @throws ApiError */
 async function read(
-  { cluster, loop, store, clock, metrics, unready }: HealthParts,
+  { cluster, loop, store, clock, metrics, progress, unready }: HealthParts,
   { serializable }: { readonly serializable: boolean },
 ): Promise<void> {
   const arrivedMs = clock.monotonicMs()
   let success = false
   try {
-    if (!serializable && unready?.() !== undefined) throw new Error(NOT_READY)
+    if (!serializable && unready?.() !== undefined) throw new Error(progress?.problem ?? NOT_READY)
     if (!serializable) await loop.catchUp()
     const startMs = clock.monotonicMs()
     store.range(firstKey)

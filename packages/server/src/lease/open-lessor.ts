@@ -9,7 +9,7 @@ import { CHECKPOINT_INTERVAL_MS } from './lease-expiry.ts'
 
 export interface LessorParts {
   readonly backend: Backend
-  readonly clock: Clock
+  readonly clock: Pick<Clock, 'monotonicMs'>
   readonly scheduler: Scheduler
 }
 

@@ -30,7 +30,7 @@ export function memberServices(parts: MemberParts): ServiceTable {
     ...lockService(clientFor, parts),
     ...electionService(clientFor, parts),
     ...authService(parts),
-    ...healthService(parts.readiness),
+    ...healthService(parts),
     usageMethod(parts),
     activityMethod(parts),
     historyMethod(parts),

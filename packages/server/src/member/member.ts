@@ -12,14 +12,15 @@ import { runAutoCompaction } from '../compactor/auto-compaction.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { runScrubs } from '../corruption/scrub.ts'
 import { isSuspect } from '../corruption/suspect.ts'
+import { LeaseClock } from '../lease/lease-clock.ts'
 import { openLessor } from '../lease/open-lessor.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { cancelledBy } from '../membership/peer-http.ts'
 import { peerEndpoints } from '../peer/endpoints.ts'
-import { transferWhileFull } from '../quota/full-leader.ts'
 import { ownSpace } from '../quota/own-space.ts'
 import { advanceFirstElection } from '../raft/first-election.ts'
 import { Tasks } from '../raft/tasks.ts'
+import { timingOf } from '../raft/timeouts.ts'
 import { WaitingWrites } from '../raft/waiting-writes.ts'
 import { startPurge } from '../snapshots/purge.ts'
 import { debugVars, fillFromMember } from './monitoring.ts'
@@ -49,7 +50,7 @@ export class Member {
     this.services = memberServices(parts)
     this.#peerEndpoints = peerEndpoints({
       ...parts,
-      ownSpace: () => ownSpace(parts),
+      ownSpace: () => ({ ...ownSpace(parts), progress: parts.progress.report() }),
       isDiverged: () => parts.alarms.isCorrupt(parts.memberId) || isSuspect(parts.backend),
     })
     parts.tasks.onFailure = () => this.#abandon()
@@ -107,7 +108,10 @@ export class Member {
       openStorage(config, { ...ports, ...waits, ...failures }, lock, from),
     )
     try {
-      const lessor = during('storage', () => openLessor(config, { ...ports, backend: storage.backend }))
+      const leaseClock = new LeaseClock(ports.clock, timingOf(config).stallMs / 2)
+      const lessor = during('storage', () =>
+        openLessor(config, { ...ports, clock: leaseClock, backend: storage.backend }),
+      )
       const store = await during('storage', () =>
         openStore(config, { ...ports, backend: storage.backend, lessor, tasks }),
       )
@@ -115,7 +119,10 @@ export class Member {
       // `stop` waits for the tasks, which must not be left waiting for a silent peer.
       const peerHttp = cancelledBy(tasks.signal, ports.peerHttp)
       member = new Member(
-        assembleParts({ ...ports, peerHttp }, { config, storage, store, lessor, tasks, ...waits }),
+        assembleParts(
+          { ...ports, peerHttp },
+          { config, storage, store, lessor, leaseClock, tasks, ...waits },
+        ),
       )
       return member
     } catch (error) {
@@ -147,7 +154,7 @@ export class Member {
     for (const { id, peerUrls } of cluster.othersThan(this.id)) transport.addPeer(id, peerUrls)
     loop.start(parts)
     tasks.every(parts.spaceCheckMs, () => parts.diskGuard.measure())
-    tasks.track(transferWhileFull(parts, signal))
+    parts.progress.start()
     startPurge(parts)
     parts.history.start()
     parts.leaseExpiry.start()

@@ -20,6 +20,7 @@ import { RepairTurn } from '../corruption/repair-turn.ts'
 import { LostRows } from '../peer/lost-rows.ts'
 import { History } from '../diagnostics/history.ts'
 import { LeaderLeases } from '../lease/leader-leases.ts'
+import type { LeaseClock } from '../lease/lease-clock.ts'
 import { LeaseExpiry } from '../lease/lease-expiry.ts'
 import { LeaseRouter } from '../lease/lease-router.ts'
 import { createBarrier } from '../log/index.ts'
@@ -31,6 +32,7 @@ import { Reconfiguration } from '../membership/reconfiguration.ts'
 import { Removal } from '../membership/removal.ts'
 import { StorageVersion } from '../membership/storage-version.ts'
 import { announcedVersionOf } from '../compat/version.ts'
+import { Progress } from '../progress/progress.ts'
 import { AlarmOrigins } from '../quota/alarm-origins.ts'
 import { AutoDefrag } from '../quota/auto-defrag.ts'
 import { AutoDisarm } from '../quota/auto-disarm.ts'
@@ -67,6 +69,7 @@ export interface RestoredState {
   readonly storage: OpenStorage
   readonly store: MvccStore
   readonly lessor: Lessor
+  readonly leaseClock: LeaseClock
   readonly tasks: Tasks
   readonly dataWrites: WaitingWrites
   readonly walWrites: WaitingWrites
@@ -108,7 +111,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     ports.firstRequestCounter ?? ports.random.below(FIRST_COUNTER_LIMIT),
   )
   const proposals = new Proposals(barrier, proposalObserver({ ...base, budget }), budget.limitBytes / 2)
-  const loop = new RaftLoop({ ...base, diskGuard, node, requestIds, proposals })
+  const loop = new RaftLoop({ ...base, node, requestIds, proposals })
   const proposer = new Proposer({ ...base, diskGuard, loop, requestIds, proposals })
 
   // Peer transport.
@@ -180,6 +183,9 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const activity = new Activity(member)
   const history = new History({ ...state, activity, quota })
   const streams = new OpenStreams(clock, config.electionTimeoutMs, loop)
+  const readiness = new Readiness()
+  const progress = new Progress({ ...member, readiness })
+  progress.onChange(() => progress.isAside && streams.endWatches(progress.rejection()))
   return {
     ...member,
     ...duties,
@@ -210,7 +216,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     budget,
     responseBudget: budget.responses,
     streams,
-    readiness: new Readiness(),
+    readiness,
+    progress,
     activity,
     history,
   }

@@ -24,6 +24,8 @@ import { type ResponseHead, ResponseParser } from './response-parser.ts'
 const REDIAL_MIN_MS = 100
 /** How much of a refusal's body is logged. */
 const REFUSAL_CHARACTERS_MAX = 1024
+/** Less than a full packet on any link. */
+const LARGE_READ_BYTES = 512
 
 interface Attempt {
   isOver: boolean
@@ -212,6 +214,7 @@ export class StreamReader {
         }
         status.isIdentified = true
         metrics.receivedBytes += bytes.length
+        if (bytes.length >= LARGE_READ_BYTES) metrics.largeReads++
         decoder.push(bytes)
       },
       onEnd: () => (decoder === undefined ? refused() : fail(new Error('EOF'))),

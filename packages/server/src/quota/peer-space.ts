@@ -1,5 +1,5 @@
-/** The peer endpoint through which members coordinate the disarming of NOSPACE, defragmentations and full disks. */
-import { hexId, parseJson } from '@etcd-ts/api'
+/** The peer endpoint through which members coordinate the disarming of NOSPACE, defragmentations, full disks and stalls. */
+import { JsonNumber, hexId, parseJson } from '@etcd-ts/api'
 import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import type { Cluster } from '../membership/cluster.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
@@ -22,6 +22,15 @@ export interface MemberSpace {
   readonly isDefragmenting: boolean
   /** Whether it rejects writes for lack of disk space. */
   readonly isDiskFull: boolean
+  /** Undefined for an earlier build. */
+  readonly progress?: PeerProgress | undefined
+}
+
+export interface PeerProgress {
+  /** Whether it is ready, has a leader, and none of its work is overdue. */
+  readonly isServing: boolean
+  /** @see Waits.slowestWorkMs */
+  readonly slowestWorkMs: number
 }
 
 export interface PeerSpace {
@@ -40,19 +49,28 @@ export function spaceJson(memberId: bigint, space: MemberSpace): string {
   return JSON.stringify({ ...space, member: hexId(memberId), origins: originsToJson(space.origins) })
 }
 
-/** Asks all other members, including learners, concurrently. */
-export function peersSpace(parts: PeerSpaceParts): Promise<PeerSpace[]> {
-  const peers = parts.cluster.othersThan(parts.memberId)
-  return Promise.all(peers.map(async (peer) => ({ id: peer.id, space: await spaceOf(peer, parts) })))
+/** Asks members concurrently: by default all others, including learners. */
+export function peersSpace(
+  parts: PeerSpaceParts,
+  peers = parts.cluster.othersThan(parts.memberId),
+  timeoutMs = TIMEOUT_MS,
+): Promise<PeerSpace[]> {
+  return Promise.all(
+    peers.map(async (peer) => ({ id: peer.id, space: await spaceOf(peer, parts, timeoutMs) })),
+  )
 }
 
-async function spaceOf(peer: Member, { cluster, peerHttp }: PeerSpaceParts): Promise<PeerSpace['space']> {
+async function spaceOf(
+  peer: Member,
+  { cluster, peerHttp }: PeerSpaceParts,
+  timeoutMs: number,
+): Promise<PeerSpace['space']> {
   for (const peerUrl of peer.peerUrls) {
     try {
       const { status, body } = await peerHttp.request({
         url: `${peerUrl}${SPACE_PATH}`,
         headers: { 'x-etcd-cluster-id': hexId(cluster.id) },
-        timeoutMs: TIMEOUT_MS,
+        timeoutMs,
       })
       if (status === 404) return 'unsupported'
       const fields = jsonFields(parseJson(body.toString('utf8')))
@@ -63,10 +81,18 @@ async function spaceOf(peer: Member, { cluster, peerHttp }: PeerSpaceParts): Pro
         origins: originsFromJson(fields['origins']),
         isDefragmenting: fields['isDefragmenting'] !== false,
         isDiskFull: fields['isDiskFull'] === true,
+        progress: progressOf(fields['progress']),
       }
     } catch {
       // The caller logs what it does without this peer, and the transport logs why a peer is unreachable.
     }
   }
   return 'unreachable'
+}
+
+function progressOf(json: Parameters<typeof jsonFields>[0] | undefined): PeerProgress | undefined {
+  if (json === undefined) return undefined
+  const { isServing, slowestWorkMs } = jsonFields(json)
+  if (!(slowestWorkMs instanceof JsonNumber)) return undefined
+  return { isServing: isServing === true, slowestWorkMs: Number(slowestWorkMs.text) }
 }

@@ -9,6 +9,7 @@ import type { Counters } from '../metrics/index.ts'
  * The commit index need not be durable, so a change to it alone is deferred until the next append or tick.
  */
 export class LogWriter {
+  syncsDone = 0
   readonly #log: MemoryStorage
   readonly #wal: Wal
   readonly #clock: Clock
@@ -69,6 +70,7 @@ export class LogWriter {
     if (this.#syncs++ === 0) this.#syncProgressMs = this.#clock.monotonicMs()
     synced.then(() => {
       this.#syncs--
+      this.syncsDone++
       this.#syncProgressMs = this.#clock.monotonicMs()
       done()
     }, failed)
@@ -83,11 +85,6 @@ export class LogWriter {
   /** Time for which the syncs in flight have made no progress; 0 if there are none. */
   stalledMs(): number {
     return this.#syncs === 0 ? 0 : this.#clock.monotonicMs() - this.#syncProgressMs
-  }
-
-  /** Restarts the stall timer, so that an ongoing stall is acted on only once per timeout. */
-  stallHandled(): void {
-    this.#syncProgressMs = this.#clock.monotonicMs()
   }
 }
 

@@ -4,12 +4,15 @@ import { type Entry, type Message, NONE, type RawNode } from '@etcd-ts/raft'
 import type { Proposals } from './proposals.ts'
 import type { PeerTransport } from './transport.ts'
 
+/** The time that a former leader has to pass on proposals, in calls of `failLost`. */
+const ORPHAN_SWEEPS = 6
+
 /**
  * Batches the proposals of one event-loop iteration, and holds them while no leader accepts proposals.
  *
  * An entry that Raft drops locally has had no effect and is retried. An entry that was sent to a leader is never sent
  * again, because it may have been committed. Its request stays pending until it is applied, its deadline passes or
- * that leader exits.
+ * that leader is replaced.
  */
 export class ProposalQueue {
   readonly #node: RawNode
@@ -21,6 +24,8 @@ export class ProposalQueue {
   #requestIds: number[] = []
   /** Set when the batch had to wait for a leader, so some of its requests may have been cancelled. */
   #isWaiting = false
+  /** Those sent to an earlier leader. They are taken for lost once `index` is applied. */
+  #orphans: { readonly requestIds: number[]; sweeps: number; index: number } | undefined
 
   constructor(node: RawNode, proposals: Proposals, clock: Clock, electionTimeoutMs: number) {
     this.#node = node
@@ -44,11 +49,28 @@ export class ProposalQueue {
 
   /** Reports that the leader of `term` has exited. Proposals already sent to it may be lost. */
   leaderGone(term: number): void {
+    this.#lost.replace(this.#sentIds(), term)
+  }
+
+  /** Reports a new leader. The old one may still pass on what it was sent, as it does after a transfer. */
+  leaderReplaced(): void {
+    this.#orphans = { requestIds: this.#sentIds(), sweeps: 0, index: Infinity }
+  }
+
+  /** Call it every 100 ms. Fails the proposals that have not reached the new leader's log in time. */
+  failLost(): void {
+    const orphans = this.#orphans
+    const { log, term } = this.#node.raft
+    if (orphans === undefined || log.lastTerm !== term) return
+    if (++orphans.sweeps === ORPHAN_SWEEPS) orphans.index = log.lastIndex
+    if (log.applied < orphans.index) return
+    this.#orphans = undefined
+    for (const id of orphans.requestIds) this.#proposals.fail(id, new ApiError('timeoutDueToLeaderFail'))
+  }
+
+  #sentIds(): number[] {
     const unsent = new Set(this.#requestIds)
-    this.#lost.replace(
-      this.#proposals.requestIds().filter((id) => !unsent.has(id)),
-      term,
-    )
+    return this.#proposals.requestIds().filter((id) => !unsent.has(id))
   }
 
   applied(term: number): void {

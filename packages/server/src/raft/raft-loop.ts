@@ -20,6 +20,7 @@ import type { Counters } from '../metrics/index.ts'
 import { ApplyBacklog } from './apply-backlog.ts'
 import { ApplyQueue } from './apply-queue.ts'
 import { assertDurable } from './assert-durable.ts'
+import { CommitProbe } from './commit-probe.ts'
 import type { DrivenParts } from './driven-parts.ts'
 import { LogWriter } from './log-writer.ts'
 import { ProposalQueue } from './proposal-queue.ts'
@@ -27,9 +28,8 @@ import type { Proposals } from './proposals.ts'
 import type { RaftTracer } from './raft-tracer.ts'
 import { type PendingRead, ReadIndex } from './read-index.ts'
 import type { RequestIds } from './request-id.ts'
-import { transferIfDiskStalled } from './stalled-disk.ts'
 import type { Tasks } from './tasks.ts'
-import { type Timing, diskFullTimeout, timeoutError } from './timeouts.ts'
+import { type Timing, timeoutError } from './timeouts.ts'
 import type { WaitingWrites } from './waiting-writes.ts'
 
 export interface RaftLoopOptions extends Timing {
@@ -38,8 +38,6 @@ export interface RaftLoopOptions extends Timing {
   readonly log: MemoryStorage
   readonly wal: Wal
   readonly walWrites: Pick<WaitingWrites, 'error'>
-  readonly dataWrites: Pick<WaitingWrites, 'error'>
-  readonly diskGuard: { readonly problem: string | undefined }
   readonly backend: Pick<Backend, 'isBacklogged' | 'drained'>
   /** Index of the latest snapshot. Later entries are replayed. */
   readonly snapshotIndex: number
@@ -70,6 +68,7 @@ const EXPIRY_SWEEP_MS = 100
  * Before `start`, messages and requests are accepted but produce no output.
  */
 export class RaftLoop {
+  readonly probe: CommitProbe
   readonly #options: RaftLoopOptions
   readonly #node: RawNode
   readonly #writer: LogWriter
@@ -102,6 +101,7 @@ export class RaftLoop {
     const { node, log, wal, clock, requestIds, proposals, metrics } = options
     this.#options = options
     this.#node = node
+    this.probe = new CommitProbe(requestIds)
     this.#writer = new LogWriter(log, wal, clock, metrics)
     this.#reads = new ReadIndex(requestIds, options.barrier, metrics.server.readIndexes)
     this.#queue = new ProposalQueue(node, proposals, clock, options.electionTimeoutMs)
@@ -124,6 +124,20 @@ export class RaftLoop {
   /** Time for which the WAL syncs in flight have made no progress; 0 if there are none. */
   get syncStalledMs(): number {
     return this.#writer.stalledMs()
+  }
+
+  get syncsDone(): number {
+    return this.#writer.syncsDone
+  }
+
+  /** Whether this member leads, or has heard from its leader within half an election timeout. */
+  get hearsLeader(): boolean {
+    const isRecent = 2 * this.#node.raft.electionElapsed <= this.#options.electionTicks
+    return this.#isLeader || (this.#leader !== 0n && isRecent)
+  }
+
+  get isInstalling(): boolean {
+    return this.#installing !== undefined
   }
 
   get isLeader(): boolean {
@@ -320,6 +334,23 @@ export class RaftLoop {
     this.#input(() => this.#node.transferLeader(transferee))
   }
 
+  /** @see Raft.stepDown */
+  stepDown(successor: bigint): void {
+    this.#input(() => this.#node.raft.stepDown(successor))
+  }
+
+  /** @see Raft.isReluctant */
+  setReluctant(isReluctant: boolean): void {
+    this.#node.raft.isReluctant = isReluctant
+  }
+
+  /** Updates `probe`, at most once per `intervalMs`. */
+  probeCommit(intervalMs: number): void {
+    if (!this.hearsLeader) return
+    const context = this.probe.start(this.#options.clock.monotonicMs(), intervalMs)
+    if (context !== undefined) this.#input(() => this.#node.readIndex(context))
+  }
+
   reportUnreachable(id: bigint): void {
     this.#input(() => this.#node.reportUnreachable(id))
   }
@@ -382,7 +413,6 @@ export class RaftLoop {
     this.#lastTickMs = nowMs
     // An election waits for the syncs of its candidate and voters. Another would discard them, for ever on a slow disk.
     if (this.#node.raft.lead !== 0n || this.syncStalledMs === 0) this.#node.tick()
-    if (this.#isLeader) transferIfDiskStalled(this.#node, this.#writer, this.#options)
     // Without this, the WAL of an idle member would not record that its last entries are committed.
     this.saveCommit()
     if (this.#node.hasReady()) this.wake()
@@ -404,16 +434,18 @@ export class RaftLoop {
     this.#options.proposals.expire(nowMs, errorOf)
     this.#queue.dropAbandoned()
     this.#reads.expire(nowMs, errorOf)
-    this.#expireIfDiskFull(nowMs)
+    this.#queue.failLost()
     if (this.#leader === 0n || this.#reads.hasUnconfirmed || !this.#queue.isEmpty) this.wake()
   }
 
-  /** Fails the reads that a full disk holds up, while their clients still have time to try another member. */
-  #expireIfDiskFull(nowMs: number): void {
-    const { memberId, diskGuard, dataWrites, electionTimeoutMs } = this.#options
-    const isProgressing = this.isApplying && dataWrites.error === undefined
-    if (diskGuard.problem === undefined || isProgressing) return
-    this.#reads.rejectUnapplied(nowMs - electionTimeoutMs, () => diskFullTimeout(memberId))
+  /** Fails the reads that have waited for `timeoutMs`, instead of the request timeout. */
+  expireReads(timeoutMs: number, error: () => ApiError): void {
+    this.#reads.expire(this.deadlineMs() - timeoutMs, error)
+  }
+
+  /** Like `expireReads`. Their entries may still be applied. */
+  expireProposals(timeoutMs: number): void {
+    this.#options.proposals.expire(this.deadlineMs() - timeoutMs, () => new ApiError('timeout'))
   }
 
   #timeoutError(deadlineMs: number): ApiError {
@@ -427,7 +459,7 @@ export class RaftLoop {
   // ---- Ready handling ----
 
   #handleReady(): void {
-    const { memberId, wal } = this.#options
+    const { memberId, wal, clock } = this.#options
     const { snapshots, transport, v2Barrier } = this.#driven
     while (this.#node.hasReady()) {
       const ready = this.#node.ready()
@@ -437,7 +469,8 @@ export class RaftLoop {
         this.#setLeader(lead, raftState === 'leader')
       }
       for (const { requestCtx, index } of ready.readStates)
-        this.#reads.confirm(requestCtx, index, this.#appliedIndex)
+        if (!this.probe.answer(requestCtx, index, clock.monotonicMs()))
+          this.#reads.confirm(requestCtx, index, this.#appliedIndex)
       // Reads that arrived during the round need the next one, and no other event may come to start it.
       if (ready.readStates.length > 0 && this.#reads.hasUnconfirmed) this.wake()
       const outgoing: Message[] = []
@@ -458,13 +491,16 @@ export class RaftLoop {
     if (leader === this.#leader && isLeader === this.#isLeader) return
     const { memberId, clock, logger, metrics } = this.#options
     if (leader !== 0n && leader !== this.#leader) this.#reads.leaderChanged()
+    this.probe.leaderChanged()
     this.#leader = leader
     this.#isLeader = isLeader
     if (!isLeader) this.#driven.leaseExpiry.leadershipLost()
     if (leader !== 0n) {
       // Finding the same leader again after a partition is no change.
-      if (this.#hasSeenLeader && this.term !== this.#leaderTerm)
+      if (this.#hasSeenLeader && this.term !== this.#leaderTerm) {
         metrics.server.recentLeaderTerms.add(clock.monotonicMs(), this.term)
+        this.#queue.leaderReplaced()
+      }
       this.#leaderTerm = this.term
       this.#hasSeenLeader = true
       metrics.server.leaderChangesSeen++

@@ -52,7 +52,7 @@ export class ReadIndex {
   #next: PendingRead[] = []
   #round: Round | undefined
   /** Confirmed rounds whose `index` has not been applied yet, in ascending order. */
-  #confirmed: { readonly index: number; readonly startedMs: number; reads: PendingRead[] }[] = []
+  #confirmed: { readonly index: number; reads: PendingRead[] }[] = []
   readonly #requestIds: RequestIds
   readonly #barrier: Barrier
   readonly #counts: RoundCounts
@@ -93,10 +93,10 @@ export class ReadIndex {
       this.#counts.slow++
       return
     }
-    const { reads, startedMs } = this.#round
+    const { reads } = this.#round
     this.#round = undefined
     if (appliedIndex >= index) for (const read of reads) this.#ready(read)
-    else this.#confirmed.push({ index, startedMs, reads })
+    else this.#confirmed.push({ index, reads })
   }
 
   #requestIdOf(context: Uint8Array): number {
@@ -129,13 +129,6 @@ export class ReadIndex {
     for (const read of expired) this.#fail(read, error(read.deadlineMs))
     for (const read of this.#take(({ ended }) => ended === true)) this.#fail(read, CANCELED)
     if (this.#round?.reads.length === 0) this.#round = undefined
-  }
-
-  /** Fails the reads that are waiting for apply, if their round started before `beforeMs`. */
-  rejectUnapplied(beforeMs: number, error: () => ApiError): void {
-    while (this.#confirmed[0] !== undefined && this.#confirmed[0].startedMs < beforeMs) {
-      for (const read of this.#confirmed.shift()?.reads ?? []) this.#fail(read, error())
-    }
   }
 
   /** The old leader will not respond, so the round is retried immediately with the new one. */

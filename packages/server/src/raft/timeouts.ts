@@ -4,6 +4,8 @@ import type { PeerTransport } from './transport.ts'
 
 /** The request timeout is this plus two election timeouts. */
 const REQUEST_TIMEOUT_BASE_MS = 5000
+/** Healthy disks have shorter hiccups. */
+const STALL_MS_MIN = 1000
 
 export interface Timing {
   readonly heartbeatMs: number
@@ -12,6 +14,8 @@ export interface Timing {
   readonly electionTicks: number
   /** Timeout of a request that has no deadline of its own. */
   readonly requestTimeoutMs: number
+  /** Work that has waited this long without progress has stalled. */
+  readonly stallMs: number
 }
 
 export function timingOf({ heartbeatIntervalMs, electionTimeoutMs }: ServerConfig): Timing {
@@ -20,6 +24,7 @@ export function timingOf({ heartbeatIntervalMs, electionTimeoutMs }: ServerConfi
     electionTimeoutMs,
     electionTicks: Math.floor(electionTimeoutMs / heartbeatIntervalMs),
     requestTimeoutMs: REQUEST_TIMEOUT_BASE_MS + 2 * electionTimeoutMs,
+    stallMs: Math.max(electionTimeoutMs, STALL_MS_MIN),
   }
 }
 

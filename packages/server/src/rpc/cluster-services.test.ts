@@ -81,6 +81,7 @@ function services(cluster: Cluster): Map<string, Method> {
     backend: notAsked as Backend,
     quota: { sizeBytes: 0, inUseBytes: 0 },
     readiness: { isReady: true },
+    progress: { problem: undefined, rejection: () => assert.fail() },
     diskGuard: {
       problem: undefined,
       checkWritable: () => undefined,

@@ -17,12 +17,15 @@ import type { Activity } from '../activity/activity.ts'
 import type { Audit } from '../audit/audit.ts'
 import { auditedCall, auditedStream } from '../audit/audited-methods.ts'
 import type { Requesters } from '../auth/requesters.ts'
+import { asideErrorFor } from '../compat/aside-error.ts'
 import { learnerErrorFor } from '../compat/learner-error.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import type { Progress } from '../progress/progress.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import type { TracedCall } from '../tracing/tracing.ts'
 import type { Instrument, Instruments } from './instruments.ts'
+import { isSerializable } from './kv.ts'
 import { type MethodRow, methodTable } from './method-table.ts'
 import type { OpenStreams } from './open-streams.ts'
 import { failOnRejection, statusOf } from './respond.ts'
@@ -32,6 +35,7 @@ export interface DispatchParts {
   readonly cluster: Pick<Cluster, 'version' | 'isLearner'>
   readonly loop: Pick<RaftLoop, 'leader'>
   readonly streams: OpenStreams
+  readonly progress: Pick<Progress, 'isAside' | 'rejection'>
   readonly tasks: Pick<Tasks, 'isStopped'>
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
   readonly requesters: Pick<Requesters, 'learn' | 'of'>
@@ -104,6 +108,8 @@ function dispatchUnary(
       if (audit !== undefined && row.audit !== 'none')
         call = auditedCall(call, request, row.method, row.audit === 'writes', audit)
       checkMember(call, row, parts, request)
+      // The member's own calls finish what it has begun, such as deleting the key of a failed Lock call.
+      if (instrument !== undefined) checkProgress(call, row, parts, request)
       const learning = requesters.learn(call)
       if (learning === undefined) run(call, request, traced)
       else runAfter(learning, call, Uint8Array.from(request), traced)
@@ -140,7 +146,8 @@ function dispatchStream(
     try {
       if (audit !== undefined && row.audit !== 'none') call = auditedStream(call, row.method, audit)
       checkMember(call, row, parts)
-      streams.add(call, wantsLeader(call))
+      checkProgress(call, row, parts)
+      streams.add(call, { wantsLeader: wantsLeader(call), isWatch: row.servedBy === 'current' })
       const learning = requesters.learn(call)
       if (learning === undefined) run(call)
       else runAfter(learning, call)
@@ -162,6 +169,18 @@ function checkMember(call: CallContext, row: MethodRow, parts: DispatchParts, re
   if (isForVoters)
     throw request === undefined ? new ApiError('notSupportedForLearner') : learnerErrorFor(call)
   if (loop.leader === 0n && wantsLeader(call)) throw new ApiError('noLeader')
+}
+
+/** @param request of a unary call @throws GrpcError if the member has stepped aside, and the call needs its log */
+function checkProgress(
+  call: CallContext,
+  row: MethodRow,
+  { progress }: DispatchParts,
+  request?: Uint8Array,
+): void {
+  if (!progress.isAside || row.servedBy !== 'current' || isServedByLearner(row, request)) return
+  if (row.method === KVService.Txn && isSerializable(etcdserverpb.TxnRequest.decode(request!))) return
+  throw asideErrorFor(call, progress.rejection())
 }
 
 function isServedByLearner({ method, servedBy }: MethodRow, request: Uint8Array | undefined): boolean {

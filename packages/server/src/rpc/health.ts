@@ -1,20 +1,29 @@
 import { healthpb } from '@etcd-ts/api'
 import { Code, type Method, type StreamCall } from '@etcd-ts/grpc'
+import type { Progress } from '../progress/progress.ts'
 import type { Readiness } from './readiness.ts'
 import { statusOf, unary, unaryAsync } from './respond.ts'
 
 const { HealthCheckRequest, HealthCheckResponse, HealthService, ServingStatus } = healthpb
 
-/** The standard gRPC health service: it knows only the whole server (service ""), which serves once it is ready. */
-export function healthService(readiness: Readiness): [path: string, method: Method][] {
+export interface HealthServiceParts {
+  readonly readiness: Readiness
+  readonly progress: Pick<Progress, 'problem' | 'onChange'>
+}
+
+/** The standard gRPC health service. It knows only the whole server (service ""), which serves if it is ready and not stalled. */
+export function healthService({ readiness, progress }: HealthServiceParts): [path: string, method: Method][] {
   const current = (): healthpb.ServingStatus =>
-    readiness.isReady ? ServingStatus.SERVING : ServingStatus.NOT_SERVING
-  /** The Watch calls that have been told NOT_SERVING. */
-  const waiting = new Set<StreamCall>()
+    readiness.isReady && progress.problem === undefined ? ServingStatus.SERVING : ServingStatus.NOT_SERVING
+  const watching = new Set<StreamCall>()
+  let announced = current()
   readiness.onReady = () => {
-    for (const call of waiting) if (!call.ended) call.write(HealthCheckResponse.encode({ status: current() }))
-    waiting.clear()
+    if (announced === current()) return
+    announced = current()
+    for (const call of watching)
+      if (!call.ended) call.write(HealthCheckResponse.encode({ status: announced }))
   }
+  progress.onChange(readiness.onReady)
   const check = unary((call, bytes) => {
     if (HealthCheckRequest.decode(bytes).service === '') {
       call.respond(HealthCheckResponse.encode({ status: current() }))
@@ -30,10 +39,11 @@ export function healthService(readiness: Readiness): [path: string, method: Meth
           const isWhole = HealthCheckRequest.decode(bytes).service === ''
           const status = isWhole ? current() : ServingStatus.SERVICE_UNKNOWN
           call.write(HealthCheckResponse.encode({ status }))
-          if (status !== ServingStatus.NOT_SERVING) return
-          waiting.add(call)
-          call.onCancel = () => waiting.delete(call)
+          if (!isWhole) return
+          watching.add(call)
+          call.onCancel = () => watching.delete(call)
         } catch (error) {
+          watching.delete(call)
           call.end(statusOf(error))
         }
       }

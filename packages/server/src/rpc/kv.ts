@@ -41,7 +41,7 @@ export interface KvParts extends RangeParts {
   readonly requestTimeoutMs: number
 }
 
-function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
+export function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
   const isLocal = ({ request }: etcdserverpb.RequestOp): boolean =>
     request?.case === 'requestRange' && request.value.serializable
   return txn.success.every(isLocal) && txn.failure.every(isLocal)

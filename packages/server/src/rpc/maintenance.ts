@@ -15,6 +15,7 @@ import type { StorageVersion } from '../membership/storage-version.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Quota } from '../quota/quota.ts'
 import type { Defragmenter } from '../quota/defragmenter.ts'
+import type { Progress } from '../progress/progress.ts'
 import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -34,6 +35,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly backend: Backend
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
   readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable' | 'unlessWaiting'>
+  readonly progress: Pick<Progress, 'problem' | 'rejection'>
   readonly readiness: Pick<Readiness, 'isReady'>
   readonly tasks: Pick<Tasks, 'signal'>
   readonly clock: Clock
@@ -76,6 +78,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
       if (!parts.readiness.isReady) errors.push(NOT_READY)
       const { problem } = parts.diskGuard
       if (problem !== undefined) errors.push(problem)
+      else if (parts.progress.problem !== undefined) errors.push(parts.progress.rejection().message)
       return {
         header: fullHeader(parts),
         version: COMPAT_VERSION,

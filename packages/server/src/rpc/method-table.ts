@@ -19,8 +19,11 @@ export interface MethodRow {
   readonly needs: MethodNeed
   /** What the audit log records. `writes` includes denials. */
   readonly audit: 'writes' | 'denials' | 'none'
-  /** Learners also serve a serializable Range. */
-  readonly servedBy: 'voters' | 'learners'
+  /**
+   * `current`: the voters that have not stepped aside. Those that have still serve serializable reads, and learners a
+   * serializable Range.
+   */
+  readonly servedBy: 'current' | 'voters' | 'learners'
   /**
    * Whether `etcdctl top` counts each call. It leaves out monitoring, so that an idle cluster looks idle, and counts
    * each renewal and each new watcher instead of their streams.
@@ -49,61 +52,61 @@ const { DiagnosticsService: Diagnostics } = etcdts
 // prettier-ignore
 const rows: readonly Columns[] = [
   // method                    needs        audit      served by   top          load
-  [KV.Range,                   'keys',      'denials', 'voters',   'counted',   'other'],
+  [KV.Range,                   'keys',      'denials', 'current',  'counted',   'other'],
   [KV.RangeStream,             'keys',      'denials', 'voters',   'counted',   'other'],
-  [KV.Put,                     'keys',      'writes',  'voters',   'counted',   'write'],
-  [KV.DeleteRange,             'keys',      'writes',  'voters',   'counted',   'write'],
-  [KV.Txn,                     'keys',      'writes',  'voters',   'counted',   'write'],
-  [KV.Compact,                 'root',      'writes',  'voters',   'counted',   'other'],
-  [Watch.Watch,                'keys',      'denials', 'voters',   'uncounted', 'other'],
+  [KV.Put,                     'keys',      'writes',  'current',  'counted',   'write'],
+  [KV.DeleteRange,             'keys',      'writes',  'current',  'counted',   'write'],
+  [KV.Txn,                     'keys',      'writes',  'current',  'counted',   'write'],
+  [KV.Compact,                 'root',      'writes',  'current',  'counted',   'other'],
+  [Watch.Watch,                'keys',      'denials', 'current',  'uncounted', 'other'],
 
-  [Lease.LeaseGrant,           'user',      'writes',  'voters',   'counted',   'write'],
-  [Lease.LeaseRevoke,          'user',      'writes',  'voters',   'counted',   'write'],
+  [Lease.LeaseGrant,           'user',      'writes',  'current',  'counted',   'write'],
+  [Lease.LeaseRevoke,          'user',      'writes',  'current',  'counted',   'write'],
   [Lease.LeaseKeepAlive,       'keys',      'denials', 'voters',   'uncounted', 'spared'],
   [Lease.LeaseTimeToLive,      'user',      'denials', 'voters',   'counted',   'other'],
   [Lease.LeaseLeases,          'user',      'denials', 'voters',   'counted',   'other'],
 
-  [Cluster.MemberAdd,          'root',      'writes',  'voters',   'counted',   'other'],
-  [Cluster.MemberRemove,       'root',      'writes',  'voters',   'counted',   'other'],
-  [Cluster.MemberUpdate,       'root',      'writes',  'voters',   'counted',   'other'],
-  [Cluster.MemberPromote,      'root',      'writes',  'voters',   'counted',   'other'],
+  [Cluster.MemberAdd,          'root',      'writes',  'current',  'counted',   'other'],
+  [Cluster.MemberRemove,       'root',      'writes',  'current',  'counted',   'other'],
+  [Cluster.MemberUpdate,       'root',      'writes',  'current',  'counted',   'other'],
+  [Cluster.MemberPromote,      'root',      'writes',  'current',  'counted',   'other'],
   [Cluster.MemberList,         'user',      'denials', 'voters',   'uncounted', 'other'],
 
-  [Maintenance.Alarm,          'user',      'writes',  'voters',   'uncounted', 'other'],
+  [Maintenance.Alarm,          'user',      'writes',  'current',  'uncounted', 'other'],
   [Maintenance.Status,         'user',      'denials', 'learners', 'uncounted', 'other'],
   [Maintenance.Defragment,     'root',      'writes',  'voters',   'counted',   'other'],
   [Maintenance.Hash,           'root',      'denials', 'voters',   'counted',   'other'],
   [Maintenance.HashKV,         'root',      'denials', 'voters',   'counted',   'other'],
   [Maintenance.Snapshot,       'root',      'denials', 'learners', 'counted',   'other'],
   [Maintenance.MoveLeader,     'root',      'writes',  'voters',   'counted',   'other'],
-  [Maintenance.Downgrade,      'root',      'writes',  'voters',   'counted',   'other'],
+  [Maintenance.Downgrade,      'root',      'writes',  'current',  'counted',   'other'],
 
-  [Auth.Authenticate,          'nothing',   'denials', 'voters',   'counted',   'other'],
-  [Auth.AuthStatus,            'nothing',   'denials', 'voters',   'uncounted', 'other'],
-  [Auth.AuthEnable,            'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.AuthDisable,           'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.UserAdd,               'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.UserGet,               'user',      'denials', 'voters',   'counted',   'other'],
-  [Auth.UserList,              'rootInLog', 'denials', 'voters',   'counted',   'other'],
-  [Auth.UserDelete,            'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.UserChangePassword,    'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.UserGrantRole,         'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.UserRevokeRole,        'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.RoleAdd,               'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.RoleGet,               'user',      'denials', 'voters',   'counted',   'other'],
-  [Auth.RoleList,              'rootInLog', 'denials', 'voters',   'counted',   'other'],
-  [Auth.RoleDelete,            'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.RoleGrantPermission,   'rootInLog', 'writes',  'voters',   'counted',   'other'],
-  [Auth.RoleRevokePermission,  'rootInLog', 'writes',  'voters',   'counted',   'other'],
+  [Auth.Authenticate,          'nothing',   'denials', 'current',  'counted',   'other'],
+  [Auth.AuthStatus,            'nothing',   'denials', 'current',  'uncounted', 'other'],
+  [Auth.AuthEnable,            'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.AuthDisable,           'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserAdd,               'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserGet,               'user',      'denials', 'current',  'counted',   'other'],
+  [Auth.UserList,              'rootInLog', 'denials', 'current',  'counted',   'other'],
+  [Auth.UserDelete,            'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserChangePassword,    'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserGrantRole,         'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserRevokeRole,        'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.RoleAdd,               'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.RoleGet,               'user',      'denials', 'current',  'counted',   'other'],
+  [Auth.RoleList,              'rootInLog', 'denials', 'current',  'counted',   'other'],
+  [Auth.RoleDelete,            'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.RoleGrantPermission,   'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.RoleRevokePermission,  'rootInLog', 'writes',  'current',  'counted',   'other'],
 
   // These call the services above with their caller's credentials, and are audited and counted there.
-  [Lock.Lock,                  'keys',      'none',    'voters',   'uncounted', 'other'],
-  [Lock.Unlock,                'keys',      'none',    'voters',   'uncounted', 'other'],
-  [Election.Campaign,          'keys',      'none',    'voters',   'uncounted', 'other'],
-  [Election.Proclaim,          'keys',      'none',    'voters',   'uncounted', 'other'],
-  [Election.Leader,            'keys',      'none',    'voters',   'uncounted', 'other'],
-  [Election.Observe,           'keys',      'none',    'voters',   'uncounted', 'other'],
-  [Election.Resign,            'keys',      'none',    'voters',   'uncounted', 'other'],
+  [Lock.Lock,                  'keys',      'none',    'current',  'uncounted', 'other'],
+  [Lock.Unlock,                'keys',      'none',    'current',  'uncounted', 'other'],
+  [Election.Campaign,          'keys',      'none',    'current',  'uncounted', 'other'],
+  [Election.Proclaim,          'keys',      'none',    'current',  'uncounted', 'other'],
+  [Election.Leader,            'keys',      'none',    'current',  'uncounted', 'other'],
+  [Election.Observe,           'keys',      'none',    'current',  'uncounted', 'other'],
+  [Election.Resign,            'keys',      'none',    'current',  'uncounted', 'other'],
 
   [Diagnostics.Usage,          'user',      'denials', 'learners', 'uncounted', 'other'],
   [Diagnostics.Activity,       'root',      'denials', 'learners', 'uncounted', 'other'],

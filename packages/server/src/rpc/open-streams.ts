@@ -7,13 +7,18 @@ import { statusOf } from './respond.ts'
 /** After this many consecutive checks without a leader, the streams that require one are closed. */
 const CHECKS_WITHOUT_LEADER = 3
 
-/** Tracks client streams, to close them when the member stops or has had no leader for too long. */
+interface Needs {
+  readonly wantsLeader: boolean
+  readonly isWatch: boolean
+}
+
+/** Tracks client streams, to close them when the member stops, steps aside, or has had no leader for too long. */
 export class OpenStreams {
   readonly #clock: Clock
   readonly #intervalMs: number
   readonly #loop: Pick<RaftLoop, 'leader'>
-  /** Whether each stream requires a leader. Ended streams are removed lazily. */
-  readonly #streams = new Map<StreamCall, boolean>()
+  /** Ended streams are removed lazily. */
+  readonly #streams = new Map<StreamCall, Needs>()
   #checksWithoutLeader = 0
   #isChecking = false
   #isOver = false
@@ -26,15 +31,19 @@ export class OpenStreams {
   }
 
   /** @throws ApiError `stopped` after `end` */
-  add(call: StreamCall, wantsLeader: boolean): void {
+  add(call: StreamCall, needs: Needs): void {
     if (this.#isOver) throw new ApiError('stopped')
-    this.#streams.set(call, wantsLeader)
+    this.#streams.set(call, needs)
     this.#checkLater()
   }
 
   end(): void {
     this.#isOver = true
     this.#endThose(() => true, new ApiError('stopped'))
+  }
+
+  endWatches(error: Error): void {
+    this.#endThose(({ isWatch }) => isWatch, error)
   }
 
   #checkLater(): void {
@@ -49,15 +58,15 @@ export class OpenStreams {
   #check(): void {
     if (this.#loop.leader !== 0n) this.#checksWithoutLeader = 0
     else if (++this.#checksWithoutLeader === CHECKS_WITHOUT_LEADER)
-      this.#endThose((wantsLeader) => wantsLeader, new ApiError('noLeader'))
+      this.#endThose(({ wantsLeader }) => wantsLeader, new ApiError('noLeader'))
     for (const call of this.#streams.keys()) if (call.ended) this.#streams.delete(call)
     if (this.#streams.size > 0) this.#checkLater()
     else this.#checksWithoutLeader = 0
   }
 
-  #endThose(matches: (wantsLeader: boolean) => boolean, error: ApiError): void {
-    for (const [call, wantsLeader] of this.#streams) {
-      if (!matches(wantsLeader)) continue
+  #endThose(matches: (needs: Needs) => boolean, error: Error): void {
+    for (const [call, needs] of this.#streams) {
+      if (!matches(needs)) continue
       this.#streams.delete(call)
       if (call.ended) continue
       const { onCancel } = call

@@ -35,10 +35,12 @@ export class KeyWatches {
   serve(response: HttpResponse, { path, recursive, stream, waitIndex }: KeysRequest): void {
     // The client may have left during its password check, and `close` would never be emitted again.
     if (response.destroyed) return
-    const { cluster, loop } = this.#parts
+    const { cluster, loop, progress } = this.#parts
     const watcher = cluster.v2.watch(path, { recursive, stream, sinceIndex: waitIndex })
     const watch: KeyWatch = { watcher, response }
+    const unsubscribe = progress.onChange(() => progress.isAside && response.destroy())
     response.on('close', () => {
+      unsubscribe()
       this.#ready.delete(watch)
       watcher.close()
     })

@@ -1,4 +1,4 @@
-import { type etcdserverpb, hexId } from '@etcd-ts/api'
+import { ApiError, type etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'
 import { V2Code, type V2Event, eventText } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
@@ -57,9 +57,12 @@ export class Keys {
   }
 
   #execute(request: HttpRequest, response: HttpResponse, parsed: KeysRequest): void {
-    const { loop, proposer } = this.#parts
+    const { loop, proposer, progress } = this.#parts
     const fail = failing(this.#parts.barrier, response, sendKeyError)
-    if (isWrite(request)) {
+    if (progress.isAside && (isWrite(request) || parsed.quorum || parsed.wait)) {
+      // Clients try the next member after a status of 500.
+      fail(new ApiError('unhealthy'))
+    } else if (isWrite(request)) {
       proposer
         .v2<V2Event>(this.#proposal(request.method ?? '', parsed))
         .then((event) => this.#sendEvent(response, event, parsed.noValueOnSuccess))

@@ -2,6 +2,7 @@ import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
 import type { HttpRequest } from '../http/messages.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import type { Progress } from '../progress/progress.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
@@ -10,6 +11,7 @@ export interface V2Parts {
   readonly cluster: Pick<Cluster, 'id' | 'v2'>
   readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
+  readonly progress: Pick<Progress, 'isAside' | 'onChange'>
   readonly activity: Pick<Activity, 'countV2'>
   readonly barrier: Barrier
   readonly clock: Clock

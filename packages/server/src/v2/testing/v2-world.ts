@@ -84,6 +84,7 @@ export class V2World {
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
       activity: { countV2: () => undefined },
+      progress: { isAside: false, onChange: () => () => undefined },
       barrier,
       clock,
       scheduler: this.scheduler,

@@ -1,0 +1,190 @@
+// One member is half alive. It must step aside, and only then.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { etcdserverpb, healthpb, v3lockpb } from '@etcd-ts/api'
+import { Code, MetadataList, type Status } from '@etcd-ts/grpc'
+import { type Route, toBytes, watchCreate } from '@etcd-ts/testkit'
+import { OperatedCluster } from '../operated-cluster.ts'
+import type { Node } from '../sim-node.ts'
+import { WireNetwork } from './wire-network.ts'
+
+const { Put, Range } = etcdserverpb.KVService
+const { LeaseGrant } = etcdserverpb.LeaseService
+const { Watch } = etcdserverpb.WatchService
+const { Check } = healthpb.HealthService
+const { Lock } = v3lockpb.LockService
+
+const key = toBytes('key')
+const put = { key, value: new Uint8Array(4000) }
+const HUNG_MS = 12_000
+
+async function start(t: TestContext, members = 3) {
+  const cluster = await OperatedCluster.start({
+    members,
+    network: (cluster) => new WireNetwork(cluster),
+    flags: ['--heartbeat-interval=100', '--election-timeout=1000', '--pre-vote=true'],
+    pendingBytesMax: 10_000,
+  })
+  t.after(() => cluster.close())
+  const network = cluster.network as WireNetwork
+  const ended = new Map<Node, Status>()
+  for (const node of cluster.nodes) {
+    const watch = network.transportTo(node, 'root').grpc.stream(Watch.path)
+    watch.write(Watch.request.encode(watchCreate({ key: 'key' })))
+    watch.onMessage = () => undefined
+    watch.onEnd = (status) => ended.set(node, status)
+  }
+  await cluster.pass(1000)
+  return {
+    cluster,
+    network,
+    ended,
+    /** Puts through `node` ten times a second, without waiting for the responses. */
+    async load(node: Node, ms: number) {
+      for (let passed = 0; passed < ms; passed += 100) {
+        void node.running!.call(Put.path, Put.request.encode(put))
+        await cluster.pass(100)
+      }
+    },
+    async isHealthy(node: Node) {
+      const reply = await cluster.settle('a check', node.running!.call(Check.path, new Uint8Array()))
+      return Check.response.decode(reply!.bytes).status === healthpb.ServingStatus.SERVING
+    },
+  }
+}
+
+function delay(node: Node, slow: string, latencyMs: number): () => void {
+  node.diskFault = ({ operation }) => (operation === slow ? { latencyMs } : undefined)
+  return () => (node.diskFault = undefined)
+}
+
+function route(network: WireNetwork, node: Node, others: Node[], fault: Route): () => void {
+  const undos = others.flatMap(({ name }) => [
+    network.setRoute(node.name, name, fault),
+    network.setRoute(name, node.name, fault),
+  ])
+  return () => undos.forEach((undo) => undo())
+}
+
+const faults: [string, RegExp, (node: Node, network: WireNetwork, others: Node[]) => () => void][] = [
+  ['WAL hangs', /sync the WAL/, (node) => delay(node, 'datasync', HUNG_MS)],
+  ['WAL is slow', /sync the WAL/, (node) => delay(node, 'datasync', 2000)],
+  ['database hangs', /commit the database/, (node) => delay(node, 'commit', HUNG_MS)],
+  [
+    'large packets are lost',
+    /entries|leader/,
+    (node, network, others) => route(network, node, others, { bytesMax: 1400 }),
+  ],
+]
+
+for (const [name, cause, inject] of faults)
+  for (const role of ['leader', 'follower'] as const)
+    void test(`a ${role} whose ${name} steps aside within three seconds, and returns`, async (t) => {
+      const world = await start(t)
+      const { cluster, network, ended } = world
+      const node = cluster[role]!
+      const others = cluster.nodes.filter((other) => other !== node)
+      const { term } = node.loop
+      const heal = inject(node, network, others)
+      await world.load(cluster.leader!, 3000)
+      assert.deepEqual(
+        [...ended.keys()].map((each) => each.name),
+        [node.name],
+      )
+      assert.equal(ended.get(node)!.code, Code.Unavailable)
+      for (let round = 0; round < 3; round++) {
+        assert.ok(others.includes(cluster.leader!))
+        assert.equal(await world.isHealthy(node), false)
+        assert.match(await cluster.ask(Put, put, node), cause)
+        assert.match(await cluster.ask(Range, { key }, node), cause)
+        assert.equal(await cluster.ask(Range, { key, serializable: true }, node), '')
+        for (const other of others) assert.equal(await cluster.ask(Put, put, other), '')
+        await world.load(others[0]!, 2000)
+      }
+      const metadata = MetadataList.from({ 'client-api-version': '3.7' })
+      const fromGo = network.transportTo(node, 'root').unary(Put.path, Put.request.encode(put), { metadata })
+      await cluster.settle(
+        'a rejection',
+        assert.rejects(fromGo, { message: 'there is no connection available' }),
+      )
+      heal()
+      await cluster.until('its return', () => node.parts.progress.problem === undefined)
+      assert.equal(await cluster.ask(Put, put, node), '')
+      assert.equal(node.loop.term, term + Number(role === 'leader'))
+      assert.equal(ended.size, 1)
+    })
+
+for (const operation of ['datasync', 'commit'])
+  void test(`disks that all take over a second for a ${operation} cause no alarm`, async (t) => {
+    const world = await start(t)
+    const { cluster } = world
+    const { term } = cluster.leader!.loop
+    for (const [at, node] of cluster.nodes.entries()) delay(node, operation, 1100 + 150 * at)
+    for (let second = 0; second < 15; second++) {
+      await world.load(cluster.follower, 1000)
+      for (const node of cluster.nodes) assert.ok(await world.isHealthy(node), node.parts.progress.problem)
+    }
+    assert.deepEqual([cluster.leader!.loop.term, world.ended.size], [term, 0])
+  })
+
+for (const role of ['leader', 'follower'] as const)
+  void test(`a ${role} that the quorum needs fails readiness, but keeps its clients`, async (t) => {
+    const world = await start(t)
+    const { cluster } = world
+    cluster.end(cluster.follower, 'kill')
+    const node = cluster[role]!
+    const { term } = node.loop
+    const heal = delay(node, 'datasync', 5000)
+    const written = node.running!.call(Put.path, Put.request.encode(put))
+    await cluster.pass(4000)
+    heal()
+    assert.equal(await world.isHealthy(node), false)
+    assert.equal((await cluster.settle('the put', written))!.status.code, Code.Ok)
+    assert.deepEqual([node.loop.term, cluster.serving.some((each) => world.ended.has(each))], [term, false])
+  })
+
+void test('the only member fails readiness while its WAL hangs', async (t) => {
+  const world = await start(t, 1)
+  const node = world.cluster.leader!
+  const heal = delay(node, 'datasync', 5000)
+  await world.load(node, 4000)
+  heal()
+  assert.match(node.parts.progress.problem!, /^stalled for 3s: waiting for the disk to sync the WAL$/)
+  await world.cluster.pass(1500)
+  assert.deepEqual([await world.isHealthy(node), world.ended.size], [true, 0])
+})
+
+void test('a pause of the only member is not charged to its leases', async (t) => {
+  const { cluster } = await start(t, 1)
+  const { parts, process } = cluster.leader!
+  await cluster.ask(LeaseGrant, { ID: 7n, TTL: 3n })
+  process!.pause()
+  await cluster.pass(8000)
+  process!.resume()
+  await cluster.pass(2000)
+  assert.ok(parts.lessor.has(7n))
+  await cluster.pass(1600)
+  assert.ok(!parts.lessor.has(7n))
+})
+
+void test('a write that was forwarded to a leader that is cut off fails with the election', async (t) => {
+  const { cluster, network } = await start(t)
+  const { leader, follower } = cluster
+  route(network, leader!, cluster.nodes, { lossProbability: 1 })
+  assert.match(await cluster.ask(Put, put, follower), /previous leader failure/)
+  assert.ok(follower.process!.clock.monotonicMs() - follower.loop.leaderSinceMs < 1000)
+})
+
+void test('a Lock call that waits on a stalled member fails, and leaves the queue', async (t) => {
+  const world = await start(t)
+  const { cluster } = world
+  const { leader, follower } = cluster
+  await cluster.ask(Lock, { name: key })
+  const waiting = follower.running!.call(Lock.path, Lock.request.encode({ name: key }))
+  await cluster.until('two contenders', () => follower.parts.store.keyCount === 2)
+  await cluster.pass(200)
+  delay(follower, 'datasync', HUNG_MS)
+  await cluster.ask(LeaseGrant, { TTL: 60n })
+  assert.match((await cluster.settle('the Lock call', waiting))!.status.message, /cannot make progress/)
+  assert.equal(leader!.parts.store.keyCount, 1)
+})
