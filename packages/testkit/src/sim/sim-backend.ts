@@ -282,8 +282,8 @@ class SimReplacement implements StoreReplacement {
 }
 
 /**
- * An importer for a simulated disk. Its data file is the bbolt file itself, which is validated and synced before it
- * is renamed into place.
+ * An importer for a simulated disk. Its data file is the bbolt file, which is validated and synced before it is renamed
+ * into place. The bits are inverted, or a member that starts on it would take it for etcd's.
  */
 export function simImporter(disk: Disk): BackendImporter {
   return async (options) => {
@@ -296,7 +296,7 @@ export function simImporter(disk: Disk): BackendImporter {
     const { imported } = rows
     options.onProgress?.({ rows: imported.rows, bytes: imported.bytes, sourceBytes: imported.bytes })
     const draft = join(dirname(target), `tmp.import.${basename(target)}`)
-    disk.writeFile(draft, disk.readFile(source))
+    disk.writeFile(draft, inverted(disk.readFile(source)))
     const output = disk.open(draft, 'write')
     await output.datasync()
     output.close()
@@ -306,14 +306,23 @@ export function simImporter(disk: Disk): BackendImporter {
   }
 }
 
+function inverted(bytes: Uint8Array): Uint8Array {
+  return bytes.map((byte) => ~byte)
+}
+
 function readTables(disk: Disk, path: string): SimTables {
-  const file = disk.open(path, 'read')
+  const bytes = disk.readFile(path)
+  const original = Buffer.from(inverted(bytes))
+  const file = {
+    path,
+    size: () => original.length,
+    readAt: (into: Uint8Array, position: number) => original.subarray(position).copy(into),
+  }
   const tables = new Map<Bucket, SimRow[]>(bucketNames.map((bucket) => [bucket, []]))
-  const rows = isBbolt(file) ? new BboltRows(file).all() : rowsOfDataFile(disk.readFile(path))
+  const rows = isBbolt(file) ? new BboltRows(file).all() : rowsOfDataFile(bytes)
   for (const [bucket, { key, value }] of rows) {
     tables.get(bucket)!.push({ order: orderOf(key), key: new Uint8Array(key), value: new Uint8Array(value) })
   }
-  file.close()
   return bucketNames.map((bucket) => tables.get(bucket)!)
 }
 
