@@ -10,8 +10,9 @@ import type { Tasks } from '../raft/tasks.ts'
 export const REPAIR_HEADER = 'x-etcd-ts-repair'
 const TIMEOUT_MS = 1000
 const RETRY_MS = 1000
-/** A fetch suspends apply, so one that has failed is not repeated in every round. */
-const ROUNDS_PER_FETCH = 60
+const ROUNDS_PER_WARNING = 60
+/** Most failures are brief, but a fetch suspends apply. So the pause after each one doubles, up to this. */
+const ROUNDS_PER_FETCH_MAX = 60
 
 export interface RepairTurnParts {
   readonly memberId: bigint
@@ -41,7 +42,9 @@ export class RepairTurn {
   /** Stops the member with `error` once it can be spared, unless a peer's database has replaced its own by then. */
   async wait(error: Error): Promise<void> {
     const { memberId, cluster, tasks, clock, random, logger } = this.#parts
-    for (let round = 0, fetchRound = 0; !tasks.signal.aborted; round++) {
+    // By peer, so that one that fails does not delay the fetch from one that has just come back.
+    const retries = new Map<bigint, { dueRound: number; pauseRounds: number }>()
+    for (let round = 0; !tasks.signal.aborted; round++) {
       this.state = 'leaving'
       const voters = cluster.voters()
       const others = cluster
@@ -51,32 +54,34 @@ export class RepairTurn {
       const staying = others.filter(({ isLearner }, i) => !isLearner && states[i] !== 'leaving').length
       if (staying > voters.length / 2 || cluster.isLearner(memberId)) return tasks.fail(error)
       this.state = 'corrupt'
-      if (round % ROUNDS_PER_FETCH === 0)
+      if (round % ROUNDS_PER_WARNING === 0)
         logger.warn('serving the intact rows, because the quorum needs this member', {
           advice:
             'start the members that are down, and keep this one running: it may not start again without them (docs/operations/recovery.md)',
         })
-      const intact = others.filter((_, i) => states[i] === undefined)
-      if (round >= fetchRound && intact.length > 0) {
-        fetchRound = round + ROUNDS_PER_FETCH
-        if (await this.#repairFrom(intact)) return (this.state = undefined)
+      for (const peer of others.filter((_, i) => states[i] === undefined)) {
+        const { dueRound, pauseRounds } = retries.get(peer.id) ?? { dueRound: 0, pauseRounds: 2 }
+        if (round < dueRound) continue
+        if (await this.#repairFrom(peer)) return (this.state = undefined)
+        retries.set(peer.id, {
+          dueRound: round + pauseRounds,
+          pauseRounds: Math.min(2 * pauseRounds, ROUNDS_PER_FETCH_MAX),
+        })
       }
       await clock.sleep(RETRY_MS + random.below(RETRY_MS), tasks.signal)
     }
   }
 
-  async #repairFrom(peers: readonly Member[]): Promise<boolean> {
+  async #repairFrom(peer: Member): Promise<boolean> {
     const { resync, tasks, logger } = this.#parts
-    for (const peer of peers) {
-      try {
-        if (tasks.signal.aborted || !(await resync.repairFrom(peer, tasks.signal))) continue
-        logger.info('repaired the database', { 'remote-member-id': hexId(peer.id) })
-        return true
-      } catch (error) {
-        logger.warn('failed to resync the database', { error: messageOf(error) })
-      }
+    try {
+      if (tasks.signal.aborted || !(await resync.repairFrom(peer, tasks.signal))) return false
+      logger.info('repaired the database', { 'remote-member-id': hexId(peer.id) })
+      return true
+    } catch (error) {
+      logger.warn('failed to resync the database', { error: messageOf(error) })
+      return false
     }
-    return false
   }
 
   /** A member that takes no part in Raft counts as leaving. */
