@@ -39,9 +39,9 @@ export interface FetchOptions {
   wholeLog(): readonly Entry[] | undefined
 }
 
-/** A snapshot whose database is next to the corrupt one; or the entries that give the WAL's snapshot; or a mended database. */
+/** A snapshot whose database is next to the corrupt one; or the entries that give the WAL's snapshot; or a patched database. */
 export type FetchedState =
-  { readonly kind: 'snapshot'; readonly snapshot: Snapshot } | Replay | { readonly kind: 'mended' }
+  { readonly kind: 'snapshot'; readonly snapshot: Snapshot } | Replay | { readonly kind: 'patched' }
 
 /**
  * Gets a state that is no older than the snapshot of `log` from the peers, without taking part in Raft. It tries until it has one.
@@ -153,8 +153,8 @@ export async function fetchState(options: FetchOptions, ports: FetchPorts): Prom
         ++leaderlessRounds === LEADERLESS_ROUNDS &&
         options.wholeLog()
       if (entries) replay(entries)
-      const mending = ownRows.mend(signal, (loss) => lostRows.request(peers.filter(isActive), loss))
-      if (await mending.catch(noteDisk).catch(() => false)) end({ kind: 'mended' })
+      const patching = ownRows.patch(signal, (loss) => lostRows.request(peers.filter(isActive), loss))
+      if (await patching.catch(noteDisk).catch(() => false)) end({ kind: 'patched' })
       const isLogged = round % ROUNDS_PER_WARNING === 1 || (diskError !== undefined && !wasFull)
       wasFull = diskError !== undefined
       if (!signal.aborted) explainWait(ports, { errors, diskError, isLogged })

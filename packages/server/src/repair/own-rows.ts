@@ -34,7 +34,7 @@ export class OwnRows {
   }
 
   /** Like `rebuild`, once the other members have offered every lost row. */
-  async mend(signal: AbortSignal, request: (loss: Loss) => Promise<Row[][]>): Promise<boolean> {
+  async patch(signal: AbortSignal, request: (loss: Loss) => Promise<Row[][]>): Promise<boolean> {
     const { salvage, scheduler } = this.#ports
     if (salvage === undefined) return false
     // Without its tables and digests, a file can only be replaced.

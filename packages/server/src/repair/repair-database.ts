@@ -5,7 +5,7 @@
  * @see docs/internals/decisions/0029-checksums.md
  */
 import { join } from 'node:path'
-import { BackendError, replaceDatabase } from '@etcd-ts/backend'
+import { BackendError, removeDatabase, replaceDatabase } from '@etcd-ts/backend'
 import {
   type ClusterState,
   type DataPaths,
@@ -80,7 +80,7 @@ export async function repairDatabase(
   }
   const state = await fetchState(options, ports)
   if (state.kind === 'snapshot') await install(state.snapshot, ports, paths, lock)
-  if (state.kind === 'replay' && disk.exists(paths.db)) disk.unlink(paths.db)
+  if (state.kind === 'replay') removeDatabase(disk, paths.db)
   logger.info('repaired the database', {
     'snapshot-index': state.kind === 'snapshot' ? state.snapshot.metadata.index : 0,
   })
