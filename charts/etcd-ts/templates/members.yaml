@@ -102,8 +102,10 @@ spec:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
+          # Passes once the member serves clients, with or without a quorum. /livez passes earlier, and would start the
+          # liveness probe before the member reads its WAL, during which it does not respond.
           startupProbe:
-            httpGet: { path: /livez, port: metrics }
+            httpGet: { path: "/health?serializable=true&exclude=NOSPACE&exclude=CORRUPT", port: metrics }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 900

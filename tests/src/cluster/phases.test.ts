@@ -20,6 +20,7 @@ import {
   eventually,
   freeAfter,
   ourCtlCommand,
+  repositoryRoot,
 } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { corrupt, databaseOf, fill, key } from '../corruption/corrupt-value.ts'
@@ -28,6 +29,9 @@ import { tls, withClient } from './auto-members.ts'
 
 const cert = readFileSync(tls.certFile)
 const secure = { ca: cert, cert, key: readFileSync(tls.keyFile) }
+const chart = readFileSync(join(repositoryRoot, 'charts', 'etcd-ts', 'templates', 'members.yaml'), 'utf8')
+/** Must not pass before the member has opened its files, and must not need a quorum. */
+const startupProbe = /startupProbe:\s+httpGet: \{ path: "?([^",]+)/.exec(chart)![1]!
 
 async function overHttp2({ clientUrl }: ServerProcess, path: string): Promise<string> {
   const session = connect(clientUrl, secure).on('error', () => undefined)
@@ -107,10 +111,12 @@ void suite('phases', { skip: skipUnlessOurs }, () => {
     await Promise.all([member.stop(), peer.stop()])
     member.server.spawn()
     await assertPhase(member.server, /stranded for \d+s: waiting for a quorum/)
+    assert.match(await overHttp1(member.server, startupProbe), /^200 /)
     await member.stop()
     writeFileSync(databaseOf(member), Buffer.alloc(65_536, 'garbage'))
     member.server.spawn()
     await assertPhase(member.server, /repairing for \d+s: /)
+    assert.match(await overHttp1(member.server, startupProbe), /^503 /)
     assert.match(await overHttp1(member.server, '/metrics'), /corruptions_total\{file="database"\} 1/)
     await eventually(
       'the phase',
