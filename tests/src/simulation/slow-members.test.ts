@@ -151,6 +151,8 @@ for (const latenciesMs of [
 ]) {
   void test(`a failover takes one sync of each voter, even if those take ${latenciesMs.join(' and ')} ms`, async () => {
     const cluster = await OperatedCluster.start({ flags: ['--pre-vote=true', '--election-timeout=1000'] })
+    // As on a stream, a vote is not overtaken by the pre-vote after it.
+    cluster.network.setLinks({ delayMinMs: 2, delayMaxMs: 2 })
     await cluster.pass(1000)
     const leader = cluster.leader!
     const { term } = leader.loop

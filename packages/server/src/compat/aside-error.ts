@@ -2,10 +2,10 @@ import { statusTable } from '@etcd-ts/api'
 import { type CallContext, GrpcError } from '@etcd-ts/grpc'
 
 /**
- * The error with which a member that has stepped aside rejects a call. etcd's Go client, which sends its version, repeats a write
- * at the next endpoint only after an error with exactly this text.
+ * How a member that has stepped aside rejects a call of etcd's Go client, which is known by its version header. That client
+ * repeats a write at the next endpoint only after an error with exactly this text.
  */
-export function asideErrorFor({ metadata }: CallContext, rejection: GrpcError): GrpcError {
+export function errorForGoClient({ metadata }: CallContext): GrpcError | undefined {
   const { code, text } = statusTable.noConnection
-  return metadata.get('client-api-version') === undefined ? rejection : new GrpcError(code, text)
+  return metadata.get('client-api-version') === undefined ? undefined : new GrpcError(code, text)
 }

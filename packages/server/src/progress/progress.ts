@@ -109,10 +109,12 @@ export class Progress {
     return () => void this.#listeners.delete(listener)
   }
 
+  get lacksSpace(): boolean {
+    return (this.#parts.walWrites.error ?? this.#parts.dataWrites.error) !== undefined
+  }
+
   #causeOf(stage: Stage): string {
-    const { walWrites, dataWrites } = this.#parts
-    const isFull = (walWrites.error ?? dataWrites.error) !== undefined
-    return isFull ? 'waiting for disk space' : causes[stage]
+    return this.lacksSpace ? 'waiting for disk space' : causes[stage]
   }
 
   #tick(): void {
@@ -153,11 +155,13 @@ export class Progress {
 
   /** Fails pending requests while their clients still have time to try another member. */
   #expireRequests(stall: Stall | undefined): void {
-    const { memberId, loop, diskGuard, stallMs } = this.#parts
+    const { memberId, loop, diskGuard, stallMs, heartbeatMs } = this.#parts
     if (stall === undefined) return
     const isFull = diskGuard.problem !== undefined && loop.appliedIndex < this.#waits.clusterIndex
     if (isFull || this.isAside)
-      loop.expireReads(stallMs, () => (isFull ? diskFullTimeout(memberId) : new ApiError('timeout')))
+      loop.expireReads(this.isAside ? heartbeatMs : stallMs, () =>
+        isFull ? diskFullTimeout(memberId) : new ApiError('timeout'),
+      )
     if (this.isAside) loop.expireProposals(WRITE_TIMEOUT * stallMs)
   }
 

@@ -17,7 +17,7 @@ import type { Activity } from '../activity/activity.ts'
 import type { Audit } from '../audit/audit.ts'
 import { auditedCall, auditedStream } from '../audit/audited-methods.ts'
 import type { Requesters } from '../auth/requesters.ts'
-import { asideErrorFor } from '../compat/aside-error.ts'
+import { errorForGoClient } from '../compat/aside-error.ts'
 import { learnerErrorFor } from '../compat/learner-error.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Progress } from '../progress/progress.ts'
@@ -35,7 +35,7 @@ export interface DispatchParts {
   readonly cluster: Pick<Cluster, 'version' | 'isLearner'>
   readonly loop: Pick<RaftLoop, 'leader'>
   readonly streams: OpenStreams
-  readonly progress: Pick<Progress, 'isAside' | 'rejection'>
+  readonly progress: Pick<Progress, 'isAside' | 'lacksSpace' | 'rejection'>
   readonly tasks: Pick<Tasks, 'isStopped'>
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
   readonly requesters: Pick<Requesters, 'learn' | 'of'>
@@ -180,7 +180,10 @@ function checkProgress(
 ): void {
   if (!progress.isAside || row.servedBy !== 'current' || isServedByLearner(row, request)) return
   if (row.method === KVService.Txn && isSerializable(etcdserverpb.TxnRequest.decode(request!))) return
-  throw asideErrorFor(call, progress.rejection())
+  const error = errorForGoClient(call)
+  // The services have their own errors for a full disk, which clients know.
+  if (error === undefined && request !== undefined && progress.lacksSpace) return
+  throw error ?? progress.rejection()
 }
 
 function isServedByLearner({ method, servedBy }: MethodRow, request: Uint8Array | undefined): boolean {

@@ -24,6 +24,7 @@ async function start(t: TestContext, members = 3) {
     network: (cluster) => new WireNetwork(cluster),
     flags: ['--heartbeat-interval=100', '--election-timeout=1000', '--pre-vote=true'],
     pendingBytesMax: 10_000,
+    ports: () => ({ walSegmentBytes: 64_000_000 }),
   })
   t.after(() => cluster.close())
   const network = cluster.network as WireNetwork
@@ -115,11 +116,11 @@ for (const [name, cause, inject] of faults)
     })
 
 for (const operation of ['datasync', 'commit'])
-  void test(`disks that all take over a second for a ${operation} cause no alarm`, async (t) => {
+  void test(`disks that all take two seconds for a ${operation} cause no alarm`, async (t) => {
     const world = await start(t)
     const { cluster } = world
     const { term } = cluster.leader!.loop
-    for (const [at, node] of cluster.nodes.entries()) delay(node, operation, 1100 + 150 * at)
+    for (const [at, node] of cluster.nodes.entries()) delay(node, operation, 1700 + 300 * at)
     for (let second = 0; second < 15; second++) {
       await world.load(cluster.follower, 1000)
       for (const node of cluster.nodes) assert.ok(await world.isHealthy(node), node.parts.progress.problem)
