@@ -16,6 +16,8 @@ const PROXY_REASONS = {
 }
 
 const GATE_EFFECTS = {
+  SetMemberLocalAddr:
+    'Connect to peers from the first IP address in `--initial-advertise-peer-urls` that is neither loopback nor a wildcard. The machine must have that address.',
   InitialCorruptCheck:
     "On restart, compare the member's hash with those of its peers before serving clients.",
   CompactHashCheck:

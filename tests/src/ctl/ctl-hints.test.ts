@@ -182,8 +182,8 @@ void describe('the cause of a failure', { concurrency: 3 }, () => {
     const preload = join(makeTempDir(t, 'dns'), 'no-dns.cjs')
     const error = "Object.assign(new Error(), { code: 'ENOTFOUND', syscall: 'getaddrinfo' })"
     writeFileSync(preload, `require('node:dns').lookup = (...args) => setImmediate(args.at(-1), ${error})`)
-    const shown = /\netcdctl: cannot resolve the host name of etcd.test:2379 \(no such host\)\./
-    await assertShows(t, `--endpoints=etcd.test:2379 ${SOON} get a`, 1, shown, {
+    const shown = /\netcdctl: cannot resolve the host name of etcd.localhost:2379 \(no such host\)\./
+    await assertShows(t, `--endpoints=etcd.localhost:2379 ${SOON} get a`, 1, shown, {
       NODE_OPTIONS: `-r ${preload}`,
     })
   })

@@ -1,4 +1,4 @@
-import { Resolver } from 'node:dns/promises'
+import { lookupServices } from '@etcd-ts/platform/dns'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { onNameServer } from './name-server.ts'
@@ -20,14 +20,12 @@ export async function discover(
   domain: string,
   { serviceSuffix, insecure }: DiscoveryOptions,
 ): Promise<string[]> {
-  const resolver = new Resolver()
   const suffix = serviceSuffix === '' ? '' : `-${serviceSuffix}`
   const lookUp = async (service: string, scheme: string): Promise<string[]> => {
     const name = `_${service}${suffix}._tcp.${domain}`
-    const records = await resolver.resolveSrv(name).catch((error: unknown) => {
+    const records = await lookupServices(name).catch((error: unknown) => {
       throw new Error(`lookup ${name}${onNameServer()}: ${lookupErrorText(error)}`, { cause: error })
     })
-    records.sort((a, b) => a.priority - b.priority || b.weight - a.weight)
     return records.map(({ name: target, port }) => `${scheme}://${target.replace(/\.$/, '')}:${port}`)
   }
   const [secure, plain] = await Promise.allSettled([

@@ -2,6 +2,7 @@ import { type IncomingMessage, request as requestPlain } from 'node:http'
 import { request as requestTls } from 'node:https'
 import { TLSSocket } from 'node:tls'
 import { type FetchPage, type HttpPage, isSecure, parseEndpoint, type TlsOptions } from '@etcd-ts/client'
+import { plainRequestOptions } from '@etcd-ts/platform/dns'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import { openTunnel } from './tunnel.ts'
 
@@ -29,7 +30,10 @@ export async function fetchPage(
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = isSecure(parsed, tls)
       ? requestTls({ ...options, ...dialerOf(tls).requestOptions(target) }, resolve)
-      : requestPlain({ ...options, ...(tunnel && { createConnection: () => tunnel }) }, resolve)
+      : requestPlain(
+          { ...options, ...(tunnel ? { createConnection: () => tunnel } : plainRequestOptions(address)) },
+          resolve,
+        )
     request.on('error', reject).end(body)
   })
   const { socket, headers, statusCode: status = 0 } = response

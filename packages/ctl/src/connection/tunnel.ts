@@ -4,6 +4,7 @@ import type { IncomingMessage } from 'node:http'
 import { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { USER_AGENT } from '@etcd-ts/api'
+import { withLookup } from '@etcd-ts/platform/dns'
 import { TUNNEL_FAILED, firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
 import { type Address, type Proxy, parseProxy, proxyFor } from './proxy-rules.ts'
 
@@ -42,7 +43,9 @@ class Tunnel extends Duplex {
     if (proxy === undefined) throw new Error('invalid syntax')
     if (this.destroyed) return
     const { host, port, credentials } = proxy
-    this.#socket.connect(port, host).setNoDelay().setKeepAlive(true, KEEPALIVE_MS)
+    withLookup((lookup) => this.#socket.connect({ host, port, ...lookup }))
+      .setNoDelay()
+      .setKeepAlive(true, KEEPALIVE_MS)
     const headers = {
       Host: path,
       'User-Agent': USER_AGENT,

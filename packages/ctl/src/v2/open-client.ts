@@ -1,5 +1,6 @@
 /** Creates a client from the global flags and their environment variables. */
 import { milliseconds, quote } from '@etcd-ts/api'
+import { lookupHost } from '@etcd-ts/platform/dns'
 import { Client, NoEndpointsError, isConnectionError } from './client.ts'
 import { readCaBundle, readKeyPair } from '../connection/tls-files.ts'
 import type { Invocation } from './command.ts'
@@ -66,8 +67,7 @@ async function syncEndpoints(client: Client, { globals, io }: Call): Promise<voi
 async function areUnresolvable(urls: readonly string[]): Promise<boolean> {
   const names = urls.flatMap((url) => /^https?:\/\/([\w.-]+)/.exec(url)?.[1] ?? [])
   if (names.length === 0 || names.length < urls.length) return false
-  const { lookup } = await import('node:dns/promises')
-  return Promise.any(names.map((name) => lookup(name))).then(
+  return Promise.any(names.map((name) => lookupHost(name))).then(
     () => false,
     () => true,
   )

@@ -10,6 +10,7 @@ import {
 import { request as requestTls } from 'node:https'
 import type { Socket } from 'node:net'
 import { unescape } from 'node:querystring'
+import { plainRequestOptions } from '@etcd-ts/platform/dns'
 import { TlsDialer } from '@etcd-ts/platform/tls'
 import { TransportError, transportError } from './transport-error.ts'
 import { urlText, type HttpUrl } from './url.ts'
@@ -98,7 +99,7 @@ function send({ method, url, headers, body }: HttpRequest, options: TransportOpt
         ...target,
         ...new TlsDialer(options).requestOptions(isUnix ? { path: url.host } : remote),
       })
-    : requestPlain({ ...target, agent: false })
+    : requestPlain({ ...target, ...plainRequestOptions(isUnix ? { path: url.host } : address) })
   return sent.end(body)
 }
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { type Socket, createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import { Resolver as DnsResolver } from 'node:dns/promises'
 import { after, before, test } from 'node:test'
 import { queryServices, systemResolver } from './resolver.ts'
 
@@ -63,7 +62,7 @@ function answerTo(packet: Buffer): Buffer {
 }
 
 let server: Socket
-let resolver: DnsResolver
+let servers: string[]
 
 before(async () => {
   server = createSocket('udp4', (packet, from) => {
@@ -71,13 +70,12 @@ before(async () => {
   })
   server.bind(0, '127.0.0.1')
   await once(server, 'listening')
-  resolver = new DnsResolver({ timeout: 5_000, tries: 1 })
-  resolver.setServers([`127.0.0.1:${server.address().port}`])
+  servers = [`127.0.0.1:${server.address().port}`]
 })
 after(() => server.close())
 
 void test('services come by priority, and then by weight', async () => {
-  assert.deepEqual(await queryServices(resolver, '_etcd-server._tcp.example.test'), [
+  assert.deepEqual(await queryServices('_etcd-server._tcp.example.test', servers), [
     { target: 'heavy.example.test', port: 2382 },
     { target: 'light.example.test', port: 2381 },
     { target: 'late.example.test', port: 2380 },
@@ -85,7 +83,7 @@ void test('services come by priority, and then by weight', async () => {
 })
 
 void test('a name that nobody serves', () =>
-  assert.rejects(queryServices(resolver, '_etcd-server-ssl._tcp.example.test'), {
+  assert.rejects(queryServices('_etcd-server-ssl._tcp.example.test', servers), {
     message: 'lookup _etcd-server-ssl._tcp.example.test: no such host',
   }))
 

@@ -1,5 +1,5 @@
-import { Resolver as DnsResolver, lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
+import { lookupHost, lookupServices } from '@etcd-ts/platform/dns'
 
 export interface ServiceRecord {
   /** A host name, possibly with a trailing dot. */
@@ -14,28 +14,25 @@ export interface Resolver {
   services(name: string): Promise<readonly ServiceRecord[]>
 }
 
-const QUERY = { timeout: 3_000, tries: 2 } as const
-
 export const systemResolver: Resolver = {
   async address(hostname) {
-    if (isIP(hostname) !== 0) return hostname
     try {
-      const found = await lookup(hostname, { all: true, verbatim: true })
-      const best = found.find((one) => one.family === 4) ?? found[0]
-      if (best === undefined) throw new Error('no address')
-      return best.address
+      const found = await lookupHost(hostname)
+      return found.find((address) => isIP(address) === 4) ?? found[0]!
     } catch (error) {
       throw new Error(`lookup ${hostname}: ${reasonOf(error)}`, { cause: error })
     }
   },
-  services: (name) => queryServices(new DnsResolver(QUERY), name),
+  services: (name) => queryServices(name),
 }
 
-/** Queries the servers of `resolver`. @throws Error */
-export async function queryServices(resolver: DnsResolver, name: string): Promise<readonly ServiceRecord[]> {
+/** Queries `servers`, by default the system's. @throws Error */
+export async function queryServices(
+  name: string,
+  servers?: readonly string[],
+): Promise<readonly ServiceRecord[]> {
   try {
-    const records = await resolver.resolveSrv(name)
-    records.sort((a, b) => a.priority - b.priority || b.weight - a.weight)
+    const records = await lookupServices(name, { servers })
     return records.map(({ name: target, port }) => ({ target, port }))
   } catch (error) {
     throw new Error(`lookup ${name}: ${reasonOf(error)}`, { cause: error })

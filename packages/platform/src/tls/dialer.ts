@@ -7,6 +7,7 @@ import {
   connect,
   createSecureContext,
 } from 'node:tls'
+import { withLookup } from '../dns/connect.ts'
 import { messageOf } from '../error-texts.ts'
 import { certificatesIn, chainOf, privateKeyIn } from '../tls-files.ts'
 import { verifyUsable } from './certificate.ts'
@@ -85,16 +86,19 @@ export class TlsDialer {
       this.#cas = TrustedCas.of(undefined)
       this.#context = this.#newContext()
     }
-    const socket = connect({
-      ...target,
-      secureContext: this.#context,
-      ...(protocols && { ALPNProtocols: protocols }),
-      // SNI must not be an IP address or end in a dot (RFC 6066 section 3). Go servers reject a trailing dot.
-      ...(isIP(name) === 0 && { servername: name.replace(/\.$/, '') }),
-      // Our own verification below replaces Node's.
-      rejectUnauthorized: false,
-      checkServerIdentity: () => undefined,
-    })
+    const socket = withLookup((lookup) =>
+      connect({
+        ...target,
+        ...lookup,
+        secureContext: this.#context,
+        ...(protocols && { ALPNProtocols: protocols }),
+        // SNI must not be an IP address or end in a dot (RFC 6066 section 3). Go servers reject a trailing dot.
+        ...(isIP(name) === 0 && { servername: name.replace(/\.$/, '') }),
+        // Our own verification below replaces Node's.
+        rejectUnauthorized: false,
+        checkServerIdentity: () => undefined,
+      }),
+    )
     if (skipVerify === true) return socket
     // Node flushes buffered writes after this event, so verification must be synchronous.
     return socket.once('secureConnect', () => {

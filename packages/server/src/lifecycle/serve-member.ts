@@ -28,6 +28,7 @@ import { type Logger, createBarrier } from '../log/index.ts'
 import type { Member } from '../member/member.ts'
 import { type ServerMetrics, createMetrics } from '../metrics/index.ts'
 import { HttpPeerTransport } from '../peer/http-peer-transport.ts'
+import { localAddressOf } from '../peer/local-address.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
 import { Supervisor, type SupervisorPorts } from './supervisor.ts'
 
@@ -91,7 +92,6 @@ export interface ServedMember {
  */
 export async function serveMember(config: ServerConfig, host: MemberHost): Promise<ServedMember> {
   const { logger, simulation, connected, clock = systemClock } = host
-  const network = simulation?.network ?? systemNetwork
   logger.info('starting an etcd server', {
     'etcd-version': COMPAT_VERSION,
     'etcd-ts-version': OWN_VERSION,
@@ -105,6 +105,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     'initial-cluster': config.initialCluster,
     'quota-backend-bytes': config.quotaBackendBytes,
   })
+  const network = simulation?.network ?? { ...systemNetwork, localAddress: localAddressOf(config, logger) }
   const disk = host.disk ?? new SystemDisk({ isSynced: !config.unsafeNoFsync })
   const system = { disk, clock, network, random: systemRandom, logger }
   const metrics = simulation?.metrics ?? createMetrics({ extensive: config.extensiveMetrics })

@@ -1,8 +1,8 @@
-import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 // oxlint-disable-next-line no-restricted-imports -- socket files, not files of the member
 import { lstatSync, rmSync } from 'node:fs'
 import { type AddressInfo, type ListenOptions, type Server, connect, isIP } from 'node:net'
+import { lookupHost } from '@etcd-ts/platform/dns'
 import { type EndpointUrl, isUnix, socketPath } from '../config/index.ts'
 
 const BACKLOG = 4096
@@ -12,7 +12,7 @@ const PORT_CHOICES_MAX = 10
 
 /**
  * Errors that mean the machine lacks the address, such as ::1 with IPv6 disabled. EINVAL covers link-local addresses,
- * which `lookup` returns without a zone.
+ * which a look-up returns without a zone.
  */
 const ABSENT: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT', 'EINVAL'])
 
@@ -75,7 +75,7 @@ async function addressesOf(
     return taken.some((name) => isIP(name) !== isIP(own)) ? [own] : [own, other]
   }
   if (isIP(host) !== 0) return [host]
-  const found = (await lookup(hostname, { all: true })).map(({ address }) => address.replace(IPV4_MAPPED, ''))
+  const found = (await lookupHost(hostname)).map((address) => address.replace(IPV4_MAPPED, ''))
   // Always include 127.0.0.1: etcdctl dials it by default, and some resolvers return only the first match in the
   // hosts file.
   const addresses = [...new Set(hostname === 'localhost' ? ['127.0.0.1', ...found] : found)]

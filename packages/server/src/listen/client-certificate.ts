@@ -1,5 +1,6 @@
-import { lookup, reverse } from 'node:dns/promises'
+import { setMaxListeners } from 'node:events'
 import type { TLSSocket } from 'node:tls'
+import { lookupHost, lookupNames } from '@etcd-ts/platform/dns'
 import {
   type AllowedNames,
   type Certificate,
@@ -21,13 +22,13 @@ export interface ClientCertificateRules extends AllowedNames {
 }
 
 export interface NameResolver {
-  reverse(address: string): Promise<readonly string[]>
-  lookup(name: string): Promise<readonly string[]>
+  reverse(address: string, signal: AbortSignal): Promise<readonly string[]>
+  lookup(name: string, signal: AbortSignal): Promise<readonly string[]>
 }
 
 const systemResolver: NameResolver = {
-  reverse: (address) => reverse(address),
-  lookup: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
+  reverse: lookupNames,
+  lookup: (name, signal) => lookupHost(name, { signal }),
 }
 
 /** @param cas parsed from `rules.ca` @returns the chain's common names, leaf first @throws CertificateError */
@@ -40,10 +41,13 @@ export async function verifyClient(
   const [leaf] = chain
   verifyAllowedName(leaf, rules)
   if (rules.checksAddress) {
+    const decided = new AbortController()
+    socket.once('close', () => decided.abort())
     const mismatch = await addressMismatch(
       leaf.altNames,
       canonicalIp(socket.remoteAddress ?? ''),
       systemResolver,
+      decided,
     )
     if (mismatch !== undefined) throw new CertificateError(mismatch, leaf)
   }
@@ -54,12 +58,14 @@ export async function verifyClient(
  * Checks that some SAN is `address`, matches its reverse lookup, or resolves to it. A certificate without DNS or IP
  * SANs passes.
  *
+ * @param decided cancels the look-ups; aborted here once the result is known
  * @returns the error message, or undefined on a match
  */
 export async function addressMismatch(
   names: Pick<Certificate['altNames'], 'dns' | 'ips'>,
   address: string,
   resolver: NameResolver,
+  decided = new AbortController(),
 ): Promise<string | undefined> {
   const { dns: dnsNames, ips } = names
   if (ips.length > 0) {
@@ -69,13 +75,22 @@ export async function addressMismatch(
   if (dnsNames.length === 0) return undefined
   const wildcards = dnsNames.filter((name) => name.startsWith('*.')).map((name) => name.slice(1))
   const hosts = dnsNames.filter((name) => !name.startsWith('*.'))
-  const known = await resolver.reverse(address).catch((): string[] => [])
-  for (const name of known.map((text) => text.replace(/\.$/, ''))) {
-    if (hosts.includes(name) || wildcards.some((wildcard) => name.endsWith(wildcard))) return undefined
-  }
-  for (const name of hosts) {
-    const addresses = await resolver.lookup(name).catch((): string[] => [])
-    if (addresses.includes(address)) return undefined
-  }
-  return `tls: "${address}" does not match any of DNSNames ${JSON.stringify(dnsNames)}`
+  const isListed = (name: string): boolean =>
+    hosts.includes(name) || wildcards.some((wildcard) => name.endsWith(wildcard))
+  const { signal } = decided
+  setMaxListeners(hosts.length + 1, signal)
+  // Concurrently, so that a slow name does not delay the one that matches.
+  const checks = [
+    resolver
+      .reverse(address, signal)
+      .then((known) => known.some((name) => isListed(name.replace(/\.$/, '')))),
+    ...hosts.map(async (name) => (await resolver.lookup(name, signal)).includes(address)),
+  ]
+  const hasMatch = await new Promise<boolean>((resolve) => {
+    void Promise.allSettled(checks.map(async (check) => (await check) && resolve(true))).then(() =>
+      resolve(false),
+    )
+  })
+  decided.abort()
+  return hasMatch ? undefined : `tls: "${address}" does not match any of DNSNames ${JSON.stringify(dnsNames)}`
 }

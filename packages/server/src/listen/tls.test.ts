@@ -505,3 +505,12 @@ void test('a real member talks to us over TLS', { skip: skipWithout(program, 'et
   await member.untilLogged('established TCP streaming connection', 4)
   await real.kill()
 })
+
+void test('silent look-ups do not delay the name that matches the address', async () => {
+  const silence = new Promise<string[]>(() => undefined)
+  const resolver = {
+    reverse: () => silence,
+    lookup: async (name: string) => (name === 'b' ? ['10.0.0.1'] : silence),
+  }
+  assert.equal(await addressMismatch({ dns: ['a', 'b'], ips: [] }, '10.0.0.1', resolver), undefined)
+})

@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net'
+import { type Socket, isIP } from 'node:net'
 import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
 import { type Clock, type Network, systemNetwork } from '@etcd-ts/platform'
 import { type TlsDialer, dialerOf } from '@etcd-ts/platform/tls'
@@ -58,13 +58,19 @@ export function dialPeer(
   limits: DialLimits,
   clock: Clock,
 ): Socket {
+  const { network = systemNetwork } = limits
+  const { localAddress } = network
   const target =
     address.socketFile === undefined
-      ? { host: address.host, port: address.port }
+      ? {
+          host: address.host,
+          port: address.port,
+          ...(localAddress && { localAddress, family: isIP(localAddress) }),
+        }
       : { path: address.socketFile }
   const socket = address.secure
     ? (tls?.current ?? dialerOf()).connect(target, limits.protocols)
-    : (limits.network ?? systemNetwork).connect(target)
+    : network.connect(target)
   socket.setNoDelay(true)
   socket.setKeepAlive(true, KEEPALIVE_MS)
   const failAfter = (timeoutMs: number, action: string, event: string): void => {

@@ -1,7 +1,7 @@
 import type { SrvRecord } from 'node:dns'
-import { Resolver } from 'node:dns/promises'
 import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
+import { lookupServices } from '@etcd-ts/platform/dns'
 import type { ProxyValues } from '../config/index.ts'
 
 export interface ProxyEndpoint {
@@ -28,7 +28,6 @@ export async function endpointsOf(flags: ProxyValues): Promise<ProxyEndpoint[]> 
   if (domain === '') return flags.list('endpoints').map(endpointAt)
   const name = flags.text('discovery-srv-name')
   const suffix = name === '' ? '' : `-${name}`
-  const resolver = new Resolver()
   const found: ProxyEndpoint[] = []
   const errors: string[] = []
   for (const [service, isSecure] of [
@@ -36,7 +35,7 @@ export async function endpointsOf(flags: ProxyValues): Promise<ProxyEndpoint[]> 
     ['etcd-client', false],
   ] as const) {
     try {
-      const records = await resolver.resolveSrv(`_${service}${suffix}._tcp.${domain}`)
+      const records = await lookupServices(`_${service}${suffix}._tcp.${domain}`)
       if (isSecure || flags.isOn('insecure-discovery'))
         found.push(...records.map((one) => fromRecord(one, isSecure)))
     } catch (error) {

@@ -1,5 +1,6 @@
-import { type Socket, connect, createServer } from 'node:net'
+import { type Socket, createServer } from 'node:net'
 import { type Barrier, type Clock, systemRandom } from '@etcd-ts/platform'
+import { connectTo } from '@etcd-ts/platform/dns'
 import type { EndpointUrl } from '../config/index.ts'
 import { bind } from '../listen/bind.ts'
 import { KEEPALIVE_MS } from '../listen/listener.ts'
@@ -116,7 +117,7 @@ function isOutOfDescriptors(error: unknown): boolean {
 
 function dial({ address, hostname, port }: ProxyEndpoint, clock: Clock): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host: hostname, port, allowHalfOpen: true })
+    const socket = connectTo({ host: hostname, port, allowHalfOpen: true })
     const timer = clock.setTimer(DIAL_TIMEOUT_MS, () =>
       socket.destroy(new Error(`dial tcp ${address}: i/o timeout`)),
     )

@@ -1,6 +1,7 @@
 import { type IncomingMessage, get as getPlain } from 'node:http'
 import { get as getSecure } from 'node:https'
 import { isSecure, parseEndpoint } from '@etcd-ts/client'
+import { plainRequestOptions } from '@etcd-ts/platform/dns'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import { readBody } from '../http/whole-body.ts'
 import { Slots } from '../rpc/slots.ts'
@@ -36,7 +37,11 @@ async function fetchPage(path: string, { endpoints, tls }: Sources): Promise<Pag
               { signal, ...dialerOf(tls).requestOptions({ host: hostname, port }) },
               resolve,
             )
-          : getPlain(`http://${address}${path}`, { signal }, resolve)
+          : getPlain(
+              `http://${address}${path}`,
+              { signal, ...plainRequestOptions({ host: hostname, port: port || 80 }) },
+              resolve,
+            )
         request.on('error', reject)
       })
       const body = String(await readBody(response, PAGE_BYTES_MAX).finally(() => response.destroy()))

@@ -1,4 +1,5 @@
-import { connect, Socket } from 'node:net'
+import { Socket } from 'node:net'
+import { connectTo } from '@etcd-ts/platform/dns'
 import { type ClientTlsOptions, type TlsTarget, dialerOf } from '@etcd-ts/platform/tls'
 import type { Clock } from '../clock.ts'
 import type { Endpoint } from './endpoint.ts'
@@ -53,5 +54,5 @@ export function targetOf({ host, port, path }: Endpoint, openTunnel: OpenTunnel 
 }
 
 export function connectPlain(target: TlsTarget): Socket {
-  return 'socket' in target ? target.socket : connect(target)
+  return 'socket' in target ? target.socket : connectTo(target)
 }

@@ -7,6 +7,7 @@ import {
 import { request as requestHttps } from 'node:https'
 import type { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'
+import { plainRequestOptions } from '@etcd-ts/platform/dns'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import { readBody } from '../../http/whole-body.ts'
 
@@ -105,7 +106,7 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
           ...hostOf(proxy),
           method,
           path: url.href,
-          agent: false,
+          ...plainRequestOptions(hostOf(proxy)),
           headers: { Host: url.host, ...proxyHeaders(proxy) },
         }),
       )
@@ -127,7 +128,7 @@ function openTunnel(proxy: URL, url: URL): ClientRequest {
 
 /** Options for a dedicated connection, without pooling. */
 function connectionTo(url: URL): RequestOptions {
-  return url.protocol === 'https:' ? dialerOf().requestOptions(hostOf(url)) : { agent: false }
+  return url.protocol === 'https:' ? dialerOf().requestOptions(hostOf(url)) : plainRequestOptions(hostOf(url))
 }
 
 function hostOf(url: URL): { host: string; port: number } {
