@@ -29,6 +29,7 @@ const SEEDED = [
     patterns: [
       '/auto-simulation.test',
       '/whole-simulation.test',
+      '/liveness.test',
       'raft/src/simulation/',
       '/raft-wal-simulation.test',
     ],

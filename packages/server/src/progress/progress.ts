@@ -15,7 +15,7 @@ import { type Stage, type Stall, Waits, type WaitsParts } from './waits.ts'
 // Durations, in stall timeouts.
 /** A stall of this length fails readiness, even if no other member can take over. */
 const UNREADY = 3
-/** A member returns after this long without a stall. */
+/** A bad network works now and then, so a member returns only after this long without such a stall. */
 const RETURN = 2
 /** On a member that has stepped aside, pending writes get this long, because their clients cannot repeat them. */
 const WRITE_TIMEOUT = 2.5
@@ -148,7 +148,8 @@ export class Progress {
       trouble.seenMs = nowMs
       trouble.index = this.#waits.clusterIndex
     } else {
-      const hasRecovered = nowMs - trouble.seenMs >= RETURN * stallMs && loop.appliedIndex >= trouble.index
+      const isQuiet = isDisk(trouble.stage) || nowMs - trouble.seenMs >= RETURN * stallMs
+      const hasRecovered = isQuiet && loop.appliedIndex >= trouble.index
       if (hasRecovered || !this.isAside) this.#set(undefined, false)
     }
   }

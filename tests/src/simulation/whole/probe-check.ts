@@ -34,6 +34,17 @@ export class ProbeCheck {
     )
   }
 
+  /** Asks `/readyz`, with the timeout of one second that is the default in Kubernetes. */
+  isReady(node: Node): Promise<boolean> {
+    const socket = this.#dial(node, METRICS_PORT)
+    socket.write(`GET /readyz HTTP/1.1\r\nHost: ${node.name}\r\nConnection: close\r\n\r\n`)
+    let response = ''
+    socket.on('data', (chunk: Buffer) => (response += chunk.toString('latin1')))
+    socket.on('error', (error) => (response ||= error.message))
+    this.#cluster.clock.setTimer(1000, () => socket.destroy())
+    return new Promise((resolve) => socket.once('close', () => resolve(response.startsWith(OK))))
+  }
+
   async #get(node: Node, path: string): Promise<void> {
     const { process, phase, drains } = node
     // A member that stops closes its client URLs first.
