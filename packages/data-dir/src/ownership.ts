@@ -28,6 +28,10 @@ export class MemberDisk extends SystemDisk {
     return file
   }
 
+  override async openAsync(path: string, mode: OpenMode, permissions?: number): Promise<DiskFile> {
+    return this.open(path, mode, permissions)
+  }
+
   override writeFile(path: string, bytes: Uint8Array, permissions?: number): void {
     super.writeFile(path, bytes, permissions)
     copyAccess(this.#database, path, 0o600)

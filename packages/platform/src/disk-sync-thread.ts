@@ -1,27 +1,49 @@
 import { Worker } from 'node:worker_threads'
 import { workerWithoutPreloads } from './preloads.ts'
 
-/** The worker's reply: the request's sequence number, plus the error message and code if the sync failed. */
-type Reply = number | [number: number, message: string, code: string | undefined]
+/** The worker's reply: the request's sequence number, plus the message and fields of the error if it failed. */
+type Reply = number | [number: number, message: string, fields: object]
 
-/** Indexes into the shared memory. Must match `disk-sync-worker.ts`. */
-const [NUMBER, REQUEST] = [0, 1]
+/** Indexes into `cells`, and the values of KIND. Must match `disk-sync-worker.ts`. */
+const [NUMBER, KIND, DESCRIPTOR, LENGTH, RESULT] = [0, 1, 2, 3, 4]
+const [WRITE, DATASYNC, CALL] = [0, 1, 2]
+
+/** A larger write takes several requests. Only the part that has been used takes memory. */
+const REQUEST_BYTES_MAX = 4 << 20
+
+export interface SharedRequest {
+  readonly cells: Int32Array
+  readonly position: Float64Array
+  readonly bytes: Uint8Array
+}
+
+/** A function of `node:fs`, and its arguments. */
+export type FileCall =
+  | [name: 'open', path: string, flags: number, permissions: number]
+  | [name: 'rename', from: string, to: string]
+  | [name: 'unlink', path: string]
+  | [name: 'ftruncate', descriptor: number, sizeBytes: number]
+  | [name: 'fsync', descriptor: number]
 
 interface Waiter {
-  readonly request: number
-  readonly resolve: () => void
+  readonly kind: number
+  readonly descriptor: number
+  /** What has not been sent yet, and its position. */
+  chunks: readonly Uint8Array[]
+  position: number
+  readonly resolve: (result: number) => void
   readonly reject: (error: Error) => void
 }
 
 /**
- * Runs fdatasync and fsync on a dedicated thread, in call order. In the libuv pool, a slow DNS lookup or password
- * hash would delay every write in the cluster.
+ * Changes and syncs files on a dedicated thread, in call order. In the libuv pool, other work would delay every write in
+ * the cluster, and a frozen disk would take all its threads.
  *
  * The thread starts on first use, and does not keep the process alive while idle. Requests are passed through shared
  * memory, which takes half as long as a message; `disk.bench.ts` measures the round trip.
  */
 export class SyncThread {
-  readonly #shared = new Int32Array(new SharedArrayBuffer(8))
+  #shared: (SharedRequest & { readonly bytes: Buffer }) | undefined
   #worker: Worker | undefined
   #failure: Error | undefined
   /** Pending requests, oldest first. Only the first has been sent to the thread. */
@@ -30,11 +52,16 @@ export class SyncThread {
   /** Starts the thread early, so that the first sync does not pay for its startup. Idempotent. */
   start(): void {
     if (this.#worker !== undefined) return
+    this.#shared = {
+      cells: new Int32Array(new SharedArrayBuffer(4 * (RESULT + 1))),
+      position: new Float64Array(new SharedArrayBuffer(8)),
+      bytes: Buffer.from(new SharedArrayBuffer(REQUEST_BYTES_MAX)),
+    }
     const worker = new Worker(new URL('./disk-sync-worker.js', import.meta.url), {
       name: 'disk-sync',
-      workerData: this.#shared.buffer,
+      workerData: this.#shared,
       ...workerWithoutPreloads(),
-      // The thread opens no files.
+      // The files that the thread opens belong to the caller.
       trackUnmanagedFds: false,
       resourceLimits: { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
     })
@@ -45,12 +72,23 @@ export class SyncThread {
     this.#worker = worker
   }
 
-  datasync(descriptor: number): Promise<void> {
-    return this.#submit(descriptor)
+  async datasync(descriptor: number): Promise<void> {
+    await this.write(descriptor, [], 0, true)
   }
 
-  sync(descriptor: number): Promise<void> {
-    return this.#submit(-1 - descriptor)
+  /** @see DiskFile.writeAsync */
+  write(
+    descriptor: number,
+    chunks: readonly Uint8Array[],
+    position: number,
+    isSynced: boolean,
+  ): Promise<unknown> {
+    return this.#submit(isSynced ? DATASYNC : WRITE, descriptor, chunks, position)
+  }
+
+  /** @returns the descriptor, for `open` */
+  call(...call: FileCall): Promise<number> {
+    return this.#submit(CALL, 0, [Buffer.from(JSON.stringify(call))], 0)
   }
 
   async stop(): Promise<void> {
@@ -58,7 +96,12 @@ export class SyncThread {
     this.#died(new Error('the disk sync thread has been stopped'))
   }
 
-  #submit(request: number): Promise<void> {
+  #submit(
+    kind: number,
+    descriptor: number,
+    chunks: readonly Uint8Array[],
+    position: number,
+  ): Promise<number> {
     this.start()
     return new Promise((resolve, reject) => {
       const worker = this.#worker
@@ -68,32 +111,48 @@ export class SyncThread {
       }
       // Keep the process alive while a sync is pending.
       if (this.#waiters.length === 0) worker.ref()
-      if (this.#waiters.push({ request, resolve, reject }) === 1) this.#send(request)
+      const waiter = { kind, descriptor, chunks, position, resolve, reject }
+      if (this.#waiters.push(waiter) === 1) this.#send(waiter)
     })
   }
 
-  #send(request: number): void {
-    Atomics.store(this.#shared, REQUEST, request)
-    Atomics.add(this.#shared, NUMBER, 1)
-    Atomics.notify(this.#shared, NUMBER)
+  #send(waiter: Waiter): void {
+    const { cells, position, bytes } = this.#shared!
+    const rest: Uint8Array[] = []
+    let length = 0
+    for (const chunk of waiter.chunks) {
+      const count = Math.min(chunk.length, bytes.length - length)
+      // `set` copies to shared memory with atomic stores, byte by byte if the two are not aligned alike.
+      if (count > 0) bytes.fill(chunk, length, length + count)
+      if (count < chunk.length) rest.push(chunk.subarray(count))
+      length += count
+    }
+    cells[KIND] = rest.length > 0 ? WRITE : waiter.kind
+    cells[DESCRIPTOR] = waiter.descriptor
+    cells[LENGTH] = length
+    position[0] = waiter.position
+    waiter.chunks = rest
+    waiter.position += length
+    Atomics.add(cells, NUMBER, 1)
+    Atomics.notify(cells, NUMBER)
   }
 
   #onReply(reply: Reply): void {
-    const [number, message, code] = typeof reply === 'number' ? [reply] : reply
+    const { cells } = this.#shared!
+    const [number, message, fields] = typeof reply === 'number' ? [reply] : reply
+    const waiter = this.#waiters[0]
     // Invariant: exactly one request is outstanding. Accepting any other reply could report unsynced data as durable.
-    if (this.#waiters.length === 0 || number !== Atomics.load(this.#shared, NUMBER)) {
+    if (waiter === undefined || number !== Atomics.load(cells, NUMBER)) {
       this.#died(new Error('the disk sync thread replied to a request that is not pending'))
       return
     }
-    const waiter = this.#waiters.shift()
+    if (message === undefined && waiter.chunks.length > 0) return this.#send(waiter)
+    if (message === undefined) waiter.resolve(cells[RESULT]!)
+    else waiter.reject(Object.assign(new Error(message), fields))
+    this.#waiters.shift()
     const [next] = this.#waiters
     if (next === undefined) this.#worker?.unref()
-    else this.#send(next.request)
-    if (message === undefined) waiter?.resolve()
-    else
-      waiter?.reject(
-        Object.assign(new Error(message), { code, syscall: waiter.request < 0 ? 'fsync' : 'fdatasync' }),
-      )
+    else this.#send(next)
   }
 
   /** The outcome of the interrupted sync is unknown, so the failure is permanent and the thread is not restarted. */

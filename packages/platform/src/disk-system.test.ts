@@ -64,7 +64,7 @@ void test('a file closed during its datasync is closed after it', async (context
 void test('a sync that fails rejects with the code of the system', async () => {
   const syncs = new SyncThread()
   await assert.rejects(syncs.datasync(0x7fff_0000), (error) => errorCode(error) === 'EBADF')
-  await assert.rejects(syncs.sync(0x7fff_0000), (error) => errorCode(error) === 'EBADF')
+  await assert.rejects(syncs.call('fsync', 0x7fff_0000), (error) => errorCode(error) === 'EBADF')
 })
 
 void test('an error names the call and the file, also where the system knows only a descriptor', async (context) => {
@@ -126,12 +126,21 @@ void test('the process ends while the sync thread is idle, and not while a sync 
   assert.equal(stdout, 'synced twice\n')
 })
 
-void test('the pieces of a write follow each other', (context) => {
+void test('the pieces of a write follow each other', async (context) => {
   const path = join(tempDir(context), 'file')
   const file = new SystemDisk().open(path, 'create')
-  file.writeManyAt([Uint8Array.of(1, 2), new Uint8Array(0), Uint8Array.of(3)], 2)
+  await file.writeAsync([Uint8Array.of(1, 2), new Uint8Array(0), Uint8Array.of(3)], 2, false)
   file.close()
   assert.deepEqual([...readFileSync(path)], [0, 0, 1, 2, 3])
+})
+
+void test('a write that exceeds the shared memory arrives whole', async (context) => {
+  const path = join(tempDir(context), 'file')
+  const file = await new SystemDisk().openAsync(path, 'create')
+  const chunks = [Buffer.alloc(3, 'x'), Buffer.alloc(9_000_001, 'abcdefg'), Buffer.alloc(5, 'y')]
+  await file.writeAsync(chunks, 0, true)
+  file.close()
+  assert.ok(readFileSync(path).equals(Buffer.concat(chunks)))
 })
 
 void test('the worker is found beside the module, as a bundle must keep it', () => {

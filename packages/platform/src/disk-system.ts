@@ -19,13 +19,12 @@ import {
   unlinkSync,
   writeFileSync,
   writeSync,
-  writevSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
 import { lockFile } from './disk-kernel-lock.ts'
 import { lockDirectory } from './disk-lock.ts'
 import { measureSpace } from './disk-space.ts'
-import { SyncThread } from './disk-sync-thread.ts'
+import { type FileCall, SyncThread } from './disk-sync-thread.ts'
 import {
   type DirectoryLock,
   type Disk,
@@ -41,7 +40,7 @@ import { callLibcInBackground } from './libc.ts'
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_TRUNC } = constants
 
-/** Freeing a file's blocks takes about 0.2 ms per megabyte, so larger files are freed off the main thread. */
+/** Freeing a file's blocks takes about 0.2 ms per megabyte, so larger files are freed in the libuv pool. */
 const SLOW_TO_FREE_BYTES = 1 << 20
 
 const POSIX_FADV_DONTNEED = 4
@@ -57,7 +56,10 @@ const OPEN_FLAGS = {
 export class SystemDisk implements Disk {
   readonly #syncs: SyncThread | undefined
 
-  /** @param options `isSynced: false` skips all syncs, for data that need not survive a power failure. Default: true */
+  /**
+   * @param options `isSynced: false` is for data that need not survive a power failure. It skips all syncs, and makes all
+   *   changes on the calling thread. Default: true
+   */
   constructor({ isSynced = true }: { readonly isSynced?: boolean } = {}) {
     if (isSynced) this.#syncs = new SyncThread()
   }
@@ -76,6 +78,24 @@ export class SystemDisk implements Disk {
     }
     if (mode !== 'read') this.#syncs?.start()
     return file
+  }
+
+  async openAsync(path: string, mode: OpenMode, permissions = 0o600): Promise<DiskFile> {
+    if (this.#syncs === undefined) return this.open(path, mode, permissions)
+    try {
+      return new SystemFile(
+        path,
+        await this.offload('open', path, OPEN_FLAGS[mode], permissions),
+        this.#syncs,
+      )
+    } catch (error) {
+      throw withPath(error, path)
+    }
+  }
+
+  /** Runs a call that concerns a directory on another thread. */
+  protected offload(...call: FileCall): Promise<number> {
+    return this.#syncs!.call(...call)
   }
 
   readFile(path: string): Uint8Array {
@@ -137,23 +157,24 @@ export class SystemDisk implements Disk {
     renameSync(from, to)
   }
 
+  async renameAsync(from: string, to: string): Promise<void> {
+    if (this.#syncs === undefined) this.rename(from, to)
+    else await this.offload('rename', from, to)
+  }
+
   unlink(path: string): void {
-    if (statSync(path).size < SLOW_TO_FREE_BYTES) {
-      unlinkSync(path)
-      return
-    }
-    // Blocks are freed when the last descriptor closes. Closing asynchronously moves that work to the libuv pool.
-    let descriptor: number
+    const free = holdBlocks(path)
     try {
-      descriptor = openSync(path, O_RDONLY)
-    } catch {
-      // What an interrupted tool of another user has left behind can be removed, but not opened.
-      return unlinkSync(path)
+      unlinkSync(path)
+    } finally {
+      free?.()
     }
-    unlinkSync(path)
-    close(descriptor, () => {
-      // The file is already unlinked, so a close error loses nothing.
-    })
+  }
+
+  async unlinkAsync(path: string): Promise<void> {
+    if (this.#syncs === undefined) return this.unlink(path)
+    const free = holdBlocks(path)
+    await this.offload('unlink', path).finally(free)
   }
 
   chmod(path: string, permissions: number): void {
@@ -164,7 +185,7 @@ export class SystemDisk implements Disk {
     if (this.#syncs === undefined) return
     const descriptor = openSync(path, O_RDONLY)
     try {
-      await this.#syncs.sync(descriptor)
+      await this.offload('fsync', descriptor)
     } catch (error) {
       throw withPath(error, path)
     } finally {
@@ -190,6 +211,19 @@ export class SystemDisk implements Disk {
 
   lockFile(path: string, kind: FileLockKind): DirectoryLock | undefined {
     return lockFile(path, kind)
+  }
+}
+
+/** Keeps a large file open, because its blocks are freed with its last descriptor. @returns a function that closes it */
+function holdBlocks(path: string): (() => void) | undefined {
+  if (statSync(path).size < SLOW_TO_FREE_BYTES) return undefined
+  try {
+    const descriptor = openSync(path, O_RDONLY)
+    // Nothing was written, so a close error loses nothing.
+    return () => close(descriptor, () => undefined)
+  } catch {
+    // What an interrupted tool of another user has left behind can be removed, but not opened.
+    return undefined
   }
 }
 
@@ -235,28 +269,35 @@ class SystemFile implements DiskFile {
     })
   }
 
-  writeManyAt(chunks: readonly Uint8Array[], position: number): void {
-    let lengthBytes = 0
-    for (const chunk of chunks) lengthBytes += chunk.length
-    const written = this.#call((descriptor) => writevSync(descriptor, chunks, position))
-    if (written === lengthBytes) return
-    for (let i = 0, start = 0; i < chunks.length; i++) {
-      const chunk = chunks[i]!
-      const done = Math.max(0, written - start)
-      if (done < chunk.length) this.writeAt(chunk.subarray(done), position + start + done)
-      start += chunk.length
-    }
+  writeAsync(chunks: readonly Uint8Array[], position: number, isSynced: boolean): Promise<void> {
+    return this.#callAsync((descriptor) => {
+      if (this.#syncs !== undefined) return this.#syncs.write(descriptor, chunks, position, isSynced)
+      for (const chunk of chunks) {
+        this.writeAt(chunk, position)
+        position += chunk.length
+      }
+      return undefined
+    })
   }
 
   truncate(sizeBytes: number): void {
     this.#call((descriptor) => ftruncateSync(descriptor, sizeBytes))
   }
 
-  async datasync(): Promise<void> {
-    const synced = this.#call((descriptor) => this.#syncs?.datasync(descriptor))
+  async truncateAsync(sizeBytes: number): Promise<void> {
+    if (this.#syncs === undefined) this.truncate(sizeBytes)
+    else await this.#callAsync((descriptor) => this.#syncs?.call('ftruncate', descriptor, sizeBytes))
+  }
+
+  datasync(): Promise<void> {
+    return this.#callAsync((descriptor) => this.#syncs?.datasync(descriptor))
+  }
+
+  async #callAsync(start: (descriptor: number) => Promise<unknown> | undefined): Promise<void> {
+    const done = this.#call(start)
     this.#callsRunning++
     try {
-      await synced
+      await done
     } catch (error) {
       throw withPath(error, this.path)
     } finally {

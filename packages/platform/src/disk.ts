@@ -4,9 +4,11 @@ import { dirname } from 'node:path'
 /**
  * The interface to the file system. Simulations inject an in-memory implementation.
  *
- * Reads and writes are synchronous and go through the page cache. Data survives a power failure only after `datasync`
- * of its file, and a directory entry only after `syncDirectory` of its parent. Both syncs have an asynchronous form,
- * and a blocking form for startup and tools.
+ * Reads and writes go through the page cache. Data survives a power failure only after `datasync` of its file, and a
+ * directory entry only after `syncDirectory` of its parent.
+ *
+ * Any change can block for as long as the file system is frozen. A serving member therefore changes files only with the
+ * methods that return a promise. The blocking forms are for startup and tools.
  *
  * A failed call throws, or rejects with, an `Error` whose `code` is the errno name, such as `ENOENT`, `ENOSPC` or
  * `EIO`, and whose message names the call and the file. After a failed `datasync` the on-disk state is unknown and a
@@ -22,6 +24,7 @@ export interface Disk {
    * @param permissions of a new file; default: 0o600
    */
   open(path: string, mode: OpenMode, permissions?: number): DiskFile
+  openAsync(path: string, mode: OpenMode, permissions?: number): Promise<DiskFile>
   /** Returns the whole file. The caller owns the bytes. */
   readFile(path: string): Uint8Array
   /** Creates or overwrites a file. Neither atomic nor synced. */
@@ -39,7 +42,9 @@ export interface Disk {
   removeDirectory(path: string): void
   /** Renames a file or directory, replacing a file or empty directory at `to`. */
   rename(from: string, to: string): void
+  renameAsync(from: string, to: string): Promise<void>
   unlink(path: string): void
+  unlinkAsync(path: string): Promise<void>
   chmod(path: string, permissions: number): void
   /** Resolves once all earlier changes to the directory's entries are durable. */
   syncDirectory(path: string): Promise<void>
@@ -95,16 +100,21 @@ export interface DiskFile {
   readAt(out: Uint8Array, position: number): number
   /** Writes all of `bytes`. The caller may reuse the buffer afterwards. */
   writeAt(bytes: Uint8Array, position: number): void
-  /** Writes the chunks contiguously, with one vectored system call. */
-  writeManyAt(chunks: readonly Uint8Array[], position: number): void
+  /**
+   * Writes the chunks contiguously. They must not change until it has finished.
+   *
+   * @param isSynced whether a `datasync` follows a successful write, which saves a round trip to the disk's thread
+   */
+  writeAsync(chunks: readonly Uint8Array[], position: number, isSynced: boolean): Promise<void>
   truncate(sizeBytes: number): void
+  truncateAsync(sizeBytes: number): Promise<void>
   /** Resolves once the file's size and all earlier writes are durable. */
   datasync(): Promise<void>
   /** The blocking form of `datasync`. */
   datasyncNow(): void
   /** Advises the kernel to drop the file's synced pages from the page cache. It does so in the background, if at all. */
   evict(): void
-  /** Closes the file once any pending `datasync` has finished. Idempotent. */
+  /** Closes the file once any pending call has finished. Idempotent. */
   close(): void
 }
 
@@ -144,9 +154,14 @@ const UNNAMED_EDQUOT = `Unknown system error -${constants.errno.EDQUOT}`
  */
 export function isDiskFull(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false
-  if ('syscall' in error && (error.syscall === 'fsync' || error.syscall === 'fdatasync')) return false
+  if (isSyncFailure(error)) return false
   const code = errorCode(error)
   return code === 'ENOSPC' || code === 'EDQUOT' || ('cause' in error && isDiskFull(error.cause))
+}
+
+export function isSyncFailure(error: unknown): boolean {
+  if (typeof error !== 'object' || error === null || !('syscall' in error)) return false
+  return error.syscall === 'fsync' || error.syscall === 'fdatasync'
 }
 
 /**
@@ -185,5 +200,14 @@ export function makeDurableDirectory(disk: Disk, path: string, permissions?: num
     const code = errorCode(error)
     // If the parent is unreadable or read-only, none of our processes can have just created an entry in it.
     if (code !== 'EACCES' && code !== 'EPERM' && code !== 'EROFS' && code !== 'EINVAL') throw error
+  }
+}
+
+/** Removes a file without blocking, unless it does not exist or a concurrent call removes it first. */
+export async function removeFile(disk: Disk, path: string): Promise<void> {
+  try {
+    if (disk.exists(path)) await disk.unlinkAsync(path)
+  } catch (error) {
+    if (errorCode(error) !== 'ENOENT') throw error
   }
 }

@@ -15,6 +15,8 @@ export {
   type RetryWhileFull,
   errorCode,
   isDiskFull,
+  removeFile,
+  isSyncFailure,
   withPath,
   makeDurableDirectory,
 } from './disk.ts'

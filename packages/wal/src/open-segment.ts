@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { type Disk, type DiskFile, type RetryWhileFull, isDiskFull } from '@etcd-ts/platform'
+import { type Disk, type DiskFile, isDiskFull } from '@etcd-ts/platform'
 import type { ReplayedTail } from './replay.ts'
 import type { SegmentName } from './segment.ts'
 import type { WalLock } from './wal-lock.ts'
@@ -20,7 +20,6 @@ export interface SegmentContext {
   readonly dir: string
   readonly bytesMax: number
   readonly lock: WalLock | undefined
-  readonly retryWhileFull: RetryWhileFull | undefined
 }
 
 /**
@@ -36,8 +35,7 @@ export class OpenSegment {
   #offset: number
   /** The end of the preallocated zeros. */
   #zeroedTo: number
-  #nameState: 'temporary' | 'given' | 'durable'
-  #isClosed = false
+  #nameState: 'temporary' | 'durable'
 
   private constructor(
     context: SegmentContext,
@@ -54,7 +52,17 @@ export class OpenSegment {
     this.#zeroedTo = file.size()
   }
 
-  static next(context: SegmentContext, name: SegmentName): OpenSegment {
+  /**
+   * Creates the first segment, and blocks until it is durable.
+   *
+   * @param onLocked may throw to prevent that
+   */
+  static first(
+    context: SegmentContext,
+    name: SegmentName,
+    frames: Uint8Array,
+    onLocked: () => void,
+  ): OpenSegment {
     const { disk, dir, lock } = context
     const path = join(dir, `${name.sequence}.tmp`)
     // Truncate only after locking: until then, the file may belong to another process.
@@ -62,6 +70,25 @@ export class OpenSegment {
     try {
       lock?.add(name.sequence, path)
       if (file.size() > 0) file.truncate(0)
+      onLocked()
+      file.writeAt(Buffer.concat([frames, zerosAfter(frames, frames.length, context)]), 0)
+      file.datasyncNow()
+      file.path = join(dir, name.name)
+      disk.rename(path, file.path)
+      disk.syncDirectoryNow(dir)
+    } catch (error) {
+      file.close()
+      throw error
+    }
+    return new OpenSegment(context, name, file, 'durable', frames.length)
+  }
+
+  /** Creates a later segment. The caller holds the lock of the previous one. */
+  static async next(context: SegmentContext, name: SegmentName): Promise<OpenSegment> {
+    const path = join(context.dir, `${name.sequence}.tmp`)
+    const file = await context.disk.openAsync(path, 'replace')
+    try {
+      context.lock?.add(name.sequence, path)
     } catch (error) {
       file.close()
       throw error
@@ -75,6 +102,8 @@ export class OpenSegment {
     if (isTorn) keepCopy(context.disk, path, path + BROKEN_SUFFIX)
     const file = context.disk.open(path, 'write')
     if (isTorn) file.truncate(offset)
+    // A killed process may have left writes that are only in the page cache.
+    file.datasyncNow()
     return new OpenSegment(context, segment, file, 'durable', offset)
   }
 
@@ -83,51 +112,32 @@ export class OpenSegment {
     return this.#offset
   }
 
-  /** A closed segment is durable and is not written again. */
-  get isClosed(): boolean {
-    return this.#isClosed
+  get isTemporary(): boolean {
+    return this.#nameState === 'temporary'
   }
 
-  /** Writes frames. If a few extend past the preallocated zeros, the same call appends more zeros. */
-  write(frames: Uint8Array): void {
-    const file = this.#file
-    const offset = this.#offset
-    const end = offset + frames.length
-    const zerosEnd = Math.min(Math.ceil(end / ZEROS.length) * ZEROS.length, this.#context.bytesMax)
-    if (end <= this.#zeroedTo || zerosEnd <= end || frames.length >= LARGE_WRITE_BYTES) {
-      file.writeAt(frames, offset)
-      this.#zeroedTo = Math.max(this.#zeroedTo, end)
-    } else {
-      file.writeManyAt([frames, ZEROS.subarray(0, zerosEnd - end)], offset)
-      this.#zeroedTo = zerosEnd
-    }
+  /** Writes frames, if there are any. If a few extend past the preallocated zeros, the same call appends more zeros. */
+  async write(frames: Uint8Array, isSynced: boolean): Promise<void> {
+    const end = this.#offset + frames.length
+    const chunks = frames.length === 0 ? [] : [frames]
+    if (end > this.#zeroedTo) chunks.push(zerosAfter(frames, end, this.#context))
+    await this.#file.writeAsync(chunks, this.#offset, isSynced)
+    this.#zeroedTo = Math.max(this.#zeroedTo, end + (chunks[1]?.length ?? 0))
     this.#offset = end
   }
 
   /** Truncates the zeros after the last frame. */
-  end(): void {
-    if (this.#zeroedTo > this.#offset) this.#file.truncate(this.#offset)
-  }
-
-  datasync(): Promise<void> {
-    return this.#file.datasync()
+  async end(): Promise<void> {
+    if (this.#zeroedTo > this.#offset) await this.#file.truncateAsync(this.#offset)
   }
 
   async makeNameDurable(): Promise<void> {
-    const { retryWhileFull } = this.#context
-    if (this.#nameState === 'temporary' && retryWhileFull !== undefined)
-      await retryWhileFull(() => this.#giveName())
-    else this.#giveName()
-    if (this.#nameState !== 'given') return
-    await this.#context.disk.syncDirectory(this.#context.dir)
-    this.#nameState = 'durable'
-  }
-
-  /** The blocking form of `datasync` followed by `makeNameDurable`. */
-  syncNow(): void {
-    this.#file.datasyncNow()
-    this.#giveName()
-    if (this.#nameState === 'given') this.#context.disk.syncDirectoryNow(this.#context.dir)
+    const { disk, dir, lock } = this.#context
+    const path = join(dir, this.name.name)
+    await disk.renameAsync(this.#file.path, path)
+    this.#file.path = path
+    lock?.releaseBefore(this.name.sequence - 1)
+    await disk.syncDirectory(dir)
     this.#nameState = 'durable'
   }
 
@@ -141,18 +151,14 @@ export class OpenSegment {
   }
 
   close(): void {
-    this.#isClosed = true
     this.#file.close()
   }
+}
 
-  #giveName(): void {
-    if (this.#nameState !== 'temporary') return
-    const path = join(this.#context.dir, this.name.name)
-    this.#context.disk.rename(this.#file.path, path)
-    this.#file.path = path
-    this.#nameState = 'given'
-    this.#context.lock?.releaseBefore(this.name.sequence - 1)
-  }
+/** The zeros to preallocate after `frames`, which end at the offset `end`. */
+function zerosAfter(frames: Uint8Array, end: number, { bytesMax }: SegmentContext): Uint8Array {
+  const zerosEnd = Math.min(Math.ceil(end / ZEROS.length) * ZEROS.length, bytesMax)
+  return ZEROS.subarray(0, frames.length >= LARGE_WRITE_BYTES ? 0 : Math.max(0, zerosEnd - end))
 }
 
 function keepCopy(disk: Disk, from: string, to: string): void {

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+// A simulated disk completes the WAL's background writes within the event-loop iteration.
+import { setImmediate as written } from 'node:timers/promises'
 import { raftpb } from '@etcd-ts/api'
 import { SeededRandom, SimDisk, count } from '@etcd-ts/testkit'
 import { type Entry, FrameReader, FrameWriter, RecordType } from './frame.ts'
@@ -105,7 +107,7 @@ for (const { name, whole } of [
       },
     },
   ]) {
-    void test(`D-19: ${name}, ${how} at each byte of the last two records, opens with all that is before`, () => {
+    void test(`D-19: ${name}, ${how} at each byte of the last two records, opens with all that is before`, async () => {
       for (let end = frames.at(-2)!.start; end <= whole.length; end++) {
         const disk = diskWith(cutAt(end))
         Wal.snapshotsIn(disk, DIR)
@@ -117,6 +119,7 @@ for (const { name, whole } of [
         assert.equal(again.entries.length, opened.entries.length)
         assert.ok(Buffer.from(repaired).equals(disk.readFile(FIRST)), 'a second opening changes nothing')
         again.wal.append(undefined, [{ type: 0, term: 2, index: count + 1 }])
+        await written()
         assert.equal(Wal.open(disk, DIR, START).entries.length, count + 1)
       }
     })
@@ -197,12 +200,13 @@ for (const { name, whole } of [
   })
 }
 
-void test('a zero sector within the last record is a write that was cut off, as it is for etcd', () => {
+void test('a zero sector within the last record is a write that was cut off, as it is for etcd', async () => {
   const disk = new SimDisk()
   const wal = Wal.create(disk, DIR, { metadata })
   const data = new Uint8Array(3000).fill(1)
   wal.append(undefined, [{ type: 0, term: 1, index: 1 }])
   wal.append(undefined, [{ type: 0, term: 1, index: 2, data }])
+  await written()
   for (let i = 1024; i < 1536; i++) disk.damage(FIRST, i, () => 0)
   assert.equal(Wal.open(disk, DIR, START).entries.length, 1)
 })
@@ -328,7 +332,7 @@ void test('a commit index beyond the last entry is refused: entries are missing'
   )
 })
 
-void test('after a loss of power a gap in what was not committed is a write that was cut off', () => {
+void test('after a loss of power a gap in what was not committed is a write that was cut off', async () => {
   const disk = new SimDisk()
   const wal = Wal.create(disk, DIR, { metadata })
   wal.append({ term: 1, vote: 1n, commit: 0 }, [{ type: 0, term: 1, index: 1 }])
@@ -337,6 +341,7 @@ void test('after a loss of power a gap in what was not committed is a write that
     (_, i) => ({ type: 0, term: 1, index: i + 2, data: new Uint8Array(90).fill(5) }) as const,
   )
   wal.append({ term: 2, vote: 1n, commit: 0 }, batch)
+  await written()
   const bytes = disk.readFile(FIRST)
   bytes.fill(0, 1024, 1536)
   const repairs: unknown[] = []

@@ -1,6 +1,8 @@
 /** What the WAL reports as durable, compared with what a power loss leaves. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+// A simulated disk completes the WAL's background writes within the event-loop iteration.
+import { setImmediate as written } from 'node:timers/promises'
 import { SimClock, SimDisk } from '@etcd-ts/testkit'
 import type { Entry } from './frame.ts'
 import { SECTOR_BYTES } from './tail.ts'
@@ -53,14 +55,15 @@ void test('a sync whose latency is measured reaches the disk too', async () => {
   assert.deepEqual(durableTerms(disk), [1])
 })
 
-void test('a failed sync is not retried by a WAL that waits for a full disk', () => {
+void test('a failed sync is not retried by a WAL that waits for a full disk', async () => {
   const disk = new SimDisk()
   const wal = Wal.create(disk, DIR, { metadata, retryWhileFull: async (write) => write() })
   let syncs = 0
   disk.injectFaults(({ operation }) =>
     operation === 'datasync' && ++syncs === 1 ? { code: 'EIO' } : undefined,
   )
-  assert.throws(() => wal.append(undefined, [], { index: 9, term: 1, confState }), { reason: 'failed' })
+  wal.append(undefined, [], { index: 9, term: 1, confState })
+  await assert.rejects(wal.sync(), { reason: 'failed' })
 })
 
 void test('the initial entries are durable when create returns', () => {
@@ -70,25 +73,27 @@ void test('the initial entries are durable when create returns', () => {
   assert.deepEqual(durableTerms(disk), [1, 2])
 })
 
-void test('open syncs what a killed process left in the page cache', () => {
+void test('open syncs what a killed process left in the page cache', async () => {
   const killed = new SimDisk()
   Wal.create(killed, DIR, { metadata }).append(undefined, [entry(1)])
+  await written()
   const disk = killed.kill()
   assert.equal(Wal.open(disk, DIR, START).wal.durableIndex, 1)
   assert.deepEqual(durableTerms(disk), [1])
 })
 
-void test('a snapshot inside an unsynced tail is durable before its commit index is written', () => {
+void test('a snapshot inside an unsynced tail is durable before its commit index is written', async () => {
   const disk = new SimDisk()
   const wal = Wal.create(disk, DIR, { metadata })
   const snapshot = { index: 2, term: 2, confState }
   wal.append({ term: 1, vote: 0n, commit: 0 }, [entry(1), entry(2), entry(3)])
   wal.append({ term: 2, vote: 0n, commit: 2 }, [], snapshot)
+  await written()
   assert.equal(Wal.read(disk.durableCopy(), DIR, START).hardState?.commit, 0)
   assert.equal(Wal.read(disk, DIR, snapshot).hardState?.commit, 2)
 })
 
-void test('a received snapshot is valid even if the entries written with it are torn', () => {
+void test('a received snapshot is valid even if the entries written with it are torn', async () => {
   const disk = new SimDisk()
   const point = { index: 9, term: 2 }
   const entries = [entry(10, 2), entry(11, 2, SECTOR_BYTES)]
@@ -96,6 +101,7 @@ void test('a received snapshot is valid even if the entries written with it are 
     ...point,
     confState,
   })
+  await written()
   loseSecondSector(disk)
   assert.deepEqual(Wal.snapshotsIn(disk, DIR), [START, point])
 })
@@ -112,6 +118,7 @@ for (const { name, commit } of [
     await wal.sync()
     wal.append({ term: 1, vote: 0n, commit }, [])
     wal.append(undefined, [entry(3)])
+    await written()
     loseSecondSector(disk)
     if (commit === 1) assert.deepEqual(Wal.snapshotsIn(disk, DIR, 2), [])
     else assert.throws(() => Wal.snapshotsIn(disk, DIR, 2), /index 2 had been committed/)

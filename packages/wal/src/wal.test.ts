@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+// A simulated disk completes the WAL's background writes within the event-loop iteration.
+import { setImmediate as written } from 'node:timers/promises'
 import { raftpb } from '@etcd-ts/api'
 import { SimDisk } from '@etcd-ts/testkit'
 import { type Entry, FrameReader, RecordType } from './frame.ts'
@@ -99,6 +101,7 @@ void test('a commit index is written once its entries are durable, and before th
   wal.append({ term: 1, vote: 1n, commit: 0 }, entries(1, 3))
   await wal.sync()
   wal.append({ term: 1, vote: 1n, commit: 5 }, entries(4, 6))
+  await written()
   const before = disk.kill()
   assert.equal(Wal.open(before, DIR, START).hardState?.commit, 3)
   const again = Wal.open(before, DIR, START).wal
@@ -189,15 +192,15 @@ void test('a released segment is purged, the oldest first, while there are more 
   await wal.close()
 })
 
-void test('a snapshot received ahead of the log is durable, with its commit index, when append returns', async () => {
+void test('a snapshot received ahead of the log is durable, with its commit index, after a sync', async () => {
   const disk = new SimDisk()
   const wal = Wal.create(disk, DIR, { metadata, segmentBytes: 500 })
   wal.append({ term: 1, vote: 1n, commit: 0 }, entries(1, 9, 1, 100))
   const received = { index: 100, term: 3, confState: voters }
   wal.append({ term: 3, vote: 0n, commit: 100 }, entries(101, 103, 3), received)
-  assert.equal(wal.durableIndex, 100)
-  assert.equal(wal.appendedIndex, 103)
+  assert.deepEqual([wal.durableIndex, wal.appendedIndex], [0, 103])
   await wal.sync()
+  assert.equal(Wal.read(disk.durableCopy(), DIR, received).hardState?.commit, 100)
   await wal.close()
   assert.deepEqual(Wal.snapshotsIn(disk, DIR), [START, { index: 100, term: 3 }])
   const opened = Wal.open(disk, DIR, { index: 100, term: 3 })
@@ -218,6 +221,7 @@ void test('a snapshot point counts only once its index is committed', async () =
   await wal.sync()
   assert.deepEqual(Wal.snapshotsIn(disk, DIR), [START])
   wal.append({ term: 1, vote: 1n, commit: 4 }, [])
+  await written()
   assert.deepEqual(Wal.snapshotsIn(disk, DIR), [START, { index: 4, term: 1 }])
   await wal.close()
 })
@@ -399,6 +403,7 @@ void test('a hard state whose type is corrupted does not replace entries', async
   await wal.sync()
   // Read as an entry, it has index 2.
   wal.append({ term: 5, vote: 1n, commit: 2 }, [])
+  await written()
   const path = `${DIR}/${disk.list(DIR)[0]}`
   const reader = new FrameReader(disk.readFile(path), undefined)
   while (reader.next() === undefined);

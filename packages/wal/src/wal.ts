@@ -1,6 +1,12 @@
 import { join } from 'node:path'
 import type { raftpb } from '@etcd-ts/api'
-import { type Clock, type Disk, type RetryWhileFull, makeDurableDirectory } from '@etcd-ts/platform'
+import {
+  type Clock,
+  type Disk,
+  type RetryWhileFull,
+  isSyncFailure,
+  makeDurableDirectory,
+} from '@etcd-ts/platform'
 import { checkAppend, checkHardState } from './check-append.ts'
 import { type Entry, FrameWriter, type HardState, type SnapshotRecord } from './frame.ts'
 import { OpenSegment, type SegmentContext, TEMPORARY_NAME } from './open-segment.ts'
@@ -16,7 +22,7 @@ const WRITE_BYTES_MAX = 8 << 20
 export interface WalOptions {
   /** The size at which a new segment is started. Default: 64,000,000, as in etcd. */
   readonly segmentBytes?: number | undefined
-  /** `observe` receives the latency of each fdatasync. */
+  /** `observe` receives the latency of each fdatasync, with the write that it covers. */
   readonly syncs?: { readonly clock: Clock; readonly observe: (durationMs: number) => void }
   /** The WAL extends this lock to each new segment. The caller releases it. */
   readonly lock?: WalLock
@@ -59,7 +65,10 @@ export interface OpenedWal {
 /**
  * The write-ahead log: entries, hard states and snapshot records, in etcd's format (docs/internals/formats/wal.md).
  *
- * `append` writes to the page cache, and `sync` makes all earlier appends durable. A message that depends on an entry
+ * `append` encodes, and `sync` makes all earlier appends durable, with one request to the disk's thread. Appends that no
+ * `sync` follows are written in the background. Once the WAL is open, nothing blocks.
+ *
+ * A message that depends on an entry
  * or a vote must not be sent until a later `sync` has resolved. After the first I/O error every call fails: a failed
  * fdatasync leaves the file in an unknown state, and a successful retry would prove nothing.
  *
@@ -69,13 +78,19 @@ export class Wal {
   readonly #context: SegmentContext
   readonly #metadata: Uint8Array
   readonly #syncs: WalOptions['syncs']
-  readonly #writer: FrameWriter
   readonly #queue: WriteQueue
-  /** All segments on disk, oldest first. Appends go to the last. */
+  /** The frames that have not been queued yet. */
+  #writer: FrameWriter
+  /** Takes turns with `#writer`, so that frames are not copied while they wait for the disk. */
+  #spareWriter: FrameWriter | undefined
+  /** The segments whose names are durable, oldest first. */
   readonly #segments: SegmentName[]
-  /** Full segments that are not durable yet, oldest first. */
-  readonly #full: OpenSegment[] = []
+  /** The segment that the queue has reached. Only its operations write to it. */
   #tail: OpenSegment
+  /** The last segment, and its size, once the queue is done. */
+  #lastName: SegmentName
+  #lastBytes: number
+  #purged: Promise<unknown> = Promise.resolve()
   #segmentBytes: number
 
   #appendedIndex: number
@@ -87,14 +102,14 @@ export class Wal {
   #syncingState: HardState
   /** The latest hard state passed to `append`. */
   #state: HardState | undefined
-  /** The latest hard state written. Its commit index may lag behind that of `#state`. */
+  /** The latest hard state encoded. Its commit index may lag behind that of `#state`. */
   #writtenState: HardState
   /** The highest index that `open` found in a record, even an overwritten one. 0 once `#leaveOverwritten` has cut. */
   #highestIndex = 0
   #releasedIndex = 0
   #bytesWritten = 0
 
-  /** Counts writes, to track which of them a sync covers. */
+  /** Counts appends, to track which of them a sync covers. */
   #appends = 0
   #syncedAppends = 0
   #syncingAppends = 0
@@ -105,7 +120,7 @@ export class Wal {
 
   private constructor(
     context: SegmentContext,
-    syncs: WalOptions['syncs'],
+    { syncs, retryWhileFull }: WalOptions,
     found: {
       metadata: Uint8Array
       state: HardState | undefined
@@ -125,9 +140,13 @@ export class Wal {
     this.#durableIndex = found.lastIndex
     this.#segments = found.segments
     this.#tail = found.tail
+    this.#lastName = found.tail.name
+    this.#lastBytes = found.tail.sizeBytes
     this.#segmentBytes = context.bytesMax
     this.#writer = found.writer
-    this.#queue = new WriteQueue(context.retryWhileFull)
+    this.#queue = new WriteQueue(retryWhileFull, (error) =>
+      this.#fail(isSyncFailure(error) ? 'cannot sync' : 'cannot write', error),
+    )
   }
 
   /**
@@ -163,17 +182,10 @@ export class Wal {
     const context = contextOf(disk, dir, options)
     try {
       makeDurableDirectory(disk, dir)
-      const tail = OpenSegment.next(context, first)
-      try {
-        // Check again under the lock: another process may have created the WAL since the first check.
-        checkNew()
-        tail.write(writer.encoded)
-        tail.syncNow()
-      } catch (error) {
-        tail.close()
-        throw error
-      }
-      return new Wal(context, options.syncs, {
+      // Check again under the lock: another process may have created the WAL since the first check.
+      const tail = OpenSegment.first(context, first, writer.encoded, checkNew)
+      writer.clear()
+      return new Wal(context, options, {
         metadata: new Uint8Array(options.metadata),
         state: hardState,
         lastIndex: entries.length,
@@ -214,12 +226,11 @@ export class Wal {
       for (const name of disk.list(dir)) if (TEMPORARY_NAME.test(name)) disk.unlink(join(dir, name))
       const context = contextOf(disk, dir, options)
       const last = OpenSegment.last(context, tail)
-      // A killed process may have left writes and renames that are only in the page cache.
-      last.syncNow()
       if (tail.isTorn) options.onRepaired?.(join(dir, tail.segment.name), tail.offset)
+      // A killed process may have left renames that are only in the page cache.
       disk.syncDirectoryNow(dir)
       makeDurableDirectory(disk, dir)
-      const wal = new Wal(context, options.syncs, {
+      const wal = new Wal(context, options, {
         metadata,
         state: hardState,
         lastIndex,
@@ -290,7 +301,7 @@ export class Wal {
 
   /** The first index that the current segment can hold; 0 for the very first segment. */
   get segmentIndex(): number {
-    return this.#tail.name.index
+    return this.#lastName.index
   }
 
   get bytesWritten(): number {
@@ -301,10 +312,10 @@ export class Wal {
    * Appends the snapshot record, the entries and the hard state, in that order. They are not durable until `sync`.
    *
    * Invariant: a commit index is written only when the entries up to it are durable. Until then a lower one is
-   * written, and the given one follows in a later write, at the latest before `sync` resolves.
+   * written, and the given one follows in a later write, which starts at the latest when `sync` resolves.
    *
-   * A snapshot beyond the durable entries comes from the leader, and the call blocks until its record is durable,
-   * unless the disk is full. The `.snap` file of any snapshot must be durable before the call.
+   * A snapshot beyond the durable entries comes from the leader, and nothing is written after its record until that
+   * is durable. The `.snap` file of any snapshot must be durable before the call.
    *
    * @param hardState undefined if unchanged
    * @param entries consecutive; they overwrite any existing entries from their first index on
@@ -313,11 +324,12 @@ export class Wal {
   append(hardState: HardState | undefined, entries: readonly Entry[], snapshot?: SnapshotRecord): void {
     this.#encode(hardState, entries, snapshot)
     this.#appendState()
+    if (this.#round === undefined) void Promise.resolve().then(this.#flushIfIdle)
   }
 
   /**
    * Like `append` and `sync`, for entries that must not be found without their commit index. Both go into one write,
-   * which blocks until it is durable: a frame after it would make a torn write look like corruption.
+   * which is synced before the next: a frame after it would make a torn write look like corruption.
    */
   async appendCommitted(
     hardState: HardState,
@@ -326,8 +338,7 @@ export class Wal {
   ): Promise<void> {
     this.#encode(hardState, entries, snapshot)
     this.#encodeState(this.#appendedIndex)
-    this.#flush()
-    this.#syncNow()
+    this.#flush(true)
     await this.sync()
   }
 
@@ -337,7 +348,7 @@ export class Wal {
     checkAppend(this.#appendedIndex, entries, snapshot)
     if (hardState !== undefined) checkHardState(this.#writtenState, hardState)
     if (snapshot !== undefined) this.#leaveOverwritten(snapshot.index)
-    this.#writer.clear()
+    if (snapshot !== undefined || entries.length > 0) this.#appends++
     if (hardState !== undefined) this.#state = hardState
     if (snapshot !== undefined) this.#encodeSnapshot(snapshot)
     if (entries.length > 0) this.#encodeEntries(entries)
@@ -379,17 +390,23 @@ export class Wal {
    * @returns the names of the deleted segments
    * @throws WalError `failed` on an I/O error, after which the member must stop
    */
-  async purge({ keep }: { readonly keep: number }): Promise<string[]> {
+  purge({ keep }: { readonly keep: number }): Promise<string[]> {
+    // One at a time: a crash must not leave a gap between the segments.
+    const purged = this.#purged.then(() => this.#purge(keep))
+    this.#purged = purged
+    return purged
+  }
+
+  async #purge(keep: number): Promise<string[]> {
     const { disk, dir } = this.#context
     const purged: string[] = []
     for (;;) {
       const [oldest, next] = this.#segments
       if (oldest === undefined || next === undefined) return purged
       if (this.#segments.length <= keep || next.index > this.#releasedIndex) return purged
-      if (this.#full.some(({ name }) => name === oldest)) return purged
       try {
         this.#context.lock?.releaseBefore(next.sequence)
-        disk.unlink(join(dir, oldest.name))
+        await disk.unlinkAsync(join(dir, oldest.name))
         this.#segments.shift()
         purged.push(oldest.name)
         await disk.syncDirectory(dir)
@@ -411,16 +428,7 @@ export class Wal {
         await (this.#round ?? this.sync())
       }
     } finally {
-      for (const segment of this.#full) segment.close()
       this.#tail.close()
-    }
-  }
-
-  #run(what: string, operation: () => void): void {
-    try {
-      this.#queue.run(operation)
-    } catch (error) {
-      throw this.#fail(what, error)
     }
   }
 
@@ -448,8 +456,7 @@ export class Wal {
     this.#writer.snapshot(snapshot)
     if (index > this.#durableIndex) {
       this.#appendedIndex = Math.max(this.#appendedIndex, index)
-      this.#flush()
-      this.#syncNow()
+      this.#flush(true)
     }
     if (index > this.#writtenState.commit) this.#encodeState(index)
   }
@@ -459,10 +466,9 @@ export class Wal {
     // The new entries are not durable yet, even if those that they overwrite were.
     this.#durableIndex = Math.min(this.#durableIndex, before)
     this.#syncingIndex = Math.min(this.#syncingIndex, before)
-    const writer = this.#writer
     for (let i = 0; i < entries.length; i++) {
-      writer.entry(entries[i]!)
-      if (writer.length > WRITE_BYTES_MAX) this.#flush()
+      this.#writer.entry(entries[i]!)
+      if (this.#writer.length > WRITE_BYTES_MAX) this.#flush()
     }
     this.#appendedIndex = before + entries.length
   }
@@ -476,42 +482,64 @@ export class Wal {
     if (term === written.term && vote === written.vote && commit === written.commit) return
     this.#writer.state(term, vote, commit)
     this.#writtenState = { term, vote, commit }
+    this.#appends++
   }
 
-  /** Writes the buffered frames, and the hard state if it has changed. */
+  /** Ends an append with the hard state, if it has changed. */
   #appendState(): void {
     this.#encodeState(this.#durableIndex)
-    this.#flush()
-    if (this.#tail.sizeBytes >= this.#segmentBytes && this.#queue.isEmpty) this.#cut()
+    if (this.#lastBytes + this.#writer.length >= this.#segmentBytes) this.#cut()
   }
 
-  #flush(): void {
-    let { encoded } = this.#writer
-    if (encoded.length === 0) return
-    this.#run('cannot write', () => this.#tail.write(encoded))
-    // The writer reuses its buffer.
-    if (!this.#queue.isEmpty) encoded = new Uint8Array(encoded)
-    this.#bytesWritten += encoded.length
-    this.#appends++
-    this.#writer.clear()
+  /** A round takes the frames along, at its start or its end. */
+  readonly #flushIfIdle = (): void => {
+    if (this.#round === undefined && this.#nextRound === undefined) this.#flush()
   }
 
-  /** Ends the current segment and starts the next under a temporary name. */
+  /** Queues the encoded frames. If `isSynced`, no later frame reaches the file before these and all earlier ones are durable. */
+  #flush(isSynced = false): void {
+    const writer = this.#writer
+    if (writer.length === 0 && !isSynced) return
+    this.#writer = this.#spareWriter ?? new FrameWriter(0)
+    this.#writer.crc = writer.crc
+    this.#spareWriter = undefined
+    this.#bytesWritten += writer.length
+    this.#lastBytes += writer.length
+    this.#queue.add(() => this.#write(writer, isSynced))
+  }
+
+  async #write(writer: FrameWriter, isSynced: boolean): Promise<void> {
+    const tail = this.#tail
+    const startMs = this.#syncs?.clock.monotonicMs() ?? 0
+    await tail.write(writer.encoded, isSynced)
+    // If the rename finds the disk full, the next attempt must not write the frames again.
+    writer.clear()
+    if (isSynced) this.#syncs?.observe(this.#syncs.clock.monotonicMs() - startMs)
+    if (isSynced && tail.isTemporary) {
+      await tail.makeNameDurable()
+      this.#segments.push(tail.name)
+    }
+    this.#spareWriter = writer
+  }
+
+  /** Ends the current segment, makes it durable, and starts the next under a temporary name. */
   #cut(index = this.#appendedIndex + 1): void {
-    this.#run('cannot begin a segment', () => {
-      const next = segmentName(this.#tail.name.sequence + 1, index)
-      this.#tail.end()
-      const tail = OpenSegment.next(this.#context, next)
-      this.#full.push(this.#tail)
-      this.#tail = tail
-      this.#segments.push(next)
+    const name = segmentName(this.#lastName.sequence + 1, index)
+    this.#flush()
+    this.#queue.add(() => this.#tail.end())
+    this.#flush(true)
+    this.#queue.add(async () => {
+      const next = await OpenSegment.next(this.#context, name)
+      this.#tail.retire()
+      this.#tail = next
     })
+    this.#lastName = name
+    this.#lastBytes = 0
     const { term, vote, commit } = this.#writtenState
-    this.#writer.clear()
     this.#writer.crcRecord()
     this.#writer.metadata(this.#metadata)
     if (term !== 0 || vote !== 0n || commit !== 0) this.#writer.state(term, vote, commit)
-    this.#flush()
+    this.#appends++
   }
 
   #startRound(): Promise<void> {
@@ -521,63 +549,18 @@ export class Wal {
 
   async #syncRound(): Promise<void> {
     try {
-      await this.#syncOnce()
+      this.#syncStarts()
+      this.#flush(true)
+      await this.#queue.done
+      this.#synced()
       // The entries are durable, so the commit index may now be written.
       if (Math.min(this.#state?.commit ?? 0, this.#durableIndex) > this.#writtenState.commit)
         this.#appendState()
       this.#round = undefined
+      this.#flushIfIdle()
     } catch (error) {
       throw this.#fail('cannot sync', error)
     }
-  }
-
-  async #syncOnce(): Promise<void> {
-    while (!this.#queue.isEmpty) {
-      await this.#queue.drained.catch((error: unknown) => {
-        throw this.#fail('cannot write', error)
-      })
-    }
-    this.#syncStarts()
-    const tail = this.#tail
-    while (this.#full.length > 0 && this.#full[0] !== tail) {
-      const oldest = this.#full[0]!
-      await this.#datasync(oldest)
-      await oldest.makeNameDurable()
-      this.#closeFull(oldest)
-    }
-    if (!tail.isClosed) await this.#datasync(tail)
-    await tail.makeNameDurable()
-    this.#synced()
-  }
-
-  /** The blocking form of `#syncOnce`. A sync in flight will find its work done. */
-  #syncNow(): void {
-    this.#run('cannot sync', () => {
-      for (const segment of [...this.#full, this.#tail]) {
-        segment.syncNow()
-        if (segment !== this.#tail) this.#closeFull(segment)
-      }
-    })
-    if (!this.#queue.isEmpty) {
-      // No later frame reaches the file before this sync is done, so those frames may already rely on it.
-      this.#durableIndex = this.#appendedIndex
-      return
-    }
-    this.#syncStarts()
-    this.#synced()
-  }
-
-  async #datasync(segment: OpenSegment): Promise<void> {
-    if (this.#syncs === undefined) return segment.datasync()
-    const startMs = this.#syncs.clock.monotonicMs()
-    await segment.datasync()
-    this.#syncs.observe(this.#syncs.clock.monotonicMs() - startMs)
-  }
-
-  #closeFull(segment: OpenSegment): void {
-    if (segment.isClosed) return
-    segment.retire()
-    this.#full.splice(this.#full.indexOf(segment), 1)
   }
 
   #syncStarts(): void {
@@ -596,7 +579,7 @@ export class Wal {
 function contextOf(
   disk: Disk,
   dir: string,
-  { segmentBytes = SEGMENT_BYTES, lock, retryWhileFull }: WalOptions,
+  { segmentBytes = SEGMENT_BYTES, lock }: WalOptions,
 ): SegmentContext {
-  return { disk, dir, bytesMax: segmentBytes, lock, retryWhileFull }
+  return { disk, dir, bytesMax: segmentBytes, lock }
 }

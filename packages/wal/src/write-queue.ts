@@ -1,50 +1,32 @@
-import { type RetryWhileFull, isDiskFull } from '@etcd-ts/platform'
+import type { RetryWhileFull } from '@etcd-ts/platform'
 
 /**
- * Runs the WAL's operations on its files in order: immediately, unless the disk is full. The operation that finds it
- * full waits here with all later ones, so the files only ever go through the states that they would have anyway.
+ * Runs the WAL's operations on its files one at a time, in order. One that finds the disk full or frozen waits here with
+ * all later ones, so the files only ever go through the states that they would have anyway.
  */
 export class WriteQueue {
-  readonly #retry: RetryWhileFull | undefined
-  readonly #waiting: (() => void)[] = []
-  #drained: Promise<void> = Promise.resolve()
+  readonly #retry: RetryWhileFull
+  readonly #onFailure: (error: unknown) => void
+  #unfinished = 0
+  #last: Promise<void> = Promise.resolve()
 
   /** @param retry undefined makes a full disk an error like any other */
-  constructor(retry: RetryWhileFull | undefined) {
-    this.#retry = retry
+  constructor(retry: RetryWhileFull | undefined, onFailure: (error: unknown) => void) {
+    this.#retry = retry ?? (async (operation) => operation())
+    this.#onFailure = onFailure
   }
 
-  get isEmpty(): boolean {
-    return this.#waiting.length === 0
+  /** Resolves when the operations so far are done. After one has failed, no other runs, and this always rejects. */
+  get done(): Promise<void> {
+    return this.#last
   }
 
-  /** Resolves when the queue has been empty. After a rejection it never is again. */
-  get drained(): Promise<void> {
-    return this.#drained
+  /** @param operation must be safe to repeat after it has found the disk full */
+  add(operation: () => Promise<void>): void {
+    this.#last =
+      this.#unfinished++ === 0 ? this.#retry(operation) : this.#last.then(() => this.#retry(operation))
+    this.#last.then(this.#finished, this.#onFailure)
   }
 
-  /** @param operation must be safe to repeat @throws its error, if it runs immediately and cannot be retried */
-  run(operation: () => void): void {
-    if (!this.isEmpty) {
-      this.#waiting.push(operation)
-      return
-    }
-    try {
-      operation()
-    } catch (error) {
-      if (this.#retry === undefined || !isDiskFull(error)) throw error
-      this.#waiting.push(operation)
-      this.#drained = this.#retry(() => this.#drain())
-      this.#drained.catch(() => {
-        // The next sync reports it.
-      })
-    }
-  }
-
-  #drain(): void {
-    while (!this.isEmpty) {
-      this.#waiting[0]!()
-      this.#waiting.shift()
-    }
-  }
+  readonly #finished = (): void => void this.#unfinished--
 }

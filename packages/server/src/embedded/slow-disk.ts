@@ -25,6 +25,11 @@ export class SlowDisk extends SystemDisk {
       if (this.#delayMs > 0) await this.#clock.sleep(this.#delayMs, this.#change.signal)
       await datasync()
     }
+    const write = file.writeAsync.bind(file)
+    file.writeAsync = async (chunks, position, isSynced) => {
+      await write(chunks, position, false)
+      if (isSynced) await file.datasync()
+    }
     return file
   }
 }

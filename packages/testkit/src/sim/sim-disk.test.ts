@@ -12,11 +12,11 @@ const hasCode = (code: string) => (error: unknown) => errorCode(error) === code
 
 /** The contract of every `Disk`. */
 function diskSuite(name: string, open: (context: TestContext) => { disk: Disk; folder: string }): void {
-  void test(`${name}: reads what was written, at any place`, (context) => {
+  void test(`${name}: reads what was written, at any place`, async (context) => {
     const { disk, folder } = open(context)
     const file = disk.open(join(folder, 'file'), 'create')
     file.writeAt(bytes('hello'), 3)
-    file.writeManyAt([bytes('H'), bytes(''), bytes('E')], 3)
+    await file.writeAsync([bytes('H'), bytes(''), bytes('E')], 3, false)
     assert.equal(file.size(), 8)
     const out = new Uint8Array(10)
     assert.equal(file.readAt(out, 2), 6)

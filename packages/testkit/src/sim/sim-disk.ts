@@ -250,6 +250,18 @@ export class SimDisk implements Disk {
     })
   }
 
+  async openAsync(path: string, mode: OpenMode, permissions?: number): Promise<DiskFile> {
+    return this.open(path, mode, permissions)
+  }
+
+  async renameAsync(from: string, to: string): Promise<void> {
+    this.rename(from, to)
+  }
+
+  async unlinkAsync(path: string): Promise<void> {
+    this.unlink(path)
+  }
+
   readFile(path: string): Uint8Array {
     return this.#call('read', path, () => {
       const inode = this.#file(path)
@@ -386,7 +398,7 @@ export class SimDisk implements Disk {
       if (isClosed) throw failure('EBADF', path)
       return inode
     }
-    return {
+    const file: DiskFile = {
       path,
       size: () => whenOpen().size,
       readAt: (out, position) =>
@@ -397,7 +409,11 @@ export class SimDisk implements Disk {
           return count
         }),
       writeAt: (bytes, position) => this.#writeFile(path, whenOpen(), bytes, position),
-      writeManyAt: (pieces, position) => this.#writeFile(path, whenOpen(), Buffer.concat(pieces), position),
+      writeAsync: async (chunks, position, isSynced) => {
+        if (chunks.length > 0) file.writeAt(Buffer.concat(chunks), position)
+        if (isSynced) await file.datasync()
+      },
+      truncateAsync: async (sizeBytes) => file.truncate(sizeBytes),
       truncate: (sizeBytes) => this.#call('truncate', path, () => this.#resize(whenOpen(), sizeBytes)),
       datasync: async () => {
         const { value: state, fault } = this.#callSync('datasync', path, () => captureState(whenOpen()))
@@ -412,6 +428,7 @@ export class SimDisk implements Disk {
         isClosed = true
       },
     }
+    return file
   }
 
   #writeFile(path: string, inode: SimInode, bytes: Uint8Array, position: number): void {

@@ -11,7 +11,7 @@
  */
 import { join } from 'node:path'
 import { DecodeError, fieldChunks, raftpb, snappb } from '@etcd-ts/api'
-import { type Disk, type Scheduler, crc32c } from '@etcd-ts/platform'
+import { type Disk, type Scheduler, crc32c, removeFile } from '@etcd-ts/platform'
 import type { SnapshotPoint } from '../replay.ts'
 import { diskFailure } from '../wal-error.ts'
 
@@ -68,20 +68,19 @@ export class SnapshotStore {
     const content = [snappb.Snapshot.encode({ crc }), ...fieldChunks(SNAPSHOT_FIELD, data)]
     const tmpPath = join(this.#dir, `${TMP_PREFIX}.${name}`)
     try {
-      const file = this.#disk.open(tmpPath, 'replace', PERMISSIONS)
+      const file = await this.#disk.openAsync(tmpPath, 'replace', PERMISSIONS)
       try {
         let at = 0
         for await (const chunk of this.#chunksOf(content)) {
-          file.writeAt(chunk, at)
-          at += chunk.length
           // Limit unsynced data, because the WAL's next sync queues behind it.
-          if (chunk.length === CHUNK_BYTES) await file.datasync()
+          await file.writeAsync([chunk], at, chunk.length === CHUNK_BYTES)
+          at += chunk.length
         }
         await file.datasync()
       } finally {
         file.close()
       }
-      this.#disk.rename(tmpPath, join(this.#dir, name))
+      await this.#disk.renameAsync(tmpPath, join(this.#dir, name))
       await this.#disk.syncDirectory(this.#dir)
     } catch (error) {
       throw diskFailure(`snap: cannot write ${join(this.#dir, name)}`, error)
@@ -156,7 +155,7 @@ export class SnapshotStore {
       const ofKind = names.filter((name) => name.endsWith(suffix) && NUMBERED.test(name))
       for (const name of ofKind.slice(0, Math.max(0, ofKind.length - keep))) {
         if (parseInt(name.slice(0, -suffix.length).slice(-16), 16) >= neededIndex) continue
-        this.#disk.unlink(join(this.#dir, name))
+        await removeFile(this.#disk, join(this.#dir, name))
         purged.push(name)
       }
     }
