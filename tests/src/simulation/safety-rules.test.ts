@@ -80,7 +80,11 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
       ['/wal.js', 'index > this.#durableIndex', 'index > this.#appendedIndex'],
       ['/wal.js', '#encodeState(index)', '#encodeState(Math.min(index, this.#durableIndex))'],
       // The commit index that makes the snapshot valid then needs a sync of its own.
-      ['/wal.js', 'this.#round = undefined', 'await this.#syncOnce(); this.#round = undefined'],
+      [
+        '/wal.js',
+        'this.#round = undefined',
+        'this.#syncStarts(); this.#flush(true); await this.#queue.done; this.#synced(); this.#round = undefined',
+      ],
     ],
     run: [SEARCH, 'snapshots'],
     finds: /commits another entry/,

@@ -1,5 +1,6 @@
 /** The states of the real WAL on a simulated disk, as a graph that is built on demand. */
 import { createHash } from 'node:crypto'
+import { setImmediate } from 'node:timers/promises'
 import { type Entry, EntryType, type HardState, type Snapshot, emptyConfState, newEntry } from '@etcd-ts/raft'
 import { type StoreWrite, type StoredState, emptyState } from '@etcd-ts/raft/simulation'
 import { SimDisk } from '@etcd-ts/testkit'
@@ -96,6 +97,8 @@ async function replay(
     if (operation.snapshot !== undefined) snapshots.push(operation.snapshot)
     wal.append(hardState, operation.entries ?? [], operation.snapshot?.metadata)
   }
+  // Lets the WAL's background writes finish, so that a crash may keep any of them.
+  await setImmediate()
   return { wal, hardState, remains: crashesOf(disk).map((left) => ({ disk: left, snapshots })) }
 }
 
