@@ -2,13 +2,22 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
-import { type ClusterMember, FaultInjector, cleanEnvironment, eventually, ourCtlCommand } from '@etcd-ts/testkit'
+import {
+  type ClusterMember,
+  FaultInjector,
+  cleanEnvironment,
+  eventually,
+  ourCtlCommand,
+} from '@etcd-ts/testkit'
 import { SOON_MS, isOurs, others, startCluster } from '../common/cluster-faults.ts'
 
 void test('a member whose WAL hangs says so, ends its watches, and returns', { skip: !isOurs }, async (t) => {
   const faults = new FaultInjector(t)
   const cluster = await startCluster(t, { env: faults.environment() })
-  const [{ server }, healthy] = others(cluster.members, await cluster.leader()) as [ClusterMember, ClusterMember]
+  const [{ server }, healthy] = others(cluster.members, await cluster.leader()) as [
+    ClusterMember,
+    ClusterMember,
+  ]
   const page = async (path: string, body?: object, { clientUrl } = server) => {
     const response = await fetch(clientUrl + path, body && { method: 'POST', body: JSON.stringify(body) })
     return `${response.status} ${await response.text()}`
@@ -33,7 +42,12 @@ void test('a member whose WAL hangs says so, ends its watches, and returns', { s
   assert.match(await page('/v3/kv/range', { key, serializable: true }), /^200/)
   assert.match(await page('/v3/lease/keepalive', { ID: 7 }), /"TTL":"600"/)
   assert.match(await page('/v3/maintenance/status', {}), cause)
-  const [command, ...args] = [...ourCtlCommand(), `--endpoints=${server.endpoint}`, '--command-timeout=30s', 'doctor']
+  const [command, ...args] = [
+    ...ourCtlCommand(),
+    `--endpoints=${server.endpoint}`,
+    '--command-timeout=30s',
+    'doctor',
+  ]
   const report = await new Promise<string>((resolve) =>
     execFile(command, args, { env: cleanEnvironment() }, (_, stdout) => resolve(stdout)),
   )

@@ -1,4 +1,5 @@
 import { ApiError, hexId, statusTable } from '@etcd-ts/api'
+import type { Member } from '@etcd-ts/data-dir'
 import { GrpcError } from '@etcd-ts/grpc'
 import type { LeaseClock } from '../lease/lease-clock.ts'
 import type { Logger } from '../log/index.ts'
@@ -100,7 +101,13 @@ export class Progress {
     return {
       isServing: readiness.isReady && !this.isAside && !isWaiting,
       slowestWorkMs: Math.round(this.#waits.slowestWorkMs),
+      connected: this.#connected().length,
     }
+  }
+
+  #connected(): Member[] {
+    const { memberId, cluster, transport } = this.#parts
+    return cluster.voters().filter(({ id }) => id !== memberId && transport.activeSinceMs(id) !== undefined)
   }
 
   /** Calls `listener` when `isAside` has changed, or `problem` has come or gone. @returns a function that unsubscribes */
@@ -167,13 +174,11 @@ export class Progress {
   }
 
   async #survey(stall: Stall | undefined): Promise<void> {
-    const { memberId, cluster, loop, transport, diskGuard, tasks, clock, stallMs } = this.#parts
+    const { memberId, cluster, loop, diskGuard, tasks, clock, stallMs } = this.#parts
     const voters = cluster.voters()
-    const others = voters.filter(({ id }) => id !== memberId)
-    const connected = others.filter(({ id }) => transport.activeSinceMs(id) !== undefined)
     const askedMs = clock.monotonicMs()
     this.#nextSurveyMs = Infinity
-    const peers = await peersSpace(this.#parts, connected, stallMs)
+    const peers = await peersSpace(this.#parts, this.#connected(), stallMs)
     const isUrgent = stall !== undefined && !this.isAside && stall.ms < UNREADY * stallMs
     this.#nextSurveyMs = askedMs + (isUrgent ? stallMs / 4 : stallMs)
     if (tasks.isStopped) return
@@ -181,13 +186,14 @@ export class Progress {
       const substitutes = substitutesIn({
         stall,
         stallMs,
+        isLeader: loop.isLeader,
         hasHeartbeats: loop.isLeader ? loop.probe.isAnsweredSince(askedMs - stallMs / 2) : loop.hearsLeader,
         slowestCommitMs: this.#waits.slowestCommitMs,
         quorum: Math.floor(voters.length / 2) + 1,
-        otherVoters: others.length,
+        otherVoters: voters.filter(({ id }) => id !== memberId).length,
         peers,
       })
-      this.#decide(stall, peers, stall.stage === 'commit' && !loop.isLeader ? [] : substitutes)
+      this.#decide(stall, peers, substitutes)
     }
     // A leader has to append what the others forward, and would stall once its reserve is used up.
     if (diskGuard.problem !== undefined) this.#handOver(peers.filter(canLead), undefined)

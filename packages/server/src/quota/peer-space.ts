@@ -31,6 +31,8 @@ export interface PeerProgress {
   readonly isServing: boolean
   /** @see Waits.slowestWorkMs */
   readonly slowestWorkMs: number
+  /** The number of other voters to which it is connected. */
+  readonly connected: number
 }
 
 export interface PeerSpace {
@@ -92,7 +94,11 @@ async function spaceOf(
 
 function progressOf(json: Parameters<typeof jsonFields>[0] | undefined): PeerProgress | undefined {
   if (json === undefined) return undefined
-  const { isServing, slowestWorkMs } = jsonFields(json)
-  if (!(slowestWorkMs instanceof JsonNumber)) return undefined
-  return { isServing: isServing === true, slowestWorkMs: Number(slowestWorkMs.text) }
+  const { isServing, slowestWorkMs, connected } = jsonFields(json)
+  if (!(slowestWorkMs instanceof JsonNumber && connected instanceof JsonNumber)) return undefined
+  return {
+    isServing: isServing === true,
+    slowestWorkMs: Number(slowestWorkMs.text),
+    connected: Number(connected.text),
+  }
 }

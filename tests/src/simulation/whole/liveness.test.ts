@@ -11,3 +11,7 @@ void test('a healed quorum serves, and every other member serves or is not ready
     )
   t.diagnostic(`the longest recovery took ${longestMs} ms`)
 })
+
+void test('a stalled leader yields to a voter that reaches the member that it does not', async () => {
+  await new LivenessSimulation(368).survive()
+})
