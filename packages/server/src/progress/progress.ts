@@ -22,6 +22,10 @@ const RETURN = 2
 const WRITE_TIMEOUT = 2.5
 /** After stepping down, the others have this long to elect a leader first. */
 const RELUCTANCE = 3
+/** After a partition, all connections are back within this time. */
+const RECONNECT = 2
+/** The time for getting a snapshot, before the member steps aside. */
+const CATCH_UP = 10
 /** The pause between transfers for a nearly full disk, in space checks. A leader accepts no proposals during a transfer. */
 const FULL_PAUSE_CHECKS = 10
 
@@ -200,13 +204,21 @@ export class Progress {
   }
 
   #decide(stall: Stall, peers: readonly PeerSpace[], substitutes: readonly PeerSpace[]): void {
-    // At the end of a partition, peers respond just before the leader does.
-    const isCertain = stall.stage !== 'leader' || this.#hadSubstitutes
+    const mayBeOver = this.#mayBeOver(stall, substitutes)
     this.#hadSubstitutes = substitutes.length > 0
-    if (substitutes.length > 0 && isCertain) {
+    if (substitutes.length > 0 && !mayBeOver) {
       if (!this.isAside) this.#set(stall, true)
       this.#handOver(substitutes, stall.stage)
     } else if (this.isAside && isAmongTheLast(peers)) this.#set(stall, false)
+  }
+
+  /** At the end of a partition, other peers respond before the leader does, and then the member has to catch up. */
+  #mayBeOver({ stage, ms }: Stall, substitutes: readonly PeerSpace[]): boolean {
+    const { transport, clock, stallMs } = this.#parts
+    const isRecent = (atMs = Infinity): boolean => clock.monotonicMs() - atMs < RECONNECT * stallMs
+    if (stage === 'entries') return ms < CATCH_UP * stallMs && isRecent(this.#waits.interruptedMs + ms)
+    if (stage !== 'leader') return false
+    return !this.#hadSubstitutes || substitutes.every(({ id }) => isRecent(transport.activeSinceMs(id)))
   }
 
   /** @param stage undefined if the disk is nearly full */

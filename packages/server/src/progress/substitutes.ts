@@ -4,7 +4,7 @@ import type { Stage, Stall } from './waits.ts'
 
 /** A peer whose own work is less than this many times faster has the same problem, such as a slow disk or heavy load. */
 const FASTER = 4
-/** A leader waits this many stall timeouts before it relies on members of etcd, or on those that it cannot reach. */
+/** etcd does not say whether it is to blame for a stalled commit, so its leader waits this many stall timeouts. */
 const UNEXPLAINED_TIMEOUTS = 5
 
 export interface Situation {
@@ -39,8 +39,7 @@ export function substitutesIn(situation: Situation): PeerSpace[] {
 }
 
 /** The voters that could form a quorum with members that the stalled leader does not reach. */
-function betterConnected({ stall, stallMs, peers, quorum }: Situation): PeerSpace[] {
-  if (stall.ms < UNEXPLAINED_TIMEOUTS * stallMs) return []
+function betterConnected({ stall, peers, quorum }: Situation): PeerSpace[] {
   const fast = peers.filter((peer) => FASTER * (progressOf(peer)?.slowestWorkMs ?? Infinity) <= stall.ms)
   return fast.filter((peer) => fast.length + progressOf(peer)!.connected - peers.length >= quorum)
 }

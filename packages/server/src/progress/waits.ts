@@ -31,6 +31,8 @@ export interface WaitsParts {
 
 /** Time is counted in samples, so that a pause of the process is not blamed on a stage. */
 export class Waits {
+  /** When the member was last paused, without a leader, or busy with a snapshot. */
+  interruptedMs = -Infinity
   readonly #parts: WaitsParts
   readonly #stages: Record<Stage, Wait>
   readonly #applying: Wait
@@ -55,7 +57,7 @@ export class Waits {
 
   /** Call it once per heartbeat interval. */
   sample(): void {
-    const { loop, backend, walWrites, metrics, clock } = this.#parts
+    const { loop, backend, walWrites, metrics, clock, stallMs } = this.#parts
     const { wal, database, leader, entries, commit } = this.#stages
     const { appliedIndex, lastIndex, isApplying, probe } = loop
     const { largeReads } = metrics.network
@@ -78,6 +80,9 @@ export class Waits {
     const isReceiving = largeReads !== this.#largeReads
     if (isReceiving) this.#receiving.sample(true, lastIndex)
     const nowMs = clock.monotonicMs()
+    const hasSnapshot =
+      loop.isInstalling || metrics.network.peers().some((peer) => peer.snapshotsReceived.inflight > 0)
+    if (hasSnapshot || !loop.hearsLeader || 2 * this.#pausedMs() > stallMs) this.interruptedMs = nowMs
     const workMs = Math.max(
       wal.ms,
       this.#applying.ms,
