@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
-import { Etcd } from '@etcd-ts/client'
+import { Etcd, type EtcdError } from '@etcd-ts/client'
+import { Code } from '@etcd-ts/grpc'
 import { ClusterProcess, eventually, realServer, ServerProcess, skipWithout } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
@@ -34,12 +35,22 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     const cluster = await ClusterProcess.start(t, { program, flags, links: true })
     // Shorter than a member waits for a leader.
     const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs: 8_000 })
-    await etcd.put('a', '1')
+    for (let i = 0; i < 6; i++) await etcd.put('a', '1')
     const [lonely] = await cluster.followers()
     cluster.isolate(lonely!)
-    await eventually('the member to know that it has no leader', 120_000, async () => {
-      return (await lonely!.status()).leader === 0n || undefined
-    })
+    // One call of each kind goes to each member, before any of them has noticed the cut.
+    const keys = ['x', 'y', 'z']
+    const [writes] = await Promise.all([
+      Promise.allSettled(keys.map((key) => etcd.put(key, '1'))),
+      ...keys.map((key) => etcd.get(key)),
+      ...keys.map((key) => etcd.lock(`lock-${key}`, { timeoutMs: 8_000 })),
+    ])
+    for (const [index, write] of writes.entries()) {
+      if (write.status === 'fulfilled') continue
+      const { code, outcome } = write.reason as EtcdError
+      assert.deepEqual([code, outcome], [Code.Unavailable, 'unknown'])
+      assert.equal((await etcd.get(keys[index]!)).value, undefined, 'the write is not repeated')
+    }
     for (let i = 0; i < 9; i++) {
       await etcd.put('a', String(i))
       assert.equal((await etcd.get('a')).value, String(i))

@@ -2,7 +2,7 @@
  * Sends the requests of all services: attaches the auth token, retries where that is safe, and converts gRPC statuses
  * to errors.
  */
-import { ApiError, type Codec } from '@etcd-ts/api'
+import { ApiError, type Codec, statusTable } from '@etcd-ts/api'
 import {
   Code,
   GrpcError,
@@ -240,7 +240,7 @@ export class Caller {
    * where to resume, and whether to renew the token (`authRetry`).
    *
    * @param handlers may be called before this resolves, if the connection closes immediately
-   * @param options `movable`: the owner resumes a broken stream, so it may be ended when its member falls silent
+   * @param options `movable`: the owner handles a broken stream, so it may be ended when its member makes no progress
    * @throws ApiError or RpcError if `signal` aborts or the client is closed before the stream is open
    */
   async stream<Init, Response>(
@@ -344,7 +344,13 @@ interface Call {
 }
 
 function mayFailOver(error: GrpcError, idempotence: Idempotence): boolean {
-  return error.code === Code.Unavailable && (idempotence === 'repeatable' || error.unprocessed)
+  if (error.code !== Code.Unavailable) return false
+  // A member that has stepped aside rejects a request before it begins it.
+  return (
+    idempotence === 'repeatable' ||
+    error.unprocessed ||
+    error.message.startsWith(statusTable.steppedAside.text)
+  )
 }
 
 /** A learner rejects the request without executing it, so another member may be tried. */

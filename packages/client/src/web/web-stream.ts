@@ -1,5 +1,13 @@
-import { Code, GrpcError, type StreamListener, type TransportStream } from '@etcd-ts/grpc/call'
+import {
+  type CallOptions,
+  Code,
+  GrpcError,
+  type StreamListener,
+  type TransportStream,
+} from '@etcd-ts/grpc/call'
+import type { CheckedCall } from '../core/sockets/health.ts'
 import { errorIn, type GatewayMethod } from './gateway-method.ts'
+import type { WebConnection } from './web-connection.ts'
 
 /** The close code of a stream that has completed (RFC 6455 section 7.4.1). */
 const NORMAL_CLOSURE = 1000
@@ -8,16 +16,17 @@ const WAITING_LENGTH_MAX = 32 * 1024 * 1024
 
 export interface WebStreamOptions {
   readonly method: GatewayMethod
-  /** The member's `host:port`. */
-  readonly authority: string
+  readonly connection: WebConnection
+  readonly call: CallOptions
   /** Any of these cancels the stream. */
   readonly signals: readonly (AbortSignal | undefined)[]
-  /** Called if the connection closes abnormally. */
+  /** Called if the connection closes abnormally, or the member is unable to serve the stream. */
   readonly onLost: () => void
 }
 
 /** A gRPC stream over an open WebSocket. Each message is one request or response in JSON. */
-export class WebStream implements TransportStream {
+export class WebStream implements TransportStream, CheckedCall {
+  awaitsResponse = false
   readonly #socket: WebSocket
   readonly #listener: StreamListener
   readonly #options: WebStreamOptions
@@ -33,12 +42,22 @@ export class WebStream implements TransportStream {
     this.#socket = socket
     this.#listener = listener
     this.#options = options
+    options.connection.streams.add(this)
     socket.addEventListener('message', ({ data }) => this.#onText(String(data)))
     socket.addEventListener('close', ({ code }) => this.#onClose(code))
     for (const signal of options.signals) signal?.addEventListener('abort', this.#onAbort)
   }
 
+  get options(): CallOptions {
+    return this.#options.call
+  }
+
+  giveUp(): void {
+    this.#close(this.#lost('makes no progress'))
+  }
+
   write(message: Uint8Array): boolean {
+    this.awaitsResponse = true
     this.#socket.send(this.#options.method.requestText(message))
     return true
   }
@@ -61,6 +80,8 @@ export class WebStream implements TransportStream {
 
   #onText(text: string): void {
     if (this.#end !== undefined) return
+    this.awaitsResponse = false
+    this.#options.connection.bytesRead++
     this.#waiting.push(text)
     this.#waitingLength += text.length
     this.#deliver()
@@ -80,12 +101,13 @@ export class WebStream implements TransportStream {
   }
 
   #lost(what: string): GrpcError {
-    const { authority } = this.#options
+    const { authority } = this.#options.connection
     return new GrpcError(Code.Unavailable, `the connection to ${authority} ${what}`, { authority })
   }
 
   #close(error: GrpcError | undefined): void {
     this.#end ??= { error }
+    this.#options.connection.streams.delete(this)
     this.#socket.close()
     this.#deliver()
   }
@@ -104,9 +126,11 @@ export class WebStream implements TransportStream {
 
   #take(text: string): void {
     this.#waitingLength -= text.length
-    const { method, authority } = this.#options
+    const { method, connection } = this.#options
     const response = method.resultIn(text)
-    if (response === undefined) this.#close(errorIn(text, authority))
-    else this.#listener.onMessage(response)
+    if (response !== undefined) return this.#listener.onMessage(response)
+    const error = errorIn(text, connection.authority)
+    this.#close(error)
+    if (error.code === Code.Unavailable) this.#options.onLost()
   }
 }

@@ -1,13 +1,14 @@
 /**
  * The browser transport. It uses the JSON gateway: `fetch` for unary calls and one WebSocket per stream. Requests
- * stay with one member until it fails to respond, then fail over to the next.
+ * stay with one member until it fails or the health checks leave it, then fail over to the next.
  */
-import { errorReason } from '@etcd-ts/api'
+import { errorReason, etcdserverpb } from '@etcd-ts/api'
 import {
   type CallOptions,
   Code,
   GrpcError,
   type Metadata,
+  MetadataList,
   type StreamListener,
   type Transport,
   type TransportStream,
@@ -15,13 +16,21 @@ import {
 import { type Clock, TIMER_MS_MAX } from '../core/clock.ts'
 import { withAnySignal } from '../core/async.ts'
 import type { EndpointProblem, UnavailableEndpoint } from '../core/sockets/endpoint-problem.ts'
+import { HealthChecks } from '../core/sockets/health-checks.ts'
+import { type CheckedCall, Health, type Report, reportOf } from '../core/sockets/health.ts'
 import { errorIn, GatewayMethod } from './gateway-method.ts'
+import { WebConnection } from './web-connection.ts'
 import { WebStream } from './web-stream.ts'
 
 export interface WebTransportOptions {
   readonly clock: Clock
   /** Called with the new endpoint after a failover. */
   readonly onEndpoint?: ((endpoint: string) => void) | undefined
+}
+
+interface Member {
+  readonly connection: WebConnection
+  readonly health: Health
 }
 
 const OPEN_TIMEOUT_MS = 5_000
@@ -40,6 +49,10 @@ export class WebTransport implements Transport {
   readonly #closing = new AbortController()
   /** Why the latest request to an endpoint failed, if the endpoint was the cause. */
   readonly #problems = new Map<string, EndpointProblem>()
+  readonly #healthChecks: HealthChecks
+  #members = new Map<string, Member>()
+  /** That of the latest call, for the checks. */
+  #token: string | undefined
   #endpoint = ''
   /** Aborted on failover to close the streams to the previous member, because a browser does not detect a dead host. */
   #leaving = new AbortController()
@@ -47,6 +60,13 @@ export class WebTransport implements Transport {
   /** @throws the same errors as `setEndpoints` */
   constructor(endpoints: readonly string[], options: WebTransportOptions) {
     this.#options = options
+    this.#healthChecks = new HealthChecks({
+      clock: options.clock,
+      members: () => Array.from(this.#members.values(), ({ health }) => health),
+      onLeave: (health) => {
+        if (health === this.#members.get(this.#endpoint)!.health) this.#leave(this.#endpoint)
+      },
+    })
     this.setEndpoints(endpoints)
   }
 
@@ -76,6 +96,7 @@ export class WebTransport implements Transport {
     if (bad !== undefined)
       throw new TypeError(`${JSON.stringify(bad)} is not a valid member URL; example: https://10.0.0.1:2379`)
     this.#endpoints.splice(0, Infinity, ...endpoints)
+    this.#members = new Map(endpoints.map((each) => [each, this.#members.get(each) ?? this.#newMember(each)]))
     for (const known of this.#problems.keys()) if (!endpoints.includes(known)) this.#problems.delete(known)
     if (!endpoints.includes(this.#endpoint)) this.#endpoint = first
   }
@@ -87,14 +108,31 @@ export class WebTransport implements Transport {
     const late = new AbortController()
     const timer =
       deadlineMs > TIMER_MS_MAX ? undefined : this.#options.clock.setTimer(deadlineMs, () => late.abort())
+    const connection = this.#use(options)
+    const givenUp = new AbortController()
+    const call: CheckedCall = {
+      options,
+      awaitsResponse: true,
+      giveUp: ({ code, message }) =>
+        givenUp.abort(
+          new GrpcError(code, message, {
+            authority: connection.authority,
+            unprocessed: options.movable === true,
+          }),
+        ),
+    }
+    connection.fetches.add(call)
     try {
-      const response = await withAnySignal([signal, late.signal, this.#closing.signal], (signal) =>
-        post(endpoint, method, method.requestText(request), metadata, signal),
+      const response = await withAnySignal(
+        [signal, late.signal, givenUp.signal, this.#closing.signal],
+        (signal) => post(endpoint, method, method.requestText(request), metadata, signal),
       )
+      connection.bytesRead++
       this.#problems.delete(endpoint)
       return response
     } catch (error) {
       this.#throwIfEnded(signal)
+      givenUp.signal.throwIfAborted()
       if (!late.signal.aborted && error instanceof GrpcError) this.#record(endpoint, error)
       const authority = authorityOf(endpoint)
       const failure = late.signal.aborted
@@ -105,6 +143,7 @@ export class WebTransport implements Transport {
       throw failure
     } finally {
       timer?.cancel()
+      connection.fetches.delete(call)
     }
   }
 
@@ -118,11 +157,15 @@ export class WebTransport implements Transport {
       // Browsers cannot set headers on a WebSocket, so the gateway accepts the token as a subprotocol.
       const socket = new WebSocket(url, token === undefined ? [] : ['Bearer', token])
       const signals = [signal, this.#closing.signal, this.#leaving.signal]
-      const isOpen = await withAnySignal(signals, (signal) => opens(socket, signal, this.#options.clock))
-      this.#throwIfEnded(signal)
+      const connection = this.#use(options)
       const onLost = (): void => this.#leave(endpoint)
+      const call = { options, awaitsResponse: true, giveUp: onLost }
+      connection.streams.add(call)
+      const isOpen = await withAnySignal(signals, (signal) => opens(socket, signal, this.#options.clock))
+      connection.streams.delete(call)
+      this.#throwIfEnded(signal)
       if (isOpen)
-        return new WebStream(socket, listener, { method, authority: authorityOf(endpoint), signals, onLost })
+        return new WebStream(socket, listener, { method, connection, call: options, signals, onLost })
       onLost()
     }
     const authority = authorityOf(this.#endpoint)
@@ -135,6 +178,32 @@ export class WebTransport implements Transport {
   /** Cancels all calls and streams. */
   close(): void {
     this.#closing.abort()
+    this.#healthChecks.stop()
+  }
+
+  #newMember(endpoint: string): Member {
+    const connection = new WebConnection(authorityOf(endpoint))
+    return { connection, health: new Health(connection, () => this.#check(endpoint)) }
+  }
+
+  /** Returns the current member's connection for a new call. */
+  #use({ metadata }: CallOptions): WebConnection {
+    this.#token = metadata?.get('token') ?? this.#token
+    if (this.#members.size > 1 && !this.#closing.signal.aborted) this.#healthChecks.start()
+    return this.#members.get(this.#endpoint)!.connection
+  }
+
+  /** The gateway has no gRPC health check, and `/health` waits for the cluster. A member lists the members from memory. */
+  async #check(endpoint: string): Promise<Report | undefined> {
+    const method = GatewayMethod.at(etcdserverpb.ClusterService.MemberList.path)
+    const token = this.#token
+    const metadata = MetadataList.from({ hasleader: 'true', ...(token !== undefined && { token }) })
+    try {
+      await withAnySignal([this.#closing.signal], (signal) => post(endpoint, method, '{}', metadata, signal))
+      return 'serving'
+    } catch (error) {
+      return error instanceof GrpcError && error.cause === undefined ? reportOf(error) : undefined
+    }
   }
 
   #record(endpoint: string, { message, cause }: GrpcError): void {
@@ -150,11 +219,13 @@ export class WebTransport implements Transport {
       throw new GrpcError(Code.Cancelled, 'grpc: the client connection is closing', { unprocessed: true })
   }
 
-  /** Fails over from `endpoint` to the next one, unless a concurrent call already has. */
+  /** Fails over from `endpoint` to the next of the healthiest, unless a concurrent call already has. */
   #leave(endpoint: string): void {
     if (endpoint !== this.#endpoint || this.#endpoints.length < 2) return
-    const next = (this.#endpoints.indexOf(endpoint) + 1) % this.#endpoints.length
-    this.#endpoint = this.#endpoints[next]!
+    const at = this.#endpoints.indexOf(endpoint)
+    const others = [...this.#endpoints.slice(at + 1), ...this.#endpoints.slice(0, at)]
+    const penaltyOf = (other: string): number => this.#members.get(other)!.health.penalty
+    this.#endpoint = others.reduce((best, other) => (penaltyOf(other) < penaltyOf(best) ? other : best))
     this.#leaving.abort()
     this.#leaving = new AbortController()
     this.#options.onEndpoint?.(this.#endpoint)

@@ -12,6 +12,8 @@ import { catchUp } from './progress.ts'
 
 /** The longest delay before a retry, after all members have failed. */
 const RETRY_MS_MAX = 60_000
+/** A member whose disk hangs responds to pings, but sends no snapshot. The limit for a chunk, in command timeouts. */
+const CHUNK_TIMEOUTS = 12
 
 /** Saves snapshots when they are due, and removes expired ones. After a failure it tries the next member. */
 export async function saveSnapshots(keeping: Keeping): Promise<void> {
@@ -40,6 +42,30 @@ export async function saveSnapshots(keeping: Keeping): Promise<void> {
   }
 }
 
+/** Gives up on a transfer that makes no progress, if there is another member to try. */
+async function* snapshotOf(
+  { client, timeoutMs, signal }: Keeping,
+  endpoint: string,
+): AsyncGenerator<Uint8Array> {
+  const stalled = new AbortController()
+  const limitMs = Math.min(client.endpoints.length > 1 ? CHUNK_TIMEOUTS * timeoutMs : Infinity, TIMER_MS_MAX)
+  const startTimer = () => systemClock.setTimer(limitMs, () => stalled.abort())
+  let timer = startTimer()
+  try {
+    for await (const chunk of client.maintenance.snapshot(endpoint, {
+      signal: AbortSignal.any([signal, stalled.signal]),
+    })) {
+      timer.cancel()
+      yield chunk
+      timer = startTimer()
+    }
+  } catch (error) {
+    throw stalled.signal.aborted ? new ApiError('contextDeadlineExceeded') : error
+  } finally {
+    timer.cancel()
+  }
+}
+
 /** @returns its path */
 async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string> {
   const { client, backups, writer, timeoutMs, signal } = keeping
@@ -53,7 +79,7 @@ async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string>
   try {
     systemDisk.makeDirectory(store.drafts)
     const draft = join(store.drafts, 'snapshot.db')
-    const chunks = client.maintenance.snapshot(endpoint, { signal })
+    const chunks = snapshotOf(keeping, endpoint)
     await writeFileFrom(systemDisk, draft, withCheckedDigest(chunks))
     const member = await hashOfMember(keeping, endpoint, 0)
     const { name } = await writer.add(draft, member, await catchUp(keeping))

@@ -1,4 +1,4 @@
-import { Election, Session as LeaseSession, observeLeaders, type Client } from '@etcd-ts/client'
+import { Election, observeLeaders, type Client } from '@etcd-ts/client'
 import { ApiError, bytesOf } from '@etcd-ts/api'
 import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
@@ -6,6 +6,7 @@ import { firstAborted, interruption, unlessInterrupted } from '../process/interr
 import type { Io } from '../process/io.ts'
 import { display } from '../output/display.ts'
 import { openSession, type Session } from '../connection/session.ts'
+import { contend, revokeAfter } from './contend.ts'
 import { rangeViews } from './lock.ts'
 
 export const elect: Command = {
@@ -61,12 +62,14 @@ async function campaign(
   proposal: Uint8Array,
   { client, name, session, io, interrupted }: Parts,
 ): Promise<void> {
-  const candidate = await LeaseSession.open(client, { signal: interrupted })
-  const election = new Election(candidate, name)
-  await election.campaign(proposal, { signal: interrupted })
+  const { candidate, election } = await contend(client, { signal: interrupted }, async (candidate) => {
+    const election = new Election(candidate, name)
+    await election.campaign(proposal, { signal: interrupted })
+    return { candidate, election }
+  })
   display(io, session.format, rangeViews(await client.kv.range({ key: election.key }), session))
   if ((await firstAborted([interrupted, candidate.lost])) === candidate.lost) {
     throw new ExitError(ExitCode.Error, 'elect: session expired')
   }
-  await election.resign()
+  await election.resign().catch((error: unknown) => revokeAfter(error, candidate))
 }

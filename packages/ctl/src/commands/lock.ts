@@ -1,4 +1,4 @@
-import { Mutex, Session as LeaseSession } from '@etcd-ts/client'
+import { Mutex } from '@etcd-ts/client'
 import { bytesOf, etcdserverpb, textOf } from '@etcd-ts/api'
 import { runProgram } from '../process/run-program.ts'
 import type { Command, Invocation } from '../cli/command.ts'
@@ -9,6 +9,7 @@ import { pairLines } from '../output/pairs.ts'
 import { openSession, type Session } from '../connection/session.ts'
 import { rangeFields } from './get.ts'
 import { type HeldLock, runGuarded } from './lock-guard.ts'
+import { contend, revokeAfter } from './contend.ts'
 
 const { RangeResponse } = etcdserverpb
 
@@ -57,16 +58,14 @@ async function run(invocation: Invocation): Promise<void> {
   }
   const interrupted = interruption()
   const session = await unlessInterrupted(openSession(invocation), interrupted)
-  // The TTL allows for two renewals that time out, and a paused leader could take both: one of them through a follower.
-  const healthChecks = program.length > 0 && !flags.bool('keep-running')
-  const client = await unlessInterrupted(session.connect(undefined, { healthChecks }), interrupted)
+  const client = await unlessInterrupted(session.connect(), interrupted)
   const ttlSeconds = flags.integer('ttl')
-  const holder = await LeaseSession.open(client, {
-    signal: interrupted,
-    ...(ttlSeconds > 0n && { ttlSeconds }),
+  const options = { signal: interrupted, ...(ttlSeconds > 0n && { ttlSeconds }) }
+  const { holder, mutex } = await contend(client, options, async (holder) => {
+    const mutex = new Mutex(holder, bytesOf(name))
+    await mutex.lock({ signal: interrupted })
+    return { holder, mutex }
   })
-  const mutex = new Mutex(holder, bytesOf(name))
-  await mutex.lock({ signal: interrupted })
   if (program.length > 0) {
     await runHolding({ holder, mutex, interrupted }, program, invocation)
     return
@@ -77,7 +76,7 @@ async function run(invocation: Invocation): Promise<void> {
   if ((await firstAborted([interrupted, holder.lost])) === holder.lost) {
     throw new ExitError(ExitCode.Error, 'session expired')
   }
-  await mutex.unlock()
+  await mutex.unlock().catch((error: unknown) => revokeAfter(error, holder))
 }
 
 export function rangeViews(response: etcdserverpb.RangeResponse, { hex, style }: Session): Views {
@@ -94,7 +93,7 @@ async function runHolding(
   program: readonly string[],
   { flags, io }: Invocation,
 ): Promise<void> {
-  const { mutex } = held
+  const { holder, mutex } = held
   const variables = {
     ETCD_LOCK_KEY: textOf(mutex.key),
     ETCD_LOCK_REV: String(mutex.header?.revision ?? 0),
@@ -104,8 +103,11 @@ async function runHolding(
     : await runGuarded(held, `ETCD_LOCK_KEY=${variables.ETCD_LOCK_KEY}`, (onStarted) =>
         runProgram(program, variables, io, onStarted),
       )
-  await mutex.unlock().catch((error: unknown) => {
-    if (failure === undefined) throw error // otherwise the command's failure takes precedence
-  })
+  await mutex
+    .unlock()
+    .catch((error: unknown) => revokeAfter(error, holder))
+    .catch((error: unknown) => {
+      if (failure === undefined) throw error // otherwise the command's failure takes precedence
+    })
   if (failure !== undefined) throw new ExitError(failure.exitCode, failure.text)
 }

@@ -29,8 +29,6 @@ export interface ConnectOptions {
   readonly warns?: boolean
   /** Leaves logging in to the first request, for a command that goes on if that fails. Default: false */
   readonly defersLogin?: boolean
-  /** As in `ClientOptions`. Default: false */
-  readonly healthChecks?: boolean
 }
 
 export interface Access {
@@ -44,6 +42,9 @@ export interface SessionOptions extends EnvironmentOptions {
   /** Replaces the password prompt, for a command whose standard input or output carries data. */
   readonly readPassword?: (prompt: string) => Promise<string>
 }
+
+/** Hints and failed attempts already say why a command waits. */
+const NO_LOGGER = { info: () => undefined, warn: () => undefined }
 
 /** Reads the global flags and their environment variables. @throws ExitError if they are invalid */
 export async function openSession(invocation: Invocation, options?: SessionOptions): Promise<Session> {
@@ -79,14 +80,15 @@ export async function openSession(invocation: Invocation, options?: SessionOptio
     tls,
     async connect(
       chosen = endpoints,
-      { access = { tls, credentials }, warns = true, defersLogin = false, healthChecks = false } = {},
+      { access = { tls, credentials }, warns = true, defersLogin = false } = {},
     ) {
       const { Client } = await import('@etcd-ts/client')
       const { openTunnel } = await import('./tunnel.ts')
       try {
         return await Client[defersLogin ? 'create' : 'connect']({
           ...base,
-          healthChecks,
+          healthChecks: chosen.length > 1,
+          logger: NO_LOGGER,
           openTunnel,
           ...hints?.follow(access.tls, access.prefix ?? '', warns),
           ...(warns && (debug || hints === undefined) && { onRetry: logAttempt }),

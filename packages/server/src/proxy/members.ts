@@ -37,6 +37,7 @@ export class Members {
       tls: this.tls,
       clock: systemClock,
       timeoutMs: DIAL_TIMEOUT_MS,
+      healthChecks: true,
       onLog: (text: string) => logger.debug('dialed a member', { result: text }),
       grpc: {
         ...keepaliveOf(flags),

@@ -1,11 +1,13 @@
 import { errorReason } from '@etcd-ts/api'
 import { Code, GrpcClient, GrpcError, type GrpcClientOptions } from '@etcd-ts/grpc'
 import { type Clock, defaultRandom, type Timer, factorBetween } from '../clock.ts'
-import { Log } from '../log.ts'
+import type { Log } from '../log.ts'
 import { dial, type DialOptions } from './dial.ts'
 import type { EndpointProblem, UnavailableEndpoint } from './endpoint-problem.ts'
 import { authorityOf, parseEndpoint, type Endpoint } from './endpoint.ts'
-import { Health, HealthChecks } from './health-checks.ts'
+import { checkHealth } from './grpc-health.ts'
+import { HealthChecks } from './health-checks.ts'
+import { Health } from './health.ts'
 import { probeEndpoint, type ProbeOptions } from './probe.ts'
 import { unavailableText } from './unavailable-text.ts'
 
@@ -27,13 +29,15 @@ export interface BalancerOptions extends DialOptions {
   readonly onConnection?: (event: ConnectionEvent) => void
   /** A failed connection attempt fails the waiting calls with Unavailable, and the next call dials again. Default: false. */
   readonly failFast?: boolean
-  /** Leaves silent members, probes endpoints that cannot be connected to, and warns of endless waits. Default: false. */
+  /** Leaves members that make no progress, probes endpoints that cannot be connected to, and warns of endless waits. Default: false. */
   readonly healthChecks?: boolean
 }
 
 const BACKOFF_FIRST_MS = 100
 const BACKOFF_MAX_MS = 3_000
 const BACKOFF_FACTOR = 1.6
+/** An endpoint that its user avoids comes after those that do not serve, and before silent ones. See `Health.penalty`. */
+const AVOIDED_PENALTY = 2.5
 const PROBE_TIMEOUT_MS = 2_000
 /** How long a call without a timeout waits for a connection before that is logged. */
 const WARNING_MS = 10_000
@@ -73,7 +77,7 @@ export class Balancer {
   #links: readonly Link[] = []
   readonly #newLink: (text: string) => Link
   readonly #onLog: (text: string) => void
-  readonly #log: Log
+  readonly #log: Log | undefined
   readonly #onReconnected: BalancerOptions['onReconnected']
   readonly #onConnection: BalancerOptions['onConnection']
   readonly #clock: Clock
@@ -94,7 +98,7 @@ export class Balancer {
     endpoints: readonly string[],
     {
       grpc,
-      log = new Log(),
+      log,
       onLog,
       onConnection,
       onReconnected,
@@ -125,7 +129,7 @@ export class Balancer {
       return {
         endpoint,
         client,
-        health: new Health(client),
+        health: new Health(client, () => checkHealth(client)),
         dialing: false,
         wasConnected: false,
         failure: undefined,
@@ -152,7 +156,9 @@ export class Balancer {
   avoid(client: GrpcClient, durationMs: number): boolean {
     const link = this.#links.find((each) => each.client === client)
     if (link !== undefined) link.avoidedUntilMs = this.#clock.monotonicMs() + durationMs
-    return this.#links.some((each) => each.failure === undefined && !this.#isAvoided(each))
+    return this.#links.some(
+      (each) => each.failure === undefined && !each.health.isSilent && !this.#isAvoided(each),
+    )
   }
 
   get clients(): GrpcClient[] {
@@ -223,7 +229,7 @@ export class Balancer {
       const unavailable = this.unavailableEndpoints()
       if (this.#hasWarned || unavailable.length === 0) return
       this.#hasWarned = true
-      this.#log.warn(`still waiting for an endpoint: ${unavailableText(unavailable)}`)
+      this.#log?.warn(`still waiting for an endpoint: ${unavailableText(unavailable)}`)
     })
   }
 
@@ -240,18 +246,20 @@ export class Balancer {
     }
   }
 
-  #isAvoided({ health, avoidedUntilMs }: Link): boolean {
-    return health.isSilent || (avoidedUntilMs !== undefined && this.#clock.monotonicMs() < avoidedUntilMs)
+  #isAvoided({ avoidedUntilMs }: Link): boolean {
+    return avoidedUntilMs !== undefined && this.#clock.monotonicMs() < avoidedUntilMs
   }
 
   #nextConnected(): GrpcClient | undefined {
     let chosen: number | undefined
-    for (let i = 0; i < this.#links.length; i++) {
+    let lowest = Infinity
+    for (let i = 0; i < this.#links.length && lowest > 0; i++) {
       const at = (this.#next + i) % this.#links.length
-      if (!this.#links[at]!.client.connected) continue
-      const isAvoided = this.#isAvoided(this.#links[at]!)
-      if (!isAvoided || chosen === undefined) chosen = at
-      if (!isAvoided) break
+      const link = this.#links[at]!
+      const penalty = Math.max(link.health.penalty, this.#isAvoided(link) ? AVOIDED_PENALTY : 0)
+      if (!link.client.connected || penalty >= lowest) continue
+      chosen = at
+      lowest = penalty
     }
     if (chosen === undefined) return undefined
     this.#next = chosen + 1
@@ -276,7 +284,7 @@ export class Balancer {
         this.#hasWarned = false
         if (!this.#links.includes(link)) return
         this.#onLog(`connected to ${endpoint}`)
-        this.#log.event('info', `${link.wasConnected ? 'reconnected' : 'connected'} to ${endpoint}`)
+        this.#log?.event('info', `${link.wasConnected ? 'reconnected' : 'connected'} to ${endpoint}`)
         if (link.wasConnected) this.#onReconnected?.()
         link.wasConnected = true
         this.#onConnection?.({ endpoint, state: 'connected' })
@@ -311,7 +319,7 @@ export class Balancer {
     if (link.failure?.message !== message) {
       const detail = /desc = "(?:transport: )?(.*)"$/s.exec(message)?.[1] ?? message
       if (link.failure === undefined)
-        this.#log.event('warn', `cannot connect to ${link.endpoint.text}: ${detail}`)
+        this.#log?.event('warn', `cannot connect to ${link.endpoint.text}: ${detail}`)
       link.failure = { message, problem: { kind: 'unreachable', detail }, isProbed: false }
     }
     const { failure } = link

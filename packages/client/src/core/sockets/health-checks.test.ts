@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { test, type TestContext } from 'node:test'
-import { etcdserverpb, healthpb } from '@etcd-ts/api'
+import { etcdserverpb, healthpb, statusTable } from '@etcd-ts/api'
 import { SimClock } from '@etcd-ts/platform'
 import { Etcd } from '../../etcd/etcd.ts'
 import { everything } from '../../etcd/keys.ts'
-import { type Handler, StubMember } from '../../testing/stub-member.ts'
+import { failWith, type Handler, StubMember } from '../../testing/stub-member.ts'
+import { Client } from '../client.ts'
 
 const { KVService, LeaseService, WatchService, AuthService } = etcdserverpb
 const { Check } = healthpb.HealthService
@@ -19,6 +20,8 @@ class Scene extends EventEmitter {
   etcd!: Etcd
   /** Which responses are held back until `release`. */
   holds: (member: number, name: string) => boolean = () => false
+  /** How members respond to checks, unless they serve. One that has stepped aside also rejects writes. */
+  readonly troubles = new Map<number, 'noLeader' | 'notServing' | 'steppedAside'>()
   #held: (() => void)[] = []
 
   /** Resolves once the client has used every member. */
@@ -69,9 +72,20 @@ class Scene extends EventEmitter {
     const stub = await StubMember.start(
       t,
       {
-        [Check.path]: unary('check', Check.response.encode({})),
+        [Check.path]: (call) =>
+          receive('check', () => {
+            const trouble = this.troubles.get(member)
+            const { SERVING, NOT_SERVING } = healthpb.ServingStatus
+            if (trouble === 'noLeader') failWith(call, trouble)
+            else call.respond(Check.response.encode({ status: trouble ? NOT_SERVING : SERVING }))
+          }),
         [Range.path]: unary('range', Range.response.encode({ header })),
-        [Put.path]: unary('put', Put.response.encode({ header })),
+        [Put.path]: (call) =>
+          receive('put', () => {
+            const { code, text } = statusTable.steppedAside
+            if (this.troubles.get(member) === 'steppedAside') call.fail({ code, message: text })
+            else call.respond(Put.response.encode({ header }))
+          }),
         [Txn.path]: unary('txn', Txn.response.encode({ header, succeeded: true, responses })),
         [Authenticate.path]: unary('authenticate', Authenticate.response.encode({ token: 'token' })),
         [LeaseGrant.path]: unary('grant', LeaseGrant.response.encode({ ID: 1n, TTL: 2n })),
@@ -89,6 +103,14 @@ class Scene extends EventEmitter {
       },
     )
     this.endpoints.push(stub.endpoint)
+  }
+
+  /** Advances the clock, and lets the checks of each tick complete over the loopback interface. */
+  async pass(durationMs: number): Promise<void> {
+    for (let ms = 0; ms < durationMs; ms += 250) {
+      await this.clock.advance(250)
+      for (let turn = 0; turn < 100; turn++) await new Promise(setImmediate)
+    }
   }
 
   /** Resolves once the client has set a timer of at most `delayMs`, which is its backoff, and fires it. */
@@ -121,7 +143,7 @@ for (const { name, request, read } of [
   })
 }
 
-void test('a write stays with a silent member, which later calls avoid until it responds', async (t) => {
+void test('a write outlasts a short silence, and later calls avoid the member until it responds in time', async (t) => {
   const scene = await Scene.start(t, 2)
   const { etcd } = scene
   const put = etcd.put('a', '1')
@@ -137,7 +159,65 @@ void test('a write stays with a silent member, which later calls avoid until it 
 
   scene.release()
   assert.deepEqual(await put, { revision: 7 })
-  while (scene.membersOf('range').at(-1) !== silent) await etcd.get('a')
+  while (scene.membersOf('range').at(-1) !== silent) {
+    await scene.clock.advance(250)
+    await etcd.get('a')
+  }
+})
+
+void test('a write to a silent member fails after about two seconds, and is not repeated', async (t) => {
+  const scene = await Scene.start(t, 3)
+  const failed = assert.rejects(scene.etcd.put('a', '1'), { reason: 'unavailable', outcome: 'unknown' })
+  await scene.silenceAt('put')
+  await scene.pass(2_250)
+  await failed
+  assert.equal(scene.membersOf('put').length, 1)
+})
+
+void test('a write to a member that is cut off fails, and the next ones avoid it', async (t) => {
+  const scene = await Scene.start(t, 3)
+  scene.holds = (_, name) => name === 'put'
+  const failed = assert.rejects(scene.etcd.put('a', '1'), { reason: 'unavailable', outcome: 'unknown' })
+  await once(scene, 'put')
+  const [cutOff] = scene.membersOf('put')
+  scene.troubles.set(cutOff!, 'noLeader')
+  await scene.pass(1_250)
+  await failed
+  scene.holds = () => false
+  for (let i = 0; i < 3; i++) await scene.etcd.put('a', '2')
+  assert.equal(scene.membersOf('put').lastIndexOf(cutOff!), 0)
+})
+
+void test('a watch leaves a member that is cut off', async (t) => {
+  const scene = await Scene.start(t, 2)
+  await scene.etcd.watch('a').ready
+  const [cutOff] = scene.membersOf('watch')
+  scene.troubles.set(cutOff!, 'noLeader')
+  await Promise.all([once(scene, 'watch'), scene.pass(1_250)])
+  assert.deepEqual(scene.membersOf('watch'), [cutOff, 1 - cutOff!])
+})
+
+for (const trouble of [undefined, 'noLeader', 'notServing'] as const)
+  for (const size of [1, 3])
+    void test(`slow calls stay while ${size} of ${size} members report ${trouble ?? 'serving'}`, async (t) => {
+      const scene = await Scene.start(t, size)
+      await scene.etcd.watch('a').ready
+      if (trouble) for (let member = 0; member < size; member++) scene.troubles.set(member, trouble)
+      scene.holds = (_, name) => name === 'put'
+      const put = scene.etcd.put('a', '1')
+      await scene.pass(5_000)
+      await scene.etcd.get('a')
+      scene.release()
+      await put
+      assert.equal(scene.membersOf('watch').length, 1)
+    })
+
+void test('the low-level client sends a write elsewhere if its member has stepped aside', async (t) => {
+  const scene = await Scene.start(t, 2)
+  scene.troubles.set(0, 'steppedAside')
+  const client = Client.create({ endpoints: scene.endpoints })
+  t.after(() => client.close())
+  while (!scene.membersOf('put').includes(0)) await client.kv.put({ key: Uint8Array.of(1) })
 })
 
 void test('an idle watch leaves a silent member within two seconds', async (t) => {

@@ -1,84 +1,47 @@
 /**
- * Detects a member that has fallen silent, such as a paused process or a black-holed connection.
+ * Takes calls away from a member that makes no progress. An HTTP/2 ping would not do as a check, because members close
+ * connections that ping more than once in 5 s.
  *
- * A connection that has open calls but receives nothing gets a gRPC health check. An HTTP/2 ping would not do, because
- * members close connections that ping more than once in 5 s. Any bytes from the member are a sign of life, so a slow
- * request never counts against it.
+ * A member is judged only by comparison with another one. That rules out the causes that failover cannot cure, such as
+ * high latency, a stalled event loop, an election or a single endpoint. It is
  *
- * A member is silent only by comparison: another one has responded to a check that was sent half a second later. That
- * rules out the causes that failover cannot cure, such as high latency, a stalled event loop or a single endpoint.
+ * - silent, like a paused process, if another one has responded to a check that was sent half a second later. Any bytes
+ *   are a sign of life, so a slow request never counts against it;
+ * - cut off if it has no leader both before and after another one has reported that it serves.
+ *
+ * A member that reports NOT_SERVING is only avoided. It knows best which of its calls to end.
  */
-import { healthpb } from '@etcd-ts/api'
-import { Code, type GrpcClient, MetadataList } from '@etcd-ts/grpc'
+import { Code, MetadataList } from '@etcd-ts/grpc/call'
 import type { Clock, Timer } from '../clock.ts'
 import type { Log } from '../log.ts'
+import type { CheckedCall, Health } from './health.ts'
 
 /** Time is counted in ticks of one timer, so that a stall of this process counts as one tick at most. */
 const TICK_MS = 250
 /** How long a connection may be quiet before it is checked, if its calls expect no response, such as idle watches. */
 const IDLE_TICKS = 4
-/** How long a check may take before the other members are checked too. */
-const OVERDUE_TICKS = 2
-/** How long a check may take before `onSilent` is called, even if no other member responds. */
-const REPORT_TICKS = 8
+/** The interval of checks if there is a choice of members. One that is cut off needs up to 2 s to notice, and may not be quiet. */
+const ROUTINE_TICKS = 2
+/** A call that has waited this long may be waiting for any member, such as a paused leader, which its retry must avoid. */
+const SLOW_TICKS = 3
+/** How many checks must find a member cut off before its writes fail. Other calls move after the first. */
+const CUT_OFF_CHECKS = 2
 
-/** Needs no token. With `hasleader`, the response also tells whether the member has a leader. */
-const CHECK_OPTIONS = { metadata: MetadataList.from({ hasleader: 'true' }) }
-
-/** What is known about the member behind one connection. */
-export class Health {
-  readonly client: GrpcClient
-  /** True from when another member has overtaken its check until it sends anything. */
-  isSilent = false
-  /** A check is in flight. It has no deadline: it ends when the member responds or the connection closes. */
-  isChecking = false
-  /** Ticks for which calls have been open and nothing has arrived. */
-  quietTicks = 0
-  /** Those of `quietTicks` that began with a check or a connection attempt in flight. */
-  #unansweredTicks = 0
-  #bytesRead = 0
-
-  constructor(client: GrpcClient) {
-    this.client = client
-  }
-
-  /** Whether a check or a connection attempt has gone unanswered for too long. */
-  get isOverdue(): boolean {
-    return this.#unansweredTicks >= OVERDUE_TICKS && this.client.bytesRead === this.#bytesRead
-  }
-
-  /** True for one tick of each silence. */
-  get isDueForReport(): boolean {
-    return this.#unansweredTicks === REPORT_TICKS
-  }
-
-  /** @param isBusy whether calls are open or a connection attempt is in flight */
-  onTick(isBusy: boolean): void {
-    if (!isBusy || this.client.bytesRead !== this.#bytesRead) {
-      this.reset()
-      return
-    }
-    if (this.isChecking || (this.client.connecting && this.quietTicks > 0)) this.#unansweredTicks++
-    this.quietTicks++
-  }
-
-  reset(): void {
-    this.#bytesRead = this.client.bytesRead
-    this.quietTicks = this.#unansweredTicks = 0
-    this.isSilent = false
-  }
-}
+/** With `hasleader`, the response also tells whether the member has a leader. */
+export const CHECK_OPTIONS = { metadata: MetadataList.from({ hasleader: 'true' }) }
 
 export interface HealthChecksOptions {
   readonly clock: Clock
-  readonly log: Log
+  readonly log?: Log | undefined
   /** The current members. */
   readonly members: () => readonly Health[]
   /** Dials the members that are disconnected. */
-  readonly dial: () => void
+  readonly dial?: () => void
+  /** Called before calls are taken away from a member. */
+  readonly onLeave?: (member: Health) => void
 }
 
-/** Checks the members of one balancer, and takes the movable calls away from those that are silent. */
+/** Checks the members of one transport. */
 export class HealthChecks {
   readonly #options: HealthChecksOptions
   #timer: Timer | undefined
@@ -100,44 +63,97 @@ export class HealthChecks {
   #tick(): void {
     this.#timer = undefined
     const members = this.#options.members()
+    const hasChoice = members.length > 1
     const suspects: Health[] = []
+    const due: Health[] = []
+    let comparesAll = false
     for (const member of members) {
-      const calls = member.client.openCalls()
-      const isBusy = calls.length > 0 || member.client.connecting
-      if (isBusy) this.start()
-      member.onTick(isBusy)
-      if (member.quietTicks === 0 || !member.client.connected) continue
-      if (member.quietTicks >= IDLE_TICKS || calls.some((call) => call.awaitsResponse))
-        this.#check(member, [])
+      const calls = callsOf(member)
+      if (member.onTick(calls)) this.start()
       if (member.isDueForReport) for (const call of calls) call.options.onSilent?.()
-      if (member.isOverdue && (!member.isSilent || calls.some((call) => call.options.movable === true)))
+      if (member.isChecking && member.isOverdue && (!member.isSilent || calls.length > 0))
         suspects.push(member)
+      if (isQuiet(member) || (hasChoice && isRoutineDue(member, calls))) due.push(member)
+      comparesAll ||= hasChoice && !member.isChecking && isHoldingUp(member, calls)
     }
-    if (suspects.length === 0) return
-    this.#options.dial()
-    for (const member of members) this.#check(member, suspects)
+    if (comparesAll || suspects.length > 0) this.#checkAll(members, suspects)
+    else for (const member of due) void this.#check(member, [])
+  }
+
+  #checkAll(members: readonly Health[], suspects: readonly Health[]): void {
+    this.#options.dial?.()
+    for (const member of members) void this.#check(member, suspects)
   }
 
   /** @param suspects are silent if they are still overdue when `member` responds */
-  #check(member: Health, suspects: readonly Health[]): void {
-    const { client } = member
-    if (member.isChecking || !client.connected) return
-    member.isChecking = true
-    // An error from the member is a response too.
-    const onEnd = (): void => {
-      member.isChecking = false
-      member.reset()
-      if (client.connected)
-        for (const suspect of suspects) if (suspect.isOverdue) leave(suspect, this.#options.log)
-    }
-    client.unary(healthpb.HealthService.Check.path, new Uint8Array(), CHECK_OPTIONS).then(onEnd, onEnd)
+  async #check(member: Health, suspects: readonly Health[]): Promise<void> {
+    if (member.isChecking || !member.connection.connected) return
+    const before = member.report
+    await member.check()
+    const { report } = member
+    if (report === undefined) return
+    for (const suspect of suspects) if (suspect.isOverdue) this.#leaveSilent(suspect, report === 'serving')
+    const others = this.#options.members().filter((other) => other !== member)
+    if (report === 'serving') for (const other of others) other.isOvertaken = other.report === 'noLeader'
+    if (report !== 'noLeader') return
+    if (before !== report) this.#checkAll(others, [])
+    else if (!others.some(isServing)) member.isOvertaken = false
+    else if (member.cutOffChecks > 0) this.#leaveCutOff(member)
+  }
+
+  /** A write fails and a resumed watch may run into a compaction, so those wait longer than reads. */
+  #leaveSilent(member: Health, isOtherServing: boolean): void {
+    const { authority } = member.connection
+    if (!member.isSilent) this.#options.log?.event('warn', `${authority} does not respond; failing over`)
+    member.onSilent()
+    this.#leave(member, `no response from ${authority}`, (call) =>
+      call.options.movable === true
+        ? call.awaitsResponse || member.isLongSilentFor(call)
+        : call.awaitsResponse && member.isLongSilentFor(call) && isOtherServing,
+    )
+  }
+
+  #leaveCutOff(member: Health): void {
+    // Not etcd's "no leader", which promises that a write has had no effect.
+    const message = `${member.connection.authority} is cut off from the leader`
+    if (member.cutOffChecks === 1) this.#options.log?.event('warn', `${message}; failing over`)
+    const failsWrites = member.cutOffChecks >= CUT_OFF_CHECKS
+    this.#leave(
+      member,
+      message,
+      (call) => call.options.movable === true || (failsWrites && call.awaitsResponse),
+    )
+  }
+
+  /** The connection stays open, for the remaining calls and for the checks that tell when the member is back. */
+  #leave(member: Health, message: string, isEnded: (call: CheckedCall) => boolean): void {
+    const calls = callsOf(member).filter(isEnded)
+    if (calls.length > 0) this.#options.onLeave?.(member)
+    for (const call of calls) call.giveUp({ code: Code.Unavailable, message })
   }
 }
 
-/** The connection stays open, because the member may yet respond to the writes that it has been sent. */
-function leave(member: Health, log: Log): void {
-  if (!member.isSilent) log.event('warn', `${member.client.authority} does not respond; failing over`)
-  member.isSilent = true
-  const status = { code: Code.Unavailable, message: `no response from ${member.client.authority}` }
-  for (const call of member.client.openCalls()) if (call.options.movable === true) call.giveUp(status)
+function callsOf({ connection }: Health): CheckedCall[] {
+  return connection.openCalls().filter(({ options }) => options !== CHECK_OPTIONS)
+}
+
+function isServing({ report, isOverdue, connection }: Health): boolean {
+  return report === 'serving' && !isOverdue && connection.connected
+}
+
+function isQuiet({ quietTicks, waits }: Health): boolean {
+  return quietTicks >= (waits.size > 0 ? 1 : IDLE_TICKS)
+}
+
+/** Routine checks are for members that have streams, are avoided, or reject calls. */
+function isRoutineDue(
+  { uncheckedTicks, waits, penalty, connection }: Health,
+  calls: readonly CheckedCall[],
+): boolean {
+  if (uncheckedTicks < ROUTINE_TICKS) return false
+  return calls.length > waits.size || penalty > 0 || connection.lastStatus?.code === Code.Unavailable
+}
+
+function isHoldingUp({ report, waits }: Health, calls: readonly CheckedCall[]): boolean {
+  return calls.some((call) => report === 'noLeader' || (waits.get(call) ?? 0) >= SLOW_TICKS)
 }

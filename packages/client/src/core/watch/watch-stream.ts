@@ -18,6 +18,8 @@ const { Range } = etcdserverpb.KVService
 /** The watch ID of responses that belong to no single watcher. */
 const NO_WATCHER = -1n
 const PAUSE_MAX_MS = 1_000
+/** The backoff of this many attempts outlasts an election. */
+const ELECTION_ATTEMPTS = 8
 
 export interface WatchStreamOptions extends Pick<
   WatchOptions,
@@ -127,7 +129,7 @@ export class WatchStream implements WatcherOwner {
    * again.
    */
   async #serve(): Promise<Error | undefined> {
-    const { caller, requireLeader = false, resume = true } = this.#options
+    const { caller, requireLeader = false } = this.#options
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const onResponse = (response: WatchResponse, sizeBytes: number): void =>
       this.#onResponse(response, sizeBytes)
@@ -135,7 +137,7 @@ export class WatchStream implements WatcherOwner {
       for (const watcher of this.#watchers.values()) watcher.onSilent()
     }
     try {
-      const options = { requireLeader, movable: resume, onSilent, signal: this.#stop.signal }
+      const options = { requireLeader, movable: true, onSilent, signal: this.#stop.signal }
       this.#stream = await caller.stream(Watch, { onResponse, onEnd }, options)
     } catch (error) {
       return clientError(error)
@@ -162,7 +164,9 @@ export class WatchStream implements WatcherOwner {
   #isFinal(error: Error): boolean {
     if (!this.#options.caller.retries) return true
     if (error instanceof ApiError) {
-      if (error.reason === 'noLeader') return this.#options.endWithoutLeader === true
+      // A stream that has left a failed leader arrives during the election.
+      const isFailingOver = this.#failures > 0 && this.#failures < ELECTION_ATTEMPTS
+      if (error.reason === 'noLeader') return this.#options.endWithoutLeader === true && !isFailingOver
       // Cancelled comes from a member that is shutting down, or from `#retryRejected`.
       return error.code !== Code.Unavailable && error.code !== Code.Cancelled
     }

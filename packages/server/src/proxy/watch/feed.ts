@@ -220,7 +220,7 @@ export class Feed implements Source {
         }
       }
       const listener = { onMessage, onEnd, onDrain: () => undefined }
-      const options = { metadata: this.#metadata, signal: this.#closed.signal }
+      const options = { metadata: this.#metadata, movable: true, signal: this.#closed.signal }
       members
         .stream(WatchService.Watch.path, listener, options)
         .then((stream) => {
