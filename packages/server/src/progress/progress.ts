@@ -216,7 +216,7 @@ export class Progress {
   #mayBeOver({ stage, ms }: Stall, substitutes: readonly PeerSpace[]): boolean {
     const { transport, clock, stallMs } = this.#parts
     const isRecent = (atMs = Infinity): boolean => clock.monotonicMs() - atMs < RECONNECT * stallMs
-    if (stage === 'entries') return ms < CATCH_UP * stallMs && isRecent(this.#waits.interruptedMs + ms)
+    if (stage === 'entries') return ms < CATCH_UP * stallMs && this.#waits.isCatchingUp
     if (stage !== 'leader') return false
     return !this.#hadSubstitutes || substitutes.every(({ id }) => isRecent(transport.activeSinceMs(id)))
   }

@@ -31,8 +31,6 @@ export interface WaitsParts {
 
 /** Time is counted in samples, so that a pause of the process is not blamed on a stage. */
 export class Waits {
-  /** When the member was last paused, without a leader, or busy with a snapshot. */
-  interruptedMs = -Infinity
   readonly #parts: WaitsParts
   readonly #stages: Record<Stage, Wait>
   readonly #applying: Wait
@@ -40,6 +38,7 @@ export class Waits {
   readonly #slowestWork: RecentMax
   readonly #slowestCommit: RecentMax
   #sampledMs: number
+  #interruptedMs: number | undefined
   #commitSeconds = 0
   #largeReads = 0
   #isBehindDefragment = false
@@ -81,8 +80,9 @@ export class Waits {
     if (isReceiving) this.#receiving.sample(true, lastIndex)
     const nowMs = clock.monotonicMs()
     const hasSnapshot =
-      loop.isInstalling || metrics.network.peers().some((peer) => peer.snapshotsReceived.inflight > 0)
-    if (hasSnapshot || !loop.hearsLeader || 2 * this.#pausedMs() > stallMs) this.interruptedMs = nowMs
+      loop.isInstalling || metrics.network.peers().some((peer) => peer.snapshotsReceived.inFlight > 0)
+    if (hasSnapshot || !loop.hearsLeader || 2 * this.#pausedMs() > stallMs) this.#interruptedMs = nowMs
+    else if (!isBehind && probe.isAnsweredSince(this.#interruptedMs ?? 0)) this.#interruptedMs = undefined
     const workMs = Math.max(
       wal.ms,
       this.#applying.ms,
@@ -95,6 +95,11 @@ export class Waits {
     this.#sampledMs = nowMs
     this.#commitSeconds = commitSeconds
     this.#largeReads = largeReads
+  }
+
+  /** Whether the member has yet to catch up after a pause, a time without a leader, or a snapshot. */
+  get isCatchingUp(): boolean {
+    return this.#interruptedMs !== undefined
   }
 
   /** The highest index that the cluster is known to have committed. */
