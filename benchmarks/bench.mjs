@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { root, setup } from '../scripts/setup.mjs'
 import { chartOf } from './chart.mjs'
+import { buildGoClient } from './go-client.mjs'
 import { replaceTable } from './replace-table.mjs'
 import { detailsOf, headlinesOf, summaryOf, tableOf, withoutNoise } from './table.mjs'
 
@@ -17,7 +18,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --baseline PATH bin/etcd of another build of etcd-ts, with which the typical loads are compared too
   --rounds N      rounds per load; the median is reported (default 7)
   --seconds S     approximate length of a round (default 1)
-  --only TEXT     only the loads, rows of --fair or runs of --scale whose name contains TEXT
+  --only TEXT     only the loads, rows of --fair or runs of --scale and --faults whose name contains TEXT
   --typical-only  only the typical loads of etcd's Go client, which take about 15 minutes (at most three rounds, of at
                   least 5 s)
   --no-typical    without the typical loads
@@ -34,10 +35,13 @@ const USAGE = `npm run bench [-- OPTIONS]
   --fair          the same, without the single-member loads
   --keys N        keys in the store for --fair (default 1000000)
   --scale         only large stores, many watchers and leases, and distant members; see benchmarks/README.md
+  --faults        only what a fault of one member costs the clients; needs root, see docs/reference/faults.md
+  --saturation    with --faults: count the false alarms of a saturated cluster instead
+  --minutes N     length of --saturation (default 10)
   --docs          write the results to docs/reference, README.md and benchmarks/results; with --scale, to
                   docs/operations/sizing.md and benchmarks/results
 
-The typical loads need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
+The typical loads and --faults need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
 `
 
 const { values: options } = parseOptions({
@@ -66,6 +70,9 @@ const { values: options } = parseOptions({
     fair: { type: 'boolean', default: false },
     keys: { type: 'string', default: '1000000' },
     scale: { type: 'boolean', default: false },
+    faults: { type: 'boolean', default: false },
+    saturation: { type: 'boolean', default: false },
+    minutes: { type: 'string', default: '10' },
     large: { type: 'boolean', default: false },
     docs: { type: 'boolean', default: false },
   },
@@ -77,6 +84,9 @@ if (options.help) {
 const rounds = Number(options.rounds)
 const seconds = Number(options.seconds)
 const keys = Number(options.keys)
+const minutes = Number(options.minutes)
+if (!(minutes > 0 && minutes < Infinity)) fail('--minutes: a number above 0')
+if (options.saturation && !options.faults) fail('--saturation needs --faults')
 if (!(rounds >= 1) || !(seconds > 0)) fail('--rounds and --seconds: numbers above 0')
 if (!(Number.isInteger(keys) && keys >= 100)) fail('--keys: a whole number from 100 on')
 
@@ -186,7 +196,7 @@ async function measureWithoutLeader(clusters) {
   )
 }
 
-if (!options['typical-only'] && !options.scale && !isInstalled('h2load'))
+if (!options['typical-only'] && !options.scale && !options.faults && !isInstalled('h2load'))
   fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
 const ours = new Server('etcd-ts', [join(root, 'bin', 'etcd')])
 const etcd = theirEtcd()
@@ -204,6 +214,22 @@ const report = {
 if (options.scale) {
   const isComplete = await measureScale(servers, report, options).catch((error) => fail(error.message))
   process.exit(isComplete ? 0 : 1)
+}
+
+if (options.faults) {
+  const { measureFaults, measureSaturation } = await import('../tests/dist/faults/measure.js')
+  const page = join(root, 'docs', 'reference', 'faults.md')
+  const settings = {
+    only: options.only,
+    setting: `${report.date}: ${report.machine}${options.saturation ? '' : `, ${report.etcd?.replace(' Version:', '')}`}`,
+    publish: options.docs ? (lines, name) => replaceTable(page, lines, name) : undefined,
+  }
+  if (!options.saturation && options.etcd === undefined) fail('--faults needs --etcd, such as --etcd 3.7.4')
+  const measured = options.saturation
+    ? measureSaturation(ours, minutes, settings)
+    : measureFaults(servers, buildGoClient('faults') ?? fail('--faults needs Go'), settings)
+  await measured.catch((error) => fail(error.message))
+  process.exit(0)
 }
 
 const includes = (part) => options[part] || options[`${part}-only`]
