@@ -29,6 +29,7 @@ interface Caller {
 
 /** Delay before the leader is looked up and tried again. */
 const RETRY_PAUSE_MS = 50
+const LEADER_CHECK_MS = 200
 /** Time within which a leader normally responds. After that, leadership may have changed. */
 const RESPONSE_MS = 1000
 /** A TimeToLive response lists every key of the lease, so it gets the maximum size of any peer message. */
@@ -107,11 +108,25 @@ export class LeaseRouter {
   /** Tries each of the leader's peer URLs once, until one responds. */
   async #sendToLeader(path: string, body: Uint8Array, deadlineMs: number): Promise<LeaderResponse> {
     const { cluster, loop } = this.#parts
-    for (const peerUrl of cluster.member(loop.leader)?.peerUrls ?? []) {
-      const response = await this.#post(`${peerUrl}${path}`, body, deadlineMs)
-      if (response !== undefined) return response
+    const { leader } = loop
+    for (const peerUrl of cluster.member(leader)?.peerUrls ?? []) {
+      const response = await this.#whileLeads(leader, this.#post(`${peerUrl}${path}`, body, deadlineMs))
+      if (response !== undefined || loop.leader !== leader) return response
     }
     return undefined
+  }
+
+  /** Gives up on `response` once another member leads. A short lease has no time to wait for a silent one. */
+  #whileLeads(leader: bigint, response: Promise<LeaderResponse>): Promise<LeaderResponse> {
+    const { clock, loop } = this.#parts
+    return new Promise((resolve) => {
+      const check = (): void => {
+        if (loop.leader !== leader && loop.leader !== 0n) resolve(undefined)
+        else timer = clock.setTimer(LEADER_CHECK_MS, check)
+      }
+      let timer = clock.setTimer(LEADER_CHECK_MS, check)
+      void response.then(resolve).then(() => timer.cancel())
+    })
   }
 
   async #post(url: string, body: Uint8Array, deadlineMs: number): Promise<LeaderResponse> {

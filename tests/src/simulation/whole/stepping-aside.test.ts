@@ -189,3 +189,17 @@ void test('a Lock call that waits on a stalled member fails, and leaves the queu
   assert.match((await cluster.settle('the Lock call', waiting))!.status.message, /cannot make progress/)
   assert.equal(leader!.parts.store.keyCount, 1)
 })
+
+void test('a renewal that was forwarded to a leader that is cut off goes to its successor', async (t) => {
+  const { cluster, network } = await start(t)
+  const { leader, follower } = cluster
+  await cluster.ask(LeaseGrant, { ID: 7n, TTL: 5n })
+  route(network, leader!, cluster.nodes, { lossProbability: 1 })
+  await cluster.pass(800)
+  const { leaseRouter, loop, clock } = follower.parts
+  const ttl = new Promise((renewed, failed) =>
+    leaseRouter.renew(7n, { deadlineMs: loop.deadlineMs(), ended: false, renewed, failed }),
+  )
+  assert.equal(await cluster.settle('the renewal', ttl), 5)
+  assert.ok(clock.monotonicMs() - loop.leaderSinceMs < 400)
+})
