@@ -224,7 +224,10 @@ export class Caller {
       call.authRetry ??= this.authRetry()
       if (await call.authRetry.allows(failure, this.#remaining(call), { token })) return
     }
-    const isRetryable = mayFailOver(error, call.idempotence) || (this.#quorum > 1 && isFromLearner(failure))
+    // All disks may be full, which the caller should learn at once.
+    const mayFindRoom = isDiskFull(error) && call.failures < 2 * this.#quorum
+    const isRetryable =
+      mayFailOver(error, call.idempotence) || (this.#quorum > 1 && (isFromLearner(failure) || mayFindRoom))
     if (!this.retries || call.failures >= call.attemptsMax || !isRetryable) throw failure
     call.retryPolicy.record?.(failure)
     // Fail over without delay until a majority of the endpoints has been tried.
@@ -351,6 +354,10 @@ function mayFailOver(error: GrpcError, idempotence: Idempotence): boolean {
     error.unprocessed ||
     error.message.startsWith(statusTable.steppedAside.text)
   )
+}
+
+function isDiskFull({ code, message }: GrpcError): boolean {
+  return code === statusTable.diskFull.code && message.startsWith(statusTable.diskFull.text)
 }
 
 /** A learner rejects the request without executing it, so another member may be tried. */

@@ -66,6 +66,8 @@ interface Trouble {
 export class Progress {
   /** Whether the member rejects what needs the log. */
   isAside = false
+  /** Whether the member's disk is nearly full, and that of another voter is not. */
+  hasRoomElsewhere = false
   readonly #parts: ProgressParts
   readonly #waits: Waits
   readonly #listeners = new Set<() => void>()
@@ -142,8 +144,8 @@ export class Progress {
     const hasBadDisk = this.isAside && isDisk(this.#trouble!.stage)
     loop.setReluctant(hasBadDisk || nowMs - this.#steppedDownMs < RELUCTANCE * stallMs)
     if (stall === undefined) this.#hadSubstitutes = false
-    const isFullLeader = loop.isLeader && diskGuard.problem !== undefined && nowMs >= this.#nextTransferMs
-    if ((stall !== undefined || isFullLeader) && nowMs >= this.#nextSurveyMs)
+    if (diskGuard.problem === undefined) this.hasRoomElsewhere = false
+    if ((stall ?? diskGuard.problem) !== undefined && nowMs >= this.#nextSurveyMs)
       tasks.track(this.#survey(stall).catch((error: unknown) => tasks.fail(error)))
   }
 
@@ -192,6 +194,7 @@ export class Progress {
         stallMs,
         isLeader: loop.isLeader,
         hasHeartbeats: loop.isLeader ? loop.probe.isAnsweredSince(askedMs - stallMs / 2) : loop.hearsLeader,
+        slowestWorkMs: this.#waits.slowestWorkMs,
         slowestCommitMs: this.#waits.slowestCommitMs,
         quorum: Math.floor(voters.length / 2) + 1,
         otherVoters: voters.filter(({ id }) => id !== memberId).length,
@@ -199,8 +202,9 @@ export class Progress {
       })
       this.#decide(stall, peers, substitutes)
     }
+    this.hasRoomElsewhere = diskGuard.problem !== undefined && peers.some(canLead)
     // A leader has to append what the others forward, and would stall once its reserve is used up.
-    if (diskGuard.problem !== undefined) this.#handOver(peers.filter(canLead), undefined)
+    if (this.hasRoomElsewhere) this.#handOver(peers.filter(canLead), undefined)
   }
 
   #decide(stall: Stall, peers: readonly PeerSpace[], substitutes: readonly PeerSpace[]): void {

@@ -13,6 +13,8 @@ export interface Situation {
   readonly isLeader: boolean
   /** Whether heartbeats pass: from the leader, or on the leader from a quorum. */
   readonly hasHeartbeats: boolean
+  /** @see Waits.slowestWorkMs */
+  readonly slowestWorkMs: number
   /** @see Waits.slowestCommitMs */
   readonly slowestCommitMs: number
   readonly quorum: number
@@ -28,6 +30,8 @@ export function isDisk(stage: Stage): boolean {
 /** @returns the voters that can take over, or none if the member should stay. */
 export function substitutesIn(situation: Situation): PeerSpace[] {
   const { stall, peers, quorum, otherVoters } = situation
+  // To an overloaded member, the network and all peers look slow.
+  if (!isDisk(stall.stage) && FASTER * situation.slowestWorkMs > stall.ms) return []
   const able = peers.filter((peer) => isAble(peer, situation))
   const suffice = isDisk(stall.stage) ? able.length > 0 : able.length >= quorum
   if (situation.isLeader) return suffice ? able : betterConnected(situation)

@@ -21,6 +21,7 @@ import { errorForGoClient } from '../compat/aside-error.ts'
 import { learnerErrorFor } from '../compat/learner-error.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Progress } from '../progress/progress.ts'
+import { txnCost } from '../quota/quota.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import type { TracedCall } from '../tracing/tracing.ts'
@@ -35,7 +36,7 @@ export interface DispatchParts {
   readonly cluster: Pick<Cluster, 'version' | 'isLearner'>
   readonly loop: Pick<RaftLoop, 'leader'>
   readonly streams: OpenStreams
-  readonly progress: Pick<Progress, 'isAside' | 'lacksSpace' | 'rejection'>
+  readonly progress: Pick<Progress, 'isAside' | 'hasRoomElsewhere' | 'lacksSpace' | 'rejection'>
   readonly tasks: Pick<Tasks, 'isStopped'>
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
   readonly requesters: Pick<Requesters, 'learn' | 'of'>
@@ -171,19 +172,26 @@ function checkMember(call: CallContext, row: MethodRow, parts: DispatchParts, re
   if (loop.leader === 0n && wantsLeader(call)) throw new ApiError('noLeader')
 }
 
-/** @param request of a unary call @throws GrpcError if the member has stepped aside, and the call needs its log */
+/** @param request of a unary call @throws GrpcError if another member should serve the call */
 function checkProgress(
   call: CallContext,
   row: MethodRow,
   { progress }: DispatchParts,
   request?: Uint8Array,
 ): void {
+  const redirection = progress.hasRoomElsewhere && addsData(row, request) && errorForGoClient(call)
+  if (redirection) throw redirection
   if (!progress.isAside || row.servedBy !== 'current' || isServedByLearner(row, request)) return
   if (row.method === KVService.Txn && isSerializable(etcdserverpb.TxnRequest.decode(request!))) return
   const error = errorForGoClient(call)
   // The services have their own errors for a full disk, which clients know.
   if (error === undefined && request !== undefined && progress.lacksSpace) return
   throw error ?? progress.rejection()
+}
+
+function addsData({ method }: MethodRow, request: Uint8Array | undefined): boolean {
+  if (method === KVService.Txn) return txnCost(etcdserverpb.TxnRequest.decode(request!)) > 0
+  return method === KVService.Put || method === etcdserverpb.LeaseService.LeaseGrant
 }
 
 function isServedByLearner({ method, servedBy }: MethodRow, request: Uint8Array | undefined): boolean {

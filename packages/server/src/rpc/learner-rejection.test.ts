@@ -26,7 +26,12 @@ function callLearner(path: string, version: string | undefined): Promise<Status>
       loop,
       streams: new OpenStreams(clock, 1000, loop),
       tasks: { isStopped: false },
-      progress: { isAside: false, lacksSpace: false, rejection: () => assert.fail() },
+      progress: {
+        isAside: false,
+        hasRoomElsewhere: false,
+        lacksSpace: false,
+        rejection: () => assert.fail(),
+      },
       authStore: { isEnabled: false, checkRoot() {} },
       requesters: { learn: () => undefined, of: () => undefined },
       activity: { countRequest() {} },

@@ -21,7 +21,7 @@ class Fixture {
     loop: this.loop,
     streams: this.streams,
     tasks: { isStopped: false },
-    progress: { isAside: false, lacksSpace: false, rejection: () => assert.fail() },
+    progress: { isAside: false, hasRoomElsewhere: false, lacksSpace: false, rejection: () => assert.fail() },
     authStore: { isEnabled: false, checkRoot() {} },
     requesters: { learn: () => undefined, of: () => undefined },
     activity: { countRequest() {} },

@@ -203,3 +203,22 @@ void test('a renewal that was forwarded to a leader that is cut off goes to its 
   assert.equal(await cluster.settle('the renewal', ttl), 5)
   assert.ok(clock.monotonicMs() - loop.leaderSinceMs < 400)
 })
+
+void test("a nearly full member sends the Go client's puts elsewhere, unless all are full", async (t) => {
+  const { cluster, network, ended } = await start(t)
+  const client = network.transportTo(cluster.follower, 'root')
+  const metadata = MetadataList.from({ 'client-api-version': '3.7' })
+  for (const [full, message] of [
+    [[cluster.follower], /no connection available/],
+    [cluster.nodes, /is full/],
+  ] as const) {
+    for (const { parts } of full) parts.disk.space = () => ({ freeBytes: 1000, totalBytes: 1e11 })
+    await cluster.pass(3000)
+    await cluster.settle(
+      'a put',
+      assert.rejects(client.unary(Put.path, Put.request.encode(put), { metadata }), message),
+    )
+    await cluster.settle('a read', client.unary(Range.path, Range.request.encode({ key }), { metadata }))
+  }
+  assert.equal(ended.size, 0)
+})

@@ -21,7 +21,7 @@ class Scene extends EventEmitter {
   /** Which responses are held back until `release`. */
   holds: (member: number, name: string) => boolean = () => false
   /** How members respond to checks, unless they serve. One that has stepped aside also rejects writes. */
-  readonly troubles = new Map<number, 'noLeader' | 'notServing' | 'steppedAside'>()
+  readonly troubles = new Map<number, 'noLeader' | 'notServing' | 'steppedAside' | 'diskFull'>()
   #held: (() => void)[] = []
 
   /** Resolves once the client has used every member. */
@@ -82,8 +82,9 @@ class Scene extends EventEmitter {
         [Range.path]: unary('range', Range.response.encode({ header })),
         [Put.path]: (call) =>
           receive('put', () => {
-            const { code, text } = statusTable.steppedAside
-            if (this.troubles.get(member) === 'steppedAside') call.fail({ code, message: text })
+            const trouble = this.troubles.get(member)
+            if (trouble === 'steppedAside' || trouble === 'diskFull')
+              call.fail({ code: statusTable[trouble].code, message: statusTable[trouble].text })
             else call.respond(Put.response.encode({ header }))
           }),
         [Txn.path]: unary('txn', Txn.response.encode({ header, succeeded: true, responses })),
@@ -212,13 +213,14 @@ for (const trouble of [undefined, 'noLeader', 'notServing'] as const)
       assert.equal(scene.membersOf('watch').length, 1)
     })
 
-void test('the low-level client sends a write elsewhere if its member has stepped aside', async (t) => {
-  const scene = await Scene.start(t, 2)
-  scene.troubles.set(0, 'steppedAside')
-  const client = Client.create({ endpoints: scene.endpoints })
-  t.after(() => client.close())
-  while (!scene.membersOf('put').includes(0)) await client.kv.put({ key: Uint8Array.of(1) })
-})
+for (const trouble of ['steppedAside', 'diskFull'] as const)
+  void test(`the low-level client sends a write elsewhere after the error ${trouble}`, async (t) => {
+    const scene = await Scene.start(t, 2)
+    scene.troubles.set(0, trouble)
+    const client = Client.create({ endpoints: scene.endpoints })
+    t.after(() => client.close())
+    while (!scene.membersOf('put').includes(0)) await client.kv.put({ key: Uint8Array.of(1) })
+  })
 
 void test('an idle watch leaves a silent member within two seconds', async (t) => {
   const scene = await Scene.start(t, 2)
