@@ -165,8 +165,8 @@ export interface Backend extends RowReader {
    */
   peek(bucket: Bucket, key: Uint8Array, readsAhead?: boolean): Borrowed | undefined
 
-  /** The hook runs just before each batch is closed, and its writes join that batch. */
-  setCommitHook(hook: () => void): void
+  /** The hook runs just before each batch is closed, and its writes join that batch. If it returns a promise, the commit waits for it. */
+  setCommitHook(hook: () => unknown): void
   /**
    * Closes the current batch and resolves once all earlier writes are durable. After any commit has failed, it
    * rejects with BackendError `writeFailed`.

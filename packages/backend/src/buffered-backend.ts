@@ -117,7 +117,8 @@ export class BufferedBackend implements Backend {
   #metadataBytes: number
   #timer: Timer | undefined
   #limitReached = false
-  #hook: () => void = () => undefined
+  #hookResult: unknown
+  #hook: () => unknown = () => undefined
   #drainWaiters: Waiter[] = []
   #failure: BackendError | undefined
   #closed = false
@@ -236,7 +237,7 @@ export class BufferedBackend implements Backend {
     return (isCommitted ? this.#store.allRows?.(bucket) : undefined) ?? new ScannedRows(this, bucket)
   }
 
-  setCommitHook(hook: () => void): void {
+  setCommitHook(hook: () => unknown): void {
     this.#hook = hook
   }
 
@@ -442,7 +443,7 @@ export class BufferedBackend implements Backend {
 
   #closeBatch(): void {
     if (this.#failure !== undefined) return
-    this.#hook()
+    this.#hookResult = this.#hook()
     this.#timer?.cancel()
     const batch = this.#current
     if (batch.count === 0) return
@@ -495,6 +496,7 @@ export class BufferedBackend implements Backend {
   }
 
   async #commitToStore(batch: RowBatch): Promise<void> {
+    if (this.#hookResult instanceof Promise) await this.#hookResult
     const change = metadataChange(this.#store, batch)
     await this.#store.commit(batch)
     this.#metadataBytes += change

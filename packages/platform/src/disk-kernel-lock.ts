@@ -12,6 +12,7 @@ const LOCK_SH = 1
 const LOCK_EX = 2
 const LOCK_NB = 4
 const LOCK_UN = 8
+const F_GETLK = 5
 const F_OFD_GETLK = 36
 const F_OFD_SETLK = 37
 const F_RDLCK = 0n
@@ -45,11 +46,20 @@ export function lockFile(path: string, kind: FileLockKind): DirectoryLock | unde
 export function hasRecordLocks(path: string): boolean {
   const descriptor = openSync(path, 'r')
   try {
-    const range = Buffer.from(BigInt64Array.of(F_WRLCK, 0n, 0n, 0n).buffer)
-    return callLibc('fcntl', descriptor, F_OFD_GETLK, range) !== 0 || range.readInt16LE() !== F_UNLCK
+    return findsLock(descriptor, F_OFD_GETLK)
   } finally {
     closeSync(descriptor)
   }
+}
+
+/** Like `hasRecordLocks`, for the locks of other processes. */
+export function hasForeignLocks(descriptor: number): boolean {
+  return findsLock(descriptor, F_GETLK)
+}
+
+function findsLock(descriptor: number, command: number): boolean {
+  const range = Buffer.from(BigInt64Array.of(F_WRLCK, 0n, 0n, 0n).buffer)
+  return callLibc('fcntl', descriptor, command, range) !== 0 || range.readInt16LE() !== F_UNLCK
 }
 
 /** Makes `hasReaders` true for a file until `descriptor` is closed. Does nothing on a file system without locks. */

@@ -5,7 +5,7 @@ import { workerWithoutPreloads } from './preloads.ts'
 type Reply = number | [number: number, message: string, fields: object]
 
 /** Indexes into `cells`, and the values of KIND. Must match `disk-sync-worker.ts`. */
-const [NUMBER, KIND, DESCRIPTOR, LENGTH, RESULT] = [0, 1, 2, 3, 4]
+const [NUMBER, KIND, DESCRIPTOR, LENGTH] = [0, 1, 2, 3]
 const [WRITE, DATASYNC, CALL] = [0, 1, 2]
 
 /** A larger write takes several requests. Only the part that has been used takes memory. */
@@ -15,6 +15,8 @@ export interface SharedRequest {
   readonly cells: Int32Array
   readonly position: Float64Array
   readonly bytes: Uint8Array
+  /** What a call has returned, or the milliseconds that a write has taken. */
+  readonly result: Float64Array
 }
 
 /** A function of `node:fs`, and its arguments. */
@@ -31,6 +33,7 @@ interface Waiter {
   /** What has not been sent yet, and its position. */
   chunks: readonly Uint8Array[]
   position: number
+  result: number
   readonly resolve: (result: number) => void
   readonly reject: (error: Error) => void
 }
@@ -53,8 +56,9 @@ export class SyncThread {
   start(): void {
     if (this.#worker !== undefined) return
     this.#shared = {
-      cells: new Int32Array(new SharedArrayBuffer(4 * (RESULT + 1))),
+      cells: new Int32Array(new SharedArrayBuffer(4 * (LENGTH + 1))),
       position: new Float64Array(new SharedArrayBuffer(8)),
+      result: new Float64Array(new SharedArrayBuffer(8)),
       bytes: Buffer.from(new SharedArrayBuffer(REQUEST_BYTES_MAX)),
     }
     const worker = new Worker(new URL('./disk-sync-worker.js', import.meta.url), {
@@ -82,7 +86,7 @@ export class SyncThread {
     chunks: readonly Uint8Array[],
     position: number,
     isSynced: boolean,
-  ): Promise<unknown> {
+  ): Promise<number> {
     return this.#submit(isSynced ? DATASYNC : WRITE, descriptor, chunks, position)
   }
 
@@ -111,7 +115,7 @@ export class SyncThread {
       }
       // Keep the process alive while a sync is pending.
       if (this.#waiters.length === 0) worker.ref()
-      const waiter = { kind, descriptor, chunks, position, resolve, reject }
+      const waiter = { kind, descriptor, chunks, position, result: 0, resolve, reject }
       if (this.#waiters.push(waiter) === 1) this.#send(waiter)
     })
   }
@@ -138,7 +142,7 @@ export class SyncThread {
   }
 
   #onReply(reply: Reply): void {
-    const { cells } = this.#shared!
+    const { cells, result } = this.#shared!
     const [number, message, fields] = typeof reply === 'number' ? [reply] : reply
     const waiter = this.#waiters[0]
     // Invariant: exactly one request is outstanding. Accepting any other reply could report unsynced data as durable.
@@ -146,8 +150,9 @@ export class SyncThread {
       this.#died(new Error('the disk sync thread replied to a request that is not pending'))
       return
     }
+    waiter.result += result[0]!
     if (message === undefined && waiter.chunks.length > 0) return this.#send(waiter)
-    if (message === undefined) waiter.resolve(cells[RESULT]!)
+    if (message === undefined) waiter.resolve(waiter.result)
     else waiter.reject(Object.assign(new Error(message), fields))
     this.#waiters.shift()
     const [next] = this.#waiters

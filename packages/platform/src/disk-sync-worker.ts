@@ -12,22 +12,24 @@ import fs from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
 import type { FileCall, SharedRequest } from './disk-sync-thread.ts'
 
-const [NUMBER, KIND, DESCRIPTOR, LENGTH, RESULT] = [0, 1, 2, 3, 4]
+const [NUMBER, KIND, DESCRIPTOR, LENGTH] = [0, 1, 2, 3]
 const [DATASYNC, CALL] = [1, 2]
 const port = parentPort
-const { cells, position, bytes } = workerData as SharedRequest
+const { cells, position, bytes, result } = workerData as SharedRequest
 
 function serve(): void {
   const length = cells[LENGTH]!
   if (cells[KIND] === CALL) {
     const [name, ...values] = JSON.parse(Buffer.from(bytes.buffer, 0, length).toString()) as FileCall
-    cells[RESULT] = (fs[`${name}Sync`] as (...values: unknown[]) => number | undefined)(...values) ?? 0
+    result[0] = (fs[`${name}Sync`] as (...values: unknown[]) => number | undefined)(...values) ?? 0
     return
   }
   const descriptor = cells[DESCRIPTOR]!
+  const startMs = performance.now()
   // A write can be partial when the disk fills up. The next one then fails with the cause.
   for (let done = 0; done < length;)
     done += fs.writeSync(descriptor, bytes, done, length - done, position[0]! + done)
+  result[0] = performance.now() - startMs
   if (cells[KIND] === DATASYNC) fs.fdatasyncSync(descriptor)
 }
 

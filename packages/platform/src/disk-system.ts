@@ -269,14 +269,15 @@ class SystemFile implements DiskFile {
     })
   }
 
-  writeAsync(chunks: readonly Uint8Array[], position: number, isSynced: boolean): Promise<void> {
+  writeAsync(chunks: readonly Uint8Array[], position: number, isSynced: boolean): Promise<number> {
     return this.#callAsync((descriptor) => {
       if (this.#syncs !== undefined) return this.#syncs.write(descriptor, chunks, position, isSynced)
+      const startMs = performance.now()
       for (const chunk of chunks) {
         this.writeAt(chunk, position)
         position += chunk.length
       }
-      return undefined
+      return performance.now() - startMs
     })
   }
 
@@ -293,11 +294,11 @@ class SystemFile implements DiskFile {
     return this.#callAsync((descriptor) => this.#syncs?.datasync(descriptor))
   }
 
-  async #callAsync(start: (descriptor: number) => Promise<unknown> | undefined): Promise<void> {
+  async #callAsync<T>(start: (descriptor: number) => Promise<T> | T): Promise<T> {
     const done = this.#call(start)
     this.#callsRunning++
     try {
-      await done
+      return await done
     } catch (error) {
       throw withPath(error, this.path)
     } finally {

@@ -104,8 +104,9 @@ export interface DiskFile {
    * Writes the chunks contiguously. They must not change until it has finished.
    *
    * @param isSynced whether a `datasync` follows a successful write, which saves a round trip to the disk's thread
+   * @returns the milliseconds that the write took, without the sync
    */
-  writeAsync(chunks: readonly Uint8Array[], position: number, isSynced: boolean): Promise<void>
+  writeAsync(chunks: readonly Uint8Array[], position: number, isSynced: boolean): Promise<number>
   truncate(sizeBytes: number): void
   truncateAsync(sizeBytes: number): Promise<void>
   /** Resolves once the file's size and all earlier writes are durable. */

@@ -116,14 +116,19 @@ export class OpenSegment {
     return this.#nameState === 'temporary'
   }
 
-  /** Writes frames, if there are any. If a few extend past the preallocated zeros, the same call appends more zeros. */
-  async write(frames: Uint8Array, isSynced: boolean): Promise<void> {
+  /**
+   * Writes frames, if there are any. If a few extend past the preallocated zeros, the same call appends more zeros.
+   *
+   * @see DiskFile.writeAsync
+   */
+  async write(frames: Uint8Array, isSynced: boolean): Promise<number> {
     const end = this.#offset + frames.length
     const chunks = frames.length === 0 ? [] : [frames]
     if (end > this.#zeroedTo) chunks.push(zerosAfter(frames, end, this.#context))
-    await this.#file.writeAsync(chunks, this.#offset, isSynced)
+    const writeMs = await this.#file.writeAsync(chunks, this.#offset, isSynced)
     this.#zeroedTo = Math.max(this.#zeroedTo, end + (chunks[1]?.length ?? 0))
     this.#offset = end
+    return writeMs
   }
 
   /** Truncates the zeros after the last frame. */

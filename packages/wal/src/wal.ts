@@ -22,8 +22,12 @@ const WRITE_BYTES_MAX = 8 << 20
 export interface WalOptions {
   /** The size at which a new segment is started. Default: 64,000,000, as in etcd. */
   readonly segmentBytes?: number | undefined
-  /** `observe` receives the latency of each fdatasync, with the write that it covers. */
-  readonly syncs?: { readonly clock: Clock; readonly observe: (durationMs: number) => void }
+  /** `observe` receives the latency of each fdatasync, and `observeWrite` that of each write. */
+  readonly syncs?: {
+    readonly clock: Clock
+    readonly observe: (durationMs: number) => void
+    readonly observeWrite?: (durationMs: number) => void
+  }
   /** The WAL extends this lock to each new segment. The caller releases it. */
   readonly lock?: WalLock
   /**
@@ -511,10 +515,11 @@ export class Wal {
   async #write(writer: FrameWriter, isSynced: boolean): Promise<void> {
     const tail = this.#tail
     const startMs = this.#syncs?.clock.monotonicMs() ?? 0
-    await tail.write(writer.encoded, isSynced)
+    const writeMs = await tail.write(writer.encoded, isSynced)
+    if (writer.length > 0) this.#syncs?.observeWrite?.(writeMs)
     // If the rename finds the disk full, the next attempt must not write the frames again.
     writer.clear()
-    if (isSynced) this.#syncs?.observe(this.#syncs.clock.monotonicMs() - startMs)
+    if (isSynced) this.#syncs?.observe(Math.max(0, this.#syncs.clock.monotonicMs() - startMs - writeMs))
     if (isSynced && tail.isTemporary) {
       await tail.makeNameDurable()
       this.#segments.push(tail.name)

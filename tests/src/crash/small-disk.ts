@@ -1,5 +1,6 @@
 // Real file systems that are small enough to fill.
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { appendFileSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -52,6 +53,21 @@ export class SmallDisk {
         // Smaller writes may still fit.
         if (!isDiskFull(error)) throw error
       }
+    }
+  }
+
+  /** Runs `work` under `fsfreeze`. The shell thaws the disk when its input ends, so also if this process is killed. */
+  async whileFrozen(work: () => Promise<void>): Promise<void> {
+    const script = 'fsfreeze -f "$0" && echo && read line; fsfreeze -u "$0"'
+    const shell = spawn('sh', ['-c', script, this.path], { detached: true })
+    const exited = once(shell, 'exit')
+    try {
+      await Promise.race([once(shell.stdout, 'data'), exited])
+      if (shell.exitCode !== null) throw new Error(`cannot freeze ${this.path}`)
+      await work()
+    } finally {
+      shell.stdin.destroy()
+      await exited
     }
   }
 

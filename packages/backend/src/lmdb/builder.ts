@@ -310,19 +310,24 @@ export type Fill = (builder: DataFileBuilder, output: BulkFile) => Promise<void>
 /**
  * Creates a data file and makes its content durable.
  *
- * @param wait wraps the waits for the disk that follow `fill`
+ * @param worker for a thread that may block. `wait` wraps the waits for the disk that follow `fill`
  * @throws a file system error, with the code `ENOSPC` before the disk is full
  */
 export async function buildDataFile(
   disk: Disk,
   path: string,
   fill: Fill,
-  wait = (io: Promise<void>): Promise<void> => io,
+  worker?: { wait(this: void, io: Promise<void>): Promise<void> },
 ): Promise<void> {
-  const output = new BulkFile(disk.open(path, 'create', FILE_MODE))
+  const mayBlock = worker !== undefined
+  const wait = worker?.wait ?? ((io) => io)
+  const file = mayBlock
+    ? disk.open(path, 'create', FILE_MODE)
+    : await disk.openAsync(path, 'create', FILE_MODE)
+  const output = new BulkFile(file, { mayBlock })
   try {
     const builder = new DataFileBuilder((bytes, position) => {
-      if (disk.space(dirname(path)).freeBytes >= bytes.length + SPARE_BYTES)
+      if (disk.space(dirname(path)).freeBytes >= output.unwrittenBytes + bytes.length + SPARE_BYTES)
         return output.writeAt(bytes, position)
       const message = `ENOSPC: no space left on device for ${path}; a copy of the database needs room beside the original`
       throw Object.assign(new Error(message), { code: 'ENOSPC' })

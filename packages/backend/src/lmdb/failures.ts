@@ -1,21 +1,26 @@
 /** Finds out why LMDB could not write, and keeps lmdb-js from turning a failed commit into a crash. */
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
+import { writeFile } from 'node:fs/promises'
 import { constants } from 'node:os'
 import { setImmediate } from 'node:timers'
 import type { RootDatabase } from 'lmdb'
-import { isDiskFull, messageOf, systemDisk } from '@etcd-ts/platform'
+import { isDiskFull, messageOf, removeFile, withPath } from '@etcd-ts/platform'
 import { corruptFile } from '../error.ts'
+import { FILE_MODE, lmdbDisk } from './file.ts'
 
 const { EDQUOT, EIO, ENOSPC } = constants.errno
 /** Small enough that `unlink` frees it immediately. */
 const PROBE_BYTES = 512 * 1024
 
 /** Writes a file next to `path`, and removes it. Unlike statfs, this sees a user's quota. @throws if that fails */
-export function probeRoom(path: string): void {
+export async function probeRoom(path: string): Promise<void> {
   const probe = `${path}.tmp.probe`
   try {
-    systemDisk.writeFile(probe, new Uint8Array(PROBE_BYTES))
+    await writeFile(probe, new Uint8Array(PROBE_BYTES), { mode: FILE_MODE })
+  } catch (error) {
+    throw withPath(error, probe)
   } finally {
-    if (systemDisk.exists(probe)) systemDisk.unlink(probe)
+    await removeFile(lmdbDisk, probe)
   }
 }
 
@@ -26,20 +31,21 @@ export function probeRoom(path: string): void {
  * @param wasTight whether the disk may have had too little room for the write, even if it has more by now
  */
 export function trueCause(path: string, error: unknown, wasTight = false): unknown {
-  const errno = typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined
-  // Without this detail, it is the sync that has failed.
-  const isWrite = messageOf(error).includes('Attempting to write page')
+  const { errno, isWrite } = detailsOf(error)
   const full = (code: string, text: string): Error =>
     Object.assign(new Error(`${code}: ${text}, write '${path}'`), { code })
   if (isWrite && errno === EDQUOT) return full('EDQUOT', 'disk quota exceeded')
   // LMDB reports a write that fitted only in part as EIO.
   if (isWrite ? errno === ENOSPC : errno === EIO && wasTight) return full('ENOSPC', 'no space left on device')
-  try {
-    if (errno === EIO && !isWrite) probeRoom(path)
-  } catch (probed) {
-    if (isDiskFull(probed)) return probed
-  }
   return error
+}
+
+function detailsOf(error: unknown): { errno: unknown; isWrite: boolean } {
+  return {
+    errno: typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined,
+    // Without this detail, it is the sync that has failed.
+    isWrite: messageOf(error).includes('Attempting to write page'),
+  }
 }
 
 /** MDB_PAGE_NOTFOUND, CORRUPTED, PANIC, VERSION_MISMATCH, INVALID, CURSOR_FULL, INCOMPATIBLE, BAD_TXN and PROBLEM. */
@@ -58,6 +64,12 @@ export async function commitFailure(path: string, error: unknown, wasTight: bool
     (reason: unknown) => reason,
   )
   const cause = trueCause(path, reported ?? error, wasTight)
+  const { errno, isWrite } = detailsOf(cause)
+  try {
+    if (errno === EIO && !isWrite) await probeRoom(path)
+  } catch (probed) {
+    if (isDiskFull(probed)) return probed
+  }
   if (isCorruption(cause)) return corruptFile(path, messageOf(cause))
   return isDiskFull(cause) ? cause : new Error(`${path}: ${messageOf(cause)}`, { cause })
 }

@@ -14,11 +14,10 @@
  * A bbolt file, as etcd writes it, has the magic 0xED0CDAED at offset 16.
  */
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import {
+import fs, {
   closeSync,
   constants,
   fstatSync,
-  fsync,
   lstatSync,
   openSync,
   readSync,
@@ -30,6 +29,7 @@ import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import {
   type Disk,
+  type FileCall,
   SystemDisk,
   copyAccess,
   disableCopyOnWrite,
@@ -247,11 +247,13 @@ export function encodeMetaPage(page: number, head: Omit<Head, 'pageSize'>): Buff
   return bytes
 }
 
-/** Syncs directories in the libuv pool. `systemDisk` would cost a member another thread, which may fail to start. */
+/**
+ * Changes directories in the libuv pool, where LMDB commits too, and never at the same time. `systemDisk` would cost a member
+ * another thread, which may fail to start.
+ */
 export const lmdbDisk: Disk = new (class extends SystemDisk {
-  override async syncDirectory(path: string): Promise<void> {
+  protected override offload(...[name, ...values]: FileCall): Promise<number> {
     // Not with a FileHandle: Yarn's Plug'n'Play replaces that class with one that cannot sync.
-    const file = openSync(path, 'r')
-    await promisify(fsync)(file).finally(() => closeSync(file))
+    return (promisify(fs[name]) as (...values: unknown[]) => Promise<number>)(...values)
   }
 })()

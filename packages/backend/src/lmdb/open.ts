@@ -1,7 +1,7 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { closeSync, openSync } from 'node:fs'
 import type { RootDatabase, Transaction } from 'lmdb'
-import { hasReaders, messageOf } from '@etcd-ts/platform'
+import { hasForeignLocks, hasReaders, makeMapPrivate, messageOf } from '@etcd-ts/platform'
 import type { RowCursor, RowVisitor } from '../backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
@@ -10,7 +10,7 @@ import { BackendError, type CorruptRow, corruptFile } from '../error.ts'
 import { leafDensity } from './density.ts'
 import { openEnvironment } from './environment.ts'
 import { isCorruption, silenceFullDisk } from './failures.ts'
-import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, reserveLockFile, tableName } from './file.ts'
+import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, lockFileOf, reserveLockFile, tableName } from './file.ts'
 import { noAddressSpace } from './map.ts'
 import { META_PAGES, TABLE_BYTES } from './pages.ts'
 import { LmdbView, type PageCursor } from './view.ts'
@@ -86,6 +86,8 @@ export class LmdbFile implements StoreReader {
   /** Called when a read finds corruption, before it throws. */
   onCorrupt: (error: BackendError) => void = () => undefined
   #descriptor: number | undefined
+  /** Set if other processes do not share this one's reader table. */
+  readonly #lockDescriptor: number | undefined
   idleCursor: PageCursor | undefined
   #latest: { readonly transaction: Transaction; readonly view: LmdbView } | undefined
   #readersPin: Transaction | undefined
@@ -114,6 +116,8 @@ export class LmdbFile implements StoreReader {
       void this.root.close()
       throw error
     }
+    // Every read transaction stores to the lock file's map, on the calling thread.
+    if (mapBytes !== SHARED_MAP) this.#lockDescriptor = makeMapPrivate(lockFileOf(path))
   }
 
   /** For reading pages. Unlike `path`, it still refers to this file after the file has been replaced. */
@@ -167,6 +171,8 @@ export class LmdbFile implements StoreReader {
   async besideReaders(commit: () => Promise<void>): Promise<void> {
     this.#readersPin ??= this.#pin()
     await commit()
+    // The tools of LMDB and of earlier builds lock the lock file instead.
+    if (this.#lockDescriptor !== undefined && hasForeignLocks(this.#lockDescriptor)) return
     if (!hasReaders(this.descriptor)) this.#releaseReaders()
   }
 
@@ -322,5 +328,6 @@ export class LmdbFile implements StoreReader {
     this.#descriptor = undefined
     this.idleCursor = undefined
     await this.root.close()
+    if (this.#lockDescriptor !== undefined) closeSync(this.#lockDescriptor)
   }
 }

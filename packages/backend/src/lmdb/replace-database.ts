@@ -1,6 +1,6 @@
 /** The only way in which a database, of either format, gets its name. */
 import { basename, dirname, join } from 'node:path'
-import type { Disk } from '@etcd-ts/platform'
+import { type Disk, removeFile } from '@etcd-ts/platform'
 import { lockFileOf } from './file.ts'
 
 /** Both etcd and etcd-ts remove files with the prefix `tmp` at startup. */
@@ -9,22 +9,31 @@ function draftOf(path: string): string {
 }
 
 /** Removes a database and its lock file, as far as they exist. */
-export function removeDatabase(disk: Disk, path: string): void {
-  for (const file of [path, lockFileOf(path)]) if (disk.exists(file)) disk.unlink(file)
+export async function removeDatabase(disk: Disk, path: string): Promise<void> {
+  for (const file of [path, lockFileOf(path)]) await removeFile(disk, file)
 }
 
-/** Removes what an interrupted write of `path` has left. The drafts of earlier builds are named `<path>.tmp.*`. */
-export function removeDrafts(disk: Disk, path: string): void {
-  const prefixes = [path, draftOf(path)].map((file) => `${basename(file)}.tmp.`)
-  for (const name of disk.list(dirname(path)))
-    if (prefixes.some((prefix) => name.startsWith(prefix))) disk.unlink(join(dirname(path), name))
-  removeDatabase(disk, draftOf(path))
+/** Lists what an interrupted write of `path` has left. The drafts of earlier builds are named `<path>.tmp.*`. */
+export function draftsOf(disk: Disk, path: string): string[] {
+  const draft = basename(draftOf(path))
+  const prefixes = [basename(path), draft].map((name) => `${name}.tmp.`)
+  return disk
+    .list(dirname(path))
+    .filter(
+      (name) =>
+        name === draft || name === lockFileOf(draft) || prefixes.some((prefix) => name.startsWith(prefix)),
+    )
+    .map((name) => join(dirname(path), name))
+}
+
+async function removeDrafts(disk: Disk, path: string): Promise<void> {
+  for (const draft of draftsOf(disk, path)) await removeFile(disk, draft)
 }
 
 /**
  * Durably renames a complete and durable database to `target`. After a crash or an error, `target` is either file.
  *
- * @param onRenamed for a file that LMDB has open, which keeps its lock file. Called synchronously with the rename
+ * @param onRenamed for a file that LMDB has open, which keeps its lock file. Called as soon as it has its new name
  */
 export async function replaceDatabase(
   disk: Disk,
@@ -32,11 +41,11 @@ export async function replaceDatabase(
   target: string,
   onRenamed?: () => void,
 ): Promise<void> {
-  disk.rename(from, target)
+  await disk.renameAsync(from, target)
   onRenamed?.()
   // A lock file describes one data file, and a tool may still be reading the old one.
-  if (onRenamed !== undefined) disk.rename(lockFileOf(from), lockFileOf(target))
-  else for (const lock of [from, target].map(lockFileOf)) if (disk.exists(lock)) disk.unlink(lock)
+  if (onRenamed !== undefined) await disk.renameAsync(lockFileOf(from), lockFileOf(target))
+  else for (const lock of [from, target].map(lockFileOf)) await removeFile(disk, lock)
   for (const dir of new Set([dirname(target), dirname(from)])) await disk.syncDirectory(dir)
 }
 
@@ -53,15 +62,15 @@ export async function writeDatabase<Result>(
   replace = (draft: string): Promise<void> => replaceDatabase(disk, draft, target),
 ): Promise<Result> {
   const isNew = !disk.exists(target)
-  removeDrafts(disk, target)
+  await removeDrafts(disk, target)
   try {
     const result = await write(draftOf(target))
     await replace(draftOf(target))
     return result
   } catch (error) {
     // Whoever finds a new file later takes its name for durable. One that has replaced another is the only copy.
-    if (isNew) removeDatabase(disk, target)
-    removeDrafts(disk, target)
+    if (isNew) await removeDatabase(disk, target)
+    await removeDrafts(disk, target)
     throw error
   }
 }

@@ -66,7 +66,7 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
       if (output.isSyncDue) await pauseFor(output.startSync())
     }
   }
-  await buildDataFile(systemDisk, target, fill, outsideAddons)
+  await buildDataFile(systemDisk, target, fill, { wait: outsideAddons })
   send({ kind: 'progress', progress })
 }
 

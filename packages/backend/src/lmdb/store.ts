@@ -1,6 +1,6 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import { existsSync, fsyncSync, rmSync, statSync } from 'node:fs'
-import { isDiskFull, messageOf } from '@etcd-ts/platform'
+import { existsSync, fsyncSync, statSync } from 'node:fs'
+import { isDiskFull, messageOf, removeFile } from '@etcd-ts/platform'
 import type {
   Backend,
   DatabaseExport,
@@ -22,7 +22,7 @@ import { capacityOf, chooseMapBytes } from './map.ts'
 import { LmdbFile } from './open.ts'
 import { RowWriter } from './writing.ts'
 import { discardCopyOnWriteLock, lmdbDisk, lockFileOf, newestHead, removeStrayLocks } from './file.ts'
-import { removeDrafts, replaceDatabase, writeDatabase } from './replace-database.ts'
+import { draftsOf, replaceDatabase, writeDatabase } from './replace-database.ts'
 import { rewriteRows } from './rewrite-thread.ts'
 import { type PendingRow, REMOVED, type RowBatch } from '../row-batch.ts'
 import { PAGE_OVERHEAD_MAX, type RowStore, type StoreReplacement, type StoreSnapshot } from '../row-store.ts'
@@ -103,7 +103,7 @@ export class LmdbStore implements RowStore {
     this.#isSynced = isSynced
     this.#wantedBytes = PAGE_OVERHEAD_MAX * quotaBytes
     this.#file = this.#open(path, () => {
-      removeDrafts(lmdbDisk, path)
+      for (const draft of draftsOf(lmdbDisk, path)) lmdbDisk.unlink(draft)
       removeStrayLocks(path)
     })
     this.#adopt()
@@ -150,7 +150,7 @@ export class LmdbStore implements RowStore {
       return file
     } catch (error) {
       if (error instanceof BackendError) throw error
-      const cause = trueCause(path, error)
+      const cause = trueCause(path, error, lmdbDisk.space(path).freeBytes < COMMIT_BYTES)
       const reason = isCorruption(cause) || String(cause).includes('MDB_') ? 'corruptFile' : 'openFailed'
       throw new BackendError(reason, `cannot open ${path}: ${String(cause)}`, { cause })
     }
@@ -196,7 +196,7 @@ export class LmdbStore implements RowStore {
     const sizeBytes = sizeAfter(batch, this.size())
     this.#file.checkFits(sizeBytes)
     // Each failed attempt costs as much as a commit, and LMDB prints it.
-    if (this.#wasFull) probeRoom(this.#path)
+    if (this.#wasFull) await probeRoom(this.#path)
     const isTight = lmdbDisk.space(this.#path).freeBytes < sizeBytes - this.size()
     const { root, tables, hasChecksums } = this.#file
     const writer = new RowWriter()
@@ -387,7 +387,7 @@ class LmdbReplacement implements StoreReplacement {
     if (this.#isTaken) return
     this.#isTaken = true
     await this.#file.close()
-    rmSync(lockFileOf(this.path), { force: true })
+    await removeFile(lmdbDisk, lockFileOf(this.path))
   }
 }
 

@@ -158,7 +158,7 @@ async function copyRows(sourceFormat: DatabaseFormat | undefined, options: CopyO
   } finally {
     await backend.close()
   }
-  if (path !== target) removeDatabase(systemDisk, path)
+  if (path !== target) await removeDatabase(systemDisk, path)
 }
 
 /** Replaces the database at `path` with a copy that has the owner and mode of `source`, which defaults to `path`. */

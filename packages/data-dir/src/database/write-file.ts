@@ -8,7 +8,7 @@ export async function writeFileFrom(
   path: string,
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<number> {
-  const file = new BulkFile(disk.open(path, 'replace', PERMISSIONS))
+  const file = new BulkFile(await disk.openAsync(path, 'replace', PERMISSIONS))
   try {
     let at = 0
     for await (const chunk of chunks) {

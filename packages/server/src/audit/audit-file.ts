@@ -1,7 +1,7 @@
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { LogRotation } from '../config/log-settings.ts'
 import type { Logger } from '../log/index.ts'
-import { RotatingFileSink } from '../log/rotating-file-sink.ts'
+import { RotatingFile } from '../log/rotating-file.ts'
 import { SpecialFile } from '../log/special-file.ts'
 
 /** At most 1 GiB in total. */
@@ -22,7 +22,7 @@ const DENIALS_BYTES_MAX = 4 * 1024 * 1024
 const UNWRITTEN_BYTES_MAX = 16 * 1024 * 1024
 const NEWLINE = 0x0a
 
-type Output = Pick<RotatingFileSink, 'append' | 'close'>
+type Output = Pick<RotatingFile, 'append' | 'close'>
 
 /** The file named by `--audit-file`: one JSON object per line. Lines are buffered, and written without blocking. */
 export class AuditFile {
@@ -44,7 +44,7 @@ export class AuditFile {
   /** @throws ConfigError if the file cannot be opened */
   constructor(path: string, { clock, logger }: { readonly clock: Clock; readonly logger: Logger }) {
     const special = SpecialFile.at(path)
-    this.#output = special === undefined ? new RotatingFileSink(path, rotation, clock) : lineByLine(special)
+    this.#output = special === undefined ? new RotatingFile(path, rotation, clock) : lineByLine(special)
     this.#clock = clock
     this.#logger = logger
   }

@@ -1,9 +1,9 @@
 import type { AuthStore, Requester } from '@etcd-ts/auth'
-import type { Clock, Disk, Random } from '@etcd-ts/platform'
+import { type Clock, type Disk, HintFile, type Random } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { type SavedToken, digestOf, readTokens, writeTokens } from './token-file.ts'
+import { type SavedToken, digestOf, encodeTokens, readTokens } from './token-file.ts'
 import { type Authentication, Tokens } from './tokens.ts'
 
 export interface SimpleTokensParts {
@@ -12,7 +12,7 @@ export interface SimpleTokensParts {
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'catchUp'>
   readonly clock: Clock
   readonly random: Random
-  readonly disk: Pick<Disk, 'exists' | 'readFile' | 'writeFile' | 'rename'>
+  readonly disk: Disk
   readonly tokenPath: string
   readonly ttlSeconds: number
   readonly logger: Logger
@@ -45,6 +45,7 @@ export class SimpleTokens extends Tokens {
   readonly #byPrefix = new Map<string, TokenRecord>()
   /** Recently used tokens by their full text, so that a lookup needs no parsing. */
   readonly #byToken = new Map<string, TokenRecord>()
+  readonly #file: HintFile
   /** Tokens loaded from disk and not used since, by the digest of their prefix. */
   readonly #saved = new Map<string, TokenRecord>()
   #sweptMs = 0
@@ -53,7 +54,10 @@ export class SimpleTokens extends Tokens {
   constructor(parts: SimpleTokensParts) {
     super()
     this.#parts = parts
-    const { authStore, clock, disk, tokenPath } = parts
+    const { authStore, clock, disk, tokenPath, logger } = parts
+    this.#file = new HintFile(disk, tokenPath, (error) =>
+      logger.warn('failed to save auth tokens', { path: tokenPath, error }),
+    )
     const wallToMonotonicMs = clock.monotonicMs() - clock.wallMs()
     for (const { digest, user, password: passwordDigest, index, expiryMs } of readTokens(disk, tokenPath)) {
       const password = authStore.findUser(user)?.password
@@ -136,10 +140,10 @@ export class SimpleTokens extends Tokens {
     this.#isDirty = true
   }
 
-  override save(): void {
-    if (!this.#isDirty) return
+  override save(): Promise<void> {
+    if (!this.#isDirty) return this.#file.saved
     this.#isDirty = false
-    const { clock, disk, tokenPath, logger } = this.#parts
+    const { clock } = this.#parts
     const nowMs = clock.monotonicMs()
     const monotonicToWallMs = clock.wallMs() - nowMs
     const newest = [...this.#saved.values(), ...this.#byPrefix.values()]
@@ -152,11 +156,8 @@ export class SimpleTokens extends Tokens {
       index,
       expiryMs: Math.round(expiryMs + monotonicToWallMs),
     }))
-    try {
-      writeTokens(disk, tokenPath, saved)
-    } catch (error) {
-      logger.warn('failed to save auth tokens', { path: tokenPath, error })
-    }
+    this.#file.save(encodeTokens(saved))
+    return this.#file.saved
   }
 
   #sweep(nowMs: number): void {

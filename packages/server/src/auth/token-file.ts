@@ -30,12 +30,6 @@ export function readTokens(disk: Pick<Disk, 'exists' | 'readFile'>, path: string
   }
 }
 
-export function writeTokens(
-  disk: Pick<Disk, 'writeFile' | 'rename'>,
-  path: string,
-  tokens: readonly SavedToken[],
-): void {
-  const draft = `${path}.tmp`
-  disk.writeFile(draft, Buffer.from(tokens.map((token) => `${JSON.stringify(token)}\n`).join('')))
-  disk.rename(draft, path)
+export function encodeTokens(tokens: readonly SavedToken[]): string {
+  return tokens.map((token) => `${JSON.stringify(token)}\n`).join('')
 }

@@ -43,7 +43,7 @@ void test('simple tokens survive a restart unless the password has changed', asy
   const first = start()
   first.authenticated(ALICE)
   first.authenticated({ ...ALICE, user: 'bob', prefix: 'other' })
-  first.save()
+  await first.save()
   const saved = Buffer.from(disk.readFile('/member/tokens')).toString()
   assert.doesNotMatch(saved, /prefix|other|hash"/)
   authStore.changePassword('bob', Buffer.from('new'))

@@ -40,5 +40,5 @@ export abstract class Tokens {
   clear(): void {}
 
   /** Persists the state that must survive a restart. */
-  save(): void {}
+  async save(): Promise<void> {}
 }

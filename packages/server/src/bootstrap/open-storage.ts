@@ -193,7 +193,11 @@ async function openFiles(
       appliedIndex: readConsistentIndex(backend).index,
       onRepaired: (path, offset) =>
         logger.warn('repaired WAL; removed a write that was cut off', { path, offset }),
-      syncs: { clock, observe },
+      syncs: {
+        clock,
+        observe,
+        observeWrite: (durationMs) => ports.metrics.disk.walWriteSeconds.observe(durationMs / 1000),
+      },
       retryWhileFull: ports.walWrites.retry,
       segmentBytes: ports.walSegmentBytes,
     }
@@ -220,7 +224,7 @@ async function openFiles(
       if (readConsistentIndex(backend).index === 0) absent?.checkRebuild(stored, logger)
       checkMatch(backend, stored, paths)
       // Only now: after a refusal, any of these files may be the best that is left.
-      removeReceivedDatabases(disk, paths.snap, (index) => index === opened.snapshotIndex)
+      await removeReceivedDatabases(disk, paths.snap, (index) => index === opened.snapshotIndex)
       reportSkippedSnapshot(saved, snapshots, logger)
     }
     const consistent = readConsistentIndex(backend)

@@ -121,7 +121,7 @@ export class Takeover {
   async discard(): Promise<void> {
     this.#completion ??= Promise.resolve()
     await this.#completion.catch(() => undefined) // the caller of `complete` has the error
-    removeDatabase(this.#ports.disk, this.database)
+    await removeDatabase(this.#ports.disk, this.database)
   }
 }
 

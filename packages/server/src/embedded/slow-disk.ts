@@ -27,8 +27,9 @@ export class SlowDisk extends SystemDisk {
     }
     const write = file.writeAsync.bind(file)
     file.writeAsync = async (chunks, position, isSynced) => {
-      await write(chunks, position, false)
+      const writeMs = await write(chunks, position, false)
       if (isSynced) await file.datasync()
+      return writeMs
     }
     return file
   }

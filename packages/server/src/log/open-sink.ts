@@ -1,7 +1,7 @@
 import type { Clock } from '@etcd-ts/platform'
 import { isLogFile, type LogSettings } from '../config/log-settings.ts'
-import { openFileSink } from './file-sink.ts'
-import { RotatingFileSink } from './rotating-file-sink.ts'
+import { FileSink, openLogFile, redirectedFile } from './file-sink.ts'
+import { RotatingFile } from './rotating-file.ts'
 import { fanOut, type Sink } from './sink.ts'
 import { SpecialFile } from './special-file.ts'
 import { StreamSink } from './stream-sink.ts'
@@ -19,11 +19,15 @@ export function openSink(settings: LogSettings, clock: Clock, onDropped: (lines:
     if (isLogFile(name)) {
       const special = SpecialFile.at(name)
       if (special !== undefined) return new StreamSink(special, clock, onDropped)
-      return settings.rotation === null
-        ? openFileSink(name)
-        : new RotatingFileSink(name, settings.rotation, clock)
+      const { rotation } = settings
+      return new FileSink(
+        rotation === null ? openLogFile(name) : new RotatingFile(name, rotation, clock),
+        onDropped,
+      )
     }
-    const stream = new StreamSink(name === 'stdout' ? STDOUT : STDERR, clock, onDropped)
+    const fd = name === 'stdout' ? STDOUT : STDERR
+    const file = redirectedFile(fd)
+    const stream = file === undefined ? new StreamSink(fd, clock, onDropped) : new FileSink(file, onDropped)
     return name === 'systemd/journal' && process.env['JOURNAL_STREAM'] !== undefined
       ? converting(stream, withPriority)
       : stream

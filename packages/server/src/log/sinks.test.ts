@@ -20,7 +20,7 @@ import { gunzipSync } from 'node:zlib'
 import { systemClock, type Clock } from '@etcd-ts/platform'
 import { defaultLogSettings, type LogRotation, type LogSettings } from '../config/log-settings.ts'
 import { createLogger } from './logger.ts'
-import { RotatingFileSink } from './rotating-file-sink.ts'
+import { RotatingFile } from './rotating-file.ts'
 import { StreamSink } from './stream-sink.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'etcd-ts-log-'))
@@ -61,11 +61,11 @@ void test('a file that cannot be opened is refused with its name and the reason'
   })
 })
 
-void test('a file is moved aside before it would outgrow its size', () => {
+void test('a file is moved aside before it would outgrow its size', async () => {
   const path = join(freshFolder(), 'deep', 'etcd.log')
-  const sink = new RotatingFileSink(path, unlimited, clockAt(START_MS))
+  const sink = new RotatingFile(path, unlimited, clockAt(START_MS))
   const half = `${'x'.repeat(600 * 1024)}\n`
-  for (const mark of ['1', '2', '3']) sink.write(mark + half)
+  for (const mark of ['1', '2', '3']) await sink.append(Buffer.from(mark + half))
   sink.close()
   const names = readdirSync(join(path, '..')).sort()
   assert.deepEqual(names, [
@@ -80,11 +80,11 @@ void test('a file is moved aside before it would outgrow its size', () => {
   assert.equal(statSync(path).mode & 0o777, 0o600)
 })
 
-void test('a file begun by an earlier process counts with its size', () => {
+void test('a file begun by an earlier process counts with its size', async () => {
   const path = join(freshFolder(), 'etcd.log')
   writeFileSync(path, 'y'.repeat(1024 * 1024))
-  const sink = new RotatingFileSink(path, unlimited, clockAt(START_MS))
-  sink.write('next\n')
+  const sink = new RotatingFile(path, unlimited, clockAt(START_MS))
+  await sink.append(Buffer.from('next\n'))
   sink.close()
   assert.equal(readFileSync(path, 'utf8'), 'next\n')
 })
@@ -102,7 +102,7 @@ void test('old files are removed by number and by age, the rest is compressed, o
   ]) {
     writeFileSync(join(where, name), `content of ${name}`)
   }
-  const sink = new RotatingFileSink(
+  const sink = new RotatingFile(
     path,
     { ...unlimited, backupsMax: 3, ageDaysMax: 3, compress: true },
     clockAt(START_MS),
@@ -121,13 +121,13 @@ void test('old files are removed by number and by age, the rest is compressed, o
   sink.close()
 })
 
-void test('when the file cannot be moved, lines still go into it', () => {
+void test('when the file cannot be moved, lines still go into it', async () => {
   const where = freshFolder()
   const path = join(where, 'etcd.log')
-  const sink = new RotatingFileSink(path, unlimited, clockAt(START_MS))
-  sink.write(`${'x'.repeat(1024 * 1024)}\n`)
+  const sink = new RotatingFile(path, unlimited, clockAt(START_MS))
+  await sink.append(Buffer.from(`${'x'.repeat(1024 * 1024)}\n`))
   renameSync(path, join(where, 'taken-away.log'))
-  sink.write('still here\n')
+  await sink.append(Buffer.from('still here\n'))
   sink.close()
   assert.ok(readFileSync(join(where, 'taken-away.log'), 'utf8').endsWith('still here\n'))
 })
@@ -149,6 +149,22 @@ void test('lines written right before the process ends are not lost', () => {
   const lines = out.trimEnd().split('\n')
   assert.equal(lines.length, 501)
   assert.match(lines.at(-1) ?? '', /"msg":"the end"/)
+})
+
+void test('an exit during a write to a file keeps all lines, in order', () => {
+  const path = join(freshFolder(), 'stderr')
+  const body = `for (let i = 0; i < 500; i++) { logger.info(String(i)); await 0 }; process.exit(0)`
+  execFileSync(
+    'sh',
+    ['-c', '"$0" --input-type=module -e "$1" 2>"$2"', process.execPath, program(body), path],
+    {
+      cwd: new URL('.', import.meta.url).pathname,
+    },
+  )
+  const numbers = readFileSync(path, 'utf8')
+    .match(/(?<="msg":")\d+/g)
+    ?.map(Number)
+  assert.deepEqual(numbers, [...Array(500).keys()])
 })
 
 const withoutMkfifo =

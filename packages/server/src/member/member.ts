@@ -57,7 +57,7 @@ export class Member {
     parts.backend.setCommitHook(() => {
       const { consistentIndex: index, consistentTerm: term } = parts.applier
       writeConsistentIndex(parts.backend, { index, term })
-      parts.alarmOrigins.save(index)
+      return parts.alarmOrigins.save(index)
     })
   }
 
@@ -159,7 +159,7 @@ export class Member {
     parts.history.start()
     parts.leaseExpiry.start()
     parts.v2Expiry.start()
-    tasks.every(SAVE_TOKENS_MS, () => parts.tokens.save())
+    tasks.every(SAVE_TOKENS_MS, () => void parts.tokens.save())
     if (config.initialElectionTickAdvance) tasks.track(advanceFirstElection(parts, signal))
     tasks.track(parts.versionMonitor.run(signal))
     tasks.track(parts.downgrades.run(signal))
@@ -240,10 +240,10 @@ export class Member {
   }
 
   async #closeFiles(): Promise<void> {
-    const { loop, tokens, store, storage } = this.parts
+    const { loop, tokens, peerReleases, store, storage } = this.parts
     try {
       loop.saveCommit()
-      tokens.save()
+      await Promise.all([tokens.save(), peerReleases.saved])
       await store.close()
     } finally {
       await storage.close()

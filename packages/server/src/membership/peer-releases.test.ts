@@ -7,7 +7,7 @@ import { releaseOf } from '../peer/compatibility.ts'
 import { Cluster } from './cluster.ts'
 import { PeerReleases } from './peer-releases.ts'
 
-void test('a peer accepts rows only if its latest connection says so', (t) => {
+void test('a peer accepts rows only if its latest connection says so', async (t) => {
   const memberDirectory = makeTempDir(t, 'releases')
   const parts = { cluster: new Cluster(7n), memberDirectory, disk: systemDisk, logger: silentLogger }
   const releases = new PeerReleases(parts)
@@ -20,5 +20,6 @@ void test('a peer accepts rows only if its latest connection says so', (t) => {
     return releases.releaseOf(2n)?.acceptsRows
   })
   assert.deepEqual(accepted, [false, true, false, true, false, true])
+  await releases.saved
   assert.equal(new PeerReleases(parts).releaseOf(2n)?.acceptsRows, undefined)
 })

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { hexId, parseHexId, parseJson } from '@etcd-ts/api'
 import { holdsV2Data, jsonFields } from '@etcd-ts/data-dir'
-import { type Disk, messageOf } from '@etcd-ts/platform'
+import { type Disk, HintFile, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from './cluster.ts'
 import { isAtLeast } from '../compat/version.ts'
@@ -31,12 +31,24 @@ export interface PeerReleasesParts {
 export class PeerReleases {
   readonly #parts: PeerReleasesParts
   readonly #path: string
+  readonly #file: HintFile
   readonly #releases = new Map<bigint, PeerRelease & { readonly hasV2: boolean }>()
 
   constructor(parts: PeerReleasesParts) {
     this.#parts = parts
     this.#path = join(parts.memberDirectory, 'peer-releases.json')
+    this.#file = new HintFile(parts.disk, this.#path, (error) =>
+      parts.logger.warn('failed to save the releases of the peers', {
+        path: this.#path,
+        error: messageOf(error),
+      }),
+    )
     this.#load()
+  }
+
+  /** Resolves when no write of the file is pending. */
+  get saved(): Promise<void> {
+    return this.#file.saved
   }
 
   /** Called for every connection with a member, before any of its messages is delivered. */
@@ -87,12 +99,7 @@ export class PeerReleases {
   }
 
   #save(): void {
-    const { disk, logger } = this.#parts
     const rows = [...this.#releases].map(([id, { version, isEtcdTs }]) => [hexId(id), { version, isEtcdTs }])
-    try {
-      disk.writeFile(this.#path, Buffer.from(JSON.stringify(Object.fromEntries(rows))))
-    } catch (error) {
-      logger.warn('failed to save the releases of the peers', { path: this.#path, error: messageOf(error) })
-    }
+    this.#file.save(JSON.stringify(Object.fromEntries(rows)))
   }
 }

@@ -14,7 +14,7 @@ import { JsonNumber, type JsonValue, etcdserverpb, hexId, parseHexId, parseJson 
 import type { Requester } from '@etcd-ts/auth'
 import type { ConsistentIndex } from '@etcd-ts/backend'
 import { jsonFields } from '@etcd-ts/data-dir'
-import { type Disk, messageOf } from '@etcd-ts/platform'
+import { type Disk, HintFile, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 
 /** No client can pose as it: the auth revision of a real user is positive. */
@@ -39,9 +39,10 @@ export interface AlarmOriginsParts {
 export class AlarmOrigins {
   readonly #parts: AlarmOriginsParts
   readonly #path: string
+  readonly #file: HintFile
   readonly #byQuota = new Set<bigint>()
   #changedIndex: number
-  /** Undefined while there is no file. */
+  /** Undefined while there is no file, and NaN after a failure to save it. */
   #savedIndex: number | undefined
   #hasFailedToSave = false
 
@@ -49,6 +50,7 @@ export class AlarmOrigins {
     this.#parts = parts
     this.#path = join(parts.memberDirectory, 'quota-alarms.json')
     this.#changedIndex = parts.consistent.index
+    this.#file = new HintFile(parts.disk, this.#path, (error) => this.#failedToSave(error))
     this.#load()
   }
 
@@ -86,25 +88,26 @@ export class AlarmOrigins {
     for (const id of members) if (this.#parts.alarms.isOutOfSpace(id)) this.#byQuota.add(id)
   }
 
-  /** Call it before the backend commits the entries up to `index`. Does nothing while there is no such alarm. */
-  save(index: number): void {
-    const { disk, logger } = this.#parts
+  /** Await it before the backend commits the entries up to `index`. Does nothing while there is no such alarm. */
+  save(index: number): Promise<void> {
     const wantedIndex = this.#byQuota.size > 0 ? index : undefined
-    if (wantedIndex === this.#savedIndex) return
-    try {
-      if (wantedIndex === undefined) disk.unlink(this.#path)
-      else {
-        const text = JSON.stringify(originsToJson({ index, members: [...this.#byQuota] }))
-        disk.writeFile(`${this.#path}.tmp`, Buffer.from(text))
-        disk.rename(`${this.#path}.tmp`, this.#path)
-      }
+    if (wantedIndex !== this.#savedIndex) {
+      const members = [...this.#byQuota]
+      this.#file.save(members.length > 0 ? JSON.stringify(originsToJson({ index, members })) : undefined)
       this.#savedIndex = wantedIndex
-    } catch (error) {
-      // The next commit tries again. Without the file, a restart would leave the alarm to an operator.
-      if (this.#hasFailedToSave) return
-      this.#hasFailedToSave = true
-      logger.warn('failed to save the origin of the alarms', { path: this.#path, error: messageOf(error) })
     }
+    return this.#file.saved
+  }
+
+  #failedToSave(error: unknown): void {
+    // The next commit tries again. Without the file, a restart would leave the alarm to an operator.
+    this.#savedIndex = NaN
+    if (this.#hasFailedToSave) return
+    this.#hasFailedToSave = true
+    this.#parts.logger.warn('failed to save the origin of the alarms', {
+      path: this.#path,
+      error: messageOf(error),
+    })
   }
 
   #load(): void {

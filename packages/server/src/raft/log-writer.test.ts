@@ -11,14 +11,13 @@ import {
 } from '@etcd-ts/raft'
 import { SimClock, SimDisk } from '@etcd-ts/testkit'
 import { Wal } from '@etcd-ts/wal'
-import { Counters } from '../metrics/index.ts'
 import { LogWriter } from './log-writer.ts'
 
 const DIR = '/wal'
 
 function writerOn(disk: SimDisk): LogWriter {
   const wal = Wal.create(disk, DIR, { metadata: Uint8Array.of(8, 1) })
-  return new LogWriter(new MemoryStorage(), wal, new SimClock(), new Counters(false))
+  return new LogWriter(new MemoryStorage(), wal, new SimClock())
 }
 
 const appendOf = (state: HardState): Message => ({

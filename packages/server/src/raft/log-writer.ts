@@ -1,7 +1,6 @@
 import type { Clock } from '@etcd-ts/platform'
 import type { HardState, MemoryStorage, Message, Snapshot } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
-import type { Counters } from '../metrics/index.ts'
 
 /**
  * Persists Raft's entries and hard state, in the in-memory log and in the WAL.
@@ -13,17 +12,15 @@ export class LogWriter {
   readonly #log: MemoryStorage
   readonly #wal: Wal
   readonly #clock: Clock
-  readonly #metrics: Counters
   #isCommitUnsaved = false
   /** Number of syncs in flight, and when they last made progress: the first one started, or any one completed. */
   #syncs = 0
   #syncProgressMs = 0
 
-  constructor(log: MemoryStorage, wal: Wal, clock: Clock, metrics: Counters) {
+  constructor(log: MemoryStorage, wal: Wal, clock: Clock) {
     this.#log = log
     this.#wal = wal
     this.#clock = clock
-    this.#metrics = metrics
   }
 
   /** Writes the entries and hard state of a `MsgStorageAppend`. They are not durable until `sync` completes. */
@@ -39,9 +36,7 @@ export class LogWriter {
       return
     }
     const isChanged = hardState !== undefined || this.#isCommitUnsaved
-    const startMs = this.#clock.monotonicMs()
     this.#wal.append(isChanged ? this.#log.initialState().hardState : undefined, message.entries)
-    this.#metrics.disk.walWriteSeconds.observe((this.#clock.monotonicMs() - startMs) / 1000)
     this.#isCommitUnsaved = false
   }
 

@@ -102,7 +102,7 @@ export class RaftLoop {
     this.#options = options
     this.#node = node
     this.probe = new CommitProbe(requestIds)
-    this.#writer = new LogWriter(log, wal, clock, metrics)
+    this.#writer = new LogWriter(log, wal, clock)
     this.#reads = new ReadIndex(requestIds, options.barrier, metrics.server.readIndexes)
     this.#queue = new ProposalQueue(node, proposals, clock, options.electionTimeoutMs)
     this.#backlog = new ApplyBacklog(node)

@@ -66,7 +66,7 @@ export async function repairDatabase(
   }
   if (!peers.some(mayHaveState)) throw withAllPlaces(corruption, paths)
   logger.info('repairing the database from another member')
-  removeReceivedDatabases(disk, paths.snap, () => false)
+  await removeReceivedDatabases(disk, paths.snap, () => false)
   // A peer exits if it is told that it has been removed, so only a committed removal counts.
   const { removed } = clusterAt(log, log.hardState?.commit ?? 0)
   const options = {
@@ -80,7 +80,7 @@ export async function repairDatabase(
   }
   const state = await fetchState(options, ports)
   if (state.kind === 'snapshot') await install(state.snapshot, ports, paths, lock)
-  if (state.kind === 'replay') removeDatabase(disk, paths.db)
+  if (state.kind === 'replay') await removeDatabase(disk, paths.db)
   logger.info('repaired the database', {
     'snapshot-index': state.kind === 'snapshot' ? state.snapshot.metadata.index : 0,
   })

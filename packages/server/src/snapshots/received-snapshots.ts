@@ -1,7 +1,7 @@
 import { basename, dirname, join } from 'node:path'
 import { type BackendImporter, type ExportFormat, importRows } from '@etcd-ts/backend'
 import { readClusterState, receivedDatabaseName, withDatabase, writeFileFrom } from '@etcd-ts/data-dir'
-import { type Clock, type Disk, isDiskFull, shortLivedChunks } from '@etcd-ts/platform'
+import { type Clock, type Disk, isDiskFull, removeFile, shortLivedChunks } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import { v2SnapshotOf } from '../membership/v2-snapshot.ts'
 import type { Counters } from '../metrics/index.ts'
@@ -81,7 +81,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
       if (diskError !== undefined) throw Object.assign(new Error(diskError), { code: 'ENOSPC' })
       const path = join(dir, receivedDatabaseName(index))
       // A file left by a failed attempt may have come from a different member.
-      if (asked !== undefined && disk.exists(path)) disk.unlink(path)
+      if (asked !== undefined) await removeFile(disk, path)
       const isNeeded = asked !== undefined || index > loop.appliedIndex
       if (isNeeded && !disk.exists(path)) await this.#store(index, database, format)
       if (asked === undefined) loop.receive(isNeeded ? await withMembership(message, path) : message)
@@ -111,7 +111,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
     if (format === 'rows') synced()
     metrics.snap.dbSaveSeconds.observe((clock.monotonicMs() - startMs) / 1000)
     if (consistentIndex === index) return
-    disk.unlink(path)
+    await removeFile(disk, path)
     throw new Error(`the database ends at entry ${consistentIndex}, but its snapshot is of entry ${index}`)
   }
 
@@ -128,7 +128,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
       onSynced()
       return (await importBackend({ source, target })).consistentIndex
     } finally {
-      if (disk.exists(source)) disk.unlink(source)
+      await removeFile(disk, source)
     }
   }
 }

@@ -132,13 +132,13 @@ export class Snapshots implements SnapshotKeeper {
     const { backend, wal, log, logger, applier, clock, cluster } = this.#parts
     const { confState } = applier
     const { bytesWritten } = wal
-    // Raft ignores a received snapshot if the log has caught up in the meantime, which orphans its database.
-    removeReceivedDatabases(this.#parts.disk, this.#parts.snapshotDirectory, (other) => other > index)
     const startMs = clock.monotonicMs()
     const data = await this.#parts.scheduler.run(encodeV2Snapshot(cluster.v2.image()), {
       priority: 'background',
     })
     const encodingMs = clock.monotonicMs() - startMs
+    // Raft ignores a received snapshot if the log has caught up in the meantime, which orphans its database.
+    await removeReceivedDatabases(this.#parts.disk, this.#parts.snapshotDirectory, (other) => other > index)
     // The snapshot refers to the backend's state, so that state must be durable first.
     await backend.commit()
     await this.#saveFile({ data, metadata: { confState, index, term } }, encodingMs)
@@ -245,7 +245,7 @@ export class Snapshots implements SnapshotKeeper {
     this.#index = index
     wal.releaseTo(index)
     // Databases of older snapshots that Raft ignored may remain.
-    removeReceivedDatabases(disk, snapshotDirectory, (other) => other > index)
+    await removeReceivedDatabases(disk, snapshotDirectory, (other) => other > index)
     logger.info('applied snapshot', { 'local-member-id': hexId(memberId), 'snapshot-index': index })
   }
 }

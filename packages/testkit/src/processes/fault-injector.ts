@@ -13,6 +13,8 @@ export interface Fault {
   readonly calls: readonly FaultCall[]
   /** A regular expression over the path; default: every file. */
   readonly path?: string
+  /** Affects only the synchronous calls of the main thread, and of `open` only those that may create a file. */
+  readonly blocksMainThread?: boolean
   /** The error code to fail with (EIO, ENOSPC, ...). Without one the call proceeds, after `delayMs` if that is set. */
   readonly error?: string
   readonly delayMs?: number

@@ -4,6 +4,7 @@ import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isMainThread } from 'node:worker_threads'
 import type { Fault, FaultCall } from './fault-injector.ts'
 import { preloadInWorkers } from './preload-in-workers.ts'
 
@@ -56,10 +57,10 @@ async function install(root: string): Promise<void> {
   }
 
   /** The fault that applies to this call, claimed if it is one of a limited number. */
-  const faultOf = (call: FaultCall, target: unknown): MetFault | undefined =>
-    inside ? undefined : asInside(() => claim(call, target))
+  const faultOf = (call: FaultCall, target: unknown, isBlocking = false): MetFault | undefined =>
+    inside ? undefined : asInside(() => claim(call, target, isBlocking))
 
-  const claim = (call: FaultCall, target: unknown): MetFault | undefined => {
+  const claim = (call: FaultCall, target: unknown, isBlocking: boolean): MetFault | undefined => {
     for (const name of original.readdirSync(active).sort()) {
       const file = join(active, name)
       let fault: Fault
@@ -68,6 +69,7 @@ async function install(root: string): Promise<void> {
       } catch {
         continue // just removed, or claimed by another thread
       }
+      if (fault.blocksMainThread === true && !isBlocking) continue
       const path = pathOf(target)
       if (!fault.calls.includes(call) || (path !== '' && !new RegExp(fault.path ?? '').test(path))) continue
       if (name.endsWith('.once.json')) {
@@ -131,7 +133,7 @@ async function install(root: string): Promise<void> {
   const wrapSync = (name: string, call: FaultCall): void => {
     const run = (fs as unknown as Record<string, AnyFunction>)[name] as AnyFunction
     const wrapped = (...args: unknown[]): unknown => {
-      const fault = faultOf(call, args[0])
+      const fault = faultOf(call, args[0], isMainThread && (call !== 'open' || mayCreate(args[1])))
       crashBefore(fault, args)
       if (fault !== undefined) holdUpSync(fault)
       const error = fault === undefined ? undefined : errorOf(fault, call)
@@ -233,4 +235,9 @@ async function install(root: string): Promise<void> {
 
 function numberOrNull(value: unknown): number | null {
   return typeof value === 'number' ? value : null
+}
+
+function mayCreate(flags: unknown): boolean {
+  if (typeof flags === 'number') return (flags & fs.constants.O_CREAT) !== 0
+  return typeof flags === 'string' && /[aw]/.test(flags)
 }

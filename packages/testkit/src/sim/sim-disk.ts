@@ -412,6 +412,7 @@ export class SimDisk implements Disk {
       writeAsync: async (chunks, position, isSynced) => {
         if (chunks.length > 0) file.writeAt(Buffer.concat(chunks), position)
         if (isSynced) await file.datasync()
+        return 0
       },
       truncateAsync: async (sizeBytes) => file.truncate(sizeBytes),
       truncate: (sizeBytes) => this.#call('truncate', path, () => this.#resize(whenOpen(), sizeBytes)),

@@ -6,10 +6,9 @@ import {
   existsSync,
   fstatSync,
   mkdirSync,
+  open,
   openSync,
-  renameSync,
   write,
-  writeSync,
 } from 'node:fs'
 // oxlint-disable-next-line no-restricted-imports -- as above
 import { readdir, rename, stat, unlink } from 'node:fs/promises'
@@ -19,8 +18,7 @@ import { promisify } from 'node:util'
 import { createGzip } from 'node:zlib'
 import type { Clock } from '@etcd-ts/platform'
 import type { LogRotation } from '../config/log-settings.ts'
-import { cannotOpen } from './file-sink.ts'
-import type { Sink } from './sink.ts'
+import { type LogFile, cannotOpen } from './file-sink.ts'
 import { fileTime, parseFileTime } from './zap-time.ts'
 
 const writeAsync = promisify(write)
@@ -34,13 +32,12 @@ const COMPRESSED = '.gz'
  * are optionally compressed, and deleted by count and age. Names and settings match lumberjack's, so an existing etcd
  * log directory keeps working.
  */
-export class RotatingFileSink implements Sink {
+export class RotatingFile implements LogFile {
   readonly #path: string
   readonly #settings: LogRotation
   readonly #clock: Clock
   readonly #bytesMax: number
   #fd: number
-  #bytes: number
   #cleaning: Promise<void> = Promise.resolve()
   #closed = false
 
@@ -56,36 +53,23 @@ export class RotatingFileSink implements Sink {
     } catch (error) {
       throw cannotOpen(path, error)
     }
-    this.#bytes = fstatSync(this.#fd).size
     this.#clean()
   }
 
-  write(line: string): void {
-    const bytes = Buffer.from(line)
-    if (this.#closed) return
-    this.#makeRoom(bytes)
-    try {
-      this.#bytes += writeSync(this.#fd, bytes)
-    } catch {
-      // The line is dropped: a logging failure cannot itself be logged.
-    }
+  get fd(): number {
+    return this.#fd
   }
 
   /**
-   * Like `write`, on the thread pool. No other method may be called until it has finished.
+   * Rotates and writes on the thread pool. No other method may be called until it has finished.
    *
    * @returns the number of bytes written
    * @throws a system error (as a rejection)
    */
   async append(bytes: Uint8Array): Promise<number> {
-    this.#makeRoom(bytes)
+    await this.makeRoom(bytes.length)
     const { bytesWritten } = await writeAsync(this.#fd, bytes)
-    this.#bytes += bytesWritten
     return bytesWritten
-  }
-
-  flush(): void {
-    // `write` does not buffer.
   }
 
   close(): void {
@@ -99,19 +83,16 @@ export class RotatingFileSink implements Sink {
     return this.#cleaning
   }
 
-  #makeRoom({ length }: Uint8Array): void {
-    if (this.#bytes > 0 && this.#bytes + length > this.#bytesMax) this.#rotate()
-  }
-
-  #rotate(): void {
+  async makeRoom(sizeBytes: number): Promise<void> {
     const old = this.#fd
     try {
-      renameSync(this.#path, this.#freeBackupPath())
-      this.#fd = openSync(this.#path, 'a', fstatSync(old).mode & 0o777)
+      const { size, mode } = fstatSync(old)
+      if (size === 0 || size + sizeBytes <= this.#bytesMax) return
+      await rename(this.#path, this.#freeBackupPath())
+      this.#fd = await promisify(open)(this.#path, 'a', mode & 0o777)
     } catch {
       return // continue with the large file; the next line tries again
     }
-    this.#bytes = 0
     closeSync(old)
     this.#clean()
   }
