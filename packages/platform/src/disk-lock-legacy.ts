@@ -10,7 +10,7 @@ import {
   readFileSync,
   readlinkSync,
   statSync,
-  utimesSync,
+  utimes,
   writeSync,
 } from 'node:fs'
 
@@ -41,7 +41,13 @@ export function createLegacyMark(path: string): void {
 
 /** @returns a function that stops the heartbeat */
 export function keepTouching(path: string): () => void {
-  const touch = (): unknown => attempt(() => utimesSync(path, new Date(), new Date()))
+  let isTouching = false
+  const touch = (): void => {
+    // On a frozen file system, each further call would take another thread of the libuv pool.
+    if (isTouching) return
+    isTouching = true
+    utimes(path, new Date(), new Date(), () => (isTouching = false))
+  }
   const timer = setInterval(touch, TOUCH_EVERY_MS).unref()
   return () => clearInterval(timer)
 }

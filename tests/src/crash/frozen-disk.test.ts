@@ -14,10 +14,20 @@ const key = Buffer.from('key')
 
 /** Records the main thread's changes of files from now on. @returns a function that lists them */
 function watchMainThread(faults: FaultInjector): () => string[] {
-  const calls = ['open', 'write', 'fdatasync', 'fsync', 'ftruncate', 'rename', 'unlink', 'mkdir'] as const
+  const calls = [
+    'open',
+    'write',
+    'fdatasync',
+    'fsync',
+    'ftruncate',
+    'rename',
+    'unlink',
+    'mkdir',
+    'attributes',
+  ] as const
   faults.inject({ calls, path: '^/(?!dev/|proc/)', blocksMainThread: true })
   // lmdb-js opens a database only synchronously, which creates its lock file.
-  return () => faults.journal().filter((line) => !/^(open|write) .*\.db-lock /.test(line))
+  return () => faults.journal().filter((line) => !/^(open|write|attributes) .*\.db-lock /.test(line))
 }
 
 const logFlags = (directory: string): string[] => [

@@ -6,7 +6,16 @@ import { makeTempDir } from '../base/temp-dir.ts'
 
 /** The file system calls that can be made to fail or wait. Each name covers the sync, callback and promise forms. */
 export type FaultCall =
-  'open' | 'read' | 'write' | 'fdatasync' | 'fsync' | 'ftruncate' | 'rename' | 'unlink' | 'mkdir'
+  | 'open'
+  | 'read'
+  | 'write'
+  | 'fdatasync'
+  | 'fsync'
+  | 'ftruncate'
+  | 'rename'
+  | 'unlink'
+  | 'mkdir'
+  | 'attributes'
 
 /** A fault, and the calls that it affects. */
 export interface Fault {

@@ -200,6 +200,7 @@ async function install(root: string): Promise<void> {
     ['rename', ['rename']],
     ['unlink', ['unlink', 'rm']],
     ['mkdir', ['mkdir']],
+    ['attributes', ['utimes', 'futimes', 'chmod', 'fchmod', 'chown', 'fchown', 'lchown']],
   ]
   for (const [call, names] of wrappedCalls) {
     for (const name of names) {
