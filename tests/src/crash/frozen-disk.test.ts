@@ -3,10 +3,9 @@ import assert from 'node:assert/strict'
 import { existsSync, readdirSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { etcdserverpb } from '@etcd-ts/api'
 import { Client } from '@etcd-ts/client'
 import { FaultInjector, ServerProcess, eventually, freeAfter, longCase, makeTempDir } from '@etcd-ts/testkit'
-import { SOON_MS, startPatientCluster } from '../common/cluster-faults.ts'
+import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
 import { MIB, SmallDisk } from './small-disk.ts'
 import { clientOf, putMany, skipUnlessOurs } from './written-server.ts'
 
@@ -73,19 +72,27 @@ void test(
   { ...options, ...longCase() },
   async (t) => {
     const faults = new FaultInjector(t)
-    const cluster = await startPatientCluster(t, 10_000, { env: faults.environment(), links: true })
+    const flags = () => ['--snapshot-count=10', '--snapshot-catchup-entries=1', '--max-snapshots=1']
+    const cluster = await startCluster(t, { size: 1, flags, env: faults.environment(), links: true })
     const leader = await cluster.leader()
-    const follower = (await cluster.followers())[0]!
-    const changes = watchMainThread(faults)
-    const from = follower.server.log.lines.length
+    const follower = await cluster.join({ learner: true })
+    await follower.kill()
     cluster.isolate(follower)
-    await putMany(await clientOf(t, leader.server), 700)
+    const kv = await clientOf(t, leader.server)
+    await putMany(kv, 50)
+    const from = follower.server.log.lines.length
+    follower.server.spawn()
+    await follower.server.log.waitFor(/serving clients before this member is ready/, {
+      from,
+      timeoutMs: SOON_MS,
+    })
+    const changes = watchMainThread(faults)
     cluster.heal()
     await follower.server.log.waitFor(/applied snapshot/, { from, timeoutMs: SOON_MS })
-    await follower.grpc.call(etcdserverpb.MaintenanceService.Defragment, {})
+    await putMany(kv, 30)
     await eventually('a purge', SOON_MS, async () => {
       const names = readdirSync(join(leader.server.dataDir, 'member/snap'))
-      return names.filter((name) => name.endsWith('.snap')).length <= 5 || undefined
+      return names.filter((name) => name.endsWith('.snap')).length === 1 || undefined
     })
     assert.deepEqual(changes(), [])
   },
