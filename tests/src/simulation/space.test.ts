@@ -192,6 +192,9 @@ void test("the quota's alarm for one member ends beside an operator's for anothe
   const cluster = await SpaceCluster.start()
   await cluster.raiseAsOperator(7n)
   await cluster.raiseAt(cluster.follower)
+  const alarms = (): number => cluster.leader!.parts.alarms.list().length
+  await cluster.until('the second alarm', () => alarms() === 2)
+  await cluster.until('its end', () => alarms() === 1, 2 * LONG_MS)
   await cluster.stays(/an operator/)
   assert.deepEqual(cluster.leader!.parts.alarms.list(), [{ memberID: 7n, alarm: AlarmType.NOSPACE }])
 })
