@@ -49,13 +49,21 @@ void test(
     freeAfter(t, () => client.close())
     const changes = watchMainThread(faults)
     for (const name of readdirSync(logs)) truncateSync(join(logs, name), 100 * MIB)
-    await client.maintenance.defragment(server.endpoint)
-    await assert.rejects(async () => {
-      for (;;) await client.kv.put({ key, value: Buffer.alloc(MIB) })
-    }, /database space exceeded/)
+    // On a slow disk, any request may time out or find the audit log behind.
+    const failureOf = (call: Promise<unknown>): Promise<string> => call.then(() => '', String)
+    await eventually(
+      'a defragmentation',
+      SOON_MS,
+      async () => (await failureOf(client.maintenance.defragment(server.endpoint))) === '' || undefined,
+    )
+    await eventually('a full database', SOON_MS, async () => {
+      let failure = ''
+      while (failure === '') failure = await failureOf(client.kv.put({ key, value: Buffer.alloc(MIB) }))
+      return failure.includes('database space exceeded') || undefined
+    })
     const member = join(server.dataDir, 'member')
     await eventually('a second segment, a snapshot, an alarm and two rotations', SOON_MS, async () => {
-      await client.kv.deleteRange({ key: Buffer.from('absent') })
+      await failureOf(client.kv.deleteRange({ key: Buffer.from('absent') }))
       const isDone =
         readdirSync(join(member, 'wal')).some((name) => name.startsWith('0000000000000001-')) &&
         readdirSync(join(member, 'snap')).some((name) => name.endsWith('.snap')) &&
