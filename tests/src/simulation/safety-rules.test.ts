@@ -77,7 +77,11 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
   {
     rule: 'the commit index moves to a snapshot in one step',
     edits: [
-      ['/wal.js', 'index > this.#durableIndex', 'index > this.#appendedIndex'],
+      [
+        '/wal.js',
+        'index > this.#durableIndex',
+        'index > this.#appendedIndex && (this.#durableIndex = index)',
+      ],
       ['/wal.js', '#encodeState(index)', '#encodeState(Math.min(index, this.#durableIndex))'],
       // The commit index that makes the snapshot valid then needs a sync of its own.
       [
