@@ -6,13 +6,24 @@ import { makeTempDir } from '../base/temp-dir.ts'
 
 /** The file system calls that can be made to fail or wait. Each name covers the sync, callback and promise forms. */
 export type FaultCall =
-  'open' | 'read' | 'write' | 'fdatasync' | 'fsync' | 'ftruncate' | 'rename' | 'unlink' | 'mkdir'
+  | 'open'
+  | 'read'
+  | 'write'
+  | 'fdatasync'
+  | 'fsync'
+  | 'ftruncate'
+  | 'rename'
+  | 'unlink'
+  | 'mkdir'
+  | 'attributes'
 
 /** A fault, and the calls that it affects. */
 export interface Fault {
   readonly calls: readonly FaultCall[]
   /** A regular expression over the path; default: every file. */
   readonly path?: string
+  /** Affects only the synchronous calls of the main thread, and of `open` only those that may create a file. */
+  readonly blocksMainThread?: boolean
   /** The error code to fail with (EIO, ENOSPC, ...). Without one the call proceeds, after `delayMs` if that is set. */
   readonly error?: string
   readonly delayMs?: number
