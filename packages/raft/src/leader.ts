@@ -75,9 +75,17 @@ export function tickLeader(raft: RaftCore, role: Leader): void {
 function checkActiveQuorum(raft: RaftCore): void {
   if (!raft.tracker.isQuorumActive()) {
     raft.logger.warn?.(`${raft.name} stepped down to follower since quorum is not active`)
+    if (raft.options.namesSuccessor) nameSuccessor(raft)
     raft.becomeFollower(raft.term, NONE)
   }
   for (const [id, progress] of raft.tracker.progress) if (id !== raft.id) progress.recentActive = false
+}
+
+/** The followers may still hear this leader, and would wait for another election timeout. The next term comes in any case. */
+function nameSuccessor(raft: RaftCore): void {
+  const voters = [...raft.tracker.progress].filter(([id, { isLearner }]) => id !== raft.id && !isLearner)
+  const [best] = voters.sort(([, a], [, b]) => b.match - a.match)
+  if (best !== undefined) sendTimeoutNow(raft, best[0])
 }
 
 /** Appends `entries` to the log and replicates them. Takes ownership of the array. */

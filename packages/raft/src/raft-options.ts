@@ -58,6 +58,8 @@ export interface RaftOptions {
    * Members with and without this option work together.
    */
   readonly omitRedundantMessages?: boolean | undefined
+  /** A leader that steps down for lack of a quorum tells a follower to campaign. Default: false */
+  readonly namesSuccessor?: boolean
   /**
    * With asynchronous storage writes, sends vote requests before the candidate's term and log are durable, as etcd's
    * Raft library does. This can lose committed entries, and exists only to replay that library's recorded cases.
@@ -103,6 +105,7 @@ export function completeOptions(given: RaftOptions): CompleteOptions {
     preVote: given.preVote ?? false,
     readOnlyOption: given.readOnlyOption ?? 'safe',
     omitRedundantMessages: given.omitRedundantMessages ?? false,
+    namesSuccessor: given.namesSuccessor ?? false,
     unsafeEarlyVoteRequests: given.unsafeEarlyVoteRequests ?? false,
     disableProposalForwarding: given.disableProposalForwarding ?? false,
     disableConfChangeValidation: given.disableConfChangeValidation ?? false,

@@ -23,7 +23,7 @@ export interface RawNodeOptions {
   readonly logger: Logger
 }
 
-/** Creates the Raft node. All settings match etcd's except two limits on size and the omitted messages. */
+/** Creates the Raft node. All settings match etcd's except two limits on size, the omitted messages and the successor. */
 export function newRawNode(options: RawNodeOptions): RawNode {
   const { memberId, log, snapshotIndex, electionTicks, config, random, logger } = options
   return new RawNode({
@@ -40,6 +40,7 @@ export function newRawNode(options: RawNodeOptions): RawNode {
     checkQuorum: true,
     preVote: config.preVote,
     omitRedundantMessages: true,
+    namesSuccessor: true,
     random,
     // Raft's info messages are verbose, so they are logged at debug level. The loop logs leader changes itself.
     logger: {

@@ -222,3 +222,11 @@ void test("a nearly full member sends the Go client's puts elsewhere, unless all
   }
   assert.equal(ended.size, 0)
 })
+
+void test('a leader that is heard, but hears nobody, is replaced as soon as it steps down', async () => {
+  const cluster = await OperatedCluster.start({ flags: ['--election-timeout=1000'] })
+  const deaf = cluster.leader!
+  for (const { address } of cluster.nodes) cluster.network.cut(address, deaf.address)
+  await cluster.until('the end of its term', () => !deaf.loop.isLeader)
+  await cluster.until('a successor', () => cluster.leader !== undefined, 500)
+})
