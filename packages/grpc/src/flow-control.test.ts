@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import test from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { type CancelReason, type StreamCall, type UnaryCall, writeChunked } from './call/service.ts'
 import { Code, type Status } from './call/status.ts'
 import { MemoryBudget } from './budget/memory-budget.ts'
@@ -447,4 +448,20 @@ void test('the responses of one event-loop iteration take one write per connecti
     [1, 1, 1],
   )
   await server.stop()
+})
+
+void test('a slow upload is acknowledged while it arrives', async (t) => {
+  const server = await startServer({ services: unary(() => undefined) })
+  const peer = await RawPeer.connect(server.port)
+  t.after(() => {
+    peer.destroy()
+    return server.stop()
+  })
+  await peer.type(FrameType.WindowUpdate, 0)
+  const request = message(Buffer.alloc(100_000))
+  peer.send(headers(1, DO), data(1, request.subarray(0, 16_000)))
+  await peer.sync()
+  await setTimeout(250)
+  peer.send(data(1, request.subarray(16_000, 32_000)))
+  assert.deepEqual((await peer.type(FrameType.WindowUpdate, 0)).payload, uint32(32_000))
 })

@@ -111,10 +111,10 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
 
   // ---- flow control
 
-  /** Returns consumed bytes to the peer, in batches of at least a quarter of the connection window. */
-  protected returnWindow(): void {
+  /** Returns consumed bytes to the peer, in batches of at least a quarter of the connection window by default. */
+  protected returnWindow(bytesMin = this.limits.connectionWindowBytes / 4): void {
     const owed = this.consumedWindow
-    if (owed < this.limits.connectionWindowBytes / 4 || this.withholdsWindow || this.closed) return
+    if (owed < bytesMin || this.withholdsWindow || this.closed) return
     this.receiveWindow += owed
     this.consumedWindow = 0
     writeWindowUpdate(this.output, 0, owed)

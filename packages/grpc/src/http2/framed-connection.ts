@@ -41,6 +41,9 @@ const STREAM_ID_BITS = 0x7fff_ffff
  * continue. One read can hold thousands of requests, and Node repeats a read up to 32 times.
  */
 const FRAMES_PER_TURN = 256
+/** While DATA frames of this size arrive, a server returns their window at this interval. */
+const UPLOAD_FRAME_BYTES_MIN = 4096
+const UPLOAD_ACK_MS = 200
 
 /** A server's handlers copy what they keep of a request, so all its connections can reuse the same buffers. */
 const serverBuffers = new BufferPool(4 * 1024 * 1024)
@@ -67,6 +70,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   readonly #reader: FrameReader
   readonly #headers: HeaderAssembler
   #readingPaused = false
+  #uploadAckedMs: number | undefined
   #framesLeft = FRAMES_PER_TURN
   /** The rest of a read whose turn has ended. The socket is paused until that has been handled. */
   #unread: Buffer | undefined
@@ -246,6 +250,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     this.receiveWindow -= length
     this.consumedWindow += length
     this.returnWindow()
+    if (this.#isServer && length >= UPLOAD_FRAME_BYTES_MIN) this.#acknowledgeUpload()
     if ((flags & Flag.Padded) !== 0) {
       if (length === 0) return this.fail(ErrorCode.FrameSizeError, 'DATA without its pad length')
       if (buffer[start]! >= length) return this.fail(ErrorCode.ProtocolError, 'padding longer than its frame')
@@ -282,6 +287,13 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     if (!isViolation && payloadBytes >= MESSAGE_PREFIX_BYTES) return
     if (this.charge(FloodCost.closedStreamFrame) && isViolation)
       this.writeReset(streamId, ErrorCode.StreamClosed)
+  }
+
+  /** A client's health check waits behind its upload, so on a slow link this is the only sign of life that it gets. */
+  #acknowledgeUpload(): void {
+    if (this.readAtMs - (this.#uploadAckedMs ??= this.readAtMs) < UPLOAD_ACK_MS) return
+    this.#uploadAckedMs = this.readAtMs
+    this.returnWindow(1)
   }
 
   #onWindowUpdate(buffer: Buffer, start: number, end: number, streamId: number): void {
