@@ -4,7 +4,7 @@ import { type Entry, type Message, NONE, type RawNode } from '@etcd-ts/raft'
 import type { Proposals } from './proposals.ts'
 import type { PeerTransport } from './transport.ts'
 
-/** The time that a former leader has to pass on proposals, in calls of `failLost`. */
+/** The time that a former leader has to pass on proposals, in calls of `failLost` per second of the election timeout. */
 const ORPHAN_SWEEPS = 6
 
 /**
@@ -19,6 +19,7 @@ export class ProposalQueue {
   readonly #proposals: Proposals
   readonly #forwarded: ForwardedProposals
   readonly #lost: LostProposals
+  readonly #orphanSweeps: number
   #entries: Entry[] = []
   /** Parallel to `#entries`. */
   #requestIds: number[] = []
@@ -32,6 +33,7 @@ export class ProposalQueue {
     this.#proposals = proposals
     this.#forwarded = new ForwardedProposals(clock, electionTimeoutMs)
     this.#lost = new LostProposals(proposals)
+    this.#orphanSweeps = Math.ceil(ORPHAN_SWEEPS * Math.max(1, electionTimeoutMs / 1000))
   }
 
   get isEmpty(): boolean {
@@ -62,7 +64,7 @@ export class ProposalQueue {
     const orphans = this.#orphans
     const { log, term } = this.#node.raft
     if (orphans === undefined || log.lastTerm !== term) return
-    if (++orphans.sweeps === ORPHAN_SWEEPS) orphans.index = log.lastIndex
+    if (++orphans.sweeps === this.#orphanSweeps) orphans.index = log.lastIndex
     if (log.applied < orphans.index) return
     this.#orphans = undefined
     for (const id of orphans.requestIds) this.#proposals.fail(id, new ApiError('timeoutDueToLeaderFail'))

@@ -147,8 +147,10 @@ function dispatchStream(
     try {
       if (audit !== undefined && row.audit !== 'none') call = auditedStream(call, row.method, audit)
       checkMember(call, row, parts)
-      checkProgress(call, row, parts)
-      streams.add(call, { wantsLeader: wantsLeader(call), isWatch: row.servedBy === 'current' })
+      // Lock and Campaign wait on the member's own watches. If they failed now, their key could stay, or be deleted after a retry.
+      const isWatch = row.servedBy === 'current' && instrument !== undefined
+      if (isWatch) checkProgress(call, row, parts)
+      streams.add(call, { wantsLeader: wantsLeader(call), isWatch })
       const learning = requesters.learn(call)
       if (learning === undefined) run(call)
       else runAfter(learning, call)

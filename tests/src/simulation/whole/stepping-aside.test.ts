@@ -1,7 +1,7 @@
 // One member is half alive. It must step aside, and only then.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { etcdserverpb, healthpb, v3lockpb } from '@etcd-ts/api'
+import { etcdserverpb, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
 import { Code, MetadataList, type Status } from '@etcd-ts/grpc'
 import { type Route, toBytes, watchCreate } from '@etcd-ts/testkit'
 import { OperatedCluster } from '../operated-cluster.ts'
@@ -12,17 +12,18 @@ const { Put, Range } = etcdserverpb.KVService
 const { LeaseGrant } = etcdserverpb.LeaseService
 const { Watch } = etcdserverpb.WatchService
 const { Check } = healthpb.HealthService
-const { Lock } = v3lockpb.LockService
+const { Lock, Unlock } = v3lockpb.LockService
+const { Campaign } = v3electionpb.ElectionService
 
 const key = toBytes('key')
 const put = { key, value: new Uint8Array(4000) }
 const HUNG_MS = 12_000
 
-async function start(t: TestContext, members = 3) {
+async function start(t: TestContext, members = 3, electionMs = 1000) {
   const cluster = await OperatedCluster.start({
     members,
     network: (cluster) => new WireNetwork(cluster),
-    flags: ['--heartbeat-interval=100', '--election-timeout=1000', '--pre-vote=true'],
+    flags: ['--heartbeat-interval=100', `--election-timeout=${electionMs}`, '--pre-vote=true'],
     pendingBytesMax: 10_000,
     ports: () => ({ walSegmentBytes: 64_000_000 }),
   })
@@ -176,19 +177,39 @@ void test('a write that was forwarded to a leader that is cut off fails with the
   assert.ok(follower.process!.clock.monotonicMs() - follower.loop.leaderSinceMs < 1000)
 })
 
-void test('a Lock call that waits on a stalled member fails, and leaves the queue', async (t) => {
-  const world = await start(t)
-  const { cluster } = world
+void test('a leadership transfer between distant members fails no write', async (t) => {
+  const { cluster, network } = await start(t, 3, 5000)
+  for (const node of cluster.nodes) route(network, node, cluster.nodes, { delayMinMs: 350, delayMaxMs: 350 })
   const { leader, follower } = cluster
-  await cluster.ask(Lock, { name: key })
-  const waiting = follower.running!.call(Lock.path, Lock.request.encode({ name: key }))
-  await cluster.until('two contenders', () => follower.parts.store.keyCount === 2)
-  await cluster.pass(200)
-  delay(follower, 'datasync', HUNG_MS)
-  await cluster.ask(LeaseGrant, { TTL: 60n })
-  assert.match((await cluster.settle('the Lock call', waiting))!.status.message, /cannot make progress/)
-  assert.equal(leader!.parts.store.keyCount, 1)
+  leader!.loop.transferLeader(follower.running!.member.id)
+  const puts = []
+  for (let round = 0; round < 30; round++) {
+    for (const node of cluster.nodes) puts.push(node.running!.call(Put.path, Put.request.encode({ key })))
+    await cluster.pass(100)
+  }
+  for (const reply of await cluster.settle('the puts', Promise.all(puts)))
+    assert.equal(reply!.status.message, '')
+  assert.ok(follower.loop.isLeader)
 })
+
+for (const { path, request } of [Lock, Campaign])
+  void test(`${path} keeps waiting on a member that steps aside, which could not delete its key`, async (t) => {
+    const { cluster, network, ended } = await start(t)
+    const { leader, follower } = cluster
+    for (const ID of [1n, 2n]) await cluster.ask(LeaseGrant, { ID, TTL: 600n })
+    await cluster.ask(Lock, { name: key, lease: 1n })
+    const waiting = network
+      .transportTo(follower, 'root')
+      .grpc.unary(path, request.encode({ name: key, lease: 2n }))
+    await cluster.pass(3000)
+    const heal = network.setRoute(follower.name, leader!.name, { lossProbability: 1 })
+    await cluster.until('the end of its watches', () => ended.has(follower))
+    await cluster.pass(3000)
+    heal()
+    await cluster.until('its return', () => cluster.isOne())
+    await cluster.ask(Unlock, { key: toBytes('key/1') })
+    await cluster.settle('its turn', waiting)
+  })
 
 void test('a renewal that was forwarded to a leader that is cut off goes to its successor', async (t) => {
   const { cluster, network } = await start(t)
