@@ -136,3 +136,13 @@ void test('a reader beside a stream of commits sees whole commits, and undoes no
   }
   assert.equal(child.exitCode, 0)
 })
+
+void test('a reader whose pages a restarted member has reused says so', (t) => {
+  const path = join(directory(t), 'db')
+  commitRows(path, 0, 100)
+  const file = openDataFile(path)
+  t.after(() => file.close())
+  const work = 'for (let i = 0; i < 20; i++) put(0, 100), await backend.commit()'
+  for (let run = 0; run < 2; run++) execFileSync(process.execPath, writer(path, work))
+  assert.throws(() => countScanned(file), /was written to while it was read/)
+})

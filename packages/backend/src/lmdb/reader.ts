@@ -2,7 +2,7 @@
 import { closeSync, fstatSync, openSync } from 'node:fs'
 import { announceReader } from '@etcd-ts/platform'
 import type { RowReader } from '../backend.ts'
-import { BackendError } from '../error.ts'
+import { BackendError, isCorruptFile } from '../error.ts'
 import { checkPages } from './check.ts'
 import { PageFile } from './pages.ts'
 import { recoverHead } from './lost-meta.ts'
@@ -24,17 +24,30 @@ export interface DataFile extends RowReader {
  * This must not use LMDB. When lmdb-js 3.5.9 opens a file, even read-only, it stores the transaction id that it has read in the
  * shared lock file. That undoes a commit that the member has made in between.
  *
- * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile`; a file system error
+ * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile`, `openFailed`; a file system error
  */
 export function openDataFile(path: string): DataFile {
   const descriptor = openSync(path, 'r')
   try {
-    if (fstatSync(descriptor).size === 0) throw new BackendError('corruptFile', `${path} is empty`)
+    const { size, mtimeMs } = fstatSync(descriptor)
+    if (size === 0) throw new BackendError('corruptFile', `${path} is empty`)
     announceReader(descriptor)
     const commit = { owner: { descriptor }, head: recoverHead(descriptor, path) }
-    checkPages(path, commit)
+    // A member that has restarted since, or one of an earlier build, does not keep the commit's pages.
+    const checkUnwritten = (cause: unknown): void => {
+      if (fstatSync(descriptor).mtimeMs === mtimeMs) return
+      const message = `${path} was written to while it was read, and looked corrupt; try again, or stop the member first`
+      throw new BackendError('openFailed', message, { cause })
+    }
+    try {
+      checkPages(path, commit)
+    } catch (error) {
+      if (isCorruptFile(error)) checkUnwritten(error)
+      throw error
+    }
     // Each cursor needs its own buffer.
-    const open = (): PagedBuckets => new PagedBuckets(new PageFile(path, commit))
+    const open = (): PagedBuckets =>
+      new PagedBuckets(Object.assign(new PageFile(path, commit), { onCorrupt: checkUnwritten }))
     const lookups = open()
     const rows = withoutUnfinished({
       peek: (bucket, key) => lookups.peek(bucket, key),
