@@ -164,6 +164,8 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
       removed: () => host.removed(),
       fatal: (error) => host.fatal(error),
       entered(phase) {
+        // Opening the storage blocks the event loop, and may run out of memory. Queued lines would be late, or lost.
+        logger.setBlocking?.(!('member' in phase))
         if (phase.is === 'joining') host.network?.opened(phase.member)
         if (phase.is === 'ready') onReady()
       },

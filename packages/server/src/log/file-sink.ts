@@ -23,8 +23,9 @@ const busySinks = new Set<FileSink>()
 const flushAll = (): void => busySinks.forEach((sink) => sink.flush())
 
 /**
- * Appends to a file, which external tools may move or truncate. It uses one thread of the libuv pool at a time, so a
- * frozen disk blocks only that. A line that cannot be written is dropped: a logging failure cannot itself be logged.
+ * Appends to a file, which external tools may move or truncate. Unless it is blocking, it uses one thread of the libuv
+ * pool at a time, so a frozen disk blocks only that. A line that cannot be written is dropped: a logging failure cannot
+ * itself be logged.
  */
 export class FileSink implements Sink {
   readonly #file: LogFile
@@ -34,6 +35,7 @@ export class FileSink implements Sink {
   #dropped = 0
   /** The size of the file before the write in flight, if there is one. */
   #sizeBefore: number | undefined
+  #isBlocking = true
   #isClosed = false
 
   /** @param onDropped receives the number of dropped lines once the disk has caught up */
@@ -52,9 +54,14 @@ export class FileSink implements Sink {
     this.#queue.push(bytes)
     this.#queuedBytes += bytes.length
     if (!busySinks.has(this)) void this.#drain()
+    if (this.#isBlocking) this.flush()
   }
 
-  /** Blocks, because the process is about to exit. */
+  setBlocking(isBlocking: boolean): void {
+    this.#isBlocking = isBlocking
+  }
+
+  /** Blocks until all lines are in the file. */
   flush(): void {
     const { fd } = this.#file
     const pause = new Int32Array(new SharedArrayBuffer(4))

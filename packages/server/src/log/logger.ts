@@ -23,6 +23,8 @@ export interface Logger {
   isEnabled(level: LogLevel): boolean
   /** Returns a logger for another component, whose name appears in the `caller` field. */
   child(caller: string): Logger
+  /** Whether a call waits until its line is in the log files, where it survives a kill. Initially it does. */
+  setBlocking?(isBlocking: boolean): void
 }
 
 export interface RootLogger extends Logger {
@@ -125,6 +127,10 @@ class PinoLogger implements RootLogger {
 
   child(caller: string): Logger {
     return new PinoLogger(this.#lines, this.#sink, caller)
+  }
+
+  setBlocking(isBlocking: boolean): void {
+    this.#sink.setBlocking?.(isBlocking)
   }
 
   flush(): void {

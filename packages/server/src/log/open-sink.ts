@@ -55,5 +55,10 @@ function withPriority(line: string): string {
 }
 
 function converting(sink: Sink, convert: (line: string) => string): Sink {
-  return { write: (line) => sink.write(convert(line)), flush: () => sink.flush(), close: () => sink.close() }
+  return {
+    write: (line) => sink.write(convert(line)),
+    setBlocking: (isBlocking) => sink.setBlocking?.(isBlocking),
+    flush: () => sink.flush(),
+    close: () => sink.close(),
+  }
 }

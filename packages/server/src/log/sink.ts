@@ -2,6 +2,8 @@
 export interface Sink {
   /** @param line including its newline */
   write(line: string): void
+  /** @see Logger.setBlocking */
+  setBlocking?(isBlocking: boolean): void
   flush(): void
   close(): void
 }
@@ -11,6 +13,7 @@ export function fanOut(sinks: readonly Sink[]): Sink {
   if (only !== undefined && sinks.length === 1) return only
   return {
     write: (line) => sinks.forEach((sink) => sink.write(line)),
+    setBlocking: (isBlocking) => sinks.forEach((sink) => sink.setBlocking?.(isBlocking)),
     flush: () => sinks.forEach((sink) => sink.flush()),
     close: () => sinks.forEach((sink) => sink.close()),
   }

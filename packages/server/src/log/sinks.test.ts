@@ -153,7 +153,7 @@ void test('lines written right before the process ends are not lost', () => {
 
 void test('an exit during a write to a file keeps all lines, in order', () => {
   const path = join(freshFolder(), 'stderr')
-  const body = `for (let i = 0; i < 500; i++) { logger.info(String(i)); await 0 }; process.exit(0)`
+  const body = `logger.setBlocking(false); for (let i = 0; i < 500; i++) { logger.info(String(i)); await 0 }; process.exit(0)`
   execFileSync(
     'sh',
     ['-c', '"$0" --input-type=module -e "$1" 2>"$2"', process.execPath, program(body), path],
