@@ -1,7 +1,8 @@
-import { ApiError, type Codec, etcdserverpb, type raftpb } from '@etcd-ts/api'
+import { ApiError, type Codec, etcdserverpb, raftpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import { type ConfChange, EntryType, encodeConfChange } from '@etcd-ts/raft'
+import type { Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
 import { type SentRequest, decodeSent, encodeProposal } from './entry-codec.ts'
 import type { Proposals, Waiter } from './proposals.ts'
@@ -25,6 +26,8 @@ export interface Applied<Result> {
 }
 
 export interface ProposerParts {
+  readonly memberId: bigint
+  readonly wal: Pick<Wal, 'sync'>
   readonly store: Pick<MvccStore, 'revision'>
   readonly loop: RaftLoop
   readonly proposals: Proposals
@@ -178,7 +181,12 @@ export class Proposer {
       () => undefined,
     )
     try {
-      return await result
+      const applied = await result
+      const { memberId, wal } = this.#parts
+      // Until the commit index is durable, a restart could need the vote of the removed member.
+      if (change.type === raftpb.ConfChangeType.ConfChangeRemoveNode && change.nodeId !== memberId)
+        await wal.sync()
+      return applied
     } finally {
       this.#confChanges--
     }
