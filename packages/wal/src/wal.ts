@@ -112,6 +112,7 @@ export class Wal {
   #highestIndex = 0
   #releasedIndex = 0
   #bytesWritten = 0
+  #queuedBytes = 0
 
   /** Counts appends, to track which of them a sync covers. */
   #appends = 0
@@ -306,6 +307,11 @@ export class Wal {
   /** The first index that the current segment can hold; 0 for the very first segment. */
   get segmentIndex(): number {
     return this.#lastName.index
+  }
+
+  /** The size of the frames that wait in memory for the disk. */
+  get unwrittenBytes(): number {
+    return this.#queuedBytes + this.#writer.length
   }
 
   get bytesWritten(): number {
@@ -508,6 +514,7 @@ export class Wal {
     this.#writer.crc = writer.crc
     this.#spareWriter = undefined
     this.#bytesWritten += writer.length
+    this.#queuedBytes += writer.length
     this.#lastBytes += writer.length
     this.#queue.add(() => this.#write(writer, isSynced))
   }
@@ -517,6 +524,7 @@ export class Wal {
     const startMs = this.#syncs?.clock.monotonicMs() ?? 0
     const writeMs = await tail.write(writer.encoded, isSynced)
     if (writer.length > 0) this.#syncs?.observeWrite?.(writeMs)
+    this.#queuedBytes -= writer.length
     // If the rename finds the disk full, the next attempt must not write the frames again.
     writer.clear()
     if (isSynced) this.#syncs?.observe(Math.max(0, this.#syncs.clock.monotonicMs() - startMs - writeMs))

@@ -54,6 +54,8 @@ export interface RaftLoopOptions extends Timing {
 
 /** Interval between checks for timed-out proposals and reads. */
 const EXPIRY_SWEEP_MS = 100
+/** What may wait for a hung WAL. Raft's own limits allow about a gigabyte, of which the WAL holds a second copy. */
+const UNWRITTEN_BYTES_MAX = 32 * 1024 * 1024
 
 /**
  * Drives the Raft node. All input that arrives in one event-loop iteration is processed as one batch:
@@ -170,9 +172,15 @@ export class RaftLoop {
     return this.#applyQueue.isBusy
   }
 
-  /** Whether apply is waiting for the backend, and so many entries are waiting for apply that no more should be proposed. */
+  /** Whether so many entries are waiting for the backend or the WAL that no more should be proposed. */
   get isStalled(): boolean {
-    return this.#options.backend.isBacklogged() && this.#backlog.isFull()
+    const { backend, requestTimeoutMs } = this.#options
+    return (backend.isBacklogged() && this.#backlog.isFull()) || this.#isWalBacklogged(requestTimeoutMs)
+  }
+
+  /** @param stalledMs tells a hung disk from a burst of large entries */
+  #isWalBacklogged(stalledMs: number): boolean {
+    return this.#options.wal.unwrittenBytes > UNWRITTEN_BYTES_MAX && this.syncStalledMs > stalledMs
   }
 
   /** Whether a received snapshot is waiting for apply to finish. */
@@ -305,7 +313,7 @@ export class RaftLoop {
       this.#heldSnapshot = message
       return
     }
-    if (this.#isStarted && this.isApplying && this.#exceedsBacklog(message)) return
+    if (this.#isStarted && this.#exceedsBacklog(message)) return
     // They would pile up in memory. The leader sends them again.
     if (message.type === MessageType.MsgApp && this.#options.walWrites.error !== undefined) return
     if (message.type === MessageType.MsgProp && this.#isStarted) {
@@ -317,11 +325,14 @@ export class RaftLoop {
 
   /**
    * Backpressure: a member that cannot keep up drops the messages that would extend its log, and no others. The leader
-   * sends a dropped append again. A dropped proposal times out, so only a stalled backend justifies that.
+   * sends a dropped append again. A dropped proposal times out, so only a stalled disk justifies that.
    */
   #exceedsBacklog({ type, entries }: Message): boolean {
-    if (type === MessageType.MsgApp) return entries.length > 0 && this.#backlog.isFull()
-    return type === MessageType.MsgProp && this.#isLeader && this.isStalled
+    if (type === MessageType.MsgProp) return this.#isLeader && this.isStalled
+    if (type !== MessageType.MsgApp || entries.length === 0) return false
+    return (
+      (this.isApplying && this.#backlog.isFull()) || this.#isWalBacklogged(this.#options.electionTimeoutMs)
+    )
   }
 
   readonly #step = (message: Message): void => {
