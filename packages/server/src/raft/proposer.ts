@@ -185,7 +185,7 @@ export class Proposer {
       const { memberId, wal } = this.#parts
       // Until the commit index is durable, a restart could need the vote of the removed member.
       if (change.type === raftpb.ConfChangeType.ConfChangeRemoveNode && change.nodeId !== memberId)
-        await wal.sync()
+        await wal.sync().catch(() => Promise.reject(new ApiError('stopped')))
       return applied
     } finally {
       this.#confChanges--
