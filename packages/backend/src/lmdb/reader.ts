@@ -1,6 +1,6 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { closeSync, fstatSync, openSync } from 'node:fs'
-import { announceReader } from '@etcd-ts/platform'
+import { announceReader, messageOf } from '@etcd-ts/platform'
 import type { RowReader } from '../backend.ts'
 import { BackendError, isCorruptFile } from '../error.ts'
 import { checkPages } from './check.ts'
@@ -36,7 +36,7 @@ export function openDataFile(path: string): DataFile {
     // A member that has restarted since, or one of an earlier build, does not keep the commit's pages.
     const checkUnwritten = (cause: unknown): void => {
       if (fstatSync(descriptor).mtimeMs === mtimeMs) return
-      const message = `${path} was written to while it was read, and looked corrupt; try again, or stop the member first`
+      const message = `${path} was written to while it was read, and looked corrupt (${messageOf(cause)}); try again, or stop the member first`
       throw new BackendError('openFailed', message, { cause })
     }
     try {
