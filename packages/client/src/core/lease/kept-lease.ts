@@ -65,7 +65,7 @@ export interface KeptLease {
   stop(): void
 }
 
-/** A keep-alive response is overdue after a third of the TTL, but no sooner than this. */
+/** A keep-alive response is overdue after a fifth of the TTL, which leaves time for two more members, but no sooner than this. */
 const RESPONSE_TIMEOUT_MIN_MS = 1_000
 /** The response timeout while the TTL is unknown. */
 const RESPONSE_TIMEOUT_FIRST_MS = 5_000
@@ -156,7 +156,7 @@ export class RenewedLease implements KeptLease {
     const timeoutMs =
       this.#ttlMs === undefined
         ? RESPONSE_TIMEOUT_FIRST_MS
-        : Math.max(this.#ttlMs / 3, RESPONSE_TIMEOUT_MIN_MS)
+        : Math.max(this.#ttlMs / 5, RESPONSE_TIMEOUT_MIN_MS)
     this.#setRenewTimer(timeoutMs, () => this.#renewer.onOverdue(this))
   }
 
