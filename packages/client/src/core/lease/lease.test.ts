@@ -278,6 +278,15 @@ void test('keep-alives fail over from a member that does not respond', async (t)
   assert.ok(good.renewed.length > 0)
 })
 
+void test('a renewal gets a third attempt before its lease expires', async (t) => {
+  let attempts = 0
+  const { client } = await setUp(t, () => (++attempts < 3 ? undefined : 15n))
+  const granted = { ttlSeconds: 15n, askedMs: performance.now() - 5000 }
+  const { kept, first } = keep(client, 1n, { granted })
+  assert.equal(await Promise.race([first, kept.ended]), undefined)
+  kept.stop()
+})
+
 void test('a permanent error ends the keep-alive', async (t) => {
   const { client } = await setUp(t, (_, call) => {
     end(call, 'permissionDenied')
