@@ -65,7 +65,7 @@ export interface KeptLease {
   stop(): void
 }
 
-/** A keep-alive response is overdue after a fifth of the TTL, which leaves time for two more members, but no sooner than this. */
+/** A keep-alive response is overdue after a third of the TTL, but no sooner than this. */
 const RESPONSE_TIMEOUT_MIN_MS = 1_000
 /** The response timeout while the TTL is unknown. */
 const RESPONSE_TIMEOUT_FIRST_MS = 5_000
@@ -95,6 +95,8 @@ export class RenewedLease implements KeptLease {
   #ttlMs: number | undefined
   #liveUntilMs = 0
   #over = false
+  /** The renewals in a row whose response was overdue. */
+  #overdue = 0
   /** Fires when the next renewal is due or, while one is in flight, when its response is overdue. */
   #renewTimer: Timer | undefined
   #expiryTimer: Timer | undefined
@@ -153,11 +155,16 @@ export class RenewedLease implements KeptLease {
 
   /** Starts the response timeout. */
   onSent(): void {
+    // The second attempt leaves time for a third member, which may be the only one that reaches the leader.
+    const divisor = this.#overdue === 1 ? 6 : 3
     const timeoutMs =
       this.#ttlMs === undefined
         ? RESPONSE_TIMEOUT_FIRST_MS
-        : Math.max(this.#ttlMs / 5, RESPONSE_TIMEOUT_MIN_MS)
-    this.#setRenewTimer(timeoutMs, () => this.#renewer.onOverdue(this))
+        : Math.max(this.#ttlMs / divisor, RESPONSE_TIMEOUT_MIN_MS)
+    this.#setRenewTimer(timeoutMs, () => {
+      this.#overdue++
+      this.#renewer.onOverdue(this)
+    })
   }
 
   /** A member has reported a transient error. */
@@ -182,6 +189,7 @@ export class RenewedLease implements KeptLease {
     const ttlMs = Math.min(Number(ttlSeconds) * 1000, TIMER_MS_MAX) - this.#marginMs
     const spentMs = this.#clock.monotonicMs() - askedMs
     this.#ttlMs = ttlMs
+    this.#overdue = 0
     this.#liveUntilMs = askedMs + ttlMs
     this.#setRenewTimer(ttlMs / 3 - spentMs, () => this.#renewer.onDue(this))
     this.#expiryTimer?.cancel()
