@@ -1,6 +1,7 @@
 import { ApiError, type Codec, etcdserverpb, raftpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { MvccStore } from '@etcd-ts/mvcc'
+import type { Clock } from '@etcd-ts/platform'
 import { type ConfChange, EntryType, encodeConfChange } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
@@ -33,6 +34,7 @@ export interface ProposerParts {
   readonly proposals: Proposals
   readonly requestIds: RequestIds
   readonly tasks: Tasks
+  readonly clock: Clock
   readonly tracer?: RaftTracer | undefined
   /** Rejects a client's request while the WAL waits for room: this member could not apply it. */
   readonly diskGuard: { checkWritable(directory: 'wal'): void }
@@ -182,14 +184,27 @@ export class Proposer {
     )
     try {
       const applied = await result
-      const { memberId, wal } = this.#parts
+      const { memberId } = this.#parts
       // Until the commit index is durable, a restart could need the vote of the removed member.
       if (change.type === raftpb.ConfChangeType.ConfChangeRemoveNode && change.nodeId !== memberId)
-        await wal.sync().catch(() => Promise.reject(new ApiError('stopped')))
+        await this.#syncWal()
       return applied
     } finally {
       this.#confChanges--
     }
+  }
+
+  /** The Raft loop waits for the same sync, and stops the member if it fails. */
+  #syncWal(): Promise<void> {
+    const { wal, loop, clock } = this.#parts
+    return new Promise((resolve, reject) => {
+      const timeoutMs = loop.deadlineMs() - clock.monotonicMs()
+      const timer = clock.setTimer(timeoutMs, () => reject(new ApiError('timeout')))
+      void wal
+        .sync()
+        .then(resolve, () => reject(new ApiError('stopped')))
+        .then(() => timer.cancel())
+    })
   }
 
   #confChange<Result>(change: Omit<ConfChange, 'id'>): Promise<Result> {

@@ -251,3 +251,15 @@ void test('a leader that is heard, but hears nobody, is replaced as soon as it s
   await cluster.until('the end of its term', () => !deaf.loop.isLeader)
   await cluster.until('a successor', () => cluster.leader !== undefined, 500)
 })
+
+void test('a removal times out if the WAL hangs before its commit index is durable', async (t) => {
+  const { cluster } = await start(t)
+  await cluster.pass(5000)
+  const node = cluster.leader!
+  let syncs = 0
+  node.diskFault = ({ operation }) =>
+    operation === 'datasync' && ++syncs === 2 ? { latencyMs: HUNG_MS } : undefined
+  const ID = cluster.follower.parts.memberId
+  assert.match(await cluster.ask(etcdserverpb.ClusterService.MemberRemove, { ID }, node), /timed out/)
+  assert.equal(node.parts.cluster.member(ID), undefined)
+})
