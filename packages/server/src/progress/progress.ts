@@ -76,6 +76,8 @@ export class Progress {
   /** Infinity while the peers are being asked. */
   #nextSurveyMs = 0
   #nextTransferMs = 0
+  /** The term in which the member has tried a transfer during its present stall. */
+  #transferTerm: number | undefined
   #steppedDownMs = -Infinity
   #hadSubstitutes = false
 
@@ -242,8 +244,11 @@ export class Progress {
       logger.warn('WAL sync has stalled; transferring leadership', { ...fields, stalled })
     }
     this.#nextTransferMs = nowMs + (stage === undefined ? FULL_PAUSE_CHECKS * spaceCheckMs : 2 * stallMs)
-    if (stage !== 'commit') loop.transferLeader(id)
-    else {
+    if (stage === undefined) loop.transferLeader(id)
+    else if (stage !== 'commit' && this.#transferTerm !== loop.term) {
+      this.#transferTerm = loop.term
+      loop.transferLeader(id)
+    } else {
       // A transfer would wait for the entries that do not arrive.
       this.#steppedDownMs = nowMs
       loop.stepDown(id)
@@ -258,6 +263,7 @@ export class Progress {
     const sinceMs = this.#trouble?.sinceMs ?? seenMs - stall!.ms
     this.#trouble = stall && { sinceMs, stage: stall.stage, seenMs, index: this.#waits.clusterIndex }
     this.isAside = isAside
+    if (stall === undefined) this.#transferTerm = undefined
     const fields = { 'local-member-id': hexId(memberId), stalled: `${(seenMs - sinceMs).toFixed(0)}ms` }
     if (stall === undefined) logger.info('this member is no longer stalled', fields)
     else {
