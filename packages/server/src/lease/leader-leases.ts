@@ -178,7 +178,7 @@ class ConfirmedRenewal implements PendingRead {
     return this.#waiter.deadlineMs
   }
 
-  /** A large entry can take longer than the TTL, so only an unapplied entry that affects the lease delays this. */
+  /** A large entry or a sync can take longer than the TTL, so only an unapplied entry that affects the lease delays this. */
   readyBefore(index: number): boolean {
     const { lessor, loop } = this.#parts
     // A deposed leader does not wait: `ready` fails, and the renewal is forwarded.

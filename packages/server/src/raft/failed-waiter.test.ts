@@ -52,7 +52,7 @@ for (const [name, settle] of Object.entries<(proposals: Proposals) => void>({
 
 for (const [name, settle] of Object.entries<(reads: ReadIndex) => void>({
   ready: (reads) => reads.applied(5),
-  'passing a large entry': (reads) => reads.passLargeEntry(),
+  'passing a large entry': (reads) => reads.passUnapplied(),
   expired: (reads) => reads.expire(1, () => TIMEOUT),
 }))
   void test(`a read that throws when it is ${name} fails alone`, () => {

@@ -470,7 +470,7 @@ export class RaftLoop {
   // ---- Ready handling ----
 
   #handleReady(): void {
-    const { memberId, wal, clock } = this.#options
+    const { memberId, wal, clock, heartbeatMs } = this.#options
     const { snapshots, transport, v2Barrier } = this.#driven
     while (this.#node.hasReady()) {
       const ready = this.#node.ready()
@@ -495,7 +495,7 @@ export class RaftLoop {
       }
       if (outgoing.length > 0) transport.send(outgoing)
     }
-    if (this.#applyQueue.isBusy) this.#reads.passLargeEntry()
+    if (this.#applyQueue.isBusy || this.syncStalledMs > heartbeatMs) this.#reads.passUnapplied()
   }
 
   #setLeader(leader: bigint, isLeader: boolean): void {

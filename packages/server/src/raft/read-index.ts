@@ -11,7 +11,7 @@ export interface PendingRead {
   readonly ended?: boolean
   ready(): void
   /**
-   * Called while a large entry is being applied, so that a read which does not depend on the entries up to `index`
+   * Called while a large entry or a slow WAL delays apply, so that a read which does not depend on the entries up to `index`
    * can complete early.
    *
    * @returns whether the read has completed; if so, `ready` is not called
@@ -111,8 +111,8 @@ export class ReadIndex {
     }
   }
 
-  /** Completes the confirmed reads that need not wait for the large entry being applied. */
-  passLargeEntry(): void {
+  /** Completes the confirmed reads that need not wait for a large entry or a slow WAL. */
+  passUnapplied(): void {
     for (const confirmed of this.#confirmed) {
       const { index, reads } = confirmed
       confirmed.reads = reads.filter((read) => !this.#readyBefore(read, index))

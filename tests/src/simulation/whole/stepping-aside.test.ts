@@ -263,3 +263,19 @@ void test('a removal times out if the WAL hangs before its commit index is durab
   assert.match(await cluster.ask(etcdserverpb.ClusterService.MemberRemove, { ID }, node), /timed out/)
   assert.equal(node.parts.cluster.member(ID), undefined)
 })
+
+void test("a renewal waits for the leader's slow WAL only if that holds its revocation", async (t) => {
+  const { cluster } = await start(t)
+  const { leader, follower } = cluster
+  for (const ID of [7n, 8n]) await cluster.ask(LeaseGrant, { ID, TTL: 5n })
+  delay(leader!, 'datasync', 800)
+  await cluster.ask(etcdserverpb.LeaseService.LeaseRevoke, { ID: 8n }, follower)
+  const { leaseRouter, loop } = follower.parts
+  const renew = (id: bigint) =>
+    new Promise((renewed, failed) =>
+      leaseRouter.renew(id, { deadlineMs: loop.deadlineMs(), ended: false, renewed, failed }),
+    )
+  assert.equal(await cluster.settle('a renewal', renew(7n)), 5)
+  assert.ok(leader!.loop.appliedIndex < loop.appliedIndex)
+  assert.equal(await cluster.settle('a renewal', renew(8n)), 0)
+})
