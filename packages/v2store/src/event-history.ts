@@ -1,9 +1,9 @@
-import { eventBytes } from './sizes.ts'
+import { historyBytes } from './sizes.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Event } from './v2-event.ts'
 
 export const HISTORY_CAPACITY = 1000
-/** Older events are evicted early beyond this size. With values of up to 16 KiB, the history equals etcd's. */
+/** Older events are evicted early beyond this size. With text values of up to 16 KiB, the history equals etcd's. */
 export const HISTORY_BYTES_MAX = 33 * 1024 * 1024
 
 /** The raw ring buffer: `size` events, starting at index `front`. */
@@ -16,6 +16,8 @@ export interface EventRing {
 /** A ring buffer of the latest events, at most one per store index. Invariant: the newest event is always retained. */
 export class EventHistory {
   readonly #ring = Array.from<V2Event | undefined>({ length: HISTORY_CAPACITY })
+  /** The size of each event in the ring. */
+  readonly #sizes = new Uint32Array(HISTORY_CAPACITY)
   /** Index of the oldest event. */
   #front = 0
   #size = 0
@@ -27,14 +29,17 @@ export class EventHistory {
   }
 
   add(event: V2Event): void {
-    this.#bytes += eventBytes(event)
+    const bytes = historyBytes(event)
+    this.#bytes += bytes
     while (this.#size === HISTORY_CAPACITY || (this.#size > 0 && this.#bytes > HISTORY_BYTES_MAX)) {
-      this.#bytes -= eventBytes(this.#ring[this.#front]!)
+      this.#bytes -= this.#sizes[this.#front]!
       this.#ring[this.#front] = undefined
       this.#front = (this.#front + 1) % HISTORY_CAPACITY
       this.#size--
     }
-    this.#ring[(this.#front + this.#size++) % HISTORY_CAPACITY] = event
+    const back = (this.#front + this.#size++) % HISTORY_CAPACITY
+    this.#ring[back] = event
+    this.#sizes[back] = bytes
   }
 
   ring(): EventRing {

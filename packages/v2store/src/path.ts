@@ -46,12 +46,15 @@ export function compareUtf8(a: string, b: string): number {
     const x = a.charCodeAt(i)
     const y = b.charCodeAt(i)
     if (x === y) continue
-    return isSurrogate(x) || isSurrogate(y) ? Buffer.compare(bytesOf(a), bytesOf(b)) : x - y
+    if (!isSurrogate(x) && !isSurrogate(y)) return x - y
+    // The next four bytes decide, and either string may be long. The unit before may be the first half of a pair.
+    const from = Math.max(0, i - 1)
+    return Buffer.compare(bytesOf(a.slice(from, i + 5)), bytesOf(b.slice(from, i + 5)))
   }
   return a.length - b.length
 }
 
 /** A surrogate encodes a supplementary character or an invalid byte. Neither sorts by its code unit. */
-function isSurrogate(unit: number): boolean {
+export function isSurrogate(unit: number): boolean {
   return unit >= 0xd800 && unit <= 0xdfff
 }

@@ -1,7 +1,9 @@
 // Everything that clients can make the store retain is bounded in bytes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { formatJson } from '@etcd-ts/api'
 import { HISTORY_BYTES_MAX } from './event-history.ts'
+import { jsonBytes } from './sizes.ts'
 import { parseSnapshot } from './snapshot-parse.ts'
 import { UNREAD_BYTES_MAX } from './unread-events.ts'
 import { V2Code, V2Error } from './v2-error.ts'
@@ -82,10 +84,10 @@ void test('the size follows random changes as `growth` predicts, and equals that
   const store = openStore()
   const empty = store.sizeBytes
   for (let step = 1; step <= 1000; step++) {
-    const path = `/1/top/${Array.from({ length: 1 + below(3) }, () => 'n'.repeat(1 + below(4))).join('/')}`
+    const path = `/1/top/${Array.from({ length: 1 + below(3) }, () => 'n<'.repeat(1 + below(4))).join('/')}`
     const expirationNs = below(5) === 0 ? 10n ** 18n : undefined
     const options = {
-      value: 'v中'[below(2)]!.repeat(below(50)),
+      value: 'v中<'[below(3)]!.repeat(below(50)),
       dir: below(4) === 0,
       unique: below(9) === 0,
       expirationNs,
@@ -122,8 +124,41 @@ void test('a value that is not Latin-1 counts two bytes a character', () => {
   )
 })
 
-void test('a deep key counts with the size that it has in a snapshot', () => {
+void test('`jsonBytes` agrees with the encoder on every code unit, and on pairs', () => {
+  const units = Array.from({ length: 0x10000 }, (_, code) => `a${String.fromCharCode(code)}`)
+  for (const text of [...units, '😀<😀\udcff']) assert.equal(jsonBytes(text), Buffer.byteLength(formatJson(text)) - 2)
+})
+
+void test('names, depth and values count for no less than they take in a snapshot', () => {
+  const emptyBytes = openStore().format().length
+  for (const unit of ['a', '<', '"', '\0', 'é', '中', '😀', '\udcff']) {
+    for (const [path, value] of [
+      [`/${unit.repeat(10_000)}`, ''],
+      [`/${unit.repeat(100)}`.repeat(50), ''],
+      ['/name'.repeat(2000), ''],
+      ['/a', unit.repeat(10_000)],
+    ] as const) {
+      const store = openStore()
+      store.set(`/1${path}`, { value })
+      store.clearHistory()
+      assert.ok(store.format().length - emptyBytes < store.sizeBytes, JSON.stringify(path.slice(0, 9) + unit))
+    }
+  }
+})
+
+void test('a history of escaped values fits in the 64 MiB that etcd 3.6 accepts', () => {
   const store = openStore()
-  store.set(`/1${'/name'.repeat(2000)}`, { value: '' })
-  assert.ok(store.format().length < store.sizeBytes)
+  for (let i = 0; i < 10; i++) store.set('/1/a', { value: '\0'.repeat(MIB) })
+  store.delete('/1/a', { dir: false, recursive: false })
+  assert.ok(store.format().length < 64 * MIB)
+})
+
+// With work that is quadratic in the depth, this takes many minutes.
+void test('a deep key is written beside its watcher, and a missing one reported, in linear time', () => {
+  const store = openStore()
+  const path = `/1${'/directory'.repeat(100_000)}`
+  const watcher = store.watch(path, { recursive: true, stream: false, sinceIndex: 0 })
+  store.set(`${path}/a`, { value: '' })
+  assert.equal(watcher.take()?.index, 1)
+  assert.throws(() => store.update(`${path}/b/c`, { value: '' }), { cause: `${path}/b` })
 })

@@ -10,6 +10,7 @@
  * shorter, etcd panics at the next event.
  */
 import { formatJson } from '@etcd-ts/api'
+import type { Task } from '@etcd-ts/platform'
 import { type EventRing, HISTORY_CAPACITY } from './event-history.ts'
 import { eventJson } from './event-json.ts'
 import { childPath } from './path.ts'
@@ -18,6 +19,8 @@ import type { TreeNode } from './tree.ts'
 import type { V2Stats } from './v2-stats.ts'
 
 export const PERMANENT = '0001-01-01T00:00:00Z'
+/** The largest snapshot, with its framing, that a member can load: Node reads no larger file at once. */
+export const SNAPSHOT_BYTES_MAX = 2 ** 31 - 1
 const CHUNK_CHARS = 64 * 1024
 
 /** A point-in-time view of the store, unaffected by later changes. */
@@ -36,6 +39,24 @@ export interface ImageParts {
 
 export function imageOf(parts: ImageParts): V2Image {
   return { index: parts.index, chunks: () => chunks(parts) }
+}
+
+/** Encodes the store as it was when `image` was taken. */
+export function* encodeSnapshot(image: V2Image): Task<Buffer> {
+  const chunks: Uint8Array[] = []
+  for (const chunk of image.chunks()) {
+    chunks.push(Buffer.from(chunk))
+    yield
+  }
+  // Even the copy needs steps, because it causes a page fault for every 4 KiB.
+  const json = Buffer.allocUnsafe(chunks.reduce((sum, { length }) => sum + length, 0))
+  let at = 0
+  for (const chunk of chunks) {
+    json.set(chunk, at)
+    at += chunk.length
+    yield
+  }
+  return json
 }
 
 function* chunks({ root, index, stats, history }: ImageParts): Generator<string> {

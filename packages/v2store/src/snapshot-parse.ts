@@ -5,7 +5,7 @@ import { HISTORY_BYTES_MAX, HISTORY_CAPACITY } from './event-history.ts'
 import { Expirations } from './expirations.ts'
 import { JsonCursor } from './json-cursor.ts'
 import { childPath } from './path.ts'
-import { eventBytes } from './sizes.ts'
+import { historyBytes, segmentBytes, textBytes } from './sizes.ts'
 import { PERMANENT } from './snapshot-format.ts'
 import { type TreeNode, treeBytes } from './tree.ts'
 import type { V2Action, V2Event, V2Node } from './v2-event.ts'
@@ -27,6 +27,7 @@ type Fields = Readonly<Record<string, unknown>>
 interface OpenNode {
   readonly name: string
   readonly path: string
+  readonly pathBytes: number
   readonly fields: Record<string, unknown>
   children: Children<TreeNode> | undefined
   /** Whether the cursor is inside the node's `Children` object. */
@@ -77,13 +78,13 @@ export function* parseSnapshot(json: Uint8Array): Task<ParsedSnapshot> {
 
 /** Parses the root object, which `cursor` has already entered. Iterative, because trees can be deep. */
 function* parseTree(cursor: JsonCursor, expirations: Expirations): Task<TreeNode> {
-  const open = [openNode('', '/')]
+  const open = [openNode('', '/', 0)]
   const add = (parent: OpenNode, name: string, fields: Fields, children?: Children<TreeNode>): void => {
     const siblings = parent.children!
     const before = siblings.get(name)
     const node = nodeOf(fields, children, before?.position ?? positionOf(name, siblings.size))
     const path = childPath(parent.path, name)
-    siblings.bytes += treeBytes(path.length, node) - treeBytes(path.length, before)
+    siblings.bytes += treeBytes(parent.pathBytes, name, node) - treeBytes(parent.pathBytes, name, before)
     siblings.set(name, node)
     if (node.expirationNs !== undefined) expirations.set(path, node.expirationNs)
   }
@@ -107,7 +108,7 @@ function* parseTree(cursor: JsonCursor, expirations: Expirations): Task<TreeNode
       // A file contains no nested object, and parsing it in one call takes half the time.
       const file = cursor.value(1)
       if (file !== undefined) add(top, name, fieldsOf(file))
-      else if (cursor.enter()) open.push(openNode(name, childPath(top.path, name)))
+      else if (cursor.enter()) open.push(openNode(name, childPath(top.path, name), top.pathBytes + segmentBytes(name)))
       else throw new Error('the snapshot contains an array where a node belongs')
     } else if (name === 'Children' && cursor.enter()) {
       top.children = new Children()
@@ -116,8 +117,8 @@ function* parseTree(cursor: JsonCursor, expirations: Expirations): Task<TreeNode
   }
 }
 
-function openNode(name: string, path: string): OpenNode {
-  return { name, path, fields: {}, children: undefined, isInChildren: false }
+function openNode(name: string, path: string, pathBytes: number): OpenNode {
+  return { name, path, pathBytes, fields: {}, children: undefined, isInChildren: false }
 }
 
 /** A snapshot does not record insertion order. Numeric names come first, by value, then the others in file order. */
@@ -126,14 +127,16 @@ function positionOf(name: string, place: number): number {
 }
 
 function nodeOf(fields: Fields, children: Children<TreeNode> | undefined, position: number): TreeNode {
-  const { Value: value, ExpireTime: expireTime } = fields
+  const { Value: given, ExpireTime: expireTime } = fields
+  const value = children === undefined && typeof given === 'string' ? given : ''
   const expires = typeof expireTime === 'string' && expireTime !== PERMANENT
   return {
     generation: 0,
     createdIndex: numberOf(fields['CreatedIndex']),
     modifiedIndex: numberOf(fields['ModifiedIndex']),
     position,
-    value: children === undefined && typeof value === 'string' ? value : '',
+    value,
+    valueBytes: textBytes(value),
     expirationNs: expires ? timeOf(expireTime) : undefined,
     children,
   }
@@ -173,7 +176,7 @@ function* newestEvents(ring: readonly Buffer[], queue: Fields): Task<V2Event[]> 
     if (fields === null) throw new Error('the snapshot contains fewer events than it says')
     const event = parseEvent(fieldsOf(fields))
     events.push(event)
-    bytes += eventBytes(event)
+    bytes += historyBytes(event)
     if (json.length > BYTES_PER_STEP) yield
   }
   return events.reverse()

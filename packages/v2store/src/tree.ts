@@ -1,5 +1,5 @@
 import { Children } from './children.ts'
-import { nodeBytes } from './sizes.ts'
+import { entryBytes, segmentBytes, textBytes } from './sizes.ts'
 
 /** A file or directory. Immutable, except for the children of a directory in the current generation; see `Tree`. */
 export interface TreeNode {
@@ -11,6 +11,8 @@ export interface TreeNode {
   readonly position: number
   /** Empty for a directory. */
   readonly value: string
+  /** `textBytes(value)`, which takes a pass over the value. */
+  readonly valueBytes: number
   /** Expiration time in nanoseconds since the epoch; undefined if the node has no TTL. */
   readonly expirationNs: bigint | undefined
   /** Undefined for a file. */
@@ -44,10 +46,11 @@ export class Tree {
   /** Replaces the node at `names` with an updated copy. The node must exist and must not be the root. */
   change(
     names: readonly string[],
-    changes: Partial<Omit<TreeNode, 'generation' | 'position' | 'children'>>,
+    changes: Partial<Omit<TreeNode, 'generation' | 'position' | 'valueBytes' | 'children'>>,
   ): TreeNode {
     const ancestors = this.#writable(names)
     const changed = { ...this.#owned(ancestors.levels.at(-1)!.get(names.at(-1)!)!), ...changes }
+    if (changes.value !== undefined) changed.valueBytes = textBytes(changes.value)
     put(ancestors, names, changed)
     return changed
   }
@@ -60,6 +63,7 @@ export class Tree {
       modifiedIndex: index,
       position: index,
       value: isDirectory ? '' : value,
+      valueBytes: isDirectory ? 0 : textBytes(value),
       expirationNs,
       children: isDirectory ? new Children() : undefined,
     }
@@ -73,16 +77,20 @@ export class Tree {
 
   /** The change in size, in bytes, if `node` were stored at `names`. Negative if it would replace a larger file. */
   growth(names: readonly string[], { isDirectory, value }: Omit<NewNode, 'expirationNs'>): number {
-    let bytes = 0
-    let pathLength = 0
+    let bytes = isDirectory ? 0 : textBytes(value)
+    let parentBytes = 0
     let node: TreeNode | undefined = this.#root
     for (let i = 0; i < names.length; i++) {
-      pathLength += 1 + names[i]!.length
-      node = node?.children?.get(names[i]!)
-      if (node === undefined && i < names.length - 1) bytes += nodeBytes(pathLength, '', true)
+      const name = names[i]!
+      const isLast = i === names.length - 1
+      node = node?.children?.get(name)
+      if (node === undefined) bytes += entryBytes(parentBytes, name, isDirectory || !isLast)
+      // A directory is never replaced. The value counts even so, because a pending write may remove the directory.
+      else if (isLast && node.children === undefined)
+        bytes += entryBytes(parentBytes, name, isDirectory) - treeBytes(parentBytes, name, node)
+      parentBytes += segmentBytes(name)
     }
-    if (node?.children !== undefined) return 0 // a directory is never replaced
-    return bytes + nodeBytes(pathLength, value, isDirectory) - treeBytes(pathLength, node)
+    return bytes
   }
 
   /** Makes the ancestors of `names` writable, and creates missing ones with `index`. */
@@ -122,19 +130,21 @@ function put({ levels, made }: Ancestors, names: readonly string[], node: TreeNo
   const siblings = levels.at(-1)!
   const name = names.at(-1)!
   const before = node === undefined ? siblings.delete(name) : siblings.set(name, node)
-  let pathLength = names.length
-  for (const { length } of names) pathLength += length
-  let growth = treeBytes(pathLength, node) - treeBytes(pathLength, before)
+  let parentBytes = 0
+  for (let i = 0; i < names.length - 1; i++) parentBytes += segmentBytes(names[i]!)
+  let growth = treeBytes(parentBytes, name, node) - treeBytes(parentBytes, name, before)
   for (let i = levels.length - 1; i >= 0; i--) {
     levels[i]!.bytes += growth
-    pathLength -= 1 + names[i]!.length
-    if (i >= levels.length - made) growth += nodeBytes(pathLength, '', true)
+    if (i < levels.length - made) continue
+    parentBytes -= segmentBytes(names[i - 1]!)
+    growth += entryBytes(parentBytes, names[i - 1]!, true)
   }
 }
 
-export function treeBytes(pathLength: number, node: TreeNode | undefined): number {
+/** The size of a node with its descendants. @param parentBytes the size of the parent's path */
+export function treeBytes(parentBytes: number, name: string, node: TreeNode | undefined): number {
   if (node === undefined) return 0
-  return nodeBytes(pathLength, node.value, node.children !== undefined) + (node.children?.bytes ?? 0)
+  return entryBytes(parentBytes, name, node.children !== undefined) + (node.children?.bytes ?? node.valueBytes)
 }
 
 export function newDirectory(index: number, generation: number): TreeNode {
@@ -144,6 +154,7 @@ export function newDirectory(index: number, generation: number): TreeNode {
     modifiedIndex: index,
     position: index,
     value: '',
+    valueBytes: 0,
     expirationNs: undefined,
     children: new Children(),
   }

@@ -168,12 +168,12 @@ for (const { name, call, expected } of [
     store.set('/1/file', file('a'))
     store.set('/1/dir', { ...file(''), dir: true })
     store.set('/1/dir/x', file(''))
-    const before = store.format().replace(/"Stats":\{[^}]*\}/, '')
+    const before = store.format().toString().replace(/"Stats":\{[^}]*\}/, '')
     assert.deepEqual(
       refusal(() => call(store)),
       [...expected, 3],
     )
-    assert.equal(store.format().replace(/"Stats":\{[^}]*\}/, ''), before)
+    assert.equal(store.format().toString().replace(/"Stats":\{[^}]*\}/, ''), before)
   })
 }
 
@@ -234,7 +234,7 @@ void test('a new life without a new value is told to nobody', () => {
 void test('an image is not changed by what comes after it', () => {
   const store = openStore()
   for (let i = 0; i < 50; i++) store.set(`/1/dir/${i}`, file(String(i)))
-  const before = store.format()
+  const before = store.format().toString()
   const image = store.image()
   store.delete('/1/dir', { dir: false, recursive: true })
   store.set('/1/dir/new', file(''))
@@ -249,12 +249,12 @@ void test('what was written is read back: tree, history, lives and counts', () =
   const copy = openStore()
   copy.restore(store.format())
   const treeOf = (text: string): string => text.slice(0, text.indexOf(',"WatcherHub"'))
-  assert.equal(treeOf(copy.format()), treeOf(store.format()))
+  assert.equal(treeOf(copy.format().toString()), treeOf(store.format().toString()))
   assert.deepEqual(copy.stats, store.stats)
   // A restored history starts with its oldest event, and keeps that order when it is saved again.
   const again = openStore()
   again.restore(copy.format())
-  assert.ok(again.format() === copy.format())
+  assert.ok(again.format().toString() === copy.format().toString())
   assert.equal(copy.hasTtlNodes, true)
   const wanted = { recursive: false, stream: false, sinceIndex: 500 }
   assert.equal(copy.watch('/1/many', wanted).take()?.node.value, '497')
@@ -280,9 +280,9 @@ for (const { name, text } of [
   void test(`refused, and nothing changes: a snapshot with ${name}`, () => {
     const store = openStore()
     store.set('/1/a', file('kept'))
-    const before = store.format()
-    assert.throws(() => store.restore(text))
-    assert.equal(store.format(), before)
+    const before = store.format().toString()
+    assert.throws(() => store.restore(Buffer.from(text)))
+    assert.equal(store.format().toString(), before)
   })
 
 void test('a watch finds past events on both sides of skipped indexes', () => {

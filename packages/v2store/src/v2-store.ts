@@ -4,7 +4,7 @@ import { eventChunks } from './event-json.ts'
 import { Expirations } from './expirations.ts'
 import { namesOf, pathOf } from './path.ts'
 import { listNode, showNode, showTree } from './show-node.ts'
-import { type V2Image, imageOf } from './snapshot-format.ts'
+import { type V2Image, encodeSnapshot, imageOf } from './snapshot-format.ts'
 import { type ParsedSnapshot, parseSnapshot } from './snapshot-parse.ts'
 import { Tree, type TreeNode, newDirectory, treeBytes } from './tree.ts'
 import { V2Code, V2Error } from './v2-error.ts'
@@ -88,7 +88,7 @@ export class V2Store {
     return { ...this.#stats, watchers: this.#hub.size }
   }
 
-  /** Estimated heap usage of all nodes, excluding the event history. */
+  /** Bounds the size of all nodes, on the heap and in a snapshot. Excludes the event history. */
   get sizeBytes(): number {
     return this.#tree.root.children!.bytes
   }
@@ -291,9 +291,9 @@ export class V2Store {
     return imageOf({ root: this.#tree.freeze(), index: this.#index, stats: { ...this.#stats }, history })
   }
 
-  /** Serializes the store in etcd's snapshot format. */
-  format(): string {
-    return [...this.image().chunks()].join('')
+  /** Serializes the store in etcd's snapshot format. The JSON can be longer than a string may be. */
+  format(): Buffer {
+    return runToCompletion(encodeSnapshot(this.image()))
   }
 
   /**
@@ -302,9 +302,9 @@ export class V2Store {
    * @param snapshot the JSON, or the result of `parseSnapshot`, of which the store takes ownership
    * @throws Error if the snapshot is invalid; the store is then unchanged
    */
-  restore(snapshot: string | ParsedSnapshot): void {
+  restore(snapshot: Uint8Array | ParsedSnapshot): void {
     const { root, expirations, index, stats, events } =
-      typeof snapshot === 'string' ? runToCompletion(parseSnapshot(Buffer.from(snapshot))) : snapshot
+      snapshot instanceof Uint8Array ? runToCompletion(parseSnapshot(snapshot)) : snapshot
     this.#tree = new Tree(root)
     this.#index = index
     this.#stats = stats
@@ -324,7 +324,7 @@ export class V2Store {
       if (children.get(name) !== undefined) continue
       const directory = { ...newDirectory(0, 0), position }
       children.set(name, directory)
-      children.bytes += treeBytes(`/${name}`.length, directory)
+      children.bytes += treeBytes(0, name, directory)
     }
   }
 
@@ -360,7 +360,7 @@ export class V2Store {
     const node = this.#lookUp(names)
     if (node !== undefined) return node
     let found = 0
-    while (this.#lookUp(names.slice(0, found + 1)) !== undefined) found++
+    for (let at = this.#tree.root.children!.get(names[0]!); at !== undefined; ) at = at.children!.get(names[++found]!)
     throw new V2Error(V2Code.keyNotFound, pathOf(names, found + 1), this.#index)
   }
 

@@ -114,6 +114,8 @@ export class V2Watcher implements EventReader {
 
 export class WatcherHub {
   readonly #byPath = new SortedMap<string, Set<V2Watcher>>(compareUtf8)
+  /** How many of those paths have each length. Looking up every ancestor of a key would be quadratic in its depth. */
+  readonly #pathsByLength = new Map<number, number>()
   readonly #unread = new UnreadEvents()
   #size = 0
 
@@ -125,8 +127,10 @@ export class WatcherHub {
     const leave = (watcher: V2Watcher): void => this.#remove(watcher)
     const watcher = new V2Watcher(path, options, startIndex, leave, this.#unread.readers)
     const watchers = this.#byPath.get(path)
-    if (watchers === undefined) this.#byPath.set(path, new Set([watcher]))
-    else watchers.add(watcher)
+    if (watchers === undefined) {
+this.#byPath.set(path, new Set([watcher]))
+this.#countPath(path, 1)
+} else watchers.add(watcher)
     this.#size++
     return watcher
   }
@@ -138,7 +142,7 @@ export class WatcherHub {
     const { key } = event.node
     this.#notifyAt('/', event, { isForced: false })
     for (let end = key.indexOf('/', 1); end !== -1; end = key.indexOf('/', end + 1))
-      this.#notifyAt(key.slice(0, end), event, { isForced: false })
+      if (this.#pathsByLength.has(end)) this.#notifyAt(key.slice(0, end), event, { isForced: false })
     this.#notifyAt(key, event, { isForced: false })
   }
 
@@ -170,6 +174,14 @@ export class WatcherHub {
     const watchers = this.#byPath.get(watcher.path)
     if (watchers?.delete(watcher) !== true) return
     this.#size--
-    if (watchers.size === 0) this.#byPath.delete(watcher.path)
+    if (watchers.size > 0) return
+    this.#byPath.delete(watcher.path)
+    this.#countPath(watcher.path, -1)
+  }
+
+  #countPath({ length }: string, change: 1 | -1): void {
+    const count = (this.#pathsByLength.get(length) ?? 0) + change
+    if (count === 0) this.#pathsByLength.delete(length)
+    else this.#pathsByLength.set(length, count)
   }
 }

@@ -37,4 +37,12 @@ void test('overwrites, deep keys and a full v2 store do not exhaust a heap of 96
   assertFull(await put('another'))
   assert.equal((await http.send('DELETE', '/v2/keys/many?recursive=true', '')).status, 200)
   assert.equal((await put('another')).status, 201)
+
+  // A listing of users repeats their roles, and this one is larger than the heap.
+  const role = { role: 'r', permissions: { kv: { read: [VALUE] } } }
+  const user = { user: 'u', password: 'p', roles: Array.from({ length: 100 }, () => 'r') }
+  assert.equal((await http.send('PUT', '/v2/auth/roles/r', JSON.stringify(role))).status, 201)
+  assert.equal((await http.send('PUT', '/v2/auth/users/u', JSON.stringify(user))).status, 200)
+  const { users } = JSON.parse((await http.get('/v2/auth/users')).body) as { users: { roles: unknown[] }[] }
+  assert.equal(users[0]!.roles.length, user.roles.length)
 })

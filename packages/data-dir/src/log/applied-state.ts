@@ -104,7 +104,7 @@ interface SnapshottedLog extends StoredLog {
 /** Takes a snapshot of the state, in memory. Updates `state.v2` to match `state.cluster`. */
 export function takeSnapshot({ log, applied, cluster, v2 }: AppliedState): SnapshottedLog {
   writeV2ClusterState(v2, cluster)
-  const data = Buffer.concat([...v2.image().chunks()].map((chunk) => Buffer.from(chunk)))
+  const data = v2.format()
   const { term = applied.term, vote = 0n, commit = 0 } = log.hardState ?? {}
   return {
     ...log,

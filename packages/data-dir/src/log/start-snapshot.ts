@@ -86,7 +86,7 @@ export function isAmong(points: readonly SnapshotPoint[], { index, term }: Snaps
 
 export function v2StoreOf(snapshot: raftpb.Snapshot | undefined): V2Store {
   const store = new V2Store({ nowNs: () => 0n })
-  if (snapshot?.data !== undefined) store.restore(Buffer.from(snapshot.data).toString('utf8'))
+  if (snapshot?.data !== undefined) store.restore(snapshot.data)
   return store
 }
 

@@ -33,7 +33,7 @@ export interface RecoveryOptions {
    *
    * @returns the v2 store as JSON
    */
-  readonly applyLog: (dataDir: string) => Promise<string>
+  readonly applyLog: (dataDir: string) => Promise<Uint8Array>
   readonly logger: Reporter
 }
 
@@ -91,9 +91,8 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
 }
 
 /** Returns the v2 store of the newest snapshot, for when the WAL is unusable. */
-function newestV2Store({ snap }: DataPaths): string | undefined {
-  const data = new SnapshotStore(systemDisk, snap).readNewest(() => true)?.data
-  return data && Buffer.from(data).toString('utf8')
+function newestV2Store({ snap }: DataPaths): Uint8Array | undefined {
+  return new SnapshotStore(systemDisk, snap).readNewest(() => true)?.data
 }
 
 /** Copies the usable part of a WAL, for a database that has applied the entries through `applied`. */

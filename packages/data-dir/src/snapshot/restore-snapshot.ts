@@ -40,7 +40,7 @@ export interface RestoreOptions {
   /** Edits the snapshot's rows, for example to replay later changes. */
   readonly prepare?: CopyOptions['prepare']
   /** The v2 store as JSON, which snapshot files do not include. Default: empty */
-  readonly v2Store?: string | undefined
+  readonly v2Store?: Uint8Array | undefined
   /** The format of the new database. Default: `etcd`, which both etcd and etcd-ts accept */
   readonly format?: DatabaseFormat
   /** Omits the snapshot's free pages. Default: false */
@@ -157,7 +157,7 @@ async function createMemberLog({ wal, snap }: DataPaths, options: RestoreOptions
   for (const member of members) {
     store.create(`/0/members/${hexId(member.id)}/raftAttributes`, { value: raftAttributesJson(member) })
   }
-  const data = Buffer.from([...store.image().chunks()].join(''))
+  const data = store.format()
   await new SnapshotStore(systemDisk, snap).save({ data, metadata: point })
   const clusterId = clusterIdOf(members.map(({ id }) => id))
   await createLog(systemDisk, wal, { memberId, clusterId, members, snapshot: point })

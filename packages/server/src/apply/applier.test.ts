@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { ApiError, type ErrorReason, etcdserverpb, raftpb } from '@etcd-ts/api'
 import { memberJson, promotionJson } from '@etcd-ts/data-dir'
 import { sampleMember } from '../membership/testing/sample-cluster.ts'
-import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import { World } from './testing/applier-world.ts'
 
 const { ConfChangeAddNode, ConfChangeAddLearnerNode, ConfChangeRemoveNode, ConfChangeUpdateNode } =
@@ -14,7 +13,7 @@ const added = (id: bigint, isLearner = false): string =>
 
 /** The v2 store without its request statistics. */
 function treeOf({ cluster }: World): unknown {
-  return { ...(JSON.parse(cluster.v2.format()) as object), Stats: undefined }
+  return { ...(JSON.parse(cluster.v2.format().toString()) as object), Stats: undefined }
 }
 
 /** Adds members 1 (the local one), 0xab and the learner 0xcd. */
@@ -228,7 +227,7 @@ void test('an installed snapshot replaces membership, alarms and configuration, 
   const alarm = { memberID: 0xabn, alarm: etcdserverpb.AlarmType.CORRUPT }
   world.backend.put('alarm', etcdserverpb.AlarmMember.encode(alarm), new Uint8Array())
   world.alarms.reload()
-  restoreV2Snapshot(world.cluster, Buffer.from(sender.cluster.v2.format()))
+  world.cluster.restoreV2(sender.cluster.v2.format())
   world.applier.restored({ index: 50, term: 3, confState: sender.applier.confState })
 
   assert.deepEqual(world.cluster.members(), sender.cluster.members())

@@ -40,7 +40,6 @@ import { ConfigError, type ServerConfig, systemErrorText } from '../config/index
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 import { Cluster, type ClusterOptions } from '../membership/cluster.ts'
-import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
@@ -317,7 +316,7 @@ function restore(
   const cluster = new Cluster(clusterId, clusterOptions)
   if (snapshot !== undefined) {
     log.applySnapshot(snapshot)
-    restoreV2Snapshot(cluster, snapshot.data ?? new Uint8Array())
+    cluster.restoreV2(snapshot.data ?? new Uint8Array())
   }
   if (hardState !== undefined) log.setHardState(hardState)
   log.append(entries)

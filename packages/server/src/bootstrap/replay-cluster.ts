@@ -10,7 +10,6 @@ import { membershipChangeOf } from '../apply/membership-applier.ts'
 import { V2Applier, alignV2Index } from '../apply/v2-applier.ts'
 import { Cluster, type MembershipChange } from '../membership/cluster.ts'
 import { type StoredRole, learnersMaxOf, wasLearnerAccepted } from '../membership/learner-limit.ts'
-import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import { changesOnlyBackend } from '../raft/entry-codec.ts'
 
 /**
@@ -23,7 +22,7 @@ export function replayCluster(
   stored: ClusterState,
 ): ReplayedCluster {
   const cluster = new Cluster(clusterId)
-  if (snapshot?.data !== undefined) restoreV2Snapshot(cluster, snapshot.data)
+  if (snapshot?.data !== undefined) cluster.restoreV2(snapshot.data)
   let hasSkipped = false
   const membership = {
     attributes(id: bigint, attributes: MemberAttributes): void {

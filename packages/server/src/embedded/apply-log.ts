@@ -31,7 +31,7 @@ const noNetwork: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
  * @returns the v2 store as JSON
  * @throws Error if the directory cannot be used
  */
-export async function applyLog(dataDir: string): Promise<string> {
+export async function applyLog(dataDir: string): Promise<Uint8Array> {
   const config = readMemberOptions({ dataDir, forceNewCluster: true, unsafeNoFsync: true })
   const disk = new SystemDisk({ isSynced: false })
   const clock = systemClock

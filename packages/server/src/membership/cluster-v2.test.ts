@@ -46,7 +46,7 @@ void test('the log of a fresh member gives the tree, the indexes and the counts 
     ),
   )
   const own = directory('/0', 0, members, file('/0/version', 3, '3.4.0'))
-  const document = JSON.parse(cluster.v2.format()) as Record<string, unknown>
+  const document = JSON.parse(cluster.v2.format().toString()) as Record<string, unknown>
   assert.deepEqual(document['Root'], directory('/', 0, own, directory('/1', 0))[1])
   assert.equal(cluster.v2.index, 3)
   assert.deepEqual(counted(cluster), { getsFail: 1, setsSuccess: 2, createSuccess: 1 })
@@ -88,20 +88,20 @@ void test('v2 keys from a received snapshot are included in the next one', () =>
     Root: root,
     WatcherHub: hub,
     CurrentIndex: index,
-  } = JSON.parse(after.v2.format()) as Record<string, unknown>
-  const before = JSON.parse(cluster.v2.format()) as Record<string, unknown>
+  } = JSON.parse(after.v2.format().toString()) as Record<string, unknown>
+  const before = JSON.parse(cluster.v2.format().toString()) as Record<string, unknown>
   assert.deepEqual([root, hub, index], [before['Root'], before['WatcherHub'], before['CurrentIndex']])
   // Restoring reads the members, the removed members (none) and the version.
   assert.deepEqual(counted(after), { ...counted(cluster), getsSuccess: 2, getsFail: 2 })
 })
 
 void test('a snapshot with malformed members is rejected', () => {
-  const json = fresh().v2.format()
+  const json = fresh().v2.format().toString()
   const cluster = new Cluster(1n)
   assert.throws(
-    () => cluster.restoreV2(json.replaceAll('raftAttributes', 'attributes2')),
+    () => cluster.restoreV2(Buffer.from(json.replaceAll('raftAttributes', 'attributes2'))),
     /has no raftAttributes/,
   )
-  assert.throws(() => cluster.restoreV2(json.replaceAll('907d1d4b1f75a362', 'x')), /invalid member id x/)
-  assert.throws(() => cluster.restoreV2('{'), SyntaxError)
+  assert.throws(() => cluster.restoreV2(Buffer.from(json.replaceAll('907d1d4b1f75a362', 'x'))), /invalid member id x/)
+  assert.throws(() => cluster.restoreV2(Buffer.from('{')), SyntaxError)
 })

@@ -1,9 +1,7 @@
 import type { Member } from '@etcd-ts/data-dir'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runToCompletion } from '@etcd-ts/platform'
 import { Cluster, type MembershipChange, type RejectedChange } from './cluster.ts'
-import { encodeV2Snapshot, restoreV2Snapshot } from './v2-snapshot.ts'
 
 function member(id: bigint, overrides: Partial<Member> = {}): Member {
   return { id, peerUrls: [`http://m${id}:2380`], isLearner: false, name: '', clientUrls: [], ...overrides }
@@ -80,7 +78,7 @@ void test('a snapshot carries members, removed ids and the version', async () =>
   const before = clusterOfThree()
   before.applyAttributes(2n, { name: '<b>', clientUrls: ['http://m2:2379'] })
   const after = new Cluster(before.id)
-  restoreV2Snapshot(after, runToCompletion(encodeV2Snapshot(before.v2.image())))
+  after.restoreV2(before.v2.format())
   assert.deepEqual(after.members(), before.members())
   assert.deepEqual(after.removedIds(), [9n])
   assert.equal(after.version, '3.5.0')
@@ -112,7 +110,7 @@ void test('a snapshot of real etcd is read: values as strings of JSON, ids in he
     CurrentIndex: 3,
   }
   const cluster = new Cluster(1n)
-  restoreV2Snapshot(cluster, Buffer.from(JSON.stringify(document)))
+  cluster.restoreV2(Buffer.from(JSON.stringify(document)))
   assert.deepEqual(cluster.members(), [
     {
       id: 0x907d1d4b1f75a362n,

@@ -120,7 +120,7 @@ export class Cluster {
    *
    * @throws Error if the snapshot has no valid membership
    */
-  restoreV2(snapshot: string | ParsedSnapshot): void {
+  restoreV2(snapshot: Uint8Array | ParsedSnapshot): void {
     this.v2.restore(snapshot)
     this.recover()
   }

@@ -23,6 +23,8 @@ const STALL_TIMEOUT_MS = 60_000
 const RESPONSE_TIMEOUT_MS = 10 * 60_000
 /** A larger v2 store is sent by reference, because copying it would block the event loop. */
 const COPIED_BYTES_MAX = 1024 * 1024
+/** The v2 store is written in parts, so that a slow transfer is not taken for a stalled one. */
+const WRITE_BYTES_MAX = 1024 * 1024
 /** Field numbers of `raftpb.Message.snapshot` and `raftpb.Snapshot.data`. */
 const [SNAPSHOT_FIELD, STORE_FIELD] = [9, 1]
 
@@ -109,9 +111,13 @@ async function sendBody(
   deadline: Deadline,
   onSent: (sizeBytes: number) => void,
 ): Promise<void> {
-  for (const chunk of head) {
-    await write(request, chunk)
-    onSent(chunk.length)
+  for (const part of head) {
+    for (let at = 0; at < part.length; at += WRITE_BYTES_MAX) {
+      const chunk = part.subarray(at, at + WRITE_BYTES_MAX)
+      await write(request, chunk)
+      onSent(chunk.length)
+      deadline.renew()
+    }
   }
   let sizeBytes = 0
   for await (const chunk of database.chunks()) {

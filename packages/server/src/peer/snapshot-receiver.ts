@@ -3,11 +3,11 @@ import { hexId } from '@etcd-ts/api'
 import type { ExportFormat } from '@etcd-ts/backend'
 import { messageOf } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
+import { SNAPSHOT_BYTES_MAX } from '@etcd-ts/v2store'
 import { sendError } from '../http/responses.ts'
 import { ChunkReader } from './chunk-reader.ts'
 import { headerOf } from './compatibility.ts'
 import {
-  MESSAGE_BYTES_MAX,
   ProtocolError,
   rejectForbidden,
   checkSender,
@@ -141,7 +141,7 @@ async function readHead(chunks: AsyncGenerator<Uint8Array>, checksum: string): P
   const reader = new ChunkReader()
   let sizeBytes = -1
   for (;;) {
-    if (sizeBytes < 0 && reader.need(8)) sizeBytes = reader.takeUint64(MESSAGE_BYTES_MAX)
+    if (sizeBytes < 0 && reader.need(8)) sizeBytes = reader.takeUint64(SNAPSHOT_BYTES_MAX)
     if (sizeBytes >= 0 && reader.need(sizeBytes)) break
     const chunk = await chunks.next()
     if (chunk.done === true) throw new ProtocolError('unexpected EOF')

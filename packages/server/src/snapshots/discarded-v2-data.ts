@@ -1,9 +1,8 @@
 import { join } from 'node:path'
 import { writeFileFrom } from '@etcd-ts/data-dir'
 import type { Disk, Scheduler } from '@etcd-ts/platform'
-import type { V2Image } from '@etcd-ts/v2store'
+import { type V2Image, encodeSnapshot } from '@etcd-ts/v2store'
 import type { Logger } from '../log/index.ts'
-import { encodeV2Snapshot } from '../membership/v2-snapshot.ts'
 
 export interface DiscardedV2DataParts {
   readonly memberDirectory: string
@@ -20,7 +19,7 @@ export async function saveDiscardedV2Data(parts: DiscardedV2DataParts, image: V2
   const { memberDirectory, disk, scheduler, logger } = parts
   const path = join(memberDirectory, 'discarded-v2-store.json')
   async function* json(): AsyncGenerator<Uint8Array> {
-    yield await scheduler.run(encodeV2Snapshot(image), { priority: 'raft' })
+    yield await scheduler.run(encodeSnapshot(image), { priority: 'raft' })
   }
   await writeFileFrom(disk, path, json())
   logger.warn("the leader's snapshot has no v2 data; saved a copy of this member's", { path })

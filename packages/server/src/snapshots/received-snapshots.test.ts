@@ -11,7 +11,6 @@ import { type Message, MessageType, emptyConfState } from '@etcd-ts/raft'
 import { makeTempDir } from '@etcd-ts/testkit'
 import { Cluster } from '../membership/cluster.ts'
 import { sampleMember } from '../membership/testing/sample-cluster.ts'
-import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import { Counters } from '../metrics/index.ts'
 import { ReceivedSnapshots } from './received-snapshots.ts'
 
@@ -75,6 +74,6 @@ void test('a snapshot without a v2 store gets its membership from the database',
   await sender.close()
 
   const cluster = new Cluster(7n)
-  restoreV2Snapshot(cluster, received[0]!.snapshot!.data!)
+  cluster.restoreV2(received[0]!.snapshot!.data!)
   assert.deepEqual([cluster.members(), cluster.removedIds(), cluster.version], [members, [3n], '3.7.0'])
 })

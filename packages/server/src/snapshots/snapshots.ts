@@ -4,11 +4,11 @@ import type { Backend, DatabaseExport } from '@etcd-ts/backend'
 import { holdsV2Data, receivedDatabaseName } from '@etcd-ts/data-dir'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import { type Entry, type MemoryStorage, type Message, MessageType, type Snapshot } from '@etcd-ts/raft'
+import { encodeSnapshot } from '@etcd-ts/v2store'
 import type { SnapshotStore, Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { PeerReleases } from '../membership/peer-releases.ts'
-import { encodeV2Snapshot } from '../membership/v2-snapshot.ts'
 import { type Counters, measuredExport } from '../metrics/index.ts'
 import type { OutgoingFilter, SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -133,7 +133,7 @@ export class Snapshots implements SnapshotKeeper {
     const { confState } = applier
     const { bytesWritten } = wal
     const startMs = clock.monotonicMs()
-    const data = await this.#parts.scheduler.run(encodeV2Snapshot(cluster.v2.image()), {
+    const data = await this.#parts.scheduler.run(encodeSnapshot(cluster.v2.image()), {
       priority: 'background',
     })
     const encodingMs = clock.monotonicMs() - startMs
@@ -201,7 +201,7 @@ export class Snapshots implements SnapshotKeeper {
       applier.storeMembership()
       // Both capture their state synchronously, so they match although encoding takes time.
       const [data, database] = await Promise.all([
-        scheduler.run(encodeV2Snapshot(cluster.v2.image()), { priority: 'raft' }),
+        scheduler.run(encodeSnapshot(cluster.v2.image()), { priority: 'raft' }),
         measuredExport(this.#parts, this.#exportFor(message.to)),
       ])
       const snapshot: Snapshot = { data, metadata: { confState, index, term } }

@@ -81,7 +81,7 @@ function checkMediaType(mediaType: string): void {
 
 function checkParameters(text: string): void {
   const names = new Set<string>()
-  for (let rest = text; rest.trim() !== '' && rest.trim() !== ';';) {
+  for (let rest = text.trimEnd(); rest !== '' && rest.trimStart() !== ';';) {
     const [parameter, name = ''] = PARAMETER.exec(rest) ?? []
     if (parameter === undefined) throw new FormError('mime: invalid media parameter')
     if (names.has(name.toLowerCase())) throw new FormError('mime: duplicate parameter name')

@@ -1,15 +1,15 @@
 import { ApiError, type etcdserverpb, hexId } from '@etcd-ts/api'
-import type { Task } from '@etcd-ts/platform'
 import { V2Code, type V2Event, eventText } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { rejectsMethod } from '../http/responses.ts'
 import { collectBody } from '../http/whole-body.ts'
-import { sendKeyError, setStoreHeaders, whenResolved } from './responses.ts'
+import { endWith, sendKeyError, setStoreHeaders, whenResolved } from './responses.ts'
 import { failing } from './failures.ts'
 import { FORM_BYTES_MAX, type Form, FormError, isForm, parseForm } from './form.ts'
 import type { V2Guard, V2Parts } from './v2-parts.ts'
 import { KeyWatches } from './key-watches.ts'
 import { KEYS_ROOT, type KeysRequest, parseKeysRequest, requestError } from './keys-request.ts'
+import { writeListing } from './listing.ts'
 import { UniqueTimes } from './wall-time.ts'
 
 const METHODS = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE']
@@ -17,8 +17,6 @@ const METHODS = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE']
 const SHORTENED = ['set', 'create', 'update', 'compareAndSwap']
 
 const NS_PER_SECOND = 1_000_000_000n
-/** Larger responses are written in chunks of about this size. */
-const CHUNK_CHARS = 64 * 1024
 
 export class Keys {
   readonly #parts: V2Parts
@@ -85,7 +83,7 @@ export class Keys {
     const { index, text, rest } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
     setStoreHeaders(response, index, this.#parts.loop)
     if (rest === undefined) endWith(response, `${text}\n`)
-    else this.#writeListing(response, text, rest)
+    else writeListing(this.#parts, response, text, rest)
   }
 
   #proposal(method: string, parsed: KeysRequest): etcdserverpb.RequestInit {
@@ -120,41 +118,10 @@ export class Keys {
     const isShort = noValue && SHORTENED.includes(action)
     endWith(response, isShort ? `{"action":"${action}"}\n` : `${eventText(event, KEYS_ROOT)}\n`)
   }
-
-  /** Streams a large directory as a scheduler task, and pauses under backpressure. */
-  #writeListing(response: HttpResponse, text: string, rest: Iterator<string>): void {
-    const { scheduler, barrier } = this.#parts
-    scheduler
-      .run(this.#write(response, text, rest), { priority: 'request' })
-      .catch(failing(barrier, response))
-  }
-
-  *#write(response: HttpResponse, text: string, rest: Iterator<string>): Task<void> {
-    for (let next = rest.next(); next.done !== true; next = rest.next()) {
-      if (response.destroyed) return
-      text += next.value
-      if (text.length >= CHUNK_CHARS) {
-        if (!response.write(text)) {
-          // Reschedule instead of continuing: with a fast client, `drain` fires within the same event-loop iteration.
-          response.once('drain', () => this.#writeListing(response, '', rest))
-          return
-        }
-        text = ''
-      }
-      yield
-    }
-    if (response.headersSent) response.end(`${text}\n`)
-    else endWith(response, `${text}\n`)
-  }
 }
 
 function isWrite({ method }: HttpRequest): boolean {
   return method !== 'GET' && method !== 'HEAD'
-}
-
-function endWith(response: HttpResponse, body: string): void {
-  response.setHeader('Content-Length', Buffer.byteLength(body))
-  response.end(body)
 }
 
 /** Passes the request parameters to `onForm`. Errors, including those that `onForm` throws, go to `onFailed`. */

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
 import { V2Code, V2Store } from '@etcd-ts/v2store'
+import { V2Applier } from '../apply/v2-applier.ts'
 import { V2Quota } from './v2-quota.ts'
 
 const roomy = { problemFor: () => undefined }
@@ -33,4 +35,55 @@ void test('a value is rejected if its escaped form is too large for the heap', a
   await assert.rejects(quota.v2({ Method: 'PUT', Path: '/1/a', Val: '<'.repeat(50_000) }), {
     reason: 'requestTooLarge',
   })
+})
+
+/** A quota whose proposals are applied to `store` in a microtask. */
+function quotaOf(store: V2Store, limitBytes: number): V2Quota {
+  const ignore = (): void => undefined
+  const applier = new V2Applier({
+    store,
+    membership: { attributes: ignore, version: ignore },
+    proposals: { resolve: ignore, reject: ignore },
+  })
+  const v2 = <Result>(request: etcdserverpb.RequestInit): Promise<Result> =>
+    Promise.resolve().then(() => applier.apply(-1, etcdserverpb.Request.create(request), true) as Result)
+  return new V2Quota(store, { v2 }, roomy, limitBytes)
+}
+
+void test('no combination of parameters grows a full store', async () => {
+  const choices = {
+    Method: ['PUT', 'POST'],
+    Path: ['/1/dir', '/1/dir/file', '/1/new/new'],
+    Val: ['', 'v'.repeat(3000)],
+    Dir: [false, true],
+    Refresh: [undefined, true],
+    PrevExist: [undefined, false, true],
+    PrevIndex: [0n, 1n],
+  }
+  let requests: etcdserverpb.RequestInit[] = [{}]
+  for (const [name, values] of Object.entries(choices))
+    requests = requests.flatMap((request) => values.map((value) => ({ ...request, [name]: value })))
+  for (const request of requests) {
+    for (const length of [0, 2000]) {
+      const store = new V2Store({ nowNs: () => 0n })
+      store.set('/1/dir/file', { value: 'v'.repeat(length) })
+      store.set('/1/rest', { value: 'v'.repeat(20_000) })
+      const { sizeBytes } = store
+      await Promise.allSettled([quotaOf(store, sizeBytes).v2(request)])
+      assert.ok(store.sizeBytes <= sizeBytes, Object.entries({ ...request, Val: '' }).join(' '))
+    }
+  }
+})
+
+void test('with any heap, and through several members, the store stays small enough for a snapshot', async () => {
+  const store = new V2Store({ nowNs: () => 0n })
+  const members = Array.from({ length: 5 }, () => quotaOf(store, Infinity))
+  let count = 0
+  const put = (quota: V2Quota, path = `/${'n'.repeat(100_000)}${'/a'.repeat(600)}`): Promise<void> =>
+    quota.v2({ Method: 'PUT', Path: `/1/${count++}${path}` })
+  await assert.rejects(put(members[0]!, '/a'.repeat(23_400)), { code: V2Code.invalidField, cause: /too deep.*64 MiB/ })
+  for (let round = 0; round < 4; round++)
+    await Promise.allSettled(members.flatMap((quota) => Array.from({ length: 10 }, () => put(quota))))
+  assert.ok(store.sizeBytes < 2 ** 31)
+  await assert.rejects(put(members[0]!), { code: V2Code.storeFull, cause: /1536 MiB, the most that fits in a snapshot/ })
 })

@@ -33,7 +33,8 @@ export class V2AuthGuard implements V2Guard {
       if (user === 'invalid') return false
       // As in etcd, the recursive flag is ignored for guests: access to a path includes its subtree.
       if (user === 'anonymous') return may(GUEST, { recursive: false })
-      return (user.roles ?? []).some((role) => may(role, access))
+      // A user may list a role many times, and each check parses it.
+      return [...new Set(user.roles)].some((role) => may(role, access))
     })
   }
 

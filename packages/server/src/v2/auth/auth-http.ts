@@ -4,6 +4,7 @@ import type { HttpRequest, HttpResponse } from '../../http/messages.ts'
 import { rejectsMethod } from '../../http/responses.ts'
 import { collectBody } from '../../http/whole-body.ts'
 import { failing } from '../failures.ts'
+import { writeListing } from '../listing.ts'
 import type { V2Parts } from '../v2-parts.ts'
 import { sendJson, sendMessage, whenResolved } from '../responses.ts'
 import { V2AuthError } from './auth-error.ts'
@@ -19,14 +20,14 @@ const BODY_BYTES_MAX = 1024 * 1024
 export class V2AuthHttp {
   readonly #store: V2AuthStore
   readonly #guard: V2AuthGuard
-  readonly #barrier: V2Parts['barrier']
+  readonly #parts: V2Parts
   readonly #clusterId: string
 
-  constructor(store: V2AuthStore, guard: V2AuthGuard, { cluster, barrier }: V2Parts) {
-    this.#barrier = barrier
+  constructor(store: V2AuthStore, guard: V2AuthGuard, parts: V2Parts) {
+    this.#parts = parts
     this.#store = store
     this.#guard = guard
-    this.#clusterId = hexId(cluster.id)
+    this.#clusterId = hexId(parts.cluster.id)
   }
 
   /** @returns false for any other path */
@@ -42,7 +43,7 @@ export class V2AuthHttp {
     } else if (names.length > 1) {
       sendMessage(response, 400, 'Invalid path')
     } else if (names[0] === undefined) {
-      const list = resource === 'users' ? () => this.#users(response) : () => this.#roles(response)
+      const list = resource === 'users' ? () => this.#list(response, this.#usersJson()) : () => this.#list(response, this.#rolesJson('{', this.#store.roleNames()))
       this.#serve(request, response, ['GET'], list)
     } else {
       const name = names[0]
@@ -64,7 +65,7 @@ export class V2AuthHttp {
     isPublic = false,
   ): void {
     if (rejectsMethod(request, response, methods)) return
-    const fail = failing(this.#barrier, response, sendFailure)
+    const fail = failing(this.#parts.barrier, response, sendFailure)
     whenResolved(
       isPublic || this.#guard.isRoot(request),
       (isAllowed) => {
@@ -92,23 +93,38 @@ export class V2AuthHttp {
     sendJson(response, 200, '')
   }
 
+  /** A user is listed with the content of each role, so a listing can be far larger than the store. */
+  #list(response: HttpResponse, json: Iterator<string>): void {
+    response.setHeader('Content-Type', 'application/json')
+    writeListing(this.#parts, response, '', json)
+  }
+
   // ---- users
 
-  #users(response: HttpResponse): void {
-    const users = this.#store.userNames().map((name) => this.#existingUser(name))
-    const json = users.map((user) => {
-      const roles = (user.roles ?? []).flatMap((name) => this.#store.role(name) ?? [])
-      return userWithRolesJson(user, roles)
-    })
-    sendJson(response, 200, json.length === 0 ? '{"users":null}\n' : `{"users":[${json.join(',')}]}\n`)
+  *#usersJson(): Generator<string> {
+    let count = 0
+    for (const name of this.#store.userNames()) {
+      const user = this.#store.user(name)
+      if (user === undefined) continue // deleted since the listing began
+      yield count++ === 0 ? '{"users":[' : ','
+      yield* this.#userWithRolesJson(user)
+    }
+    yield count === 0 ? '{"users":null}' : ']}'
+  }
+
+  *#userWithRolesJson({ name, roles }: User): Generator<string> {
+    yield `{"user":${formatJson(name)}`
+    yield* this.#rolesJson(',', roles ?? [])
   }
 
   async #user(request: HttpRequest, response: HttpResponse, name: string): Promise<void> {
     switch (request.method) {
       case 'GET': {
         const user = this.#existingUser(name)
-        const roles = (user.roles ?? []).map((role) => this.#existingRole(role))
-        sendJson(response, 200, `${userWithRolesJson(user, roles)}\n`)
+        const existing = new Set(this.#store.roleNames())
+        const missing = user.roles?.find((role) => !existing.has(role))
+        if (missing !== undefined) throw missingRole(missing)
+        this.#list(response, this.#userWithRolesJson(user))
         return
       }
       case 'PUT':
@@ -148,9 +164,14 @@ export class V2AuthHttp {
 
   // ---- roles
 
-  #roles(response: HttpResponse): void {
-    const roles = this.#store.roleNames().map((name) => roleJson(this.#existingRole(name)))
-    sendJson(response, 200, `{"roles":[${roles.join(',')}]}\n`)
+  /** Ends an object with the roles that exist. @param before precedes their field, which is omitted if there are none */
+  *#rolesJson(before: string, names: readonly string[]): Generator<string> {
+    let count = 0
+    for (const name of names) {
+      const role = this.#store.role(name)
+      yield role === undefined ? '' : (count++ === 0 ? `${before}"roles":[` : ',') + roleJson(role)
+    }
+    yield count === 0 ? '}' : ']}'
   }
 
   async #role(request: HttpRequest, response: HttpResponse, name: string): Promise<void> {
@@ -185,7 +206,7 @@ export class V2AuthHttp {
 
   #existingRole(name: string): Role {
     const role = this.#store.role(name)
-    if (role === undefined) throw new V2AuthError(404, `Role ${name} does not exist.`)
+    if (role === undefined) throw missingRole(name)
     return role
   }
 }
@@ -197,9 +218,8 @@ function sendFailure(response: HttpResponse, error: unknown): void {
   else sendMessage(response, 500, 'Internal Server Error')
 }
 
-function userWithRolesJson({ name }: User, roles: readonly Role[]): string {
-  const list = roles.length === 0 ? '' : `,"roles":[${roles.map(roleJson).join(',')}]`
-  return `{"user":${formatJson(name)}${list}}`
+function missingRole(name: string): V2AuthError {
+  return new V2AuthError(404, `Role ${name} does not exist.`)
 }
 
 /** The fields of a JSON body; undefined if it is invalid or too large. */
