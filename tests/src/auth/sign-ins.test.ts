@@ -61,5 +61,6 @@ void test('a request that is too large does not wait for a password check', asyn
   const { grpc } = cluster.members[0]!
   await enableAuth(grpc)
   await assert.rejects(signIn(grpc, 'root', 'x'.repeat(1000)), /authentication failed/)
-  await assert.rejects(signIn(grpc, 'root', 'x'.repeat(20_000)), /request is too large/)
+  await assert.rejects(signIn(grpc, 'u'.repeat(32_768), 'x'), /authentication failed/)
+  await assert.rejects(signIn(grpc, 'root', 'x'.repeat(34_000)), /request is too large/)
 })

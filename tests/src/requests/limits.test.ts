@@ -52,6 +52,10 @@ void describe('limits of messages', () => {
     return accepted
   }
 
+  void test('thousands of maintenance calls wait for their turn', async () => {
+    await Promise.all(Array.from({ length: 2000 }, () => grpc.call(etcdserverpb.MaintenanceService.Hash, {})))
+  })
+
   void test('a Put is too large when its proposal is one byte above the limit', async () => {
     const size = await largestValue('boundary')
     // The proposal is the request and a header with an id of 8 to 10 bytes.

@@ -200,19 +200,16 @@ void test(`${streams} idle streams cost little, and leave nothing behind`, async
   )
 })
 
-// etcd has no such limit.
-void test('a stream refuses more watchers than its limit', { skip: !isOurs }, async (t) => {
+// The Go client puts all of its watchers on one stream.
+void test('one stream serves 15,000 watchers', async (t) => {
   const server = await ServerProcess.start(t)
   const stream = new RawWatchStream(t, server.endpoint)
-  const most = 10_000
-  for (let i = 0; i <= most; i++) stream.send(watchCreate({ key: `key ${i}` }))
-  await stream.until('all answers', () => stream.answers.length > most)
-  const refused = stream.answers.filter(({ canceled }) => canceled)
-  assert.equal(refused.length, 1)
-  assert.match(refused[0]?.cancelReason ?? '', /ResourceExhausted.*10000 watchers/)
-  assert.equal(stream.answers.at(-1), refused[0])
-  // After a cancellation there is room for another one.
-  stream.send(watchCancel(7n))
-  stream.send(watchCreate({ key: 'one more' }))
-  await stream.until('the answer', () => stream.answers.at(-1)?.watchId === BigInt(most))
+  const kv = new GrpcKvClient(server.endpoint)
+  freeAfter(t, () => kv.close())
+  const watchers = 15_000
+  for (let i = 1; i <= watchers; i++) stream.send(watchCreate({ key: `key ${i}` }))
+  await stream.until('all responses', () => stream.answers.length === watchers)
+  assert.ok(stream.answers.every(({ canceled }) => !canceled))
+  await kv.call({ kind: 'put', key: `key ${watchers}`, value: '' })
+  await stream.until('the event of the last one', () => stream.answers.length > watchers)
 })

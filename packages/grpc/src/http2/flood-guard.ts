@@ -16,7 +16,7 @@ export class FloodGuard {
     // All streams may close together, and the frames that the peer sends in reaction arrive only after the last has
     // closed. The bucket must be able to hold the credit for all of them.
     const creditPerStream = FloodCredit.call + FloodCredit.responseFrame + FloodCredit.earlyEnd
-    const earnedMax = limits.floodCreditMax + limits.streamsMax * creditPerStream
+    const earnedMax = limits.floodCreditMax + limits.creditedStreams * creditPerStream
     this.frames = new Balance(clock, limits.floodCreditMax, limits.floodCreditPerSecond, earnedMax)
     this.rapidResets = new Balance(
       clock,

@@ -13,8 +13,8 @@ export interface Limits {
   readonly headerBlockBytesMax: number
   /** CONTINUATION frames per header block (CVE-2023-45288). The largest block needs 16 full frames. */
   readonly continuationsMax: number
-  /** Concurrent streams. Bounds memory even when the server advertises no SETTINGS_MAX_CONCURRENT_STREAMS. */
-  readonly streamsMax: number
+  /** The `FloodGuard` keeps the credit that this many concurrent streams have earned. */
+  readonly creditedStreams: number
   /** Initial receive window of a stream. A larger message is granted the rest once its length prefix has arrived. */
   readonly streamWindowBytes: number
   /** Receive window of the connection: about one round trip of requests on a fast network. */
@@ -51,7 +51,7 @@ export interface Limits {
   /**
    * Burst size for streams that the client resets right after opening them (CVE-2023-44487). After a pause of the
    * server or the network, every call that has timed out in the meantime looks like such a reset, so this equals
-   * `streamsMax`.
+   * `creditedStreams`.
    */
   readonly rapidResetsMax: number
   /** Refill rate for rapid resets. Each response frame earns one more. */
@@ -69,7 +69,7 @@ export const defaultLimits: Limits = {
   headerListBytesMax: 64 * 1024,
   headerBlockBytesMax: 256 * 1024,
   continuationsMax: 32,
-  streamsMax: 100_000,
+  creditedStreams: 100_000,
   streamWindowBytes: 256 * 1024,
   connectionWindowBytes: 4 * 1024 * 1024,
   grantBytesMax: 16 * 1024 * 1024,

@@ -148,7 +148,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   #open(streamId: number, head: RequestHead, endStream: boolean): void {
     const { host } = this
-    if (this.streams.size >= Math.min(host.concurrentStreamsMax, this.limits.streamsMax)) {
+    if (this.streams.size >= host.concurrentStreamsMax) {
       this.#refuse(streamId, ErrorCode.RefusedStream, FloodCost.refusedStream)
       return
     }

@@ -37,7 +37,7 @@ export interface GrpcServerOptions {
   /** Largest message to send. Default: 2 GiB. */
   readonly maxSendMessageBytes?: number
   /**
-   * Advertised as SETTINGS_MAX_CONCURRENT_STREAMS. By default nothing is advertised, and `limits.streamsMax` applies.
+   * Advertised as SETTINGS_MAX_CONCURRENT_STREAMS. By default nothing is advertised, and only memory limits them.
    */
   readonly maxConcurrentStreams?: number
   readonly keepalive?: ServerKeepalive

@@ -10,11 +10,12 @@
  * Calls go to the same service table as gRPC calls, with the HTTP headers as metadata.
  */
 import type { IncomingMessage } from 'node:http'
-import { ApiError, JsonError, type JsonValue, type ServiceMethod, gatewayMethods } from '@etcd-ts/api'
+import { JsonError, type JsonValue, type ServiceMethod, gatewayMethods } from '@etcd-ts/api'
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
 import { type Barrier, type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { GrpcMetrics } from '../metrics/index.ts'
 import { classOf } from '../rpc/method-table.ts'
+import { CALLER_GONE } from '../rpc/respond.ts'
 import { Slots } from '../rpc/slots.ts'
 import { sendError, targetOf } from './responses.ts'
 import type { Exchange, ExchangeLimits } from './exchange.ts'
@@ -47,8 +48,6 @@ const REQUEST_MESSAGE_BYTES_MAX_DEFAULT = 2 * 1024 * 1024
 const JSON_BYTES_PER_BYTE = 4
 /** The values of a JSON request are limited to one per this many bytes of the protobuf limit. Real ones take more. */
 const BYTES_PER_VALUE = 4
-/** Calls beyond this queue length are rejected with "too many requests". */
-const CALLS_WAITING_MAX = 10_000
 
 /** A stream lets the event loop continue after this many requests. One read can hold tens of thousands. */
 const REQUESTS_PER_TURN = 256
@@ -82,7 +81,7 @@ export class JsonGateway {
       valuesMax: this.#messageBytesMax / BYTES_PER_VALUE,
       stallTimeoutMs: options.stallTimeoutMs ?? STALL_TIMEOUT_MS_DEFAULT,
     }
-    this.#slots = new Slots(options.maxConcurrentCalls, { waitingMax: CALLS_WAITING_MAX })
+    this.#slots = new Slots(options.maxConcurrentCalls)
     this.#barrier = options.barrier
     this.#clock = options.clock ?? systemClock
     this.#scheduler = options.scheduler ?? new Scheduler(this.#clock)
@@ -218,11 +217,16 @@ export class JsonGateway {
 
   /** Hands the call to its service once a slot is free. */
   #start(gatewayCall: GatewayCall): void {
+    // The budget stops counting a call that has ended, so it must leave the queue.
+    const gone = this.#slots.isFull ? new AbortController() : undefined
+    if (gone !== undefined) {
+      if (gatewayCall.call.ended) return
+      gatewayCall.whenDone(() => gone.abort(CALLER_GONE))
+    }
     const served = this.#slots
-      .run(() => this.#serve(gatewayCall))
+      .run(() => this.#serve(gatewayCall), gone?.signal)
       .catch((error: unknown) => {
-        if (!(error instanceof ApiError)) throw error
-        gatewayCall.reject({ code: Code.ResourceExhausted, message: error.message })
+        if (error !== CALLER_GONE) throw error
       })
     this.#barrier.watch(served, () => gatewayCall.onBroken())
   }

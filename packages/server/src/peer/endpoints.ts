@@ -49,7 +49,7 @@ export function peerEndpoints(
   parts: PeerEndpointsParts,
 ): (request: IncomingMessage, response: ServerResponse) => boolean {
   const { barrier, logger } = parts
-  const hashes = new Slots(1)
+  const hashes = new Slots(1, { waitingMax: 1024 })
   const run = (handling: Promise<void>, response: ServerResponse): boolean => {
     handling.catch((error: unknown) => {
       if (error instanceof ApiError)

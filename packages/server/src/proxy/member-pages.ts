@@ -11,7 +11,7 @@ const TIMEOUT_MS = 5000
 /** The metrics of a member take a few hundred kilobytes. */
 const PAGE_BYTES_MAX = 16 * 1024 * 1024
 /** Each request takes a connection of its own, and so a descriptor. */
-const connections = new Slots(8)
+const connections = new Slots(8, { waitingMax: 1024 })
 
 type Sources = Pick<Members, 'endpoints' | 'tls'>
 

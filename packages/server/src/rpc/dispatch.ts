@@ -46,8 +46,11 @@ export interface DispatchParts {
 
 const { AuthService, KVService } = etcdserverpb
 
-/** These requests are unauthenticated and stay in memory until their password check, so their size is limited. */
-const AUTHENTICATE_BYTES_MAX = 16 * 1024
+/**
+ * These requests are unauthenticated and stay in memory until their password check, so their size is limited. The
+ * longest name that etcd can store has 32 KiB.
+ */
+const AUTHENTICATE_BYTES_MAX = 33 * 1024
 
 /**
  * @param instruments omitted for the calls that the member makes to itself

@@ -72,11 +72,17 @@ export function unaryAsync<Request, RequestInit, Response, ResponseInit>(
 
 export const CALLER_GONE = new ApiError('canceled')
 
+/** The memory of a signal, with the listener and the promises that wait for it. */
+const SIGNAL_BYTES = 3072
+
 /** A signal that aborts with `CALLER_GONE` when the call is cancelled or its deadline passes. It takes `onCancel`. */
 export function callerGone(call: CallContext): AbortSignal {
   const gone = new AbortController()
   if (call.ended) gone.abort(CALLER_GONE)
-  else call.onCancel = () => gone.abort(CALLER_GONE)
+  else {
+ call.onCancel = () => gone.abort(CALLER_GONE)
+ call.hold(SIGNAL_BYTES)
+}
   return gone.signal
 }
 

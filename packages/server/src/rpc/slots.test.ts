@@ -21,7 +21,7 @@ void test('requests run in order, a cancelled one never does, and a failure free
 })
 
 void test('a full queue rejects requests until one leaves it', async () => {
-  const slots = new Slots(1)
+  const slots = new Slots(1, { waitingMax: 1024 })
   const cancel = new AbortController()
   const work = (): Promise<void> => Promise.resolve()
   const runs = Array.from({ length: 1025 }, (_, i) => slots.run(work, i === 1 ? cancel.signal : undefined))

@@ -9,9 +9,14 @@ export class Slots {
   readonly #waitingMax: number
   #free: number
 
-  constructor(count: number, { waitingMax = 1024 } = {}) {
+  /** @param options `waitingMax` is for requests that the memory budget does not count while they wait */
+  constructor(count: number, { waitingMax = Infinity } = {}) {
     this.#free = count
     this.#waitingMax = waitingMax
+  }
+
+  get isFull(): boolean {
+    return this.#free === 0
   }
 
   get hasWaiters(): boolean {

@@ -158,27 +158,6 @@ void test('headers, and ids of any size, are those of the watcher', async () => 
 })
 
 void describe('what is too much', () => {
-  const tooMany = (what: string): string =>
-    `rpc error: code = ResourceExhausted desc = etcdserver: too many watchers: ${what}`
-
-  void test('the watchers of one stream are limited', async () => {
-    const fixture = await Fixture.open()
-    const call = fixture.stream()
-    for (let i = 0; i < 10_000; i++) call.create({ key: bytes('a') })
-    const responses = call.take()
-    assert.ok(responses.length === 10_000 && responses.every(({ canceled }) => !canceled))
-    call.create({ key: bytes('a') })
-    const [{ watchId, created, canceled, cancelReason } = assert.fail()] = call.take()
-    assert.deepEqual([watchId, created, canceled], [-1n, true, true])
-    assert.equal(cancelReason, tooMany('this stream has 10000 watchers'))
-    call.ask({ requestUnion: { case: 'cancelRequest', value: { watchId: 5n } } })
-    call.create({ key: bytes('a') })
-    assert.equal(call.take()[1]?.canceled, false)
-    assert.equal(fixture.hub.watchers, 10_000)
-    call.onCancel?.('cancelled')
-    assert.equal(fixture.hub.watchers, 0)
-  })
-
   void test('a watcher and its keys are charged to the call until it is cancelled', async () => {
     const call = (await Fixture.open()).stream()
     call.create({ key: Buffer.alloc(100_000, 'a'), rangeEnd: Buffer.alloc(100_000, 'b') })

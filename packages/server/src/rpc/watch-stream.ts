@@ -29,11 +29,6 @@ export interface WatchStreamParts {
   readonly activity: Activity
 }
 
-const WATCHERS_PER_STREAM_MAX = 10_000
-const TOO_MANY_WATCHERS = statusText(
-  Code.ResourceExhausted,
-  `etcdserver: too many watchers: this stream has ${WATCHERS_PER_STREAM_MAX} watchers`,
-)
 /** The memory of a watcher beyond its keys. */
 const WATCHER_BYTES = 512
 /** The memory of the id of a compacted watcher, which stays taken until the client cancels it. */
@@ -59,6 +54,10 @@ class StreamWatcher extends Watcher {
   }
 }
 
+function isLagging({ state, graceMs }: Watcher): boolean {
+  return state !== 'synced' && graceMs === 0
+}
+
 function toStart(revision: bigint): number {
   return revision > Number.MAX_SAFE_INTEGER ? Infinity : Number(revision)
 }
@@ -82,6 +81,9 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   #progressTimer: Timer | undefined
   /** Set while progress requests wait for watchers that are behind. One response serves them all. */
   #owesProgress = false
+  /** The watchers that may hold back a progress response, so that a request need not visit all: see `#isHeldBack`. */
+  readonly #unstarted = new Set<StreamWatcher>()
+  #lagging: StreamWatcher | undefined
   #waitsForMemory = false
   #isClosed = false
   /** The response that filled the stream, until the stream drains. */
@@ -180,6 +182,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#written(this.#parts.writer.created(this.#call, watcher.id))
     if (this.#isClosed) return
     this.#watchers.set(watcher.id, watcher)
+    if (watcher.start > this.#parts.watches.revision) this.#unstarted.add(watcher)
     this.#call.hold(watcher.heldBytes)
     const key = request.key.length === 0 ? FROM_ZERO : request.key
     this.#parts.watches.add(watcher, key, request.rangeEnd)
@@ -196,7 +199,6 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
       return 'mvcc: watcher range is empty'
     if (watchId !== 0n && this.#isTaken(watchIdOf(watchId)))
       return 'mvcc: duplicate watch ID provided on the WatchStream'
-    if (this.#watchers.size + this.#compacted.size >= WATCHERS_PER_STREAM_MAX) return TOO_MANY_WATCHERS
     return undefined
   }
 
@@ -227,9 +229,11 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     return this.#nextId++
   }
 
-  #forget({ id, heldBytes }: StreamWatcher): void {
-    this.#watchers.delete(id)
-    this.#call.hold(-heldBytes)
+  #forget(watcher: StreamWatcher): void {
+    this.#watchers.delete(watcher.id)
+    this.#unstarted.delete(watcher)
+    if (this.#lagging === watcher) this.#lagging = undefined
+    this.#call.hold(-watcher.heldBytes)
   }
 
   #cancel(watchId: bigint): void {
@@ -253,11 +257,20 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   #respondToProgress(): void {
     const { watches } = this.#parts
     watches.deliverPending()
-    if (this.#watchers.size === 0 || this.#compacted.size > 0) return
-    for (const { start, state, graceMs } of this.#watchers.values())
-      if (start > watches.revision || (state !== 'synced' && graceMs === 0)) return
+    if (this.#watchers.size === 0 || this.#compacted.size > 0 || this.#owesProgress || this.#isHeldBack()) return
     if (this.behind > 0) this.#owesProgress = true
     else this.#write({ watchId: NO_WATCHER })
+  }
+
+  /** Whether a watcher starts in the future, or lags. Repeating the question takes constant time. */
+  #isHeldBack(): boolean {
+    for (const watcher of this.#unstarted) {
+      if (watcher.start > this.#parts.watches.revision) return true
+      this.#unstarted.delete(watcher)
+    }
+    if (this.behind === 0) return false
+    if (this.#lagging === undefined || !isLagging(this.#lagging)) this.#lagging = [...this.#watchers.values()].find(isLagging)
+    return this.#lagging !== undefined
   }
 
   // ---- progress notifications

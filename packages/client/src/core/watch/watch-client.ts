@@ -3,7 +3,7 @@ import { WatchStream, type WatchStreamOptions } from './watch-stream.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
 const BUFFER_BYTES = 1024 * 1024
-/** Half of what an etcd-ts member accepts on one stream. */
+/** Half of what earlier releases of etcd-ts accept on one stream. */
 const WATCHERS_PER_STREAM = 5_000
 
 /** Multiplexes watchers with the same options onto shared streams. A stream closes with its last watcher. */
