@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Scope, type TlsFiles, makeTempDir } from '@etcd-ts/testkit'
+import { type Scope, type TlsFiles, findProgram, makeTempDir } from '@etcd-ts/testkit'
 
 export interface ControlPlane {
   /** The counterpart of /etc/kubernetes/pki. */
@@ -18,8 +18,11 @@ export interface ControlPlane {
 }
 
 const PER_MEMBER = /^--(name|data-dir|initial-cluster|[\w-]+-urls)=/
+const HOW_TO_INSTALL =
+  'is not on PATH. Run `micromamba create -p DIRECTORY -c conda-forge kubernetes-server`, and add DIRECTORY/bin to PATH'
 
 export function generateControlPlane(scope: Scope): ControlPlane {
+  for (const name of ['kube-apiserver', 'kubeadm']) assert.ok(findProgram(name), `${name} ${HOW_TO_INSTALL}`)
   const directory = makeTempDir(scope, 'kubeadm')
   const pki = join(directory, 'pki')
   const kubeadm = (...words: readonly string[]): string =>

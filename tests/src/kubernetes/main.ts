@@ -13,7 +13,6 @@ import {
   count,
   eventually,
   findEtcd,
-  findProgram,
   makeTempDir,
   ourCtlCommand,
   ourServer,
@@ -27,8 +26,6 @@ import { ObjectLoad, listObjects } from './object-load.ts'
 const RESOURCES = ['configmaps', 'secrets'] as const
 const WRITES_PER_STEP = count({ ci: 100, local: 100 })
 const IDENTITY_FLAG = /^--(name|data-dir|initial-cluster|initial-advertise-peer-urls)=/
-const HOW_TO_INSTALL =
-  'is not on PATH. Run `micromamba create -p DIRECTORY -c conda-forge kubernetes-server`, and add DIRECTORY/bin to PATH'
 
 const run = ([program, ...words]: readonly string[]) => promisify(execFile)(program!, words)
 
@@ -110,7 +107,6 @@ async function restore(t: TestContext, file: string, plane: ControlPlane): Promi
 
 /** Starts a cluster, an API server on it, and the load. */
 async function startUnderLoad(t: TestContext, options: ClusterOptions) {
-  for (const name of ['kube-apiserver', 'kubeadm']) assert.ok(findProgram(name), `${name} ${HOW_TO_INSTALL}`)
   const plane = generateControlPlane(t)
   const cluster = await ClusterProcess.create(t, { ...options, tls: plane.etcdClient })
   const pods = await Promise.all(cluster.members.map((member) => Pod.of(t, member, plane)))
