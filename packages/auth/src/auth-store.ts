@@ -349,6 +349,6 @@ function isSameRange(a: Range, b: Range): boolean {
 }
 
 /** Orders names by their UTF-8 bytes, as the backend does. */
-export function compareNames(a: string, b: string): number {
+function compareNames(a: string, b: string): number {
   return Buffer.compare(bytesOf(a), bytesOf(b))
 }

@@ -1,4 +1,4 @@
-import { formatJson } from '@etcd-ts/api'
+import { jsonString } from './json-string.ts'
 import { formatTime } from './rfc3339.ts'
 import type { V2Event, V2Listing } from './v2-event.ts'
 
@@ -80,10 +80,10 @@ function headJson(node: V2Listing, prefix: string): string {
   const key = node.key.slice(prefix.length)
   // Fast path for a file without a TTL, of which a listing has thousands.
   if (key !== '' && node.value !== undefined && node.expirationNs === undefined)
-    return `{"key":${formatJson(key)},"value":${formatJson(node.value)}`
+    return `{"key":${jsonString(key)},"value":${jsonString(node.value)}`
   const parts: string[] = []
-  if (key !== '') parts.push(`"key":${formatJson(key)}`)
-  if (node.value !== undefined) parts.push(`"value":${formatJson(node.value)}`)
+  if (key !== '') parts.push(`"key":${jsonString(key)}`)
+  if (node.value !== undefined) parts.push(`"value":${jsonString(node.value)}`)
   if (node.dir) parts.push('"dir":true')
   if (node.expirationNs !== undefined) parts.push(`"expiration":"${formatTime(node.expirationNs)}"`)
   if (node.ttl !== undefined && node.ttl !== 0) parts.push(`"ttl":${node.ttl}`)

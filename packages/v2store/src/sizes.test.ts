@@ -1,9 +1,7 @@
 // Everything that clients can make the store retain is bounded in bytes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { formatJson } from '@etcd-ts/api'
 import { HISTORY_BYTES_MAX } from './event-history.ts'
-import { jsonBytes } from './sizes.ts'
 import { parseSnapshot } from './snapshot-parse.ts'
 import { UNREAD_BYTES_MAX } from './unread-events.ts'
 import { V2Code, V2Error } from './v2-error.ts'
@@ -122,11 +120,6 @@ void test('a value that is not Latin-1 counts two bytes a character', () => {
     store.growth('/1/a', { value: `中${LARGE}` }) - store.growth('/1/a', { value: '' }),
     2 * MIB + 2,
   )
-})
-
-void test('`jsonBytes` agrees with the encoder on every code unit, and on pairs', () => {
-  const units = Array.from({ length: 0x10000 }, (_, code) => `a${String.fromCharCode(code)}`)
-  for (const text of [...units, '😀<😀\udcff']) assert.equal(jsonBytes(text), Buffer.byteLength(formatJson(text)) - 2)
 })
 
 void test('names, depth and values count for no less than they take in a snapshot', () => {

@@ -9,11 +9,11 @@
  * A node without a TTL has the ExpireTime `0001-01-01T00:00:00Z`. Events must have exactly Capacity entries: if it is
  * shorter, etcd panics at the next event.
  */
-import { formatJson } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'
 import { type EventRing, HISTORY_CAPACITY } from './event-history.ts'
 import { eventJson } from './event-json.ts'
 import { childPath } from './path.ts'
+import { jsonString } from './json-string.ts'
 import { formatTime } from './rfc3339.ts'
 import type { TreeNode } from './tree.ts'
 import type { V2Stats } from './v2-stats.ts'
@@ -95,7 +95,7 @@ function* nodeFragments(root: TreeNode): Generator<string> {
     }
     const [name, node] = next.value
     const path = childPath(top.path, name)
-    yield `${top.isEmpty ? '' : ','}${formatJson(name)}:${headJson(path, node)}`
+    yield `${top.isEmpty ? '' : ','}${jsonString(name)}:${headJson(path, node)}`
     top.isEmpty = false
     if (node.children !== undefined) open.push(openDirectory(path, node))
   }
@@ -115,5 +115,5 @@ function openDirectory(path: string, { children }: TreeNode): OpenDirectory {
 /** Serializes a whole file, or a directory up to its first child. */
 function headJson(path: string, node: TreeNode): string {
   const expireTime = node.expirationNs === undefined ? PERMANENT : formatTime(node.expirationNs)
-  return `{"Path":${formatJson(path)},"CreatedIndex":${node.createdIndex},"ModifiedIndex":${node.modifiedIndex},"ExpireTime":"${expireTime}","Value":${formatJson(node.value)},"Children":${node.children === undefined ? 'null}' : '{'}`
+  return `{"Path":${jsonString(path)},"CreatedIndex":${node.createdIndex},"ModifiedIndex":${node.modifiedIndex},"ExpireTime":"${expireTime}","Value":${jsonString(node.value)},"Children":${node.children === undefined ? 'null}' : '{'}`
 }

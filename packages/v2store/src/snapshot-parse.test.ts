@@ -25,7 +25,9 @@ function throwsSyntaxError(read: () => unknown): boolean {
 }
 
 void test('a large directory is read in many steps', () => {
-  const json = storeWith(Array.from({ length: 1000 }, (_, i) => `/1/dir/${i}`)).format().toString()
+  const json = storeWith(Array.from({ length: 1000 }, (_, i) => `/1/dir/${i}`))
+    .format()
+    .toString()
   const steps = parseSnapshot(Buffer.from(json))
   let step = steps.next()
   let pauses = 0
@@ -38,7 +40,9 @@ void test('a large directory is read in many steps', () => {
 
 void test('names and values that look like JSON stay text, with any white space around them', () => {
   const names = ['Children', '__proto__', '"', '\\', '\\"}', '{[', ']},:', 'é😀']
-  const json = storeWith(names.map((name) => `/1/${name}/${name}`)).format().toString()
+  const json = storeWith(names.map((name) => `/1/${name}/${name}`))
+    .format()
+    .toString()
   assert.equal(restored(json).format().toString(), json)
   const spread = JSON.stringify(JSON.parse(json), undefined, '\t').replaceAll('\n', ' \r\n')
   assert.equal(restored(` ${spread}\n`).format().toString(), json)

@@ -108,7 +108,8 @@ function* parseTree(cursor: JsonCursor, expirations: Expirations): Task<TreeNode
       // A file contains no nested object, and parsing it in one call takes half the time.
       const file = cursor.value(1)
       if (file !== undefined) add(top, name, fieldsOf(file))
-      else if (cursor.enter()) open.push(openNode(name, childPath(top.path, name), top.pathBytes + segmentBytes(name)))
+      else if (cursor.enter())
+        open.push(openNode(name, childPath(top.path, name), top.pathBytes + segmentBytes(name)))
       else throw new Error('the snapshot contains an array where a node belongs')
     } else if (name === 'Children' && cursor.enter()) {
       top.children = new Children()

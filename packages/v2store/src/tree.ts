@@ -144,7 +144,9 @@ function put({ levels, made }: Ancestors, names: readonly string[], node: TreeNo
 /** The size of a node with its descendants. @param parentBytes the size of the parent's path */
 export function treeBytes(parentBytes: number, name: string, node: TreeNode | undefined): number {
   if (node === undefined) return 0
-  return entryBytes(parentBytes, name, node.children !== undefined) + (node.children?.bytes ?? node.valueBytes)
+  return (
+    entryBytes(parentBytes, name, node.children !== undefined) + (node.children?.bytes ?? node.valueBytes)
+  )
 }
 
 export function newDirectory(index: number, generation: number): TreeNode {

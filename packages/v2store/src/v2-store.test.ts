@@ -168,12 +168,21 @@ for (const { name, call, expected } of [
     store.set('/1/file', file('a'))
     store.set('/1/dir', { ...file(''), dir: true })
     store.set('/1/dir/x', file(''))
-    const before = store.format().toString().replace(/"Stats":\{[^}]*\}/, '')
+    const before = store
+      .format()
+      .toString()
+      .replace(/"Stats":\{[^}]*\}/, '')
     assert.deepEqual(
       refusal(() => call(store)),
       [...expected, 3],
     )
-    assert.equal(store.format().toString().replace(/"Stats":\{[^}]*\}/, ''), before)
+    assert.equal(
+      store
+        .format()
+        .toString()
+        .replace(/"Stats":\{[^}]*\}/, ''),
+      before,
+    )
   })
 }
 

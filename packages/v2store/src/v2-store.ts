@@ -360,7 +360,8 @@ export class V2Store {
     const node = this.#lookUp(names)
     if (node !== undefined) return node
     let found = 0
-    for (let at = this.#tree.root.children!.get(names[0]!); at !== undefined; ) at = at.children!.get(names[++found]!)
+    for (let at = this.#tree.root.children!.get(names[0]!); at !== undefined;)
+      at = at.children!.get(names[++found]!)
     throw new V2Error(V2Code.keyNotFound, pathOf(names, found + 1), this.#index)
   }
 

@@ -128,9 +128,9 @@ export class WatcherHub {
     const watcher = new V2Watcher(path, options, startIndex, leave, this.#unread.readers)
     const watchers = this.#byPath.get(path)
     if (watchers === undefined) {
-this.#byPath.set(path, new Set([watcher]))
-this.#countPath(path, 1)
-} else watchers.add(watcher)
+      this.#byPath.set(path, new Set([watcher]))
+      this.#countPath(path, 1)
+    } else watchers.add(watcher)
     this.#size++
     return watcher
   }

@@ -20,8 +20,8 @@ const OWN_LEASE_SECONDS = 60n
 /** Per watcher. Kept small, because thousands of callers may have stopped reading. */
 const WATCH_BUFFER_BYTES = 4 * 1024
 
-/** The memory of an in-process client that waits with a watcher. */
-const CLIENT_BYTES = 20 * 1024
+/** The memory of an in-process client that waits with a watcher, beyond what `callerGone` charges. */
+const CLIENT_BYTES = 17 * 1024
 
 /** In-process clients do not retry: errors go to the caller, which can fail over to another member. */
 export function clientsOf(services: () => ServiceTable, parts: LocalParts): ClientFor {

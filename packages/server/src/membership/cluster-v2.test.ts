@@ -102,6 +102,9 @@ void test('a snapshot with malformed members is rejected', () => {
     () => cluster.restoreV2(Buffer.from(json.replaceAll('raftAttributes', 'attributes2'))),
     /has no raftAttributes/,
   )
-  assert.throws(() => cluster.restoreV2(Buffer.from(json.replaceAll('907d1d4b1f75a362', 'x'))), /invalid member id x/)
+  assert.throws(
+    () => cluster.restoreV2(Buffer.from(json.replaceAll('907d1d4b1f75a362', 'x'))),
+    /invalid member id x/,
+  )
   assert.throws(() => cluster.restoreV2(Buffer.from('{')), SyntaxError)
 })

@@ -7,12 +7,7 @@ import { SNAPSHOT_BYTES_MAX } from '@etcd-ts/v2store'
 import { sendError } from '../http/responses.ts'
 import { ChunkReader } from './chunk-reader.ts'
 import { headerOf } from './compatibility.ts'
-import {
-  ProtocolError,
-  rejectForbidden,
-  checkSender,
-  decodeMessage,
-} from './message-check.ts'
+import { ProtocolError, rejectForbidden, checkSender, decodeMessage } from './message-check.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
 import { CHECKSUM_HEADER, checksumOf } from './snapshot-checksum.ts'
 import { requestChunks } from './bodies.ts'

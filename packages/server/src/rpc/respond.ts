@@ -80,9 +80,9 @@ export function callerGone(call: CallContext): AbortSignal {
   const gone = new AbortController()
   if (call.ended) gone.abort(CALLER_GONE)
   else {
- call.onCancel = () => gone.abort(CALLER_GONE)
- call.hold(SIGNAL_BYTES)
-}
+    call.onCancel = () => gone.abort(CALLER_GONE)
+    call.hold(SIGNAL_BYTES)
+  }
   return gone.signal
 }
 

@@ -257,7 +257,8 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   #respondToProgress(): void {
     const { watches } = this.#parts
     watches.deliverPending()
-    if (this.#watchers.size === 0 || this.#compacted.size > 0 || this.#owesProgress || this.#isHeldBack()) return
+    if (this.#watchers.size === 0 || this.#compacted.size > 0 || this.#owesProgress || this.#isHeldBack())
+      return
     if (this.behind > 0) this.#owesProgress = true
     else this.#write({ watchId: NO_WATCHER })
   }
@@ -269,7 +270,8 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
       this.#unstarted.delete(watcher)
     }
     if (this.behind === 0) return false
-    if (this.#lagging === undefined || !isLagging(this.#lagging)) this.#lagging = [...this.#watchers.values()].find(isLagging)
+    if (this.#lagging === undefined || !isLagging(this.#lagging))
+      this.#lagging = [...this.#watchers.values()].find(isLagging)
     return this.#lagging !== undefined
   }
 

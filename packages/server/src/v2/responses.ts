@@ -1,5 +1,5 @@
 import { formatJson } from '@etcd-ts/api'
-import { V2Code, V2Error } from '@etcd-ts/v2store'
+import { V2Code, V2Error, jsonString } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { collectBody } from '../http/whole-body.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -49,7 +49,7 @@ export function sendKeyError(response: HttpResponse, error: Error): void {
   const shown = error instanceof V2Error ? error : new V2Error(V2Code.raftInternal, error.message, 0)
   response.setHeader('X-Etcd-Index', shown.index)
   const { code, message, cause, index } = shown
-  const about = formatJson(cause.startsWith(KEYS_ROOT) ? cause.slice(KEYS_ROOT.length) : cause)
+  const about = jsonString(cause.startsWith(KEYS_ROOT) ? cause.slice(KEYS_ROOT.length) : cause)
   const line = `{"errorCode":${code},"message":${formatJson(message)},"cause":${about},"index":${index}}\n`
   sendJson(response, STATUS[code] ?? 400, line)
 }

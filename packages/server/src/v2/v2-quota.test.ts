@@ -81,9 +81,15 @@ void test('with any heap, and through several members, the store stays small eno
   let count = 0
   const put = (quota: V2Quota, path = `/${'n'.repeat(100_000)}${'/a'.repeat(600)}`): Promise<void> =>
     quota.v2({ Method: 'PUT', Path: `/1/${count++}${path}` })
-  await assert.rejects(put(members[0]!, '/a'.repeat(23_400)), { code: V2Code.invalidField, cause: /too deep.*64 MiB/ })
+  await assert.rejects(put(members[0]!, '/a'.repeat(23_400)), {
+    code: V2Code.invalidField,
+    cause: /too deep.*64 MiB/,
+  })
   for (let round = 0; round < 4; round++)
     await Promise.allSettled(members.flatMap((quota) => Array.from({ length: 10 }, () => put(quota))))
   assert.ok(store.sizeBytes < 2 ** 31)
-  await assert.rejects(put(members[0]!), { code: V2Code.storeFull, cause: /1536 MiB, the most that fits in a snapshot/ })
+  await assert.rejects(put(members[0]!), {
+    code: V2Code.storeFull,
+    cause: /1536 MiB, the most that fits in a snapshot/,
+  })
 })

@@ -62,7 +62,10 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
       return Promise.reject(new V2Error(V2Code.storeFull, problem, this.#store.index))
     if (isLongerInJson(value, this.#limitBytes / 4)) return Promise.reject(new ApiError('requestTooLarge'))
     const waitingBytes = path.length + value.length + prevValue.length
-    if (this.#waitingBytes > 0 && (this.#waitingBytes + waitingBytes > this.#limitBytes / 2 || this.#risksSnapshot(growthBytes)))
+    if (
+      this.#waitingBytes > 0 &&
+      (this.#waitingBytes + waitingBytes > this.#limitBytes / 2 || this.#risksSnapshot(growthBytes))
+    )
       return Promise.reject(new ApiError('tooManyRequests'))
     this.#growthBytes += growthBytes
     this.#waitingBytes += waitingBytes

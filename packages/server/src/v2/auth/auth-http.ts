@@ -43,7 +43,10 @@ export class V2AuthHttp {
     } else if (names.length > 1) {
       sendMessage(response, 400, 'Invalid path')
     } else if (names[0] === undefined) {
-      const list = resource === 'users' ? () => this.#list(response, this.#usersJson()) : () => this.#list(response, this.#rolesJson('{', this.#store.roleNames()))
+      const list =
+        resource === 'users'
+          ? () => this.#list(response, this.#usersJson())
+          : () => this.#list(response, this.#rolesJson('{', this.#store.roleNames()))
       this.#serve(request, response, ['GET'], list)
     } else {
       const name = names[0]

@@ -1,6 +1,6 @@
 import type { etcdserverpb } from '@etcd-ts/api'
-import { Passwords, ROOT, compareNames } from '@etcd-ts/auth'
-import { V2Code, V2Error } from '@etcd-ts/v2store'
+import { Passwords, ROOT } from '@etcd-ts/auth'
+import { V2Code, V2Error, compareUtf8 } from '@etcd-ts/v2store'
 import type { V2Parts } from '../v2-parts.ts'
 import { V2AuthError } from './auth-error.ts'
 import { parseFields } from './auth-json.ts'
@@ -118,7 +118,7 @@ export class V2AuthStore {
   // ---- roles
 
   roleNames(): string[] {
-    return [...this.#namesIn(ROLES), ROOT].sort(compareNames)
+    return [...this.#namesIn(ROLES), ROOT].sort(compareUtf8)
   }
 
   role(name: string): Role | undefined {
@@ -156,7 +156,7 @@ export class V2AuthStore {
   // ---- files
 
   #namesIn(directory: string): string[] {
-    return this.#parts.cluster.v2.namesIn(directory).sort(compareNames)
+    return this.#parts.cluster.v2.namesIn(directory)
   }
 
   #fileAt<Content>(path: string, parse: (text: string) => Content): Stored<Content> | undefined {

@@ -1,5 +1,6 @@
 import { type JsonValue, formatJson } from '@etcd-ts/api'
-import { ROOT, compareNames } from '@etcd-ts/auth'
+import { ROOT } from '@etcd-ts/auth'
+import { compareUtf8 } from '@etcd-ts/v2store'
 import { V2AuthError } from './auth-error.ts'
 import { type Fields, fieldsOf, textOf, textsOf } from './auth-json.ts'
 
@@ -89,5 +90,5 @@ function changeList(
     paths.add(path)
   }
   for (const path of revoked ?? []) paths.delete(path)
-  return [...paths].sort(compareNames)
+  return [...paths].sort(compareUtf8)
 }

@@ -1,5 +1,6 @@
 import { formatJson } from '@etcd-ts/api'
-import { ROOT, compareNames } from '@etcd-ts/auth'
+import { ROOT } from '@etcd-ts/auth'
+import { compareUtf8 } from '@etcd-ts/v2store'
 import { V2AuthError } from './auth-error.ts'
 import { type Fields, textOf, textsOf } from './auth-json.ts'
 import { listJson } from './role.ts'
@@ -66,5 +67,5 @@ export function changeRoles(user: User, { grant, revoke }: UserRequest): readonl
     if (!roles.delete(role))
       throw new V2AuthError(409, `Revoking ungranted role ${role} for user ${user.name}`)
   }
-  return [...roles].sort(compareNames)
+  return [...roles].sort(compareUtf8)
 }
