@@ -20,11 +20,10 @@ import {
   mixedSteps,
   ourServer,
   seenRevisions,
-  watchCancel,
   watchCreate,
   skipLong,
 } from '@etcd-ts/testkit'
-import { CATCH_UP_MS, SOON_MS, faultFlags, isOurs } from '../common/cluster-faults.ts'
+import { CATCH_UP_MS, SOON_MS, faultFlags } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
 import { RawWatchStream } from './raw-watch-stream.ts'
