@@ -351,6 +351,8 @@ class Module {
 
     // merge
     const emptyForm = (f) => `empty${name}${capital(f.property)}`
+    // A sender can repeat a field a million times. Only the last value counts, so only that is converted.
+    const strings = fields.filter((f) => f.kind === 'string' && !f.repeated && !f.oneof && !f.map)
     const readCase = (f) => {
       const label = `case ${f.tag}:`
       if (f.map) {
@@ -411,6 +413,8 @@ class Module {
           at = next
           break`
       }
+      if (strings.includes(f))
+        return `${label}\n${f.property}At = at\nat = ${this.use('readLength')}(bytes, at, end)\nbreak`
       if (!f.repeated) return `${label}\nmessage.${f.property} = ${this.read(f)}\nat = next\nbreak`
       const one = `${label}\nmessage.${f.property}.push(${this.read(f)})\nat = next\nbreak`
       if (WIRE_TYPE[f.kind] === 2) return one
@@ -433,7 +437,7 @@ class Module {
     this.out
       .push(`function merge${name}(message: ${name}, bytes: Uint8Array, at: number, end: number, depth: number): void {
       ${nests ? `if (depth > DEPTH_MAX) throw tooDeep('${fullName(object)}')` : ''}
-      while (at < end) {
+      ${strings.map((f) => `let ${f.property}At = 0\n`).join('')}while (at < end) {
         let tag = bytes[at++]!
         if (tag >= 0x80) {
           tag = readLongTag(bytes, at - 1, end)
@@ -446,6 +450,7 @@ class Module {
         }
       }
       if (at !== end) throw truncated('${fullName(object)}')
+      ${strings.map((f) => `if (${f.property}At > 0) message.${f.property} = ${this.use('readString')}(bytes, ${f.property}At, end)`).join('\n')}
     }`)
     // size and write
     const each = (f, forField) => {

@@ -14,6 +14,7 @@ const SEEDED = [
   {
     scale: 2,
     patterns: [
+      'tests/src/growth/',
       'tests/src/hostile/',
       'crash/crash-points',
       'simulation/snapshot-crash',

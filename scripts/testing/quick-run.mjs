@@ -19,6 +19,7 @@ const leftOut = [
   'tests/src/etcd/watch',
   'tests/src/etcd/writes',
   'tests/src/features/',
+  'tests/src/growth/',
   'tests/src/hostile/',
   'tests/src/package/',
   'tests/src/releases/',

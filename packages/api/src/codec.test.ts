@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { runToCompletion } from '@etcd-ts/platform/task'
 import {
   DecodeError,
   EMPTY,
   authpb,
   decodeProposal,
+  decodeInSteps,
+  encodeInSteps,
   etcdserverpb,
   healthpb,
   leasepb,
@@ -491,17 +494,17 @@ void describe('malformed', () => {
     }
   })
 
-  void test('nested 100 deep is read, 101 deep is refused', () => {
+  void test('nested 1,000 deep is read, 1,001 deep is refused', () => {
     let inner: Uint8Array = EMPTY
     // A transaction within a transaction is two messages deeper.
-    for (let depth = 2; depth <= 100; depth += 2) inner = nest(inner)
+    for (let depth = 2; depth <= 1000; depth += 2) inner = nest(inner)
     assert.throws(
       () => etcdserverpb.TxnRequest.decode(inner),
-      new DecodeError('etcdserverpb.TxnRequest: messages nested deeper than 100'),
+      new DecodeError('etcdserverpb.TxnRequest: messages nested deeper than 1000'),
     )
     assert.ok(etcdserverpb.RequestOp.decode(nestOp(etcdserverpb.TxnRequest.encode({}))))
     let shallow: Uint8Array = EMPTY
-    for (let depth = 3; depth <= 99; depth += 2) shallow = nest(shallow)
+    for (let depth = 3; depth <= 999; depth += 2) shallow = nest(shallow)
     assert.ok(etcdserverpb.TxnRequest.decode(shallow))
   })
 
@@ -559,5 +562,43 @@ void test('every method of every service has codecs for both sides', () => {
       assert.deepEqual(method.request.decode(method.request.encode({})), method.request.create())
       assert.deepEqual(method.response.decode(method.response.encode({})), method.response.create())
     }
+  }
+})
+
+void test('decoding and encoding in steps agree with the generated codecs, on corrupt input too', () => {
+  const chance = new Chance(9)
+  const outcomeOf = (decode: () => unknown): unknown => {
+    try {
+      return decode()
+    } catch (error) {
+      assert.ok(error instanceof DecodeError)
+      return 'malformed'
+    }
+  }
+  const requests = Object.values(services).flatMap((service) =>
+    Object.values(service).map(({ request }) => request),
+  )
+  for (const codec of [...requests, etcdserverpb.TxnResponse as AnyCodec]) {
+    for (let round = 0; round < 20; round++) {
+      const message = randomMessage(chance, codec, 1)
+      assert.equal(toHex(runToCompletion(encodeInSteps(codec, message))), toHex(codec.encode(message)))
+    }
+  }
+  const { TxnRequest } = etcdserverpb
+  let bytes: Uint8Array = EMPTY
+  for (let level = 0; level < 20; level++) {
+    const more = (TxnRequest as AnyCodec).encode(randomMessage(chance, TxnRequest, 1))
+    const nested = TxnRequest.encode({
+      failure: [{ request: { case: 'requestTxn', value: TxnRequest.decode(bytes) } }],
+    })
+    bytes = Uint8Array.from(Buffer.concat([more, nested, more]))
+  }
+  assert.ok(bytes.length > 2000)
+  for (let round = 0; round < 100; round++) {
+    const input = round === 0 ? bytes : bytes.with(chance.below(bytes.length), chance.below(256))
+    assert.deepEqual(
+      outcomeOf(() => runToCompletion(decodeInSteps(TxnRequest, input))),
+      outcomeOf(() => TxnRequest.decode(input)),
+    )
   }
 })

@@ -21,6 +21,14 @@ export interface Field {
   readonly codec?: () => AnyCodec
 }
 
+/** The value of a field in a message. Undefined for a member of a oneof that is not the chosen one. */
+export function fieldValue({ oneof, property }: Field, message: unknown): unknown {
+  const value = (message as Readonly<Record<string, unknown>>)[oneof?.property ?? property]
+  if (oneof === undefined) return value
+  const chosen = value as { case: string; value: unknown } | undefined
+  return chosen?.case === property ? chosen.value : undefined
+}
+
 /**
  * The encoder and decoder of one message type.
  *

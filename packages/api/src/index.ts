@@ -2,6 +2,8 @@ export { base64Text, compareBytes, joinBytes } from '@etcd-ts/platform/bytes'
 export { decodeBase64 } from './base64.ts'
 export { bytesOf, textOf } from './byte-text.ts'
 export type { AnyCodec, Codec, Field, Service, ServiceMethod } from './codec.ts'
+export { fieldValue } from './codec.ts'
+export { decodeInSteps, encodeInSteps, isComplex } from './complex-messages.ts'
 export { editDistance } from './edit-distance.ts'
 export {
   ApiError,
@@ -26,7 +28,15 @@ export { quote, unquotePrefix } from './go-quote.ts'
 export { hexId, parseHexId } from './hex-id.ts'
 export { shellWord } from './shell-word.ts'
 export { formatJson, JsonError, JsonNumber, JsonReader, parseJson, type JsonValue } from './json.ts'
-export { decodeCommitted, decodeProposal, type Proposal } from './proposal.ts'
+export { fromJsonInSteps } from './message-json.ts'
+export {
+  appendToTxn,
+  decodeOutline,
+  decodeProposal,
+  decodeTxnEntry,
+  isComplexTxn,
+  type Proposal,
+} from './proposal.ts'
 export { compareEnds, isOpenEnd } from './range-ends.ts'
 export { gatewayMethods, services } from './services.ts'
 export { OWN_VERSION } from './generated/version.ts'

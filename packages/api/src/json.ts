@@ -4,6 +4,7 @@
  *
  * Numbers keep their literal text, because `JSON.parse` would round 64-bit integers.
  */
+import { type Task, runToCompletion } from '@etcd-ts/platform/task'
 
 export class JsonNumber {
   readonly text: string
@@ -30,7 +31,18 @@ export class JsonError extends Error {
 // oxlint-disable-next-line no-control-regex -- control characters are what it is about
 const NOT_PLAIN = /[\\\u0000-\u001f]/
 
-const DEPTH_MAX = 1000
+/** The limit of Go's parser. */
+const DEPTH_MAX = 10_000
+const CHARACTERS_PER_STEP = 2048
+const NOT_DIGIT = /\D/g
+const HEX_DIGIT = /^[0-9a-fA-F]$/
+
+/** An array or object whose end has not been read yet. */
+interface Container {
+  readonly value: JsonValue[] | Record<string, JsonValue>
+  /** In an object, the name of the member that is being read. */
+  name: string
+}
 
 /** The letters that may follow a backslash, other than `u`. */
 const ESCAPE_LETTERS = 'bfnrt\\/"'
@@ -47,7 +59,6 @@ export class JsonReader {
   readonly #text: string
   readonly #endsEarly: string
   #at = 0
-  #valuesLeft = 0
 
   constructor(text: string, endsEarly = 'unexpected EOF') {
     this.#text = text
@@ -55,15 +66,40 @@ export class JsonReader {
   }
 
   /**
-   * @param valuesMax limits the values that it consists of, each of which takes far more memory than its text
    * @returns the next value, or undefined when nothing but white space is left
    * @throws JsonError when it is not JSON, or ends early ("unexpected EOF")
    */
-  next(valuesMax = Infinity): JsonValue | undefined {
-    this.#valuesLeft = valuesMax
+  next(): JsonValue | undefined {
+    return runToCompletion(this.nextInSteps())
+  }
+
+  /** Like `next`. @param valuesMax limits the values that it consists of, each of which takes far more memory than its text */
+  *nextInSteps(valuesMax = Infinity): Task<JsonValue | undefined> {
     this.#skipSpace()
     if (this.#at === this.#text.length) return undefined
-    return this.#value(0, 'looking for beginning of value')
+    const open: Container[] = []
+    for (let values = 1, stepAt = this.#at; ; values++) {
+      if (this.#at - stepAt > CHARACTERS_PER_STEP) {
+        stepAt = this.#at
+        yield
+      }
+      const parent = open.at(-1)
+      if (parent !== undefined && !Array.isArray(parent.value)) {
+        if (this.#text[this.#at] !== '"') throw this.#invalid('looking for beginning of object key string')
+        parent.name = this.#plainString() ?? (yield* this.#escapedString())
+        if (!this.#skip(':')) throw this.#invalid('after object key')
+      }
+      if (open.length > DEPTH_MAX) throw new JsonError('exceeded max depth')
+      if (values > valuesMax) throw new JsonError('too many values in one JSON request')
+      let value =
+        this.#text[this.#at] === '"'
+          ? (this.#plainString() ?? (yield* this.#escapedString()))
+          : this.#begin(open)
+      while (value !== undefined) {
+        if (open.length === 0) return value
+        value = this.#add(open, value)
+      }
+    }
   }
 
   /** @throws JsonError when anything but white space is left */
@@ -87,16 +123,28 @@ export class JsonReader {
     return new JsonError(point === undefined ? this.#endsEarly : `invalid character ${quote(point)} ${where}`)
   }
 
-  #value(depth: number, where: string): JsonValue {
-    if (depth > DEPTH_MAX) throw new JsonError('exceeded max depth')
-    if (--this.#valuesLeft < 0) throw new JsonError('too many values in one JSON request')
+  /** Skips white space, and `sign` with the white space after it. @returns whether `sign` was there */
+  #skip(sign: string): boolean {
+    this.#skipSpace()
+    if (this.#text[this.#at] !== sign) return false
+    this.#at++
+    this.#skipSpace()
+    return true
+  }
+
+  /** Reads a value other than a string. @returns undefined if it has only opened a container */
+  #begin(open: Container[]): JsonValue | undefined {
     switch (this.#text[this.#at]) {
       case '{':
-        return this.#object(depth)
+        this.#at++
+        if (this.#skip('}')) return EMPTY_OBJECT
+        open.push({ value: Object.create(null), name: '' })
+        return undefined
       case '[':
-        return this.#array(depth)
-      case '"':
-        return this.#string()
+        this.#at++
+        if (this.#skip(']')) return []
+        open.push({ value: [], name: '' })
+        return undefined
       case 't':
         return this.#literal('true', true)
       case 'f':
@@ -104,52 +152,21 @@ export class JsonReader {
       case 'n':
         return this.#literal('null', null)
       default:
-        return this.#number(where)
+        return this.#number()
     }
   }
 
-  #object(depth: number): JsonValue {
-    this.#at++
-    this.#skipSpace()
-    if (this.#text[this.#at] === '}') {
-      this.#at++
-      return EMPTY_OBJECT
-    }
-    const object: Record<string, JsonValue> = Object.create(null)
-    for (;;) {
-      if (this.#text[this.#at] !== '"') throw this.#invalid('looking for beginning of object key string')
-      const name = this.#string()
-      this.#skipSpace()
-      if (this.#text[this.#at] !== ':') throw this.#invalid('after object key')
-      this.#at++
-      this.#skipSpace()
-      object[name] = this.#value(depth + 1, 'looking for beginning of value')
-      this.#skipSpace()
-      const separator = this.#text[this.#at]
-      if (separator !== ',' && separator !== '}') throw this.#invalid('after object key:value pair')
-      this.#at++
-      if (separator === '}') return object
-      this.#skipSpace()
-    }
-  }
-
-  #array(depth: number): JsonValue {
-    const array: JsonValue[] = []
-    this.#at++
-    this.#skipSpace()
-    if (this.#text[this.#at] === ']') {
-      this.#at++
-      return array
-    }
-    for (;;) {
-      array.push(this.#value(depth + 1, 'looking for beginning of value'))
-      this.#skipSpace()
-      const separator = this.#text[this.#at]
-      if (separator !== ',' && separator !== ']') throw this.#invalid('after array element')
-      this.#at++
-      if (separator === ']') return array
-      this.#skipSpace()
-    }
+  /** Adds an item to the innermost container. @returns that container if it ends here */
+  #add(open: Container[], item: JsonValue): JsonValue | undefined {
+    const { value, name } = open.at(-1)!
+    const isArray = Array.isArray(value)
+    if (isArray) value.push(item)
+    else value[name] = item
+    if (this.#skip(',')) return undefined
+    if (!this.#skip(isArray ? ']' : '}'))
+      throw this.#invalid(isArray ? 'after array element' : 'after object key:value pair')
+    open.pop()
+    return value
   }
 
   #literal<Value extends JsonValue>(word: string, value: Value): Value {
@@ -161,11 +178,11 @@ export class JsonReader {
     return value
   }
 
-  #number(where: string): JsonNumber {
+  #number(): JsonNumber {
     const start = this.#at
     if (this.#text[this.#at] === '-') this.#at++
     if (this.#text[this.#at] === '0') this.#at++
-    else this.#digits(this.#at === start ? where : 'in numeric literal')
+    else this.#digits(this.#at === start ? 'looking for beginning of value' : 'in numeric literal')
     if (this.#text[this.#at] === '.') {
       this.#at++
       this.#digits('after decimal point in numeric literal')
@@ -180,27 +197,26 @@ export class JsonReader {
 
   #digits(where: string): void {
     const start = this.#at
-    for (;;) {
-      const unit = this.#text.charCodeAt(this.#at)
-      if (!(unit >= 0x30 && unit <= 0x39)) break
-      this.#at++
-    }
+    NOT_DIGIT.lastIndex = start
+    this.#at = NOT_DIGIT.test(this.#text) ? NOT_DIGIT.lastIndex - 1 : this.#text.length
     if (this.#at === start) throw this.#invalid(where)
   }
 
-  #string(): string {
+  /** Most strings have no escapes, and native search is much faster on long ones. @returns undefined for any other */
+  #plainString(): string | undefined {
+    const quote = this.#text.indexOf('"', this.#at + 1)
+    if (quote < 0) return undefined
+    const plain = this.#text.slice(this.#at + 1, quote)
+    if (NOT_PLAIN.test(plain)) return undefined
+    this.#at = quote + 1
+    return plain
+  }
+
+  *#escapedString(): Task<string> {
     const text = this.#text
     const start = ++this.#at
-    // Fast path: most strings have no escapes, and native search is much faster on long ones.
-    const quote = text.indexOf('"', start)
-    if (quote >= 0) {
-      const plain = text.slice(start, quote)
-      if (!NOT_PLAIN.test(plain)) {
-        this.#at = quote + 1
-        return plain
-      }
-    }
-    for (;;) {
+    for (let count = 1; ; count++) {
+      if (count % CHARACTERS_PER_STEP === 0) yield
       const unit = text.charCodeAt(this.#at)
       if (unit === 0x22) break
       if (!(unit >= 0x20)) throw this.#invalid('in string literal')
@@ -217,7 +233,7 @@ export class JsonReader {
     if (letter === 'u') {
       this.#at++
       for (let i = 0; i < 4; i++, this.#at++) {
-        if (!/^[0-9a-fA-F]$/.test(this.#text[this.#at] ?? '')) {
+        if (!HEX_DIGIT.test(this.#text[this.#at] ?? '')) {
           throw this.#invalid(String.raw`in \u hexadecimal character escape`)
         }
       }

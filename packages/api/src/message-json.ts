@@ -3,12 +3,16 @@
  * values left out, 64-bit numbers as strings.
  */
 import { base64Text } from '@etcd-ts/platform/bytes'
-import { decodeBase64 } from './base64.ts'
+import { type Recursion, type Task, inSteps, runToCompletion } from '@etcd-ts/platform/task'
+import { decodeAnyBase64, decodePlainBase64 } from './base64.ts'
 import type { AnyCodec, Codec, Field } from './codec.ts'
 import { JsonError, JsonNumber, type JsonValue, parseJson } from './json.ts'
 import { EMPTY } from './wire.ts'
 
 type Properties = Record<string, unknown>
+
+/** An error message repeats this much of an invalid value. */
+const SHOWN_LENGTH_MAX = 1024
 
 export function toJson(codec: AnyCodec, message: unknown): JsonValue {
   const json: Record<string, JsonValue> = {}
@@ -64,6 +68,15 @@ function scalarToJson(field: Field, value: unknown): JsonValue {
 }
 
 export function fromJson<Message>(codec: Codec<Message, never>, value: JsonValue): Message {
+  return runToCompletion(fromJsonInSteps(codec, value))
+}
+
+/** Like `codec.fromJson`. */
+export function fromJsonInSteps<Message>(codec: Codec<Message, never>, value: JsonValue): Task<Message> {
+  return inSteps(messageFromJson(codec, value))
+}
+
+function* messageFromJson<Message>(codec: Codec<Message, never>, value: JsonValue): Recursion<Message> {
   const created = codec.create()
   if (value === null) return created
   const message = created as Properties
@@ -76,16 +89,20 @@ export function fromJson<Message>(codec: Codec<Message, never>, value: JsonValue
     if (input === null) continue
     if (field.label === 'repeated') {
       if (!Array.isArray(input)) throw mismatch(input, '[]json.RawMessage')
-      message[field.property] = (input as readonly JsonValue[]).map((item) => scalarFromJson(field, item))
+      const items = message[field.property] as unknown[]
+      for (const item of input as readonly JsonValue[]) {
+        items.push(scalarFromJson(field, item) ?? (yield compoundFromJson(field, item)))
+        yield
+      }
     } else if (field.label === 'map') {
       if (!isObject(input)) throw mismatch(input, 'map[string]json.RawMessage')
-      message[field.property] = new Map(
-        Object.entries(input).map(([key, item]) => [key, scalarFromJson(field, item)]),
-      )
-    } else if (field.oneof === undefined) {
-      message[field.property] = scalarFromJson(field, input)
+      const items = message[field.property] as Map<string, unknown>
+      for (const [key, item] of Object.entries(input))
+        items.set(key, scalarFromJson(field, item) ?? (yield compoundFromJson(field, item)))
     } else {
-      message[field.oneof.property] = { case: field.property, value: scalarFromJson(field, input) }
+      const item = scalarFromJson(field, input) ?? (yield compoundFromJson(field, input))
+      if (field.oneof === undefined) message[field.property] = item
+      else message[field.oneof.property] = { case: field.property, value: item }
     }
   }
   return created
@@ -111,10 +128,17 @@ function mismatch(value: JsonValue, type: string): JsonError {
   return new JsonError(`json: cannot unmarshal ${is} into Go value of type ${type}`)
 }
 
+/** Converts a message, or bytes in an unusual form. */
+function compoundFromJson(field: Field, value: JsonValue): Recursion<unknown> {
+  if (field.codec !== undefined) return messageFromJson(field.codec(), value)
+  return typeof value === 'string' ? decodeAnyBase64(value) : bytesFromNumbers(value)
+}
+
+/** @returns undefined if the value needs `compoundFromJson` */
 function scalarFromJson(field: Field, value: JsonValue): unknown {
   switch (field.kind) {
     case 'message':
-      return field.codec!().fromJson(value)
+      return undefined
     case 'string':
       if (value === null) return ''
       if (typeof value !== 'string') throw mismatch(value, 'string')
@@ -125,15 +149,14 @@ function scalarFromJson(field: Field, value: JsonValue): unknown {
       return value
     case 'bytes':
       if (value === null) return EMPTY
-      if (typeof value === 'string') return decodeBase64(value)
-      if (!Array.isArray(value)) throw mismatch(value, '[]uint8')
-      // No encoder writes bytes as numbers, but etcd reads them.
-      return Uint8Array.from(value as readonly JsonValue[], byteFromJson)
+      return typeof value === 'string' ? decodePlainBase64(value) : undefined
     case 'enum': {
       if (typeof value !== 'string') return Number(integer(value, 'protoreflect.EnumNumber', 32, true))
       const values = field.values!
       if (Object.hasOwn(values, value)) return values[value]
-      throw new JsonError(`unknown value ${JSON.stringify(JSON.stringify(value))} for enum ${field.type}`)
+      throw new JsonError(
+        `unknown value ${JSON.stringify(JSON.stringify(shown(value)))} for enum ${field.type}`,
+      )
     }
     case 'uint32':
       return Number(integer(value, 'uint32', 32, false))
@@ -149,25 +172,39 @@ function scalarFromJson(field: Field, value: JsonValue): unknown {
   }
 }
 
-function byteFromJson(value: JsonValue): number {
-  if (typeof value === 'string') throw mismatch(value, 'uint8')
-  return Number(integer(value, 'uint8', 8, false))
+/** No encoder writes bytes as numbers, but etcd reads them. */
+function* bytesFromNumbers(value: JsonValue): Recursion<Uint8Array> {
+  if (!Array.isArray(value)) throw mismatch(value, '[]uint8')
+  const bytes = new Uint8Array(value.length)
+  for (const [i, item] of (value as readonly JsonValue[]).entries()) {
+    if (typeof item === 'string') throw mismatch(item, 'uint8')
+    bytes[i] = Number(integer(item, 'uint8', 8, false))
+    yield
+  }
+  return bytes
+}
+
+function shown(text: string): string {
+  return text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}...` : text
 }
 
 /** Parses an integer from a JSON number or a numeric string. */
 function integer(value: JsonValue, type: string, bits: number, signed: boolean): bigint {
+  // Parsing a whole document within the string would only choose among error messages.
+  if (typeof value === 'string' && value.length > SHOWN_LENGTH_MAX && /^["[{]/.test(value.trimStart()))
+    throw mismatch(value, type)
   const literal = typeof value === 'string' ? parseJson(value) : value
   if (literal === null) return 0n
   if (!(literal instanceof JsonNumber) && typeof literal !== 'number') throw mismatch(literal, type)
   const text = typeof literal === 'number' ? exactText(literal) : literal.text
-  const number = /^-?\d+$/.test(text) ? BigInt(text) : scaledInteger(text)
+  const number = /^-?\d{1,20}$/.test(text) ? BigInt(text) : scaledInteger(text)
   if (
     number !== undefined &&
     (signed ? BigInt.asIntN(bits, number) : BigInt.asUintN(bits, number)) === number
   ) {
     if (signed || !text.startsWith('-')) return number
   }
-  throw new JsonError(`json: cannot unmarshal number ${text} into Go value of type ${type}`)
+  throw new JsonError(`json: cannot unmarshal number ${shown(text)} into Go value of type ${type}`)
 }
 
 /** The exact value of a literal such as `60.0` or `1e3`; undefined if it is no integer, or far beyond 64 bits. */

@@ -1,30 +1,52 @@
-import type { Codec } from './codec.ts'
-import { InternalRaftRequest, Request } from './generated/etcdserverpb.ts'
-import { DEPTH_MAX, DecodeError } from './wire.ts'
+import { joinBytes } from '@etcd-ts/platform/bytes'
+import { type Task, runToCompletion } from '@etcd-ts/platform/task'
+import { decodeInSteps, isComplex } from './complex-messages.ts'
+import { InternalRaftRequest, Request, TxnRequest, type TxnRequestInit } from './generated/etcdserverpb.ts'
+import { DecodeError, fieldChunks, next, readLength, readLongTag, skipField } from './wire.ts'
 
 /** The request in a normal log entry: a v3 request, or a v2 request in either of its two encodings. */
 export type Proposal =
   | { readonly kind: 'v3'; readonly request: InternalRaftRequest }
   | { readonly kind: 'v2'; readonly request: Request }
 
-/** The deepest nesting that etcd decodes. */
-const COMMITTED_DEPTH_MAX = 10_000
+const TXN_FIELD = 6
+const TXN_TAG = 0x32
+const SUCCESS_TAG = 0x12
+const FAILURE_TAG = 0x1a
+const NESTED_TXN_TAG = 0x22
 
-/**
- * Decodes a message in a log entry. `DEPTH_MAX` limits only what clients send to this server: etcd proposes deeper
- * transactions, and the entry itself adds a level.
- *
- * @throws DecodeError
- */
-export function decodeCommitted<Message, Init>(
-  codec: Codec<Message, Init>,
-  data: Uint8Array,
-  start = 0,
-  end = data.length,
-): Message {
-  const message = codec.create()
-  codec.merge(message, data, start, end, DEPTH_MAX - COMMITTED_DEPTH_MAX)
-  return message
+/** Whether an entry holds a txn that must be decoded in steps. Every release writes the request before the header. */
+export function isComplexTxn(data: Uint8Array): boolean {
+  return data[0] === TXN_TAG && isComplex(InternalRaftRequest, data)
+}
+
+/** Decodes an entry that holds a txn of any depth: whatever has been committed must be applied. @throws DecodeError */
+export function decodeTxnEntry(data: Uint8Array): Task<InternalRaftRequest> {
+  return decodeInSteps(InternalRaftRequest, data, Infinity)
+}
+
+/** Like `decodeProposal`, but leaves the txns within a complex txn empty, so that `--max-txn-ops` bounds the work. */
+export function decodeOutline(data: Uint8Array): Proposal {
+  if (!isComplexTxn(data)) return decodeProposal(data)
+  const txn = TxnRequest.create()
+  const end = readLength(data, 1, data.length)
+  for (let at = next; at < end;) {
+    const tag = readLongTag(data, at, end)
+    const stop = skipField(TxnRequest.name, [], tag, data, next, end)
+    const branch = tag === SUCCESS_TAG ? txn.success : tag === FAILURE_TAG ? txn.failure : undefined
+    if (branch !== undefined && next < stop && data[next] === NESTED_TXN_TAG)
+      branch.push({ request: { case: 'requestTxn', value: TxnRequest.create() } })
+    else TxnRequest.merge(txn, data, at, stop, 1)
+    at = stop
+  }
+  return { kind: 'v3', request: { ...InternalRaftRequest.decode(data, end), txn } }
+}
+
+/** Returns a copy of a txn's entry with more compares and operations at the ends of its lists. */
+export function appendToTxn(data: Uint8Array, more: TxnRequestInit): Uint8Array {
+  const end = readLength(data, 1, data.length)
+  const txn = fieldChunks(TXN_FIELD, [data.subarray(next, end), TxnRequest.encode(more)])
+  return joinBytes([...txn, data.subarray(end)])
 }
 
 /**
@@ -40,7 +62,7 @@ export function decodeProposal(data: Uint8Array): Proposal {
   if (beginsWithMethod(data)) return { kind: 'v2', request: Request.decode(data) }
   let request: InternalRaftRequest
   try {
-    request = decodeCommitted(InternalRaftRequest, data)
+    request = isComplexTxn(data) ? runToCompletion(decodeTxnEntry(data)) : InternalRaftRequest.decode(data)
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
     return { kind: 'v2', request: Request.decode(data) }

@@ -19,8 +19,8 @@ export class DecodeError extends Error {
 
 export const EMPTY = new Uint8Array(0)
 
-/** Messages nested deeper than this are refused: their depth is the sender's choice, our stack is not. */
-export const DEPTH_MAX = 100
+/** The generated decoders recurse, so they reject deeper messages. `decodeInSteps` does not. */
+export const DEPTH_MAX = 1000
 
 /** The offset behind what was read last. */
 export let next = 0
@@ -250,8 +250,8 @@ export function truncated(name: string): DecodeError {
   return new DecodeError(`${name}: truncated value`)
 }
 
-export function tooDeep(name: string): DecodeError {
-  return new DecodeError(`${name}: messages nested deeper than ${DEPTH_MAX}`)
+export function tooDeep(name: string, depthMax = DEPTH_MAX): DecodeError {
+  return new DecodeError(`${name}: messages nested deeper than ${depthMax}`)
 }
 
 export function sameBytes(bytes: Uint8Array, start: number, end: number, other: Uint8Array): boolean {

@@ -118,7 +118,7 @@ function answer(store: MvccStore, call: KvCall): KvAnswer {
       }
       case 'txn': {
         const txn = etcdserverpb.TxnRequest.decode(request)
-        checkTxn(txn, TXN_OPS_MAX)
+        runToCompletion(checkTxn(txn, TXN_OPS_MAX))
         return answerOf(call, store.txn(txn))
       }
       case 'compact':

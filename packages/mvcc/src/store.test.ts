@@ -242,7 +242,7 @@ void describe('txn shapes (D-06)', () => {
     { name: 'shape before overlap', txn: txnRequest([put('a'), put('a'), put('')]), reason: 'emptyKey' },
   ] as const) {
     void test(`${name}: ${reason ?? 'accepted'}`, () => {
-      const check = (): void => checkTxn(txn, 128)
+      const check = (): void => runToCompletion(checkTxn(txn, 128))
       if (reason === undefined) check()
       else assert.throws(check, refused(reason))
     })

@@ -35,7 +35,7 @@ export { type Random, systemRandom } from './random.ts'
 export { Condition } from './scheduler/condition.ts'
 export { BYTES_PER_ROW, type Limits, ROWS_PER_STEP, type SchedulerOptions } from './scheduler/limits.ts'
 export { type Priority, type RunOptions, Scheduler, type TaskSignal } from './scheduler/scheduler.ts'
-export { type Task, runToCompletion } from './scheduler/task.ts'
+export { type Recursion, type Task, inSteps, resultOf, runToCompletion } from './scheduler/task.ts'
 export {
   allocateShortLived,
   collectShortLivedBuffers,

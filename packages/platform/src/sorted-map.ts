@@ -106,9 +106,12 @@ export class SortedMap<Key, Value> {
     const first = from === undefined ? 0 : this.#leafFor(from)
     for (let leafIndex = first; leafIndex < this.#leaves.length; leafIndex++) {
       const { keys, values } = this.#leaves[leafIndex]!
-      for (let i = 0; i < keys.length; i++)
-        if (from === undefined || leafIndex > first || this.#compare(keys[i]!, from) >= 0)
-          yield [keys[i]!, values[i]!]
+      let i = 0
+      if (from !== undefined && leafIndex === first) {
+        i = this.#lastUpTo(from, keys)
+        if (i < 0 || this.#compare(keys[i]!, from) < 0) i++
+      }
+      for (; i < keys.length; i++) yield [keys[i]!, values[i]!]
     }
   }
 

@@ -113,6 +113,10 @@ function newRequest(): Request {
 }
 
 function mergeRequest(message: Request, bytes: Uint8Array, at: number, end: number, depth: number): void {
+  let MethodAt = 0
+  let PathAt = 0
+  let ValAt = 0
+  let PrevValueAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -125,24 +129,24 @@ function mergeRequest(message: Request, bytes: Uint8Array, at: number, end: numb
         at = next
         break
       case 18:
-        message.Method = readString(bytes, at, end)
-        at = next
+        MethodAt = at
+        at = readLength(bytes, at, end)
         break
       case 26:
-        message.Path = readString(bytes, at, end)
-        at = next
+        PathAt = at
+        at = readLength(bytes, at, end)
         break
       case 34:
-        message.Val = readString(bytes, at, end)
-        at = next
+        ValAt = at
+        at = readLength(bytes, at, end)
         break
       case 40:
         message.Dir = readBool(bytes, at, end)
         at = next
         break
       case 50:
-        message.PrevValue = readString(bytes, at, end)
-        at = next
+        PrevValueAt = at
+        at = readLength(bytes, at, end)
         break
       case 56:
         message.PrevIndex = readUint64(bytes, at, end)
@@ -200,6 +204,10 @@ function mergeRequest(message: Request, bytes: Uint8Array, at: number, end: numb
     }
   }
   if (at !== end) throw truncated('etcdserverpb.Request')
+  if (MethodAt > 0) message.Method = readString(bytes, MethodAt, end)
+  if (PathAt > 0) message.Path = readString(bytes, PathAt, end)
+  if (ValAt > 0) message.Val = readString(bytes, ValAt, end)
+  if (PrevValueAt > 0) message.PrevValue = readString(bytes, PrevValueAt, end)
 }
 
 function sizeOfRequest(message: RequestInit): number {
@@ -512,6 +520,7 @@ function mergeRequestHeader(
   end: number,
   depth: number,
 ): void {
+  let usernameAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -524,8 +533,8 @@ function mergeRequestHeader(
         at = next
         break
       case 18:
-        message.username = readString(bytes, at, end)
-        at = next
+        usernameAt = at
+        at = readLength(bytes, at, end)
         break
       case 24:
         message.authRevision = readUint(bytes, at, end)
@@ -536,6 +545,7 @@ function mergeRequestHeader(
     }
   }
   if (at !== end) throw truncated('etcdserverpb.RequestHeader')
+  if (usernameAt > 0) message.username = readString(bytes, usernameAt, end)
 }
 
 function sizeOfRequestHeader(message: RequestHeaderInit): number {
@@ -1914,6 +1924,9 @@ function mergeInternalAuthenticateRequest(
   end: number,
   depth: number,
 ): void {
+  let nameAt = 0
+  let passwordAt = 0
+  let simpleTokenAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -1922,22 +1935,25 @@ function mergeInternalAuthenticateRequest(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       case 18:
-        message.password = readString(bytes, at, end)
-        at = next
+        passwordAt = at
+        at = readLength(bytes, at, end)
         break
       case 26:
-        message.simpleToken = readString(bytes, at, end)
-        at = next
+        simpleTokenAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.InternalAuthenticateRequest', [1, 2, 3], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.InternalAuthenticateRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
+  if (passwordAt > 0) message.password = readString(bytes, passwordAt, end)
+  if (simpleTokenAt > 0) message.simpleToken = readString(bytes, simpleTokenAt, end)
 }
 
 function sizeOfInternalAuthenticateRequest(message: InternalAuthenticateRequestInit): number {
@@ -2051,6 +2067,7 @@ function mergeDowngradeVersionTestRequest(
   end: number,
   depth: number,
 ): void {
+  let verAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -2059,14 +2076,15 @@ function mergeDowngradeVersionTestRequest(
     }
     switch (tag) {
       case 10:
-        message.ver = readString(bytes, at, end)
-        at = next
+        verAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.DowngradeVersionTestRequest', [1], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.DowngradeVersionTestRequest')
+  if (verAt > 0) message.ver = readString(bytes, verAt, end)
 }
 
 function sizeOfDowngradeVersionTestRequest(message: DowngradeVersionTestRequestInit): number {
@@ -5496,6 +5514,7 @@ function mergeWatchResponse(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdserverpb.WatchResponse')
+  let cancelReasonAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -5526,8 +5545,8 @@ function mergeWatchResponse(
         at = next
         break
       case 50:
-        message.cancelReason = readString(bytes, at, end)
-        at = next
+        cancelReasonAt = at
+        at = readLength(bytes, at, end)
         break
       case 56:
         message.fragment = readBool(bytes, at, end)
@@ -5546,6 +5565,7 @@ function mergeWatchResponse(
     }
   }
   if (at !== end) throw truncated('etcdserverpb.WatchResponse')
+  if (cancelReasonAt > 0) message.cancelReason = readString(bytes, cancelReasonAt, end)
 }
 
 function sizeOfWatchResponse(message: WatchResponseInit): number {
@@ -5847,6 +5867,7 @@ function mergeLeaseGrantResponse(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdserverpb.LeaseGrantResponse')
+  let errorAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -5869,14 +5890,15 @@ function mergeLeaseGrantResponse(
         at = next
         break
       case 34:
-        message.error = readString(bytes, at, end)
-        at = next
+        errorAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.LeaseGrantResponse', [1, 2, 3, 4], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.LeaseGrantResponse')
+  if (errorAt > 0) message.error = readString(bytes, errorAt, end)
 }
 
 function sizeOfLeaseGrantResponse(message: LeaseGrantResponseInit): number {
@@ -7319,6 +7341,7 @@ function newMember(): Member {
 }
 
 function mergeMember(message: Member, bytes: Uint8Array, at: number, end: number, depth: number): void {
+  let nameAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -7331,8 +7354,8 @@ function mergeMember(message: Member, bytes: Uint8Array, at: number, end: number
         at = next
         break
       case 18:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       case 26:
         message.peerURLs.push(readString(bytes, at, end))
@@ -7351,6 +7374,7 @@ function mergeMember(message: Member, bytes: Uint8Array, at: number, end: number
     }
   }
   if (at !== end) throw truncated('etcdserverpb.Member')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
 }
 
 function sizeOfMember(message: MemberInit): number {
@@ -9214,6 +9238,8 @@ function mergeStatusResponse(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdserverpb.StatusResponse')
+  let versionAt = 0
+  let storageVersionAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -9228,8 +9254,8 @@ function mergeStatusResponse(
         break
       }
       case 18:
-        message.version = readString(bytes, at, end)
-        at = next
+        versionAt = at
+        at = readLength(bytes, at, end)
         break
       case 24:
         message.dbSize = readInt(bytes, at, end)
@@ -9264,8 +9290,8 @@ function mergeStatusResponse(
         at = next
         break
       case 90:
-        message.storageVersion = readString(bytes, at, end)
-        at = next
+        storageVersionAt = at
+        at = readLength(bytes, at, end)
         break
       case 96:
         message.dbSizeQuota = readInt(bytes, at, end)
@@ -9289,6 +9315,8 @@ function mergeStatusResponse(
     }
   }
   if (at !== end) throw truncated('etcdserverpb.StatusResponse')
+  if (versionAt > 0) message.version = readString(bytes, versionAt, end)
+  if (storageVersionAt > 0) message.storageVersion = readString(bytes, storageVersionAt, end)
 }
 
 function sizeOfStatusResponse(message: StatusResponseInit): number {
@@ -9573,6 +9601,7 @@ function mergeDowngradeInfo(
   end: number,
   depth: number,
 ): void {
+  let targetVersionAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -9585,14 +9614,15 @@ function mergeDowngradeInfo(
         at = next
         break
       case 18:
-        message.targetVersion = readString(bytes, at, end)
-        at = next
+        targetVersionAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.DowngradeInfo', [1, 2], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.DowngradeInfo')
+  if (targetVersionAt > 0) message.targetVersion = readString(bytes, targetVersionAt, end)
 }
 
 function sizeOfDowngradeInfo(message: DowngradeInfoInit): number {
@@ -10360,6 +10390,7 @@ function mergeSnapshotResponse(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdserverpb.SnapshotResponse')
+  let versionAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -10382,14 +10413,15 @@ function mergeSnapshotResponse(
         at = next
         break
       case 34:
-        message.version = readString(bytes, at, end)
-        at = next
+        versionAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.SnapshotResponse', [1, 2, 3, 4], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.SnapshotResponse')
+  if (versionAt > 0) message.version = readString(bytes, versionAt, end)
 }
 
 function sizeOfSnapshotResponse(message: SnapshotResponseInit): number {
@@ -10717,6 +10749,7 @@ function mergeDowngradeRequest(
   end: number,
   depth: number,
 ): void {
+  let versionAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -10729,14 +10762,15 @@ function mergeDowngradeRequest(
         at = next
         break
       case 18:
-        message.version = readString(bytes, at, end)
-        at = next
+        versionAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.DowngradeRequest', [1, 2], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.DowngradeRequest')
+  if (versionAt > 0) message.version = readString(bytes, versionAt, end)
 }
 
 function sizeOfDowngradeRequest(message: DowngradeRequestInit): number {
@@ -10830,6 +10864,7 @@ function mergeDowngradeResponse(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdserverpb.DowngradeResponse')
+  let versionAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -10844,14 +10879,15 @@ function mergeDowngradeResponse(
         break
       }
       case 18:
-        message.version = readString(bytes, at, end)
-        at = next
+        versionAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.DowngradeResponse', [1, 2], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.DowngradeResponse')
+  if (versionAt > 0) message.version = readString(bytes, versionAt, end)
 }
 
 function sizeOfDowngradeResponse(message: DowngradeResponseInit): number {
@@ -11484,6 +11520,8 @@ function mergeAuthenticateRequest(
   end: number,
   depth: number,
 ): void {
+  let nameAt = 0
+  let passwordAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -11492,18 +11530,20 @@ function mergeAuthenticateRequest(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       case 18:
-        message.password = readString(bytes, at, end)
-        at = next
+        passwordAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthenticateRequest', [1, 2], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthenticateRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
+  if (passwordAt > 0) message.password = readString(bytes, passwordAt, end)
 }
 
 function sizeOfAuthenticateRequest(message: AuthenticateRequestInit): number {
@@ -11596,6 +11636,7 @@ function mergeAuthenticateResponse(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdserverpb.AuthenticateResponse')
+  let tokenAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -11610,14 +11651,15 @@ function mergeAuthenticateResponse(
         break
       }
       case 18:
-        message.token = readString(bytes, at, end)
-        at = next
+        tokenAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthenticateResponse', [1, 2], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthenticateResponse')
+  if (tokenAt > 0) message.token = readString(bytes, tokenAt, end)
 }
 
 function sizeOfAuthenticateResponse(message: AuthenticateResponseInit): number {
@@ -11717,6 +11759,9 @@ function mergeAuthUserAddRequest(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdserverpb.AuthUserAddRequest')
+  let nameAt = 0
+  let passwordAt = 0
+  let hashedPasswordAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -11725,12 +11770,12 @@ function mergeAuthUserAddRequest(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       case 18:
-        message.password = readString(bytes, at, end)
-        at = next
+        passwordAt = at
+        at = readLength(bytes, at, end)
         break
       case 26: {
         const stop = readLength(bytes, at, end)
@@ -11745,14 +11790,17 @@ function mergeAuthUserAddRequest(
         break
       }
       case 34:
-        message.hashedPassword = readString(bytes, at, end)
-        at = next
+        hashedPasswordAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthUserAddRequest', [1, 2, 3, 4], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthUserAddRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
+  if (passwordAt > 0) message.password = readString(bytes, passwordAt, end)
+  if (hashedPasswordAt > 0) message.hashedPassword = readString(bytes, hashedPasswordAt, end)
 }
 
 function sizeOfAuthUserAddRequest(message: AuthUserAddRequestInit): number {
@@ -11981,6 +12029,7 @@ function mergeAuthUserGetRequest(
   end: number,
   depth: number,
 ): void {
+  let nameAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -11989,14 +12038,15 @@ function mergeAuthUserGetRequest(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthUserGetRequest', [1], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthUserGetRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
 }
 
 function sizeOfAuthUserGetRequest(message: AuthUserGetRequestInit): number {
@@ -12372,6 +12422,7 @@ function mergeAuthUserDeleteRequest(
   end: number,
   depth: number,
 ): void {
+  let nameAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -12380,14 +12431,15 @@ function mergeAuthUserDeleteRequest(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthUserDeleteRequest', [1], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthUserDeleteRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
 }
 
 function sizeOfAuthUserDeleteRequest(message: AuthUserDeleteRequestInit): number {
@@ -12567,6 +12619,9 @@ function mergeAuthUserChangePasswordRequest(
   end: number,
   depth: number,
 ): void {
+  let nameAt = 0
+  let passwordAt = 0
+  let hashedPasswordAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -12575,22 +12630,25 @@ function mergeAuthUserChangePasswordRequest(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       case 18:
-        message.password = readString(bytes, at, end)
-        at = next
+        passwordAt = at
+        at = readLength(bytes, at, end)
         break
       case 26:
-        message.hashedPassword = readString(bytes, at, end)
-        at = next
+        hashedPasswordAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthUserChangePasswordRequest', [1, 2, 3], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthUserChangePasswordRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
+  if (passwordAt > 0) message.password = readString(bytes, passwordAt, end)
+  if (hashedPasswordAt > 0) message.hashedPassword = readString(bytes, hashedPasswordAt, end)
 }
 
 function sizeOfAuthUserChangePasswordRequest(message: AuthUserChangePasswordRequestInit): number {
@@ -12811,6 +12869,8 @@ function mergeAuthUserGrantRoleRequest(
   end: number,
   depth: number,
 ): void {
+  let userAt = 0
+  let roleAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -12819,18 +12879,20 @@ function mergeAuthUserGrantRoleRequest(
     }
     switch (tag) {
       case 10:
-        message.user = readString(bytes, at, end)
-        at = next
+        userAt = at
+        at = readLength(bytes, at, end)
         break
       case 18:
-        message.role = readString(bytes, at, end)
-        at = next
+        roleAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthUserGrantRoleRequest', [1, 2], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthUserGrantRoleRequest')
+  if (userAt > 0) message.user = readString(bytes, userAt, end)
+  if (roleAt > 0) message.role = readString(bytes, roleAt, end)
 }
 
 function sizeOfAuthUserGrantRoleRequest(message: AuthUserGrantRoleRequestInit): number {
@@ -13021,6 +13083,8 @@ function mergeAuthUserRevokeRoleRequest(
   end: number,
   depth: number,
 ): void {
+  let nameAt = 0
+  let roleAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -13029,18 +13093,20 @@ function mergeAuthUserRevokeRoleRequest(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       case 18:
-        message.role = readString(bytes, at, end)
-        at = next
+        roleAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthUserRevokeRoleRequest', [1, 2], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthUserRevokeRoleRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
+  if (roleAt > 0) message.role = readString(bytes, roleAt, end)
 }
 
 function sizeOfAuthUserRevokeRoleRequest(message: AuthUserRevokeRoleRequestInit): number {
@@ -13229,6 +13295,7 @@ function mergeAuthRoleAddRequest(
   end: number,
   depth: number,
 ): void {
+  let nameAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -13237,14 +13304,15 @@ function mergeAuthRoleAddRequest(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthRoleAddRequest', [1], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthRoleAddRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
 }
 
 function sizeOfAuthRoleAddRequest(message: AuthRoleAddRequestInit): number {
@@ -13415,6 +13483,7 @@ function mergeAuthRoleGetRequest(
   end: number,
   depth: number,
 ): void {
+  let roleAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -13423,14 +13492,15 @@ function mergeAuthRoleGetRequest(
     }
     switch (tag) {
       case 10:
-        message.role = readString(bytes, at, end)
-        at = next
+        roleAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthRoleGetRequest', [1], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthRoleGetRequest')
+  if (roleAt > 0) message.role = readString(bytes, roleAt, end)
 }
 
 function sizeOfAuthRoleGetRequest(message: AuthRoleGetRequestInit): number {
@@ -13823,6 +13893,7 @@ function mergeAuthRoleDeleteRequest(
   end: number,
   depth: number,
 ): void {
+  let roleAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -13831,14 +13902,15 @@ function mergeAuthRoleDeleteRequest(
     }
     switch (tag) {
       case 10:
-        message.role = readString(bytes, at, end)
-        at = next
+        roleAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdserverpb.AuthRoleDeleteRequest', [1], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthRoleDeleteRequest')
+  if (roleAt > 0) message.role = readString(bytes, roleAt, end)
 }
 
 function sizeOfAuthRoleDeleteRequest(message: AuthRoleDeleteRequestInit): number {
@@ -14017,6 +14089,7 @@ function mergeAuthRoleGrantPermissionRequest(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdserverpb.AuthRoleGrantPermissionRequest')
+  let nameAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -14025,8 +14098,8 @@ function mergeAuthRoleGrantPermissionRequest(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       case 18: {
         const stop = readLength(bytes, at, end)
@@ -14039,6 +14112,7 @@ function mergeAuthRoleGrantPermissionRequest(
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthRoleGrantPermissionRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
 }
 
 function sizeOfAuthRoleGrantPermissionRequest(message: AuthRoleGrantPermissionRequestInit): number {
@@ -14246,6 +14320,7 @@ function mergeAuthRoleRevokePermissionRequest(
   end: number,
   depth: number,
 ): void {
+  let roleAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -14254,8 +14329,8 @@ function mergeAuthRoleRevokePermissionRequest(
     }
     switch (tag) {
       case 10:
-        message.role = readString(bytes, at, end)
-        at = next
+        roleAt = at
+        at = readLength(bytes, at, end)
         break
       case 18:
         message.key = readBytes(bytes, at, end)
@@ -14270,6 +14345,7 @@ function mergeAuthRoleRevokePermissionRequest(
     }
   }
   if (at !== end) throw truncated('etcdserverpb.AuthRoleRevokePermissionRequest')
+  if (roleAt > 0) message.role = readString(bytes, roleAt, end)
 }
 
 function sizeOfAuthRoleRevokePermissionRequest(message: AuthRoleRevokePermissionRequestInit): number {

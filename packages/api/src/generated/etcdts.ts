@@ -591,6 +591,8 @@ function mergeClientIdentity(
   end: number,
   depth: number,
 ): void {
+  let addressAt = 0
+  let userAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -599,22 +601,24 @@ function mergeClientIdentity(
     }
     switch (tag) {
       case 10:
-        message.address = readString(bytes, at, end)
-        at = next
+        addressAt = at
+        at = readLength(bytes, at, end)
         break
       case 16:
         message.port = readUint32(bytes, at, end)
         at = next
         break
       case 26:
-        message.user = readString(bytes, at, end)
-        at = next
+        userAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('etcdts.ClientIdentity', [1, 2, 3], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdts.ClientIdentity')
+  if (addressAt > 0) message.address = readString(bytes, addressAt, end)
+  if (userAt > 0) message.user = readString(bytes, userAt, end)
 }
 
 function sizeOfClientIdentity(message: ClientIdentityInit): number {
@@ -716,6 +720,7 @@ function mergeClientActivity(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdts.ClientActivity')
+  let methodAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -730,8 +735,8 @@ function mergeClientActivity(
         break
       }
       case 18:
-        message.method = readString(bytes, at, end)
-        at = next
+        methodAt = at
+        at = readLength(bytes, at, end)
         break
       case 24:
         message.requests = readUint(bytes, at, end)
@@ -746,6 +751,7 @@ function mergeClientActivity(
     }
   }
   if (at !== end) throw truncated('etcdts.ClientActivity')
+  if (methodAt > 0) message.method = readString(bytes, methodAt, end)
 }
 
 function sizeOfClientActivity(message: ClientActivityInit): number {
@@ -1274,6 +1280,7 @@ function mergeSlowRequest(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdts.SlowRequest')
+  let methodAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -1288,8 +1295,8 @@ function mergeSlowRequest(
         break
       }
       case 18:
-        message.method = readString(bytes, at, end)
-        at = next
+        methodAt = at
+        at = readLength(bytes, at, end)
         break
       case 26:
         message.key = readBytes(bytes, at, end)
@@ -1312,6 +1319,7 @@ function mergeSlowRequest(
     }
   }
   if (at !== end) throw truncated('etcdts.SlowRequest')
+  if (methodAt > 0) message.method = readString(bytes, methodAt, end)
 }
 
 function sizeOfSlowRequest(message: SlowRequestInit): number {
@@ -1876,6 +1884,7 @@ function mergeActivityResponse(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdts.ActivityResponse')
+  let nameAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -1896,8 +1905,8 @@ function mergeActivityResponse(
         break
       }
       case 18:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       case 24:
         message.isLeader = readBool(bytes, at, end)
@@ -1989,6 +1998,7 @@ function mergeActivityResponse(
     }
   }
   if (at !== end) throw truncated('etcdts.ActivityResponse')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
 }
 
 function sizeOfActivityResponse(message: ActivityResponseInit): number {
@@ -2692,6 +2702,7 @@ function mergeReportResponse(
   depth: number,
 ): void {
   if (depth > DEPTH_MAX) throw tooDeep('etcdts.ReportResponse')
+  let v2StateAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -2796,8 +2807,8 @@ function mergeReportResponse(
         break
       }
       case 154:
-        message.v2State = readString(bytes, at, end)
-        at = next
+        v2StateAt = at
+        at = readLength(bytes, at, end)
         break
       case 162: {
         const stop = readLength(bytes, at, end)
@@ -2831,6 +2842,7 @@ function mergeReportResponse(
     }
   }
   if (at !== end) throw truncated('etcdts.ReportResponse')
+  if (v2StateAt > 0) message.v2State = readString(bytes, v2StateAt, end)
 }
 
 function sizeOfReportResponse(message: ReportResponseInit): number {
@@ -3350,6 +3362,7 @@ function mergeReportedDisk(
   end: number,
   depth: number,
 ): void {
+  let pathAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -3358,8 +3371,8 @@ function mergeReportedDisk(
     }
     switch (tag) {
       case 10:
-        message.path = readString(bytes, at, end)
-        at = next
+        pathAt = at
+        at = readLength(bytes, at, end)
         break
       case 16:
         message.freeBytes = readUint(bytes, at, end)
@@ -3378,6 +3391,7 @@ function mergeReportedDisk(
     }
   }
   if (at !== end) throw truncated('etcdts.ReportedDisk')
+  if (pathAt > 0) message.path = readString(bytes, pathAt, end)
 }
 
 function sizeOfReportedDisk(message: ReportedDiskInit): number {
@@ -3789,6 +3803,8 @@ function mergeReportedCertificate(
   end: number,
   depth: number,
 ): void {
+  let flagAt = 0
+  let fileAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -3797,12 +3813,12 @@ function mergeReportedCertificate(
     }
     switch (tag) {
       case 10:
-        message.flag = readString(bytes, at, end)
-        at = next
+        flagAt = at
+        at = readLength(bytes, at, end)
         break
       case 18:
-        message.file = readString(bytes, at, end)
-        at = next
+        fileAt = at
+        at = readLength(bytes, at, end)
         break
       case 24:
         message.expiryMs = readInt(bytes, at, end)
@@ -3813,6 +3829,8 @@ function mergeReportedCertificate(
     }
   }
   if (at !== end) throw truncated('etcdts.ReportedCertificate')
+  if (flagAt > 0) message.flag = readString(bytes, flagAt, end)
+  if (fileAt > 0) message.file = readString(bytes, fileAt, end)
 }
 
 function sizeOfReportedCertificate(message: ReportedCertificateInit): number {

@@ -39,6 +39,7 @@ function mergeHealthCheckRequest(
   end: number,
   depth: number,
 ): void {
+  let serviceAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -47,14 +48,15 @@ function mergeHealthCheckRequest(
     }
     switch (tag) {
       case 10:
-        message.service = readString(bytes, at, end)
-        at = next
+        serviceAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('grpc.health.v1.HealthCheckRequest', [1], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('grpc.health.v1.HealthCheckRequest')
+  if (serviceAt > 0) message.service = readString(bytes, serviceAt, end)
 }
 
 function sizeOfHealthCheckRequest(message: HealthCheckRequestInit): number {

@@ -159,6 +159,7 @@ function mergeAttributes(
   end: number,
   depth: number,
 ): void {
+  let nameAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -167,8 +168,8 @@ function mergeAttributes(
     }
     switch (tag) {
       case 10:
-        message.name = readString(bytes, at, end)
-        at = next
+        nameAt = at
+        at = readLength(bytes, at, end)
         break
       case 18:
         message.clientUrls.push(readString(bytes, at, end))
@@ -179,6 +180,7 @@ function mergeAttributes(
     }
   }
   if (at !== end) throw truncated('membershippb.Attributes')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
 }
 
 function sizeOfAttributes(message: AttributesInit): number {
@@ -413,6 +415,7 @@ function mergeClusterVersionSetRequest(
   end: number,
   depth: number,
 ): void {
+  let verAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -421,14 +424,15 @@ function mergeClusterVersionSetRequest(
     }
     switch (tag) {
       case 10:
-        message.ver = readString(bytes, at, end)
-        at = next
+        verAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('membershippb.ClusterVersionSetRequest', [1], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('membershippb.ClusterVersionSetRequest')
+  if (verAt > 0) message.ver = readString(bytes, verAt, end)
 }
 
 function sizeOfClusterVersionSetRequest(message: ClusterVersionSetRequestInit): number {
@@ -641,6 +645,7 @@ function mergeDowngradeInfoSetRequest(
   end: number,
   depth: number,
 ): void {
+  let verAt = 0
   while (at < end) {
     let tag = bytes[at++]!
     if (tag >= 0x80) {
@@ -653,14 +658,15 @@ function mergeDowngradeInfoSetRequest(
         at = next
         break
       case 18:
-        message.ver = readString(bytes, at, end)
-        at = next
+        verAt = at
+        at = readLength(bytes, at, end)
         break
       default:
         at = skipField('membershippb.DowngradeInfoSetRequest', [1, 2], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('membershippb.DowngradeInfoSetRequest')
+  if (verAt > 0) message.ver = readString(bytes, verAt, end)
 }
 
 function sizeOfDowngradeInfoSetRequest(message: DowngradeInfoSetRequestInit): number {

@@ -1,8 +1,12 @@
 /** Validates requests without the store's state. A member does this before proposing, so apply can rely on it. */
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
-import { latin1 } from '../rows/key-value.ts'
+import { type Recursion, type Task, inSteps } from '@etcd-ts/platform'
+import { checkOverlaps } from './overlaps.ts'
 
 const { SortOrder, SortTarget } = etcdserverpb
+
+/** A member of etcd 3.7 cannot decode a log entry with more levels of txns, whatever its `--max-txn-ops`. */
+const TXN_DEPTH_MAX = 4999
 
 /** @throws ApiError `emptyKey`, `invalidSortOption` */
 export function checkRange(request: etcdserverpb.RangeRequest): void {
@@ -32,90 +36,42 @@ export function checkDeleteRange(request: etcdserverpb.DeleteRangeRequest): void
  * @throws ApiError `tooManyOps`, `emptyKey`, `keyNotFound` (for an empty operation), `duplicateKey`, and the errors
  *   of the checks above
  */
-export function checkTxn(request: etcdserverpb.TxnRequest, opsMax: number): void {
-  checkShape(request, opsMax)
-  checkOverlaps(request.success)
-  checkOverlaps(request.failure)
+export function* checkTxn(request: etcdserverpb.TxnRequest, opsMax: number): Task<void> {
+  yield* inSteps(checkShape(request, opsMax, 1))
+  if (mayOverlap(request.success) || mayOverlap(request.failure)) yield* checkOverlaps(request)
 }
 
-function checkShape({ compare, success, failure }: etcdserverpb.TxnRequest, opsMax: number): void {
+function mayOverlap(operations: readonly etcdserverpb.RequestOp[]): boolean {
+  return operations.length > 1 || operations[0]?.request?.case === 'requestTxn'
+}
+
+function* checkShape(
+  { compare, success, failure }: etcdserverpb.TxnRequest,
+  opsMax: number,
+  depth: number,
+): Recursion {
   const ops = Math.max(compare.length, success.length, failure.length)
-  if (ops > opsMax) throw new ApiError('tooManyOps')
-  for (const { key } of compare) if (key.length === 0) throw new ApiError('emptyKey')
-  for (const operation of success) checkOperation(operation, opsMax - ops)
-  for (const operation of failure) checkOperation(operation, opsMax - ops)
+  if (ops > opsMax || depth > TXN_DEPTH_MAX) throw new ApiError('tooManyOps')
+  if (compare.some(({ key }) => key.length === 0)) throw new ApiError('emptyKey')
+  for (let i = 0; i < success.length; i++) yield checkOperation(success[i]!, opsMax - ops, depth)
+  for (let i = 0; i < failure.length; i++) yield checkOperation(failure[i]!, opsMax - ops, depth)
 }
 
-function checkOperation({ request }: etcdserverpb.RequestOp, opsMax: number): void {
+function checkOperation(
+  { request }: etcdserverpb.RequestOp,
+  opsMax: number,
+  depth: number,
+): Recursion | void {
   switch (request?.case) {
     case 'requestRange':
-      checkRange(request.value)
-      break
+      return checkRange(request.value)
     case 'requestPut':
-      checkPut(request.value)
-      break
+      return checkPut(request.value)
     case 'requestDeleteRange':
-      checkDeleteRange(request.value)
-      break
+      return checkDeleteRange(request.value)
     case 'requestTxn':
-      checkShape(request.value, opsMax)
-      break
+      return checkShape(request.value, opsMax, depth + 1)
     case undefined:
       throw new ApiError('keyNotFound')
   }
-}
-
-interface Deletion {
-  readonly from: string
-  /** Exclusive. As in etcd, the zero byte of an unbounded range is taken literally here, so the range is empty. */
-  readonly to: string
-}
-
-interface Writes {
-  readonly puts: Set<string>
-  readonly deletions: Deletion[]
-}
-
-/** Shared by all empty lists, which most txns have. It must not be mutated. */
-const NO_WRITES: Writes = { puts: new Set(), deletions: [] }
-
-/**
- * Rejects a list of operations that puts a key twice, or puts a key in a range that it deletes. Only one branch of a
- * nested txn runs, so both may put the same key. As in etcd, a nested txn's deletions are checked against the puts of
- * the enclosing list and of later nested txns, but not of earlier ones.
- */
-function checkOverlaps(operations: readonly etcdserverpb.RequestOp[]): Writes {
-  if (operations.length === 0) return NO_WRITES
-  const writes: Writes = { puts: new Set(), deletions: [] }
-  for (const { request } of operations) {
-    if (request?.case !== 'requestDeleteRange') continue
-    const from = latin1(request.value.key)
-    const { rangeEnd } = request.value
-    writes.deletions.push({ from, to: rangeEnd.length === 0 ? `${from}\0` : latin1(rangeEnd) })
-  }
-  for (const { request } of operations) {
-    if (request?.case !== 'requestTxn') continue
-    const success = checkOverlaps(request.value.success)
-    const failure = checkOverlaps(request.value.failure)
-    for (const key of success.puts) addPut(writes, key)
-    for (const key of failure.puts) {
-      if (success.puts.has(key)) rejectIfDeleted(writes, key)
-      else addPut(writes, key)
-    }
-    writes.deletions.push(...success.deletions, ...failure.deletions)
-  }
-  for (const { request } of operations) {
-    if (request?.case === 'requestPut') addPut(writes, latin1(request.value.key))
-  }
-  return writes
-}
-
-function addPut(writes: Writes, key: string): void {
-  if (writes.puts.has(key)) throw new ApiError('duplicateKey')
-  rejectIfDeleted(writes, key)
-  writes.puts.add(key)
-}
-
-function rejectIfDeleted({ deletions }: Writes, key: string): void {
-  for (const { from, to } of deletions) if (from <= key && key < to) throw new ApiError('duplicateKey')
 }

@@ -6,6 +6,7 @@ import { checkNumbers } from '../index/leaf-ranges.ts'
 import { toBound } from '../read/range.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import type { Rows } from '../rows/rows.ts'
+import { Pace } from './pace.ts'
 
 const { CompareResult, CompareTarget } = etcdserverpb
 /** Checking this many fields in the index costs about as much as other work on one row. */
@@ -19,39 +20,53 @@ export interface CompareView {
   readonly limits: Limits
 }
 
-/** The branch that a txn takes, and recursively those of the txns nested in it. */
+/** The branches that a txn and the txns nested in it take. */
 export interface Path {
-  readonly succeeded: boolean
-  /** The number of this txn's own compares that were evaluated. */
+  /** Whether each of those txns has succeeded, in execution order. */
+  readonly outcomes: readonly boolean[]
+  /** The number of compares that were evaluated. */
   readonly compares: number
+  /** In execution order: a nested txn is followed by the operations of its branch. */
   readonly operations: readonly etcdserverpb.RequestOp[]
-  readonly nested: readonly Path[]
 }
 
 /** Evaluates the compares along the path that `request` takes. Nested compares also see the state before the txn. */
 export function* choosePath(request: etcdserverpb.TxnRequest, view: CompareView): Task<Path> {
-  let succeeded = true
+  const pace = new Pace(view.limits)
+  const outcomes: boolean[] = []
+  const operations: etcdserverpb.RequestOp[] = []
+  const pending: etcdserverpb.RequestOp[] = []
   let compares = 0
-  for (const compare of request.compare) {
-    compares++
-    succeeded =
-      compare.rangeEnd.length === 0 ? holdsForKey(compare, view) : yield* holdsForRange(compare, view)
-    if (!succeeded) break
+  for (let txn: etcdserverpb.TxnRequest | undefined = request; txn !== undefined;) {
+    let succeeded = true
+    for (let i = 0; succeeded && i < txn.compare.length; i++, compares++) {
+      if (pace.isDue()) yield
+      const compare = txn.compare[i]!
+      succeeded =
+        compare.rangeEnd.length === 0 ? holdsForKey(compare, view, pace) : yield* holdsForRange(compare, view)
+      pace.addRange(compare.rangeEnd)
+    }
+    outcomes.push(succeeded)
+    const branch = succeeded ? txn.success : txn.failure
+    for (let i = branch.length - 1; i >= 0; i--) pending.push(branch[i]!)
+    for (txn = undefined; txn === undefined && pending.length > 0;) {
+      const operation = pending.pop()!
+      operations.push(operation)
+      if (operation.request?.case === 'requestTxn') txn = operation.request.value
+    }
+    if (txn !== undefined && pace.isDue()) yield
   }
-  const operations = succeeded ? request.success : request.failure
-  const nested: Path[] = []
-  for (let i = 0; i < operations.length; i++) {
-    const inner = operations[i]!.request
-    if (inner?.case === 'requestTxn') nested.push(yield* choosePath(inner.value, view))
-  }
-  return { succeeded, compares, operations, nested }
+  return { outcomes, compares, operations }
 }
 
-function holdsForKey(compare: etcdserverpb.Compare, { rows, current }: CompareView): boolean {
+function holdsForKey(compare: etcdserverpb.Compare, { rows, current }: CompareView, pace: Pace): boolean {
   const { index } = rows
   const id = index.find(compare.key)
   if (id === 0 || !index.findLiveAt(id, current)) return holdsWithoutKeys(compare)
-  return holdsFor(compare, givenNumber(compare), rows, id, index.main, index.sub, true)
+  const holds = holdsFor(compare, givenNumber(compare), rows, id, index.main, index.sub, true)
+  if (compare.target === CompareTarget.VALUE || compare.target === CompareTarget.LEASE)
+    pace.addBytes(reader.valueLength)
+  return holds
 }
 
 /** Whether a compare holds for all keys of its range. */

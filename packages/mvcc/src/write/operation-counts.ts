@@ -40,11 +40,10 @@ export function countRanges(counts: OperationCounts, ranges: number): void {
 }
 
 /** Returns the number of ranges that a txn reads before it writes. */
-export function checksOf({ compares, operations, nested }: Path): number {
+export function checksOf({ compares, operations }: Path): number {
   let ranges = compares
   for (const { request } of operations)
     if (request?.case === 'requestPut' && readsPrevious(request.value)) ranges++
-  for (const path of nested) ranges += checksOf(path)
   return ranges
 }
 
@@ -55,7 +54,7 @@ export function countOperations(counts: OperationCounts, path: Path): void {
   if (counts.ranges + counts.puts + counts.deletes - before > 1) counts.txns++
 }
 
-function addOperations(counts: OperationCounts, { operations, nested }: Path): void {
+function addOperations(counts: OperationCounts, { operations }: Path): void {
   for (const { request } of operations) {
     if (request?.case === 'requestRange') counts.ranges++
     else if (request?.case === 'requestPut') {
@@ -66,7 +65,6 @@ function addOperations(counts: OperationCounts, { operations, nested }: Path): v
       if (request.value.prevKv) counts.ranges++
     }
   }
-  for (const path of nested) addOperations(counts, path)
 }
 
 function readsPrevious({ prevKv, ignoreValue, ignoreLease }: etcdserverpb.PutRequest): boolean {

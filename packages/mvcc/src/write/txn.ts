@@ -1,11 +1,14 @@
-import { ApiError, type etcdserverpb, isOpenEnd } from '@etcd-ts/api'
+import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'
 import { type KeyRange, isLarge } from '../index/leaf-ranges.ts'
 import type { LeaseIndex } from '../lease-index.ts'
 import { deletedRange, readDeletedPairs, readRangeInSteps } from '../read/range.ts'
 import type { DeferredRead, OperationResult, TxnResult } from '../results.ts'
+import { PackedPairs } from '../rows/packed-pairs.ts'
 import { type CompareView, type Path, choosePath } from './compares.ts'
+import { KeySet } from './key-set.ts'
 import { type OperationCounts, checksOf, countOperations, countRanges } from './operation-counts.ts'
+import { Pace } from './pace.ts'
 import type { WriteTxn } from './write-txn.ts'
 
 /** The state of the store before a txn. */
@@ -25,11 +28,12 @@ function isRange({ request }: etcdserverpb.RequestOp): boolean {
 }
 
 /** Checks the operations in order, so that a txn with several errors reports the same one as etcd. */
-function checkPath({ operations, nested }: Path, view: TxnView): void {
-  let next = 0
-  for (const { request } of operations) {
-    if (request?.case === 'requestTxn') checkPath(nested[next++]!, view)
-    else if (request?.case === 'requestPut') checkPut(request.value, view)
+function* checkPath({ operations }: Path, view: TxnView): Task<void> {
+  const pace = new Pace(view.limits)
+  for (let i = 0; i < operations.length; i++) {
+    if (pace.isDue()) yield
+    const { request } = operations[i]!
+    if (request?.case === 'requestPut') checkPut(request.value, view)
     else if (request?.case === 'requestRange') checkRevision(request.value, view)
   }
 }
@@ -54,32 +58,48 @@ function checkRevision({ revision }: etcdserverpb.RangeRequest, { current, compa
  * deletion gets here, because `checkTxn`, like etcd, takes its end literally and misses the overlap. etcd panics on
  * such an entry.
  */
-function checkKept({ operations, nested }: Path, deletions: etcdserverpb.DeleteRangeRequest[]): void {
-  let next = 0
-  for (const { request } of operations) {
-    if (request?.case === 'requestTxn') checkKept(nested[next++]!, deletions)
-    else if (request?.case === 'requestDeleteRange') deletions.push(request.value)
-    else if (request?.case === 'requestPut' && (request.value.ignoreValue || request.value.ignoreLease)) {
-      for (const deletion of deletions)
-        if (covers(deletion, request.value.key)) throw new ApiError('keyNotFound')
-    }
+function* checkKept({ operations }: Path, { limits }: TxnView): Task<void> {
+  const pace = new Pace(limits)
+  const deleted = new KeySet()
+  for (const operation of operations) {
+    if (pace.isDue()) yield
+    const { request } = operation
+    if (request?.case === 'requestDeleteRange') deleted.add(request.value)
+    else if (request?.case === 'requestPut' && needsKey(operation) && deleted.intersects(request.value))
+      throw new ApiError('keyNotFound')
   }
+}
+
+function needsKey({ request }: etcdserverpb.RequestOp): boolean {
+  return request?.case === 'requestPut' && (request.value.ignoreValue || request.value.ignoreLease)
+}
+
+/** The size of the key-value pairs in the result of one operation. */
+function bytesIn(result: OperationResult): number {
+  if (result.kind === 'txn') return 0
+  if (result.kind === 'put') return result.prevKv?.length ?? 0
+  const pairs = result.kind === 'range' ? result.kvs : result.prevKvs
+  return pairs instanceof PackedPairs ? pairs.bytes : pairs.reduce((sum, { length }) => sum + length, 0)
 }
 
 /** Runs a read-only txn. @throws ApiError `futureRevision`, `compacted` */
 export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Task<TxnResult> {
   const { rows, current, compacted, limits } = view
   const path = yield* choosePath(request, view)
-  checkPath(path, view)
+  yield* checkPath(path, view)
   countRanges(view.counts, path.compares + path.operations.length)
   const responses: OperationResult[] = []
+  const pace = new Pace(limits)
   for (const operation of path.operations) {
+    if (pace.isDue()) yield
     if (operation.request?.case !== 'requestRange') throw new Error('a txn that only reads has a write in it')
     responses.push(
       yield* readRangeInSteps(operation.request.value, rows, current, compacted, limits.rowsPerStep),
     )
+    pace.addRange(operation.request.value.rangeEnd)
+    pace.addBytes(bytesIn(responses.at(-1)!))
   }
-  return { kind: 'txn', revision: current, succeeded: path.succeeded, responses }
+  return { kind: 'txn', revision: current, succeeded: path.outcomes[0]!, responses }
 }
 
 export interface WrittenTxn {
@@ -102,11 +122,11 @@ export function* writeTxn(
 ): Task<WrittenTxn> {
   const path = yield* choosePath(request, view)
   countRanges(view.counts, checksOf(path))
-  checkPath(path, view)
-  checkKept(path, [])
+  yield* checkPath(path, view)
+  if (path.operations.some(needsKey)) yield* checkKept(path, view)
   countOperations(view.counts, path)
   const run = new TxnRun(path, txn, view, defersReads)
-  const result = yield* run.write()
+  const result = yield* run.write(request)
   return { result, unread: run.unread(result) }
 }
 
@@ -118,6 +138,17 @@ interface DeferredResponse {
   read(after: number): Task<OperationResult>
 }
 
+/** A txn whose operations are being executed. */
+interface OpenTxn {
+  readonly succeeded: boolean
+  readonly responses: OperationResult[]
+  operationsLeft: number
+}
+
+function openTxn({ success, failure }: etcdserverpb.TxnRequest, succeeded: boolean): OpenTxn {
+  return { succeeded, responses: [], operationsLeft: (succeeded ? success : failure).length }
+}
+
 /** Executes the operations of a writing txn that has passed its checks. */
 class TxnRun {
   readonly #path: Path
@@ -125,16 +156,14 @@ class TxnRun {
   readonly #view: TxnView
   readonly #defersReads: boolean
   #deferred: DeferredResponse[] | undefined
+  #changed: { readonly before: Uint8Array; readonly after: Uint8Array } | undefined
+  #readBytes = 0
 
   constructor(path: Path, txn: WriteTxn, view: TxnView, defersReads: boolean) {
     this.#path = path
     this.#txn = txn
     this.#view = view
     this.#defersReads = defersReads
-  }
-
-  write(): Task<TxnResult> {
-    return this.#run(this.#path)
   }
 
   /** @returns the read that completes the result of `write`, or undefined if that result is complete */
@@ -145,35 +174,55 @@ class TxnRun {
       : { ranges: deferred.map(({ range }) => range), task: complete(result, deferred) }
   }
 
-  *#run(path: Path): Task<TxnResult> {
-    const { succeeded, operations, nested } = path
+  *write(request: etcdserverpb.TxnRequest): Task<TxnResult> {
+    const { outcomes, operations } = this.#path
+    const { counts, limits } = this.#view
     const txn = this.#txn
-    const responses: OperationResult[] = []
-    let next = 0
-    for (let i = 0; i < operations.length; i++) {
-      const operation = operations[i]!
-      const inner = operation.request
+    const pace = new Pace(limits)
+    const open = [openTxn(request, outcomes[0]!)]
+    for (let next = 0, nextOutcome = 1; ;) {
+      const innermost = open.at(-1)!
+      const { succeeded, responses } = innermost
+      if (innermost.operationsLeft-- === 0) {
+        const result: TxnResult = { kind: 'txn', revision: txn.revision, succeeded, responses }
+        open.pop()
+        if (open.length === 0) return result
+        open.at(-1)!.responses.push(result)
+        continue
+      }
+      if (pace.isDue()) yield
+      const position = next++
+      const inner = operations[position]!.request
       switch (inner?.case) {
-        case 'requestPut':
+        case 'requestPut': {
+          const before = counts.putBytes
           responses.push(txn.put(inner.value))
+          if (inner.value.ignoreValue) pace.addBytes(counts.putBytes - before)
           break
+        }
         case 'requestDeleteRange':
           if (inner.value.prevKv && this.#shouldDefer(inner.value))
-            yield* this.#deleteMany(operation, inner.value, responses)
+            yield* this.#deleteMany(position, inner.value, responses)
           else responses.push(yield* txn.deleteRange(inner.value))
-          break
-        case 'requestTxn':
-          responses.push(yield* this.#run(nested[next++]!))
+          pace.addRange(inner.value.rangeEnd)
           break
         case 'requestRange':
-          if (this.#shouldDefer(inner.value)) yield* this.#readMany(operation, inner.value, responses)
+          // Many small ranges can read the same keys again and again, and so add up to more than the store holds.
+          if (this.#shouldDefer(inner.value) || (this.#defersReads && this.#readBytes > limits.largeBytes))
+            yield* this.#readMany(position, inner.value, responses)
           else responses.push(yield* txn.range(inner.value))
+          pace.addRange(inner.value.rangeEnd)
           break
+        case 'requestTxn':
+          open.push(openTxn(inner.value, outcomes[nextOutcome++]!))
+          continue
         case undefined: // rejected before it was proposed
-          break
+          continue
       }
+      const bytes = bytesIn(responses.at(-1)!)
+      this.#readBytes += bytes
+      pace.addBytes(bytes)
     }
-    return { kind: 'txn', revision: txn.revision, succeeded, responses }
   }
 
   #shouldDefer(range: KeyRange): boolean {
@@ -182,12 +231,12 @@ class TxnRun {
   }
 
   *#deleteMany(
-    operation: etcdserverpb.RequestOp,
+    position: number,
     request: etcdserverpb.DeleteRangeRequest,
     responses: OperationResult[],
   ): Task<void> {
     const { rows, current, limits } = this.#view
-    const { isChangedBefore } = this.#changesAround(operation, request)
+    const { isChangedBefore } = yield* this.#changesAround(position)
     const result = yield* this.#txn.deleteRange({ ...request, prevKv: isChangedBefore })
     const at = responses.push(result) - 1
     if (isChangedBefore) return
@@ -203,13 +252,9 @@ class TxnRun {
   }
 
   /** The history has the states before and after a txn, so a range can be deferred unless it needs one in between. */
-  *#readMany(
-    operation: etcdserverpb.RequestOp,
-    request: etcdserverpb.RangeRequest,
-    responses: OperationResult[],
-  ): Task<void> {
+  *#readMany(position: number, request: etcdserverpb.RangeRequest, responses: OperationResult[]): Task<void> {
     const { rows, current, compacted, limits } = this.#view
-    const { isChangedBefore, isChangedAfter } = this.#changesAround(operation, request)
+    const { isChangedBefore, isChangedAfter } = yield* this.#changesAround(position)
     if (isChangedBefore && isChangedAfter) {
       responses.push(yield* this.#txn.range(request))
       return
@@ -227,14 +272,14 @@ class TxnRun {
     })
   }
 
-  /** Whether other operations of the txn may change a range before `operation`, and after it. */
-  #changesAround(operation: etcdserverpb.RequestOp, range: KeyRange) {
-    const all = operationsOf(this.#path)
-    const at = all.indexOf(operation)
-    return {
-      isChangedBefore: mayChange(all.slice(0, at), range),
-      isChangedAfter: mayChange(all.slice(at + 1), range),
-    }
+  /** Whether other operations may change the range of the one at `position` before it runs, and afterwards. */
+  *#changesAround(position: number): Task<{ isChangedBefore: boolean; isChangedAfter: boolean }> {
+    const { operations } = this.#path
+    const { before, after } = (this.#changed ??= {
+      before: yield* changedByEarlier(operations, this.#view),
+      after: (yield* changedByEarlier(operations.toReversed(), this.#view)).reverse(),
+    })
+    return { isChangedBefore: before[position] === 1, isChangedAfter: after[position] === 1 }
   }
 
   #defer(response: DeferredResponse): void {
@@ -244,28 +289,26 @@ class TxnRun {
 }
 
 function* complete(result: TxnResult, deferred: readonly DeferredResponse[]): Task<TxnResult> {
-  for (const response of deferred) response.responses[response.at] = yield* response.read(result.revision)
+  for (const response of deferred) {
+    response.responses[response.at] = yield* response.read(result.revision)
+    yield
+  }
   return result
 }
 
-/** Flattens the operations of a path, in execution order. */
-function operationsOf({ operations, nested }: Path): etcdserverpb.RequestOp[] {
-  let next = 0
-  return operations.flatMap((operation) =>
-    operation.request?.case === 'requestTxn' ? operationsOf(nested[next++]!) : operation,
-  )
-}
-
-/** Whether any of the flattened operations may change a key of `range`. */
-function mayChange(operations: readonly etcdserverpb.RequestOp[], range: KeyRange): boolean {
-  return operations.some(({ request }) => {
-    if (request?.case === 'requestPut') return covers(range, request.value.key)
-    if (request?.case !== 'requestDeleteRange') return false
-    return covers(range, request.value.key) || covers(request.value, range.key)
-  })
-}
-
-function covers({ key: from, rangeEnd: to }: KeyRange, key: Uint8Array): boolean {
-  if (to.length === 0) return Buffer.compare(from, key) === 0
-  return Buffer.compare(from, key) <= 0 && (isOpenEnd(to) || Buffer.compare(key, to) < 0)
+/** For each range or deletion, 1 if an earlier operation may change one of its keys. */
+function* changedByEarlier(
+  operations: readonly etcdserverpb.RequestOp[],
+  { limits }: TxnView,
+): Task<Uint8Array> {
+  const pace = new Pace(limits)
+  const written = new KeySet()
+  const changed = new Uint8Array(operations.length)
+  for (const [i, { request }] of operations.entries()) {
+    if (pace.isDue()) yield
+    if (request === undefined || request.case === 'requestTxn') continue
+    if (request.case !== 'requestPut' && written.intersects(request.value)) changed[i] = 1
+    if (request.case !== 'requestRange') written.add(request.value)
+  }
+  return changed
 }

@@ -10,3 +10,37 @@ export function runToCompletion<Result>(task: Task<Result>): Result {
     if (next.done === true) return next.value
   }
 }
+
+/**
+ * A recursive function over input whose depth and size a client chooses, which `inSteps` runs. It yields another `Recursion` to
+ * call it, and nothing after each other item. Recursing with `yield*` would overflow the stack, and each step would pass through
+ * all levels.
+ */
+export interface Recursion<Result = void> extends Generator<Recursion<unknown> | void, Result, unknown> {}
+
+/** An item takes a microsecond at most. */
+const ITEMS_PER_STEP = 512
+
+/** Runs a recursion with its stack on the heap. An exception ends all levels: they cannot catch it. */
+export function* inSteps<Result>(root: Recursion<Result>): Task<Result> {
+  const callers: Recursion<unknown>[] = []
+  let running: Recursion<unknown> | undefined = root
+  let result: unknown
+  for (let items = 1; running !== undefined; items++) {
+    if (items % ITEMS_PER_STEP === 0) yield
+    const next: IteratorResult<Recursion<unknown> | void> = running.next(result)
+    if (next.done === true) {
+      result = next.value
+      running = callers.pop()
+    } else if (next.value !== undefined) {
+      callers.push(running)
+      running = next.value
+    }
+  }
+  return result as Result
+}
+
+/** Within a `Recursion`, `yield* resultOf(inner)` calls `inner` and has its result. */
+export function* resultOf<Result>(inner: Recursion<Result>): Recursion<Result> {
+  return (yield inner) as Result
+}

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { authpb, type etcdserverpb } from '@etcd-ts/api'
+import { authpb, encodeInSteps, etcdserverpb } from '@etcd-ts/api'
+import { runToCompletion } from '@etcd-ts/platform'
 import { World } from './testing/applier-world.ts'
 
 const bytes = (text: string): Uint8Array => Buffer.from(text)
@@ -108,4 +109,19 @@ void test('an Authenticate entry creates a token that is valid until the passwor
     assert.equal(tokens.requesterOf(wrong), undefined)
   await by(world, 'root')({ authUserChangePassword: { name: 'alice', hashedPassword: 'bmV3' } })
   assert.equal(tokens.requesterOf(`letters.${index}`), undefined)
+})
+
+void test('a committed txn is checked and applied at any depth', async (context) => {
+  const world = await open(context)
+  for (const [name, revision] of [
+    ['other', 1],
+    ['k', 2],
+  ] as const) {
+    let txn: etcdserverpb.TxnRequestInit = { success: [put({ key: bytes(name) })] }
+    for (let depth = 0; depth < 20_000; depth++)
+      txn = { success: [{ request: { case: 'requestTxn', value: txn } }] }
+    const header = { ID: 1n, username: 'alice', authRevision: world.auth.authStore.revision }
+    world.apply(runToCompletion(encodeInSteps(etcdserverpb.InternalRaftRequest, { txn, header })))
+    assert.equal(world.store.revision, revision)
+  }
 })

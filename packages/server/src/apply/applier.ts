@@ -1,10 +1,11 @@
 import {
   ApiError,
   type Codec,
-  decodeCommitted,
   decodeProposal,
+  decodeTxnEntry,
   etcdserverpb,
   hexId,
+  isComplexTxn,
   raftpb,
 } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
@@ -36,7 +37,7 @@ import { AuthApplier, type AuthApplierParts, isAuthRead } from './auth-applier.t
 import { LeaseApplier, type LeaseApplierParts } from './lease-applier.ts'
 import { MembershipApplier, type MembershipApplierParts } from './membership-applier.ts'
 import type { AlarmOrigins } from '../quota/alarm-origins.ts'
-import { LEASE_GRANT_COST, type Quota, putCost, txnCost } from '../quota/quota.ts'
+import { LEASE_GRANT_COST, type Quota, putCost, topLevelCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { SlowApplies } from './slow-applies.ts'
 import { readsAtRevision, skipRanges } from '../compat/txn-revisions.ts'
@@ -169,6 +170,7 @@ export class Applier implements EntryApplier {
     }
     // Fast path for replay, where most entries are already in the backend.
     if (!isNew && changesOnlyBackend(data)) return undefined
+    if (isComplexTxn(data)) return this.#applyComplexTxn(data)
     const envelope = envelopeOf(data, this.#parts.requestIds)
     if (envelope !== undefined) {
       const requestId = this.#parts.proposals.match(envelope.requestId, data)
@@ -215,12 +217,18 @@ export class Applier implements EntryApplier {
     codec: Codec<Message, Init>,
   ): Message {
     const kept = this.#parts.proposals.requestOf(requestId)
-    return (kept as Message | undefined) ?? decodeCommitted(codec, data, messageAt, messageEnd)
+    return (kept as Message | undefined) ?? codec.decode(data, messageAt, messageEnd)
   }
 
   #applyTxn(requestId: number, data: Uint8Array, envelope: EntryEnvelope): Task<void> {
     const txn = this.#requestOf(requestId, data, envelope, etcdserverpb.TxnRequest)
     return this.#complete(requestId, this.#txn(txn, envelope.requester))
+  }
+
+  *#applyComplexTxn(data: Uint8Array): Task<void> {
+    this.#operation = TXN
+    const { txn, header, ID } = yield* decodeTxnEntry(data)
+    yield* this.#complete(this.#pendingIdOf(header?.ID ?? ID, data), this.#txn(txn!, requesterOf(header)))
   }
 
   #applyPut(requestId: number, data: Uint8Array, envelope: EntryEnvelope): void {
@@ -300,8 +308,9 @@ export class Applier implements EntryApplier {
 
   *#txn(request: etcdserverpb.TxnRequest, requester: Requester | undefined): Task<TxnResult> {
     const { access, store, cluster, alarms } = this.#parts
-    access.appliedTxn(requester, request)
-    this.#checkSpace(txnCost(request, !alarms.noSpace || cluster.rules.countsNestedPuts))
+    yield* access.appliedTxn(requester, request)
+    const countsNested = !alarms.noSpace || cluster.rules.countsNestedPuts
+    this.#checkSpace(countsNested ? yield* txnCost(request) : topLevelCost(request))
     // No local request waits for the skipped ranges: this member nests them when it proposes.
     const skipsRanges = !cluster.rules.checksTopLevelRanges && readsAtRevision(request)
     return yield* store.txnInSteps(skipsRanges ? skipRanges(request) : request, true)

@@ -1,4 +1,4 @@
-import { DecodeError, decodeCommitted, etcdserverpb } from '@etcd-ts/api'
+import { DecodeError, appendToTxn, decodeOutline, type etcdserverpb } from '@etcd-ts/api'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Entry, Message } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
@@ -8,8 +8,6 @@ import type { ProposalReviewer } from '../raft/driven-parts.ts'
 import { ProposalField, requesterOf } from '../raft/entry-codec.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { guardRanges, readsAtRevision } from '../compat/txn-revisions.ts'
-
-const { InternalRaftRequest } = etcdserverpb
 
 export interface ForwardedTxnsParts {
   readonly cluster: Pick<Cluster, 'rules' | 'downgrade'>
@@ -63,7 +61,14 @@ export class ForwardedTxns implements ProposalReviewer {
       if (request?.txn === undefined) return entry
       const guarded = this.#parts.access.guardReads(requesterOf(request.header), request.txn)
       const txn = guardRanges(guarded, (revision) => revision >= lowest && revision <= highest) ?? guarded
-      return txn === request.txn ? entry : { ...entry, data: InternalRaftRequest.encode({ ...request, txn }) }
+      if (txn === request.txn) return entry
+      // Both guards only append, so the nested txns need not be decoded.
+      const data = appendToTxn(entry.data!, {
+        compare: txn.compare.slice(request.txn.compare.length),
+        success: txn.success.slice(request.txn.success.length),
+        failure: txn.failure.slice(request.txn.failure.length),
+      })
+      return { ...entry, data }
     })
     return { ...message, entries }
   }
@@ -80,11 +85,12 @@ export class ForwardedTxns implements ProposalReviewer {
   }
 }
 
-/** Decodes an entry only if it begins with `field`. Every release writes the request before the header. */
+/** Decodes an entry's outline only if it begins with `field`. Every release writes the request before the header. */
 function requestIn({ data }: Entry, field: number): etcdserverpb.InternalRaftRequest | undefined {
   if (data?.[0] !== ((field << 3) | 2)) return undefined
   try {
-    return decodeCommitted(InternalRaftRequest, data)
+    const proposal = decodeOutline(data)
+    return proposal.kind === 'v3' ? proposal.request : undefined
   } catch (error) {
     if (error instanceof DecodeError) return undefined
     throw error

@@ -2,10 +2,12 @@
  * Formats requests for log messages as etcd does: `header:<ID:7 > put:<key:"a" value_size:1 >`. Values are replaced
  * by their size, and passwords and tokens are omitted.
  */
-import { type AnyCodec, bytesOf, etcdserverpb, type Field, type Proposal } from '@etcd-ts/api'
+import { type AnyCodec, bytesOf, etcdserverpb, type Field, fieldValue, type Proposal } from '@etcd-ts/api'
 
 const SECRETS: ReadonlySet<string> = new Set(['password', 'hashedPassword', 'simple_token'])
 const VALUES: ReadonlySet<string> = new Set(['value', 'Val'])
+/** Only a complex txn has longer lists. */
+const LISTED_MAX = 4096
 const { InternalRaftRequest, PutRequest, RangeRequest, Request, RequestHeader } = etcdserverpb
 
 export function proposalText(proposal: Proposal): string {
@@ -20,12 +22,15 @@ export function rangeText(request: etcdserverpb.RangeRequest): string {
 }
 
 function txnText({ compare, success, failure }: etcdserverpb.TxnRequest): string {
-  const compares = compare.map((one) => messageText(etcdserverpb.Compare, one)).join(' ')
+  const compares = compare
+    .slice(0, LISTED_MAX)
+    .map((one) => messageText(etcdserverpb.Compare, one))
+    .join(' ')
   return `compare:<${compares}> success:<${operationsText(success)}> failure:<${operationsText(failure)}>`
 }
 
 function operationsText(operations: readonly etcdserverpb.RequestOp[]): string {
-  return operations.map(operationText).join(' ')
+  return operations.slice(0, LISTED_MAX).map(operationText).join(' ')
 }
 
 function operationText(operation: etcdserverpb.RequestOp): string {
@@ -58,16 +63,10 @@ function leaseIdText(id: bigint): string {
 function messageText(codec: AnyCodec, message: unknown): string {
   let text = ''
   for (const field of codec.fields) {
-    const value = valueOf(field, message as Readonly<Record<string, unknown>>)
+    const value = fieldValue(field, message)
     for (const item of Array.isArray(value) ? (value as unknown[]) : [value]) text += fieldText(field, item)
   }
   return text
-}
-
-function valueOf(field: Field, message: Readonly<Record<string, unknown>>): unknown {
-  if (field.oneof === undefined) return message[field.property]
-  const chosen = message[field.oneof.property] as { case: string; value: unknown } | undefined
-  return chosen?.case === field.property ? chosen.value : undefined
 }
 
 function fieldText(field: Field, value: unknown): string {
@@ -92,12 +91,18 @@ const ESCAPED: Readonly<Record<string, string>> = {
   '\\': '\\\\',
 }
 
-/** Quotes bytes, escaping everything except printable ASCII. Bytes without a short escape are written in octal. */
+/** By byte. Everything except printable ASCII is escaped, in octal unless it has a short escape. */
+const QUOTED = Array.from({ length: 256 }, (_, byte) => {
+  const sign = String.fromCharCode(byte)
+  return ESCAPED[sign] ?? (byte >= 0x20 && byte < 0x7f ? sign : `\\${byte.toString(8).padStart(3, '0')}`)
+})
+
 function quoted(bytes: Uint8Array): string {
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
-  const escaped = text.replace(
-    /[^ !#-[\]-~]/g,
-    (sign) => ESCAPED[sign] ?? `\\${sign.charCodeAt(0).toString(8).padStart(3, '0')}`,
-  )
-  return `"${escaped}"`
+  const out = Buffer.allocUnsafe(4 * bytes.length)
+  let length = 0
+  for (let at = 0; at < bytes.length; at++) {
+    const text = QUOTED[bytes[at]!]!
+    for (let i = 0; i < text.length; i++) out[length++] = text.charCodeAt(i)
+  }
+  return `"${out.toString('latin1', 0, length)}"`
 }

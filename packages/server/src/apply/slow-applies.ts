@@ -1,4 +1,4 @@
-import { decodeProposal, type etcdserverpb, formatDuration, nanoseconds } from '@etcd-ts/api'
+import { decodeOutline, type etcdserverpb, formatDuration, isComplexTxn, nanoseconds } from '@etcd-ts/api'
 import { type OperationResult, type Pairs, type RangeResult, hasFilter } from '@etcd-ts/mvcc'
 import type { Clock } from '@etcd-ts/platform'
 import { type Entry, EntryType } from '@etcd-ts/raft'
@@ -47,7 +47,8 @@ export class SlowApplies {
 
   #warnOfEntry(tookMs: number, { type, data }: Entry, outcome: unknown): void {
     if (type !== EntryType.EntryNormal || data === undefined || data.length === 0) return
-    const request = proposalText(decodeProposal(data))
+    const request =
+      proposalText(decodeOutline(data)) + (isComplexTxn(data) ? ` (outline of ${data.length} bytes)` : '')
     const response = isOperationResult(outcome) ? `size:${this.#parts.sizeOf(outcome)}` : ''
     const error = outcome instanceof Error ? { error: outcome } : {}
     this.#warn(tookMs, { prefix: '', request, response, ...error })

@@ -71,7 +71,7 @@ export class AuditFile {
     }
     // oxlint-disable-next-line no-restricted-globals -- formats a time from the injected clock
     const time = new Date(this.#clock.wallMs()).toISOString()
-    const line = Buffer.from(`${JSON.stringify({ time, ...fields })}\n`)
+    const line = Buffer.from(`${recordText({ time, ...fields })}\n`)
     this.#lines.push(line)
     this.#addedBytes += line.length
     this.#draining ??= this.#drain()
@@ -151,4 +151,20 @@ function lineByLine(file: SpecialFile): Output {
     append: async (bytes) => file.write(bytes.subarray(0, bytes.indexOf(NEWLINE) + 1)),
     close: () => file.close(),
   }
+}
+
+/** A field of a record that is already JSON. A request can be too large and too deep for `JSON.stringify`. */
+export class JsonText {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+}
+
+function recordText(fields: object): string {
+  const members = Object.entries(fields)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => `"${name}":${value instanceof JsonText ? value.text : JSON.stringify(value)}`)
+  return `{${members.join()}}`
 }

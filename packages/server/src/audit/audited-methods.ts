@@ -47,8 +47,12 @@ export function auditedCall(
   } catch {
     return call // the method rejects a malformed request
   }
-  const request = auditedRequest(codec, message)
-  const isChange = mayWrite && !changesNothing(path, message)
+  return auditedAs(call, auditedRequest(codec, message), mayWrite && !changesNothing(path, message), audit)
+}
+
+/** Like `auditedCall`, with the request in its audit form. */
+export function auditedAs(call: UnaryCall, request: object, isChange: boolean, audit: Audit): UnaryCall {
+  const { path } = call
   if (isChange && audit.isBlocked) throw new GrpcError(Code.Unavailable, AUDIT_BLOCKED)
   const origin = originOfCall(call)
   const audited: AuditedCall = new AuditedCall(call, isChange, (result, outcome) => {

@@ -1,4 +1,6 @@
-import { type AnyCodec, type Field, textOf } from '@etcd-ts/api'
+import { type AnyCodec, type Field, fieldValue, textOf } from '@etcd-ts/api'
+import { type Recursion, type Task, inSteps, resultOf, runToCompletion } from '@etcd-ts/platform'
+import { JsonText } from './audit-file.ts'
 
 /** Allowlist of audited fields. Everything else is omitted, including values, passwords and tokens. */
 const SHOWN: ReadonlySet<string> = new Set([
@@ -20,34 +22,54 @@ const SHOWN: ReadonlySet<string> = new Set([
   'version',
 ])
 
+const PARTS_PER_STEP = 8192
+
 /** Converts a request to its audit form. Ids are hexadecimal, as in `etcdctl`. */
-export function auditedRequest(codec: AnyCodec, message: unknown): Record<string, unknown> {
-  const shown: Record<string, unknown> = {}
-  for (const field of codec.fields) {
-    const value = valueOf(field, message as Readonly<Record<string, unknown>>)
-    const part = Array.isArray(value) ? value.map((item) => partOf(field, item)) : partOf(field, value)
-    if (!isEmpty(part)) shown[field.name] = part
+export function auditedRequest(codec: AnyCodec, message: unknown): JsonText {
+  return runToCompletion(auditedRequestInSteps(codec, message))
+}
+
+export function* auditedRequestInSteps(codec: AnyCodec, message: unknown): Task<JsonText> {
+  const parts: string[] = []
+  yield* inSteps(addMessage(parts, codec, message))
+  let text = ''
+  for (let at = 0; at < parts.length; at += PARTS_PER_STEP) {
+    text += parts.slice(at, at + PARTS_PER_STEP).join('')
+    yield
   }
-  return shown
+  return new JsonText(text)
 }
 
-function valueOf(field: Field, message: Readonly<Record<string, unknown>>): unknown {
-  if (!field.oneof) return message[field.property]
-  const chosen = message[field.oneof.property] as { case: string; value: unknown } | undefined
-  return chosen?.case === field.property ? chosen.value : undefined
+/** Appends a message as JSON, without the fields that show nothing. @returns whether any field is left */
+function* addMessage(parts: string[], codec: AnyCodec, message: unknown): Recursion<boolean> {
+  const start = parts.length
+  for (const field of codec.fields) {
+    const value = field.codec !== undefined || SHOWN.has(field.name) ? fieldValue(field, message) : undefined
+    if (value === undefined) continue
+    const before = parts.length
+    const isList = Array.isArray(value)
+    const items: unknown[] = isList ? value : [value]
+    let isShown = false
+    parts.push(before === start ? '{"' : ',"', field.name, isList ? '":[' : '":')
+    for (let i = 0; i < items.length; i++) {
+      if (i > 0) parts.push(',')
+      if (field.codec === undefined) {
+        const scalar = scalarOf(field, items[i])
+        parts.push(JSON.stringify(scalar))
+        if (scalar) isShown = true
+      } else if (yield* resultOf(addMessage(parts, field.codec(), items[i]))) isShown = true
+    }
+    if (isList) parts.push(']')
+    if (!isShown) parts.length = before
+  }
+  const hasFields = parts.length > start
+  parts.push(hasFields ? '}' : '{}')
+  return hasFields
 }
 
-function partOf(field: Field, value: unknown): unknown {
-  if (value === undefined) return undefined
-  if (field.kind === 'message') return auditedRequest(field.codec!(), value)
-  if (!SHOWN.has(field.name)) return undefined
+function scalarOf(field: Field, value: unknown): unknown {
   if (value instanceof Uint8Array) return textOf(value)
-  if (typeof value === 'bigint') return value === 0n ? undefined : BigInt.asUintN(64, value).toString(16)
+  if (typeof value === 'bigint') return value === 0n ? '' : BigInt.asUintN(64, value).toString(16)
   const name = Object.entries(field.values ?? {}).find(([, number]) => number === value)
   return name === undefined ? value : name[0]
-}
-
-function isEmpty(part: unknown): boolean {
-  if (part === undefined || part === '' || part === 0 || part === false) return true
-  return typeof part === 'object' && part !== null && Object.values(part).every(isEmpty)
 }

@@ -1,6 +1,7 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, ROOT, type Requester } from '@etcd-ts/auth'
 import type { Lessor } from '@etcd-ts/lease'
+import { type Recursion, type Task, inSteps } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
 
 export interface AccessParts {
@@ -23,12 +24,21 @@ export class Access {
   /**
    * A put requires write permission on the key and on every key attached to its lease. With `prev_kv` it also
    * requires read permission.
+   *
+   * @param leases those that have passed already. A txn can name one lease in all of its puts
    */
-  put(requester: Requester | undefined, { key, lease, prevKv }: etcdserverpb.PutRequest): void {
+  put(
+    requester: Requester | undefined,
+    { key, lease, prevKv }: etcdserverpb.PutRequest,
+    leases?: Set<bigint>,
+  ): void {
     const { authStore } = this.#parts
     if (!authStore.isEnabled) return
     authStore.checkWrite(requester, key)
-    if (lease !== 0n) this.writeLease(requester, lease)
+    if (lease !== 0n && leases?.has(lease) !== true) {
+      this.writeLease(requester, lease)
+      leases?.add(lease)
+    }
     if (prevKv) authStore.checkRead(requester, key)
   }
 
@@ -42,16 +52,23 @@ export class Access {
   }
 
   /** Requires the permissions of all compares and operations, including nested ones, whichever branch runs. */
-  txn(requester: Requester | undefined, { compare, success, failure }: etcdserverpb.TxnRequest): void {
+  *txn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): Task<void> {
+    if (this.#parts.authStore.isEnabled) yield* inSteps(this.#txn(requester, request, new Set()))
+  }
+
+  *#txn(
+    requester: Requester | undefined,
+    { compare, success, failure }: etcdserverpb.TxnRequest,
+    leases: Set<bigint>,
+  ): Recursion {
     const { authStore } = this.#parts
-    if (!authStore.isEnabled) return
-    for (const { key, rangeEnd } of compare) authStore.checkRead(requester, key, rangeEnd)
+    for (const { key, rangeEnd } of compare) yield authStore.checkRead(requester, key, rangeEnd)
     for (const { request } of [...success, ...failure]) {
       if (request?.case === 'requestRange')
-        authStore.checkRead(requester, request.value.key, request.value.rangeEnd)
-      else if (request?.case === 'requestPut') this.put(requester, request.value)
-      else if (request?.case === 'requestDeleteRange') this.deleteRange(requester, request.value)
-      else if (request?.case === 'requestTxn') this.txn(requester, request.value)
+        yield authStore.checkRead(requester, request.value.key, request.value.rangeEnd)
+      else if (request?.case === 'requestPut') yield this.put(requester, request.value, leases)
+      else if (request?.case === 'requestDeleteRange') yield this.deleteRange(requester, request.value)
+      else if (request?.case === 'requestTxn') yield this.#txn(requester, request.value, leases)
     }
   }
 
@@ -59,9 +76,9 @@ export class Access {
    * Checks a txn before it is proposed, but only if `appliedTxn` will not check it fully. Otherwise the check is left
    * to apply, because this member's permissions may be stale.
    */
-  proposedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): void {
+  *proposedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): Task<void> {
     const { authStore, cluster } = this.#parts
-    if (authStore.isEnabled && !cluster.rules.checksWholeTxn) this.txn(requester, request)
+    if (authStore.isEnabled && !cluster.rules.checksWholeTxn) yield* this.txn(requester, request)
   }
 
   /**
@@ -86,11 +103,11 @@ export class Access {
   }
 
   /** Checks a txn during apply, as far as every member does. */
-  appliedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): void {
+  *appliedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): Task<void> {
     const { authStore, cluster } = this.#parts
     if (!authStore.isEnabled) return
     if (cluster.rules.checksWholeTxn) {
-      this.txn(requester, request)
+      yield* this.txn(requester, request)
       return
     }
     const known = ({ request: operation }: etcdserverpb.RequestOp): etcdserverpb.RequestOp[] => {
@@ -99,7 +116,7 @@ export class Access {
       return [{ request: { ...operation, value: { ...operation.value, lease: 0n, prevKv: false } } }]
     }
     const { compare, success, failure } = request
-    this.txn(requester, { compare, success: success.flatMap(known), failure: failure.flatMap(known) })
+    yield* this.txn(requester, { compare, success: success.flatMap(known), failure: failure.flatMap(known) })
   }
 
   /** Revoking a lease deletes its keys, so it requires write permission on all. */

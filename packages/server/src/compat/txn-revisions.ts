@@ -58,11 +58,15 @@ export function nestRanges(txn: Txn): Txn {
   )
 }
 
-/** Turns the result of `nestRanges(request)` into that of `request`. */
-export function unnestRanges(request: Txn, result: TxnResult): TxnResult {
-  const operations = result.succeeded ? request.success : request.failure
-  const responses = result.responses.map((response, i) =>
-    response.kind === 'txn' && namesRevision(operations[i]!) ? response.responses[0]! : response,
-  )
-  return { ...result, responses }
+/** Returns a function that turns the result of `nestRanges(request)` into that of `request`. It does not retain the request. */
+export function unnestRanges(request: Txn): (result: TxnResult) => TxnResult {
+  const success = request.success.map(namesRevision)
+  const failure = request.failure.map(namesRevision)
+  return (result) => {
+    const isNested = result.succeeded ? success : failure
+    const responses = result.responses.map((response, i) =>
+      response.kind === 'txn' && isNested[i] ? response.responses[0]! : response,
+    )
+    return { ...result, responses }
+  }
 }

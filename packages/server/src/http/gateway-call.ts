@@ -1,6 +1,7 @@
 import { type ServiceMethod, formatJson } from '@etcd-ts/api'
 import { type Account, Code, type Status } from '@etcd-ts/grpc'
 import { LocalCall, type LocalCallOptions, type LocalCaller } from '../rpc/local-call.ts'
+import { CALLER_GONE } from '../rpc/respond.ts'
 import type { Barrier, Scheduler, Task } from '@etcd-ts/platform'
 import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
@@ -34,6 +35,7 @@ export class GatewayCall implements LocalCaller {
   #isGone = false
   readonly #barrier: Barrier
   #releases: (() => void)[] = []
+  #ending: AbortController | undefined
 
   constructor(method: ServiceMethod, exchange: Exchange, options: GatewayCallOptions) {
     this.#method = method
@@ -59,7 +61,13 @@ export class GatewayCall implements LocalCaller {
     this.#releases.push(release)
   }
 
+  /** Aborts when the call ends, which it must not have yet. */
+  get signal(): AbortSignal {
+    return (this.#ending ??= new AbortController()).signal
+  }
+
   #done(): void {
+    this.#ending?.abort(CALLER_GONE)
     this.request = undefined
     for (const release of this.#releases.splice(0)) release()
   }

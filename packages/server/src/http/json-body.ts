@@ -1,17 +1,9 @@
-import { JsonError, JsonReader, type JsonValue } from '@etcd-ts/api'
 import { JsonSplitter } from './json-splitter.ts'
 import type { StreamedRequest } from './messages.ts'
-
-/** The first JSON value of a body, or null if it is empty. Anything after that value is ignored. */
-export function firstValue(body: string, valuesMax: number): JsonValue {
-  return new JsonReader(body).next(valuesMax) ?? null
-}
 
 export interface BodyLimits {
   /** Maximum size of one request in JSON. A stream may carry any number of requests. */
   readonly requestBytesMax: number
-  /** Maximum number of JSON values in one request. */
-  readonly valuesMax: number
 }
 
 export interface ValueSink {
@@ -19,11 +11,11 @@ export interface ValueSink {
   readonly paused: boolean
   /** Once true, the rest of the body is discarded. */
   readonly ended: boolean
-  /** @throws JsonError if the value is not a valid request */
-  onValue(value: JsonValue): void
+  /** Receives the text of one value, which may be malformed. */
+  onValue(text: string): void
   onEnd(): void
-  /** Called for a malformed or invalid value, or with undefined for one that exceeds the limit. Reading then stops. */
-  onError(error: JsonError | undefined): void
+  /** Called for a value that exceeds the limit. Reading then stops. */
+  onTooLarge(): void
 }
 
 /** Reads a body that is a sequence of JSON values, and applies the sink's backpressure to the request. */
@@ -71,7 +63,7 @@ export class BodyValues {
           this.#sink.onEnd()
         } else {
           if (this.#splitter.pendingLength === 0) this.#request.memory?.consumed()
-          else if (this.#splitter.pendingLength > this.#limits.requestBytesMax) this.#fail(undefined)
+          else if (this.#splitter.pendingLength > this.#limits.requestBytesMax) this.#fail()
           return
         }
       }
@@ -80,17 +72,12 @@ export class BodyValues {
 
   #take(text: string): void {
     this.#request.memory?.consumed()
-    try {
-      this.#sink.onValue(firstValue(text, this.#limits.valuesMax))
-    } catch (error) {
-      if (!(error instanceof JsonError)) throw error
-      this.#fail(error)
-    }
+    this.#sink.onValue(text)
   }
 
-  #fail(error: JsonError | undefined): void {
+  #fail(): void {
     this.#stopped = true
     this.#request.resume()
-    this.#sink.onError(error)
+    this.#sink.onTooLarge()
   }
 }

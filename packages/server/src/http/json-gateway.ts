@@ -10,17 +10,24 @@
  * Calls go to the same service table as gRPC calls, with the HTTP headers as metadata.
  */
 import type { IncomingMessage } from 'node:http'
-import { JsonError, type JsonValue, type ServiceMethod, gatewayMethods } from '@etcd-ts/api'
+import {
+  JsonError,
+  JsonReader,
+  type ServiceMethod,
+  encodeInSteps,
+  fromJsonInSteps,
+  gatewayMethods,
+} from '@etcd-ts/api'
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
-import { type Barrier, type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
+import { type Barrier, type Clock, Scheduler, type Task, systemClock } from '@etcd-ts/platform'
 import type { GrpcMetrics } from '../metrics/index.ts'
+import { Conversions } from '../rpc/conversions.ts'
 import { classOf } from '../rpc/method-table.ts'
 import { CALLER_GONE } from '../rpc/respond.ts'
 import { Slots } from '../rpc/slots.ts'
 import { sendError, targetOf } from './responses.ts'
 import type { Exchange, ExchangeLimits } from './exchange.ts'
 import { GatewayCall } from './gateway-call.ts'
-import { firstValue } from './json-body.ts'
 import { InvalidHeaderError, metadataOf, timeoutOf } from './json-metadata.ts'
 import { errorEnding } from './json-status.ts'
 import { GatewayWebSockets } from './websocket-exchange.ts'
@@ -51,6 +58,8 @@ const BYTES_PER_VALUE = 4
 
 /** A stream lets the event loop continue after this many requests. One read can hold tens of thousands. */
 const REQUESTS_PER_TURN = 256
+/** A longer request counts as several. */
+const REQUEST_LENGTH = 512
 
 const STALL_TIMEOUT_MS_DEFAULT = 60_000
 
@@ -69,6 +78,7 @@ export class JsonGateway {
   readonly #clock: Clock
   readonly #barrier: Barrier
   readonly #scheduler: Scheduler
+  readonly #conversions: Conversions
   readonly #metrics: GrpcMetrics | undefined
   readonly #webSockets: GatewayWebSockets
 
@@ -78,13 +88,13 @@ export class JsonGateway {
     this.#messageBytesMax = options.maxRequestMessageBytes ?? REQUEST_MESSAGE_BYTES_MAX_DEFAULT
     this.#limits = {
       requestBytesMax: this.#messageBytesMax * JSON_BYTES_PER_BYTE,
-      valuesMax: this.#messageBytesMax / BYTES_PER_VALUE,
       stallTimeoutMs: options.stallTimeoutMs ?? STALL_TIMEOUT_MS_DEFAULT,
     }
     this.#slots = new Slots(options.maxConcurrentCalls)
     this.#barrier = options.barrier
     this.#clock = options.clock ?? systemClock
     this.#scheduler = options.scheduler ?? new Scheduler(this.#clock)
+    this.#conversions = new Conversions(this.#scheduler)
     this.#metrics = options.metrics
     this.#webSockets = new GatewayWebSockets(this.#limits, options.barrier)
   }
@@ -156,23 +166,56 @@ export class JsonGateway {
         return
       }
       if (gatewayCall.call.ended) return
-      try {
-        gatewayCall.request = encode(method, firstValue(text, this.#limits.valuesMax))
-      } catch (error) {
-        if (!(error instanceof JsonError)) throw error
-        gatewayCall.reject({ code: Code.InvalidArgument, message: error.message })
-        return
-      }
-      const writes = classOf(method.path) === 'write' ? exchange.head.memory?.account.writes : undefined
-      if (writes === undefined) this.#start(gatewayCall)
-      else gatewayCall.whenAdmitted(writes, () => this.#start(gatewayCall))
+      this.#convert(method, text, gatewayCall, (message) => this.#admit(message, exchange, gatewayCall))
     })
+  }
+
+  #admit(message: Uint8Array | JsonError, { head }: Exchange, gatewayCall: GatewayCall): void {
+    if (message instanceof JsonError) {
+      gatewayCall.reject({ code: Code.InvalidArgument, message: message.message })
+      return
+    }
+    gatewayCall.request = message
+    const writes = classOf(gatewayCall.call.path) === 'write' ? head.memory?.account.writes : undefined
+    if (writes === undefined) this.#start(gatewayCall)
+    else gatewayCall.whenAdmitted(writes, () => this.#start(gatewayCall))
+  }
+
+  /** Converts a request to protobuf, and calls `take` unless the call ends first. @returns false if that happens later */
+  #convert(
+    method: ServiceMethod,
+    text: string,
+    gatewayCall: GatewayCall,
+    take: (message: Uint8Array | JsonError) => void,
+  ): boolean {
+    const { call } = gatewayCall
+    const valuesMax = this.#messageBytesMax / BYTES_PER_VALUE
+    const result = this.#conversions.run(
+      call,
+      () => encode(method, text, valuesMax),
+      () => gatewayCall.signal,
+    )
+    if (!(result instanceof Promise)) {
+      take(result)
+      return true
+    }
+    const taken = result.then(
+      (message) => call.ended || take(message),
+      (error: unknown) => {
+        if (error !== CALLER_GONE) throw error
+      },
+    )
+    this.#barrier.watch(taken, () => gatewayCall.onBroken())
+    return false
   }
 
   /** The call starts when its first request arrives, or when an empty body ends. */
   #streamRequests(method: ServiceMethod, exchange: Exchange, gatewayCall: GatewayCall): void {
     const { call } = gatewayCall
     let started = false
+    let hasFailed = false
+    /** The length of the request that is being converted in steps. */
+    let converting = 0
     let turnLeft = REQUESTS_PER_TURN
     const nextTurn = (): void => {
       turnLeft = REQUESTS_PER_TURN
@@ -186,32 +229,46 @@ export class JsonGateway {
       started = true
       this.#start(gatewayCall)
     }
-    exchange.readAll({
-      get paused() {
-        return turnLeft === 0 || (started && call.paused)
-      },
-      get ended() {
-        return call.ended
-      },
-      onValue: (value) => {
-        if (--turnLeft === 0) this.#clock.soon(nextTurn)
-        const message = encode(method, value)
+    // The requests before the bad one still get their responses. If the first one is bad, the call never starts.
+    const fail = (reject: () => void): void => {
+      hasFailed = true
+      if (started) call.halfClose()
+      else reject()
+    }
+    const take = (message: Uint8Array | JsonError): void => {
+      if (message instanceof JsonError)
+        fail(() => gatewayCall.reject({ code: Code.Unknown, message: message.message }))
+      else {
         const fits = message.length <= this.#messageBytesMax
         // Deliver before starting: the service may read the next message synchronously when it starts.
         if (fits) call.deliver(message)
         begin()
         if (!fits) call.fail(this.#tooLarge(message.length))
+      }
+      if (converting === 0) return
+      call.hold(-converting)
+      converting = 0
+      exchange.resume()
+    }
+    exchange.readAll({
+      get paused() {
+        return !this.ended && (turnLeft <= 0 || converting > 0 || (started && call.paused))
+      },
+      get ended() {
+        return hasFailed || call.ended
+      },
+      onValue: (text) => {
+        turnLeft -= Math.ceil(text.length / REQUEST_LENGTH)
+        if (turnLeft <= 0) this.#clock.soon(nextTurn)
+        if (this.#convert(method, text, gatewayCall, take)) return
+        converting = text.length
+        call.hold(converting)
       },
       onEnd: () => {
         call.halfClose()
         begin()
       },
-      onError: (error) => {
-        // The requests before the bad one still get their responses. If the first one is bad, the call never starts.
-        if (started) call.halfClose()
-        else if (error === undefined) this.#rejectBody(exchange, gatewayCall)
-        else gatewayCall.reject({ code: Code.Unknown, message: error.message })
-      },
+      onTooLarge: () => fail(() => this.#rejectBody(exchange, gatewayCall)),
     })
   }
 
@@ -276,8 +333,15 @@ export class JsonGateway {
   }
 }
 
-function encode(method: ServiceMethod, value: JsonValue): Uint8Array {
-  return method.request.encode(method.request.fromJson(value))
+/** Encodes the first JSON value of `text`, or an empty request if there is none. Anything after that value is ignored. */
+function* encode({ request }: ServiceMethod, text: string, valuesMax: number): Task<Uint8Array | JsonError> {
+  try {
+    const value = yield* new JsonReader(text).nextInSteps(valuesMax)
+    return yield* encodeInSteps(request, yield* fromJsonInSteps(request, value ?? null))
+  } catch (error) {
+    if (error instanceof JsonError) return error
+    throw error
+  }
 }
 
 /** Extracts `package.Service` from `/package.Service/Method`. */

@@ -1,4 +1,5 @@
 import { bytesOf, textOf } from '@etcd-ts/api'
+import { type Task, runToCompletion } from '@etcd-ts/platform'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
 export interface RequestTarget {
@@ -18,7 +19,7 @@ export function parseTarget(target: string): RequestTarget | undefined {
   const path = mark < 0 ? local : local.slice(0, mark)
   const query = mark < 0 ? '' : local.slice(mark + 1)
   if (!NOT_PLAIN.test(path)) return { path, query }
-  const decoded = unescape(path)
+  const decoded = runToCompletion(unescape(path))
   return typeof decoded === 'string' ? { path: decoded, query } : undefined
 }
 
@@ -28,20 +29,29 @@ export interface BadEscape {
 }
 
 /** Decodes `%xx` escapes, and converts the resulting bytes to a string with `textOf`. @param isQuery also decodes `+` */
-export function unescape(text: string, isQuery = false): string | BadEscape {
+export function* unescape(text: string, isQuery = false): Task<string | BadEscape> {
   const bad = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(text)
   if (bad !== null) return { badEscape: bad[0] }
   // Decode in place: `replace` would hold about 100 bytes per escape, and a form can contain millions.
   const bytes = Buffer.from(text, 'latin1')
+  let decoded = ''
   let length = 0
   for (let at = 0; at < bytes.length; at++) {
-    const byte = bytes[at]!
-    if (byte === PERCENT) bytes[length++] = hexDigit(bytes[++at]!) * 16 + hexDigit(bytes[++at]!)
-    else bytes[length++] = isQuery && byte === PLUS ? SPACE : byte
+    let byte = bytes[at]!
+    if (byte === PERCENT) byte = hexDigit(bytes[++at]!) * 16 + hexDigit(bytes[++at]!)
+    else if (isQuery && byte === PLUS) byte = SPACE
+    // A step ends between UTF-8 sequences, which have at most three continuation bytes.
+    if (length >= BYTES_PER_STEP && ((byte & 0xc0) !== 0x80 || length === BYTES_PER_STEP + 3)) {
+      decoded += textOf(bytes.subarray(0, length))
+      length = 0
+      yield
+    }
+    bytes[length++] = byte
   }
-  return textOf(bytes.subarray(0, length))
+  return decoded + textOf(bytes.subarray(0, length))
 }
 
+const BYTES_PER_STEP = 16 * 1024
 const [SPACE, PERCENT, PLUS] = [0x20, 0x25, 0x2b]
 
 function hexDigit(byte: number): number {

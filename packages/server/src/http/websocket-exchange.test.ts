@@ -21,7 +21,7 @@ const frame = (firstByte: number, text = ''): Buffer =>
 /** Opens a WebSocket for one request. `send` waits until the server has read the bytes. */
 async function open(t: TestContext, serve = (exchange: Exchange): void => exchange.readOne(() => undefined)) {
   const budget = new MemoryBudget(Infinity)
-  const limits = { requestBytesMax: 1000, valuesMax: 1000, stallTimeoutMs: 60_000 }
+  const limits = { requestBytesMax: 1000, stallTimeoutMs: 60_000 }
   const webSockets = new GatewayWebSockets(limits, failingBarrier)
   const http = createHttpServer(() => assert.fail(), { barrier: failingBarrier, budget })
   http.on('upgrade', (request, _socket, head) => webSockets.accept(request, head, serve))
@@ -77,7 +77,7 @@ void test("a call that ends while it is paused goes on to read the client's clos
       ended: false,
       onValue: unexpected,
       onEnd: unexpected,
-      onError: unexpected,
+      onTooLarge: unexpected,
     })
   })
   await send(frame(TEXT, '{}'))

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { JsonError, JsonReader } from '@etcd-ts/api'
 import type { Barrier } from '@etcd-ts/platform'
 import { type RawData, type WebSocket, WebSocketServer } from 'ws'
 import type { CallHead, Ending, Exchange, ExchangeLimits } from './exchange.ts'
 import type { ValueSink } from './json-body.ts'
+import { JsonSplitter } from './json-splitter.ts'
 import { MeteredConnection } from './metered-connection.ts'
 import { rejectWebSocket } from './upgrade.ts'
 
@@ -24,14 +24,12 @@ export class WebSocketExchange implements Exchange {
 
   readonly #webSocket: WebSocket
   readonly #socket: Socket
-  readonly #valuesMax: number
   #hasRequest = false
   /** The rest of a message with several requests, while the service is paused. */
-  readonly #unread: JsonReader[] = []
+  readonly #unread: JsonSplitter[] = []
   #sink: ValueSink | undefined
 
-  constructor(webSocket: WebSocket, request: IncomingMessage, { stallTimeoutMs, valuesMax }: ExchangeLimits) {
-    this.#valuesMax = valuesMax
+  constructor(webSocket: WebSocket, request: IncomingMessage, { stallTimeoutMs }: ExchangeLimits) {
     const { socket } = request
     this.#webSocket = webSocket
     this.#socket = socket
@@ -65,8 +63,9 @@ export class WebSocketExchange implements Exchange {
     this.#sink = sink
     this.#onText((text) => {
       this.#hasRequest = true
-      if (this.#sink === undefined) return
-      this.#unread.push(new JsonReader(text))
+      const values = new JsonSplitter()
+      values.push(text)
+      this.#unread.push(values)
       this.#pump()
     })
   }
@@ -75,19 +74,13 @@ export class WebSocketExchange implements Exchange {
   #pump(): void {
     const sink = this.#sink
     if (sink === undefined) return
-    try {
-      while (this.#unread.length > 0 && !sink.paused) {
-        const value = sink.ended ? undefined : this.#unread[0]!.next(this.#valuesMax)
-        if (value === undefined) this.#unread.shift()
-        else sink.onValue(value)
-      }
-    } catch (error) {
-      if (!(error instanceof JsonError)) throw error
-      this.#sink = undefined
-      this.#unread.length = 0
-      sink.onError(error)
+    while (this.#unread.length > 0 && !sink.paused) {
+      const values = this.#unread[0]!
+      const text = sink.ended ? undefined : (values.next() ?? values.rest())
+      if (text === undefined) this.#unread.shift()
+      else sink.onValue(text)
     }
-    if (this.#sink?.paused) this.#webSocket.pause()
+    if (sink.paused) this.#webSocket.pause()
     else this.head.memory?.consumed()
   }
 

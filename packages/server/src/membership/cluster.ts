@@ -232,8 +232,9 @@ export class Cluster {
   }
 
   #usesAny(peerUrls: readonly string[], exceptId: bigint): boolean {
+    const urls = new Set(peerUrls)
     for (const member of this.#members.values()) {
-      if (member.id !== exceptId && member.peerUrls.some((url) => peerUrls.includes(url))) return true
+      if (member.id !== exceptId && member.peerUrls.some((url) => urls.has(url))) return true
     }
     return false
   }

@@ -1,5 +1,5 @@
 /** Forwards the gRPC proxy's calls to a member, one for one. */
-import { type ServiceMethod, etcdts, services } from '@etcd-ts/api'
+import { type ServiceMethod, etcdserverpb, etcdts, services } from '@etcd-ts/api'
 import {
   type CallContext,
   Code,
@@ -13,7 +13,8 @@ import {
   type TransportStream,
   type UnaryCall,
 } from '@etcd-ts/grpc'
-import { failOnRejection, statusOf } from '../rpc/respond.ts'
+import { CALLER_GONE, failOnRejection, statusOf } from '../rpc/respond.ts'
+import { changeMessage } from './change-message.ts'
 import { type Rewriting, unchanged } from './namespace.ts'
 
 /** The metadata that members act on. All other metadata is hop-by-hop. */
@@ -73,7 +74,7 @@ async function forwardUnary(
   rewriting: Rewriting,
 ): Promise<void> {
   const gone = new AbortController()
-  call.onCancel = () => gone.abort()
+  call.onCancel = () => gone.abort(CALLER_GONE)
   const deadlineMs = call.remainingMs()
   const options = {
     metadata: metadataOf(call),
@@ -82,8 +83,13 @@ async function forwardUnary(
   }
   try {
     // Copy the request: its buffer is valid only until the first await, and the transport may wait for a connection.
-    const response = await transport.unary(call.path, rewriting.request(Uint8Array.from(request)), options)
-    call.respond(rewriting.response(response))
+    request = Uint8Array.from(request)
+    const { txn } = rewriting
+    if (txn) request = await changeMessage(call, gone.signal, etcdserverpb.TxnRequest, request, txn.request)
+    let response = rewriting.response(await transport.unary(call.path, rewriting.request(request), options))
+    if (txn?.response)
+      response = await changeMessage(call, gone.signal, etcdserverpb.TxnResponse, response, txn.response)
+    call.respond(response)
   } catch (error) {
     // The proxy's own limit must not pass for a member's rejection.
     const isOwn =

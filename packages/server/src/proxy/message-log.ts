@@ -1,8 +1,8 @@
-import { type AnyCodec, etcdserverpb, formatJson, services } from '@etcd-ts/api'
+import { type AnyCodec, etcdserverpb, formatJson, isComplex, services } from '@etcd-ts/api'
 import type { Logger } from '../log/index.ts'
 import { type Rewriting, unchanged } from './namespace.ts'
 
-/** Of a larger message, only the size is logged. */
+/** Of a larger or complex message, only the size is logged. */
 const CONTENT_BYTES_MAX = 16 * 1024
 
 /** Logs the messages as the members receive and send them. The Auth service's content has passwords and tokens, and is omitted. */
@@ -11,12 +11,13 @@ export function logMessages(rewritings: Map<string, Rewriting>, logger: Logger):
     const isSecret = service === etcdserverpb.AuthService
     for (const method of Object.values(service)) {
       const log = (text: string, codec: AnyCodec, bytes: Uint8Array): void => {
-        const hasContent = !isSecret && bytes.length <= CONTENT_BYTES_MAX
+        const hasContent = !isSecret && bytes.length <= CONTENT_BYTES_MAX && !isComplex(codec, bytes)
         const content = hasContent ? { content: formatJson(codec.toJson(codec.decode(bytes))) } : {}
         logger.info(text, { method: method.path, size: bytes.length, ...content })
       }
-      const { request, response } = rewritings.get(method.path) ?? unchanged
+      const { request, response, ...rest } = rewritings.get(method.path) ?? unchanged
       rewritings.set(method.path, {
+        ...rest,
         request: (bytes) => {
           const sent = request(bytes)
           log('sent a request to a member', method.request, sent)

@@ -9,11 +9,17 @@ import {
   v3lockpb,
 } from '@etcd-ts/api'
 import { prefixEnd } from '@etcd-ts/client'
+import type { Recursion } from '@etcd-ts/platform'
 
 /** Transforms the requests and responses of one method as they pass through the proxy. */
 export interface Rewriting {
   readonly request: (bytes: Uint8Array) => Uint8Array
   readonly response: (bytes: Uint8Array) => Uint8Array
+  /** A txn can be complex, so it is changed in steps: before `request`, and after `response`. */
+  readonly txn?: {
+    readonly request: (txn: pb.TxnRequest) => Recursion
+    readonly response?: (txn: pb.TxnResponse) => Recursion
+  }
 }
 
 export const unchanged: Rewriting = { request: (bytes) => bytes, response: (bytes) => bytes }
@@ -47,20 +53,20 @@ export function namespaced(prefix: Uint8Array): Map<string, Rewriting> {
   const stripAll = (pairs: readonly (mvccpb.KeyValue | undefined)[]): void => {
     for (const pair of pairs) if (pair !== undefined) pair.key = strip(pair.key)
   }
-  const addToTxn = (txn: pb.TxnRequest): void => {
-    txn.compare.forEach(addToRange)
-    for (const { request } of [...txn.success, ...txn.failure]) {
-      if (request?.case === 'requestPut') addToKey(request.value)
-      else if (request?.case === 'requestTxn') addToTxn(request.value)
-      else if (request !== undefined) addToRange(request.value)
+  function* addToTxn(txn: pb.TxnRequest): Recursion {
+    for (const compare of txn.compare) yield addToRange(compare)
+    for (const { request } of txn.success.concat(txn.failure)) {
+      if (request?.case === 'requestPut') yield addToKey(request.value)
+      else if (request?.case === 'requestTxn') yield addToTxn(request.value)
+      else if (request !== undefined) yield addToRange(request.value)
     }
   }
-  const stripFromTxn = ({ responses }: pb.TxnResponse): void => {
+  function* stripFromTxn({ responses }: pb.TxnResponse): Recursion {
     for (const { response } of responses) {
-      if (response?.case === 'responseRange') stripAll(response.value.kvs)
-      else if (response?.case === 'responsePut') stripAll([response.value.prevKv])
-      else if (response?.case === 'responseDeleteRange') stripAll(response.value.prevKvs)
-      else if (response?.case === 'responseTxn') stripFromTxn(response.value)
+      if (response?.case === 'responseRange') yield stripAll(response.value.kvs)
+      else if (response?.case === 'responsePut') yield stripAll([response.value.prevKv])
+      else if (response?.case === 'responseDeleteRange') yield stripAll(response.value.prevKvs)
+      else if (response?.case === 'responseTxn') yield stripFromTxn(response.value)
     }
   }
   const addToLeader = ({ leader }: { leader: v3electionpb.LeaderKey | undefined }): void => {
@@ -95,7 +101,7 @@ export function namespaced(prefix: Uint8Array): Map<string, Rewriting> {
         stripAll(prevKvs),
       ),
     ],
-    [KVService.Txn.path, rewriting(pb.TxnRequest, addToTxn, pb.TxnResponse, stripFromTxn)],
+    [KVService.Txn.path, { ...unchanged, txn: { request: addToTxn, response: stripFromTxn } }],
     [
       WatchService.Watch.path,
       rewriting(

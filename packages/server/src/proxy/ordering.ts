@@ -1,32 +1,30 @@
 import { etcdserverpb } from '@etcd-ts/api'
+import type { Recursion } from '@etcd-ts/platform'
 import { type Rewriting, unchanged } from './namespace.ts'
 
-const { KVService, RangeRequest, TxnRequest } = etcdserverpb
+const { KVService, RangeRequest } = etcdserverpb
 
 /** Makes every read linearizable. Members may lag one another, so serializable reads could go back in time. */
 export function readInOrder(rewritings: Map<string, Rewriting>): void {
-  for (const [{ path }, linearize] of [
-    [KVService.Range, linearizeRange],
-    [KVService.RangeStream, linearizeRange],
-    [KVService.Txn, linearizeTxn],
-  ] as const) {
+  for (const { path } of [KVService.Range, KVService.RangeStream]) {
     const { request, response } = rewritings.get(path) ?? unchanged
-    rewritings.set(path, { request: (bytes) => linearize(request(bytes)), response })
+    rewritings.set(path, { request: (bytes) => linearizeRange(request(bytes)), response })
   }
+  const earlier = rewritings.get(KVService.Txn.path) ?? unchanged
+  function* changeTxn(txn: etcdserverpb.TxnRequest): Recursion {
+    yield earlier.txn?.request(txn)
+    yield linearizeTxn(txn)
+  }
+  rewritings.set(KVService.Txn.path, { ...earlier, txn: { ...earlier.txn, request: changeTxn } })
 }
 
 function linearizeRange(bytes: Uint8Array): Uint8Array {
   return RangeRequest.encode({ ...RangeRequest.decode(bytes), serializable: false })
 }
 
-function linearizeTxn(bytes: Uint8Array): Uint8Array {
-  const txn = TxnRequest.decode(bytes)
-  const linearize = ({ success, failure }: etcdserverpb.TxnRequest): void => {
-    for (const { request } of [...success, ...failure]) {
-      if (request?.case === 'requestRange') request.value.serializable = false
-      else if (request?.case === 'requestTxn') linearize(request.value)
-    }
+function* linearizeTxn({ success, failure }: etcdserverpb.TxnRequest): Recursion {
+  for (const { request } of success.concat(failure)) {
+    if (request?.case === 'requestRange') request.value.serializable = false
+    else if (request?.case === 'requestTxn') yield linearizeTxn(request.value)
   }
-  linearize(txn)
-  return TxnRequest.encode(txn)
 }

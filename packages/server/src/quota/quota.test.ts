@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
+import { runToCompletion } from '@etcd-ts/platform'
 import { EMPTY_DATABASE_BYTES, Quota, putCost, txnCost } from './quota.ts'
 
 const put = etcdserverpb.PutRequest.create({ key: Buffer.from('abc'), value: Buffer.from('de') })
@@ -14,7 +15,7 @@ void test('a txn costs its dearer branch, nested ones included', () => {
     success: [putOp],
     failure: [putOp, { request: { case: 'requestTxn', value: nested } }],
   })
-  assert.equal(txnCost(txn), 3 * 261)
+  assert.equal(runToCompletion(txnCost(txn)), 3 * 261)
 })
 
 /** A quota over figures that the test sets. */

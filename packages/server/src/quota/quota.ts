@@ -1,7 +1,7 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import type { MvccStore } from '@etcd-ts/mvcc'
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, type Recursion, type Task, inSteps, resultOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Proposals } from '../raft/proposals.ts'
@@ -30,27 +30,31 @@ export function putCost(put: etcdserverpb.PutRequest): number {
   return KEY_VALUE_OVERHEAD_BYTES + put.key.length + put.value.length
 }
 
-/**
- * The cost of the more expensive branch, since only one of them runs.
- *
- * @param countsNested false ignores the puts of nested txns, as etcd 3.4 and early 3.5 releases do
- */
-export function txnCost(txn: etcdserverpb.TxnRequest, countsNested = true): number {
-  return Math.max(branchCost(txn.success, countsNested), branchCost(txn.failure, countsNested))
+/** The cost of the more expensive branch, since only one of them runs. */
+export function txnCost(txn: etcdserverpb.TxnRequest): Task<number> {
+  return inSteps(nestedCost(txn))
 }
 
-function branchCost(operations: etcdserverpb.TxnRequest['success'], countsNested: boolean): number {
-  let cost = 0
-  for (const { request } of operations) {
-    if (request?.case === 'requestPut') cost += putCost(request.value)
-    else if (request?.case === 'requestTxn' && countsNested) cost += txnCost(request.value)
+function* nestedCost({ success, failure }: etcdserverpb.TxnRequest): Recursion<number> {
+  let most = 0
+  for (const operations of [success, failure]) {
+    let cost = costOfPuts(operations)
+    for (const { request } of operations)
+      if (request?.case === 'requestTxn') cost += yield* resultOf(nestedCost(request.value))
+    most = Math.max(most, cost)
   }
-  return cost
+  return most
 }
 
-/** Whether all of the txn's puts are nested. etcd releases disagree on whether a NOSPACE alarm rejects such a txn. */
-export function hasOnlyNestedPuts(txn: etcdserverpb.TxnRequest): boolean {
-  return txnCost(txn, false) === 0 && txnCost(txn) > 0
+/** Like `txnCost`, but ignores the puts of nested txns, as etcd 3.4 and early 3.5 releases do. */
+export function topLevelCost({ success, failure }: etcdserverpb.TxnRequest): number {
+  return Math.max(costOfPuts(success), costOfPuts(failure))
+}
+
+function costOfPuts(operations: readonly etcdserverpb.RequestOp[]): number {
+  let cost = 0
+  for (const { request } of operations) if (request?.case === 'requestPut') cost += putCost(request.value)
+  return cost
 }
 
 export interface QuotaParts {

@@ -159,6 +159,19 @@ export function encodeProposal<Message, Init>(
   return out
 }
 
+/** Like `encodeProposal`, for a request that is already encoded. */
+export function wrapProposal(
+  ids: RequestIds,
+  requestId: number,
+  field: number,
+  request: Uint8Array,
+  requester?: Requester,
+): Uint8Array {
+  const out = newProposal(ids, requestId, field, request.length, requester)
+  out.set(request, messageAt(request.length))
+  return out
+}
+
 /** A client's request, copied as received into the entry that may propose it. */
 export interface SentRequest<Message extends Init, Init = Message> {
   readonly field: number
@@ -184,8 +197,7 @@ export function decodeSent<Message extends Init, Init>(
   const requestId = ids.next()
   const { length } = bytes
   const at = messageAt(length)
-  const entry = newProposal(ids, requestId, field, length)
-  entry.set(bytes, at)
+  const entry = wrapProposal(ids, requestId, field, bytes)
   const request = codec.decode(entry, at, at + length)
   // Explicit defaults, unknown fields and padded varints all make the encoding longer than the canonical one.
   const kept = codec.encodedSize(request) === length ? request : undefined

@@ -5,7 +5,7 @@ import type { Clock } from '@etcd-ts/platform'
 import { type ConfChange, EntryType, encodeConfChange } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
-import { type SentRequest, decodeSent, encodeProposal } from './entry-codec.ts'
+import { type SentRequest, decodeSent, encodeProposal, wrapProposal } from './entry-codec.ts'
 import type { Proposals, Waiter } from './proposals.ts'
 import type { RaftLoop } from './raft-loop.ts'
 import type { RaftTracer } from './raft-tracer.ts'
@@ -76,6 +76,16 @@ export class Proposer {
     diskGuard.checkWritable('wal')
     const isReady = kept !== undefined && requester === undefined
     const data = isReady ? entry : encodeProposal(requestIds, requestId, field, codec, request, requester)
+    if (data.length > config.maxRequestBytes) throw new ApiError('requestTooLarge')
+    this.#submit(requestId, data, waiter)
+  }
+
+  /** Like `propose`, for a request that this member has encoded. */
+  proposeEncoded(field: number, request: Uint8Array, waiter: Waiter, requester?: Requester): void {
+    const { requestIds, config, diskGuard } = this.#parts
+    diskGuard.checkWritable('wal')
+    const requestId = requestIds.next()
+    const data = wrapProposal(requestIds, requestId, field, request, requester)
     if (data.length > config.maxRequestBytes) throw new ApiError('requestTooLarge')
     this.#submit(requestId, data, waiter)
   }

@@ -1,8 +1,9 @@
 /**
  * What happens to every call before its method sees it, in this order: it is counted and timed, attached to the audit log,
  * checked against the member's state, authenticated and authorized. `method-table.ts` says what applies to which method.
+ * A complex txn is authenticated first, because the other stages have to decode it.
  */
-import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { ApiError, decodeInSteps, etcdserverpb, isComplex } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type {
   CallContext,
@@ -13,9 +14,12 @@ import type {
   UnaryCall,
   UnaryMethod,
 } from '@etcd-ts/grpc'
+import { isReadOnlyTxn } from '@etcd-ts/mvcc'
+import { type Scheduler, runToCompletion } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
 import type { Audit } from '../audit/audit.ts'
-import { auditedCall, auditedStream } from '../audit/audited-methods.ts'
+import { auditedAs, auditedCall, auditedStream } from '../audit/audited-methods.ts'
+import { auditedRequestInSteps } from '../audit/audited-request.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import { errorForGoClient } from '../compat/aside-error.ts'
 import { learnerErrorFor } from '../compat/learner-error.ts'
@@ -26,10 +30,11 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import type { TracedCall } from '../tracing/tracing.ts'
 import type { Instrument, Instruments } from './instruments.ts'
-import { isSerializable } from './kv.ts'
+import { type TxnMethod, isSerializable } from './kv.ts'
 import { type MethodRow, methodTable } from './method-table.ts'
 import type { OpenStreams } from './open-streams.ts'
-import { failOnRejection, statusOf } from './respond.ts'
+import { callerGone, failOnRejection, onBehalfOf, statusOf } from './respond.ts'
+import { Slots } from './slots.ts'
 
 export interface DispatchParts {
   readonly memberId: bigint
@@ -41,10 +46,11 @@ export interface DispatchParts {
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
   readonly requesters: Pick<Requesters, 'learn' | 'of'>
   readonly activity: Pick<Activity, 'countRequest'>
+  readonly scheduler: Scheduler
   readonly audit?: Audit | undefined
 }
 
-const { AuthService, KVService } = etcdserverpb
+const { AuthService, KVService, TxnRequest } = etcdserverpb
 
 /**
  * These requests are unauthenticated and stay in memory until their password check, so their size is limited. The
@@ -93,7 +99,7 @@ function dispatchUnary(
     )
       throw new ApiError('requestTooLarge')
     if (traced === undefined) method.handle(call, request)
-    else traced.run(row.method, request, method.handle.bind(method, call, request))
+    else traced.run(row.method, row.method.request.decode(request), method.handle.bind(method, call, request))
   }
   const runAfter = (
     learning: Promise<unknown>,
@@ -106,9 +112,14 @@ function dispatchUnary(
       call,
       learning.then(() => call.ended || run(call, request, traced)),
     )
+  const runComplex = row.method === KVService.Txn ? complexTxns(row, method as TxnMethod, parts) : undefined
   const handle = (call: UnaryCall, request: Uint8Array): void => {
     const traced = instrument?.(call, request.length)
     try {
+      if (runComplex !== undefined && isComplex(TxnRequest, request)) {
+        failOnRejection(call, runComplex(call, Buffer.from(request), traced))
+        return
+      }
       if (audit !== undefined && row.audit !== 'none')
         call = auditedCall(call, request, row.method, row.audit === 'writes', audit)
       checkMember(call, row, parts, request)
@@ -122,6 +133,49 @@ function dispatchUnary(
     }
   }
   return { kind: 'unary', handle }
+}
+
+/** The stages of `dispatchUnary` in steps, for a txn with very many fields or levels. */
+function complexTxns(
+  row: MethodRow,
+  method: TxnMethod,
+  parts: DispatchParts,
+): (call: UnaryCall, bytes: Uint8Array, traced?: TracedCall) => Promise<void> {
+  const { requesters, scheduler, audit } = parts
+  // Decoded, a txn can take fifty times its size. The others wait as bytes, which the memory budget counts.
+  const slots = new Slots(1)
+  const run = async (call: UnaryCall, bytes: Uint8Array, traced?: TracedCall): Promise<void> => {
+    const options = onBehalfOf(call)
+    const request = await scheduler.run(decodeInSteps(TxnRequest, bytes), options)
+    const cost = await scheduler.run(txnCost(request), options)
+    if (audit !== undefined) {
+      const shown = await scheduler.run(auditedRequestInSteps(TxnRequest, request), options)
+      call.hold(shown.text.length)
+      call = auditedAs(call, shown, !isReadOnlyTxn(request), audit)
+      audit.identify(call)
+    }
+    try {
+      checkMember(call, row, parts, bytes)
+      checkProgress(call, row, parts, bytes, { request, cost })
+      authorize(call, row, parts)
+      traced?.run(row.method, request, () => undefined)
+      await method.handleComplex(call, request)
+    } catch (error) {
+      call.fail(statusOf(error))
+    }
+  }
+  return async (call, bytes, traced) => {
+    try {
+      checkMember(call, row, parts, bytes)
+      await requesters.learn(call)
+      requesters.of(call)
+    } catch (error) {
+      const denied = audit === undefined ? call : auditedAs(call, {}, false, audit)
+      denied.fail(statusOf(error))
+      return
+    }
+    await slots.run(() => run(call, bytes, traced), callerGone(call))
+  }
 }
 
 function dispatchStream(
@@ -177,25 +231,38 @@ function checkMember(call: CallContext, row: MethodRow, parts: DispatchParts, re
   if (loop.leader === 0n && wantsLeader(call)) throw new ApiError('noLeader')
 }
 
-/** @param request of a unary call @throws GrpcError if another member should serve the call */
+interface DecodedTxn {
+  readonly request: etcdserverpb.TxnRequest
+  readonly cost: number
+}
+
+/** @param request of a unary call @param txn required if the request is a complex txn @throws GrpcError if another member should serve the call */
 function checkProgress(
   call: CallContext,
   row: MethodRow,
   { progress }: DispatchParts,
   request?: Uint8Array,
+  txn?: DecodedTxn,
 ): void {
-  const redirection = progress.hasRoomElsewhere && addsData(row, request) && errorForGoClient(call)
+  if (!progress.hasRoomElsewhere && !progress.isAside) return
+  if (row.method === KVService.Txn) txn ??= decodeSimpleTxn(request!)
+  const redirection = progress.hasRoomElsewhere && addsData(row, txn) && errorForGoClient(call)
   if (redirection) throw redirection
   if (!progress.isAside || row.servedBy !== 'current' || isServedByLearner(row, request)) return
-  if (row.method === KVService.Txn && isSerializable(etcdserverpb.TxnRequest.decode(request!))) return
+  if (txn !== undefined && isSerializable(txn.request)) return
   const error = errorForGoClient(call)
   // The services have their own errors for a full disk, which clients know.
   if (error === undefined && request !== undefined && progress.lacksSpace) return
   throw error ?? progress.rejection()
 }
 
-function addsData({ method }: MethodRow, request: Uint8Array | undefined): boolean {
-  if (method === KVService.Txn) return txnCost(etcdserverpb.TxnRequest.decode(request!)) > 0
+function decodeSimpleTxn(bytes: Uint8Array): DecodedTxn {
+  const request = TxnRequest.decode(bytes)
+  return { request, cost: runToCompletion(txnCost(request)) }
+}
+
+function addsData({ method }: MethodRow, txn: DecodedTxn | undefined): boolean {
+  if (txn !== undefined) return txn.cost > 0
   return method === KVService.Put || method === etcdserverpb.LeaseService.LeaseGrant
 }
 

@@ -1,9 +1,9 @@
 /** KV calls that respond asynchronously: after their entry is applied, or their read index is confirmed. */
-import { ApiError, decodeProposal, type etcdserverpb } from '@etcd-ts/api'
+import { ApiError, decodeOutline, type etcdserverpb } from '@etcd-ts/api'
 import { isCorruptFile } from '@etcd-ts/backend'
 import type { UnaryCall } from '@etcd-ts/grpc'
 import type { DeferredRead, DeleteRangeResult, MvccStore, PutResult, TxnResult } from '@etcd-ts/mvcc'
-import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
+import { type Clock, type Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
 import { CORRUPT_DATABASE } from '../corruption/corruption-reports.ts'
 import { NO_KEY, firstKeyOf } from '../activity/first-key.ts'
@@ -17,7 +17,7 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PendingRead } from '../raft/read-index.ts'
 import type { RangeResponder } from './range-responder.ts'
 import { CALLER_GONE, failOnRejection, finish, onBehalfOf, statusOf } from './respond.ts'
-import type { ResponseWriter } from './response-writer.ts'
+import type { ResponseWriter, Unwritten } from './response-writer.ts'
 
 export interface CallParts {
   readonly store: MvccStore
@@ -63,7 +63,7 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
   timed(tookMs: number): void {
     const { slow } = this.parts.activity
     if (tookMs <= slow.thresholdMs) return
-    const proposal = decodeProposal(this.entry!)
+    const proposal = decodeOutline(this.entry!)
     if (proposal.kind === 'v2') return
     const { put, deleteRange, txn } = proposal.request
     slow.add(this.call, put ?? deleteRange ?? (txn === undefined ? NO_KEY : firstKeyOf(txn)), tookMs)
@@ -72,7 +72,7 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
   /** Responds after the deferred read of the write. `applied` must call this synchronously, before a compaction can start. */
   protected respondAfter<Read>(
     { revision, ranges, task }: DeferredRead<Read>,
-    write: (read: Read) => void,
+    write: (read: Read) => Unwritten,
   ): void {
     const { call, parts } = this
     const pin = parts.store.pin(revision)
@@ -107,29 +107,27 @@ export class DeleteRangeCall extends WriteCall<DeleteRangeResult> {
 
 export class TxnCall extends WriteCall<TxnResult> {
   override applied(result: TxnResult): void {
-    const { writer } = this.parts
-    if (result.unread === undefined) {
-      this.write(result)
-      failOnRejection(this.call, writer.respondTo(this.call))
-    } else this.respondAfter(result.unread, (whole) => this.write(whole))
+    if (result.unread === undefined)
+      failOnRejection(this.call, this.parts.ranges.send(this.call, this.write(result)))
+    else this.respondAfter(result.unread, (whole) => this.write(whole))
   }
 
-  protected write(result: TxnResult): void {
-    this.parts.writer.txn(result, this.parts.loop.term)
+  protected write(result: TxnResult): Unwritten {
+    return this.parts.writer.txn(result, this.parts.loop.term)
   }
 }
 
 /** A txn that was rewritten by `nestRanges`. */
 export class NestedTxnCall extends TxnCall {
-  readonly #original: etcdserverpb.TxnRequest
+  readonly #unnest: (result: TxnResult) => TxnResult
 
-  constructor(call: UnaryCall, parts: CallParts, kept: unknown, original: etcdserverpb.TxnRequest) {
-    super(call, parts, kept)
-    this.#original = original
+  constructor(call: UnaryCall, parts: CallParts, original: etcdserverpb.TxnRequest) {
+    super(call, parts, undefined)
+    this.#unnest = unnestRanges(original)
   }
 
-  protected override write(result: TxnResult): void {
-    super.write(unnestRanges(this.#original, result))
+  protected override write(result: TxnResult): Unwritten {
+    return super.write(this.#unnest(result))
   }
 }
 
@@ -188,7 +186,7 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
     const { writer, loop, scheduler, ranges } = this.parts
     const { call } = this
     const requested = rangesOf(this.request)
-    const write = (result: TxnResult): void => writer.txn(result, loop.term)
+    const write = (result: TxnResult): Unwritten => writer.txn(result, loop.term)
     const startedMs = this.parts.clock.monotonicMs()
     try {
       this.#checkPermissions()
@@ -203,10 +201,9 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
         .catch((error: unknown) => this.failed(error))
       return
     }
-    finish(call, scheduler, this.#read(startedMs, false), (result) => {
-      write(result)
-      failOnRejection(call, writer.respondTo(call))
-    })
+    finish(call, scheduler, this.#read(startedMs, false), (result) =>
+      failOnRejection(call, ranges.send(call, write(result))),
+    )
   }
 
   *#read(startedMs: number, hasWaited: boolean): Task<TxnResult> {
@@ -232,7 +229,7 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
 
   #checkPermissions(): void {
     const { access, requesters } = this.parts
-    access.txn(requesters.of(this.call), this.request)
+    runToCompletion(access.txn(requesters.of(this.call), this.request))
   }
 }
 

@@ -1,12 +1,13 @@
-import { etcdserverpb } from '@etcd-ts/api'
-import type { Method, UnaryCall } from '@etcd-ts/grpc'
+import { encodeInSteps, etcdserverpb } from '@etcd-ts/api'
+import type { Method, UnaryCall, UnaryMethod } from '@etcd-ts/grpc'
 import { checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnlyTxn } from '@etcd-ts/mvcc'
+import { type Task, runToCompletion } from '@etcd-ts/platform'
 import { firstKeyOf } from '../activity/first-key.ts'
 import type { Alarms } from '../apply/alarms.ts'
 import { nestRanges, readsAtRevision } from '../compat/txn-revisions.ts'
 import type { Access } from '../auth/access.ts'
 import type { Requesters } from '../auth/requesters.ts'
-import { hasOnlyNestedPuts, putCost, txnCost } from '../quota/quota.ts'
+import { putCost, topLevelCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -26,7 +27,7 @@ import {
 import { RangeResponder, type RangeParts } from './range-responder.ts'
 import { rangeStream } from './range-stream.ts'
 import { ResponseWriter } from './response-writer.ts'
-import { statusOf, unary } from './respond.ts'
+import { failOnRejection, onBehalfOf, unary } from './respond.ts'
 
 export interface KvParts extends RangeParts {
   readonly memberId: bigint
@@ -41,6 +42,19 @@ export interface KvParts extends RangeParts {
   readonly requestTimeoutMs: number
 }
 
+export interface TxnMethod extends UnaryMethod {
+  /** Serves a complex txn, which `dispatch.ts` has decoded in steps. Resolves once it has been proposed or queued as a read. */
+  handleComplex(call: UnaryCall, request: etcdserverpb.TxnRequest): Promise<void>
+}
+
+/** A txn that has passed its checks. */
+interface WritingTxn {
+  readonly request: etcdserverpb.TxnRequest
+  readonly cost: number
+  /** Undefined if the txn is complex. Apply decodes that again, because it takes too much memory to keep. */
+  readonly sent: SentRequest<etcdserverpb.TxnRequest> | undefined
+}
+
 export function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
   const isLocal = ({ request }: etcdserverpb.RequestOp): boolean =>
     request?.case === 'requestRange' && request.value.serializable
@@ -50,7 +64,7 @@ export function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
 /** The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. */
 export function kvService(parts: KvParts): [path: string, method: Method][] {
   const { memberId, cluster, access, requesters, loop, proposer, alarms, spaceAlarm, config } = parts
-  const { activity } = parts
+  const { activity, scheduler } = parts
   const writer = new ResponseWriter(cluster.id, memberId)
   const ranges = new RangeResponder(parts, writer)
   const callParts: CallParts = { ...parts, writer, ranges }
@@ -83,43 +97,60 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     proposer.propose(sent, new DeleteRangeCall(call, callParts, sent.kept), requesters.of(call))
   })
 
-  const proposeTxn = (call: UnaryCall, sent: SentRequest<etcdserverpb.TxnRequest>): void => {
-    const { request } = sent
+  function* proposeTxn(call: UnaryCall, { request, cost, sent }: WritingTxn): Task<void> {
     const requester = requesters.of(call)
-    access.proposedTxn(requester, request)
-    spaceAlarm.checkRoom(txnCost(request))
+    yield* access.proposedTxn(requester, request)
+    spaceAlarm.checkRoom(cost)
     const guarded = access.guardReads(requester, request)
-    if (guarded === request && !readsAtRevision(request)) {
+    if (sent !== undefined && guarded === request && !readsAtRevision(request)) {
       proposer.propose(sent, new TxnCall(call, callParts, sent.kept), requester)
       return
     }
-    const nested = proposer.decode(sent.field, sent.codec, sent.codec.encode(nestRanges(guarded)))
-    proposer.propose(nested, new NestedTxnCall(call, callParts, nested.kept, request), requester)
+    const nested = yield* encodeInSteps(etcdserverpb.TxnRequest, nestRanges(guarded))
+    proposer.proposeEncoded(ProposalField.txn, nested, new NestedTxnCall(call, callParts, request), requester)
   }
 
-  const txn = unary((call, bytes) => {
-    const sent = proposer.decode(ProposalField.txn, etcdserverpb.TxnRequest, bytes)
-    const { request } = sent
-    checkTxn(request, config.maxTxnOps)
+  /**
+   * If all puts are nested, older etcd members would apply the txn despite a NOSPACE alarm, so reject it before the proposal.
+   * Catch up first: the alarm may have been disarmed through another member.
+   */
+  async function proposeUnlessFull(call: UnaryCall, txn: WritingTxn): Promise<void> {
+    const options = { ...onBehalfOf(call), inline: true }
+    await loop.catchUp()
+    await scheduler.run(access.txn(requesters.of(call), txn.request), options)
+    alarms.checkWrite(txn.cost)
+    await scheduler.run(proposeTxn(call, txn), options)
+  }
+
+  /** @returns a promise if the txn has to wait before it is proposed */
+  function* serveTxn(
+    call: UnaryCall,
+    request: etcdserverpb.TxnRequest,
+    sent?: WritingTxn['sent'],
+  ): Task<Promise<void> | undefined> {
+    yield* checkTxn(request, config.maxTxnOps)
     const isRead = isReadOnlyTxn(request)
     activity.countKey(firstKeyOf(request).key, !isRead)
     if (isRead) {
       const read = new ReadTxnCall(call, callParts, request)
       if (isSerializable(request)) read.ready()
       else loop.read(read)
-    } else if (alarms.noSpace && hasOnlyNestedPuts(request)) {
-      // Older etcd members would apply this txn despite the alarm, so reject it before the proposal. Catch up first:
-      // the alarm may have been disarmed through another member.
-      loop
-        .catchUp()
-        .then(() => {
-          access.txn(requesters.of(call), request)
-          alarms.checkWrite(txnCost(request))
-          proposeTxn(call, sent)
-        })
-        .catch((error: unknown) => call.fail(statusOf(error)))
-    } else proposeTxn(call, sent)
-  })
+      return undefined
+    }
+    const txn = { request, sent, cost: yield* txnCost(request) }
+    if (alarms.noSpace && txn.cost > 0 && topLevelCost(request) === 0) return proposeUnlessFull(call, txn)
+    yield* proposeTxn(call, txn)
+    return undefined
+  }
+
+  const txn: TxnMethod = {
+    ...unary((call, bytes) => {
+      const sent = proposer.decode(ProposalField.txn, etcdserverpb.TxnRequest, bytes)
+      const waiting = runToCompletion(serveTxn(call, sent.request, sent))
+      if (waiting !== undefined) failOnRejection(call, waiting)
+    }),
+    handleComplex: async (call, request) => await scheduler.run(serveTxn(call, request), onBehalfOf(call)),
+  }
 
   const compact = unary((call, bytes) => {
     const sent = proposer.decode(ProposalField.compaction, etcdserverpb.CompactionRequest, bytes)

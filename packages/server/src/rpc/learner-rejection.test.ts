@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code, MetadataList, type Status } from '@etcd-ts/grpc'
 import { SimClock } from '@etcd-ts/testkit'
+import { Scheduler, systemClock } from '@etcd-ts/platform'
 import { failingBarrier } from '../log/testing/failing-barrier.ts'
 import { dispatch } from './dispatch.ts'
 import { LocalCall } from './local-call.ts'
@@ -25,6 +26,7 @@ function callLearner(path: string, version: string | undefined): Promise<Status>
       cluster: { version: '3.5.0', isLearner: () => true },
       loop,
       streams: new OpenStreams(clock, 1000, loop),
+      scheduler: new Scheduler(systemClock),
       tasks: { isStopped: false },
       progress: {
         isAside: false,

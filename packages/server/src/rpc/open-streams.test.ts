@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { MetadataList, type Status, type StreamMethod } from '@etcd-ts/grpc'
 import { SimClock } from '@etcd-ts/testkit'
+import { Scheduler, systemClock } from '@etcd-ts/platform'
 import { LocalCall } from './local-call.ts'
 import { type DispatchParts, dispatch } from './dispatch.ts'
 import { OpenStreams } from './open-streams.ts'
@@ -20,6 +21,7 @@ class Fixture {
     cluster: { version: '3.5.0', isLearner: () => false },
     loop: this.loop,
     streams: this.streams,
+    scheduler: new Scheduler(systemClock),
     tasks: { isStopped: false },
     progress: { isAside: false, hasRoomElsewhere: false, lacksSpace: false, rejection: () => assert.fail() },
     authStore: { isEnabled: false, checkRoot() {} },

@@ -9,7 +9,7 @@ import type { Requesters } from '../auth/requesters.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { CALLER_GONE, onBehalfOf, statusOf } from './respond.ts'
-import type { ResponseWriter } from './response-writer.ts'
+import type { ResponseWriter, Unwritten } from './response-writer.ts'
 import { SharedWork } from './shared-work.ts'
 
 export const NOT_READING: Status = {
@@ -54,7 +54,7 @@ interface LargeResponse<Result> {
   readonly isWrite?: boolean
   /** Called once memory has been reserved. */
   read(): Promise<Result>
-  write(result: Result): void
+  write(result: Result): Unwritten
 }
 
 /**
@@ -171,8 +171,7 @@ export class RangeResponder {
       try {
         const result = await response.read()
         if (call.ended) return false
-        response.write(result)
-        await this.#writer.respondTo(call)
+        await this.send(call, response.write(result))
         return true
       } finally {
         responseBudget.release(call.reader, bytes)
@@ -181,6 +180,12 @@ export class RangeResponder {
       if (error === CALLER_GONE) return false
       throw error
     }
+  }
+
+  /** Ends a call with the response that was just passed to the writer. */
+  send(call: UnaryCall, unwritten: Unwritten): Promise<void> {
+    if (unwritten === undefined) return this.#writer.respondTo(call)
+    return this.#parts.scheduler.run(unwritten, onBehalfOf(call)).then((chunks) => call.respondChunks(chunks))
   }
 
   *#estimate(ranges: readonly etcdserverpb.RangeRequest[]): Task<number> {

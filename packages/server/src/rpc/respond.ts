@@ -9,6 +9,7 @@ import {
   type Method,
   type Status,
   type UnaryCall,
+  type UnaryMethod,
 } from '@etcd-ts/grpc'
 import type { RunOptions, Scheduler, Task } from '@etcd-ts/platform'
 import { statusOfCorruption } from '../corruption/corruption-reports.ts'
@@ -39,7 +40,7 @@ export function failOnRejection(call: Pick<UnaryCall, 'fail'>, work: Promise<unk
   work.catch((error: unknown) => call.fail(statusOf(error)))
 }
 
-export function unary(handle: (call: UnaryCall, request: Uint8Array) => void): Method {
+export function unary(handle: (call: UnaryCall, request: Uint8Array) => void): UnaryMethod {
   return {
     kind: 'unary',
     handle(call, request) {

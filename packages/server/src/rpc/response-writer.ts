@@ -8,8 +8,8 @@
  *     DeleteRangeResponse  1 header, 2 deleted, 3 prev_kvs*
  *     TxnResponse          1 header, 2 succeeded, 3 responses*: 1 range, 2 put, 3 delete_range, 4 txn
  */
-import { sizeOfPayload, sizeOfVarint, writeVarint } from '@etcd-ts/api'
-import type { UnaryCall } from '@etcd-ts/grpc'
+import { statusTable, writeVarint } from '@etcd-ts/api'
+import { Code, GrpcError, type UnaryCall } from '@etcd-ts/grpc'
 import {
   type DeleteRangeResult,
   type OperationResult,
@@ -21,8 +21,17 @@ import {
   type RangeResult,
   type TxnResult,
 } from '@etcd-ts/mvcc'
-import { type Borrowed, endLoan } from '@etcd-ts/platform'
+import { type Borrowed, type Task, endLoan } from '@etcd-ts/platform'
 import { HeaderWriter } from './header.ts'
+import {
+  TxnLayout,
+  deleteBodySize,
+  fieldSize,
+  innerRevision,
+  packedBytes,
+  numberFieldSize,
+  rangeBodySize,
+} from './response-sizes.ts'
 
 const TAG_1_BYTES = 0x0a
 const TAG_2_BYTES = 0x12
@@ -38,20 +47,19 @@ const SCRATCH_BYTES = 64 * 1024
 /** A buffer that a large response has grown beyond this is released afterwards. */
 const SCRATCH_KEPT_BYTES = 4 * 1024 * 1024
 
-function fieldSize(length: number): number {
-  return 1 + sizeOfPayload(length)
-}
+/** A txn's response is encoded in steps if it has more operations, levels or bytes to copy. */
+const INLINE_MAX = { operations: 8192, depth: 256, bytes: 16 * 1024 * 1024 }
+/** This also bounds the depth of a chunk, which the JSON gateway converts recursively. */
+const OPERATIONS_PER_CHUNK = 256
+/** The tags and lengths around an operation's response, and the fields of a txn before its first operation. */
+const OPERATION_HEAD_BYTES_MAX = 32
+/** The largest message that etcd sends. */
+const SENT_BYTES_MAX = 2 ** 31 - 1
 
-function numberFieldSize(value: number): number {
-  return value === 0 ? 0 : 1 + sizeOfVarint(value)
-}
+/** The task that encodes a large response as chunks, or nothing if the writer holds the response. */
+export type Unwritten = Task<readonly Uint8Array[]> | void
 
-function pairsSize(pairs: Pairs): number {
-  if (pairs instanceof PackedPairs) return pairs.bytes
-  let size = 0
-  for (let i = 0; i < pairs.length; i++) size += fieldSize((pairs[i] as Uint8Array).length)
-  return size
-}
+const operationTags = { range: 0x0a, put: 0x12, deleteRange: 0x1a, txn: 0x22 } as const
 
 /**
  * Encodes responses into a reused buffer: `bytes[0, length)` is valid until the next call. Packed pairs are not
@@ -59,6 +67,8 @@ function pairsSize(pairs: Pairs): number {
  */
 export class ResponseWriter implements PairSink {
   readonly #header: HeaderWriter
+  /** Work in steps needs a buffer of its own. */
+  readonly #another: () => ResponseWriter
   bytes: Borrowed = Buffer.allocUnsafe(SCRATCH_BYTES)
   length = 0
   #at = 0
@@ -67,6 +77,7 @@ export class ResponseWriter implements PairSink {
 
   constructor(clusterId: bigint, memberId: bigint) {
     this.#header = new HeaderWriter(clusterId, memberId)
+    this.#another = () => new ResponseWriter(clusterId, memberId)
   }
 
   header(revision: number, term: number): void {
@@ -84,7 +95,7 @@ export class ResponseWriter implements PairSink {
   }
 
   range(result: RangeResult<Pairs>, term: number): void {
-    this.#beginResult(result, rangeBodySize(result), term)
+    this.#beginResult(result, rangeBodySize(result), packedBytes(result), term)
     this.#writeRangeBody(result)
     this.length = this.#at
   }
@@ -107,15 +118,45 @@ export class ResponseWriter implements PairSink {
   }
 
   deleteRange(result: DeleteRangeResult, term: number): void {
-    this.#beginResult(result, deleteBodySize(result), term)
+    this.#beginResult(result, deleteBodySize(result), packedBytes(result), term)
     this.#writeDeleteBody(result)
     this.length = this.#at
   }
 
-  txn(result: TxnResult, term: number): void {
-    this.#beginResult(result, txnBodySize(result), term)
-    this.#writeTxnBody(result)
+  txn(result: TxnResult, term: number): Unwritten {
+    const layout = new TxnLayout(result)
+    const isMeasured = layout.measure(INLINE_MAX.operations)
+    const { operations, sizes, depth, bodySize, packed } = layout
+    if (!isMeasured || depth > INLINE_MAX.depth || bodySize - packed > INLINE_MAX.bytes)
+      return this.#another().#txnInSteps(result, layout, term)
+    this.#beginResult(result, bodySize, packed, term)
+    this.#writeSucceeded(result)
+    for (let i = 0; i < operations.length; i++) this.#writeOperation(operations[i]!, sizes[i]!)
     this.length = this.#at
+  }
+
+  *#txnInSteps(result: TxnResult, layout: TxnLayout, term: number): Task<readonly Uint8Array[]> {
+    while (!layout.measure(OPERATIONS_PER_CHUNK)) yield
+    const { operations, sizes, bodySize, packed } = layout
+    if (bodySize - packed > SENT_BYTES_MAX)
+      throw new GrpcError(
+        Code.ResourceExhausted,
+        `${statusTable.responseTooLarge.text} (${bodySize} vs. ${SENT_BYTES_MAX})`,
+      )
+    this.header(result.revision, term)
+    this.#cut()
+    this.#writeSucceeded(result)
+    for (const [i, operation] of operations.entries()) {
+      const size =
+        OPERATION_HEAD_BYTES_MAX + (operation.kind === 'txn' ? 0 : sizes[i]! - packedBytes(operation))
+      if ((i + 1) % OPERATIONS_PER_CHUNK === 0 || this.#at + size > SCRATCH_BYTES) {
+        this.#cut()
+        yield
+      }
+      if (size > this.bytes.length) this.bytes = Buffer.allocUnsafe(size)
+      this.#writeOperation(operation, sizes[i]!)
+    }
+    return this.takeChunks()
   }
 
   /** Sends the response and ends the call. @returns the promise of `UnaryCall.respondChunks` */
@@ -140,8 +181,7 @@ export class ResponseWriter implements PairSink {
   }
 
   /** Writes the header. In a chunked response, it is always a chunk of its own. */
-  #beginResult(result: OperationResult, bodySize: number, term: number): void {
-    const packed = packedBytes(result)
+  #beginResult(result: OperationResult, bodySize: number, packed: number, term: number): void {
     this.#begin(this.#header.size(result.revision, term) + bodySize - packed)
     this.#writeHeader(result.revision, term)
     if (packed > 0) this.#cut()
@@ -200,21 +240,21 @@ export class ResponseWriter implements PairSink {
     this.#writePairs(TAG_3_BYTES, result.prevKvs)
   }
 
-  #writeTxnBody(result: TxnResult): void {
-    this.#writeNumber(TAG_2_VARINT, result.succeeded ? 1 : 0)
-    for (const operation of result.responses) {
-      const content = operationContentSize(operation)
-      const tag = operationTags[operation.kind]
-      this.bytes[this.#at++] = TAG_3_BYTES
-      this.#writeVarint(fieldSize(content))
-      this.bytes[this.#at++] = tag
-      this.#writeVarint(content)
-      this.#writeInnerHeader(operation)
-      if (operation.kind === 'range') this.#writeRangeBody(operation)
-      else if (operation.kind === 'deleteRange') this.#writeDeleteBody(operation)
-      else if (operation.kind === 'txn') this.#writeTxnBody(operation)
-      else if (operation.prevKv !== undefined) this.#writeBytes(TAG_2_BYTES, operation.prevKv)
-    }
+  #writeSucceeded({ succeeded }: TxnResult): void {
+    this.#writeNumber(TAG_2_VARINT, succeeded ? 1 : 0)
+  }
+
+  /** Of a nested txn, it writes only the fields before its operations. */
+  #writeOperation(operation: OperationResult, contentSize: number): void {
+    this.bytes[this.#at++] = TAG_3_BYTES
+    this.#writeVarint(fieldSize(contentSize))
+    this.bytes[this.#at++] = operationTags[operation.kind]
+    this.#writeVarint(contentSize)
+    this.#writeInnerHeader(operation)
+    if (operation.kind === 'range') this.#writeRangeBody(operation)
+    else if (operation.kind === 'deleteRange') this.#writeDeleteBody(operation)
+    else if (operation.kind === 'txn') this.#writeSucceeded(operation)
+    else if (operation.prevKv !== undefined) this.#writeBytes(TAG_2_BYTES, operation.prevKv)
   }
 
   /** The header of an operation in a txn has only the revision, and that of a nested txn is empty. */
@@ -224,59 +264,4 @@ export class ResponseWriter implements PairSink {
     this.bytes[this.#at++] = numberFieldSize(revision)
     this.#writeNumber(TAG_3_VARINT, revision)
   }
-}
-
-function innerRevision(operation: OperationResult): number {
-  return operation.kind === 'txn' ? 0 : operation.revision
-}
-
-function packedBytes(result: OperationResult): number {
-  switch (result.kind) {
-    case 'range':
-      return result.kvs instanceof PackedPairs ? result.kvs.bytes : 0
-    case 'put':
-      return 0
-    case 'deleteRange':
-      return result.prevKvs instanceof PackedPairs ? result.prevKvs.bytes : 0
-    case 'txn': {
-      let bytes = 0
-      for (const response of result.responses) bytes += packedBytes(response)
-      return bytes
-    }
-  }
-}
-
-const operationTags = { range: 0x0a, put: 0x12, deleteRange: 0x1a, txn: 0x22 } as const
-
-function rangeBodySize(result: RangeResult<Pairs>): number {
-  return pairsSize(result.kvs) + (result.more ? 2 : 0) + numberFieldSize(result.count)
-}
-
-function deleteBodySize(result: DeleteRangeResult): number {
-  return numberFieldSize(result.deleted) + pairsSize(result.prevKvs)
-}
-
-/** Returns the size of a response whose header has only the revision, which is the size that etcd logs. */
-export function responseSize(result: OperationResult): number {
-  return operationContentSize(result) + (result.kind === 'txn' ? numberFieldSize(result.revision) : 0)
-}
-
-function operationContentSize(operation: OperationResult): number {
-  const header = fieldSize(numberFieldSize(innerRevision(operation)))
-  switch (operation.kind) {
-    case 'range':
-      return header + rangeBodySize(operation)
-    case 'put':
-      return header + (operation.prevKv === undefined ? 0 : fieldSize(operation.prevKv.length))
-    case 'deleteRange':
-      return header + deleteBodySize(operation)
-    case 'txn':
-      return header + txnBodySize(operation)
-  }
-}
-
-function txnBodySize(result: TxnResult): number {
-  let size = result.succeeded ? 2 : 0
-  for (const operation of result.responses) size += fieldSize(fieldSize(operationContentSize(operation)))
-  return size
 }

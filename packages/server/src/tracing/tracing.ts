@@ -31,8 +31,8 @@ export interface TracingPorts {
 }
 
 export interface TracedCall {
-  /** Runs the handler of a unary call. What it proposes or reads before it returns is traced too. @throws DecodeError */
-  run(method: ServiceMethod, request: Uint8Array, handle: () => void): void
+  /** Runs the handler of a unary call. What it proposes or reads before it returns is traced too. @param request decoded */
+  run(method: ServiceMethod, request: unknown, handle: () => void): void
   readonly end: (code: number) => void
 }
 
@@ -102,7 +102,7 @@ export class Tracing {
     let operation: TimedSpan | undefined
     return {
       run: (method, request, handle) => {
-        const described = operations[method.path]?.(method.request.decode(request) as never)
+        const described = operations[method.path]?.(request as never)
         operation = described && server.child(...described)
         this.raft.parent = operation ?? server
         try {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { runToCompletion } from '@etcd-ts/platform'
 import { FormError, isForm, parseForm } from './form.ts'
 
 for (const { name, query = '', body, form } of [
@@ -11,7 +12,7 @@ for (const { name, query = '', body, form } of [
   { name: 'bytes are UTF-8', body: 'a=\xc3\xa4%e4%bd%a0', form: { a: 'ä你' } },
   { name: 'bytes that are no UTF-8', body: 'a=%ff%c3%28', form: { a: '\udcff\udcc3(' } },
 ] as readonly { name: string; query?: string; body?: string; form: Record<string, string> }[]) {
-  void test(`form: ${name}`, () => assert.deepEqual(Object.fromEntries(parseForm(query, body)), form))
+  void test(`form: ${name}`, () => assert.deepEqual(Object.fromEntries(runToCompletion(parseForm(query, body))), form))
 }
 
 for (const { query = '', body, message } of [
@@ -25,7 +26,7 @@ for (const { query = '', body, message } of [
   { body: 'value=a;b', message: 'invalid semicolon separator in query' },
 ] as readonly { query?: string; body?: string; message: string }[]) {
   void test(`form: ${query} ${body ?? ''} is refused`, () =>
-    assert.throws(() => parseForm(query, body), new FormError(message)))
+    assert.throws(() => runToCompletion(parseForm(query, body)), new FormError(message)))
 }
 
 for (const { type, result } of [
@@ -49,3 +50,12 @@ for (const { type, result } of [
     else assert.equal(isForm(type), result)
   })
 }
+
+void test('a long value is decoded in steps, which split no character', () => {
+  for (const offset of ['', 'a', 'aa', 'aaa']) {
+    const value = offset + '😀'.repeat(10_000)
+    const task = parseForm('', `value=${encodeURIComponent(value)}`)
+    assert.deepEqual([task.next().done, task.next().done], [false, false])
+    assert.equal(runToCompletion(task).get('value'), value)
+  }
+})

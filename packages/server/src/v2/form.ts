@@ -1,4 +1,5 @@
 import { quote } from '@etcd-ts/api'
+import type { Task } from '@etcd-ts/platform'
 import { unescape } from '../http/target.ts'
 
 /** The parameters of a request. If a name is repeated, the first value wins. */
@@ -22,16 +23,16 @@ const PARAMETER =
   /^\s*;\s*([!#$%&'*+.^_`|~0-9A-Za-z-]+)\s*=\s*([!#$%&'*+.^_`|~0-9A-Za-z-]+|"(?:[^"\\\r\n]|\\.)*")/
 
 /** Parameters in `body` take precedence over those in the percent-encoded `query`. @throws FormError */
-export function parseForm(query: string, body: string | undefined): Form {
+export function* parseForm(query: string, body: string | undefined): Task<Form> {
   const form = new Map<string, string>()
-  const problems = [body === undefined ? undefined : addPairs(form, body), addPairs(form, query)]
+  const problems = [body === undefined ? undefined : yield* addPairs(form, body), yield* addPairs(form, query)]
   const problem = problems.find((text) => text !== undefined)
   if (problem !== undefined) throw new FormError(problem)
   return form
 }
 
 /** @returns an error message if a pair is malformed */
-function addPairs(form: Map<string, string>, text: string): string | undefined {
+function* addPairs(form: Map<string, string>, text: string): Task<string | undefined> {
   if (text === '') return undefined
   const isPlain = !NOT_PLAIN.test(text)
   let problem: string | undefined
@@ -41,8 +42,11 @@ function addPairs(form: Map<string, string>, text: string): string | undefined {
     if (pair === '') continue
     if (pair.includes(';')) return 'invalid semicolon separator in query'
     const sign = pair.indexOf('=')
-    const name = decode(sign < 0 ? pair : pair.slice(0, sign), isPlain)
-    const value = sign < 0 ? '' : decode(pair.slice(sign + 1), isPlain)
+    const rawName = sign < 0 ? pair : pair.slice(0, sign)
+    const rawValue = sign < 0 ? '' : pair.slice(sign + 1)
+    const name = isPlain ? rawName : yield* unescape(rawName, true)
+    const value = isPlain ? rawValue : yield* unescape(rawValue, true)
+    if (!isPlain) yield
     if (typeof name === 'string' && typeof value === 'string') {
       if (!form.has(name)) form.set(name, value)
       continue
@@ -51,10 +55,6 @@ function addPairs(form: Map<string, string>, text: string): string | undefined {
     problem ??= `invalid URL escape ${quote(badEscape)}`
   }
   return problem
-}
-
-function decode(text: string, isPlain: boolean): ReturnType<typeof unescape> {
-  return isPlain ? text : unescape(text, true)
 }
 
 /** @param contentType empty if the header is missing @throws FormError if it is malformed */

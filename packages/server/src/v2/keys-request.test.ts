@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { runToCompletion } from '@etcd-ts/platform'
 import { V2Error } from '@etcd-ts/v2store'
 import { parseForm } from './form.ts'
 import { type KeysRequest, parseKeysRequest } from './keys-request.ts'
 
 function parse(query: string, method = 'PUT', key = '/a'): KeysRequest {
-  return parseKeysRequest(method, key, parseForm(query, undefined))
+  return parseKeysRequest(method, key, runToCompletion(parseForm(query, undefined)))
 }
 
 for (const { key, path } of [

@@ -1,8 +1,10 @@
 import { ApiError, type etcdserverpb, hexId } from '@etcd-ts/api'
+import type { Scheduler } from '@etcd-ts/platform'
 import { V2Code, type V2Event, eventText } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { rejectsMethod } from '../http/responses.ts'
 import { collectBody } from '../http/whole-body.ts'
+import { onBehalfOf } from '../rpc/respond.ts'
 import { endWith, sendKeyError, setStoreHeaders, whenResolved } from './responses.ts'
 import { failing } from './failures.ts'
 import { FORM_BYTES_MAX, type Form, FormError, isForm, parseForm } from './form.ts'
@@ -51,7 +53,7 @@ export class Keys {
         fail,
       )
     }
-    readForm(request, query, onForm, fail)
+    readForm(request, response, query, this.#parts.scheduler, onForm, fail)
   }
 
   #execute(request: HttpRequest, response: HttpResponse, parsed: KeysRequest): void {
@@ -127,27 +129,36 @@ function isWrite({ method }: HttpRequest): boolean {
 /** Passes the request parameters to `onForm`. Errors, including those that `onForm` throws, go to `onFailed`. */
 function readForm(
   request: HttpRequest,
+  response: HttpResponse,
   query: string,
+  scheduler: Scheduler,
   onForm: (form: Form) => void,
   onFailed: (error: unknown) => void,
 ): void {
+  const fail = (error: unknown): void => onFailed(error instanceof FormError ? requestError(V2Code.invalidForm, error.message) : error)
+  const parse = (body?: string): void => {
+    const task = parseForm(query, body)
+    const done = scheduler.runInline(task)
+    if (done === undefined) scheduler.run(task, onBehalfOf({ get ended() { return response.destroyed } })).then(onForm).catch(fail)
+    else onForm(done.value)
+  }
   const attempt = (run: () => void): void => {
     try {
       run()
     } catch (error) {
-      onFailed(error instanceof FormError ? requestError(V2Code.invalidForm, error.message) : error)
+      fail(error)
     }
   }
   attempt(() => {
     const hasBody = request.method === 'PUT' || request.method === 'POST'
     if (!hasBody || !isForm(request.headers['content-type'] ?? '')) {
-      onForm(parseForm(query, undefined))
+      parse()
       return
     }
     collectBody(request, FORM_BYTES_MAX, (body) => {
       attempt(() => {
         if (body === undefined) throw new FormError('http: POST too large')
-        onForm(parseForm(query, body.toString('latin1'))) // preserves the raw bytes
+        parse(body.toString('latin1')) // preserves the raw bytes
       })
     })
   })

@@ -16,7 +16,7 @@ import { RequestIds } from '../../raft/request-id.ts'
 import { Alarms } from '../alarms.ts'
 import { Applier } from '../applier.ts'
 import { SlowApplies } from '../slow-applies.ts'
-import { responseSize } from '../../rpc/response-writer.ts'
+import { responseSize } from '../../rpc/response-sizes.ts'
 import { failingBarrier } from '../../log/testing/failing-barrier.ts'
 
 const rethrow = (error: unknown): never => {
