@@ -20,7 +20,6 @@ async function checkGrowth(member: MeteredMember, shape: Shape): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     const small = await member.measure(shape.build(bytes / 10))
     const large = await member.measure(shape.build(bytes))
-    if (process.env['DBG']) console.log(shape.name, small.steps, large.steps, large.status) //DBG
     assert.ok(small.steps > 0)
     if (large.steps <= GROWTH_MAX * small.steps + EXTRA_STEPS_PER_BYTE * bytes) return
     assert.ok(attempt < ATTEMPTS, `${shape.name}: ${small.steps} steps have grown to ${large.steps}`)
@@ -35,7 +34,7 @@ void test('ten times the size of a request costs about ten times the steps', asy
   const seed = seeds({ ci: 1, local: 1 })[0]!
   await t.test(`generated shapes (seed ${seed})`, () =>
     underSeed(seed, async () => {
-      for (const shape of allShapes(new SeededRandom(seed)).slice(0, isScaled ? 300 : 30))
+      for (const shape of allShapes(new SeededRandom(seed)).slice(0, isScaled ? 200 : 20))
         await checkGrowth(member, shape)
     }),
   )

@@ -4,8 +4,9 @@ import { request as httpRequest } from 'node:http'
 import { connect as connectHttp2 } from 'node:http2'
 import { connect } from 'node:net'
 import { json } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
 import { etcdserverpb } from '@etcd-ts/api'
-import { GrpcClient, type Scope, ServerProcess, freeAfter, reservePort } from '@etcd-ts/testkit'
+import { GrpcClient, type Scope, ServerProcess, freeAfter, ourServer, reservePort } from '@etcd-ts/testkit'
 import { QUICK_PASSWORDS } from '../auth/users.ts'
 import { grpcMessage } from '../common/http2-frames.ts'
 import { scriptOf } from '../hostile/protocols.ts'
@@ -35,7 +36,9 @@ export class MeteredMember {
     flags: readonly string[] = [],
   ): Promise<MeteredMember> {
     const port = await reservePort(scope)
+    const command = [process.execPath, fileURLToPath(new URL('unbundled-server.js', import.meta.url))]
     const server = await ServerProcess.start(scope, {
+      program: unit === 'steps' ? { ...ourServer(), command } : ourServer(),
       flags: [QUICK_PASSWORDS, '--enable-v2', '--unsafe-no-fsync', ...flags],
       env: {
         NODE_OPTIONS: `--import=${new URL('meter.js', import.meta.url).href}`,

@@ -76,7 +76,9 @@ interface SplitUrl {
 
 /** Scheme, host and path by the rules of Go's `url.Parse`, without user, query and fragment. */
 function splitUrl(text: string): SplitUrl {
-  const refuse = (reason: string): ConfigError => new ConfigError(`parse ${quote(text)}: ${reason}`)
+  // A request can hold a URL of megabytes, which is slow to quote.
+  const refuse = (reason: string): ConfigError =>
+    new ConfigError(`parse ${quote(text.slice(0, 4096))}: ${reason}`)
   // oxlint-disable-next-line no-control-regex -- control characters are what this refuses
   if (/[\x00-\x1f\x7f]/.test(text)) throw refuse('net/url: invalid control character in URL')
   const bare = text.split('#', 1)[0] ?? ''

@@ -12,7 +12,8 @@ for (const { name, query = '', body, form } of [
   { name: 'bytes are UTF-8', body: 'a=\xc3\xa4%e4%bd%a0', form: { a: 'ä你' } },
   { name: 'bytes that are no UTF-8', body: 'a=%ff%c3%28', form: { a: '\udcff\udcc3(' } },
 ] as readonly { name: string; query?: string; body?: string; form: Record<string, string> }[]) {
-  void test(`form: ${name}`, () => assert.deepEqual(Object.fromEntries(runToCompletion(parseForm(query, body))), form))
+  void test(`form: ${name}`, () =>
+    assert.deepEqual(Object.fromEntries(runToCompletion(parseForm(query, body))), form))
 }
 
 for (const { query = '', body, message } of [

@@ -25,7 +25,10 @@ const PARAMETER =
 /** Parameters in `body` take precedence over those in the percent-encoded `query`. @throws FormError */
 export function* parseForm(query: string, body: string | undefined): Task<Form> {
   const form = new Map<string, string>()
-  const problems = [body === undefined ? undefined : yield* addPairs(form, body), yield* addPairs(form, query)]
+  const problems = [
+    body === undefined ? undefined : yield* addPairs(form, body),
+    yield* addPairs(form, query),
+  ]
   const problem = problems.find((text) => text !== undefined)
   if (problem !== undefined) throw new FormError(problem)
   return form

@@ -135,11 +135,23 @@ function readForm(
   onForm: (form: Form) => void,
   onFailed: (error: unknown) => void,
 ): void {
-  const fail = (error: unknown): void => onFailed(error instanceof FormError ? requestError(V2Code.invalidForm, error.message) : error)
+  const fail = (error: unknown): void =>
+    onFailed(error instanceof FormError ? requestError(V2Code.invalidForm, error.message) : error)
   const parse = (body?: string): void => {
     const task = parseForm(query, body)
     const done = scheduler.runInline(task)
-    if (done === undefined) scheduler.run(task, onBehalfOf({ get ended() { return response.destroyed } })).then(onForm).catch(fail)
+    if (done === undefined)
+      scheduler
+        .run(
+          task,
+          onBehalfOf({
+            get ended() {
+              return response.destroyed
+            },
+          }),
+        )
+        .then(onForm)
+        .catch(fail)
     else onForm(done.value)
   }
   const attempt = (run: () => void): void => {
