@@ -23,7 +23,7 @@ const newFigures = () => ({ latencies: new Latencies(), requests: 0, failed: 0, 
 let figures = newFigures()
 
 async function call({ path, request, response }, message) {
-  return response.decode(await client.unary(path, request.encode(message), { timeoutMs: TIMEOUT_MS }))
+  return response.decode(await client.unary(path, request.encode(message), { deadlineMs: TIMEOUT_MS }))
 }
 
 /** Renews the lease on one stream, until the stream ends. @returns whether the lease has expired */

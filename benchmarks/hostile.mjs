@@ -68,7 +68,7 @@ async function repeat(signal, work) {
 async function compact(server) {
   const client = server.client()
   const call = async ({ path, request, response }, message) =>
-    response.decode(await client.unary(path, request.encode(message), { timeoutMs: COMPACTION_MS }))
+    response.decode(await client.unary(path, request.encode(message), { deadlineMs: COMPACTION_MS }))
   try {
     const { header } = await call(KVService.Range, { key: Buffer.from('none') })
     await call(KVService.Compact, { revision: BigInt(header.revision) })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import net from 'node:net'
 import test, { after, before } from 'node:test'
+import { MemoryBudget } from './budget/memory-budget.ts'
 import { ErrorCode, FrameType, Flag, PREFACE, Setting } from './http2/frames.ts'
 import {
   block,
@@ -13,7 +14,7 @@ import {
   settings,
   uint32,
 } from './testing/raw-peer.ts'
-import { startServer, streaming, type TestServer } from './testing/test-server.ts'
+import { startServer, unary, streaming, type TestServer } from './testing/test-server.ts'
 
 let server: TestServer
 const quick = { goAwayLingerMs: 50, sweepIntervalMs: 20 }
@@ -267,13 +268,15 @@ void test('HEADERS on a stream that has ended end the connection with STREAM_CLO
 
 void test('DATA beyond the connection window ends the connection', async () => {
   const small = await startServer({
-    limits: { ...quick, connectionWindowBytes: 65_535, connectionHighWaterBytes: 0 },
+    services: unary(() => undefined),
+    classOf: () => 'write',
+    budget: new MemoryBudget(1024 * 1024),
+    limits: { ...quick, connectionWindowBytes: 65_535 },
   })
-  const peer = await RawPeer.connect(small.port, [Setting.InitialWindowSize, 0])
-  // The first response is blocked, so the second request is held back, and the connection window with it.
-  for (const id of [1, 3]) peer.send(headers(id, ECHO), data(id, hello, true))
-  peer.send(headers(5, HANG))
-  for (let i = 0; i < 4; i++) peer.send(data(5, Buffer.alloc(16_384)))
+  const peer = await RawPeer.connect(small.port)
+  // The first writes never end, so the next ones wait, and the connection window with them.
+  for (let id = 1; id < 40; id += 2)
+    peer.send(headers(id, '/test.Test/Do'), data(id, message(Buffer.alloc(16_000)), true))
   assert.equal((await peer.failure()).code, ErrorCode.FlowControlError)
   await small.stop()
 })

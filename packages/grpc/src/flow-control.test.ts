@@ -243,30 +243,15 @@ void test('large uploads beyond the budget are queued, and all arrive', async ()
   await server.stop()
 })
 
-void test('a client that reads no responses has its requests held, and loses nothing', async () => {
-  let handled = 0
+void test('a request is served while a large response waits on its connection', async () => {
   const server = await startServer({
-    services: unary((call) => {
-      handled++
-      call.respond(Buffer.alloc(50_000))
-    }),
-    limits: { connectionHighWaterBytes: 100_000 },
+    services: unary((call, { length }) => call.respond(Buffer.alloc(length * 20 * MEBIBYTE))),
   })
-  const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
-  for (let id = 1; id < 41; id += 2) peer.send(headers(id, DO), data(id, message('x'), true))
+  const peer = await RawPeer.connect(server.port)
+  peer.send(windowUpdate(0, MEBIBYTE))
+  peer.send(headers(1, DO), data(1, message('x'), true), headers(3, DO), data(3, message(''), true))
   await peer.sync()
-  assert.equal(handled, 2)
-  peer.send(
-    frame(
-      FrameType.Settings,
-      0,
-      0,
-      Buffer.concat([Buffer.of(0, Setting.InitialWindowSize), uint32(MEBIBYTE)]),
-    ),
-  )
-  peer.send(windowUpdate(0, 2 * MEBIBYTE))
-  await until(() => handled === 20)
-  for (let id = 1; id < 41; id += 2) await until(() => received(peer, id) === 50_005)
+  assert.deepEqual([received(peer, 1), received(peer, 3)], [65_535, 5])
   peer.destroy()
   await server.stop()
 })
@@ -278,11 +263,12 @@ void test('a service that will not stop writing loses its stream', async () => {
       call.onCancel = (reason) => reasons.push(reason)
       for (let i = 0; i < 10; i++) call.write(Buffer.alloc(100_000))
     }),
-    limits: { streamBufferBytesMax: 500_000 },
+    budget: new MemoryBudget(500_000),
   })
   const peer = await RawPeer.connect(server.port)
   peer.send(headers(1, DO))
-  assert.equal(await peer.reset(1), ErrorCode.InternalError)
+  await peer.headers(1)
+  assert.equal((await peer.headers(1)).get('grpc-status'), String(Code.Unavailable))
   assert.deepEqual(reasons, ['disconnected'])
   peer.destroy()
   await server.stop()
@@ -296,7 +282,7 @@ void test('chunked messages may be buffered in any amount, and arrive whole', as
       for (let i = 0; i < 10; i++) accepted.push(writeChunked(call, pieces))
       call.end()
     }),
-    limits: { streamBufferBytesMax: 500_000 },
+    budget: new MemoryBudget(500_000),
   })
   const client = server.client()
   const messages: Buffer[] = []
@@ -340,9 +326,9 @@ void test('a response that its client does not read is dropped, with a status th
   const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
   peer.send(headers(1, DO), data(1, message(''), true))
   await peer.headers(1)
-  assert.equal(budget.responses.usedBytes, 100_005)
+  assert.equal(Math.round(budget.responses.unsent.totalBytes / 1000), 100)
   assert.equal((await peer.headers(1)).get('grpc-status'), String(Code.ResourceExhausted))
-  assert.equal(budget.responses.usedBytes, 0)
+  assert.equal(budget.responses.unsent.totalBytes, 0)
   peer.destroy()
   await server.stop()
 })
@@ -365,9 +351,9 @@ void test('the bytes that wait for a connection are forgotten with it', async ()
   peer.send(headers(1, DO), data(1, message(''), true))
   await peer.headers(1)
   await peer.sync()
-  assert.equal(budget.responses.usedBytes, 100_005 - 65_535)
+  assert.equal(budget.responses.unsent.totalBytes, 100_005 - 65_535)
   peer.destroy()
-  await until(() => budget.responses.usedBytes === 0)
+  await until(() => budget.responses.unsent.totalBytes === 0)
   await server.stop()
 })
 

@@ -2,13 +2,11 @@ import type { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform/clock'
 import type { ReadQuota } from './read-quota.ts'
 import type { ReadTurns } from './read-turns.ts'
-import type { ResponseBudget } from './response-budget.ts'
+import { type ResponseBudget, type ResponseReader, SMALL_RESPONSE_BYTES } from './response-budget.ts'
 import { type Contention, WriteWindow } from './write-window.ts'
 
-/** A response up to this size is always sent. The calls that are open bound their number. */
-const SMALL_RESPONSE_BYTES = 4096
-/** Until the budget can evict, its total may rise to this multiple of the limit. */
-const OVERDRAFT = 9 / 8
+/** A reservation is an estimate, and covers a response of up to this many times its size. */
+const ESTIMATE_ERROR_MAX = 2
 
 /** The `MemoryBudget`, as its accounts see it. */
 interface SharedBudget {
@@ -18,7 +16,7 @@ interface SharedBudget {
   readonly contention: Contention
   readonly reads: ReadQuota
   readonly turns: ReadTurns
-  readonly usedBytes: number
+  readonly heldBytes: number
   /** Counts and logs that a connection is made to give up memory. */
   reportEviction(account: Account): void
   /** Adds to the total. @returns a number that grows with every call */
@@ -36,7 +34,20 @@ export interface RequestMemory {
   spare(): void
 }
 
-/** The memory that one client connection holds. Closing the account releases all of it, whatever was forgotten. */
+/** A connection whose calls can end without it. */
+export interface Multiplexer {
+  /** What the account is charged for the socket's backlog, as long as the client reads. It is no reason to evict. */
+  readonly drainingBytes: number
+  /** What the calls hold that `evictCalls` would choose from. */
+  bytesOfCalls(callBytesMin: number): number
+  /** Ends the largest calls until they have released `bytes`, but none that holds less than `callBytesMin`. */
+  evictCalls(bytes: number, callBytesMin: number): void
+}
+
+/**
+ * The memory that one client connection holds, apart from its responses in the `ResponseBudget`. Closing the account
+ * releases all of it, whatever was forgotten.
+ */
 export class Account {
   readonly budget: SharedBudget
   readonly writes: WriteWindow
@@ -47,13 +58,8 @@ export class Account {
   lastCharge = 0
   /** Whether the connection has carried a lease renewal. */
   renewsLeases = false
-  /** Ends the largest calls until they have released `bytes`. Unset if a call cannot end without its connection. */
-  evictCalls: ((bytes: number) => void) | undefined = undefined
+  multiplexer: Multiplexer | undefined = undefined
 
-  #responseBytes = 0
-  /** The part of `#responseBytes` that the `ResponseBudget` has reserved. */
-  #reservedBytes = 0
-  #backlogBytes = 0
   #isClosed = false
 
   constructor(budget: SharedBudget, socket: Socket) {
@@ -70,46 +76,22 @@ export class Account {
   }
 
   /**
-   * Whether a response is so large that it must be charged with `chargeResponses`. While an earlier one counts only in
-   * part, the next counts in full. A connection could otherwise hold any number of them.
+   * The transport calls this before it buffers a response, which takes the place of the reader's reservation.
+   *
+   * @returns whether the call must be evicted instead. This is the last resort for responses that could not wait
    */
-  isOversized(bytes: number): boolean {
-    const { limitBytes } = this.budget
-    return bytes > limitBytes / 4 && this.#responseBytes - this.#reservedBytes <= limitBytes / 2
-  }
-
-  /**
-   * Whether a call must be evicted instead of getting this response. The budget evicts only between callbacks, and a
-   * single one can make the responses to thousands of calls.
-   */
-  rejectsResponse(bytes: number): boolean {
-    const { budget } = this
-    if (bytes <= SMALL_RESPONSE_BYTES || budget.usedBytes <= budget.limitBytes * OVERDRAFT) return false
-    budget.reportEviction(this)
+  rejectsResponse(bytes: number, reader?: ResponseReader): boolean {
+    if (bytes <= SMALL_RESPONSE_BYTES) return false
+    const { responses } = this.budget
+    const reservedBytes = reader === undefined ? 0 : responses.release(reader)
+    if (bytes <= reservedBytes * ESTIMATE_ERROR_MAX || !responses.isOverrunBy(bytes)) return false
+    this.budget.reportEviction(this)
     return true
   }
 
-  /**
-   * Like `charge`, for single responses. They count up to half of the budget, because the `ResponseBudget` admits one
-   * response of any size, and evicting it would make a large range fail every time.
-   */
-  chargeResponses(bytes: number): void {
-    const countedMax = Math.floor(this.budget.limitBytes / 2)
-    const before = Math.min(this.#responseBytes, countedMax)
-    this.#responseBytes += bytes
-    this.charge(Math.min(this.#responseBytes, countedMax) - before)
-  }
-
-  chargeReservation(bytes: number): void {
-    this.#reservedBytes += bytes
-    this.chargeResponses(bytes)
-  }
-
-  /** Sets the memory of the output that the socket has not passed to the kernel yet. */
-  setBacklog(bytes: number): void {
-    if (bytes === this.#backlogBytes) return
-    this.chargeResponses(bytes - this.#backlogBytes)
-    this.#backlogBytes = bytes
+  /** Like `rejectsResponse`, for chunks that other calls may hold already. */
+  rejectsChunks(chunks: readonly Uint8Array[], reader: ResponseReader): boolean {
+    return this.rejectsResponse(this.budget.responses.unsent.costOf(chunks), reader)
   }
 
   disconnect(): void {

@@ -6,7 +6,7 @@ import type { Method, UnaryCall } from '../call/service.ts'
 import { Code } from '../call/status.ts'
 import { FrameType, Setting } from '../http2/frames.ts'
 import { type Limits, windowsWithin } from '../http2/limits.ts'
-import { RawPeer, data, headers, message } from '../testing/raw-peer.ts'
+import { RawPeer, data, frame, headers, message, uint32 } from '../testing/raw-peer.ts'
 import { type TestServer, startServer, testServices } from '../testing/test-server.ts'
 import { EVICTED, MemoryBudget } from './memory-budget.ts'
 
@@ -162,9 +162,55 @@ for (const mebibytes of [1, 3]) {
     for (const id of streamIds(100)) peer.send(headers(id, WRITE), data(id, message(''), true))
     await until(() => writes.length === 100)
     for (const { call } of writes) call.respond(Buffer.alloc(mebibytes * MEBIBYTE))
-    assert.ok(budget.responses.usedBytes < (10 + mebibytes) * MEBIBYTE)
+    assert.ok(budget.responses.unsent.totalBytes < (10 + mebibytes) * MEBIBYTE)
   })
 }
+
+void test('chunks that many calls send count once', async (t) => {
+  const { server, budget, writes } = await start(t, 8 * MEBIBYTE)
+  const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
+  for (const id of streamIds(100)) peer.send(headers(id, WRITE), data(id, message(''), true))
+  await until(() => writes.length === 100)
+  const shared = Buffer.alloc(3 * MEBIBYTE)
+  for (const { call } of writes) await call.respondChunks([shared.subarray(0, 5000), shared.subarray(5000)])
+  assert.deepEqual([Math.round(budget.responses.unsent.totalBytes / MEBIBYTE), budget.evictions], [3, 0])
+})
+
+void test('the small calls of a connection outlast its large ones', async (t) => {
+  const { server, budget, writes } = await start(t, 4 * MEBIBYTE)
+  for (let i = 0; i < 30; i++) {
+    const peer = await RawPeer.connect(server.port)
+    peer.send(headers(1, WRITE), data(1, message(''), true))
+    await sendParts(peer, [3], 200_000)
+  }
+  assert.ok(budget.evictions > 0)
+  assert.equal(writes.filter(({ call }) => !call.ended).length, 30)
+})
+
+void test('a response is not evicted for what other calls hold', async (t) => {
+  const { server, budget } = await start(t, 4 * MEBIBYTE)
+  const reader = await RawPeer.connect(server.port)
+  reader.send(headers(1, LARGE), data(1, message(Buffer.of(2)), true))
+  await reader.headers(1)
+  while (budget.evictions === 0) await sendParts(await RawPeer.connect(server.port), [1], 200_000)
+  reader.send(...[0, 1].map((id) => frame(FrameType.WindowUpdate, 0, id, uint32(2 * MEBIBYTE))))
+  assert.equal((await reader.headers(1)).get('grpc-status'), '0')
+})
+
+void test('while connections hold much, a full socket keeps one frame, and its response arrives', async (t) => {
+  const { server, budget } = await start(t, 64 * MEBIBYTE)
+  const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 64 * MEBIBYTE])
+  const socket = server.sockets[0]!
+  budget.accountOf(socket).charge(40 * MEBIBYTE)
+  peer.socket.pause()
+  peer.send(frame(FrameType.WindowUpdate, 0, 0, uint32(64 * MEBIBYTE)))
+  peer.send(headers(1, LARGE), data(1, message(Buffer.of(32)), true))
+  await until(() => socket.writableLength > 0)
+  assert.ok(budget.heldBytes < 40 * MEBIBYTE + 64 * 1024)
+  peer.socket.resume()
+  await peer.headers(1)
+  assert.equal((await peer.headers(1)).get('grpc-status'), '0')
+})
 
 void test('a single response may be larger than the budget', async (t) => {
   const { server } = await start(t, MEBIBYTE)

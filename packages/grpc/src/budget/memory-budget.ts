@@ -11,6 +11,8 @@ import { Contention } from './write-window.ts'
 const CONNECTION_BYTES = 16 * 1024
 /** Connections that hold less than this count as equal, and the one that has been idle for longest is closed first. */
 const SMALL_BYTES = 128 * 1024
+/** Calls that hold less than this are evicted only for their number. */
+const SMALL_CALL_BYTES = 16 * 1024
 /** Evictions continue down to this share of the limit, so that the accounts are not sorted for every request. */
 const RELIEVED_SHARE = 7 / 8
 /** The share of the limit that the lease renewals of one connection may hold. */
@@ -24,9 +26,9 @@ export const EVICTED = 'etcdserver: clients hold too much memory, and this conne
 /**
  * Bounds the memory that all clients together make a server hold, over all connections and protocols.
  *
- * Each connection charges its `Account` with the capacity that it holds. Backpressure keeps well-behaved clients below
- * the limit: large responses wait for `responses`, and writes for their connection's `WriteWindow`. If the total passes
- * the limit nevertheless, the largest holders are evicted.
+ * Responses wait for room in `responses`, and never cause an eviction here. Each connection charges its `Account` with
+ * all else that it holds, and its writes wait for its `WriteWindow`. If the accounts pass the limit nevertheless, the
+ * largest holders are evicted.
  */
 export class MemoryBudget {
   readonly limitBytes: number
@@ -36,7 +38,8 @@ export class MemoryBudget {
   readonly reads: ReadQuota
   readonly turns: ReadTurns
   readonly clock: Clock
-  usedBytes = 0
+  /** The total of the accounts. */
+  heldBytes = 0
   /** How often a connection was made to give up memory. */
   evictions = 0
   /** Called before a connection is made to give up memory. */
@@ -57,7 +60,11 @@ export class MemoryBudget {
     this.reads = new ReadQuota(clock)
     this.turns = new ReadTurns(clock)
     this.limitBytes = limitBytes
-    this.responses = new ResponseBudget(Math.min(responseBytesMax, limitBytes / 2), clock)
+    this.responses = new ResponseBudget(this, responseBytesMax)
+  }
+
+  get usedBytes(): number {
+    return this.heldBytes + this.responses.countedBytes
   }
 
   /** The account of a connection. It is opened on first use, and closes with the socket. */
@@ -81,13 +88,16 @@ export class MemoryBudget {
   }
 
   count(bytes: number): number {
-    this.usedBytes += bytes
-    if (bytes < 0 && (this.#releasedBytes -= bytes) > TURNOVER_BYTES) {
-      this.#releasedBytes = 0
-      this.onTurnover()
-    }
-    if (this.usedBytes > this.limitBytes && !this.#isRelieving) this.#relieveSoon()
+    this.heldBytes += bytes
+    if (bytes < 0) this.countGarbage(-bytes)
+    if (this.heldBytes > this.limitBytes && !this.#isRelieving) this.#relieveSoon()
     return ++this.#charges
+  }
+
+  countGarbage(bytes: number): void {
+    if ((this.#releasedBytes += bytes) <= TURNOVER_BYTES) return
+    this.#releasedBytes = 0
+    this.onTurnover()
   }
 
   /** Evictions end calls, so they wait until the callback that made the charge has returned. */
@@ -95,33 +105,36 @@ export class MemoryBudget {
     this.#isRelieving = true
     process.nextTick(() => {
       this.#isRelieving = false
-      if (this.usedBytes > this.limitBytes) this.#relieve()
+      if (this.heldBytes > this.limitBytes) this.#relieve()
     })
   }
 
   /**
-   * Evicts in this order: the calls of large holders, other than lease renewals; large holders that still hold much,
-   * which means that they do not read; spared holders, as far as they take more than half of the budget; small
-   * holders that renew no lease. A probe is small and recent, so it is last.
+   * Evicts in this order: large holdings, other than lease renewals; spared connections, as far as they take more than
+   * half of the budget; small connections that renew no lease. A probe is small and recent, so it is last.
    */
   #relieve(): void {
-    const excess = (): number => this.usedBytes - this.limitBytes * RELIEVED_SHARE
+    const excess = (): number => this.heldBytes - this.limitBytes * RELIEVED_SHARE
     const accounts = [...this.#accounts.values()]
     // Any client can open a renewal stream, so the connections that are spared must fit into half of the budget.
     const spared = new Set(
       accounts.filter(({ renewsLeases }) => renewsLeases).slice(0, this.limitBytes / 2 / SMALL_BYTES),
     )
-    const isLarge = (account: Account): boolean => account.heldBytes > SMALL_BYTES
-    const large = accounts.filter(isLarge).sort(largestFirst)
-    for (const account of large) {
+    const holdings = accounts.filter(isLarge).flatMap(holdingsOf)
+    for (const { account, bytes, isLargeCalls } of holdings.sort((a, b) => b.bytes - a.bytes)) {
       if (excess() <= 0) return
+      if (!isLarge(account) || bytes <= (isLargeCalls ? 0 : SMALL_BYTES)) continue
       this.reportEviction(account)
-      account.evictCalls?.(excess())
+      if (isLargeCalls) {
+        account.multiplexer!.evictCalls(excess(), SMALL_CALL_BYTES)
+        continue
+      }
+      account.multiplexer?.evictCalls(Math.min(excess(), evictableBytes(account) - SMALL_BYTES), 0)
       const allowedBytes = spared.has(account) ? this.limitBytes * RENEWALS_SHARE : SMALL_BYTES
-      if (excess() > 0 && account.heldBytes > allowedBytes) account.disconnect()
+      if (excess() > 0 && evictableBytes(account) > allowedBytes) account.disconnect()
     }
     let sparedBytes = [...spared].reduce((sum, { heldBytes }) => sum + heldBytes, 0)
-    for (const account of large.filter(isLarge).sort(largestFirst)) {
+    for (const account of accounts.filter(isLarge).sort(largestFirst)) {
       if (excess() <= 0 || sparedBytes <= this.limitBytes / 2) break
       sparedBytes -= account.heldBytes
       this.reportEviction(account)
@@ -141,6 +154,29 @@ export class MemoryBudget {
     this.evictions++
     this.onEvict(account)
   }
+}
+
+/** The large calls of a connection, or all else that it holds. They are ranked apart, so that one never costs the other. */
+interface Holding {
+  readonly account: Account
+  readonly bytes: number
+  readonly isLargeCalls: boolean
+}
+
+function holdingsOf(account: Account): Holding[] {
+  const bytes = account.multiplexer?.bytesOfCalls(SMALL_CALL_BYTES) ?? 0
+  return [
+    { account, bytes, isLargeCalls: true },
+    { account, bytes: evictableBytes(account) - bytes, isLargeCalls: false },
+  ]
+}
+
+function evictableBytes({ heldBytes, multiplexer }: Account): number {
+  return heldBytes - (multiplexer?.drainingBytes ?? 0)
+}
+
+function isLarge(account: Account): boolean {
+  return evictableBytes(account) > SMALL_BYTES
 }
 
 function largestFirst(a: Account, b: Account): number {

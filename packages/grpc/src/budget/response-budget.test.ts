@@ -1,18 +1,22 @@
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
-import { ResponseBudget, type ResponseReader } from './response-budget.ts'
+import { MemoryBudget } from './memory-budget.ts'
+import type { ResponseBudget, ResponseReader } from './response-budget.ts'
 
 class Reader implements ResponseReader {
-  readonly connection = this
+  connection: object = this
+  waitingCalls = 0
+  ended = false
   waitingBytes = 0
   isReading = true
 }
 
-const wanted = (): boolean => true
+const MB = 1_000_000
+const newBudget = (): ResponseBudget => new MemoryBudget(200 * MB).responses
 
 /** Requests a reservation, and logs `name` when it is granted. */
-function ask(budget: ResponseBudget, reader: Reader, bytes: number, name: string, log: string[]): void {
-  void budget.reserve(reader, bytes, wanted).then(() => log.push(name))
+function ask(budget: ResponseBudget, reader: Reader, megabytes: number, name: string, log: string[]): void {
+  void budget.reserve(reader, megabytes * MB).then(() => log.push(name))
 }
 
 function turn(): Promise<void> {
@@ -25,66 +29,87 @@ void describe('the memory for answers', () => {
   after(() => clearInterval(alive))
 
   void test('is granted immediately while there is enough', async () => {
-    const budget = new ResponseBudget(100)
-    assert.equal(await budget.reserve(new Reader(), 40, wanted), true)
-    assert.equal(await budget.reserve(new Reader(), 60, wanted), true)
-    assert.equal(budget.usedBytes, 100)
-    assert.equal(budget.isExhausted, true)
+    const budget = newBudget()
+    assert.equal(await budget.reserve(new Reader(), 40 * MB), true)
+    assert.equal(await budget.reserve(new Reader(), 60 * MB), true)
+    assert.equal(budget.unsent.totalBytes, 100 * MB)
+    assert.equal(budget.isTight, true)
   })
 
   void test('clients that do not read leave half of it to the others', async () => {
-    const budget = new ResponseBudget(100)
+    const budget = newBudget()
     const log: string[] = []
     const deaf = Array.from({ length: 10 }, () => Object.assign(new Reader(), { isReading: false }))
     deaf.forEach((reader, i) => ask(budget, reader, 20, `deaf ${i}`, log))
     await turn()
     assert.deepEqual(log, ['deaf 0', 'deaf 1'])
     const reader = new Reader()
-    assert.equal(await budget.reserve(reader, 50, wanted), true)
-    budget.release(reader, 50)
+    assert.equal(await budget.reserve(reader, 50 * MB), true)
+    budget.release(reader)
     // This client starts reading.
     deaf[7]!.isReading = true
-    budget.release(deaf[0]!, 20)
+    budget.release(deaf[0]!)
     await turn()
     assert.ok(log.includes('deaf 7'))
   })
 
   void test('the client for which the least waits comes first', async () => {
-    const budget = new ResponseBudget(100)
-    const [greedy, modest] = [new Reader(), new Reader()]
+    const budget = newBudget()
+    const connection = {}
+    const greedy = Array.from({ length: 6 }, () => Object.assign(new Reader(), { connection }))
     const log: string[] = []
-    for (let i = 0; i < 4; i++) ask(budget, greedy, 50, `greedy ${i}`, log)
+    greedy.forEach((reader, i) => ask(budget, reader, 25, `greedy ${i}`, log))
     await turn()
-    ask(budget, modest, 50, 'modest', log)
-    budget.release(greedy, 50)
+    ask(budget, new Reader(), 25, 'modest', log)
+    budget.release(greedy[0]!)
     await turn()
-    assert.deepEqual(log, ['greedy 0', 'greedy 1', 'modest'])
+    assert.deepEqual(log, ['greedy 0', 'greedy 1', 'greedy 2', 'greedy 3', 'modest'])
   })
 
   void test('a response that is larger than the budget is admitted when half is free, for a client that reads', async () => {
-    const budget = new ResponseBudget(100)
+    const budget = newBudget()
     const [first, second] = [new Reader(), new Reader()]
     const deaf = Object.assign(new Reader(), { isReading: false })
     const log: string[] = []
     ask(budget, deaf, 1000, 'deaf', log)
-    assert.equal(await budget.reserve(first, 60, wanted), true)
+    assert.equal(await budget.reserve(first, 60 * MB), true)
     ask(budget, second, 1000, 'second', log)
     await turn()
     assert.deepEqual(log, [])
-    budget.release(first, 60)
+    budget.release(first)
     await turn()
     assert.deepEqual(log, ['second'])
   })
 
+  void test('smaller responses do not wait for one that is larger than the budget', async () => {
+    const budget = newBudget()
+    await budget.reserve(new Reader(), 1000 * MB)
+    const beside = Object.assign(new Reader(), { isReading: false, waitingCalls: 1 })
+    assert.ok(budget.allows(beside, 10 * MB) && !budget.isContended && !budget.isOverrunBy(10 * MB))
+  })
+
+  void test('a producer that is told to try again finds its memory kept', async () => {
+    const budget = newBudget()
+    const [first, second] = [new Reader(), new Reader()]
+    await budget.reserve(first, 100 * MB)
+    await new Promise<void>((retry) => {
+      assert.ok(!budget.admits(second, 100 * MB, retry))
+      budget.release(first)
+    })
+    assert.ok(!budget.allows(first, 100 * MB))
+    assert.ok(budget.admits(second, 100 * MB, assert.fail))
+    assert.equal(budget.unsent.totalBytes, 0)
+  })
+
   void test('whoever has gone waits no longer', async () => {
-    const budget = new ResponseBudget(100)
+    const budget = newBudget()
     const reader = new Reader()
-    let isWanted = true
-    await budget.reserve(reader, 100, wanted)
-    const late = budget.reserve(reader, 100, () => isWanted)
-    isWanted = false
+    const leaving = new Reader()
+    await budget.reserve(reader, 100 * MB)
+    const late = budget.reserve(leaving, 100 * MB)
+    leaving.ended = true
     assert.equal(await late, false)
-    budget.release(reader, 100)
-    assert.equal(budget.usedBytes, 0)
+    budget.release(reader)
+    assert.equal(budget.unsent.totalBytes, 0)
   })
 })

@@ -1,146 +1,224 @@
-import { type Clock, systemClock } from '@etcd-ts/platform/clock'
+import type { Clock } from '@etcd-ts/platform/clock'
+import { type Holder, UnsentBytes } from './unsent-bytes.ts'
 
-/** The receiving side of a response, as the budget sees it. */
+/** The receiving side of one call. It has at most one reservation, or one place in the queue for it. */
 export interface ResponseReader {
   /** Identifies the connection that the call shares with others. Compared by reference only. */
   readonly connection: object
-  /** Is charged with the reservations. Undefined for an in-process call. */
-  readonly account?: { chargeReservation(bytes: number): void } | undefined
-  /** Response bytes that are buffered on that connection. */
+  /** Response bytes that are buffered on that connection, and the number of calls that they belong to. */
   readonly waitingBytes: number
+  readonly waitingCalls: number
   /** Whether bytes written now would be sent without buffering. */
   readonly isReading: boolean
+  /** True once the caller has gone. */
+  readonly ended: boolean
+}
+
+/** The `MemoryBudget`, as its part for responses sees it. */
+interface WholeBudget {
+  readonly clock: Clock
+  readonly limitBytes: number
+  readonly heldBytes: number
+  countGarbage(bytes: number): void
 }
 
 interface Waiter {
   readonly reader: ResponseReader
   readonly bytes: number
-  readonly isWanted: () => boolean
-  readonly sinceMs: number
   readonly resolve: (isReserved: boolean) => void
+  /** When its connection was last seen to read, and the `waitingBytes` at the last look. */
+  readAtMs: number
+  waitingBytes: number
 }
 
+/** A response up to this size never waits, because a waiting call takes as much memory. */
+export const SMALL_RESPONSE_BYTES = 4096
+/** What the calls of a connection may share of the overdraft, so that they need not wait for the large responses of others. */
+const MODEST_BYTES = 512 * 1024
+const OVERDRAFT = 5 / 4
+/** Responses get this share of the whole budget, however much the connections hold. */
+const SHARE_MIN = 1 / 8
 /** The budget is not notified when a window opens or a caller disconnects, so it polls while responses are waiting. */
 const POLL_INTERVAL_MS = 20
-/** Bytes that a connection may buffer without a reservation once half of the budget is in use. */
-const UNRESERVED_BYTES_MAX = 256 * 1024
 /** How long a reservation waits for a client that is not reading. */
 const NOT_READING_MS_MAX = 60_000
+/** How long `admits` keeps memory for a stream that has been told to try again. */
+const RETRY_MS_MAX = 2000
 
 /**
- * Bounds the memory of unsent responses across all connections.
+ * Bounds the memory of unsent responses across all connections, by making their producers wait. A response that has been
+ * admitted is dropped only if its client stops reading.
  *
- * A large response is built only after its size has been reserved. Clients that are not reading may hold at most half
- * of the budget, so they cannot starve those that are. Waiters are admitted in ascending order of the bytes that
- * their connection already holds.
+ * Clients that are not reading are admitted to half of the room, so they cannot starve those that are. Waiters are
+ * admitted in ascending order of the bytes that their connection already holds.
  */
 export class ResponseBudget {
+  /** Includes the reservations of responses that are being built. */
+  readonly unsent: UnsentBytes
+  readonly #whole: WholeBudget
   readonly #bytesMax: number
-  /** Buffered bytes plus the reservations of responses that are being built. */
-  #usedBytes = 0
+  readonly #reservations = new Map<ResponseReader, Holder>()
+  /** By connection. */
   readonly #reservedBytes = new Map<object, number>()
-  #waiters: Waiter[] = []
-  #isPollScheduled = false
+  readonly #waiters = new Map<ResponseReader, Waiter>()
+  #hasReadingWaiter = false
+  /** Since the waiters were last scanned. */
+  #releasedBytes = 0
   #isAdmitScheduled = false
-  readonly #clock: Clock
+  #isPollScheduled = false
 
-  constructor(bytesMax: number, clock = systemClock) {
-    this.#clock = clock
-    this.#bytesMax = bytesMax
+  constructor(whole: WholeBudget, bytesMax: number) {
+    this.#whole = whole
+    this.#bytesMax = Math.min(bytesMax, whole.limitBytes / 2)
+    this.unsent = new UnsentBytes((bytes) => {
+      whole.countGarbage(bytes)
+      if (this.#waiters.size > 0) this.#onReleased(bytes)
+    })
   }
 
-  get usedBytes(): number {
-    return this.#usedBytes
+  get #roomBytes(): number {
+    const { limitBytes, heldBytes } = this.#whole
+    return Math.min(this.#bytesMax, Math.max(limitBytes * SHARE_MIN, limitBytes - heldBytes))
   }
 
-  /** True while a reading client is waiting for memory. Stalled streams then time out sooner. */
-  isContended = false
-
-  get isExhausted(): boolean {
-    return this.#usedBytes >= this.#bytesMax
+  /** One response may have any size. It counts only in part, or all others would wait until it has been read. */
+  get countedBytes(): number {
+    const { totalBytes, largestBytes } = this.unsent
+    return totalBytes - Math.max(0, Math.min(totalBytes, largestBytes) - Math.floor(this.#roomBytes / 4))
   }
 
-  /** Whether a small response may be built for `reader` without a reservation. */
-  allowsMore(reader: ResponseReader): boolean {
-    return this.#usedBytes < this.#bytesMax / 2 || reader.waitingBytes < UNRESERVED_BYTES_MAX
+  /** Until this is true, a response that is built in one step need not ask for memory. */
+  get isTight(): boolean {
+    const half = this.#roomBytes / 2
+    return this.unsent.totalBytes >= half && this.countedBytes >= half
   }
 
-  /** Adjusts the count of buffered bytes; `bytes` is negative when they have been sent or dropped. */
-  count(bytes: number): void {
-    this.#usedBytes += bytes
+  /** Whether clients that read are short of memory. Those that do not then lose their responses sooner. */
+  get isContended(): boolean {
+    return this.#hasReadingWaiter || this.countedBytes > this.#roomBytes
+  }
+
+  /** Whether responses would take more than the whole budget with this one. Those that are admitted never do. */
+  isOverrunBy(bytes: number): boolean {
+    const { limitBytes } = this.#whole
+    if (this.unsent.totalBytes + bytes <= limitBytes) return false
+    // Of this response and the largest so far, only the smaller counts in full.
+    return this.countedBytes + Math.min(bytes, this.unsent.largestBytes) > limitBytes
+  }
+
+  /** Whether a response may be written now. */
+  allows(reader: ResponseReader, bytes: number): boolean {
+    if (bytes <= SMALL_RESPONSE_BYTES) return true
+    const room = this.#roomBytes
+    const { totalBytes } = this.unsent
+    if (totalBytes + bytes <= room / 2) return true
+    if (bytes > room / 2) return reader.isReading && totalBytes <= room / 2
+    const isModest = bytes * (reader.waitingCalls + 1) <= MODEST_BYTES
+    return this.countedBytes + bytes <= (isModest ? room * OVERDRAFT : reader.isReading ? room : room / 2)
   }
 
   /**
-   * Reserves memory for a response, waiting until it fits.
+   * Like `allows`, for a producer that can make its response again, and keeps nothing of it meanwhile.
    *
-   * @param isWanted false once the caller has gone
+   * @param retry called once after a result of false, when it is the reader's turn. It must not throw
+   */
+  admits(reader: ResponseReader, bytes: number, retry: () => void): boolean {
+    if (this.release(reader) >= bytes || this.allows(reader, bytes)) return true
+    if (this.#waiters.has(reader)) return false
+    void this.reserve(reader, bytes).then(() => {
+      if (reader.ended) return void this.release(reader)
+      // The producer may find that it has nothing to send any more.
+      const reservation = this.#reservations.get(reader)
+      this.#whole.clock.setTimer(RETRY_MS_MAX, () => {
+        if (this.#reservations.get(reader) === reservation) this.release(reader)
+      })
+      retry()
+    })
+    return false
+  }
+
+  /**
+   * Reserves memory for a response that takes time to build, waiting until it fits.
+   *
    * @returns true if the caller must call `release`; false if it has gone, or has read nothing for too long
    */
-  reserve(reader: ResponseReader, bytes: number, isWanted: () => boolean): Promise<boolean> {
+  reserve(reader: ResponseReader, bytes: number): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#waiters.push({ reader, bytes, isWanted, sinceMs: this.#clock.monotonicMs(), resolve })
-      if (this.#waiters.length === 1) this.#admit() // otherwise a poll is already scheduled
+      const readAtMs = this.#whole.clock.monotonicMs()
+      const waiter = { reader, bytes, resolve, readAtMs, waitingBytes: reader.waitingBytes }
+      this.#waiters.set(reader, waiter)
+      // Otherwise a poll is already scheduled.
+      if (this.#waiters.size === 1) this.#admit()
+      else if (bytes <= MODEST_BYTES) this.#decide(waiter, readAtMs)
     })
   }
 
-  hasReservation({ connection }: ResponseReader): boolean {
-    return this.#reservedBytes.has(connection)
+  /** Ends the reader's reservation, unless its response has taken its place. @returns the bytes that were reserved */
+  release(reader: ResponseReader): number {
+    const reservation = this.#reservations.get(reader)
+    if (reservation === undefined) return 0
+    const { heldBytes } = reservation
+    this.#reservations.delete(reader)
+    this.#count(reader, reservation, -heldBytes)
+    return heldBytes
   }
 
-  /** Releases a reservation once the response has been buffered or abandoned. */
-  release(reader: ResponseReader, bytes: number): void {
-    this.#reserve(reader, -bytes)
-    // Batched: scanning all waiters on every release would be quadratic when many callers disconnect together.
-    if (this.#waiters.length === 0 || this.#isAdmitScheduled) return
-    this.#isAdmitScheduled = true
-    this.#clock.soon(() => {
-      this.#isAdmitScheduled = false
-      this.#admit()
-    })
-  }
-
-  #reserve({ connection, account }: ResponseReader, bytes: number): void {
-    account?.chargeReservation(bytes)
-    this.#usedBytes += bytes
+  #count({ connection }: ResponseReader, reservation: Holder, bytes: number): void {
+    this.unsent.count(reservation, bytes)
     const reserved = (this.#reservedBytes.get(connection) ?? 0) + bytes
     if (reserved === 0) this.#reservedBytes.delete(connection)
     else this.#reservedBytes.set(connection, reserved)
+  }
+
+  /** Scanning all waiters for every frame that is sent would be quadratic, so small releases wait for the poll. */
+  #onReleased(bytes: number): void {
+    this.#releasedBytes += bytes
+    if (this.#isAdmitScheduled || this.#releasedBytes < this.#roomBytes / 8) return
+    this.#isAdmitScheduled = true
+    this.#whole.clock.soon(() => {
+      this.#isAdmitScheduled = false
+      this.#admit()
+    })
   }
 
   #heldFor({ connection, waitingBytes }: ResponseReader): number {
     return waitingBytes + (this.#reservedBytes.get(connection) ?? 0)
   }
 
-  /** A reading client's size is capped at half of the budget, so that any response is eventually admitted. */
-  #fits({ reader, bytes }: Waiter): boolean {
-    const half = this.#bytesMax / 2
-    return reader.isReading
-      ? this.#usedBytes + Math.min(bytes, half) <= this.#bytesMax
-      : this.#usedBytes + bytes <= half
-  }
-
   #admit(): void {
-    const nowMs = this.#clock.monotonicMs()
-    const waiting = this.#waiters
-    this.#waiters = []
+    const { clock } = this.#whole
+    const nowMs = clock.monotonicMs()
+    const waiting = [...this.#waiters.values()]
     // Hundreds may wait for a minute, so sort only when at least one can be admitted.
-    if (waiting.some((waiter) => this.#fits(waiter)))
+    if (waiting.some(({ reader, bytes }) => this.allows(reader, bytes)))
       waiting.sort((a, b) => this.#heldFor(a.reader) - this.#heldFor(b.reader))
-    for (const waiter of waiting) {
-      const { reader, bytes, isWanted, sinceMs, resolve } = waiter
-      if (!isWanted()) resolve(false)
-      else if (this.#fits(waiter)) {
-        this.#reserve(reader, bytes)
-        resolve(true)
-      } else if (!reader.isReading && nowMs - sinceMs > NOT_READING_MS_MAX) resolve(false)
-      else this.#waiters.push(waiter)
-    }
-    this.isContended = this.#waiters.some(({ reader }) => reader.isReading)
-    if (this.#waiters.length === 0 || this.#isPollScheduled) return
+    this.#releasedBytes = 0
+    this.#hasReadingWaiter = false
+    for (const waiter of waiting) this.#decide(waiter, nowMs)
+    if (this.#waiters.size === 0 || this.#isPollScheduled) return
     this.#isPollScheduled = true
-    this.#clock.setTimer(POLL_INTERVAL_MS, () => {
+    clock.setTimer(POLL_INTERVAL_MS, () => {
       this.#isPollScheduled = false
       this.#admit()
     })
+  }
+
+  /** Admits a waiter, gives it up, or leaves it in the queue. */
+  #decide(waiter: Waiter, nowMs: number): void {
+    const { reader, bytes } = waiter
+    const { isReading, waitingBytes, ended } = reader
+    if (isReading || waitingBytes < waiter.waitingBytes) waiter.readAtMs = nowMs
+    waiter.waitingBytes = waitingBytes
+    const isAdmitted = !ended && this.allows(reader, bytes)
+    if (isAdmitted) {
+      const reservation = { heldBytes: 0 }
+      this.#reservations.set(reader, reservation)
+      this.#count(reader, reservation, bytes)
+    } else if (!ended && nowMs - waiter.readAtMs <= NOT_READING_MS_MAX) {
+      this.#hasReadingWaiter ||= isReading
+      return
+    }
+    this.#waiters.delete(reader)
+    waiter.resolve(isAdmitted)
   }
 }

@@ -239,9 +239,8 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
   }
 
   #sweepStalledStreams(nowMs: number): void {
-    const before = nowMs - this.sender.stallTimeoutMs
     for (const stream of this.streams.values())
-      if (stream.pending !== undefined && stream.pending.movedAtMs <= before) this.onStalled(stream)
+      if (this.sender.isStalled(stream, nowMs)) this.onStalled(stream)
   }
 
   /** Called when a stream's buffered output has made no progress within the stall timeout. */

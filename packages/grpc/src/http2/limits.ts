@@ -28,10 +28,6 @@ export interface Limits {
   readonly streamHighWaterBytes: number
   /** `onDrain` is called once a stream's buffer has shrunk to this. */
   readonly streamLowWaterBytes: number
-  /** A stream is reset if its handler ignores backpressure and writes while more than this is buffered. */
-  readonly streamBufferBytesMax: number
-  /** Buffered response bytes of all streams. Above this, unary requests are held back instead of being dispatched. */
-  readonly connectionHighWaterBytes: number
   /**
    * Bytes that the kernel has not accepted. Above this the server stops reading, so that acknowledgements of control
    * frames cannot accumulate.
@@ -42,7 +38,7 @@ export interface Limits {
    * this long is destroyed.
    */
   readonly stallTimeoutMs: number
-  /** Replaces `stallTimeoutMs` for streams while other responses are waiting for the `ResponseBudget`. */
+  /** Replaces `stallTimeoutMs` for all but small responses while the `ResponseBudget` is contended. */
   readonly contendedStallTimeoutMs: number
   /** Burst size of the `FloodGuard`, in credits. */
   readonly floodCreditMax: number
@@ -75,8 +71,6 @@ export const defaultLimits: Limits = {
   grantBytesMax: 16 * 1024 * 1024,
   streamHighWaterBytes: 256 * 1024,
   streamLowWaterBytes: 64 * 1024,
-  streamBufferBytesMax: 64 * 1024 * 1024,
-  connectionHighWaterBytes: 16 * 1024 * 1024,
   socketBacklogBytesMax: 1024 * 1024,
   stallTimeoutMs: 60_000,
   contendedStallTimeoutMs: 5_000,

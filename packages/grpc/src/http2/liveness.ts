@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { takenBytes } from '@etcd-ts/platform/sockets'
 import type { Limits } from './limits.ts'
 
 export interface KeepaliveProbe {
@@ -21,7 +22,7 @@ export class Liveness {
   readonly #openedAtMs: number
   #readAtMs: number
   #pingSentAtMs = 0
-  /** Total bytes that the kernel had accepted at the last check that saw progress or an empty buffer. */
+  /** Total bytes that the kernel had accepted at the last check that saw progress, or -1 if it saw an empty buffer. */
   #takenBytes = 0
   #takenAtMs: number
 
@@ -50,9 +51,14 @@ export class Liveness {
     return 'ping'
   }
 
+  /** When the socket was last seen to accept bytes, or to have none waiting. */
+  get takenAtMs(): number {
+    return this.#takenAtMs
+  }
+
   #isStalled(nowMs: number, socket: Socket): boolean {
     const waiting = socket.writableLength
-    const taken = socket.bytesWritten - waiting
+    const taken = waiting > 0 ? takenBytes(socket) : -1
     if (waiting > 0 && taken === this.#takenBytes)
       return nowMs - this.#takenAtMs >= this.#limits.stallTimeoutMs
     this.#takenBytes = taken

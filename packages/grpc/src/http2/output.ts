@@ -66,12 +66,16 @@ export class Output {
   /** True while the socket has a large backlog. Only control frames should be written then. */
   blocked = false
   onDrain: (() => void) | undefined
+  /** What the account has been charged for the backlog. */
+  chargedBytes = 0
 
   readonly #socket: Socket
   /** True for a TLS socket, which references the written buffer until it has encrypted it. */
   readonly #keepsBytes: boolean
   readonly #account: Account | undefined
   #listed = false
+  /** Whether the backlog may refer to a whole buffer. */
+  #hasLent = false
 
   constructor(socket: Socket, keepsBytes: boolean, account?: Account) {
     this.#account = account
@@ -82,6 +86,17 @@ export class Output {
       this.chargeBacklog()
       this.onDrain?.()
     })
+  }
+
+  /** While connections hold much of the budget, each keeps a backlog of one frame, so that thousands can read slowly. */
+  get #isFrugal(): boolean {
+    const budget = this.#account?.budget
+    return budget !== undefined && budget.heldBytes > budget.limitBytes / 2
+  }
+
+  /** Must follow each DATA frame of a large message. It may set `blocked`. */
+  endData(): void {
+    if (this.at >= COPIED_BYTES_MAX && this.#isFrugal) this.flush()
   }
 
   /** Bytes written here that the kernel has not accepted yet. */
@@ -95,7 +110,11 @@ export class Output {
    */
   chargeBacklog(): void {
     const bytes = this.#socket.writableLength
-    this.#account?.setBacklog(bytes < (this.#keepsBytes ? BLOCKED_BYTES : 1) ? 0 : bytes + BUFFER_BYTES)
+    this.#hasLent &&= bytes > 0
+    const isCharged = this.blocked || bytes >= (this.#keepsBytes ? BLOCKED_BYTES : 1)
+    const charged = isCharged ? bytes + (this.#hasLent ? BUFFER_BYTES : 0) : 0
+    if (charged !== this.chargedBytes) this.#account?.charge(charged - this.chargedBytes)
+    this.chargedBytes = charged
   }
 
   /** Ensures room for `bytes` (at most `BUFFER_BYTES`), and returns the offset to write at. May replace `buffer`. */
@@ -126,12 +145,23 @@ export class Output {
       release(buffer, at)
       return
     }
+    if (at >= COPIED_BYTES_MAX && this.#isFrugal) {
+      let isBlocking = false
+      // So small a backlog ends without `drain`.
+      socket.write(Buffer.from(buffer.subarray(0, at)), () => {
+        if (isBlocking && !socket.writableNeedDrain) socket.emit('drain')
+      })
+      release(buffer, at)
+      this.blocked = isBlocking = socket.writableLength > 0
+      return this.chargeBacklog()
+    }
     // Behind a backlog, every write would keep a whole buffer alive.
     if (this.#keepsBytes ? at < COPIED_BYTES_MAX : at < BUFFER_BYTES / 2 && socket.writableLength > 0) {
       socket.write(Buffer.from(buffer.subarray(0, at)))
       release(buffer, at)
     } else if (this.#keepsBytes) {
       held++
+      this.#hasLent = true
       socket.write(buffer.subarray(0, at), () => {
         held--
         release(buffer, at)
@@ -141,9 +171,10 @@ export class Output {
       // An empty backlog means that the kernel has copied the bytes. Otherwise the socket still references the
       // buffer, and it never returns to the pool.
       if (socket.writableLength === 0) release(buffer, at)
+      else this.#hasLent = true
     }
     const mayHoldMore = this.#keepsBytes && held <= HELD_MAX
-    this.blocked = socket.writableLength >= (mayHoldMore ? TLS_BLOCKED_BYTES : BLOCKED_BYTES)
+    this.blocked ||= socket.writableLength >= (mayHoldMore ? TLS_BLOCKED_BYTES : BLOCKED_BYTES)
     this.chargeBacklog()
   }
 }

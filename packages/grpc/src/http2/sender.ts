@@ -1,5 +1,6 @@
 import type { Clock } from '@etcd-ts/platform/clock'
 import type { Account } from '../budget/account.ts'
+import { SMALL_RESPONSE_BYTES } from '../budget/response-budget.ts'
 import { BufferPool } from './buffer-pool.ts'
 import { Fifo } from '@etcd-ts/platform/fifo'
 import type { FloodGuard } from './flood-guard.ts'
@@ -26,8 +27,6 @@ const TABLE_CLEAR = Uint8Array.of(0x20)
 
 /** The unsent part of a large message waits in reused buffers of this size. New ones cause full garbage collections. */
 const PIECE_BYTES = 64 * 1024
-/** The memory of a buffered chunk beyond its bytes. */
-const CHUNK_BYTES = 128
 const pieces = new BufferPool(8 * 1024 * 1024)
 
 /**
@@ -42,10 +41,11 @@ export class Sender {
   initialWindow = DEFAULT_WINDOW
   /** The peer has shrunk its HPACK table, so the next header block must start with a size update (RFC 7541, 4.2). */
   isTableClearPending = false
-  /** Buffered bytes of all streams. */
+  /** Buffered bytes of all streams, and the number of streams that have any. */
   pendingBytes = 0
-  /** Called whenever `pendingBytes` falls, whether the bytes were sent or discarded. It must not write. */
-  onReleased: (() => void) | undefined
+  pendingStreams = 0
+  /** When buffered bytes of any stream were last sent. */
+  #movedAtMs = 0
 
   readonly #account: Account | undefined
   readonly #limits: Limits
@@ -182,6 +182,7 @@ export class Sender {
     output.at = copy(bytes, bodyFrom, bodyFrom + bodyBytes, out, at)
     this.window -= count
     stream.sendWindow -= count
+    output.endData()
     this.#guard.earn()
   }
 
@@ -233,28 +234,29 @@ export class Sender {
   /** Prepares the stream to buffer a message. */
   #expect(stream: Stream, messageBytes: number): void {
     if (stream.pending !== undefined) return
-    stream.pending = new PendingOutput()
-    stream.pending.movedAtMs = this.#clock.monotonicMs()
-    stream.pending.isOversized = this.#account?.isOversized(messageBytes) === true
+    const pending = (stream.pending = new PendingOutput(this.#account?.budget.responses.unsent))
+    pending.movedAtMs = this.#clock.monotonicMs()
+    if (messageBytes <= SMALL_RESPONSE_BYTES) stream.hold((pending.chargedBytes = messageBytes))
+    this.pendingStreams++
   }
 
   #append(stream: Stream, bytes: Uint8Array, endStream: boolean): void {
     const pending = stream.pending!
-    pending.chunks.push(bytes)
+    pending.push(bytes)
     pending.bytes += bytes.length
     pending.endStream ||= endStream
-    this.#count(pending, bytes.length, 1)
+    this.pendingBytes += bytes.length
     this.#enqueue(stream)
   }
 
-  /** Whether the stream and the connection are within their high-water marks. If not, arranges for `onSendDrained`. */
+  /** While memory for responses is short, a stream buffers only one message. */
+  #isWithin({ bytes }: PendingOutput, markBytes: number): boolean {
+    return bytes === 0 || (bytes <= markBytes && this.#account?.budget.responses.isTight !== true)
+  }
+
+  /** Whether the stream is within its high-water mark. If not, arranges for `onSendDrained`. */
   #acceptsMore({ pending }: Stream): boolean {
-    if (
-      pending === undefined ||
-      (pending.bytes <= this.#limits.streamHighWaterBytes &&
-        this.pendingBytes <= this.#limits.connectionHighWaterBytes)
-    )
-      return true
+    if (pending === undefined || this.#isWithin(pending, this.#limits.streamHighWaterBytes)) return true
     pending.awaited = true
     return false
   }
@@ -302,33 +304,27 @@ export class Sender {
   }
 
   forget(stream: Stream): void {
-    if (stream.pending === undefined) return
-    this.#count(stream.pending, -stream.pending.bytes, -stream.pending.chunks.length)
+    const { pending } = stream
+    if (pending === undefined) return
     stream.pending = undefined
+    stream.hold(-pending.chargedBytes)
+    this.pendingBytes -= pending.bytes
+    this.pendingStreams--
+    pending.clear()
   }
 
-  /** Whether so much output is buffered that the peer's requests should be held back. */
-  get isFull(): boolean {
-    const { connectionHighWaterBytes, streamHighWaterBytes } = this.#limits
-    const isExhausted = this.#account?.budget.responses.isExhausted === true
-    return this.pendingBytes > (isExhausted ? streamHighWaterBytes : connectionHighWaterBytes)
-  }
-
-  /** How long a stream's buffer may go without progress. */
-  get stallTimeoutMs(): number {
+  /** Whether the peer has left the stream's buffered output unread for too long. */
+  isStalled({ pending, sendWindow }: Stream, nowMs: number): boolean {
+    if (pending === undefined) return false
     const { stallTimeoutMs, contendedStallTimeoutMs } = this.#limits
-    return this.#account?.budget.responses.isContended === true
-      ? Math.min(stallTimeoutMs, contendedStallTimeoutMs)
-      : stallTimeoutMs
-  }
-
-  /** Adjusts the count of buffered bytes, here and in the shared budget. */
-  #count({ isOversized }: PendingOutput, bytes: number, chunks: number): void {
-    this.pendingBytes += bytes
-    this.#account?.budget.responses.count(bytes)
-    if (isOversized) this.#account?.chargeResponses(bytes + chunks * CHUNK_BYTES)
-    else this.#account?.charge(bytes + chunks * CHUNK_BYTES)
-    if (bytes < 0) this.onReleased?.()
+    // A stream with window only waits for its turn, among the streams or among the connections.
+    if (sendWindow > 0 && this.window > 0 && !this.output.blocked) return false
+    const stalledMs = nowMs - Math.max(pending.movedAtMs, sendWindow > 0 ? this.#movedAtMs : 0)
+    if (stalledMs >= stallTimeoutMs) return true
+    const isSmall = pending.chargedBytes > 0 && pending.bytes <= SMALL_RESPONSE_BYTES
+    return (
+      stalledMs >= contendedStallTimeoutMs && !isSmall && this.#account?.budget.responses.isContended === true
+    )
   }
 
   /** Applies a WINDOW_UPDATE to the connection. Returns false if the window would exceed 2^31 - 1. */
@@ -381,19 +377,11 @@ export class Sender {
       this.#pendingFrame(stream, pending, count)
       if (pending.bytes > 0) this.#enqueue(stream)
       else this.#sentAll(stream, pending)
-      if (pending.awaited && this.#isDrained(pending)) {
+      if (pending.awaited && this.#isWithin(pending, this.#limits.streamLowWaterBytes)) {
         pending.awaited = false
         stream.onSendDrained()
       }
     }
-  }
-
-  #isDrained(pending: PendingOutput): boolean {
-    if (pending.bytes === 0) return true
-    return (
-      pending.bytes <= this.#limits.streamLowWaterBytes &&
-      this.pendingBytes <= this.#limits.connectionHighWaterBytes
-    )
   }
 
   #pendingFrame(stream: Stream, pending: PendingOutput, count: number): void {
@@ -402,11 +390,9 @@ export class Sender {
     const reserved = output.reserve(FRAME_HEADER_BYTES + count)
     const out = output.buffer
     let at = writeFrameHeader(out, reserved, count, FrameType.Data, ends ? Flag.EndStream : 0, stream.id)
-    const { chunks } = pending
     let left = count
-    let used = 0
     while (left > 0) {
-      const chunk = chunks[used]!
+      const chunk = pending.first!
       const to = Math.min(chunk.length, pending.offset + left)
       left -= to - pending.offset
       at = copy(chunk, pending.offset, to, out, at)
@@ -414,21 +400,21 @@ export class Sender {
       if (to < chunk.length) break
       if (chunk === pending.pooled?.[0]) pieces.give(pending.pooled.shift()!)
       pending.offset = 0
-      used++
+      pending.dropFirst()
     }
-    if (used > 0) chunks.splice(0, used)
     output.at = at
     pending.bytes -= count
-    pending.movedAtMs = this.#clock.monotonicMs()
-    this.#count(pending, -count, -used)
+    pending.movedAtMs = this.#movedAtMs = this.#clock.monotonicMs()
+    this.pendingBytes -= count
     this.#quota.spend(count)
     this.window -= count
     stream.sendWindow -= count
+    output.endData()
     this.#guard.earn()
   }
 
   #sentAll(stream: Stream, pending: PendingOutput): void {
-    stream.pending = undefined
+    this.forget(stream)
     if (pending.trailers !== undefined) this.trailers(stream, pending.trailers)
     else if (pending.endStream) stream.onLocalEnd()
   }

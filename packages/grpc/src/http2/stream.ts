@@ -1,4 +1,5 @@
 import type { Account } from '../budget/account.ts'
+import { UnsentChunks } from '../budget/unsent-bytes.ts'
 import type { Limits } from './limits.ts'
 
 export interface StreamOwner {
@@ -8,13 +9,12 @@ export interface StreamOwner {
 }
 
 /** A stream's outgoing DATA that is blocked by flow control or by the socket. */
-export class PendingOutput {
-  /** In order. The first `offset` bytes of the first chunk have already been sent. */
-  readonly chunks: Uint8Array[] = []
-  /** Those of `chunks` that return to the sender's pool once they are sent. */
+export class PendingOutput extends UnsentChunks {
+  /** The chunks that return to the sender's pool once they are sent. */
   pooled: Buffer[] | undefined
-  /** Whether it began with a response that counts only in part; see `Account.chargeResponses`. */
-  isOversized = false
+  /** What the stream is charged for a first message that was too small to wait for the `ResponseBudget`. */
+  chargedBytes = 0
+  /** The bytes of the first chunk that have been sent. */
   offset = 0
   bytes = 0
   /** Header block that is sent with END_STREAM after the last byte. */

@@ -39,9 +39,12 @@ export class WriteQuota {
   readonly #refill = (): void => {
     this.#isRefillScheduled = false
     this.#leftBytes = ITERATION_BYTES_MAX
-    const waiting = [...this.#waiting]
-    this.#waiting.clear()
-    for (const pump of waiting) pump.pump()
+    // One that uses up the quota queues again, behind those that have not had their turn.
+    for (const pump of this.#waiting) {
+      if (this.#leftBytes <= 0) return
+      this.#waiting.delete(pump)
+      pump.pump()
+    }
   }
 }
 

@@ -106,6 +106,7 @@ export class HttpStream extends Stream implements RequestMemory {
    * @returns false if the caller should stop writing until `onDrain`
    */
   write(bytes: Buffer, isLast = false): boolean {
+    if (!this.localClosed && this.account.rejectsResponse(bytes.length)) this.evict()
     return this.localClosed || this.connection.sender.data(this, bytes, isLast)
   }
 

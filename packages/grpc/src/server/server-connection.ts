@@ -1,9 +1,8 @@
 import type { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform/clock'
-import type { Account } from '../budget/account.ts'
+import type { Account, Multiplexer } from '../budget/account.ts'
 import type { MemoryBudget } from '../budget/memory-budget.ts'
 import { writeGoAway, writePing } from '../http2/control-frames.ts'
-import { Fifo } from '@etcd-ts/platform/fifo'
 import { FramedConnection } from '../http2/framed-connection.ts'
 import { ErrorCode, Setting, STREAM_ID_MAX } from '../http2/frames.ts'
 import { DECODER_TABLE_BYTES, HpackDecoder } from '../http2/hpack/decoder.ts'
@@ -47,20 +46,15 @@ const DRAIN_PING = Buffer.from('drain\0\0\0', 'latin1')
 const UNARY_CALL_BYTES = 768
 const STREAMING_CALL_BYTES = 2048
 const HTTP_REQUEST_BYTES = 8192
-/** A place in the queue of held requests, which outlasts a call that is cancelled while it waits. */
-const HELD_CALL_BYTES = 512
 
 /** The server side of a connection: turns request header blocks into calls. */
-export class ServerConnection extends FramedConnection<ServerStream | HttpStream> {
+export class ServerConnection extends FramedConnection<ServerStream | HttpStream> implements Multiplexer {
   declare readonly account: Account
   readonly host: ServerHost
   readonly blocks = new ResponseBlocks()
   readonly #decoder: HpackDecoder
   readonly #heads: RequestHeadReader
-  /** Unary calls that wait until the client has read more responses. */
-  readonly #held = new Fifo<ServerStream>()
-  #isResumeScheduled = false
-  /** The complete requests that wait for their handler, in `#held` or in the `WriteWindow`. */
+  /** The complete requests that wait in the `WriteWindow`. */
   #waitingBytes = 0
   #pingStrikes = 0
   #lastPingAtMs = -Infinity
@@ -75,8 +69,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   constructor(socket: Socket, host: ServerHost) {
     super(socket, host, true, host.budget.accountOf(socket))
     this.host = host
-    this.account.evictCalls = (bytes) => this.#guard(() => this.#evictCalls(bytes))
-    this.sender.onReleased = () => this.#resumeSoon()
+    this.account.multiplexer = this
     this.#decoder = new HpackDecoder(host.limits.headerListBytesMax)
     this.#heads = new RequestHeadReader(this.#decoder, host.methods, host.limits.headerListBytesMax)
     const settings: [number, number][] = [
@@ -96,8 +89,6 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   override sweep(nowMs: number): void {
     this.#guard(() => super.sweep(nowMs))
-    // The sender also stops being full when other connections release the shared budget.
-    this.#resumeSoon()
   }
 
   #guard(work: () => void): void {
@@ -256,14 +247,9 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   // ---- backpressure
 
-  /** Whether new unary requests must wait. Stays true while earlier ones do, which preserves their order. */
-  get holdsRequests(): boolean {
-    return this.sender.isFull || this.#held.size > 0
-  }
-
   /** Waiting requests occupy memory, so the client gets no window to send more. */
   protected get withholdsWindow(): boolean {
-    return this.#held.size > 0 || this.#waitingBytes > this.limits.connectionWindowBytes
+    return this.#waitingBytes > this.limits.connectionWindowBytes
   }
 
   countWaiting(bytes: number): void {
@@ -271,45 +257,29 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     if (bytes < 0) this.returnWindow()
   }
 
-  holdRequest(stream: ServerStream): void {
-    this.#held.push(stream)
-    this.account.charge(HELD_CALL_BYTES)
+  get drainingBytes(): number {
+    const stalledMs = this.clock.monotonicMs() - this.liveness.takenAtMs
+    return stalledMs < this.limits.contendedStallTimeoutMs ? this.output.chargedBytes : 0
   }
 
-  get #mayResume(): boolean {
-    return this.#held.size > 0 && !this.sender.isFull
+  #evictable(callBytesMin: number): (ServerStream | HttpStream)[] {
+    return this.streams.values().filter(({ isSpared, heldBytes }) => !isSpared && heldBytes >= callBytesMin)
   }
 
-  /** Output is released in the middle of writing a frame or closing a stream, where no handler may run. */
-  #resumeSoon(): void {
-    if (this.#isResumeScheduled || !this.#mayResume) return
-    this.#isResumeScheduled = true
-    this.clock.soon(() => {
-      this.#isResumeScheduled = false
-      this.#guard(() => this.#resumeHeld())
-    })
+  bytesOfCalls(callBytesMin: number): number {
+    return this.#evictable(callBytesMin).reduce((sum, { heldBytes }) => sum + heldBytes, 0)
   }
 
-  #resumeHeld(): void {
-    while (this.#mayResume) {
-      this.account.charge(-HELD_CALL_BYTES)
-      this.#held.shift()!.resume()
-    }
-    this.returnWindow()
-  }
-
-  /** Ends the calls that hold the most, until they have released `bytes`. */
-  #evictCalls(bytes: number): void {
+  evictCalls(bytes: number, callBytesMin: number): void {
     const targetBytes = this.account.heldBytes - bytes
-    const sizeOf = ({ heldBytes, pending }: Stream): number => heldBytes + (pending?.bytes ?? 0)
-    const streams = this.streams.values().filter(({ isSpared }) => !isSpared)
     // Among equals the newest goes first, because it has waited least.
-    for (const stream of streams.sort((a, b) => sizeOf(b) - sizeOf(a) || b.id - a.id)) {
-      if (this.account.heldBytes <= targetBytes) break
-      if (!stream.localClosed) stream.evict()
-    }
-    // The budget checks next whether the connection still holds too much, which includes the queue.
-    this.#resumeHeld()
+    const streams = this.#evictable(callBytesMin).sort((a, b) => b.heldBytes - a.heldBytes || b.id - a.id)
+    this.#guard(() => {
+      for (const stream of streams) {
+        if (this.account.heldBytes <= targetBytes) break
+        if (!stream.localClosed) stream.evict()
+      }
+    })
   }
 
   protected override onStalled(stream: ServerStream | HttpStream): void {

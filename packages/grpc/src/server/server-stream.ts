@@ -10,7 +10,6 @@ import { TRUNCATED_MESSAGE, MessageStream } from '../call/message-stream.ts'
 import type { CancelReason, Metadata, StreamCall, UnaryCall } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
 import type { Connection } from '../http2/connection.ts'
-import { ErrorCode } from '../http2/frames.ts'
 import { EVICTED } from '../budget/memory-budget.ts'
 import type { MethodEntry } from './method-table.ts'
 import type { RequestHead } from './request-head.ts'
@@ -38,8 +37,6 @@ interface CallConnection extends Connection {
   readonly host: CallHost
   readonly account: Account
   readonly blocks: ResponseBlocks
-  readonly holdsRequests: boolean
-  holdRequest(stream: ServerStream): void
   countWaiting(bytes: number): void
   spendTurn(): void
   onResponseComplete(stream: ServerStream): void
@@ -129,6 +126,10 @@ export class ServerStream
     return this.connection.sender.pendingBytes
   }
 
+  get waitingCalls(): number {
+    return this.connection.sender.pendingStreams
+  }
+
   get isReading(): boolean {
     const { sender, closed } = this.connection
     return !closed && this.sendWindow > 0 && sender.window > 0 && !sender.output.blocked
@@ -174,25 +175,14 @@ export class ServerStream
     this.wantsMessages = false
     // The request is copied, either to wait here or by its handler.
     this.hold(message.length)
-    const { connection } = this
-    if (!connection.holdsRequests && this.#mayStart) {
+    const { writes } = this.account
+    if (entry.class !== 'write' || writes.isOpen) {
       this.#start(message)
       return
     }
     this.#waiting = Buffer.from(message)
-    connection.countWaiting(message.length)
-    if (connection.holdsRequests) connection.holdRequest(this)
-    else this.account.writes.wait(this)
-  }
-
-  get #mayStart(): boolean {
-    return this.#entry.class !== 'write' || this.account.writes.isOpen
-  }
-
-  /** Continues with a request that was held back until the client had read more responses. */
-  resume(): void {
-    if (this.ended || this.#mayStart) this.onTurn()
-    else this.account.writes.wait(this)
+    this.connection.countWaiting(message.length)
+    writes.wait(this)
   }
 
   onTurn(): void {
@@ -271,7 +261,7 @@ export class ServerStream
   /** Resolves immediately, because the sender charges the buffered chunks to the budget itself. */
   respondChunks(chunks: readonly Uint8Array[]): Promise<void> {
     const messageBytes = lengthOf(chunks)
-    if (!this.ended && this.#mayRespond(messageBytes)) {
+    if (!this.ended && this.#mayRespond(messageBytes, chunks)) {
       this.#sendHeaders()
       this.connection.sender.messageChunks(this, chunks, messageBytes)
       this.#finish(OK)
@@ -280,22 +270,24 @@ export class ServerStream
   }
 
   /** Counts a unary response. If it exceeds the send limit or the memory, fails the call and returns false. */
-  #mayRespond(messageBytes: number): boolean {
+  #mayRespond(messageBytes: number, chunks?: readonly Uint8Array[]): boolean {
     const { host } = this.connection
     if (messageBytes > host.sendBytesMax) {
       this.#finish(tooLarge('grpc: ', messageBytes, host.sendBytesMax))
       return false
     }
-    if (!this.#hasMemoryFor(messageBytes)) return false
+    if (!this.#hasMemoryFor(messageBytes, chunks)) return false
     this.#entry.messagesSent++
     host.sentBytes += messageBytes
     return true
   }
 
-  #hasMemoryFor(messageBytes: number): boolean {
-    if (!this.account.rejectsResponse(messageBytes)) return true
-    this.evict()
-    return false
+  #hasMemoryFor(messageBytes: number, chunks?: readonly Uint8Array[]): boolean {
+    const { account } = this
+    const isRejected =
+      chunks === undefined ? account.rejectsResponse(messageBytes, this) : account.rejectsChunks(chunks, this)
+    if (isRejected) this.evict()
+    return !isRejected
   }
 
   fail(status: Status): void {
@@ -303,23 +295,13 @@ export class ServerStream
   }
 
   write(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
-    if (this.ended) return true
-    const { sender, limits } = this.connection
-    if (this.bufferedBytes > limits.streamBufferBytesMax) {
-      this.connection.cancelStream(this, ErrorCode.InternalError)
-      this.#cancel('disconnected')
-      return true
-    }
-    return !this.#beginMessage(end - start) || sender.message(this, bytes, start, end, false)
+    if (this.ended || !this.#beginMessage(end - start)) return true
+    return this.connection.sender.message(this, bytes, start, end, false)
   }
 
-  /**
-   * `streamBufferBytesMax` does not apply: the chunks are buffered by reference, and use no memory beyond what the
-   * handler has allocated.
-   */
   writeChunks(chunks: readonly Uint8Array[]): boolean {
     const messageBytes = lengthOf(chunks)
-    if (this.ended || !this.#beginMessage(messageBytes)) return true
+    if (this.ended || !this.#beginMessage(messageBytes, chunks)) return true
     return this.connection.sender.messageChunks(this, chunks, messageBytes)
   }
 
@@ -327,13 +309,13 @@ export class ServerStream
    * Counts a streamed message, and sends the Response-Headers before the first. If it exceeds the send limit, fails
    * the call and returns false.
    */
-  #beginMessage(messageBytes: number): boolean {
+  #beginMessage(messageBytes: number, chunks?: readonly Uint8Array[]): boolean {
     const { host } = this.connection
     if (messageBytes > host.sendBytesMax) {
       this.#abort(tooLarge('', messageBytes, host.sendBytesMax), 'cancelled')
       return false
     }
-    if (!this.#hasMemoryFor(messageBytes)) return false
+    if (!this.#hasMemoryFor(messageBytes, chunks)) return false
     this.#sendHeaders()
     this.#entry.messagesSent++
     host.sentBytes += messageBytes

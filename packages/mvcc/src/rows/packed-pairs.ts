@@ -6,6 +6,7 @@ export const KVS_TAG = 0x12
 export const PREV_KVS_TAG = 0x1a
 /** Small enough to be converted to JSON in a few milliseconds. */
 const CHUNK_BYTES = 64 * 1024
+const FILL_MIN = 3 / 4
 
 const reader = new KeyValueReader()
 
@@ -43,7 +44,10 @@ export class PackedPairs {
   }
 
   #closeChunk(): void {
-    if (this.#at > 0) this.#chunks.push(this.#chunk.subarray(0, this.#at))
+    const used = this.#chunk.subarray(0, this.#at)
+    // Memory is reserved for a response by its size, so a chunk must not keep much more than that alive.
+    if (used.length > 0)
+      this.#chunks.push(used.length < this.#chunk.length * FILL_MIN ? Buffer.from(used) : used)
     this.#at = 0
   }
 

@@ -60,7 +60,7 @@ export class WatchEvent implements Change {
 export interface WatchBatch {
   readonly revision: number
   readonly count: number
-  /** The events start at BATCH_HEAD_BYTES. The receiver may write to the bytes before them. */
+  /** The events start at BATCH_HEAD_BYTES. The receiver may keep them, and write to the bytes before them. */
   readonly bytes: Uint8Array
   /**
    * For a large revision, the same events in chunks of whole events. The receiver may keep them, and should avoid

@@ -44,8 +44,6 @@ export class LargeBatch implements WatchBatch {
   sizeBytes = 0
   /** Set if the events exceed the maximum message size. The chunks are then discarded. */
   isTooLarge = false
-  /** Set once a receiver holds the chunks, so that further receivers need no memory for them. */
-  isSent = false
 
   constructor(revision: number, wants: number) {
     this.revision = revision

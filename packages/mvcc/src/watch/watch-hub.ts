@@ -24,8 +24,6 @@ const ORDERED_PER_STEP = 1024
 /** An event takes memory in every range that it matches, so ranges per span and matches per delivery are bounded. */
 const RANGES_PER_SPAN_MAX = 2048
 const MATCHES_PER_DELIVERY_MAX = 2 ** 21
-/** Before a larger batch is sent, the receiver is asked whether it has memory for it. */
-const UNASKED_BYTES_MAX = 1024 * 1024
 /**
  * The total time for which a formerly synced watcher's receiver may be full before compactions stop waiting for it.
  * It is below the 5 s timeout of `etcdctl compaction --physical`.
@@ -397,8 +395,7 @@ export class WatchHub {
     if (watcher.next > large.revision) return undefined
     const batch = large.batchOf(group, watcher)
     if (batch === undefined || (batch.count > 0 && watcher.receiver.isFull)) return large.revision
-    if (!batch.isSent && !hasMemoryFor(watcher.receiver, batch.sizeBytes)) return large.revision
-    batch.isSent = true
+    if (!hasMemoryFor(watcher.receiver, batch)) return large.revision
     this.#sendBatch(watcher, batch.isTooLarge ? undefined : batch)
     return undefined
   }
@@ -511,7 +508,7 @@ export class WatchHub {
     for (let i = 0; from >= 0 && from < events.length && watcher.group === group; i++) {
       if (receiver.isFull) return events[from]!.revision
       const batch = (batches[i] ??= encodeBatch(events, from, wants, revision, this.#readPrevKv))
-      if (batch !== undefined && !hasMemoryFor(receiver, batch.bytes.length)) return events[from]!.revision
+      if (batch !== undefined && !hasMemoryFor(receiver, batch)) return events[from]!.revision
       this.#sendBatch(watcher, batch)
       if (batch === undefined) break
       from = batch.to
@@ -608,8 +605,8 @@ function* byReceiver(watchers: readonly Watcher[], to: number): Task<Watcher[]> 
   return [...lists.values()].flat()
 }
 
-function hasMemoryFor(receiver: WatchReceiver, sizeBytes: number): boolean {
-  if (sizeBytes <= UNASKED_BYTES_MAX || receiver.hasMemoryFor?.(sizeBytes) !== false) return true
+function hasMemoryFor(receiver: WatchReceiver, batch: WatchBatch): boolean {
+  if (receiver.hasMemoryFor?.(batch) !== false) return true
   receiver.isFull = true
   return false
 }

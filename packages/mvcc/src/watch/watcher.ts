@@ -14,7 +14,7 @@ export abstract class WatchReceiver {
   /** The number of its watchers that are waiting or held. */
   behind = 0
 
-  /** The batch is shared, and valid only during the call. @returns false if the receiver is now full */
+  /** The batch is shared with other receivers. @returns false if the receiver is now full */
   abstract send(watcher: Watcher, batch: WatchBatch): boolean
   /** Called when the watcher's next revision is too large to be sent. The receiver must remove the watcher. */
   abstract overflowed(watcher: Watcher): void
@@ -23,11 +23,11 @@ export abstract class WatchReceiver {
   /** Called when the hub has processed `resume`. */
   abstract resumed(): void
   /**
-   * Called before the receiver gets a batch of more than 1 MiB that no other receiver holds.
+   * Called before the receiver gets a batch.
    *
    * @returns false if it has no memory for it. It then counts as full, and must call `WatchHub.resume` later
    */
-  hasMemoryFor?(sizeBytes: number): boolean
+  hasMemoryFor?(batch: WatchBatch): boolean
   /** Called when `behind` drops to 0. It must not call the hub synchronously. */
   caughtUp?(): void
 }

@@ -7,6 +7,8 @@ export { readBorrowed } from './borrowed-reads.ts'
 interface Handle {
   /** Whether the stream wants input. */
   readonly reading?: boolean
+  readonly bytesWritten?: number
+  readonly writeQueueSize?: number
   readStart(): void
   readStop(): void
   /** Only for TCP. @returns an error number, or 0 */
@@ -33,6 +35,14 @@ export function resumeReading(socket: Socket): void {
 /** The connection that carries a TLS socket. For any other socket, the socket itself. */
 export function underlyingSocket(socket: Socket): Socket {
   return (socket as Internals)._parent ?? socket
+}
+
+/** The bytes that the kernel has taken so far. Unlike the stream's counters, it grows during a single large write. */
+export function takenBytes(socket: Socket): number {
+  const { bytesWritten, writeQueueSize = 0 } = (underlyingSocket(socket) as Internals)._handle ?? {}
+  return bytesWritten === undefined
+    ? socket.bytesWritten - socket.writableLength
+    : bytesWritten - writeQueueSize
 }
 
 /**

@@ -14,7 +14,7 @@ export interface UsageParts extends HeaderSource {
   readonly authStore: Pick<AuthStore, 'readableParts' | 'checkRead'>
   readonly requesters: Pick<Requesters, 'of'>
   readonly scheduler: Scheduler
-  readonly responseBudget: Pick<ResponseBudget, 'allowsMore'>
+  readonly responseBudget: Pick<ResponseBudget, 'isTight'>
 }
 
 /** Each scan holds its rows in memory and delays compactions. Those that finish inline do not count. */
@@ -40,7 +40,7 @@ export function usageMethod(parts: UsageParts): [path: string, method: Method] {
   }
 
   return unaryAsync(etcdts.DiagnosticsService.Usage, async (request, call) => {
-    if (!responseBudget.allowsMore(call.reader)) throw new ApiError('tooManyRequests')
+    if (responseBudget.isTight && !call.reader.isReading) throw new ApiError('tooManyRequests')
     const { prefix } = request
     const whole = { key: prefix.length > 0 ? prefix : FIRST_KEY, rangeEnd: prefixEnd(prefix) }
     const ranges = authStore.readableParts(requesters.of(call), whole.key, whole.rangeEnd)

@@ -36,8 +36,21 @@ void test('a message that is cut anywhere between two fields has the JSON that i
     for (const second of places.slice(i)) {
       const json = new ChunkedJson(codec)
       const pieces = [bytes.subarray(0, first), bytes.subarray(first, second), bytes.subarray(second)]
-      assert.equal(pieces.map((piece) => json.add(piece)).join('') + json.end(), expected)
+      assert.equal(pieces.flatMap((piece) => [...json.add(piece)]).join('') + json.end(), expected)
     }
   }
   assert.equal(new ChunkedJson(codec).end(), '{}')
+})
+
+void test('large values and long lists are converted in small pieces', () => {
+  const codec = etcdserverpb.WatchResponse
+  const events = [900_001, ...new Array<number>(3000).fill(100), 70_001].map((length) => {
+    const kv = { key: Buffer.from('k'), value: Buffer.alloc(length, 'value'), lease: -1n }
+    return { kv, prevKv: kv }
+  })
+  const message = codec.create({ cancelReason: 'r'.repeat(40_000), events })
+  const json = new ChunkedJson(codec)
+  const pieces = [...json.add(codec.encode(message))]
+  assert.ok(pieces.every(({ length }) => length < 128 * 1024))
+  assert.ok(pieces.join('') + json.end() === formatJson(codec.toJson(message)))
 })

@@ -1,6 +1,8 @@
 import { type AnyCodec, type JsonValue, formatJson } from '@etcd-ts/api'
 
 const LENGTH_DELIMITED = 2
+/** What is converted at once. It is a multiple of 3, so that pieces of base64 can be joined. */
+const PIECE_BYTES = 33 * 1024
 
 /**
  * Converts a protobuf message to JSON incrementally. Chunks may be split at any field boundary, including those of
@@ -15,26 +17,43 @@ export class ChunkedJson {
     this.#open = [new OpenMessage(codec, Infinity)]
   }
 
-  add(chunk: Uint8Array): string {
+  /** Yields the text in pieces of bounded size, so that a slow client has no copy of a large value waiting for it. */
+  *add(chunk: Uint8Array): Generator<string, void> {
     let text = ''
     for (let at = 0; at < chunk.length;) {
+      if (text.length >= PIECE_BYTES) {
+        yield text
+        text = ''
+      }
       const message = this.#open.at(-1)!
       const { codec } = message
-      const fields = wholeFields(chunk, at, Math.min(chunk.length, message.end - this.#bytes))
-      if (fields.end > at)
-        text += message.add(codec.toJson(codec.decode(chunk, at, fields.end)) as Record<string, JsonValue>)
-      at = fields.end
-      const { inner } = fields
+      const { end, inner } = wholeFields(
+        chunk,
+        at,
+        Math.min(chunk.length, at + PIECE_BYTES, message.end - this.#bytes),
+      )
+      if (end > at) text += message.add(chunk, at, end)
+      at = end
       if (inner !== undefined) {
         const field = codec.fields.find(({ number }) => number === inner.number)!
-        text += message.begin(field.name, field.label === 'repeated')
-        this.#open.push(new OpenMessage(field.codec!(), this.#bytes + inner.end))
-        at = inner.at
+        if (field.kind === 'message') {
+          text += message.begin(field.name, field.label === 'repeated')
+          this.#open.push(new OpenMessage(field.codec!(), this.#bytes + inner.end))
+        } else if (field.kind === 'bytes') {
+          text += `${message.begin(field.name, field.label === 'repeated')}"`
+          const value = Buffer.from(chunk.buffer, chunk.byteOffset + inner.at, inner.end - inner.at)
+          for (let from = 0; from < value.length; from += PIECE_BYTES) {
+            yield text + value.toString('base64', from, from + PIECE_BYTES)
+            text = ''
+          }
+          text = '"'
+        } else text += message.add(chunk, at, inner.end)
+        at = field.kind === 'message' ? inner.at : inner.end
       }
       while (this.#open.at(-1)!.end === this.#bytes + at) text += this.#open.pop()!.finish()
     }
     this.#bytes += chunk.length
-    return text
+    yield text
   }
 
   /** @returns the text that closes the message */
@@ -46,11 +65,11 @@ export class ChunkedJson {
 interface Fields {
   /** Offset after the last complete field. */
   readonly end: number
-  /** The nested message that follows, if it extends past the chunk: its field number, and its start and end offsets. */
+  /** The field that follows, if it is large or extends past the chunk: its number, and the offsets of its content. */
   readonly inner: { readonly number: number; readonly at: number; readonly end: number } | undefined
 }
 
-/** Scans the complete fields in `bytes[at, end)`. */
+/** Scans the small, complete fields that start in `bytes[at, end)`. */
 function wholeFields(bytes: Uint8Array, at: number, end: number): Fields {
   let next = at
   const readVarint = (): number => {
@@ -66,7 +85,7 @@ function wholeFields(bytes: Uint8Array, at: number, end: number): Fields {
     const tag = readVarint()
     const value = readVarint()
     if ((tag & 7) !== LENGTH_DELIMITED) continue
-    if (next + value > bytes.length)
+    if (value > PIECE_BYTES || next + value > bytes.length)
       return { end: begin, inner: { number: tag >>> 3, at: next, end: next + value } }
     next += value
   }
@@ -87,7 +106,9 @@ class OpenMessage {
     this.end = end
   }
 
-  add(fields: Readonly<Record<string, JsonValue>>): string {
+  /** Converts the complete fields in `bytes[at, end)`. */
+  add(bytes: Uint8Array, at: number, end: number): string {
+    const fields = this.codec.toJson(this.codec.decode(bytes, at, end)) as Record<string, JsonValue>
     let text = ''
     for (const [name, value] of Object.entries(fields)) {
       const isList = Array.isArray(value)

@@ -1,5 +1,5 @@
 import { type ServiceMethod, formatJson } from '@etcd-ts/api'
-import { type Account, Code, type Status } from '@etcd-ts/grpc'
+import { type Account, Code, type Status, UnsentChunks } from '@etcd-ts/grpc'
 import { LocalCall, type LocalCallOptions, type LocalCaller } from '../rpc/local-call.ts'
 import { CALLER_GONE } from '../rpc/respond.ts'
 import type { Barrier, Scheduler, Task } from '@etcd-ts/platform'
@@ -14,6 +14,8 @@ export interface GatewayCallOptions extends Omit<LocalCallOptions, 'path'> {
 
 /** A larger message is converted in a slice of the scheduler, because one callback may respond to hundreds of calls. */
 const INLINE_BYTES_MAX = 128 * 1024
+/** A shorter piece, such as a header, is written with the next. */
+const PART_CHARS_MIN = 8 * 1024
 
 /** One call through the JSON gateway: converts the service's responses to JSON and writes them to the client. */
 export class GatewayCall implements LocalCaller {
@@ -30,6 +32,8 @@ export class GatewayCall implements LocalCaller {
   readonly #scheduler: Scheduler
   /** Set while a large stream message is being sent. Later messages and the status queue behind it. */
   #sending: Promise<unknown> | undefined
+  /** The messages that wait for their conversion. */
+  readonly #unsent: UnsentChunks
   /** Wakes `#sendChunks` when it is waiting for the client to read. */
   #resumeSending = (): void => undefined
   #isGone = false
@@ -42,6 +46,7 @@ export class GatewayCall implements LocalCaller {
     this.#exchange = exchange
     this.#scheduler = options.scheduler
     this.#barrier = options.barrier
+    this.#unsent = new UnsentChunks(exchange.head.memory?.account.budget.responses.unsent)
     this.call = new LocalCall(this, { ...options, path: method.path })
     exchange.onDrain = () => {
       this.#resumeSending()
@@ -99,9 +104,13 @@ export class GatewayCall implements LocalCaller {
 
   onMessage(bytes: Uint8Array): boolean {
     if (bytes.length <= INLINE_BYTES_MAX && this.#sending === undefined) return this.#send(bytes)
-    const kept = Buffer.from(bytes)
-    const send = (): unknown => this.#isGone || this.#send(kept)
-    this.#sendLater(() => this.#scheduler.run(inOneStep(send), { priority: 'request' }), kept.length)
+    this.#unsent.push(Buffer.from(bytes))
+    const send = (): void => {
+      const message = this.#unsent.first!
+      this.#unsent.dropFirst()
+      if (!this.#isGone) this.#send(message)
+    }
+    this.#sendLater(() => this.#scheduler.run(inOneStep(send), { priority: 'request' }))
     return false
   }
 
@@ -113,74 +122,73 @@ export class GatewayCall implements LocalCaller {
     return true
   }
 
-  async onChunks(chunks: readonly Uint8Array[]): Promise<void> {
-    const isReserved = this.#exchange.head.memory?.account.budget.responses.hasReservation(this.call) === true
-    const release = this.#charge(isReserved ? 0 : lengthOf(chunks))
-    try {
-      const body = await this.#sendChunks('', chunks)
-      if (body !== undefined) this.#exchange.end({ status: 200, body, trailers: this.call.trailers })
-    } catch (error) {
-      this.#barrier.fail(error, () => this.onBroken())
-    } finally {
-      release()
+  onChunks(chunks: readonly Uint8Array[]): void {
+    const count = this.#queue(chunks)
+    this.#sendLater(async () => {
+      const body = await this.#sendChunks('', count)
+      if (body !== undefined)
+        this.#exchange.end({ status: 200, body, metadata: this.call.headers, trailers: this.call.trailers })
       this.#done()
-    }
+    })
   }
 
   onChunkedMessage(chunks: readonly Uint8Array[]): void {
+    const count = this.#queue(chunks)
     this.#sendLater(async () => {
-      const rest = await this.#sendChunks('{"result":', chunks)
+      const rest = await this.#sendChunks('{"result":', count)
       if (rest !== undefined) this.#exchange.write(`${rest}}`, this.call.headers)
-    }, lengthOf(chunks))
+    })
   }
 
-  /** Charges a message that waits for its conversion. @returns a function that releases the charge */
-  #charge(bytes: number): () => void {
-    const { memory } = this.#exchange.head
-    const isOversized = memory?.account.isOversized(bytes) === true
-    const charge = (by: number): void => (isOversized ? memory.account.chargeResponses(by) : memory?.hold(by))
-    charge(bytes)
-    return () => charge(-bytes)
+  /** @returns their number. A closure over the chunks themselves would keep those alive that have been sent */
+  #queue(chunks: readonly Uint8Array[]): number {
+    for (const chunk of chunks) this.#unsent.push(chunk)
+    return chunks.length
   }
 
-  /**
-   * Queues `send` behind all earlier sends. The service is resumed when the queue is empty and the client has read it.
-   *
-   * @param heldBytes the memory that `send` holds until it is done
-   */
-  #sendLater(send: () => unknown, heldBytes = 0): void {
-    const release = this.#charge(heldBytes)
+  /** Queues `send` behind all earlier sends. The service is resumed when the queue is empty and the client has read it. */
+  #sendLater(send: () => unknown): void {
     const sending: Promise<unknown> = (this.#sending ?? Promise.resolve())
       .then(send)
       .catch((error: unknown) => this.#barrier.fail(error, () => this.onBroken()))
       .finally(() => {
-        release()
         if (this.#sending !== sending) return
         this.#sending = undefined
+        this.#unsent.clear()
         if (!this.#exchange.needsDrain) this.call.drained()
       })
     this.#sending = sending
   }
 
   /**
-   * Converts and sends the chunks one at a time, under the client's backpressure, yielding to other work in between.
+   * Converts and sends the next `count` chunks piece by piece, as the client reads, yielding to other work in between.
    *
    * @param opening text that precedes the message
    * @returns the unsent tail of the message; undefined if the client has disconnected
    */
-  async #sendChunks(opening: string, chunks: readonly Uint8Array[]): Promise<string | undefined> {
+  async #sendChunks(opening: string, count: number): Promise<string | undefined> {
     const json = new ChunkedJson(this.#method.response)
-    for (const chunk of chunks) {
+    const texts = this.#convert(json, count)
+    for (;;) {
       const text = await this.#scheduler.run(
-        inOneStep(() => (this.#isGone ? '' : json.add(chunk))),
+        inOneStep(() => (this.#isGone ? undefined : texts.next().value)),
         { priority: 'request' },
       )
       if (this.#isGone) return undefined
-      const isTaken = this.#exchange.writePart(opening + text, this.call.headers)
+      if (text === undefined) return opening + json.end()
+      opening += text
+      if (opening.length < PART_CHARS_MIN) continue
+      const isTaken = this.#exchange.writePart(opening, this.call.headers)
       if (!isTaken) await new Promise<void>((resolve) => (this.#resumeSending = resolve))
       opening = ''
     }
-    return this.#isGone ? undefined : opening + json.end()
+  }
+
+  *#convert(json: ChunkedJson, count: number): Generator<string, undefined> {
+    for (let i = 0; i < count; i++) {
+      yield* json.add(this.#unsent.first!)
+      this.#unsent.dropFirst()
+    }
   }
 
   bufferedBytes(): number {
@@ -208,6 +216,7 @@ export class GatewayCall implements LocalCaller {
   }
 
   onBroken(): void {
+    this.#isGone = true
     this.#exchange.abort()
     this.#done()
   }
@@ -215,10 +224,6 @@ export class GatewayCall implements LocalCaller {
   onResume(): void {
     this.#exchange.resume()
   }
-}
-
-function lengthOf(chunks: readonly Uint8Array[]): number {
-  return chunks.reduce((sum, { length }) => sum + length, 0)
 }
 
 // oxlint-disable-next-line require-yield -- a single step: the client may have to read before the next one

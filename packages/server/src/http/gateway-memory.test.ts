@@ -65,9 +65,9 @@ void test('a response in chunks is charged once, with or without a reservation',
   const chunks = Array.from({ length: 16 }, () => responseOf(MEBIBYTE / 16))
   const firstBytes = budget.usedBytes
   const chargedMebibytes = (): number => Math.round((budget.usedBytes - firstBytes) / MEBIBYTE)
-  await budget.responses.reserve(reserved.reader, MEBIBYTE, () => true)
+  await budget.responses.reserve(reserved.reader, MEBIBYTE)
   void reserved.respondChunks(chunks)
   assert.equal(chargedMebibytes(), 1)
-  void plain.respondChunks(chunks)
+  void plain.respondChunks(chunks.map((chunk) => Buffer.from(chunk)))
   assert.equal(chargedMebibytes(), 2)
 })

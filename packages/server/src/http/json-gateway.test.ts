@@ -107,20 +107,21 @@ void test('other work has a turn between the pieces of a large answer, however f
   const kvs = [{ key: Buffer.from('k'), value: Buffer.alloc(60_000) }]
   const pieces = Array.from({ length: 10 }, () => etcdserverpb.RangeResponse.encode({ kvs }))
   let turns = 0
+  let isSent = false
   const handle = (call: UnaryCall): void => {
-    let isSent = false
     const count = (): void => {
       turns++
       if (!isSent) setImmediate(count)
     }
     count()
-    void call.respondChunks(pieces).then(() => (isSent = true))
+    void call.respondChunks(pieces)
   }
   const ranges = new Map<string, Method>([[KVService.Range.path, { kind: 'unary', handle }]])
   const scheduler = new Scheduler(systemClock, { sliceMs: 0 })
   const other = await listen(
     new JsonGateway(ranges, { barrier: failingBarrier, maxConcurrentCalls: 1, scheduler }),
   )
+  other.on('request', (_request, response) => response.on('close', () => (isSent = true)))
   context.after(() => {
     other.closeAllConnections()
     other.close()

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Account, MemoryBudget, RequestMemory } from '@etcd-ts/grpc'
+import { SocketBacklog } from './socket-backlog.ts'
 
 /** The memory of a received chunk beyond its bytes. */
 const CHUNK_BYTES = 256
@@ -31,17 +32,16 @@ export class MeteredConnection implements RequestMemory {
 
   private constructor(socket: Socket, account: Account) {
     this.account = account
-    const chargeBacklog = (): void => account.setBacklog(socket.writableNeedDrain ? socket.writableLength : 0)
+    const backlog = new SocketBacklog(socket, account)
     const write = socket.write.bind(socket) as (...args: unknown[]) => boolean
     socket.write = (data: string | Uint8Array, encoding?: unknown, done?: unknown) => {
       // A string would stay on the heap until it is sent, next to the encoded copy that Node makes.
       const isLong = typeof data === 'string' && data.length > LONG_TEXT_CHARS
       const named = typeof encoding === 'string' ? (encoding as BufferEncoding) : undefined
       const acceptsMore = write(isLong ? Buffer.from(data, named) : data, encoding, done)
-      if (!acceptsMore) chargeBacklog()
+      if (!acceptsMore) backlog.update()
       return acceptsMore
     }
-    socket.on('drain', chargeBacklog)
   }
 
   /** Call this whenever a server has taken the socket: node:http bypasses the `data` listeners that it finds. */

@@ -6,6 +6,7 @@ import {
   GrpcError,
   MetadataList,
   type Method,
+  type ResponseBudget,
   type ServiceTable,
   type Status,
   type StreamCall,
@@ -13,6 +14,7 @@ import {
   type TransportStream,
   type UnaryCall,
 } from '@etcd-ts/grpc'
+import { NOT_READING } from '../rpc/range-responder.ts'
 import { CALLER_GONE, failOnRejection, statusOf } from '../rpc/respond.ts'
 import { changeMessage } from './change-message.ts'
 import { type Rewriting, unchanged } from './namespace.ts'
@@ -24,6 +26,7 @@ const FORWARDED = ['token', 'authorization', 'hasleader', 'client-api-version']
 export function forwardingServices(
   transport: Transport,
   rewritings: ReadonlyMap<string, Rewriting>,
+  budget: ResponseBudget,
 ): ServiceTable {
   // Diagnostics name keys outside the namespace. Without them, clients fall back to what they do with etcd.
   const hidden = rewritings.size > 0 ? etcdts.DiagnosticsService : undefined
@@ -33,12 +36,17 @@ export function forwardingServices(
       .flatMap((service) => Object.values(service))
       .map((method) => [
         method.path,
-        forwarding(method, transport, rewritings.get(method.path) ?? unchanged),
+        forwarding(method, transport, rewritings.get(method.path) ?? unchanged, budget),
       ]),
   )
 }
 
-function forwarding(method: ServiceMethod, transport: Transport, rewriting: Rewriting): Method {
+function forwarding(
+  method: ServiceMethod,
+  transport: Transport,
+  rewriting: Rewriting,
+  budget: ResponseBudget,
+): Method {
   const { clientStreaming, serverStreaming } = method
   return clientStreaming || serverStreaming
     ? {
@@ -49,7 +57,8 @@ function forwarding(method: ServiceMethod, transport: Transport, rewriting: Rewr
       }
     : {
         kind: 'unary',
-        handle: (call, request) => failOnRejection(call, forwardUnary(call, request, transport, rewriting)),
+        handle: (call, request) =>
+          failOnRejection(call, forwardUnary(call, request, transport, rewriting, budget)),
       }
 }
 
@@ -72,24 +81,36 @@ async function forwardUnary(
   request: Uint8Array,
   transport: Transport,
   rewriting: Rewriting,
+  budget: ResponseBudget,
 ): Promise<void> {
   const gone = new AbortController()
   call.onCancel = () => gone.abort(CALLER_GONE)
-  const deadlineMs = call.remainingMs()
-  const options = {
-    metadata: metadataOf(call),
-    signal: gone.signal,
-    ...(deadlineMs !== undefined && { deadlineMs }),
+  const { txn } = rewriting
+  /** @returns the size of the response, if it was dropped because it has to wait for memory */
+  const forward = async (sent: Uint8Array, mayRepeat: boolean): Promise<number | undefined> => {
+    const deadlineMs = call.remainingMs()
+    let response = await transport.unary(call.path, sent, {
+      metadata: metadataOf(call),
+      signal: gone.signal,
+      ...(deadlineMs !== undefined && { deadlineMs }),
+    })
+    if (mayRepeat && !budget.allows(call.reader, response.length)) return response.length
+    response = rewriting.response(response)
+    if (txn?.response)
+      response = await changeMessage(call, gone.signal, etcdserverpb.TxnResponse, response, txn.response)
+    call.respond(response)
+    return undefined
   }
   try {
     // Copy the request: its buffer is valid only until the first await, and the transport may wait for a connection.
     request = Uint8Array.from(request)
-    const { txn } = rewriting
     if (txn) request = await changeMessage(call, gone.signal, etcdserverpb.TxnRequest, request, txn.request)
-    let response = rewriting.response(await transport.unary(call.path, rewriting.request(request), options))
-    if (txn?.response)
-      response = await changeMessage(call, gone.signal, etcdserverpb.TxnResponse, response, txn.response)
-    call.respond(response)
+    const sent = rewriting.request(request)
+    // Only a response tells its size, so a range that does not fit is read again once there is room.
+    const bytes = await forward(sent, call.path === etcdserverpb.KVService.Range.path)
+    if (bytes === undefined) return
+    if (await budget.reserve(call.reader, bytes)) await forward(sent, false)
+    else call.fail(NOT_READING)
   } catch (error) {
     // The proxy's own limit must not pass for a member's rejection.
     const isOwn =
@@ -102,6 +123,8 @@ async function forwardUnary(
         ? { code: error.code, message: `${error.message}; the proxy has dropped the member's response` }
         : statusOfError(error),
     )
+  } finally {
+    budget.release(call.reader)
   }
 }
 

@@ -5,6 +5,7 @@ import {
   GrpcError,
   GrpcServer,
   type Method,
+  type ResponseBudget,
   type ServiceTable,
   type UnaryCall,
   windowsWithin,
@@ -57,7 +58,7 @@ export async function startGrpcProxy(
     { maxClientMemoryBytes: 0, messageBytesMax: 0 },
     { logger, clock: systemClock, metrics, barrier },
   )
-  const services = servicesOf(flags, members, metrics, logger, barrier)
+  const services = servicesOf(flags, members, metrics, logger, barrier, budget.responses)
 
   const address = flags.text('listen-addr')
   const plainUrl = parseUrl(`http://${address}`)
@@ -108,6 +109,7 @@ function servicesOf(
   metrics: ServerMetrics,
   logger: Logger,
   barrier: Barrier,
+  responseBudget: ResponseBudget,
 ): ServiceTable {
   const namespace = flags.text('namespace')
   const rewritings = namespace === '' ? new Map<string, Rewriting>() : namespaced(Buffer.from(namespace))
@@ -115,14 +117,20 @@ function servicesOf(
   if (flags.isOn('experimental-enable-grpc-logging')) logMessages(rewritings, logger)
   const { path } = WatchService.Watch
   const rewriting = rewritings.get(path) ?? unchanged
-  const watch = watchMethod({
-    members: members.watches,
-    rewriting,
-    barrier,
-    clock: systemClock,
-    metrics: metrics.proxy,
-  })
-  const forwarding = new Map([...forwardingServices(members.calls, rewritings), [path, watch]])
+  const watch = watchMethod(
+    {
+      members: members.watches,
+      rewriting,
+      barrier,
+      clock: systemClock,
+      metrics: metrics.proxy,
+    },
+    responseBudget,
+  )
+  const forwarding = new Map([
+    ...forwardingServices(members.calls, rewritings, responseBudget),
+    [path, watch],
+  ])
   const address = flags.text('advertise-client-url')
   if (address === '') return forwarding
   const client = new TransportClient({

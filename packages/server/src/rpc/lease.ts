@@ -1,5 +1,5 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import type { Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
+import type { Method, ResponseBudget, StreamCall, UnaryCall } from '@etcd-ts/grpc'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { Scheduler, Task } from '@etcd-ts/platform'
 import type { Access } from '../auth/access.ts'
@@ -13,7 +13,8 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { RequestIds } from '../raft/request-id.ts'
 import { fullHeader } from './header.ts'
 import { type KeepAliveParts, KeepAliveStream } from './keep-alive-stream.ts'
-import { failOnRejection, finish, statusOf, unary, unaryAsync } from './respond.ts'
+import { NOT_READING } from './range-responder.ts'
+import { failOnRejection, onBehalfOf, statusOf, unary, unaryAsync } from './respond.ts'
 
 export interface LeaseParts extends KeepAliveParts {
   readonly access: Access
@@ -22,6 +23,7 @@ export interface LeaseParts extends KeepAliveParts {
   readonly loop: Pick<RaftLoop, 'term' | 'deadlineMs' | 'catchUp'>
   readonly proposer: Proposer
   readonly requestIds: RequestIds
+  readonly responseBudget: ResponseBudget
   readonly spaceAlarm: SpaceAlarm
   readonly scheduler: Scheduler
 }
@@ -29,6 +31,8 @@ export interface LeaseParts extends KeepAliveParts {
 const INT64_MAX = 2n ** 63n - 1n
 
 const ITEMS_PER_CHUNK = 1000
+/** An encoded LeaseStatus, at most. It also covers the tag and length of a key. */
+const ITEM_BYTES = 13
 
 /** Encodes a response with a long list in chunks. @param encode encodes a slice of the list as a message */
 function* withList<Item>(
@@ -93,7 +97,7 @@ function* timeToLive(call: UnaryCall, ttl: TimeToLive, parts: LeaseParts): Task<
 }
 
 export function leaseService(parts: LeaseParts): [path: string, method: Method][] {
-  const { proposer, requestIds, spaceAlarm, requesters, scheduler, activity } = parts
+  const { proposer, requestIds, spaceAlarm, requesters, scheduler, activity, responseBudget } = parts
   const service = etcdserverpb.LeaseService
   const freeId = (): bigint => {
     for (;;) {
@@ -101,11 +105,16 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       if (leaseId !== 0n) return leaseId
     }
   }
-  const respond = (call: UnaryCall, steps: Task<Uint8Array[]>): void =>
-    finish(call, scheduler, steps, (chunks) => {
-      if (chunks.length > 2) failOnRejection(call, call.respondChunks(chunks))
+  const respond = async (call: UnaryCall, bytes: number, steps: Task<Uint8Array[]>): Promise<void> => {
+    if (!(await responseBudget.reserve(call.reader, bytes))) return call.fail(NOT_READING)
+    try {
+      const chunks = await scheduler.run(steps, { ...onBehalfOf(call), inline: true })
+      if (chunks.length > 2) await call.respondChunks(chunks)
       else call.respond(Buffer.concat(chunks))
-    })
+    } finally {
+      responseBudget.release(call.reader)
+    }
+  }
   return [
     unaryAsync(service.LeaseGrant, async ({ ID, TTL }, call) => {
       spaceAlarm.checkRoom(LEASE_GRANT_COST)
@@ -124,7 +133,16 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       unary((call, bytes) => {
         const request = service.LeaseTimeToLive.request.decode(bytes)
         queryLease(request, call, parts)
-          .then((ttl) => respond(call, timeToLive(call, ttl, parts)))
+          .then((ttl) => {
+            const { length } = ttl.keys
+            // The list stays in memory while the call waits. The first key stands for all: there may be millions.
+            if (responseBudget.isTight) call.hold(length * ITEM_BYTES)
+            return respond(
+              call,
+              length * (ITEM_BYTES + (ttl.keys[0]?.length ?? 0)),
+              timeToLive(call, ttl, parts),
+            )
+          })
           .catch((error: unknown) => call.fail(statusOf(error)))
       }),
     ],
@@ -132,7 +150,7 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       service.LeaseLeases.path,
       unary((call, bytes) => {
         service.LeaseLeases.request.decode(bytes)
-        respond(call, leases(call, parts))
+        failOnRejection(call, respond(call, parts.lessor.size * ITEM_BYTES, leases(call, parts)))
       }),
     ],
     [

@@ -28,9 +28,8 @@ export interface LocalCaller {
    * concatenated.
    *
    * @param chunks split at field boundaries, possibly of nested messages
-   * @returns a promise that resolves when the caller has consumed them or disconnected
    */
-  onChunks?(chunks: readonly Uint8Array[]): Promise<void>
+  onChunks?(chunks: readonly Uint8Array[]): void
   /**
    * Receives a large stream message in chunks, and pauses the service until `LocalCall.drained`. If omitted, they are
    * concatenated.
@@ -128,8 +127,8 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     return this.#caller
   }
 
-  get account(): ResponseReader['account'] {
-    return this.#memory?.account
+  get waitingCalls(): number {
+    return this.isReading ? 0 : 1
   }
 
   get waitingBytes(): number {
@@ -164,13 +163,14 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     this.#end({ code: Code.Ok, message: '' }, true)
   }
 
-  async respondChunks(chunks: readonly Uint8Array[]): Promise<void> {
+  respondChunks(chunks: readonly Uint8Array[]): Promise<void> {
     if (this.#caller.onChunks === undefined) this.respond(Buffer.concat(chunks))
-    else if (!this.#ended) {
+    else if (!this.#ended && this.#hasMemoryFor(chunks)) {
       this.#observer?.sent(lengthOf(chunks))
       this.#close(Code.Ok)
-      await this.#caller.onChunks(chunks)
+      this.#caller.onChunks(chunks)
     }
+    return Promise.resolve()
   }
 
   fail(status: Status): void {
@@ -179,10 +179,8 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   write(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     if (this.#ended) return true
-    if (this.#memory?.account.rejectsResponse(end - start) === true) {
-      // `#started` is set only for streams, whose clients resume.
-      this.#end({ code: this.#started ? Code.Unavailable : Code.Cancelled, message: EVICTED }, false)
-      this.#notify('disconnected')
+    if (this.#memory?.account.rejectsResponse(end - start, this) === true) {
+      this.#evict()
       return true
     }
     this.#observer?.sent(end - start)
@@ -192,9 +190,21 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
   writeChunks(chunks: readonly Uint8Array[]): boolean {
     if (this.#ended) return true
     if (this.#caller.onChunkedMessage === undefined) return this.write(Buffer.concat(chunks))
+    if (!this.#hasMemoryFor(chunks)) return true
     this.#observer?.sent(lengthOf(chunks))
     this.#caller.onChunkedMessage(chunks)
     return false
+  }
+
+  #hasMemoryFor(chunks: readonly Uint8Array[]): boolean {
+    if (this.#memory?.account.rejectsChunks(chunks, this) === true) this.#evict()
+    return !this.#ended
+  }
+
+  #evict(): void {
+    // `#started` is set only for streams, whose clients resume.
+    this.#end({ code: this.#started ? Code.Unavailable : Code.Cancelled, message: EVICTED }, false)
+    this.#notify('disconnected')
   }
 
   end(status: Status = { code: Code.Ok, message: '' }): void {

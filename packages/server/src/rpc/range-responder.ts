@@ -23,6 +23,9 @@ const WRITTEN_BUT_NOT_READING: Status = {
   message: `${NOT_READING.message}; the write has been applied`,
 }
 
+/** The memory of a call on the slow path, before its response is built. */
+const SLOW_CALL_BYTES = 1024
+
 export interface RangeParts {
   readonly store: MvccStore
   readonly authStore: Pick<AuthStore, 'checkRead'>
@@ -88,7 +91,8 @@ export class RangeResponder {
     const startMs = clock.monotonicMs()
     try {
       checkPermission(call, request, this.#parts)
-      if (!responseBudget.allowsMore(call.reader)) return false
+      if (responseBudget.isTight && !responseBudget.allows(call.reader, store.rangeBytes(request)))
+        return false
       const writer = this.#writer
       writer.header(store.revision, loop.term)
       const ending = store.smallRange(request, scheduler.limits.inlineRows, writer)
@@ -149,7 +153,7 @@ export class RangeResponder {
       bytes += store.rangeBytes(range)
       if (bytes > scheduler.limits.largeBytes) return false
     }
-    return responseBudget.allowsMore(call.reader)
+    return !responseBudget.isTight || responseBudget.allows(call.reader, bytes)
   }
 
   /**
@@ -160,11 +164,12 @@ export class RangeResponder {
   async respondLarge<Result>(call: UnaryCall, response: LargeResponse<Result>): Promise<boolean> {
     const { scheduler, responseBudget } = this.#parts
     const { ranges, name } = response
+    call.hold(SLOW_CALL_BYTES)
     try {
       const bytes = await (name === undefined
         ? scheduler.run(this.#estimate(ranges), onBehalfOf(call))
         : this.#estimates.run(name, () => this.#estimate(ranges), call))
-      if (!(await responseBudget.reserve(call.reader, bytes, () => !call.ended))) {
+      if (!(await responseBudget.reserve(call.reader, bytes))) {
         call.fail(response.isWrite === true ? WRITTEN_BUT_NOT_READING : NOT_READING)
         return false
       }
@@ -174,7 +179,7 @@ export class RangeResponder {
         await this.send(call, response.write(result))
         return true
       } finally {
-        responseBudget.release(call.reader, bytes)
+        responseBudget.release(call.reader)
       }
     } catch (error) {
       if (error === CALLER_GONE) return false

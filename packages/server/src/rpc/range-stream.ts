@@ -111,11 +111,11 @@ async function respond(
   while (!call.ended) {
     const page = { key, limit: BigInt(Math.min(keys, left)) }
     const bytes = store.rangeBytes({ ...request, ...page, sortTarget: SortTarget.KEY })
-    if (!(await responseBudget.reserve(call.reader, bytes, () => !call.ended))) return call.end(NOT_READING)
+    if (!(await responseBudget.reserve(call.reader, bytes))) return call.end(NOT_READING)
     try {
       await sendChunk(page)
     } finally {
-      responseBudget.release(call.reader, bytes)
+      responseBudget.release(call.reader)
     }
     await draining
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { type etcdserverpb as pb, etcdserverpb } from '@etcd-ts/api'
-import { ResponseBudget, Code, MetadataList, type Status, type StreamCall } from '@etcd-ts/grpc'
+import { Code, MemoryBudget, MetadataList, type Status, type StreamCall } from '@etcd-ts/grpc'
 import { MvccStore, WatchHub } from '@etcd-ts/mvcc'
 import { systemClock } from '@etcd-ts/platform'
 import { SeededRandom, SimBackendFile, SimClock, eventually } from '@etcd-ts/testkit'
@@ -11,7 +11,7 @@ import { createMetrics } from '../metrics/index.ts'
 import { type WatchStreamParts, WatchStream } from './watch-stream.ts'
 import { WatchWriter } from './watch-writer.ts'
 
-const BUDGET_BYTES = 8 * 1024 * 1024
+const BUDGET_BYTES = 1_000_000
 
 const rethrow = (error: unknown): never => {
   throw error
@@ -25,7 +25,7 @@ class TestCall implements StreamCall {
   readonly metadata = MetadataList.empty
   readonly socket = undefined
   readonly bufferedBytes = 0
-  readonly reader = { connection: this, waitingBytes: 0, isReading: true }
+  readonly reader = { connection: this, waitingBytes: 0, waitingCalls: 0, isReading: true, ended: false }
   ended = false
   onCancel: StreamCall['onCancel']
   onMessage: StreamCall['onMessage']
@@ -104,7 +104,7 @@ class Fixture {
       ...auth,
       activity: new Activity({ ...auth, clock, config: { warningApplyDurationMs: 100 } }),
       watches: this.hub,
-      responseBudget: new ResponseBudget(BUDGET_BYTES),
+      responseBudget: new MemoryBudget(Infinity, BUDGET_BYTES).responses,
       writer: new WatchWriter(source),
       clock,
       random: new SeededRandom(1),
@@ -210,7 +210,8 @@ void describe('what is too much', () => {
       const { responseBudget } = fixture.parts
       const all = { key: bytes('k'), rangeEnd: bytes('l') }
       for (let i = 0; i < keys; i++) fixture.put(`k${i}`, 'v'.repeat(1_500_000 / keys))
-      responseBudget.count(BUDGET_BYTES)
+      const unread = { heldBytes: 0 }
+      responseBudget.unsent.count(unread, BUDGET_BYTES)
       const { revision } = fixture.store.deleteRange(etcdserverpb.DeleteRangeRequest.create(all))
       const [large, small] = [true, false].map((prevKv) => {
         const call = fixture.stream()
@@ -222,9 +223,9 @@ void describe('what is too much', () => {
         eventually('a response', 60_000, () => fixture.turn().then(() => responses[0]?.events.length))
       assert.equal(await received(small!), keys)
       assert.deepEqual([large!.length, responseBudget.isContended], [0, true])
-      responseBudget.count(-BUDGET_BYTES)
+      responseBudget.unsent.count(unread, -BUDGET_BYTES)
       assert.equal(await received(large!), keys)
-      assert.equal(responseBudget.usedBytes, 0)
+      assert.equal(responseBudget.unsent.totalBytes, 0)
     })
   }
 

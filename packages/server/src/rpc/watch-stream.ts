@@ -11,7 +11,7 @@ import { auditedRequest } from '../audit/audited-request.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { Counters } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
-import { type WatchId, type WatchWriter, watchIdOf } from './watch-writer.ts'
+import { type WatchId, type WatchWriter, sharedEvents, watchIdOf } from './watch-writer.ts'
 
 export interface WatchStreamParts {
   readonly watches: WatchHub
@@ -84,7 +84,6 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   /** The watchers that may hold back a progress response, so that a request need not visit all: see `#isHeldBack`. */
   readonly #unstarted = new Set<StreamWatcher>()
   #lagging: StreamWatcher | undefined
-  #waitsForMemory = false
   #isClosed = false
   /** The response that filled the stream, until the stream drains. */
   #blocked: { readonly eventCount: number; readonly sinceMs: number } | undefined
@@ -322,23 +321,16 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     }
   }
 
-  /** Large responses wait while unread ones exhaust the budget. Queuing there drops stalled streams sooner. */
-  override hasMemoryFor(sizeBytes: number): boolean {
-    const { responseBudget, watches } = this.#parts
-    if (!responseBudget.isExhausted) return true
-    if (this.#waitsForMemory) return false
-    this.#waitsForMemory = true
-    const call = this.#call
-    const reader = { connection: this, waitingBytes: call.bufferedBytes, isReading: true }
-    responseBudget
-      .reserve(reader, sizeBytes, () => !call.ended)
-      .then((isReserved) => {
-        if (isReserved) responseBudget.release(reader, sizeBytes)
-        this.#waitsForMemory = false
-        if (!call.ended) this.#guard(() => watches.resume(this))
-      })
-      .catch((error: unknown) => this.#end(statusOf(error)))
-    return false
+  override hasMemoryFor(batch: WatchBatch): boolean {
+    const { responseBudget } = this.#parts
+    const shared = sharedEvents(batch)
+    const bytes = shared === undefined ? batch.bytes.length : responseBudget.unsent.costOf(shared)
+    return responseBudget.admits(this.#call.reader, bytes, this.#retry)
+  }
+
+  /** A stream that has filled up meanwhile resumes when it drains. */
+  readonly #retry = (): void => {
+    if (this.#blocked === undefined) this.#parts.watches.resume(this)
   }
 
   override compacted(watcher: StreamWatcher, revision: number): void {

@@ -16,6 +16,17 @@ export function watchIdOf(id: bigint): WatchId {
   return id >= 0n && id <= Number.MAX_SAFE_INTEGER ? Number(id) : id
 }
 
+/** Events up to this size are copied for each watcher, which is faster than queuing a reference to them. */
+const COPIED_BYTES_MAX = 64 * 1024
+
+/** The events of a batch if streams queue them by reference, and undefined if they copy them. */
+export function sharedEvents(batch: WatchBatch): readonly Uint8Array[] | undefined {
+  return (
+    batch.chunks ??
+    (batch.bytes.length > COPIED_BYTES_MAX ? [batch.bytes.subarray(BATCH_HEAD_BYTES)] : undefined)
+  )
+}
+
 const WATCH_ID_TAG = 0x10
 const EVENT_LENGTH_AT = 1
 /** The encoded field `created: true`. */
@@ -64,8 +75,8 @@ export class WatchWriter {
 
   /** Sends a batch in one response. @returns the result of `StreamCall.write` */
   batch(call: StreamCall, watchId: WatchId, batch: WatchBatch): boolean {
-    if (batch.chunks !== undefined)
-      return writeChunked(call, [this.#head(watchId, batch, false), ...batch.chunks])
+    const shared = sharedEvents(batch)
+    if (shared !== undefined) return writeChunked(call, [this.#head(watchId, batch, false), ...shared])
     const { bytes, revision } = batch
     const start = this.#writeHead(bytes, BATCH_HEAD_BYTES, watchId, revision)
     const hasRoom = call.write(bytes, start, bytes.length)
@@ -73,7 +84,7 @@ export class WatchWriter {
     return hasRoom
   }
 
-  /** Sends a batch in responses below `bytesMax`, unless a single event is larger. */
+  /** Sends a batch in responses below `bytesMax`, unless a single event is larger. They all refer to the batch. */
   fragments(call: StreamCall, watchId: WatchId, batch: WatchBatch, bytesMax: number): boolean {
     const { chunks } = batch
     if (chunks === undefined && batch.bytes.length < bytesMax) return this.batch(call, watchId, batch)
@@ -84,7 +95,7 @@ export class WatchWriter {
     let accepts = true
     for (const fragment of fragments) {
       const response = [this.#head(watchId, batch, fragment !== fragments.at(-1)), ...fragment]
-      accepts = chunks === undefined ? call.write(Buffer.concat(response)) : writeChunked(call, response)
+      accepts = writeChunked(call, response)
     }
     return accepts
   }

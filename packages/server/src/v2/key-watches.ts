@@ -3,6 +3,7 @@ import type { HttpResponse } from '../http/messages.ts'
 import { setStoreHeaders } from './responses.ts'
 import { KEYS_ROOT, type KeysRequest } from './keys-request.ts'
 import type { V2Parts } from './v2-parts.ts'
+import { V2Reader } from './v2-reader.ts'
 
 /**
  * An event-loop iteration writes to this many steps' worth of clients. The system calls happen later, where the scheduler cannot
@@ -14,6 +15,7 @@ const WRITE_STEPS_MAX = 4
 interface KeyWatch {
   readonly watcher: V2Watcher
   readonly response: HttpResponse
+  readonly reader: V2Reader
 }
 
 /**
@@ -37,7 +39,7 @@ export class KeyWatches {
     if (response.destroyed) return
     const { cluster, loop, progress } = this.#parts
     const watcher = cluster.v2.watch(path, { recursive, stream, sinceIndex: waitIndex })
-    const watch: KeyWatch = { watcher, response }
+    const watch: KeyWatch = { watcher, response, reader: new V2Reader(response) }
     const unsubscribe = progress.onChange(() => progress.isAside && response.destroy())
     response.on('close', () => {
       unsubscribe()
@@ -81,11 +83,15 @@ export class KeyWatches {
   }
 
   #write(watch: KeyWatch, lines: Map<V2Event, string>): void {
-    const { watcher, response } = watch
+    const { watcher, response, reader } = watch
     if (response.writableNeedDrain) return
-    for (let event = watcher.take(); event !== undefined; event = watcher.take()) {
-      if (response.write(lineOf(event, lines))) continue
-      response.once('drain', () => this.#schedule(watch))
+    const resume = (): void => this.#schedule(watch)
+    while (watcher.unread.length > 0) {
+      const line = lineOf(watcher.unread[0]!, lines)
+      if (!this.#parts.responseBudget.admits(reader, line.length, resume)) return
+      watcher.take()
+      if (response.write(line)) continue
+      response.once('drain', resume)
       return
     }
     if (watcher.end !== undefined) response.end()

@@ -12,6 +12,7 @@ import type { V2Guard, V2Parts } from './v2-parts.ts'
 import { KeyWatches } from './key-watches.ts'
 import { KEYS_ROOT, type KeysRequest, parseKeysRequest, requestError } from './keys-request.ts'
 import { writeListing } from './listing.ts'
+import { V2Reader } from './v2-reader.ts'
 import { UniqueTimes } from './wall-time.ts'
 
 const METHODS = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE']
@@ -80,9 +81,18 @@ export class Keys {
     }
   }
 
-  /** Responds from local state. @throws V2Error */
-  #sendNode(response: HttpResponse, { path, recursive, sorted }: KeysRequest): void {
+  /** Responds from local state, which it reads again if the response has to wait for memory. @throws V2Error */
+  #sendNode(response: HttpResponse, parsed: KeysRequest, reader = new V2Reader(response)): void {
+    const { path, recursive, sorted } = parsed
     const { index, text, rest } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
+    const retry = (): void => {
+      try {
+        this.#sendNode(response, parsed, reader)
+      } catch (error) {
+        failing(this.#parts.barrier, response, sendKeyError)(error)
+      }
+    }
+    if (!this.#parts.responseBudget.admits(reader, text.length, retry)) return
     setStoreHeaders(response, index, this.#parts.loop)
     if (rest === undefined) endWith(response, `${text}\n`)
     else writeListing(this.#parts, response, text, rest)

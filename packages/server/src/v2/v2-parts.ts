@@ -1,3 +1,4 @@
+import type { ResponseBudget } from '@etcd-ts/grpc'
 import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
 import type { HttpRequest } from '../http/messages.ts'
@@ -13,6 +14,7 @@ export interface V2Parts {
   readonly proposer: Pick<Proposer, 'v2'>
   readonly progress: Pick<Progress, 'isAside' | 'onChange'>
   readonly activity: Pick<Activity, 'countV2'>
+  readonly responseBudget: ResponseBudget
   readonly barrier: Barrier
   readonly clock: Clock
   readonly scheduler: Scheduler

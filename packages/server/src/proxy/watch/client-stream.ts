@@ -1,5 +1,12 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import { Code, type Metadata, type Status, type StreamCall, writeChunked } from '@etcd-ts/grpc'
+import {
+  Code,
+  type Metadata,
+  type ResponseBudget,
+  type Status,
+  type StreamCall,
+  writeChunked,
+} from '@etcd-ts/grpc'
 import { metadataOf, statusOfError } from '../forward.ts'
 import type { Batch } from './batch.ts'
 import { type FeedRegistry, NO_WATCHER } from './feed.ts'
@@ -25,6 +32,7 @@ export class ClientStream implements Receiver {
   readonly identity: string
   readonly #call: StreamCall
   readonly #feeds: FeedRegistry
+  readonly #responseBudget: ResponseBudget
   /** Unhandled requests. A subscriber stands for its create request, and holds back the rest until it has a response. */
   readonly #requests: (Subscriber | (() => void))[] = []
   /** Includes those that the member has cancelled: their ids stay taken until the client cancels them too. */
@@ -40,7 +48,8 @@ export class ClientStream implements Receiver {
   #isProgressRequestedAgain = false
   #isFull = false
 
-  constructor(call: StreamCall, feeds: FeedRegistry) {
+  constructor(call: StreamCall, feeds: FeedRegistry, responseBudget: ResponseBudget) {
+    this.#responseBudget = responseBudget
     this.#call = call
     this.#feeds = feeds
     this.metadata = metadataOf(call)
@@ -54,7 +63,7 @@ export class ClientStream implements Receiver {
     }
     call.onDrain = () => {
       this.#isFull = false
-      for (const subscriber of this.#held) if (subscriber.id !== undefined) this.#resume(subscriber)
+      this.#resumeHeld()
       this.#handleRequests()
     }
     call.onCancel = () => this.#close()
@@ -218,6 +227,9 @@ export class ClientStream implements Receiver {
     const { header, lastRevision } = batch
     const head = WatchResponse.encode({ header, watchId })
     const bodies = batch.encoded(subscriber.next, subscriber.request.fragment)
+    const budget = this.#responseBudget
+    if (!budget.admits(this.#call.reader, budget.unsent.costOf(bodies), this.#resumeHeld))
+      return this.#hold(subscriber)
     for (const body of bodies) {
       const acceptsMore =
         bodies.length === 1 && body.length <= COPIED_BYTES_MAX
@@ -247,10 +259,24 @@ export class ClientStream implements Receiver {
 
   /** Returns the watch id if the subscriber can be sent a response now, and otherwise takes it off its feed. */
   #idOrHold(subscriber: Subscriber): bigint | undefined {
-    if (subscriber.id !== undefined && this.#call.bufferedBytes < UNREAD_BYTES_MAX) return subscriber.id
+    const isBehind =
+      this.#isFull && (this.#responseBudget.isTight || this.#call.bufferedBytes >= UNREAD_BYTES_MAX)
+    if (subscriber.id !== undefined && !isBehind) return subscriber.id
+    this.#hold(subscriber)
+    return undefined
+  }
+
+  #hold(subscriber: Subscriber): void {
     subscriber.detach()
     this.#held.add(subscriber)
-    return undefined
+  }
+
+  readonly #resumeHeld = (): void => {
+    try {
+      for (const subscriber of this.#held) if (subscriber.id !== undefined) this.#resume(subscriber)
+    } catch (error) {
+      this.end(statusOfError(error))
+    }
   }
 
   #resume(subscriber: Subscriber): void {

@@ -1,4 +1,4 @@
-import type { Method } from '@etcd-ts/grpc'
+import type { Method, ResponseBudget } from '@etcd-ts/grpc'
 import { guardedClock } from '../../log/index.ts'
 import { ClientStream } from './client-stream.ts'
 import type { FeedParts } from './feed.ts'
@@ -8,7 +8,7 @@ import { Feeds } from './feeds.ts'
  * The proxy's Watch method. Each watcher of a client is a `Subscriber` of a `Feed`, which is one watcher at a member.
  * Feeds of the same topic merge, and subscribers outlive them, so a client does not notice the loss of a member.
  */
-export function watchMethod(parts: FeedParts): Method {
+export function watchMethod(parts: FeedParts, responseBudget: ResponseBudget): Method {
   const feeds = new Feeds({ ...parts, clock: guardedClock(parts.clock, parts.barrier) })
-  return { kind: 'stream', handle: (call) => void new ClientStream(call, feeds) }
+  return { kind: 'stream', handle: (call) => void new ClientStream(call, feeds, responseBudget) }
 }

@@ -3,6 +3,7 @@ import { type IncomingMessage, type Server, createServer, request as httpRequest
 import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
+import { MemoryBudget } from '@etcd-ts/grpc'
 import { type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { V2Store } from '@etcd-ts/v2store'
 import { V2Applier } from '../../apply/v2-applier.ts'
@@ -77,6 +78,7 @@ export class V2World {
     })
     const { clock, cluster, metrics } = this
     const member: V2HttpParts = {
+      responseBudget: new MemoryBudget(Infinity).responses,
       memberId: MEMBER_ID,
       config: { name: 'm1' },
       cluster,

@@ -1,0 +1,143 @@
+// Clients that read are slowed down and never evicted, however much more than the memory budget they ask for together.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
+import { type TestContext, after, afterEach, before, describe, test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
+import { GrpcClient, ManualScope, ServerProcess, eventually, freeAfter, ourServer } from '@etcd-ts/testkit'
+import { grpcMessage } from '../common/http2-frames.ts'
+import { MEBIBYTE } from '../common/process-memory.ts'
+import { startProxy } from '../common/proxies.ts'
+import { scrape } from '../hostile/gauges.ts'
+
+const { Range, Put, Txn, DeleteRange } = etcdserverpb.KVService
+const { Watch } = etcdserverpb.WatchService
+const BUDGET_BYTES = 16 * MEBIBYTE
+const CLIENTS = 40
+const value = Buffer.alloc(900_000, 'v')
+const key = Buffer.from('key')
+const LIST = { key: Buffer.from('list/'), rangeEnd: Buffer.from('list0') }
+const LIST_KEYS = 25
+
+/** Its streams have the smallest usual window, so a response waits in the server and not in the kernel. */
+function newSession(t: TestContext, address: string): ClientHttp2Session {
+  const session = connect(`http://${address}`).on('connect', () => session.setLocalWindowSize(16 * MEBIBYTE))
+  freeAfter(t, () => session.destroy())
+  return session
+}
+
+function call(session: ClientHttp2Session, path: string, request: Uint8Array): ClientHttp2Stream {
+  const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
+  stream.write(grpcMessage(request))
+  return stream
+}
+
+function watch(session: ClientHttp2Session, value: etcdserverpb.WatchCreateRequestInit): ClientHttp2Stream {
+  return call(session, Watch.path, Watch.request.encode({ requestUnion: { case: 'createRequest', value } }))
+}
+
+function read(stream: ClientHttp2Stream, bytes = value.length): Promise<void> {
+  return new Promise((resolve, reject) => {
+    stream.on('data', ({ length }: Buffer) => (bytes -= length) <= 0 && resolve())
+    stream.on('error', reject).on('close', () => reject(new Error(`the stream ended ${bytes} bytes early`)))
+  })
+}
+
+void describe('clients that read', () => {
+  const scope = new ManualScope()
+  let server: ServerProcess
+  let client: GrpcClient
+  const put = (): Promise<unknown> => client.call(Put, { key, value })
+  const putV2 = async (): Promise<unknown> => {
+    const body = new URLSearchParams({ value: value.toString() })
+    return (await fetch(`${server.clientUrl}/v2/keys/key`, { method: 'PUT', body })).text()
+  }
+  const sessions = (t: TestContext, address = server.endpoint, length = CLIENTS): ClientHttp2Session[] =>
+    Array.from({ length }, () => newSession(t, address))
+  const metric = async (name: string): Promise<number> =>
+    (await scrape({ port: server.clientPort, path: '/metrics' })).sum(`etcd_ts_client_memory_${name}`)
+
+  async function fanOut(streams: ClientHttp2Stream[], change: () => Promise<unknown>): Promise<void> {
+    await Promise.all(streams.map((stream) => once(stream, 'response')))
+    await change()
+    await Promise.all(streams.map((stream) => read(stream)))
+  }
+
+  before(async () => {
+    const flags = [`--max-client-memory-bytes=${BUDGET_BYTES}`, '--enable-v2', '--unsafe-no-fsync']
+    server = await ServerProcess.start(scope, { flags })
+    client = new GrpcClient(server.endpoint)
+    freeAfter(scope, () => client.close())
+    await put()
+    await putV2()
+    for (let i = 0; i < LIST_KEYS; i++) await client.call(Put, { key: Buffer.from(`list/${i}`), value })
+  })
+  afterEach(async () => assert.equal(await metric('evictions_total'), 0))
+  after(() => scope.end())
+
+  const body = JSON.stringify({ create_request: { key: key.toString('base64') } })
+  for (const [name, open, change] of [
+    ['one key', (session) => watch(session, { key }), put],
+    ['different ranges', (session, i) => watch(session, { key, rangeEnd: Buffer.from(`key${i}`) }), put],
+    ['JSON', (session) => session.request({ ':method': 'POST', ':path': '/v3/watch' }).end(body), put],
+    ['v2', (session) => session.request({ ':path': '/v2/keys/key?wait=true' }), putV2],
+  ] as [string, (session: ClientHttp2Session, i: number) => ClientHttp2Stream, () => Promise<unknown>][])
+    void test(`all get a large event: ${name}`, (t) => fanOut(sessions(t).map(open), change))
+
+  const get = { request: { case: 'requestRange', value: { key } } } as const
+  const touch = { request: { case: 'requestPut', value: { key: Buffer.from('other') } } } as const
+  for (const [name, ask] of Object.entries<(session: ClientHttp2Session) => ClientHttp2Stream>({
+    range: (session) => call(session, Range.path, Range.request.encode({ key })),
+    'txn that reads': (session) => call(session, Txn.path, Txn.request.encode({ success: [get] })),
+    'txn that writes': (session) => call(session, Txn.path, Txn.request.encode({ success: [touch, get] })),
+    put: (session) => call(session, Put.path, Put.request.encode({ key, ignoreValue: true, prevKv: true })),
+    JSON: (session) => session.request({ ':method': 'POST', ':path': '/v3/kv/range' }).end('{"key":"a2V5"}'),
+    v2: (session) => session.request({ ':path': '/v2/keys/key' }),
+  }))
+    void test(`all get a large value: ${name}`, async (t) => {
+      await Promise.all(sessions(t).map((session) => read(ask(session))))
+    })
+
+  void test('all get what they delete', async (t) => {
+    const keys = Array.from({ length: CLIENTS }, (_, i) => Buffer.from(`deleted/${i}`))
+    for (const key of keys) await client.call(Put, { key, value })
+    const session = newSession(t, server.endpoint)
+    const requests = keys.map((key) => DeleteRange.request.encode({ key, prevKv: true }))
+    await Promise.all(requests.map((request) => read(call(session, DeleteRange.path, request))))
+  })
+
+  void test('all get large events and values through the proxy', async (t) => {
+    // The proxy's budget is half of its heap.
+    const program = ourServer()
+    const command = ['env', 'NODE_OPTIONS=--max-old-space-size=64', ...program.command]
+    const args = ['grpc-proxy', 'start', `--endpoints=${server.endpoint}`]
+    const all = sessions(t, (await startProxy(t, { ...program, command }, args)).address, 4 * CLIENTS)
+    await fanOut(
+      all.map((session) => watch(session, { key })),
+      put,
+    )
+    await Promise.all(all.map((session) => read(call(session, Range.path, Range.request.encode({ key })))))
+  })
+
+  void test('are served while a list that is larger than the budget waits on their connection', async (t) => {
+    const session = newSession(t, server.endpoint)
+    const list = call(session, Range.path, Range.request.encode(LIST))
+    await once(list, 'response')
+    await read(call(session, Put.path, Put.request.encode(touch.request.value)), 1)
+    await read(call(session, Range.path, Range.request.encode({ key })))
+    await read(list, LIST_KEYS * value.length)
+  })
+
+  void test('get a revision that is larger than the budget, in fragments or whole', async (t) => {
+    const streams = [true, true, false].map((fragment) =>
+      watch(newSession(t, server.endpoint), { ...LIST, prevKv: true, fragment }),
+    )
+    await Promise.all(streams.map((stream) => once(stream, 'response')))
+    await client.call(DeleteRange, LIST)
+    await Promise.all(streams.map((stream) => read(stream, LIST_KEYS * value.length)))
+  })
+
+  void test('leave nothing charged', async () => {
+    await eventually('the release', 60_000, async () => (await metric('bytes')) < 200_000 || undefined)
+  })
+})
