@@ -31,6 +31,8 @@ export interface PutResult {
  * members without a waiting client skip it.
  */
 export interface DeferredRead<Result> {
+  /** The size of the result, where it is known and needs no estimate. */
+  readonly bytes?: number
   /** The oldest revision that it reads. Pin it (`MvccStore.pin`) before the next write, and release the pin after the task. */
   readonly revision: number
   /** The ranges that it reads, for estimating the size of the response. */

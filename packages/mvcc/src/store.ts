@@ -2,7 +2,14 @@ import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Backend, RowReader } from '@etcd-ts/backend'
 import { type Clock, type Limits, Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
 import { KeyIndex, type SizeSink } from './index/key-index.ts'
-import { type KeyRange, estimateBytes, hasChanged, hasMore, isLarge } from './index/leaf-ranges.ts'
+import {
+  type KeyRange,
+  estimateBytes,
+  hasChanged,
+  hasMore,
+  isLarge,
+  isWorthDeferring,
+} from './index/leaf-ranges.ts'
 import { type LeaseIndex, noLeases } from './lease-index.ts'
 import { Compactions } from './maintenance/compaction.ts'
 import { hashBackend, hashHistory } from './maintenance/hash.ts'
@@ -346,7 +353,8 @@ export class MvccStore {
   *deleteRangeInSteps(request: etcdserverpb.DeleteRangeRequest): Task<DeleteRangeResult> {
     const txn = this.#begin()
     countDelete(this.#counts, request)
-    if (!request.prevKv || !this.isLarge(request)) return yield* txn.run(txn.deleteRange(request))
+    if (!request.prevKv || !isWorthDeferring(this.#rows.index, request, this.#limits))
+      return yield* txn.run(txn.deleteRange(request))
     const before = this.#revision
     const result = yield* txn.run(txn.deleteRange({ ...request, prevKv: false }))
     const range = deletedRange(request)
@@ -391,6 +399,18 @@ export class MvccStore {
     const { result, unread } = yield* txn.run(writeTxn(request, txn, view, defersReads))
     if (unread === undefined) return result
     return { ...result, unread: this.#defer({ ...unread, revision: view.compacted }) }
+  }
+
+  /** Lets the caller drop the pair that the put of `revision` has replaced, and read it again later. */
+  deferPrevKv(prevKv: Uint8Array, revision: number): DeferredRead<Uint8Array | undefined> {
+    reader.readKey(prevKv)
+    const key = new Uint8Array(prevKv.subarray(reader.keyAt, reader.keyAt + reader.keyLength))
+    const pairAt = (): Uint8Array | undefined => this.#pairAt(key, revision - 1)
+    function* read(): Task<Uint8Array | undefined> {
+      yield
+      return pairAt()
+    }
+    return this.#defer({ revision: revision - 1, ranges: [], bytes: prevKv.length, task: read() })
   }
 
   /** Binds a deferred read to the current rows. */
@@ -541,9 +561,13 @@ export class MvccStore {
     if ((!deleted && reader.createRevision === revision) || revision - 1 < this.retainedRevision)
       return undefined
     this.#counts.ranges++
+    return this.#pairAt(kv.subarray(reader.keyAt, reader.keyAt + reader.keyLength), revision - 1)
+  }
+
+  #pairAt(key: Uint8Array, revision: number): Uint8Array | undefined {
     const { index } = this.#rows
-    const id = index.find(kv.subarray(reader.keyAt, reader.keyAt + reader.keyLength))
-    if (id === 0 || !index.findLiveAt(id, revision - 1)) return undefined
+    const id = index.find(key)
+    if (id === 0 || !index.findLiveAt(id, revision)) return undefined
     return this.#rows.at(id, index.main, index.sub, false)
   }
 

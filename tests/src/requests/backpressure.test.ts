@@ -4,7 +4,15 @@ import { once } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
 import { type TestContext, after, afterEach, before, describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { GrpcClient, ManualScope, ServerProcess, eventually, freeAfter, ourServer } from '@etcd-ts/testkit'
+import {
+  GrpcClient,
+  ManualScope,
+  ServerProcess,
+  eventually,
+  freeAfter,
+  longCase,
+  ourServer,
+} from '@etcd-ts/testkit'
 import { grpcMessage } from '../common/http2-frames.ts'
 import { MEBIBYTE } from '../common/process-memory.ts'
 import { startProxy } from '../common/proxies.ts'
@@ -98,7 +106,7 @@ void describe('clients that read', () => {
       await Promise.all(sessions(t).map((session) => read(ask(session))))
     })
 
-  void test('all get what they delete', async (t) => {
+  void test('all get what they delete', longCase(), async (t) => {
     const keys = Array.from({ length: CLIENTS }, (_, i) => Buffer.from(`deleted/${i}`))
     for (const key of keys) await client.call(Put, { key, value })
     const session = newSession(t, server.endpoint)
@@ -106,7 +114,7 @@ void describe('clients that read', () => {
     await Promise.all(requests.map((request) => read(call(session, DeleteRange.path, request))))
   })
 
-  void test('all get large events and values through the proxy', async (t) => {
+  void test('all get large events and values through the proxy', longCase(), async (t) => {
     // The proxy's budget is half of its heap.
     const program = ourServer()
     const command = ['env', 'NODE_OPTIONS=--max-old-space-size=64', ...program.command]

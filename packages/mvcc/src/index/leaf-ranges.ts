@@ -34,6 +34,27 @@ export function isLarge(index: KeyIndex, { key, rangeEnd }: KeyRange, limits: Li
 }
 
 /**
+ * Whether a write should leave the pairs of a range to be read afterwards. Apply cannot wait for memory, and thousands
+ * of writes may be applied at once, so this holds from a 64th of a large response.
+ */
+export function isWorthDeferring(
+  index: KeyIndex,
+  range: KeyRange & { readonly limit?: bigint },
+  limits: Limits,
+): boolean {
+  const { key, rangeEnd, limit = 0n } = range
+  const bytesMax = limits.largeBytes / 64
+  if (rangeEnd.length === 0) {
+    const id = index.find(key)
+    return id !== 0 && index.rowLengthOf(id) > bytesMax
+  }
+  return (
+    isLarge(index, range, limits) ||
+    estimateBytes(index, key, rangeEnd, limit > 0n ? Number(limit) : Infinity, false) > bytesMax
+  )
+}
+
+/**
  * Whether any key of a range has changed at or after revision `since`. No compaction above `since` may have started,
  * because it removes deleted keys from the index.
  */

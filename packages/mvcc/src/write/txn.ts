@@ -1,6 +1,6 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'
-import { type KeyRange, isLarge } from '../index/leaf-ranges.ts'
+import { type KeyRange, isWorthDeferring } from '../index/leaf-ranges.ts'
 import type { LeaseIndex } from '../lease-index.ts'
 import { deletedRange, readDeletedPairs, readRangeInSteps } from '../read/range.ts'
 import type { DeferredRead, OperationResult, TxnResult } from '../results.ts'
@@ -227,7 +227,7 @@ class TxnRun {
 
   #shouldDefer(range: KeyRange): boolean {
     const { rows, limits } = this.#view
-    return this.#defersReads && isLarge(rows.index, range, limits)
+    return this.#defersReads && isWorthDeferring(rows.index, range, limits)
   }
 
   *#deleteMany(

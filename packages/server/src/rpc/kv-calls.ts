@@ -71,7 +71,7 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
 
   /** Responds after the deferred read of the write. `applied` must call this synchronously, before a compaction can start. */
   protected respondAfter<Read>(
-    { revision, ranges, task }: DeferredRead<Read>,
+    { revision, ranges, bytes, task }: DeferredRead<Read>,
     write: (read: Read) => Unwritten,
   ): void {
     const { call, parts } = this
@@ -79,7 +79,7 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
     // The pin ends with the read, so that a slow client does not delay compactions.
     const read = (): Promise<Read> => parts.scheduler.run(task, onBehalfOf(call)).finally(() => pin.release())
     parts.ranges
-      .respondLarge(call, { ranges, isWrite: true, read, write })
+      .respondLarge(call, { ranges, bytes, isWrite: true, read, write })
       // The write has been applied, and clients take a single member's `corrupt cluster` for a rejection.
       .catch((error: unknown) => call.fail(isCorruptFile(error) ? CORRUPT_DATABASE : statusOf(error)))
       .finally(() => pin.release())
@@ -88,7 +88,14 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
 
 export class PutCall extends WriteCall<PutResult> {
   override applied(result: PutResult): void {
-    const { writer, loop } = this.parts
+    const { writer, loop, ranges, store } = this.parts
+    const { prevKv, revision } = result
+    if (prevKv !== undefined && !ranges.fits(this.call, prevKv.length)) {
+      const write = (prevKv: Uint8Array | undefined): void =>
+        writer.put({ kind: 'put', revision, prevKv }, loop.term)
+      this.respondAfter(store.deferPrevKv(prevKv, revision), write)
+      return
+    }
     writer.put(result, loop.term)
     this.call.respond(writer.bytes, 0, writer.length)
   }

@@ -51,6 +51,8 @@ export function checkPermission(
 /** A response that is built by the slow path. */
 interface LargeResponse<Result> {
   readonly ranges: readonly etcdserverpb.RangeRequest[]
+  /** What it takes beyond `ranges`. */
+  readonly bytes?: number | undefined
   /** Calls with the same name share the work of estimating the size. */
   readonly name?: string
   /** Set if the request has changed the store. */
@@ -146,13 +148,19 @@ export class RangeResponder {
 
   /** Whether a response with these ranges may bypass the slow path. */
   areSmall(call: UnaryCall, ranges: readonly etcdserverpb.RangeRequest[]): boolean {
-    const { store, scheduler, responseBudget } = this.#parts
+    const { store, scheduler } = this.#parts
     let bytes = 0
     for (const range of ranges) {
       if (store.isLarge(range)) return false
       bytes += store.rangeBytes(range)
       if (bytes > scheduler.limits.largeBytes) return false
     }
+    return this.fits(call, bytes)
+  }
+
+  /** Whether a response that is not large need not wait for memory. */
+  fits(call: UnaryCall, bytes: number): boolean {
+    const { responseBudget } = this.#parts
     return !responseBudget.isTight || responseBudget.allows(call.reader, bytes)
   }
 
@@ -169,7 +177,7 @@ export class RangeResponder {
       const bytes = await (name === undefined
         ? scheduler.run(this.#estimate(ranges), onBehalfOf(call))
         : this.#estimates.run(name, () => this.#estimate(ranges), call))
-      if (!(await responseBudget.reserve(call.reader, bytes))) {
+      if (!(await responseBudget.reserve(call.reader, bytes + (response.bytes ?? 0)))) {
         call.fail(response.isWrite === true ? WRITTEN_BUT_NOT_READING : NOT_READING)
         return false
       }
