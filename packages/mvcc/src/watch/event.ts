@@ -148,4 +148,12 @@ function writePair(out: Uint8Array, at: number, tag: number, kv: Uint8Array): nu
 export interface Round {
   readonly events: WatchEvent[]
   readonly batches: ((WatchBatch | undefined)[] | undefined)[]
+  late?: LateBatches | undefined
+}
+
+/** The batches of the latest watcher that needed only the end of a round. Its neighbours often fell behind with it. */
+export interface LateBatches {
+  readonly next: number
+  readonly batchKind: number
+  readonly batches: (WatchBatch | undefined)[]
 }

@@ -10,24 +10,31 @@ import {
 } from './event.ts'
 import type { WatchGroup, Watcher } from './watcher.ts'
 
+/** The batches of a round that have been encoded for this watcher, or for others that need the same. */
+export function batchesOf(round: Round, { next, batchKind }: Watcher): (WatchBatch | undefined)[] {
+  if (next <= round.events[0]!.revision) return (round.batches[batchKind] ??= [])
+  if (round.late?.next !== next || round.late.batchKind !== batchKind)
+    round.late = { next, batchKind, batches: [] }
+  return round.late.batches
+}
+
 /**
  * Incrementally encodes a watcher's first batch of a large round. Only the first, because it may fill the receiver.
  *
  * @param revision for the header. Default: that of the last event
- * @returns the watcher's batches, or undefined if nothing needs encoding in advance
  */
 export function* encodeFirstBatch(
-  { events, batches }: Round,
-  { next, wants, batchKind, receiver }: Watcher,
+  round: Round,
+  watcher: Watcher,
   revision: number | undefined,
   readPrevKv: PrevKvReader,
-): Task<(WatchBatch | undefined)[] | undefined> {
-  if (events.length < EVENTS_PER_STEP || receiver.isFull) return undefined
-  const isShared = next <= events[0]!.revision
-  const encoded = isShared ? (batches[batchKind] ??= []) : []
-  const from = isShared ? 0 : events.findIndex((event) => event.revision >= next)
-  if (from >= 0) encoded[0] ??= yield* encodeBatchInSteps(events, from, wants, revision, readPrevKv)
-  return encoded
+): Task<void> {
+  const { events } = round
+  const { next, wants, receiver } = watcher
+  if (events.length < EVENTS_PER_STEP || receiver.isFull) return
+  const from = events.findIndex((event) => event.revision >= next)
+  if (from >= 0)
+    batchesOf(round, watcher)[0] ??= yield* encodeBatchInSteps(events, from, wants, revision, readPrevKv)
 }
 
 /** Bounds one revision's encoded events beyond the first watcher's. Each overlapping range needs its own copy. */

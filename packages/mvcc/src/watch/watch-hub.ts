@@ -4,7 +4,7 @@ import type { Change } from '../results.ts'
 import type { MvccStore } from '../store.ts'
 import { EVENTS_PER_STEP, type Round, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
 import { HeldWatchers } from './held-watchers.ts'
-import { LargeRound, encodeFirstBatch } from './round.ts'
+import { LargeRound, batchesOf, encodeFirstBatch } from './round.ts'
 import { WatchIndex } from './watch-index.ts'
 import type { WatchGroup, WatchReceiver, Watcher, WatcherState } from './watcher.ts'
 
@@ -17,8 +17,8 @@ export interface WatchHubOptions {
   onFailed(error: unknown): void
 }
 
-/** A span of history ends with the revision that reaches one of these limits. */
-const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
+/** A span of history ends with the revision that reaches one of these limits. Its events usually fit into one batch. */
+const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 240 * 1024 }
 const WATCHERS_PER_STEP = 16
 const ORDERED_PER_STEP = 1024
 /** An event takes memory in every range that it matches, so ranges per span and matches per delivery are bounded. */
@@ -342,15 +342,15 @@ export class WatchHub {
       if (++served % this.#watchersPerStep === 0) yield
       const round = rounds.get(group)
       const header = watcher.headerRevision(revision)
-      const batches =
-        round === undefined ? undefined : yield* encodeFirstBatch(round, watcher, header, this.#readPrevKv)
+      if (round !== undefined) yield* encodeFirstBatch(round, watcher, header, this.#readPrevKv)
       // The only possible change during the yields is that the watcher was removed.
       if ((watcher.state as WatcherState) !== 'waiting') continue
       let left: number | undefined
       if (large !== undefined) left = this.#sendLarge(watcher, group, large)
-      else if (round !== undefined) left = this.#send(watcher, group, round, header, batches)
+      else if (round !== undefined) left = this.#send(watcher, group, round, header)
       if (watcher.group === undefined) continue
       watcher.next = left ?? to
+      if (round !== undefined && round.events.length >= EVENTS_PER_STEP) watcher.busyAt = to
       watcher.waitsSinceSpan = this.#span
       this.#pin.moved()
       if (left !== undefined && watcher.receiver.isFull) {
@@ -428,7 +428,7 @@ export class WatchHub {
 
   /**
    * Returns the next revision of the watcher that has waited longest and can make progress. Along the way, it cancels
-   * watchers whose history is compacted, and syncs those that have caught up.
+   * watchers whose history is compacted, syncs those that have caught up, and holds those that a read could not help.
    *
    * @param isOldest selects the watcher that is furthest behind instead. It overtakes the others and takes them along,
    *   whereas watchers that only take turns keep their distance, and each reads the same history again
@@ -443,6 +443,9 @@ export class WatchHub {
         watcher.receiver.compacted(watcher, compactedRevision)
       } else if (watcher.next > revision) {
         this.#sync(watcher)
+      } else if (watcher.receiver.isFull && watcher.busyAt === watcher.next) {
+        this.#removeWaiting(watcher)
+        this.#hold(watcher)
       } else {
         const rank = isOldest ? watcher.next : watcher.waitsSinceSpan
         if (rank >= rankMin || watcher.next > this.#store.readableUntil(watcher.next)) continue
@@ -490,23 +493,16 @@ export class WatchHub {
    * Sends a watcher its outstanding events of the round, until its receiver is full or it is removed.
    *
    * @param revision for the header. Default: that of each batch
-   * @param encoded batches that are already encoded for this watcher
    * @returns the revision of the first unsent event, if any
    */
-  #send(
-    watcher: Watcher,
-    group: WatchGroup,
-    round: Round,
-    revision: number | undefined,
-    encoded?: (WatchBatch | undefined)[],
-  ): number | undefined {
+  #send(watcher: Watcher, group: WatchGroup, round: Round, revision: number | undefined): number | undefined {
     const { events } = round
     const { next, wants, receiver } = watcher
-    const isShared = next <= events[0]!.revision
-    const batches = encoded ?? (isShared ? (round.batches[watcher.batchKind] ??= []) : [])
-    let from = isShared ? 0 : events.findIndex((event) => event.revision >= next)
+    const batches = batchesOf(round, watcher)
+    let from = next <= events[0]!.revision ? 0 : events.findIndex((event) => event.revision >= next)
     for (let i = 0; from >= 0 && from < events.length && watcher.group === group; i++) {
-      if (receiver.isFull) return events[from]!.revision
+      if (receiver.isFull && (batches[i] === undefined || receiver.takesAgain?.(batches[i]!) !== true))
+        return events[from]!.revision
       const batch = (batches[i] ??= encodeBatch(events, from, wants, revision, this.#readPrevKv))
       if (batch !== undefined && !hasMemoryFor(receiver, batch)) return events[from]!.revision
       this.#sendBatch(watcher, batch)
@@ -584,6 +580,7 @@ export class WatchHub {
 
   #hold(watcher: Watcher): void {
     watcher.state = 'held'
+    watcher.busyAt = watcher.next
     this.#held.add(watcher)
   }
 }

@@ -1,5 +1,5 @@
 import type { KeyRange } from '../index/leaf-ranges.ts'
-import { type Round, WANTS_END, type WatchBatch, type WatchEvent } from './event.ts'
+import { type LateBatches, type Round, WANTS_END, type WatchBatch, type WatchEvent } from './event.ts'
 
 /**
  * A `synced` watcher has every event so far. A `waiting` one is queued to catch up from the history. A `held` one is
@@ -9,7 +9,7 @@ export type WatcherState = 'moving' | 'synced' | 'waiting' | 'held' | 'gone'
 
 /** Receives the events of several watchers, typically those of one stream, and applies backpressure. */
 export abstract class WatchReceiver {
-  /** If set, nothing is sent until `WatchHub.resume` is called. */
+  /** If set, no new batch is sent until `WatchHub.resume` is called. */
   isFull = false
   /** The number of its watchers that are waiting or held. */
   behind = 0
@@ -28,6 +28,11 @@ export abstract class WatchReceiver {
    * @returns false if it has no memory for it. It then counts as full, and must call `WatchHub.resume` later
    */
   hasMemoryFor?(batch: WatchBatch): boolean
+  /**
+   * Whether a full receiver takes this batch for a further watcher, because it holds it already. The history would
+   * otherwise be read once for each of its watchers.
+   */
+  takesAgain?(batch: WatchBatch): boolean
   /** Called when `behind` drops to 0. It must not call the hub synchronously. */
   caughtUp?(): void
 }
@@ -47,6 +52,8 @@ export class Watcher {
   graceMs = 0
   /** While it is waiting: the number of the span of history during which it was queued or last served. */
   waitsSinceSpan = 0
+  /** While this equals `next`, the watcher has more events outstanding, or is likely to. */
+  busyAt = 0
   /** Cleared whenever events are sent. */
   isQuiet = true
   /** Set while the watcher is registered with the hub. */
@@ -94,6 +101,7 @@ export class WatchGroup implements Round {
   members = 0
   events: WatchEvent[] = NO_EVENTS
   batches: ((WatchBatch | undefined)[] | undefined)[] = NO_BATCHES
+  late: LateBatches | undefined = undefined
 
   constructor(key: string, end: string) {
     this.key = key
@@ -133,5 +141,6 @@ export class WatchGroup implements Round {
   endRound(): void {
     this.events = NO_EVENTS
     this.batches = NO_BATCHES
+    this.late = undefined
   }
 }

@@ -204,6 +204,19 @@ void describe('what is too much', () => {
     assert.equal(fixture.hub.behind, 0)
   })
 
+  void test('a full stream takes a large batch for all its watchers, and then nothing', async () => {
+    const fixture = await Fixture.open()
+    const call = fixture.stream()
+    for (let i = 0; i < 3; i++) call.create({ key: bytes('k') })
+    call.take()
+    call.accepts = false
+    for (const responses of [3, 0]) {
+      fixture.put('k', 'v'.repeat(100_000))
+      await fixture.turn()
+      assert.equal(call.take().length, responses)
+    }
+  })
+
   for (const keys of [2, 1500]) {
     void test(`a large response with ${keys} events waits while unread responses take up the budget`, async () => {
       const fixture = await Fixture.open()

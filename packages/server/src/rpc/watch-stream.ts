@@ -33,6 +33,8 @@ export interface WatchStreamParts {
 const WATCHER_BYTES = 512
 /** The memory of the id of a compacted watcher, which stays taken until the client cancels it. */
 const COMPACTED_BYTES = 64
+/** How much a stream queues by repeating one batch for its watchers. That takes no memory, but delays what follows. */
+const REPEATED_BYTES_MAX = 16 * 1024 * 1024
 /** The id in responses that belong to no watcher. */
 const NO_WATCHER = -1n
 const FROM_ZERO = Uint8Array.of(0)
@@ -87,6 +89,8 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   #isClosed = false
   /** The response that filled the stream, until the stream drains. */
   #blocked: { readonly eventCount: number; readonly sinceMs: number } | undefined
+  /** The batch of that response, if the stream refers to its buffer. */
+  #queued: WatchBatch | undefined
 
   constructor(call: StreamCall, parts: WatchStreamParts) {
     super()
@@ -126,6 +130,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     const { watches, clock, metrics } = this.#parts
     const blocked = this.#blocked
     this.#blocked = undefined
+    this.#queued = undefined
     if (blocked !== undefined)
       metrics.watchSends.observe(blocked.eventCount, (clock.monotonicMs() - blocked.sinceMs) / 1000)
     watches.resume(this)
@@ -314,11 +319,16 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
           ? writer.fragments(this.#call, id, batch, fragmentBytes)
           : writer.batch(this.#call, id, batch)
       this.#count(batch.count, accepts)
+      if (!accepts && batch.chunks === undefined && sharedEvents(batch) !== undefined) this.#queued = batch
       return accepts || this.#pause()
     } catch (error) {
       this.#end(statusOf(error))
       return true
     }
+  }
+
+  override takesAgain(batch: WatchBatch): boolean {
+    return batch === this.#queued && this.#call.bufferedBytes < REPEATED_BYTES_MAX
   }
 
   override hasMemoryFor(batch: WatchBatch): boolean {
