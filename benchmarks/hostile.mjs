@@ -4,6 +4,8 @@
 //          a member with 100 MB of data, and all hostile clients at once; DIRECTORY is as for memory.mjs
 //        node benchmarks/hostile.mjs --fairness [--seconds 20] [ETCD]
 //          one member and three, and one connection with 20,000 puts in flight
+//        node benchmarks/hostile.mjs --beside [ETCD]
+//          puts on the connection that receives a list of 100 MB; README.md shows how to slow the link down
 // With the path of an etcd binary, it measures that after etcd-ts.
 import { fork } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -19,6 +21,7 @@ import { routesOf } from '../tests/dist/hostile/routes.js'
 import { pay } from '../tests/dist/hostile/visit.js'
 import { limited } from './cgroups.mjs'
 import { fill } from './fill.mjs'
+import { Latencies } from './latencies.mjs'
 import { ClusterServer, Server } from './servers.mjs'
 import { started } from './started.mjs'
 
@@ -30,6 +33,7 @@ const PUTS_IN_FLIGHT = 20_000
 const VISITORS = 10
 const HOLD_MS = 10_000
 const COMPACTION_MS = 5000
+const BESIDE_PAUSE_MS = 50
 const WARM_UP_MS = 2000
 /** An administrator's valid requests, such as an alarm, would stop the bystander on any server. */
 const ADMINISTRATION = /alarm|defragment|downgrade|auth|cluster/i
@@ -38,6 +42,7 @@ const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     fairness: { type: 'boolean' },
+    beside: { type: 'boolean' },
     seconds: { type: 'string' },
     cgroup: { type: 'string' },
     'limit-mib': { type: 'string', default: '512' },
@@ -147,8 +152,35 @@ async function measureFairness(name, program, members) {
   await flood
 }
 
-if (!options.fairness && options.cgroup === undefined) console.log('without --cgroup, memory is not limited')
+async function measureBesideList(name, program) {
+  const server = new Server(name, [program])
+  started.push(server)
+  await server.start()
+  const value = randomBytes(VALUE_BYTES)
+  await fill(server, DATA_PREFIX, KEYS, { makeValue: () => value })
+  const client = server.client()
+  const call = ({ path, request }, message) => client.unary(path, request.encode(message))
+  const list = call(KVService.Range, { key: Buffer.from(DATA_PREFIX), rangeEnd: Buffer.of(0) })
+  const listed = new AbortController()
+  const latencies = new Latencies()
+  const puts = repeat(listed.signal, async () => {
+    const beganMs = performance.now()
+    await call(KVService.Put, { key: Buffer.from('beside') })
+    latencies.add(performance.now() - beganMs)
+    await setTimeout(BESIDE_PAUSE_MS)
+  })
+  await Promise.all([list.finally(() => listed.abort()), puts])
+  const [p50Ms, p99Ms] = [0.5, 0.99].map((share) => latencies.percentileUs(share) / 1000)
+  console.log(`${name}, puts beside the list: p50 ${p50Ms} ms, p99 ${p99Ms} ms`)
+  client.close()
+  server.stopping = true
+  server.kill()
+}
+
+if (!options.fairness && !options.beside && options.cgroup === undefined)
+  console.log('without --cgroup, memory is not limited')
 for (const [name, program] of programs) {
   if (options.fairness) for (const members of [1, 3]) await measureFairness(name, program, members)
+  else if (options.beside) await measureBesideList(name, program)
   else await measureSurvival(name, program)
 }

@@ -2,7 +2,7 @@ import type { Clock } from '@etcd-ts/platform/clock'
 import { perClock } from './per-clock.ts'
 
 /** Buffered response bytes that all connections together may send per event-loop iteration. */
-const ITERATION_BYTES_MAX = 512 * 1024
+const ITERATION_BYTES_MAX = 256 * 1024
 
 interface Pump {
   pump(): void
