@@ -12,7 +12,7 @@ export interface GatewayCallOptions extends Omit<LocalCallOptions, 'path'> {
   readonly scheduler: Scheduler
 }
 
-/** A larger message is converted in a slice of the scheduler, because one callback may respond to hundreds of calls. */
+/** A larger message is converted as its client reads it, because one callback may respond to hundreds of calls. */
 const INLINE_BYTES_MAX = 128 * 1024
 /** A shorter piece, such as a header, is written with the next. */
 const PART_CHARS_MIN = 8 * 1024
@@ -27,7 +27,7 @@ export class GatewayCall implements LocalCaller {
   readonly #exchange: Exchange
   /** Whether the call has reached its service. From then on, a streaming call reports errors in the stream's format. */
   #started = false
-  /** The response of a unary call, held until the status is known. */
+  /** The response of a unary call, or its tail, held until the status is known. */
   #body = '{}'
   readonly #scheduler: Scheduler
   /** Set while a large stream message is being sent. Later messages and the status queue behind it. */
@@ -104,13 +104,12 @@ export class GatewayCall implements LocalCaller {
 
   onMessage(bytes: Uint8Array): boolean {
     if (bytes.length <= INLINE_BYTES_MAX && this.#sending === undefined) return this.#send(bytes)
-    this.#unsent.push(Buffer.from(bytes))
-    const send = (): void => {
-      const message = this.#unsent.first!
-      this.#unsent.dropFirst()
-      if (!this.#isGone) this.#send(message)
+    const chunks = [Buffer.from(bytes)]
+    if (this.#method.serverStreaming) this.onChunkedMessage(chunks)
+    else {
+      const count = this.#queue(chunks)
+      this.#sendLater(async () => (this.#body = (await this.#sendChunks('', count)) ?? ''))
     }
-    this.#sendLater(() => this.#scheduler.run(inOneStep(send), { priority: 'request' }))
     return false
   }
 
