@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import { type CancelReason, type StreamCall, type UnaryCall, writeChunked } from './call/service.ts'
 import { Code, type Status } from './call/status.ts'
 import { MemoryBudget } from './budget/memory-budget.ts'
-import { ErrorCode, FrameType, Setting } from './http2/frames.ts'
+import { FrameType, Setting } from './http2/frames.ts'
 import { data, frame, headers, message, RawPeer, uint32 } from './testing/raw-peer.ts'
 import { startServer, streaming, unary } from './testing/test-server.ts'
 

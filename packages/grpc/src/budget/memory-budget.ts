@@ -45,13 +45,13 @@ export class MemoryBudget {
   /** Called before a connection is made to give up memory. */
   onEvict: (account: Account) => void = () => undefined
 
-  /** Called whenever clients have released another `TURNOVER_BYTES`, which are garbage now. */
+  /** Called whenever clients have taken or released another `TURNOVER_BYTES`. */
   onTurnover: () => void = () => undefined
 
   /** By TCP socket, oldest first. */
   readonly #accounts = new Map<Socket, Account>()
   #charges = 0
-  #releasedBytes = 0
+  #turnoverBytes = 0
   #isRelieving = false
 
   /** @param responseBytesMax lowers the part for unsent responses */
@@ -89,14 +89,14 @@ export class MemoryBudget {
 
   count(bytes: number): number {
     this.heldBytes += bytes
-    if (bytes < 0) this.countGarbage(-bytes)
+    this.countTurnover(Math.abs(bytes))
     if (this.heldBytes > this.limitBytes && !this.#isRelieving) this.#relieveSoon()
     return ++this.#charges
   }
 
-  countGarbage(bytes: number): void {
-    if ((this.#releasedBytes += bytes) <= TURNOVER_BYTES) return
-    this.#releasedBytes = 0
+  countTurnover(bytes: number): void {
+    if ((this.#turnoverBytes += bytes) <= TURNOVER_BYTES) return
+    this.#turnoverBytes = 0
     this.onTurnover()
   }
 

@@ -19,7 +19,7 @@ interface WholeBudget {
   readonly clock: Clock
   readonly limitBytes: number
   readonly heldBytes: number
-  countGarbage(bytes: number): void
+  countTurnover(bytes: number): void
 }
 
 interface Waiter {
@@ -71,7 +71,7 @@ export class ResponseBudget {
     this.#whole = whole
     this.#bytesMax = Math.min(bytesMax, whole.limitBytes / 2)
     this.unsent = new UnsentBytes((bytes) => {
-      whole.countGarbage(bytes)
+      whole.countTurnover(bytes)
       if (this.#waiters.size > 0) this.#onReleased(bytes)
     })
   }

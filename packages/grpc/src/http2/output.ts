@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { endLoan } from '@etcd-ts/platform/borrowed'
 import type { Account } from '../budget/account.ts'
+import { BufferPool } from './buffer-pool.ts'
 
 /** With half of this, the additional writes cost a response of 1 MB a tenth more CPU time. */
 const BUFFER_BYTES = 128 * 1024
@@ -37,6 +38,7 @@ const HELD_MAX = 128
 const COPIED_BYTES_MAX = 16 * 1024
 
 const NONE = Buffer.alloc(0)
+const copies = new BufferPool(1024 * 1024)
 const pool: Buffer[] = []
 /** Pooled buffers that are currently lent to TLS sockets. */
 let held = 0
@@ -145,16 +147,7 @@ export class Output {
       release(buffer, at)
       return
     }
-    if (at >= COPIED_BYTES_MAX && this.#isFrugal) {
-      let isBlocking = false
-      // So small a backlog ends without `drain`.
-      socket.write(Buffer.from(buffer.subarray(0, at)), () => {
-        if (isBlocking && !socket.writableNeedDrain) socket.emit('drain')
-      })
-      release(buffer, at)
-      this.blocked = isBlocking = socket.writableLength > 0
-      return this.chargeBacklog()
-    }
+    if (at >= COPIED_BYTES_MAX && this.#isFrugal) return this.#writeFrugally(buffer, at)
     // Behind a backlog, every write would keep a whole buffer alive.
     if (this.#keepsBytes ? at < COPIED_BYTES_MAX : at < BUFFER_BYTES / 2 && socket.writableLength > 0) {
       socket.write(Buffer.from(buffer.subarray(0, at)))
@@ -175,6 +168,24 @@ export class Output {
     }
     const mayHoldMore = this.#keepsBytes && held <= HELD_MAX
     this.blocked ||= socket.writableLength >= (mayHoldMore ? TLS_BLOCKED_BYTES : BLOCKED_BYTES)
+    this.chargeBacklog()
+  }
+
+  /** Writes a copy, which keeps less alive than the buffer, and blocks at the first backlog. */
+  #writeFrugally(buffer: Buffer, bytes: number): void {
+    const socket = this.#socket
+    const copy = copies.take(bytes)
+    buffer.copy(copy, 0, 0, bytes)
+    release(buffer, bytes)
+    let isBlocking = false
+    socket.write(copy.subarray(0, bytes), (error) => {
+      if (!isBlocking || error) return
+      copies.give(copy)
+      // So small a backlog ends without an event.
+      if (!socket.writableNeedDrain) socket.emit('drain')
+    })
+    this.blocked = isBlocking = socket.writableLength > 0
+    if (!isBlocking && !this.#keepsBytes) copies.give(copy)
     this.chargeBacklog()
   }
 }
