@@ -7,7 +7,7 @@ import { runInNewContext } from 'node:vm'
 
 const COLLECT_AFTER_BYTES = 12 * 1024 * 1024
 
-export type Collect = (options: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void
+export type Collect = (options?: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void
 
 let bytesUntilCollection = Infinity
 let collect: Collect | undefined

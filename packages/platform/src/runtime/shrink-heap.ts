@@ -19,7 +19,9 @@ export function shrinkHeap(): boolean {
   const startMs = performance.now()
   if (startMs < restUntilMs || v8.getHeapStatistics().used_heap_size > HEAP_BYTES_MAX) return false
   collect ??= exposeCollector()
-  collect({ type: 'major', flavor: 'last-resort' })
+  // Node 20 takes these options for a minor collection.
+  if (Number.parseInt(process.versions.node) < 22) collect()
+  else collect({ type: 'major', flavor: 'last-resort' })
   const endMs = performance.now()
   restUntilMs = endMs + (endMs - startMs) * REST_PER_PAUSE
   return true
