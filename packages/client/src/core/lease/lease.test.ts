@@ -287,6 +287,18 @@ void test('a renewal gets a third attempt before its lease expires', async (t) =
   kept.stop()
 })
 
+void test('an overdue response still renews the lease', async (t) => {
+  const { client, streams } = await setUp(t, (ID) => {
+    streams.at(-2)?.write(LeaseKeepAlive.response.encode({ ID, TTL: 60n }))
+    return undefined
+  })
+  const granted = { ttlSeconds: 6n, askedMs: performance.now() - 2000 }
+  const { kept, first } = keep(client, 1n, { granted })
+  assert.equal(await Promise.race([first, kept.ended]), undefined)
+  kept.stop()
+  while (!streams.every(({ ended }) => ended)) await sleep(20)
+})
+
 void test('a permanent error ends the keep-alive', async (t) => {
   const { client } = await setUp(t, (_, call) => {
     end(call, 'permissionDenied')

@@ -42,6 +42,10 @@ export class Renewals implements Renewer {
   readonly #due = new Set<RenewedLease>()
   #stream: Stream | undefined
   #sent: Sent[] = []
+  /** Makes `#run` replace `#stream` without ending it. */
+  #replace: (() => void) | undefined
+  /** The stream before `#stream`. It may only be slow, so its responses count until that one has responded. */
+  #overdue: Stream | undefined
   /** The number of streams that have broken since the last response. */
   #failures = 0
 
@@ -77,7 +81,10 @@ export class Renewals implements Renewer {
 
   onOverdue(lease: RenewedLease): void {
     // A lease with no renewal in flight is already waiting for a new stream.
-    if (this.#sent.some((sent) => sent.lease === lease)) this.#stream?.cancel()
+    if (this.#overdue === this.#stream || !this.#sent.some((sent) => sent.lease === lease)) return
+    this.#overdue?.cancel()
+    this.#overdue = this.#stream
+    this.#replace?.()
   }
 
   onEnded(lease: RenewedLease, error: Error | undefined): void {
@@ -112,10 +119,12 @@ export class Renewals implements Renewer {
     }
   }
 
-  /** Opens one stream and resolves with its error when it closes. */
+  /** Opens one stream and resolves with its error when it closes, or with none when it is overdue. */
   async #serve(): Promise<{ readonly error: Error | undefined; readonly final: boolean }> {
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
-    const onResponse = (response: Response): void => this.#onResponse(response)
+    const inFlight = this.#sent
+    const onResponse = (response: Response): void => this.#onResponse(response, inFlight)
+    this.#replace = () => onEnd(undefined)
     try {
       const options = { requireLeader: true, movable: true, signal: this.#stop.signal }
       this.#stream = await this.#caller.stream(LeaseKeepAlive, { onResponse, onEnd }, options)
@@ -148,10 +157,15 @@ export class Renewals implements Renewer {
     stream.send({ ID: lease.id })
   }
 
-  #onResponse(response: Response): void {
+  #onResponse(response: Response, inFlight: Sent[]): void {
+    const stream = inFlight === this.#sent ? this.#stream : this.#overdue
+    if (stream !== this.#overdue) {
+      this.#overdue?.cancel()
+      this.#overdue = undefined
+    }
     this.#failures = 0
-    const sent = this.#sent.shift()
+    const sent = inFlight.shift()
     if (sent?.lease.id === response.ID) sent.lease.onResponse(response, sent.sentMs)
-    else this.#stream?.cancel() // responses no longer match requests
+    else stream?.cancel() // responses no longer match requests
   }
 }
