@@ -10,7 +10,7 @@ import type { Tasks } from '../raft/tasks.ts'
 import { diskFullTimeout } from '../raft/timeouts.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
-import { isAmongTheLast, isDisk, substitutesIn } from './substitutes.ts'
+import { isAmongTheLast, isDisk, progressOf, substitutesIn } from './substitutes.ts'
 import { type Stage, type Stall, Waits, type WaitsParts } from './waits.ts'
 
 // Durations, in stall timeouts.
@@ -186,7 +186,7 @@ export class Progress {
     const voters = cluster.voters()
     const askedMs = clock.monotonicMs()
     this.#nextSurveyMs = Infinity
-    const peers = await peersSpace(this.#parts, this.#connected(), stallMs)
+    const peers = await this.#ask(stall !== undefined && isDisk(stall.stage) && !this.isAside)
     const isUrgent = stall !== undefined && !this.isAside && stall.ms < UNREADY * stallMs
     this.#nextSurveyMs = askedMs + (isUrgent ? stallMs / 4 : stallMs)
     if (tasks.isStopped) return
@@ -207,6 +207,21 @@ export class Progress {
     this.hasRoomElsewhere = diskGuard.problem !== undefined && peers.some(canLead)
     // A leader has to append what the others forward, and would stall once its reserve is used up.
     if (this.hasRoomElsewhere) this.#handOver(peers.filter(canLead), undefined)
+  }
+
+  /** @param needsOne once a voter says that it serves, the others are waited for only briefly: a slow sync would be over by then */
+  async #ask(needsOne: boolean): Promise<PeerSpace[]> {
+    const { clock, stallMs, heartbeatMs } = this.#parts
+    const voters = this.#connected()
+    const peers = voters.map(({ id }): PeerSpace => ({ id, space: 'unreachable' }))
+    await new Promise((resolve, reject) => {
+      const responses = voters.map(async (voter, at) => {
+        peers[at] = (await peersSpace(this.#parts, [voter], stallMs))[0]!
+        if (needsOne && progressOf(peers[at])?.isServing) void clock.sleep(heartbeatMs).then(resolve)
+      })
+      Promise.all(responses).then(resolve, reject)
+    })
+    return peers
   }
 
   #decide(stall: Stall, peers: readonly PeerSpace[], substitutes: readonly PeerSpace[]): void {

@@ -48,7 +48,7 @@ function betterConnected({ stall, peers, quorum }: Situation): PeerSpace[] {
   return fast.filter((peer) => fast.length + progressOf(peer)!.connected - peers.length >= quorum)
 }
 
-function progressOf({ space }: PeerSpace): PeerProgress | undefined {
+export function progressOf({ space }: PeerSpace): PeerProgress | undefined {
   return typeof space === 'string' ? undefined : space.progress
 }
 

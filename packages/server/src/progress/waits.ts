@@ -68,8 +68,8 @@ export class Waits {
 
     wal.sample(loop.syncStalledMs > 0 || walWrites.error !== undefined, syncs)
     database.sample(isApplying && backend.isBacklogged(), appliedIndex + commitSeconds)
-    if (!loop.hearsLeader) leader.sample(true, -1)
-    else leader.sample(probe.isPending && !loop.isLeader, probe.responses + largeReads)
+    // Heartbeats that come and go do not end the wait for a response.
+    leader.sample(!loop.hearsLeader || (probe.isPending && !loop.isLeader), probe.responses + largeReads)
     const isBehind = clusterIndex > appliedIndex && !isApplying
     entries.sample(isBehind, appliedIndex + largeReads + syncs)
     commit.sample(lastIndex > clusterIndex && loop.leader !== 0n, clusterIndex + loop.term)

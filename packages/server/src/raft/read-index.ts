@@ -52,7 +52,7 @@ export class ReadIndex {
   #next: PendingRead[] = []
   #round: Round | undefined
   /** Confirmed rounds whose `index` has not been applied yet, in ascending order. */
-  #confirmed: { readonly index: number; reads: PendingRead[] }[] = []
+  #confirmed: { readonly index: number; reads: PendingRead[]; mayPass: boolean }[] = []
   readonly #requestIds: RequestIds
   readonly #barrier: Barrier
   readonly #counts: RoundCounts
@@ -96,7 +96,7 @@ export class ReadIndex {
     const { reads } = this.#round
     this.#round = undefined
     if (appliedIndex >= index) for (const read of reads) this.#ready(read)
-    else this.#confirmed.push({ index, reads })
+    else this.#confirmed.push({ index, reads, mayPass: true })
   }
 
   #requestIdOf(context: Uint8Array): number {
@@ -114,8 +114,10 @@ export class ReadIndex {
   /** Completes the confirmed reads that need not wait for a large entry or a slow WAL. */
   passUnapplied(): void {
     for (const confirmed of this.#confirmed) {
-      const { index, reads } = confirmed
+      const { index, reads, mayPass } = confirmed
+      if (!mayPass) continue
       confirmed.reads = reads.filter((read) => !this.#readyBefore(read, index))
+      confirmed.mayPass = confirmed.reads.some((read) => read.readyBefore !== undefined)
     }
   }
 

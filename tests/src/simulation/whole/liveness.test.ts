@@ -19,3 +19,7 @@ void test('a stalled leader yields to a voter that reaches the member that it do
 void test('a leader with a stalled disk steps down if its transfer fails', async () => {
   for (const seed of [1242, 2715]) await new LivenessSimulation(seed).survive()
 })
+
+void test('a silent peer does not keep a follower with slow syncs from stepping aside', async () => {
+  await new LivenessSimulation(2987).survive()
+})
