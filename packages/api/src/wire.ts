@@ -347,9 +347,12 @@ export function writeBytes(out: Uint8Array, at: number, value: Uint8Array): numb
   return at + length
 }
 
+const NOT_ASCII = /[\x80-\uffff]/
+
 /** Returns the encoded length of `text`. A lone surrogate that `textOf` does not produce counts as U+FFFD. */
 export function utf8Length(text: string): number {
   let length = text.length
+  if (length > SHORT_STRING && !NOT_ASCII.test(text)) return length
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i)
     if (unit < 0x80) continue

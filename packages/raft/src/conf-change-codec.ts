@@ -35,16 +35,25 @@ export function encodeConfChange(change: AnyConfChange): Uint8Array {
       const single: number[] = []
       writeScalar(single, 1, BigInt(type))
       writeScalar(single, 2, nodeId)
-      writeBytes(out, 2, single)
+      writeLength(out, 2, single.length)
+      out.push(...single)
     }
-    if (change.context !== undefined) writeBytes(out, 3, change.context)
-  } else {
-    writeScalar(out, 1, change.id)
-    writeScalar(out, 2, BigInt(change.type))
-    writeScalar(out, 3, change.nodeId)
-    if (change.context !== undefined) writeBytes(out, 4, change.context)
+    return withContext(out, 3, change.context)
   }
-  return Uint8Array.from(out)
+  writeScalar(out, 1, change.id)
+  writeScalar(out, 2, BigInt(change.type))
+  writeScalar(out, 3, change.nodeId)
+  return withContext(out, 4, change.context)
+}
+
+/** A context can have megabytes, so it does not pass through `out`. */
+function withContext(out: number[], number: number, context: Uint8Array | undefined): Uint8Array {
+  if (context === undefined) return Uint8Array.from(out)
+  writeLength(out, number, context.length)
+  const data = new Uint8Array(out.length + context.length)
+  data.set(out)
+  data.set(context, out.length)
+  return data
 }
 
 /** Returns the membership change in `entry`, or undefined if it has none. @throws ConfChangeDecodeError */
@@ -108,10 +117,9 @@ function writeScalar(out: number[], number: number, value: bigint): void {
   writeVarint(out, value)
 }
 
-function writeBytes(out: number[], number: number, bytes: ArrayLike<number>): void {
+function writeLength(out: number[], number: number, length: number): void {
   out.push((number << 3) | LENGTH_DELIMITED)
-  writeVarint(out, BigInt(bytes.length))
-  for (let i = 0; i < bytes.length; i++) out.push(bytes[i]!)
+  writeVarint(out, BigInt(length))
 }
 
 /** A decoded field: `value` for wire types 0, 1 and 5, `bytes` (a view) for type 2. */

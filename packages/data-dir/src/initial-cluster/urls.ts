@@ -76,9 +76,7 @@ interface SplitUrl {
 
 /** Scheme, host and path by the rules of Go's `url.Parse`, without user, query and fragment. */
 function splitUrl(text: string): SplitUrl {
-  // A request can hold a URL of megabytes, which is slow to quote.
-  const refuse = (reason: string): ConfigError =>
-    new ConfigError(`parse ${quote(text.slice(0, 4096))}: ${reason}`)
+  const refuse = (reason: string): ConfigError => new ConfigError(`parse ${quoteStart(text)}: ${reason}`)
   // oxlint-disable-next-line no-control-regex -- control characters are what this refuses
   if (/[\x00-\x1f\x7f]/.test(text)) throw refuse('net/url: invalid control character in URL')
   const bare = text.split('#', 1)[0] ?? ''
@@ -98,6 +96,11 @@ function splitUrl(text: string): SplitUrl {
   return { scheme, host, path: rest.slice(2 + authority.length), text: whole }
 }
 
+/** A request can hold a URL of megabytes, which is slow to quote. */
+function quoteStart(text: string): string {
+  return quote(text.slice(0, 4096))
+}
+
 function hostFault(host: string): string | undefined {
   let port = host.includes(':') ? host.slice(host.lastIndexOf(':')) : ''
   if (host.startsWith('[')) {
@@ -105,7 +108,7 @@ function hostFault(host: string): string | undefined {
     if (end < 0) return "missing ']' in host"
     port = host.slice(end + 1)
   }
-  if (port !== '' && !/^:\d*$/.test(port)) return `invalid port ${quote(port)} after host`
+  if (port !== '' && !/^:\d*$/.test(port)) return `invalid port ${quoteStart(port)} after host`
   const escape = /%(?![0-9a-fA-F]{2})(.{0,2})/.exec(host)
   if (escape !== null) return `invalid URL escape ${quote(escape[0])}`
   const foreign = /[ "<>\\^`{|}]/.exec(host)

@@ -1,6 +1,6 @@
 import { type JsonValue, formatJson } from '@etcd-ts/api'
 import { ROOT } from '@etcd-ts/auth'
-import { compareUtf8 } from '@etcd-ts/v2store'
+import { compareUtf8, jsonString } from '@etcd-ts/v2store'
 import { V2AuthError } from './auth-error.ts'
 import { type Fields, fieldsOf, textOf, textsOf } from './auth-json.ts'
 
@@ -63,7 +63,7 @@ export function roleJson({ name, permissions: { read, write } }: Role): string {
 }
 
 export function listJson(list: readonly string[] | null): string {
-  return list === null ? 'null' : formatJson([...list])
+  return list === null ? 'null' : `[${list.map((text) => jsonString(text)).join()}]`
 }
 
 export function isEmpty({ read, write }: Permissions): boolean {
