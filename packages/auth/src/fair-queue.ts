@@ -27,6 +27,12 @@ export class FairQueue {
   readonly #queues = new Map<string, Waiter[]>()
   #waiting = 0
   #isRunning = false
+  /** Creates the error for a job that finds no room. */
+  readonly overloaded: () => ApiError
+
+  constructor(overloaded = () => new ApiError('tooManyRequests')) {
+    this.overloaded = overloaded
+  }
 
   /**
    * @returns the result of `work`, or undefined if the client disconnected while it was queued
@@ -48,7 +54,7 @@ export class FairQueue {
     if (queue.length >= lengthMax) this.#dropDisconnected(queue)
     const isNew = !this.#queues.has(client.address)
     if (queue.length >= lengthMax || (isNew && this.#queues.size >= OVERLOAD_THRESHOLD))
-      throw new ApiError('tooManyRequests')
+      throw this.overloaded()
     this.#waiting++
     this.#queues.set(client.address, queue)
     return new Promise((end) => queue.push({ client, end }))

@@ -1,5 +1,5 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { ApiError } from '@etcd-ts/api'
+import { type ApiError } from '@etcd-ts/api'
 import { genSalt, genSaltSync, hash, hashSync } from 'bcrypt'
 import { type Client, FairQueue } from './fair-queue.ts'
 
@@ -73,10 +73,14 @@ export class Passwords {
   readonly #key = randomBytes(32)
   readonly #cache = new Map<string, Buffer>()
   readonly #checks = new Map<string, SharedCheck>()
-  readonly #queue = new FairQueue()
+  readonly #queue: FairQueue
 
-  /** @param cost each increment doubles the hashing time. As in etcd, an invalid value selects the default. */
-  constructor(cost = COST) {
+  /**
+   * @param cost each increment doubles the hashing time. As in etcd, an invalid value selects the default.
+   * @param overloaded creates the error for a request that finds the queue full
+   */
+  constructor(cost = COST, overloaded?: () => ApiError) {
+    this.#queue = new FairQueue(overloaded)
     this.#cost = cost >= COST_MIN && cost <= COST_MAX ? cost : COST
   }
 
@@ -114,7 +118,7 @@ export class Passwords {
       check = new SharedCheck(client.address)
       this.#checks.set(name, check)
     }
-    if (check.clients.length >= SHARING_MAX) return Promise.reject(new ApiError('tooManyRequests'))
+    if (check.clients.length >= SHARING_MAX) return Promise.reject(this.#queue.overloaded())
     check.clients.push(client)
     return (check.isMatch ??= this.#compare(password, passwordHash, digest, check).finally(() => {
       if (this.#checks.get(name) === check) this.#checks.delete(name)

@@ -12,6 +12,8 @@ export class Children<Node extends Child> {
   #byAge = new SortedMap<number, string>((a, b) => a - b)
   /** Estimated size of all descendants. The caller must update it on every change. */
   bytes = 0
+  /** The part of `bytes` that values take only in a snapshot. */
+  escapeBytes = 0
 
   get size(): number {
     return this.#byName.size
@@ -22,6 +24,7 @@ export class Children<Node extends Child> {
     copy.#byName = this.#byName.copy()
     copy.#byAge = this.#byAge.copy()
     copy.bytes = this.bytes
+    copy.escapeBytes = this.escapeBytes
     return copy
   }
 

@@ -9,3 +9,4 @@ export { SNAPSHOT_BYTES_MAX, type V2Image, encodeSnapshot } from './snapshot-for
 export { type ParsedSnapshot, parseSnapshot } from './snapshot-parse.ts'
 export { V2Store } from './v2-store.ts'
 export type { V2Watcher } from './watcher-hub.ts'
+export type { V2Growth } from './tree.ts'

@@ -91,13 +91,16 @@ void test('the size follows random changes as `growth` predicts, and equals that
       expirationNs,
     }
     const action = below(10)
-    const before = store.sizeBytes
+    const { sizeBytes: before, heapBytes } = store
     try {
       if (action < 5) {
         const growth = store.growth(path, options)
         if (options.unique) store.create(path, options)
         else store.set(path, options)
-        assert.equal(store.sizeBytes - before, growth)
+        assert.deepEqual(
+          { sizeBytes: store.sizeBytes - before, heapBytes: store.heapBytes - heapBytes },
+          growth,
+        )
       } else if (action < 7) store.update(path, { ...options, refresh: below(2) === 0 })
       else if (action < 9) store.delete(path, { dir: true, recursive: true })
       else store.deleteExpired(10n ** 18n)
@@ -109,6 +112,7 @@ void test('the size follows random changes as `growth` predicts, and equals that
     const copy = openStore()
     copy.restore(store.format())
     assert.equal(copy.sizeBytes, store.sizeBytes)
+    assert.equal(copy.heapBytes, store.heapBytes)
   }
   store.delete('/1/top', { dir: true, recursive: true })
   assert.equal(store.sizeBytes, empty)
@@ -117,7 +121,7 @@ void test('the size follows random changes as `growth` predicts, and equals that
 void test('a value that is not Latin-1 counts two bytes a character', () => {
   const store = openStore()
   assert.equal(
-    store.growth('/1/a', { value: `中${LARGE}` }) - store.growth('/1/a', { value: '' }),
+    store.growth('/1/a', { value: `中${LARGE}` }).sizeBytes - store.growth('/1/a', { value: '' }).sizeBytes,
     2 * MIB + 2,
   )
 })

@@ -1,7 +1,7 @@
 /**
  * Estimates the size of nodes and events.
  *
- * Invariant: a node counts for no less than it takes in a snapshot, so one limit bounds both the heap and the snapshot.
+ * Invariant: a node counts for no less than it takes in a snapshot, and without its `escapeBytes` for no less than on the heap.
  */
 import { jsonBytes } from './json-string.ts'
 import type { V2Event } from './v2-event.ts'
@@ -9,6 +9,8 @@ import type { V2Event } from './v2-event.ts'
 /** Fixed overhead per node, including its entries in the parent directory and the expiration heap. */
 const FILE_BYTES = 256
 const DIRECTORY_BYTES = 1024
+/** The most that a node takes in a snapshot besides its name, path and value. */
+const FIELDS_BYTES = 160
 
 const NOT_LATIN_1 = /[\u0100-\uffff]/
 /**
@@ -18,17 +20,18 @@ const NOT_LATIN_1 = /[\u0100-\uffff]/
 const HISTORY_EXPANSION_MAX = 1.75
 
 /** V8 stores a string in one byte per character if it is all Latin-1, and in two otherwise. */
-function heapBytes(text: string): number {
+export function heapBytes(text: string): number {
   return NOT_LATIN_1.test(text) ? 2 * text.length : text.length
 }
 
-export function textBytes(text: string): number {
-  return Math.max(heapBytes(text), jsonBytes(text))
+/** How much more `text` takes in a snapshot than on the heap. */
+export function escapeBytes(text: string): number {
+  return Math.max(0, jsonBytes(text) - heapBytes(text))
 }
 
 /** What `name` and its slash add to the size of a path. */
 export function segmentBytes(name: string): number {
-  return 1 + textBytes(name)
+  return 1 + Math.max(heapBytes(name), jsonBytes(name))
 }
 
 /**
@@ -38,7 +41,10 @@ export function segmentBytes(name: string): number {
  * @param parentBytes the size of the parent's path
  */
 export function entryBytes(parentBytes: number, name: string, isDirectory: boolean): number {
-  return parentBytes + 2 * segmentBytes(name) + (isDirectory ? DIRECTORY_BYTES : FILE_BYTES)
+  const nameBytes = segmentBytes(name)
+  return (
+    parentBytes + nameBytes + Math.max(FIELDS_BYTES + nameBytes, isDirectory ? DIRECTORY_BYTES : FILE_BYTES)
+  )
 }
 
 /** The size of an event on the heap. */

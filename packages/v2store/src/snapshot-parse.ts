@@ -5,9 +5,9 @@ import { HISTORY_BYTES_MAX, HISTORY_CAPACITY } from './event-history.ts'
 import { Expirations } from './expirations.ts'
 import { JsonCursor } from './json-cursor.ts'
 import { childPath } from './path.ts'
-import { historyBytes, segmentBytes, textBytes } from './sizes.ts'
+import { escapeBytes, historyBytes, segmentBytes } from './sizes.ts'
 import { PERMANENT } from './snapshot-format.ts'
-import { type TreeNode, treeBytes } from './tree.ts'
+import { type TreeNode, treeBytes, treeEscapeBytes } from './tree.ts'
 import type { V2Action, V2Event, V2Node } from './v2-event.ts'
 import { type V2Stats, newStats } from './v2-stats.ts'
 
@@ -85,6 +85,7 @@ function* parseTree(cursor: JsonCursor, expirations: Expirations): Task<TreeNode
     const node = nodeOf(fields, children, before?.position ?? positionOf(name, siblings.size))
     const path = childPath(parent.path, name)
     siblings.bytes += treeBytes(parent.pathBytes, name, node) - treeBytes(parent.pathBytes, name, before)
+    siblings.escapeBytes += treeEscapeBytes(node) - treeEscapeBytes(before)
     siblings.set(name, node)
     if (node.expirationNs !== undefined) expirations.set(path, node.expirationNs)
   }
@@ -137,7 +138,7 @@ function nodeOf(fields: Fields, children: Children<TreeNode> | undefined, positi
     modifiedIndex: numberOf(fields['ModifiedIndex']),
     position,
     value,
-    valueBytes: textBytes(value),
+    escapeBytes: escapeBytes(value),
     expirationNs: expires ? timeOf(expireTime) : undefined,
     children,
   }

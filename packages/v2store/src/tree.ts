@@ -1,5 +1,5 @@
 import { Children } from './children.ts'
-import { entryBytes, segmentBytes, textBytes } from './sizes.ts'
+import { entryBytes, escapeBytes, heapBytes, segmentBytes } from './sizes.ts'
 
 /** A file or directory. Immutable, except for the children of a directory in the current generation; see `Tree`. */
 export interface TreeNode {
@@ -11,12 +11,18 @@ export interface TreeNode {
   readonly position: number
   /** Empty for a directory. */
   readonly value: string
-  /** `textBytes(value)`, which takes a pass over the value. */
-  readonly valueBytes: number
+  /** `escapeBytes(value)`, which takes a pass over the value. */
+  readonly escapeBytes: number
   /** Expiration time in nanoseconds since the epoch; undefined if the node has no TTL. */
   readonly expirationNs: bigint | undefined
   /** Undefined for a file. */
   readonly children: Children<TreeNode> | undefined
+}
+
+/** A change in the store's properties of the same names. */
+export interface V2Growth {
+  readonly sizeBytes: number
+  readonly heapBytes: number
 }
 
 export type NewNode = Pick<TreeNode, 'value' | 'expirationNs'> & { readonly isDirectory: boolean }
@@ -46,11 +52,11 @@ export class Tree {
   /** Replaces the node at `names` with an updated copy. The node must exist and must not be the root. */
   change(
     names: readonly string[],
-    changes: Partial<Omit<TreeNode, 'generation' | 'position' | 'valueBytes' | 'children'>>,
+    changes: Partial<Omit<TreeNode, 'generation' | 'position' | 'escapeBytes' | 'children'>>,
   ): TreeNode {
     const ancestors = this.#writable(names)
     const changed = { ...this.#owned(ancestors.levels.at(-1)!.get(names.at(-1)!)!), ...changes }
-    if (changes.value !== undefined) changed.valueBytes = textBytes(changes.value)
+    if (changes.value !== undefined) changed.escapeBytes = escapeBytes(changes.value)
     put(ancestors, names, changed)
     return changed
   }
@@ -63,7 +69,7 @@ export class Tree {
       modifiedIndex: index,
       position: index,
       value: isDirectory ? '' : value,
-      valueBytes: isDirectory ? 0 : textBytes(value),
+      escapeBytes: isDirectory ? 0 : escapeBytes(value),
       expirationNs,
       children: isDirectory ? new Children() : undefined,
     }
@@ -76,8 +82,9 @@ export class Tree {
   }
 
   /** The change in size, in bytes, if `node` were stored at `names`. Negative if it would replace a larger file. */
-  growth(names: readonly string[], { isDirectory, value }: Omit<NewNode, 'expirationNs'>): number {
-    let bytes = isDirectory ? 0 : textBytes(value)
+  growth(names: readonly string[], { isDirectory, value }: Omit<NewNode, 'expirationNs'>): V2Growth {
+    let escapes = isDirectory ? 0 : escapeBytes(value)
+    let bytes = isDirectory ? 0 : heapBytes(value) + escapes
     let parentBytes = 0
     let node: TreeNode | undefined = this.#root
     for (let i = 0; i < names.length; i++) {
@@ -86,11 +93,13 @@ export class Tree {
       node = node?.children?.get(name)
       if (node === undefined) bytes += entryBytes(parentBytes, name, isDirectory || !isLast)
       // A directory is never replaced. The value counts even so, because a pending write may remove the directory.
-      else if (isLast && node.children === undefined)
+      else if (isLast && node.children === undefined) {
         bytes += entryBytes(parentBytes, name, isDirectory) - treeBytes(parentBytes, name, node)
+        escapes -= node.escapeBytes
+      }
       parentBytes += segmentBytes(name)
     }
-    return bytes
+    return { sizeBytes: bytes, heapBytes: bytes - escapes }
   }
 
   /** Makes the ancestors of `names` writable, and creates missing ones with `index`. */
@@ -133,8 +142,10 @@ function put({ levels, made }: Ancestors, names: readonly string[], node: TreeNo
   let parentBytes = 0
   for (let i = 0; i < names.length - 1; i++) parentBytes += segmentBytes(names[i]!)
   let growth = treeBytes(parentBytes, name, node) - treeBytes(parentBytes, name, before)
+  const escapes = treeEscapeBytes(node) - treeEscapeBytes(before)
   for (let i = levels.length - 1; i >= 0; i--) {
     levels[i]!.bytes += growth
+    levels[i]!.escapeBytes += escapes
     if (i < levels.length - made) continue
     parentBytes -= segmentBytes(names[i - 1]!)
     growth += entryBytes(parentBytes, names[i - 1]!, true)
@@ -145,8 +156,13 @@ function put({ levels, made }: Ancestors, names: readonly string[], node: TreeNo
 export function treeBytes(parentBytes: number, name: string, node: TreeNode | undefined): number {
   if (node === undefined) return 0
   return (
-    entryBytes(parentBytes, name, node.children !== undefined) + (node.children?.bytes ?? node.valueBytes)
+    entryBytes(parentBytes, name, node.children !== undefined) +
+    (node.children?.bytes ?? heapBytes(node.value) + node.escapeBytes)
   )
+}
+
+export function treeEscapeBytes(node: TreeNode | undefined): number {
+  return (node?.children ?? node)?.escapeBytes ?? 0
 }
 
 export function newDirectory(index: number, generation: number): TreeNode {
@@ -156,7 +172,7 @@ export function newDirectory(index: number, generation: number): TreeNode {
     modifiedIndex: index,
     position: index,
     value: '',
-    valueBytes: 0,
+    escapeBytes: 0,
     expirationNs: undefined,
     children: new Children(),
   }

@@ -6,7 +6,7 @@ import { namesOf, pathOf } from './path.ts'
 import { listNode, showNode, showTree } from './show-node.ts'
 import { type V2Image, encodeSnapshot, imageOf } from './snapshot-format.ts'
 import { type ParsedSnapshot, parseSnapshot } from './snapshot-parse.ts'
-import { Tree, type TreeNode, newDirectory, treeBytes } from './tree.ts'
+import { Tree, type TreeNode, type V2Growth, newDirectory, treeBytes } from './tree.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Action, V2Event, V2Node, V2Reading } from './v2-event.ts'
 import { V2Activity, COUNTERS, type Operation, type V2Stats, newStats } from './v2-stats.ts'
@@ -93,8 +93,13 @@ export class V2Store {
     return this.#tree.root.children!.bytes
   }
 
-  /** The change in `sizeBytes` if this write succeeded. Negative if it shrinks a file. */
-  growth(path: string, { unique = false, dir = false, value }: V2CreateOptions): number {
+  /** Like `sizeBytes`, but values count only for what they take on the heap. */
+  get heapBytes(): number {
+    return this.sizeBytes - this.#tree.root.children!.escapeBytes
+  }
+
+  /** The change in size if this write succeeded. Negative if it shrinks a file. */
+  growth(path: string, { unique = false, dir = false, value }: V2CreateOptions): V2Growth {
     return this.#tree.growth(this.#namesToCreate(path, unique), { isDirectory: dir, value })
   }
 

@@ -80,6 +80,13 @@ void describe('limits of messages', () => {
     assert.deepEqual(answer, { kind: 'error', code: 3, message: 'etcdserver: request is too large' })
   })
 
+  void test('the log names the limit behind an error that several limits share', async () => {
+    await kv.call({ kind: 'put', key: 'a', value: 'x'.repeat(REQUEST_BYTES_MAX) })
+    await server.log.waitFor(/"limit":"write request","max":1572864,"flag":"--max-request-bytes"/)
+    await assert.rejects(grpc.call(etcdserverpb.AuthService.RoleAdd, { name: 'r'.repeat(1025) }), /too large/)
+    await server.log.waitFor(/"limit":"user or role name","max":1024/)
+  })
+
   void test('answers of many megabytes arrive', async () => {
     const value = 'y'.repeat(1_000_000)
     for (let i = 0; i < 12; i++) await kv.call({ kind: 'put', key: `large ${i}`, value })

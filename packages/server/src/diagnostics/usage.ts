@@ -1,4 +1,4 @@
-import { ApiError, compareBytes, etcdts } from '@etcd-ts/api'
+import { compareBytes, etcdts } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { prefixEnd } from '@etcd-ts/client'
 import { UsageTally } from '@etcd-ts/client/usage-tally'
@@ -6,6 +6,7 @@ import type { Method, ResponseBudget, UnaryCall } from '@etcd-ts/grpc'
 import type { KeyRange, MvccStore } from '@etcd-ts/mvcc'
 import type { Scheduler, Task } from '@etcd-ts/platform'
 import type { Requesters } from '../auth/requesters.ts'
+import type { LimitLog } from '../log/index.ts'
 import { type HeaderSource, fullHeader } from '../rpc/header.ts'
 import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
 
@@ -15,6 +16,7 @@ export interface UsageParts extends HeaderSource {
   readonly requesters: Pick<Requesters, 'of'>
   readonly scheduler: Scheduler
   readonly responseBudget: Pick<ResponseBudget, 'isTight'>
+  readonly limitLog: LimitLog
 }
 
 /** Each scan holds its rows in memory and delays compactions. Those that finish inline do not count. */
@@ -30,7 +32,7 @@ export function usageMethod(parts: UsageParts): [path: string, method: Method] {
     const done = scheduler.runInline(task)
     if (done !== undefined) return done.value
     // Throwing into the task releases its pin.
-    if (scans >= SCANS_MAX) task.throw(new ApiError('tooManyRequests'))
+    if (scans >= SCANS_MAX) task.throw(parts.limitLog.exceeded('concurrent usage scans', SCANS_MAX))
     scans++
     try {
       return await scheduler.run(task, onBehalfOf(call))
@@ -40,7 +42,8 @@ export function usageMethod(parts: UsageParts): [path: string, method: Method] {
   }
 
   return unaryAsync(etcdts.DiagnosticsService.Usage, async (request, call) => {
-    if (responseBudget.isTight && !call.reader.isReading) throw new ApiError('tooManyRequests')
+    if (responseBudget.isTight && !call.reader.isReading)
+      throw parts.limitLog.exceeded('concurrent usage scans')
     const { prefix } = request
     const whole = { key: prefix.length > 0 ? prefix : FIRST_KEY, rangeEnd: prefixEnd(prefix) }
     const ranges = authStore.readableParts(requesters.of(call), whole.key, whole.rangeEnd)

@@ -1,5 +1,6 @@
 export { createBarrier } from './barrier.ts'
 export { guardedClock } from './guarded-clock.ts'
+export { LimitLog } from './limit-log.ts'
 export {
   createLogger,
   silentLogger,

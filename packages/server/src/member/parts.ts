@@ -23,7 +23,7 @@ import { LeaderLeases } from '../lease/leader-leases.ts'
 import type { LeaseClock } from '../lease/lease-clock.ts'
 import { LeaseExpiry } from '../lease/lease-expiry.ts'
 import { LeaseRouter } from '../lease/lease-router.ts'
-import { createBarrier } from '../log/index.ts'
+import { LimitLog, createBarrier } from '../log/index.ts'
 import { ClusterVersionMonitor, VersionGate } from '../membership/cluster-version.ts'
 import { Downgrades } from '../membership/downgrade.ts'
 import { LeaderTransfer } from '../membership/leader-transfer.ts'
@@ -90,6 +90,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   }
   const spaceCheckMs = ports.spaceCheckMs ?? SPACE_CHECK_MS
   const barrier = createBarrier(ports)
+  const limitLog = new LimitLog(logger, clock)
   const base = {
     ...ports,
     ...restored,
@@ -98,6 +99,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     ...versions,
     spaceCheckMs,
     barrier,
+    limitLog,
     tracer: ports.tracing?.raft,
   }
 
@@ -110,7 +112,12 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     storage.memberId,
     ports.firstRequestCounter ?? ports.random.below(FIRST_COUNTER_LIMIT),
   )
-  const proposals = new Proposals(barrier, proposalObserver({ ...base, budget }), budget.limitBytes / 2)
+  const proposals = new Proposals(
+    barrier,
+    limitLog,
+    proposalObserver({ ...base, budget }),
+    budget.limitBytes / 2,
+  )
   const loop = new RaftLoop({ ...base, node, requestIds, proposals })
   const proposer = new Proposer({ ...base, diskGuard, loop, requestIds, proposals })
 
@@ -122,7 +129,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
 
   // Authentication and authorization.
   const authStore = new AuthStore(storage.backend)
-  const passwords = new Passwords(config.bcryptCost)
+  const passwords = new Passwords(config.bcryptCost, () => limitLog.exceeded('pending password checks'))
   const access = new Access({ ...base, authStore })
   const tokens = during('tokens', () => openTokens({ ...base, authStore, loop }))
   const requesters = new Requesters({ ...base, authStore, tokens })

@@ -84,6 +84,10 @@ export class Cluster {
     return [...this.#members.values()].sort((a, b) => (a.id < b.id ? -1 : 1))
   }
 
+  get size(): number {
+    return this.#members.size
+  }
+
   /** All members except `id`, sorted by id. */
   othersThan(id: bigint): Member[] {
     return this.members().filter((member) => member.id !== id)

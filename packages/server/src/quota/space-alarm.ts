@@ -1,7 +1,7 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import { type Clock, memoryLimitBytes } from '@etcd-ts/platform'
-import type { Logger } from '../log/index.ts'
+import type { LimitLog, Logger } from '../log/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
@@ -31,6 +31,7 @@ export interface SpaceAlarmParts {
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly tasks: Tasks
   readonly logger: Logger
+  readonly limitLog: LimitLog
 }
 
 /** Rejects writes that exceed this member's quota, and raises the cluster-wide NOSPACE alarm. */
@@ -51,13 +52,13 @@ export class SpaceAlarm {
    *   is full
    */
   checkRoom(cost: number): void {
-    const { quota, diskGuard, loop } = this.#parts
+    const { quota, diskGuard, loop, limitLog } = this.#parts
     if (!quota.allows(cost)) {
       this.raise(cost)
       throw new ApiError('noSpace')
     }
     diskGuard.checkRoom(cost)
-    if (loop.isStalled) throw new ApiError('tooManyRequests')
+    if (loop.isStalled) throw limitLog.exceeded('writes not yet committed to the database')
   }
 
   /** Whether the alarm could end without coming right back. Not while a client retries a write that does not fit. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError } from '@etcd-ts/api'
 import { Barrier, messageOf } from '@etcd-ts/platform'
+import { silentLimitLog } from '../log/testing/silent-limit-log.ts'
 import { Proposals, type Waiter } from './proposals.ts'
 import { type PendingRead, ReadIndex } from './read-index.ts'
 import { RequestIds } from './request-id.ts'
@@ -43,7 +44,7 @@ for (const [name, settle] of Object.entries<(proposals: Proposals) => void>({
 }))
   void test(`a proposal whose waiter throws when it is ${name} fails alone`, () => {
     const { barrier, events, waiter } = world()
-    const proposals = new Proposals(barrier)
+    const proposals = new Proposals(barrier, silentLimitLog)
     proposals.register(1, waiter(true), Uint8Array.of(1))
     proposals.register(2, waiter(false), Uint8Array.of(2))
     settle(proposals)

@@ -11,6 +11,7 @@ import {
   newMessage,
 } from '@etcd-ts/raft'
 import { SeededRandom, SimClock } from '@etcd-ts/testkit'
+import { silentLimitLog } from '../log/testing/silent-limit-log.ts'
 import { ForwardedProposals, LostProposals, ProposalQueue } from './proposal-queue.ts'
 import { Proposals } from './proposals.ts'
 import { failingBarrier } from '../log/testing/failing-barrier.ts'
@@ -53,7 +54,7 @@ void test('a proposal that waits for a leader stays queued when an earlier one i
     storage: new MemoryStorage(),
     random: new SeededRandom(1),
   })
-  const proposals = new Proposals(failingBarrier)
+  const proposals = new Proposals(failingBarrier, silentLimitLog)
   const queue = new ProposalQueue(node, proposals, new SimClock(), 1000)
   for (const id of [1, 2]) {
     const data = Uint8Array.of(id)
@@ -69,7 +70,7 @@ void test('a proposal that waits for a leader stays queued when an earlier one i
 })
 
 void test('only proposals lost with the old leader fail at the first entry of the next term', () => {
-  const proposals = new Proposals(failingBarrier)
+  const proposals = new Proposals(failingBarrier, silentLimitLog)
   const outcomes = new Map<number, unknown>()
   const register = (id: number): void =>
     proposals.register(

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError } from '@etcd-ts/api'
+import { silentLimitLog } from '../log/testing/silent-limit-log.ts'
 import { Proposals, type Waiter } from './proposals.ts'
 import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
@@ -19,7 +20,7 @@ function waiter(deadlineMs: number): Waiter & { readonly outcomes: unknown[] } {
 }
 
 void test('a waiter hears of its entry once', () => {
-  const proposals = new Proposals(failingBarrier)
+  const proposals = new Proposals(failingBarrier, silentLimitLog)
   const call = waiter(10)
   proposals.register(1, call, new Uint8Array(5))
   proposals.resolve(1, 'done')
@@ -30,7 +31,7 @@ void test('a waiter hears of its entry once', () => {
 })
 
 void test('expiry fails only the proposals whose deadline has passed', () => {
-  const proposals = new Proposals(failingBarrier)
+  const proposals = new Proposals(failingBarrier, silentLimitLog)
   const calls = [waiter(10), waiter(11), waiter(12)] as const
   for (const [id, call] of calls.entries()) proposals.register(id, call, BYTE)
   proposals.expire(11, () => new ApiError('timeout'))
@@ -41,7 +42,7 @@ void test('expiry fails only the proposals whose deadline has passed', () => {
 })
 
 void test('pending proposals are bounded in number and size, and completing them frees capacity', () => {
-  const proposals = new Proposals(failingBarrier)
+  const proposals = new Proposals(failingBarrier, silentLimitLog)
   const half = new Uint8Array(128 * 1024 * 1024)
   proposals.register(1, waiter(10), half)
   proposals.register(2, waiter(10), half)

@@ -1,7 +1,8 @@
-import { ApiError, decodeProposal } from '@etcd-ts/api'
+import { type ApiError, decodeProposal } from '@etcd-ts/api'
 import type { MemoryBudget } from '@etcd-ts/grpc'
 import type { Barrier, Clock } from '@etcd-ts/platform'
 import { AscendingMap } from '@etcd-ts/platform/ascending-map'
+import type { LimitLog } from '../log/index.ts'
 import { type Counters, operationName } from '../metrics/index.ts'
 import { ProposalField } from './entry-codec.ts'
 import { failWaiter } from './failed-waiter.ts'
@@ -40,13 +41,15 @@ const WAITING_BYTES_MAX = 256 * 1024 * 1024
 export class Proposals {
   readonly #waiting = new AscendingMap<Waiter>()
   readonly #barrier: Barrier
+  readonly #limitLog: LimitLog
   readonly #observe: ProposalObserver | undefined
   readonly #bytesMax: number
   #bytes = 0
 
   /** @param bytesMax lowers the limit on their size. A proposal outlasts its call, so no account bounds it. */
-  constructor(barrier: Barrier, observe?: ProposalObserver, bytesMax = Infinity) {
+  constructor(barrier: Barrier, limitLog: LimitLog, observe?: ProposalObserver, bytesMax = Infinity) {
     this.#barrier = barrier
+    this.#limitLog = limitLog
     this.#bytesMax = Math.min(bytesMax, WAITING_BYTES_MAX)
     this.#observe = observe
   }
@@ -66,8 +69,10 @@ export class Proposals {
 
   /** Registers the waiter of the entry whose data is `entry`. @throws ApiError `tooManyRequests` at either limit */
   register(requestId: number, waiter: Waiter, entry: Uint8Array): void {
-    if (this.#waiting.size >= WAITING_MAX || this.#bytes + entry.length > this.#bytesMax) {
-      throw new ApiError('tooManyRequests')
+    if (this.#waiting.size >= WAITING_MAX) throw this.#limitLog.exceeded('pending writes', WAITING_MAX)
+    if (this.#bytes + entry.length > this.#bytesMax) {
+      const limit = this.#bytesMax < WAITING_BYTES_MAX ? 'memory for pending writes' : 'pending writes'
+      throw this.#limitLog.exceeded(limit, this.#bytesMax)
     }
     waiter.entry = entry
     this.#bytes += entry.length

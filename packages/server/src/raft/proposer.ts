@@ -5,6 +5,7 @@ import type { Clock } from '@etcd-ts/platform'
 import { type ConfChange, EntryType, encodeConfChange } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
+import type { LimitLog } from '../log/index.ts'
 import { type SentRequest, decodeSent, encodeProposal, wrapProposal } from './entry-codec.ts'
 import type { Proposals, Waiter } from './proposals.ts'
 import type { RaftLoop } from './raft-loop.ts'
@@ -39,6 +40,7 @@ export interface ProposerParts {
   /** Rejects a client's request while the WAL waits for room: this member could not apply it. */
   readonly diskGuard: { checkWritable(directory: 'wal'): void }
   readonly config: Pick<ServerConfig, 'maxRequestBytes'>
+  readonly limitLog: LimitLog
 }
 
 export class Proposer {
@@ -72,21 +74,21 @@ export class Proposer {
     waiter: Waiter,
     requester?: Requester,
   ): void {
-    const { requestIds, config, diskGuard } = this.#parts
+    const { requestIds, diskGuard } = this.#parts
     diskGuard.checkWritable('wal')
     const isReady = kept !== undefined && requester === undefined
     const data = isReady ? entry : encodeProposal(requestIds, requestId, field, codec, request, requester)
-    if (data.length > config.maxRequestBytes) throw new ApiError('requestTooLarge')
+    this.#checkSize(data)
     this.#submit(requestId, data, waiter)
   }
 
   /** Like `propose`, for a request that this member has encoded. */
   proposeEncoded(field: number, request: Uint8Array, waiter: Waiter, requester?: Requester): void {
-    const { requestIds, config, diskGuard } = this.#parts
+    const { requestIds, diskGuard } = this.#parts
     diskGuard.checkWritable('wal')
     const requestId = requestIds.next()
     const data = wrapProposal(requestIds, requestId, field, request, requester)
-    if (data.length > config.maxRequestBytes) throw new ApiError('requestTooLarge')
+    this.#checkSize(data)
     this.#submit(requestId, data, waiter)
   }
 
@@ -97,14 +99,14 @@ export class Proposer {
    * @throws ApiError (as a rejection) if the proposal is rejected, times out or fails in apply
    */
   proposeAndWait<Result>(request: ProposedRequest, requester?: Requester): Promise<Applied<Result>> {
-    const { requestIds, store, config, diskGuard } = this.#parts
+    const { requestIds, store, diskGuard } = this.#parts
     return new Promise((resolve, reject) => {
       diskGuard.checkWritable('wal')
       // Read the revision now: the rest of the batch is applied before the promise settles.
       const waiter = this.#waiter((result: Result) => resolve({ result, revision: store.revision }), reject)
       const requestId = requestIds.next()
       const data = this.#encode(requestId, request, requester)
-      if (data.length > config.maxRequestBytes) throw new ApiError('requestTooLarge')
+      this.#checkSize(data)
       this.#submit(requestId, data, waiter)
     })
   }
@@ -123,6 +125,11 @@ export class Proposer {
       this.#register(requestId, data, waiter)
       loop.proposeInTerm(requestId, { type: EntryType.EntryNormal, term: 0, index: 0, data }, term)
     })
+  }
+
+  #checkSize(data: Uint8Array): void {
+    const { config, limitLog } = this.#parts
+    if (data.length > config.maxRequestBytes) throw limitLog.exceeded('write request', config.maxRequestBytes)
   }
 
   #encode(requestId: number, request: ProposedRequest, requester: Requester | undefined): Uint8Array {
@@ -184,7 +191,8 @@ export class Proposer {
    * @throws ApiError `tooManyRequests` (as a rejection) if too many are queued
    */
   async confChange<Result>(change: Omit<ConfChange, 'id'>): Promise<Result> {
-    if (this.#confChanges >= CONF_CHANGES_MAX) throw new ApiError('tooManyRequests')
+    if (this.#confChanges >= CONF_CHANGES_MAX)
+      throw this.#parts.limitLog.exceeded('pending membership changes', CONF_CHANGES_MAX)
     this.#confChanges++
     const before = this.#lastConfChange
     const result = before.then(() => this.#confChange<Result>(change))
@@ -239,7 +247,8 @@ export class Proposer {
   #register(requestId: number, data: Uint8Array, waiter: Waiter): void {
     const { loop, proposals, tasks, tracer } = this.#parts
     if (tasks.isStopped) throw new ApiError('stopped')
-    if (loop.committedIndex - loop.appliedIndex > APPLY_BACKLOG_MAX) throw new ApiError('tooManyRequests')
+    if (loop.committedIndex - loop.appliedIndex > APPLY_BACKLOG_MAX)
+      throw this.#parts.limitLog.exceeded('committed writes not yet applied', APPLY_BACKLOG_MAX)
     proposals.register(requestId, waiter, data)
     tracer?.proposed(waiter)
   }

@@ -4,6 +4,7 @@ import { KEY_BYTES_MAX } from '@etcd-ts/backend'
 import { type CallContext, Code, GrpcError, type Method, type UnaryCall } from '@etcd-ts/grpc'
 import { type Requesters, addressOf } from '../auth/requesters.ts'
 import type { Authentication, Tokens } from '../auth/tokens.ts'
+import type { LimitLog } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Applied, ProposedRequest, Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -18,6 +19,7 @@ export interface AuthParts extends HeaderSource {
   readonly cluster: Pick<Cluster, 'id' | 'rules'>
   readonly loop: Pick<RaftLoop, 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'proposeAndWait'>
+  readonly limitLog: LimitLog
 }
 
 interface HeaderResponse {
@@ -70,7 +72,7 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
 
     unaryAsync(service.UserAdd, async ({ name, password, options }, call) => {
       await checked(call)
-      if (isTooLong(name)) throw new ApiError('requestTooLarge')
+      if (isTooLong(name)) throw parts.limitLog.exceeded('user or role name', KEY_BYTES_MAX)
       const hashed = options?.noPassword === true ? {} : await hashFor(parts, password)
       return change(call, { authUserAdd: { name, options, ...hashed } })
     }),
@@ -95,7 +97,7 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
     unaryAsync(service.RoleAdd, async (authRoleAdd, call) => {
       if (!isTooLong(authRoleAdd.name)) return change(call, { authRoleAdd })
       await checked(call)
-      throw new ApiError('requestTooLarge')
+      throw parts.limitLog.exceeded('user or role name', KEY_BYTES_MAX)
     }),
     unaryAsync(service.RoleDelete, (authRoleDelete, call) => change(call, { authRoleDelete })),
     unaryAsync(service.RoleGrantPermission, (authRoleGrantPermission, call) => {

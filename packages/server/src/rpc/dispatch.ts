@@ -23,6 +23,7 @@ import { auditedRequestInSteps } from '../audit/audited-request.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import { errorForGoClient } from '../compat/aside-error.ts'
 import { learnerErrorFor } from '../compat/learner-error.ts'
+import type { LimitLog } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Progress } from '../progress/progress.ts'
 import { txnCost } from '../quota/quota.ts'
@@ -48,6 +49,7 @@ export interface DispatchParts {
   readonly activity: Pick<Activity, 'countRequest'>
   readonly scheduler: Scheduler
   readonly audit?: Audit | undefined
+  readonly limitLog: LimitLog
 }
 
 const { AuthService, KVService, TxnRequest } = etcdserverpb
@@ -97,7 +99,7 @@ function dispatchUnary(
       authStore.isEnabled &&
       request.length > AUTHENTICATE_BYTES_MAX
     )
-      throw new ApiError('requestTooLarge')
+      throw parts.limitLog.exceeded('Authenticate request', AUTHENTICATE_BYTES_MAX)
     if (traced === undefined) method.handle(call, request)
     else traced.run(row.method, row.method.request.decode(request), method.handle.bind(method, call, request))
   }

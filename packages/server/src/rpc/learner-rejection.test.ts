@@ -5,6 +5,7 @@ import { Code, MetadataList, type Status } from '@etcd-ts/grpc'
 import { SimClock } from '@etcd-ts/testkit'
 import { Scheduler, systemClock } from '@etcd-ts/platform'
 import { failingBarrier } from '../log/testing/failing-barrier.ts'
+import { silentLimitLog } from '../log/testing/silent-limit-log.ts'
 import { dispatch } from './dispatch.ts'
 import { LocalCall } from './local-call.ts'
 import { OpenStreams } from './open-streams.ts'
@@ -26,6 +27,7 @@ function callLearner(path: string, version: string | undefined): Promise<Status>
       cluster: { version: '3.5.0', isLearner: () => true },
       loop,
       streams: new OpenStreams(clock, 1000, loop),
+      limitLog: silentLimitLog,
       scheduler: new Scheduler(systemClock),
       tasks: { isStopped: false },
       progress: {

@@ -4,6 +4,7 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { MetadataList, type Status, type StreamMethod } from '@etcd-ts/grpc'
 import { SimClock } from '@etcd-ts/testkit'
 import { Scheduler, systemClock } from '@etcd-ts/platform'
+import { silentLimitLog } from '../log/testing/silent-limit-log.ts'
 import { LocalCall } from './local-call.ts'
 import { type DispatchParts, dispatch } from './dispatch.ts'
 import { OpenStreams } from './open-streams.ts'
@@ -21,6 +22,7 @@ class Fixture {
     cluster: { version: '3.5.0', isLearner: () => false },
     loop: this.loop,
     streams: this.streams,
+    limitLog: silentLimitLog,
     scheduler: new Scheduler(systemClock),
     tasks: { isStopped: false },
     progress: { isAside: false, hasRoomElsewhere: false, lacksSpace: false, rejection: () => assert.fail() },

@@ -4,7 +4,6 @@ import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { sendOk, sendNotFound, rejectsMethod } from '../http/responses.ts'
 import type { RequestTarget } from '../http/target.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import type { DiskGuard } from '../quota/disk-guard.ts'
 import { V2AuthGuard } from './auth/auth-guard.ts'
 import { V2AuthHttp } from './auth/auth-http.ts'
 import { V2AuthStore } from './auth/auth-store.ts'
@@ -16,7 +15,7 @@ import { Stats, type StatsParts } from './stats.ts'
 import type { V2Admission } from './v2-admission.ts'
 import { V2Audit } from './v2-audit.ts'
 import { V2Gate, type V2GateParts } from './v2-gate.ts'
-import { V2Quota } from './v2-quota.ts'
+import { V2Quota, type V2QuotaParts } from './v2-quota.ts'
 
 export interface V2HttpParts extends V2Parts, MembersParts, StatsParts {
   readonly cluster: Cluster
@@ -59,11 +58,10 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
 
   /** Assembles the v2 API of a member. @param trustsCertificates the value of `--client-cert-auth` */
   static of(
-    given: Omit<V2HttpParts, 'proposer'> &
-      V2GateParts & { readonly v2Admission: V2Admission; readonly diskGuard: DiskGuard },
+    given: Omit<V2HttpParts & V2QuotaParts, 'proposer'> & V2GateParts & { readonly v2Admission: V2Admission },
     trustsCertificates: boolean,
   ): V2Http {
-    const parts = { ...given, proposer: new V2Quota(given.cluster.v2, given.v2Admission, given.diskGuard) }
+    const parts = { ...given, proposer: new V2Quota({ ...given, proposer: given.v2Admission }) }
     const store = new V2AuthStore(parts)
     const audit = parts.audit && new V2Audit(parts.audit, parts.barrier)
     const guard = new V2AuthGuard(store, trustsCertificates, audit)

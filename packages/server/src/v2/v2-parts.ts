@@ -2,6 +2,7 @@ import type { ResponseBudget } from '@etcd-ts/grpc'
 import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
 import type { HttpRequest } from '../http/messages.ts'
+import type { LimitLog } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Progress } from '../progress/progress.ts'
 import type { Proposer } from '../raft/proposer.ts'
@@ -18,6 +19,7 @@ export interface V2Parts {
   readonly barrier: Barrier
   readonly clock: Clock
   readonly scheduler: Scheduler
+  readonly limitLog: LimitLog
 }
 
 export interface V2Access {

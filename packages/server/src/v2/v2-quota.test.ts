@@ -3,18 +3,20 @@ import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { V2Code, V2Store } from '@etcd-ts/v2store'
 import { V2Applier } from '../apply/v2-applier.ts'
-import { V2Quota } from './v2-quota.ts'
+import { silentLimitLog } from '../log/testing/silent-limit-log.ts'
+import { V2Quota, type V2QuotaParts } from './v2-quota.ts'
 
-const roomy = { problemFor: () => undefined }
+function partsOf(v2: V2Store, proposer: V2QuotaParts['proposer'], members = 1): V2QuotaParts {
+  const cluster = { v2, size: members }
+  return { cluster, proposer, diskGuard: { problemFor: () => undefined }, limitLog: silentLimitLog }
+}
 
 void test('writes that wait for the log count against the limit until they end', async () => {
   const store = new V2Store({ nowNs: () => 0n })
   store.set('/1/old', { value: 'v'.repeat(700_000) })
   const waiting: ((error: Error) => void)[] = []
   const quota = new V2Quota(
-    store,
-    { v2: () => new Promise((_, reject) => waiting.push(reject)) },
-    roomy,
+    partsOf(store, { v2: () => new Promise((_, reject) => waiting.push(reject)) }),
     1_000_000,
   )
   const put = (Path: string): Promise<void> => quota.v2({ Method: 'PUT', Path, Val: 'v'.repeat(200_000) })
@@ -30,7 +32,7 @@ void test('writes that wait for the log count against the limit until they end',
 
 void test('a value is rejected if its escaped form is too large for the heap', async () => {
   const proposer = { v2: <Result>() => Promise.resolve(undefined as Result) }
-  const quota = new V2Quota(new V2Store({ nowNs: () => 0n }), proposer, roomy, 1_000_000)
+  const quota = new V2Quota(partsOf(new V2Store({ nowNs: () => 0n }), proposer), 1_000_000)
   await quota.v2({ Method: 'PUT', Path: '/1/a', Val: 'v'.repeat(200_000) })
   await assert.rejects(quota.v2({ Method: 'PUT', Path: '/1/a', Val: '<'.repeat(50_000) }), {
     reason: 'requestTooLarge',
@@ -38,7 +40,7 @@ void test('a value is rejected if its escaped form is too large for the heap', a
 })
 
 /** A quota whose proposals are applied to `store` in a microtask. */
-function quotaOf(store: V2Store, limitBytes: number): V2Quota {
+function quotaOf(store: V2Store, limitBytes: number, members = 1): V2Quota {
   const ignore = (): void => undefined
   const applier = new V2Applier({
     store,
@@ -47,7 +49,7 @@ function quotaOf(store: V2Store, limitBytes: number): V2Quota {
   })
   const v2 = <Result>(request: etcdserverpb.RequestInit): Promise<Result> =>
     Promise.resolve().then(() => applier.apply(-1, etcdserverpb.Request.create(request), true) as Result)
-  return new V2Quota(store, { v2 }, roomy, limitBytes)
+  return new V2Quota(partsOf(store, { v2 }, members), limitBytes)
 }
 
 void test('no combination of parameters grows a full store', async () => {
@@ -75,15 +77,28 @@ void test('no combination of parameters grows a full store', async () => {
   }
 })
 
+void test('a key may be as deep as a snapshot has room for', async () => {
+  const quota = quotaOf(new V2Store({ nowNs: () => 0n }), 2 ** 30, 3)
+  await quota.v2({ Method: 'PUT', Path: `/1${'/a'.repeat(23_000)}` })
+})
+
+void test('the escapes of values do not count against the heap', async () => {
+  const quota = quotaOf(new V2Store({ nowNs: () => 0n }), 1_000_000)
+  const put = (i: number, Val: string): Promise<void> => quota.v2({ Method: 'PUT', Path: `/1/${i}`, Val })
+  for (let i = 0; i < 33; i++) await put(i, '<'.repeat(29_500))
+  await assert.rejects(put(33, '<'.repeat(29_500)), { code: V2Code.storeFull })
+  await assert.rejects(put(0, 'v'.repeat(100_000)), { code: V2Code.storeFull })
+})
+
 void test('with any heap, and through several members, the store stays small enough for a snapshot', async () => {
   const store = new V2Store({ nowNs: () => 0n })
-  const members = Array.from({ length: 5 }, () => quotaOf(store, Infinity))
+  const members = Array.from({ length: 5 }, () => quotaOf(store, Infinity, 5))
   let count = 0
   const put = (quota: V2Quota, path = `/${'n'.repeat(100_000)}${'/a'.repeat(600)}`): Promise<void> =>
     quota.v2({ Method: 'PUT', Path: `/1/${count++}${path}` })
   await assert.rejects(put(members[0]!, '/a'.repeat(23_400)), {
-    code: V2Code.invalidField,
-    cause: /too deep.*64 MiB/,
+    code: V2Code.storeFull,
+    cause: /room for 382 MiB from each member/,
   })
   for (let round = 0; round < 4; round++)
     await Promise.allSettled(members.flatMap((quota) => Array.from({ length: 10 }, () => put(quota))))

@@ -9,6 +9,7 @@ import { type ConfChange, type ConfState, type Entry, EntryType, emptyConfState 
 import { freeAfter, makeTempDir } from '@etcd-ts/testkit'
 import { authParts } from '../../auth/testing/auth-parts.ts'
 import { type Logger, silentLogger } from '../../log/index.ts'
+import { silentLimitLog } from '../../log/testing/silent-limit-log.ts'
 import { Cluster } from '../../membership/cluster.ts'
 import { createMetrics } from '../../metrics/index.ts'
 import { Proposals } from '../../raft/proposals.ts'
@@ -43,7 +44,7 @@ export class World {
   readonly backend: Backend
   readonly lessor: Lessor
   readonly store: MvccStore
-  readonly proposals = new Proposals(failingBarrier)
+  readonly proposals = new Proposals(failingBarrier, silentLimitLog)
   readonly requestIds = new RequestIds(1n, 5)
   readonly alarms: Alarms
   readonly auth: ReturnType<typeof authParts>

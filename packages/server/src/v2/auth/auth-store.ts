@@ -34,7 +34,9 @@ interface Stored<Content> {
  * Reads are served from local state; writes go through Raft. The role `root` has every permission and is not stored.
  */
 export class V2AuthStore {
-  readonly passwords = new Passwords()
+  readonly passwords = new Passwords(undefined, () =>
+    this.#parts.limitLog.exceeded('pending password checks'),
+  )
   readonly #parts: V2Parts
   #hasDirectories = false
 

@@ -8,6 +8,7 @@ import { type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { V2Store } from '@etcd-ts/v2store'
 import { V2Applier } from '../../apply/v2-applier.ts'
 import { clientHttpHandler } from '../../frontend/client-http.ts'
+import { silentLimitLog } from '../../log/testing/silent-limit-log.ts'
 import { Cluster } from '../../membership/cluster.ts'
 import { createMetrics } from '../../metrics/index.ts'
 import { Proposals, type Waiter } from '../../raft/proposals.ts'
@@ -63,7 +64,7 @@ export class V2World {
   readonly scheduler = new Scheduler(this.clock, { sliceMs: 0 })
   readonly #server: Server
   readonly #requestIds = new RequestIds(MEMBER_ID, 5)
-  readonly #proposals = new Proposals(failingBarrier)
+  readonly #proposals = new Proposals(failingBarrier, silentLimitLog)
   readonly #applier: V2Applier
 
   private constructor({
@@ -88,6 +89,7 @@ export class V2World {
       activity: { countV2: () => undefined },
       progress: { isAside: false, onChange: () => () => undefined },
       barrier,
+      limitLog: silentLimitLog,
       clock,
       scheduler: this.scheduler,
       metrics,
