@@ -31,11 +31,11 @@ export interface PutResult {
  * members without a waiting client skip it.
  */
 export interface DeferredRead<Result> {
-  /** The size of the result, where it is known and needs no estimate. */
-  readonly bytes?: number
+  /** The memory that it keeps until its task has run. It does not retain the request. */
+  readonly heldBytes: number
   /** The oldest revision that it reads. Pin it (`MvccStore.pin`) before the next write, and release the pin after the task. */
   readonly revision: number
-  /** The ranges that it reads, for estimating the size of the response. */
+  /** The ranges that it reads, each with its revision, for estimating the size of the response. */
   readonly ranges: readonly etcdserverpb.RangeRequest[]
   /** Throws ApiError `stopped` if the store has closed or its rows were replaced. */
   readonly task: Task<Result>

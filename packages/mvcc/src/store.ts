@@ -9,6 +9,7 @@ import {
   hasMore,
   isLarge,
   isWorthDeferring,
+  singleKey,
 } from './index/leaf-ranges.ts'
 import { type LeaseIndex, noLeases } from './lease-index.ts'
 import { Compactions } from './maintenance/compaction.ts'
@@ -27,8 +28,9 @@ import {
   type PairSink,
   type RangeEnding,
   askedRevision,
-  deletedRange,
-  limitOf,
+  heldBytesOf,
+  rangeAt,
+  readPair,
   readDeletedPairs,
   readPacked,
   readRange,
@@ -290,10 +292,7 @@ export class MvccStore {
   }
 
   rangeBytes(request: etcdserverpb.RangeRequest): number {
-    const { key, rangeEnd, keysOnly } = request
-    if (request.countOnly) return 0
-    const end = rangeEnd.length === 0 ? Buffer.concat([key, Buffer.of(0)]) : rangeEnd
-    return estimateBytes(this.#rows.index, key, end, limitOf(request), keysOnly)
+    return request.countOnly ? 0 : estimateBytes(this.#rows.index, request, this.#revision)
   }
 
   /**
@@ -357,9 +356,12 @@ export class MvccStore {
       return yield* txn.run(txn.deleteRange(request))
     const before = this.#revision
     const result = yield* txn.run(txn.deleteRange({ ...request, prevKv: false }))
-    const range = deletedRange(request)
+    const range = rangeAt(request, before)
     const task = readDeletedPairs(range, before, this.#rows, this.#limits.rowsPerStep)
-    return { ...result, unread: this.#defer({ revision: before, ranges: [range], task }) }
+    return {
+      ...result,
+      unread: this.#defer({ revision: before, ranges: [range], heldBytes: heldBytesOf(range), task }),
+    }
   }
 
   /** Deletes those of `keys` that exist, in the given order and as one revision. */
@@ -404,13 +406,19 @@ export class MvccStore {
   /** Lets the caller drop the pair that the put of `revision` has replaced, and read it again later. */
   deferPrevKv(prevKv: Uint8Array, revision: number): DeferredRead<Uint8Array | undefined> {
     reader.readKey(prevKv)
-    const key = new Uint8Array(prevKv.subarray(reader.keyAt, reader.keyAt + reader.keyLength))
-    const pairAt = (): Uint8Array | undefined => this.#pairAt(key, revision - 1)
+    const key = prevKv.subarray(reader.keyAt, reader.keyAt + reader.keyLength)
+    const range = rangeAt(singleKey(key), revision - 1)
+    const rows = this.#rows
     function* read(): Task<Uint8Array | undefined> {
       yield
-      return pairAt()
+      return readPair(range.key, revision - 1, rows)
     }
-    return this.#defer({ revision: revision - 1, ranges: [], bytes: prevKv.length, task: read() })
+    return this.#defer({
+      revision: revision - 1,
+      ranges: [range],
+      heldBytes: heldBytesOf(range),
+      task: read(),
+    })
   }
 
   /** Binds a deferred read to the current rows. */
@@ -561,14 +569,7 @@ export class MvccStore {
     if ((!deleted && reader.createRevision === revision) || revision - 1 < this.retainedRevision)
       return undefined
     this.#counts.ranges++
-    return this.#pairAt(kv.subarray(reader.keyAt, reader.keyAt + reader.keyLength), revision - 1)
-  }
-
-  #pairAt(key: Uint8Array, revision: number): Uint8Array | undefined {
-    const { index } = this.#rows
-    const id = index.find(key)
-    if (id === 0 || !index.findLiveAt(id, revision)) return undefined
-    return this.#rows.at(id, index.main, index.sub, false)
+    return readPair(kv.subarray(reader.keyAt, reader.keyAt + reader.keyLength), revision - 1, this.#rows)
   }
 
   /** Stops all background work. An unfinished compaction resumes when the store is reopened. */

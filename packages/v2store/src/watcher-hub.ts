@@ -64,6 +64,11 @@ export class V2Watcher implements EventReader {
     return this.#unread
   }
 
+  /** Whether half of its buffer is in use. */
+  get isFillingUp(): boolean {
+    return this.#unread.length >= UNREAD_MAX / 2
+  }
+
   /** Set once no more events will arrive. Unread events can still be taken. */
   get end(): V2WatchEnd | undefined {
     return this.#end

@@ -1,9 +1,11 @@
 // Clients that read are slowed down and never evicted, however much more than the memory budget they ask for together.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { type IncomingMessage, request } from 'node:http'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
 import { type TestContext, after, afterEach, before, describe, test } from 'node:test'
-import { etcdserverpb } from '@etcd-ts/api'
+import { setTimeout } from 'node:timers/promises'
+import { etcdserverpb, v3lockpb } from '@etcd-ts/api'
 import {
   GrpcClient,
   ManualScope,
@@ -71,6 +73,14 @@ void describe('clients that read', () => {
     await Promise.all(streams.map((stream) => read(stream)))
   }
 
+  /** Its budget is half of its heap. @returns its address */
+  async function smallProxy(t: TestContext, ...flags: string[]): Promise<string> {
+    const program = ourServer()
+    const command = ['env', 'NODE_OPTIONS=--max-old-space-size=64', ...program.command]
+    const args = ['grpc-proxy', 'start', `--endpoints=${server.endpoint}`, ...flags]
+    return (await startProxy(t, { ...program, command }, args)).address
+  }
+
   before(async () => {
     const flags = [`--max-client-memory-bytes=${BUDGET_BYTES}`, '--enable-v2', '--unsafe-no-fsync']
     server = await ServerProcess.start(scope, { flags })
@@ -94,10 +104,15 @@ void describe('clients that read', () => {
 
   const get = { request: { case: 'requestRange', value: { key } } } as const
   const touch = { request: { case: 'requestPut', value: { key: Buffer.from('other') } } } as const
+  const replace = {
+    request: { case: 'requestPut', value: { key, ignoreValue: true, prevKv: true } },
+  } as const
+  const getList = { request: { case: 'requestRange', value: LIST } } as const
   for (const [name, ask] of Object.entries<(session: ClientHttp2Session) => ClientHttp2Stream>({
     range: (session) => call(session, Range.path, Range.request.encode({ key })),
     'txn that reads': (session) => call(session, Txn.path, Txn.request.encode({ success: [get] })),
     'txn that writes': (session) => call(session, Txn.path, Txn.request.encode({ success: [touch, get] })),
+    'txn that replaces': (session) => call(session, Txn.path, Txn.request.encode({ success: [replace] })),
     put: (session) => call(session, Put.path, Put.request.encode({ key, ignoreValue: true, prevKv: true })),
     JSON: (session) => session.request({ ':method': 'POST', ':path': '/v3/kv/range' }).end('{"key":"a2V5"}'),
     v2: (session) => session.request({ ':path': '/v2/keys/key' }),
@@ -115,11 +130,7 @@ void describe('clients that read', () => {
   })
 
   void test('all get large events and values through the proxy', longCase(), async (t) => {
-    // The proxy's budget is half of its heap.
-    const program = ourServer()
-    const command = ['env', 'NODE_OPTIONS=--max-old-space-size=64', ...program.command]
-    const args = ['grpc-proxy', 'start', `--endpoints=${server.endpoint}`]
-    const all = sessions(t, (await startProxy(t, { ...program, command }, args)).address, 4 * CLIENTS)
+    const all = sessions(t, await smallProxy(t), 4 * CLIENTS)
     await fanOut(
       all.map((session) => watch(session, { key })),
       put,
@@ -136,6 +147,56 @@ void describe('clients that read', () => {
     await read(list, LIST_KEYS * value.length)
   })
 
+  void test('can write while the responses to their earlier writes wait for memory', async (t) => {
+    const list = call(newSession(t, server.endpoint), Range.path, Range.request.encode(LIST))
+    await once(list, 'response')
+    const reading = setInterval(() => void list.read(), 500)
+    freeAfter(t, () => clearInterval(reading))
+    const session = newSession(t, server.endpoint)
+    const changes = watch(session, { key })
+    await once(changes, 'response')
+    const write = Txn.request.encode({
+      success: [{ request: { case: 'requestPut', value: { key, value } } }, getList],
+    })
+    const writes = [1, 2, 3].map(() => call(session, Txn.path, write))
+    await read(changes, writes.length * value.length)
+    await read(call(session, Put.path, Put.request.encode(touch.request.value)), 1)
+    clearInterval(reading)
+    list.resume()
+    await Promise.all(writes.map((stream) => read(stream, LIST_KEYS * value.length)))
+  })
+
+  void test(
+    'keep an HTTP/1.1 connection whose progress the kernel hides for seconds',
+    longCase(),
+    async (t) => {
+      const body = JSON.stringify({
+        key: LIST.key.toString('base64'),
+        range_end: LIST.rangeEnd.toString('base64'),
+      })
+      const sent = request(`${server.clientUrl}/v3/kv/range`, { method: 'POST', agent: false }).end(body)
+      const [slow] = (await once(sent, 'response')) as [IncomingMessage]
+      const waiting = call(newSession(t, server.endpoint), Range.path, Range.request.encode(LIST))
+      await Promise.all([
+        read(waiting, LIST_KEYS * value.length),
+        once(slow, 'end'),
+        setTimeout(11_000).then(() => slow.resume()),
+      ])
+    },
+  )
+
+  void test('get a txn that is larger than the budget of a proxy with a namespace', longCase(), async (t) => {
+    const session = newSession(t, await smallProxy(t, '--namespace=list/'))
+    const all = {
+      request: { case: 'requestRange', value: { key: Buffer.of(0), rangeEnd: Buffer.of(0) } },
+    } as const
+    const success = Array.from({ length: 7 }, () => all)
+    await read(
+      call(session, Txn.path, Txn.request.encode({ success })),
+      success.length * LIST_KEYS * value.length,
+    )
+  })
+
   void test('get a revision that is larger than the budget, in fragments or whole', async (t) => {
     const streams = [true, true, false].map((fragment) =>
       watch(newSession(t, server.endpoint), { ...LIST, prevKv: true, fragment }),
@@ -149,3 +210,35 @@ void describe('clients that read', () => {
     await eventually('the release', 60_000, async () => (await metric('bytes')) < 200_000 || undefined)
   })
 })
+
+void test(
+  'the eviction of a large call spares the Locks that wait on its connection',
+  longCase(),
+  async (t) => {
+    const server = await ServerProcess.start(t, {
+      flags: [`--max-client-memory-bytes=${BUDGET_BYTES}`, '--unsafe-no-fsync'],
+    })
+    const client = new GrpcClient(server.endpoint)
+    freeAfter(t, () => client.close())
+    const { Lock } = v3lockpb.LockService
+    const session = newSession(t, server.endpoint)
+    let ended = 0
+    await client.call(Lock, { name: key })
+    for (let i = 0; i < 10; i++)
+      call(session, Lock.path, Lock.request.encode({ name: key })).on('response', () => ended++)
+    const waiters = { key, rangeEnd: Buffer.from('key0'), countOnly: true }
+    await eventually(
+      'the waiters',
+      60_000,
+      async () => Number((await client.call(Range, waiters)).count) === 11 || undefined,
+    )
+    const largest = watch(session, { key: value })
+    const evicted = once(largest.resume(), 'trailers')
+    await once(largest, 'response')
+    for (let i = 0; i < CLIENTS; i++)
+      await once(watch(newSession(t, server.endpoint), { key: value.subarray(400_000) }), 'response')
+    await evicted
+    await read(call(session, Range.path, Range.request.encode({ key })), 1)
+    assert.equal(ended, 0)
+  },
+)

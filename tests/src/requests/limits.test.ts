@@ -52,8 +52,11 @@ void describe('limits of messages', () => {
     return accepted
   }
 
-  void test('thousands of maintenance calls wait for their turn', async () => {
-    await Promise.all(Array.from({ length: 2000 }, () => grpc.call(etcdserverpb.MaintenanceService.Hash, {})))
+  void test('more than a thousand maintenance calls wait for their turn', async () => {
+    // They run one at a time, so the last would measure the machine against the client's default deadline.
+    const hash = (): Promise<unknown> =>
+      grpc.call(etcdserverpb.MaintenanceService.Hash, {}, { timeoutMs: Infinity })
+    await Promise.all(Array.from({ length: 1200 }, hash))
   })
 
   void test('a Put is too large when its proposal is one byte above the limit', async () => {

@@ -11,8 +11,8 @@ import { Contention } from './write-window.ts'
 const CONNECTION_BYTES = 16 * 1024
 /** Connections that hold less than this count as equal, and the one that has been idle for longest is closed first. */
 const SMALL_BYTES = 128 * 1024
-/** Calls that hold less than this are evicted only for their number. */
-const SMALL_CALL_BYTES = 16 * 1024
+/** Calls that hold less than this, such as a waiting Lock, are evicted only for their number. */
+const SMALL_CALL_BYTES = 32 * 1024
 /** Evictions continue down to this share of the limit, so that the accounts are not sorted for every request. */
 const RELIEVED_SHARE = 7 / 8
 /** The share of the limit that the lease renewals of one connection may hold. */

@@ -88,6 +88,12 @@ void describe('the memory for answers', () => {
     assert.ok(budget.allows(beside, 10 * MB) && !budget.isContended && !budget.isOverrunBy(10 * MB))
   })
 
+  void test('a large response is not starved by smaller ones that keep the room full', async () => {
+    const budget = newBudget()
+    for (let i = 0; i < 10; i++) await budget.reserve(new Reader(), 10 * MB)
+    assert.equal(await budget.reserve(new Reader(), 1000 * MB), true)
+  })
+
   void test('a producer that is told to try again finds its memory kept', async () => {
     const budget = newBudget()
     const [first, second] = [new Reader(), new Reader()]

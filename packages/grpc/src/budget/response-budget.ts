@@ -26,6 +26,7 @@ interface Waiter {
   readonly reader: ResponseReader
   readonly bytes: number
   readonly resolve: (isReserved: boolean) => void
+  readonly sinceMs: number
   /** When its connection was last seen to read, and the `waitingBytes` at the last look. */
   readAtMs: number
   waitingBytes: number
@@ -42,6 +43,8 @@ const SHARE_MIN = 1 / 8
 const POLL_INTERVAL_MS = 20
 /** How long a reservation waits for a client that is not reading. */
 const NOT_READING_MS_MAX = 60_000
+/** After this time a waiter may exceed the room, and so may the next one after as long again. */
+const OVERDUE_MS = 2000
 /** How long `admits` keeps memory for a stream that has been told to try again. */
 const RETRY_MS_MAX = 2000
 
@@ -50,7 +53,7 @@ const RETRY_MS_MAX = 2000
  * admitted is dropped only if its client stops reading.
  *
  * Clients that are not reading are admitted to half of the room, so they cannot starve those that are. Waiters are
- * admitted in ascending order of the bytes that their connection already holds.
+ * admitted in ascending order of the bytes that their connection already holds, except for one that is overdue.
  */
 export class ResponseBudget {
   /** Includes the reservations of responses that are being built. */
@@ -62,6 +65,7 @@ export class ResponseBudget {
   readonly #reservedBytes = new Map<object, number>()
   readonly #waiters = new Map<ResponseReader, Waiter>()
   #hasReadingWaiter = false
+  #overdueAtMs = -Infinity
   /** Since the waiters were last scanned. */
   #releasedBytes = 0
   #isAdmitScheduled = false
@@ -101,7 +105,7 @@ export class ResponseBudget {
   /** Whether responses would take more than the whole budget with this one. Those that are admitted never do. */
   isOverrunBy(bytes: number): boolean {
     const { limitBytes } = this.#whole
-    if (this.unsent.totalBytes + bytes <= limitBytes) return false
+    if (bytes <= SMALL_RESPONSE_BYTES || this.unsent.totalBytes + bytes <= limitBytes) return false
     // Of this response and the largest so far, only the smaller counts in full.
     return this.countedBytes + Math.min(bytes, this.unsent.largestBytes) > limitBytes
   }
@@ -145,7 +149,14 @@ export class ResponseBudget {
   reserve(reader: ResponseReader, bytes: number): Promise<boolean> {
     return new Promise((resolve) => {
       const readAtMs = this.#whole.clock.monotonicMs()
-      const waiter = { reader, bytes, resolve, readAtMs, waitingBytes: reader.waitingBytes }
+      const waiter = {
+        reader,
+        bytes,
+        resolve,
+        sinceMs: readAtMs,
+        readAtMs,
+        waitingBytes: reader.waitingBytes,
+      }
       this.#waiters.set(reader, waiter)
       // Otherwise a poll is already scheduled.
       if (this.#waiters.size === 1) this.#admit()
@@ -188,6 +199,7 @@ export class ResponseBudget {
   #admit(): void {
     const { clock } = this.#whole
     const nowMs = clock.monotonicMs()
+    this.#admitOverdue(nowMs)
     const waiting = [...this.#waiters.values()]
     // Hundreds may wait for a minute, so sort only when at least one can be admitted.
     if (waiting.some(({ reader, bytes }) => this.allows(reader, bytes)))
@@ -203,6 +215,23 @@ export class ResponseBudget {
     })
   }
 
+  /**
+   * Smaller responses can refill the room for ever, so the oldest waiter that reads is admitted on top of them. Holding
+   * them back instead would make all clients wait for the slowest.
+   */
+  #admitOverdue(nowMs: number): void {
+    const room = this.#roomBytes
+    if (nowMs - this.#overdueAtMs < OVERDUE_MS || this.countedBytes > room * OVERDRAFT) return
+    for (const waiter of this.#waiters.values()) {
+      const { reader, bytes, sinceMs } = waiter
+      if (nowMs - sinceMs < OVERDUE_MS) return
+      // Only one response at a time may have any size.
+      if (!reader.isReading || reader.ended || Math.min(bytes, this.unsent.largestBytes) > room / 2) continue
+      this.#overdueAtMs = nowMs
+      return this.#settle(waiter, true)
+    }
+  }
+
   /** Admits a waiter, gives it up, or leaves it in the queue. */
   #decide(waiter: Waiter, nowMs: number): void {
     const { reader, bytes } = waiter
@@ -210,15 +239,17 @@ export class ResponseBudget {
     if (isReading || waitingBytes < waiter.waitingBytes) waiter.readAtMs = nowMs
     waiter.waitingBytes = waitingBytes
     const isAdmitted = !ended && this.allows(reader, bytes)
+    if (isAdmitted || ended || nowMs - waiter.readAtMs > NOT_READING_MS_MAX) this.#settle(waiter, isAdmitted)
+    else this.#hasReadingWaiter ||= isReading
+  }
+
+  #settle({ reader, bytes, resolve }: Waiter, isAdmitted: boolean): void {
     if (isAdmitted) {
       const reservation = { heldBytes: 0 }
       this.#reservations.set(reader, reservation)
       this.#count(reader, reservation, bytes)
-    } else if (!ended && nowMs - waiter.readAtMs <= NOT_READING_MS_MAX) {
-      this.#hasReadingWaiter ||= isReading
-      return
     }
     this.#waiters.delete(reader)
-    waiter.resolve(isAdmitted)
+    resolve(isAdmitted)
   }
 }

@@ -58,6 +58,11 @@ export interface UnaryCall extends CallContext {
    * @returns a promise that resolves when their reservation (`ResponseBudget.reserve`) may be released
    */
   respondChunks(chunks: readonly Uint8Array[]): Promise<void>
+  /**
+   * Reports that a write has been applied and its request is no longer held, although its response has to wait. It then
+   * leaves the `WriteWindow`, so that the later writes of its connection proceed.
+   */
+  applied?(): void
   fail(status: Status): void
 }
 

@@ -80,6 +80,7 @@ export class ServerStream
   #waiting: Buffer | undefined = undefined
   /** The size of the unary request that the handler has received, or -1. */
   #startedBytes = -1
+  #isInWriteWindow = false
   #headers: Pair[] | undefined = undefined
   #trailers: Pair[] | undefined = undefined
 
@@ -202,7 +203,8 @@ export class ServerStream
   #start(request: Borrowed): void {
     const { method } = this.#entry
     this.#startedBytes = request.length
-    if (this.#entry.class === 'write') this.account.writes.started(request.length)
+    this.#isInWriteWindow = this.#entry.class === 'write'
+    if (this.#isInWriteWindow) this.account.writes.started(request.length)
     try {
       if (method.kind === 'unary') method.handle(this, request)
     } catch (error) {
@@ -368,8 +370,17 @@ export class ServerStream
     )
     this.dropMessages()
     this.#takeWaiting()
-    if (this.#startedBytes >= 0 && this.#entry.class === 'write')
-      this.account.writes.finished(this.#startedBytes)
+    this.#leaveWriteWindow()
+  }
+
+  applied(): void {
+    if (this.#isInWriteWindow) this.hold(-this.#startedBytes)
+    this.#leaveWriteWindow()
+  }
+
+  #leaveWriteWindow(): void {
+    if (this.#isInWriteWindow) this.account.writes.finished(this.#startedBytes)
+    this.#isInWriteWindow = false
   }
 
   onLocalEnd(): void {

@@ -113,9 +113,12 @@ export class KeyIndex {
     return this.table.word(id, SUB)
   }
 
-  /** The length of the key's latest row that is not a tombstone. */
-  rowLengthOf(id: number): number {
-    return this.table.word(id, ROW_LENGTH)
+  /** The length of the key's row at `atMain`, or 0 if it is not live then. It disregards a pending leaf deletion. */
+  rowLengthAt(id: number, atMain: number): number {
+    if (!this.findLiveAt(id, atMain)) return 0
+    return this.mainOf(id) <= atMain
+      ? this.table.word(id, ROW_LENGTH)
+      : this.#history.foundBytes - pairBytes(0)
   }
 
   /** @param lease 0n for none */

@@ -6,7 +6,8 @@ import type { Limits } from '@etcd-ts/platform'
 import type { KeyIndex } from './key-index.ts'
 import type { NumberField } from './leaf-numbers.ts'
 
-/** Size estimates sample every 8th key of the first 16 leaves, and then of every 16th leaf. */
+/** Size estimates see every key of the first 2 leaves, and every 8th key of the first 16 and of every 16th leaf. */
+const LEAVES_SEEN_WHOLE = 2
 const SLOTS_PER_KEY_SEEN = 8
 const LEAVES_SEEN = 16
 /** Visiting the lease of each key in a leaf costs as much as deleting this many leaves. */
@@ -18,6 +19,19 @@ export interface KeyRange {
   readonly rangeEnd: Uint8Array
 }
 
+/** The options of a range request that its size depends on most. */
+interface SizedRange extends KeyRange {
+  readonly revision?: bigint
+  readonly limit?: bigint
+  readonly keysOnly?: boolean
+}
+
+const NO_END = new Uint8Array(0)
+
+export function singleKey(key: Uint8Array): KeyRange {
+  return { key, rangeEnd: NO_END }
+}
+
 /** Whether `[from, to)` has more than about `keysMax` keys, including deleted ones. */
 export function hasMore({ order }: KeyIndex, from: Uint8Array, to: Uint8Array, keysMax: number): boolean {
   order.seekRange(from, to)
@@ -25,11 +39,15 @@ export function hasMore({ order }: KeyIndex, from: Uint8Array, to: Uint8Array, k
 }
 
 /** Whether a range has too many keys or bytes to be read in one event-loop iteration. */
-export function isLarge(index: KeyIndex, { key, rangeEnd }: KeyRange, limits: Limits): boolean {
+export function isLarge(
+  index: KeyIndex,
+  { key, rangeEnd, revision = 0n }: SizedRange,
+  limits: Limits,
+): boolean {
   if (rangeEnd.length === 0) return false
   return (
     hasMore(index, key, rangeEnd, limits.largeRows) ||
-    estimateBytes(index, key, rangeEnd, Infinity, false) > limits.largeBytes
+    estimateBytes(index, { key, rangeEnd, revision }) > limits.largeBytes
   )
 }
 
@@ -37,21 +55,8 @@ export function isLarge(index: KeyIndex, { key, rangeEnd }: KeyRange, limits: Li
  * Whether a write should leave the pairs of a range to be read afterwards. Apply cannot wait for memory, and thousands
  * of writes may be applied at once, so this holds from a 64th of a large response.
  */
-export function isWorthDeferring(
-  index: KeyIndex,
-  range: KeyRange & { readonly limit?: bigint },
-  limits: Limits,
-): boolean {
-  const { key, rangeEnd, limit = 0n } = range
-  const bytesMax = limits.largeBytes / 64
-  if (rangeEnd.length === 0) {
-    const id = index.find(key)
-    return id !== 0 && index.rowLengthOf(id) > bytesMax
-  }
-  return (
-    isLarge(index, range, limits) ||
-    estimateBytes(index, key, rangeEnd, limit > 0n ? Number(limit) : Infinity, false) > bytesMax
-  )
+export function isWorthDeferring(index: KeyIndex, range: SizedRange, limits: Limits): boolean {
+  return isLarge(index, range, limits) || estimateBytes(index, range) > limits.largeBytes / 64
 }
 
 /**
@@ -78,33 +83,49 @@ export function hasChanged(index: KeyIndex, { key, rangeEnd }: KeyRange, since: 
   return false
 }
 
-/** Estimates the bytes in the latest rows of the first `limit` keys of `[from, to)`, from a sample. */
-export function estimateBytes(
-  index: KeyIndex,
-  from: Uint8Array,
-  to: Uint8Array,
-  limit: number,
-  keysOnly: boolean,
-): number {
+/** Estimates the bytes in the pairs of a range, from a sample. @param current the revision of a range that names none */
+export function estimateBytes(index: KeyIndex, range: SizedRange, current = Infinity): number {
+  const { key, rangeEnd, revision = 0n, limit = 0n, keysOnly = false } = range
   const { order } = index
-  let keys = 0
+  const atMain = revision > 0n ? Number(revision) : current
+  if (rangeEnd.length === 0) {
+    const id = index.find(key)
+    return id === 0 ? 0 : pairLength(index, id, atMain, keysOnly)
+  }
+  let left = limit > 0n ? Number(limit) : Infinity
+  let bytes = 0
+  // The sample of one leaf also stands for the leaves up to the next sample.
   let seen = 0
+  let seenPairs = 0
   let seenBytes = 0
-  order.seekRange(from, to)
-  for (let leaves = 0; order.leaf >= 0 && keys < limit; leaves++) {
+  order.seekRange(key, rangeEnd)
+  for (let leaves = 0; order.leaf >= 0 && left > 0; order.next()) {
     const { leaf, slot } = order
     const end = leaf === order.endLeaf ? order.endSlot : order.count(leaf)
-    keys += Math.max(0, end - slot)
-    if (leaves < LEAVES_SEEN || leaves % LEAVES_SEEN === 0) {
-      for (let at = slot; at < end; at += SLOTS_PER_KEY_SEEN, seen++) {
-        const id = order.id(leaf, at)
-        seenBytes += keysOnly ? index.keyOf(id).length : index.rowLengthOf(id)
+    const isEmpty = order.live(leaf) === 0 && order.newest(leaf) <= atMain
+    if (!isEmpty && end > slot) {
+      if (leaves < LEAVES_SEEN || leaves % LEAVES_SEEN === 0) {
+        const stride = leaves < LEAVES_SEEN_WHOLE ? 1 : SLOTS_PER_KEY_SEEN
+        seen = seenPairs = seenBytes = 0
+        for (let at = slot; at < end && seenPairs < left; at += stride, seen++) {
+          const length = pairLength(index, order.id(leaf, at), atMain, keysOnly)
+          if (length > 0) seenPairs++
+          seenBytes += length
+        }
       }
+      leaves++
+      const pairs = Math.min(left, ((end - slot) * seenPairs) / seen)
+      if (pairs > 0) bytes += (pairs * seenBytes) / seenPairs
+      left -= pairs
     }
     if (leaf === order.endLeaf) break
-    order.next()
   }
-  return seen === 0 ? 0 : Math.ceil((Math.min(keys, limit) * seenBytes) / seen)
+  return Math.ceil(bytes)
+}
+
+function pairLength(index: KeyIndex, id: number, atMain: number, keysOnly: boolean): number {
+  const length = index.rowLengthAt(id, atMain)
+  return keysOnly && length > 0 ? index.keyOf(id).length : length
 }
 
 export interface DeletedLeaves {

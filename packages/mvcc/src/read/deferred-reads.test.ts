@@ -36,7 +36,7 @@ function plain(result: OperationResult): unknown {
     case 'txn':
       return { ...result, responses: result.responses.map(plain) }
     case 'put':
-      return { ...result, prevKv: undefined }
+      return { ...result, prevKv: result.prevKv?.join() }
   }
 }
 
@@ -72,7 +72,13 @@ function randomOperation(random: SeededRandom, revision: number, depth: number):
   const to = random.pick(['', keyOf(140), 'l', '\0'])
   const kind = random.below(depth > 0 ? 8 : 7)
   if (kind < 2)
-    return putOp(putRequest(random.pick(['a', keyOf(0), keyOf(140), 'z']), `put ${random.below(99)}`))
+    return putOp({
+      ...putRequest(
+        random.pick(['a', keyOf(0), keyOf(140), 'z']),
+        `put ${random.below(99)}`.repeat(random.pick([1, 1000])),
+      ),
+      prevKv: true,
+    })
   if (kind < 4) return deleteOp(deleteRequest(from, to, random.chance(0.8)))
   if (kind === 7) return txnOp(randomTxn(random, revision, depth - 1))
   const more = random.pick([{}, {}, { limit: 3n }, { countOnly: true }, { revision: BigInt(revision - 9) }])

@@ -174,3 +174,20 @@ void test('the size of an answer is known roughly before it is read, also after 
   assert.equal(opened.store.rangeBytes({ ...all, countOnly: true }), 0)
   assert.ok(opened.store.rangeBytes(rangeRequest('k299')) > 299)
 })
+
+void test('the size of a response is that of the pairs at its revision', async (t) => {
+  const { store } = await TestStore.open(t)
+  for (const length of [1000, 1])
+    for (let i = 0; i < 100; i++) store.put(putRequest(`k${i}`, 'v'.repeat(length * i)))
+  store.deleteRange(deleteRequest('k', 'l'))
+  for (const revision of [0n, 50n, 101n, 150n, 201n])
+    for (const range of [
+      rangeRequest('k', 'l'),
+      rangeRequest('k', 'l', { limit: 7n }),
+      rangeRequest('k70'),
+    ]) {
+      const request = { ...range, revision }
+      const bytes = store.range(request).kvs.reduce((sum, { length }) => sum + length, 0)
+      assert.equal(store.rangeBytes(request), bytes)
+    }
+})

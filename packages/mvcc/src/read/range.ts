@@ -8,6 +8,7 @@ import { CACHED_RANGE_ROWS_MAX, type Rows } from '../rows/rows.ts'
 
 const NO_KEY: RangeEnding = { count: 0, more: false }
 const ONE_KEY: RangeEnding = { count: 1, more: false }
+const DEFERRED_RANGE_BYTES = 512
 const reader = new KeyValueReader()
 
 /** Resolves a request's revision; 0 or less means the current one. @throws ApiError `futureRevision`, `compacted` */
@@ -97,7 +98,7 @@ function takeSmallRange(
   if (count < 0) return undefined
   const { ids, mains, subs } = index
   let bytes = rowsMax * BYTES_PER_ROW
-  for (let i = 0; i < ids.length; i++) bytes -= index.rowLengthOf(ids[i]!)
+  for (let i = 0; i < ids.length; i++) bytes -= index.rowLengthAt(ids[i]!, main)
   if (bytes < 0) return undefined
   for (let i = 0; i < ids.length; i++) take(ids[i]!, mains[i]!, subs[i]!)
   return { count, more: count > limit && !request.countOnly }
@@ -349,9 +350,26 @@ class Sorting {
   }
 }
 
-/** Returns the range request that reads the key-value pairs that a deletion covers. */
-export function deletedRange({ key, rangeEnd }: KeyRange): etcdserverpb.RangeRequest {
-  return etcdserverpb.RangeRequest.create({ key, rangeEnd })
+/** Returns the request that reads a range at `revision`. It copies the keys, which would retain their whole entry. */
+export function rangeAt({ key, rangeEnd }: KeyRange, revision: number): etcdserverpb.RangeRequest {
+  return etcdserverpb.RangeRequest.create({
+    key: new Uint8Array(key),
+    rangeEnd: new Uint8Array(rangeEnd),
+    revision: BigInt(revision),
+  })
+}
+
+/** The memory of a result of `rangeAt`, and of the read that waits with it. */
+export function heldBytesOf({ key, rangeEnd }: KeyRange): number {
+  return DEFERRED_RANGE_BYTES + key.length + rangeEnd.length
+}
+
+/** Reads the pair that a key had at `revision`. */
+export function readPair(key: Uint8Array, revision: number, rows: Rows): Uint8Array | undefined {
+  const { index } = rows
+  const id = index.find(key)
+  if (id === 0 || !index.findLiveAt(id, revision)) return undefined
+  return rows.at(id, index.main, index.sub, false)
 }
 
 /** Reads the key-value pairs that a deletion removed. @param before the revision before the deletion */

@@ -1,8 +1,8 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'
-import { type KeyRange, isWorthDeferring } from '../index/leaf-ranges.ts'
+import { type KeyRange, isWorthDeferring, singleKey } from '../index/leaf-ranges.ts'
 import type { LeaseIndex } from '../lease-index.ts'
-import { deletedRange, readDeletedPairs, readRangeInSteps } from '../read/range.ts'
+import { heldBytesOf, rangeAt, readDeletedPairs, readPair, readRangeInSteps } from '../read/range.ts'
 import type { DeferredRead, OperationResult, TxnResult } from '../results.ts'
 import { PackedPairs } from '../rows/packed-pairs.ts'
 import { type CompareView, type Path, choosePath } from './compares.ts'
@@ -10,6 +10,9 @@ import { KeySet } from './key-set.ts'
 import { type OperationCounts, checksOf, countOperations, countRanges } from './operation-counts.ts'
 import { Pace } from './pace.ts'
 import type { WriteTxn } from './write-txn.ts'
+
+/** The memory of an operation's result, without its pairs. */
+const RESULT_BYTES = 128
 
 /** The state of the store before a txn. */
 export interface TxnView extends CompareView {
@@ -134,8 +137,7 @@ interface DeferredResponse {
   readonly responses: OperationResult[]
   readonly at: number
   readonly range: etcdserverpb.RangeRequest
-  /** @param after the revision of the store after the txn */
-  read(after: number): Task<OperationResult>
+  read(): Task<OperationResult>
 }
 
 /** A txn whose operations are being executed. */
@@ -169,9 +171,11 @@ class TxnRun {
   /** @returns the read that completes the result of `write`, or undefined if that result is complete */
   unread(result: TxnResult): Omit<DeferredRead<TxnResult>, 'revision'> | undefined {
     const deferred = this.#deferred
-    return deferred === undefined
-      ? undefined
-      : { ranges: deferred.map(({ range }) => range), task: complete(result, deferred) }
+    if (deferred === undefined) return undefined
+    const ranges = deferred.map(({ range }) => range)
+    const resultBytes = this.#readBytes + this.#path.operations.length * RESULT_BYTES
+    const heldBytes = ranges.reduce((sum, range) => sum + heldBytesOf(range), resultBytes)
+    return { ranges, heldBytes, task: complete(result, deferred) }
   }
 
   *write(request: etcdserverpb.TxnRequest): Task<TxnResult> {
@@ -196,7 +200,9 @@ class TxnRun {
       switch (inner?.case) {
         case 'requestPut': {
           const before = counts.putBytes
-          responses.push(txn.put(inner.value))
+          if (inner.value.prevKv && this.#shouldDefer(singleKey(inner.value.key)))
+            yield* this.#replaceLarge(position, inner.value, responses)
+          else responses.push(txn.put(inner.value))
           if (inner.value.ignoreValue) pace.addBytes(counts.putBytes - before)
           break
         }
@@ -207,9 +213,7 @@ class TxnRun {
           pace.addRange(inner.value.rangeEnd)
           break
         case 'requestRange':
-          // Many small ranges can read the same keys again and again, and so add up to more than the store holds.
-          if (this.#shouldDefer(inner.value) || (this.#defersReads && this.#readBytes > limits.largeBytes))
-            yield* this.#readMany(position, inner.value, responses)
+          if (this.#shouldDefer(inner.value)) yield* this.#readMany(position, inner.value, responses)
           else responses.push(yield* txn.range(inner.value))
           pace.addRange(inner.value.rangeEnd)
           break
@@ -227,7 +231,33 @@ class TxnRun {
 
   #shouldDefer(range: KeyRange): boolean {
     const { rows, limits } = this.#view
-    return this.#defersReads && isWorthDeferring(rows.index, range, limits)
+    // Many small ranges can read the same keys again and again, and so add up to more than the store holds.
+    return (
+      this.#defersReads &&
+      (this.#readBytes > limits.largeBytes || isWorthDeferring(rows.index, range, limits))
+    )
+  }
+
+  *#replaceLarge(
+    position: number,
+    request: etcdserverpb.PutRequest,
+    responses: OperationResult[],
+  ): Task<void> {
+    const { rows, current } = this.#view
+    const { isChangedBefore } = yield* this.#changesAround(position)
+    const result = this.#txn.put({ ...request, prevKv: isChangedBefore })
+    const at = responses.push(result) - 1
+    if (isChangedBefore) return
+    const range = rangeAt(singleKey(request.key), current)
+    this.#defer({
+      responses,
+      at,
+      range,
+      *read() {
+        yield
+        return { ...result, prevKv: readPair(range.key, current, rows) }
+      },
+    })
   }
 
   *#deleteMany(
@@ -240,7 +270,7 @@ class TxnRun {
     const result = yield* this.#txn.deleteRange({ ...request, prevKv: isChangedBefore })
     const at = responses.push(result) - 1
     if (isChangedBefore) return
-    const range = deletedRange(request)
+    const range = rangeAt(request, current)
     this.#defer({
       responses,
       at,
@@ -261,13 +291,14 @@ class TxnRun {
     }
     const { revision } = this.#txn
     const at = responses.push({ kind: 'range', revision, count: 0, more: false, kvs: [] }) - 1
+    const { key, rangeEnd, revision: seen } = rangeAt(request, isChangedBefore ? revision : current)
+    const range = { ...request, key, rangeEnd, revision: request.revision > 0n ? request.revision : seen }
     this.#defer({
       responses,
       at,
-      range: request,
-      *read(after) {
-        const main = isChangedBefore ? after : current
-        return { ...(yield* readRangeInSteps(request, rows, main, compacted, limits.rowsPerStep)), revision }
+      range,
+      *read() {
+        return yield* readRangeInSteps(range, rows, revision, compacted, limits.rowsPerStep)
       },
     })
   }
@@ -290,13 +321,13 @@ class TxnRun {
 
 function* complete(result: TxnResult, deferred: readonly DeferredResponse[]): Task<TxnResult> {
   for (const response of deferred) {
-    response.responses[response.at] = yield* response.read(result.revision)
+    response.responses[response.at] = yield* response.read()
     yield
   }
   return result
 }
 
-/** For each range or deletion, 1 if an earlier operation may change one of its keys. */
+/** For each operation, 1 if an earlier operation may change one of its keys. */
 function* changedByEarlier(
   operations: readonly etcdserverpb.RequestOp[],
   { limits }: TxnView,
@@ -307,7 +338,7 @@ function* changedByEarlier(
   for (const [i, { request }] of operations.entries()) {
     if (pace.isDue()) yield
     if (request === undefined || request.case === 'requestTxn') continue
-    if (request.case !== 'requestPut' && written.intersects(request.value)) changed[i] = 1
+    if (written.intersects(request.value)) changed[i] = 1
     if (request.case !== 'requestRange') written.add(request.value)
   }
   return changed

@@ -77,6 +77,10 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
     this.#onEnd = onEnd
   }
 
+  applied(): void {
+    this.call.applied?.()
+  }
+
   respond(bytes: Uint8Array, start = 0, end = bytes.length): void {
     if (!this.#isChange) this.call.respond(bytes, start, end)
     else if (!this.ended) {

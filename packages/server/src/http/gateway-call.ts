@@ -39,6 +39,7 @@ export class GatewayCall implements LocalCaller {
   #isGone = false
   readonly #barrier: Barrier
   #releases: (() => void)[] = []
+  #leaveWriteWindow: (() => void) | undefined
   #ending: AbortController | undefined
 
   constructor(method: ServiceMethod, exchange: Exchange, options: GatewayCallOptions) {
@@ -74,6 +75,7 @@ export class GatewayCall implements LocalCaller {
   #done(): void {
     this.#ending?.abort(CALLER_GONE)
     this.request = undefined
+    this.onApplied()
     for (const release of this.#releases.splice(0)) release()
   }
 
@@ -83,11 +85,16 @@ export class GatewayCall implements LocalCaller {
       if (this.request === undefined) return
       const { length } = this.request
       writes.started(length)
-      this.whenDone(() => writes.finished(length))
+      this.#leaveWriteWindow = () => writes.finished(length)
       start()
     }
     if (writes.isOpen) onTurn()
     else writes.wait({ onTurn })
+  }
+
+  onApplied(): void {
+    this.#leaveWriteWindow?.()
+    this.#leaveWriteWindow = undefined
   }
 
   begin(): void {

@@ -1,10 +1,15 @@
 import type { Socket } from 'node:net'
-import { type Account, defaultLimits } from '@etcd-ts/grpc'
+import type { Account } from '@etcd-ts/grpc'
 import type { Timer } from '@etcd-ts/platform'
 import { takenBytes } from '@etcd-ts/platform/sockets'
 
 /** The memory of a small write that waits in a socket's buffer. */
 const SMALL_WRITE_BYTES = 256
+/**
+ * How long a socket may take nothing while others wait for memory. Linux takes more only when a third of the send buffer
+ * is free, which is up to 1.4 MB, so a client that reads 100 KB/s shows no progress for 14 s.
+ */
+const CONTENDED_STALL_MS = 20_000
 
 /** Counts the output of an HTTP/1.1 or WebSocket connection in the `ResponseBudget` until the kernel has taken it. */
 export class SocketBacklog {
@@ -47,9 +52,11 @@ export class SocketBacklog {
   #awaitProgress(): Timer {
     const { budget } = this.#account
     const before = takenBytes(this.#socket)
-    return budget.clock.setTimer(defaultLimits.contendedStallTimeoutMs, () => {
-      if (budget.responses.isContended && takenBytes(this.#socket) === before) this.#account.disconnect()
-      else this.#stallTimer = this.#awaitProgress()
+    return budget.clock.setTimer(CONTENDED_STALL_MS, () => {
+      if (budget.responses.isContended && takenBytes(this.#socket) === before) {
+        budget.reportEviction(this.#account)
+        this.#account.disconnect()
+      } else this.#stallTimer = this.#awaitProgress()
     })
   }
 }

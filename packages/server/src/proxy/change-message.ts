@@ -18,10 +18,5 @@ export async function changeMessage<Message extends Init, Init>(
     yield* inSteps(change(message))
     return yield* encodeInSteps(codec, message)
   }
-  call.hold(bytes.length)
-  try {
-    return await conversions.run(call, convert, () => gone)
-  } finally {
-    call.hold(-bytes.length)
-  }
+  return await conversions.run(call, convert, () => gone)
 }

@@ -3,6 +3,7 @@ import { type ServiceMethod, etcdserverpb, etcdts, services } from '@etcd-ts/api
 import {
   type CallContext,
   Code,
+  EVICTED,
   GrpcError,
   MetadataList,
   type Method,
@@ -96,8 +97,17 @@ async function forwardUnary(
     })
     if (mayRepeat && !budget.allows(call.reader, response.length)) return response.length
     response = rewriting.response(response)
-    if (txn?.response)
-      response = await changeMessage(call, gone.signal, etcdserverpb.TxnResponse, response, txn.response)
+    if (txn?.response) {
+      // It counts as an unsent response while it waits for its conversion.
+      if (budget.isOverrunBy(response.length)) throw new GrpcError(Code.Cancelled, EVICTED)
+      const holder = { heldBytes: 0 }
+      budget.unsent.count(holder, response.length)
+      try {
+        response = await changeMessage(call, gone.signal, etcdserverpb.TxnResponse, response, txn.response)
+      } finally {
+        budget.unsent.count(holder, -holder.heldBytes)
+      }
+    }
     call.respond(response)
     return undefined
   }

@@ -62,8 +62,11 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
 
   timed(tookMs: number): void {
     const { slow } = this.parts.activity
+    const { entry } = this
+    // This is its last use, and the response may wait for a long time.
+    this.entry = undefined
     if (tookMs <= slow.thresholdMs) return
-    const proposal = decodeOutline(this.entry!)
+    const proposal = decodeOutline(entry!)
     if (proposal.kind === 'v2') return
     const { put, deleteRange, txn } = proposal.request
     slow.add(this.call, put ?? deleteRange ?? (txn === undefined ? NO_KEY : firstKeyOf(txn)), tookMs)
@@ -71,15 +74,17 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
 
   /** Responds after the deferred read of the write. `applied` must call this synchronously, before a compaction can start. */
   protected respondAfter<Read>(
-    { revision, ranges, bytes, task }: DeferredRead<Read>,
+    { revision, ranges, heldBytes, task }: DeferredRead<Read>,
     write: (read: Read) => Unwritten,
   ): void {
     const { call, parts } = this
+    call.applied?.()
+    call.hold(heldBytes)
     const pin = parts.store.pin(revision)
-    // The pin ends with the read, so that a slow client does not delay compactions.
+    // The pin ends with the read, so compactions wait while it waits for memory, but not while it is sent.
     const read = (): Promise<Read> => parts.scheduler.run(task, onBehalfOf(call)).finally(() => pin.release())
     parts.ranges
-      .respondLarge(call, { ranges, bytes, isWrite: true, read, write })
+      .respondLarge(call, { ranges, isWrite: true, read, write })
       // The write has been applied, and clients take a single member's `corrupt cluster` for a rejection.
       .catch((error: unknown) => call.fail(isCorruptFile(error) ? CORRUPT_DATABASE : statusOf(error)))
       .finally(() => pin.release())

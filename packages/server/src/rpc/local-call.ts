@@ -35,6 +35,8 @@ export interface LocalCaller {
    * concatenated.
    */
   onChunkedMessage?(chunks: readonly Uint8Array[]): void
+  /** See `UnaryCall.applied`. */
+  onApplied?(): void
   /** The response bytes that the client has not read yet. */
   bufferedBytes(): number
   /** The last callback. It is not called after `cancel`. @param byService false if the deadline expired */
@@ -155,6 +157,10 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   setTrailer(name: string, value: string): void {
     this.trailers.push([name, value])
+  }
+
+  applied(): void {
+    this.#caller.onApplied?.()
   }
 
   respond(bytes: Uint8Array, start = 0, end = bytes.length): void {

@@ -51,8 +51,6 @@ export function checkPermission(
 /** A response that is built by the slow path. */
 interface LargeResponse<Result> {
   readonly ranges: readonly etcdserverpb.RangeRequest[]
-  /** What it takes beyond `ranges`. */
-  readonly bytes?: number | undefined
   /** Calls with the same name share the work of estimating the size. */
   readonly name?: string
   /** Set if the request has changed the store. */
@@ -177,7 +175,7 @@ export class RangeResponder {
       const bytes = await (name === undefined
         ? scheduler.run(this.#estimate(ranges), onBehalfOf(call))
         : this.#estimates.run(name, () => this.#estimate(ranges), call))
-      if (!(await responseBudget.reserve(call.reader, bytes + (response.bytes ?? 0)))) {
+      if (!(await responseBudget.reserve(call.reader, bytes))) {
         call.fail(response.isWrite === true ? WRITTEN_BUT_NOT_READING : NOT_READING)
         return false
       }

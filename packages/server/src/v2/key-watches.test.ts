@@ -49,6 +49,16 @@ void test('a wait for what is in the past is answered at once', async (t) => {
   stream.destroy()
 })
 
+void test('a stream that waits for memory does not lose its events', async (t) => {
+  const world = await V2World.open(t)
+  const next = eventsOf(await world.start('GET', '/v2/keys/a?wait=true&stream=true'))
+  for (let i = 0; i < 3; i++) world.responseBudget.unsent.count({ heldBytes: 0 }, 2 ** 31)
+  const values = Array.from({ length: 120 }, (_, i) => (i === 0 ? 'v'.repeat(5000) : String(i)))
+  for (const value of values) await world.ask('PUT', '/v2/keys/a', { form: `value=${value}` })
+  assert.equal(world.store.stats.watchers, 1)
+  for (const value of values) assert.equal((await next()).node.value, value)
+})
+
 void test('a wait for what no index reaches waits', async (t) => {
   const world = await V2World.open(t)
   const response = await world.start('GET', '/v2/keys/a?wait=true&waitIndex=18446744073709551615')

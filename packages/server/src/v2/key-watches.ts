@@ -88,7 +88,8 @@ export class KeyWatches {
     const resume = (): void => this.#schedule(watch)
     while (watcher.unread.length > 0) {
       const line = lineOf(watcher.unread[0]!, lines)
-      if (!this.#parts.responseBudget.admits(reader, line.length, resume)) return
+      // Events cannot be read again, so waiting any longer for memory would end the watch.
+      if (!this.#parts.responseBudget.admits(reader, line.length, resume) && !watcher.isFillingUp) return
       watcher.take()
       if (response.write(line)) continue
       response.once('drain', resume)

@@ -62,6 +62,7 @@ export class V2World {
   unapplied: (() => void) | undefined
   leader = MEMBER_ID
   readonly scheduler = new Scheduler(this.clock, { sliceMs: 0 })
+  readonly responseBudget = new MemoryBudget(2 ** 32).responses
   readonly #server: Server
   readonly #requestIds = new RequestIds(MEMBER_ID, 5)
   readonly #proposals = new Proposals(failingBarrier, silentLimitLog)
@@ -79,7 +80,7 @@ export class V2World {
     })
     const { clock, cluster, metrics } = this
     const member: V2HttpParts = {
-      responseBudget: new MemoryBudget(Infinity).responses,
+      responseBudget: this.responseBudget,
       memberId: MEMBER_ID,
       config: { name: 'm1' },
       cluster,
