@@ -36,6 +36,7 @@ import {
   readRange,
   sendSmallRange,
 } from './read/range.ts'
+import { RangeCursor } from './read/range-cursor.ts'
 import { readSizes } from './read/sizes.ts'
 import type {
   Change,
@@ -309,6 +310,12 @@ export class MvccStore {
       const steps = readPacked(request, this.#rows, revision, main, options)
       return this.#pins.read(steps, main, this.#lifetime.signal)
     })
+  }
+
+  /** @param request must not be `keysOnly` @throws ApiError `futureRevision`, `compacted` */
+  rangeCursor(request: etcdserverpb.RangeRequest): RangeCursor {
+    const main = askedRevision(request.revision, this.#revision, this.compactedRevision)
+    return new RangeCursor(request, main, this.#rows, this.#lifetime.signal)
   }
 
   /**

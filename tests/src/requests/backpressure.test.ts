@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
+import { buffer } from 'node:stream/consumers'
 import { type TestContext, after, afterEach, before, describe, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { etcdserverpb, v3lockpb } from '@etcd-ts/api'
@@ -20,7 +21,7 @@ import { MEBIBYTE } from '../common/process-memory.ts'
 import { startProxy } from '../common/proxies.ts'
 import { scrape } from '../hostile/gauges.ts'
 
-const { Range, Put, Txn, DeleteRange } = etcdserverpb.KVService
+const { Range, Put, Txn, DeleteRange, Compact } = etcdserverpb.KVService
 const { Watch } = etcdserverpb.WatchService
 const BUDGET_BYTES = 16 * MEBIBYTE
 const CLIENTS = 40
@@ -147,6 +148,22 @@ void describe('clients that read', () => {
     await read(list, LIST_KEYS * value.length)
   })
 
+  void test('get a list that is larger than the budget as it was, whatever is written and compacted meanwhile', async (t) => {
+    const request = { ...LIST, limit: BigInt(LIST_KEYS - 1), sortOrder: etcdserverpb.SortOrder.DESCEND }
+    const txn = await client.call(Txn, { success: [{ request: { case: 'requestRange', value: request } }] })
+    const { response } = txn.responses[0]!
+    assert.ok(response?.case === 'responseRange')
+    const expected = grpcMessage(Range.response.encode({ ...response.value, header: txn.header }))
+    const list = call(newSession(t, server.endpoint), Range.path, Range.request.encode(request)).end()
+    await once(list, 'response')
+    const { header } = await client.call(Put, {
+      key: Buffer.from('list/1'),
+      value: Buffer.concat([value, key]),
+    })
+    await client.call(Compact, { revision: BigInt(header!.revision) })
+    assert.ok((await buffer(list)).equals(expected))
+  })
+
   void test('can write while the responses to their earlier writes wait for memory', async (t) => {
     const list = call(newSession(t, server.endpoint), Range.path, Range.request.encode(LIST))
     await once(list, 'response')
@@ -230,7 +247,7 @@ void test(
     await eventually(
       'the waiters',
       60_000,
-      async () => Number((await client.call(Range, waiters)).count) === 11 || undefined,
+      async () => (await client.call(Range, waiters)).count === 11 || undefined,
     )
     const largest = watch(session, { key: value })
     const evicted = once(largest.resume(), 'trailers')

@@ -110,6 +110,11 @@ export class ResponseBudget {
     return this.countedBytes + Math.min(bytes, this.unsent.largestBytes) > limitBytes
   }
 
+  /** Whether one response is larger than the whole budget, so that the process may not survive building it. */
+  isBeyondLimit(bytes: number): boolean {
+    return bytes > this.#whole.limitBytes
+  }
+
   /** Whether a response may be written now. */
   allows(reader: ResponseReader, bytes: number): boolean {
     if (bytes <= SMALL_RESPONSE_BYTES) return true

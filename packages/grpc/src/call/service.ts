@@ -58,12 +58,20 @@ export interface UnaryCall extends CallContext {
    * @returns a promise that resolves when their reservation (`ResponseBudget.reserve`) may be released
    */
   respondChunks(chunks: readonly Uint8Array[]): Promise<void>
+  /** Starts a response of exactly `messageBytes`, for which the caller keeps its reservation. Only gRPC has it. */
+  readonly respondInParts?: ((messageBytes: number, onDrain: () => void) => PartialResponse) | undefined
   /**
    * Reports that a write has been applied and its request is no longer held, although its response has to wait. It then
    * leaves the `WriteWindow`, so that the later writes of its connection proceed.
    */
   applied?(): void
   fail(status: Status): void
+}
+
+export interface PartialResponse {
+  /** The chunks are not copied. @returns false if the caller should wait for `onDrain` */
+  write(chunks: readonly Uint8Array[]): boolean
+  end(): void
 }
 
 /** A call that streams in at least one direction. */

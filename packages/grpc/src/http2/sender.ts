@@ -272,6 +272,12 @@ export class Sender {
     const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES)
     writeUint32(prefix, 1, messageBytes)
     this.#append(stream, prefix, false)
+    return this.moreChunks(stream, chunks, messageBytes)
+  }
+
+  /** Continues a message for which `messageChunks` has not received all chunks. */
+  moreChunks(stream: Stream, chunks: readonly Uint8Array[], messageBytes: number): boolean {
+    if (chunks.some(({ length }) => length > 0)) this.#expect(stream, messageBytes)
     for (const chunk of chunks) if (chunk.length > 0) this.#append(stream, chunk, false)
     this.pump()
     return this.#acceptsMore(stream)

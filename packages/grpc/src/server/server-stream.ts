@@ -7,7 +7,7 @@ import type { WaitingWrite } from '../budget/write-window.ts'
 import type { DeadlineItem, DeadlineWheel } from '../call/deadline-wheel.ts'
 import { InternalStatus } from '../call/grpc-error.ts'
 import { TRUNCATED_MESSAGE, MessageStream } from '../call/message-stream.ts'
-import type { CancelReason, Metadata, StreamCall, UnaryCall } from '../call/service.ts'
+import type { CancelReason, Metadata, PartialResponse, StreamCall, UnaryCall } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
 import type { Connection } from '../http2/connection.ts'
 import { EVICTED } from '../budget/memory-budget.ts'
@@ -269,6 +269,19 @@ export class ServerStream
       this.#finish(OK)
     }
     return Promise.resolve()
+  }
+
+  respondInParts(messageBytes: number, onDrain: () => void): PartialResponse {
+    const { sender } = this.connection
+    this.onDrain = onDrain
+    if (!this.ended && this.#mayRespond(messageBytes, [])) {
+      this.#sendHeaders()
+      sender.messageChunks(this, [], messageBytes)
+    }
+    return {
+      write: (chunks) => this.ended || sender.moreChunks(this, chunks, messageBytes),
+      end: () => this.#finish(OK),
+    }
   }
 
   /** Counts a unary response. If it exceeds the send limit or the memory, fails the call and returns false. */

@@ -66,6 +66,7 @@ const UNACKNOWLEDGED: Status = new ApiError('timeout')
 
 /** Wraps a unary call so that its outcome is recorded before the client receives it. */
 export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall {
+  readonly respondInParts: UnaryCall['respondInParts']
   readonly #isChange: boolean
   readonly #onEnd: Recorder
   #hasOutcome = false
@@ -73,6 +74,7 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
   /** @param isChange whether the call is a write, whose outcome is recorded even if the client has disconnected */
   constructor(call: UnaryCall, isChange: boolean, onEnd: Recorder) {
     super(call)
+    this.respondInParts = isChange ? undefined : call.respondInParts?.bind(call)
     this.#isChange = isChange
     this.#onEnd = onEnd
   }

@@ -8,6 +8,7 @@ import type { SlowApplies } from '../apply/slow-applies.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
+import { sendRangeInParts } from './range-in-parts.ts'
 import { CALLER_GONE, onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter, Unwritten } from './response-writer.ts'
 import { SharedWork } from './shared-work.ts'
@@ -58,6 +59,8 @@ interface LargeResponse<Result> {
   /** Called once memory has been reserved. */
   read(): Promise<Result>
   write(result: Result): Unwritten
+  /** Replaces `read` and `write` for a response that is larger than the whole budget. */
+  readonly sendInParts?: (() => Promise<void>) | undefined
 }
 
 /**
@@ -111,9 +114,14 @@ export class RangeResponder {
     const { store, loop, slowApplies, clock } = this.#parts
     const startMs = clock.monotonicMs()
     const name = Buffer.from(etcdserverpb.RangeRequest.encode(request)).toString('latin1')
+    const sendInParts = (): Promise<void> => {
+      checkPermission(call, request, this.#parts)
+      return sendRangeInParts(call, request, this.#writer, this.#parts)
+    }
     this.respondLarge(call, {
       ranges: [request],
       name,
+      sendInParts: call.respondInParts === undefined || request.keysOnly ? undefined : sendInParts,
       read: () => {
         checkPermission(call, request, this.#parts)
         return this.#reads.run(name, () => store.rangeInSteps(request), call)
@@ -180,6 +188,10 @@ export class RangeResponder {
         return false
       }
       try {
+        if (response.sendInParts !== undefined && responseBudget.isBeyondLimit(bytes)) {
+          await response.sendInParts()
+          return true
+        }
         const result = await response.read()
         if (call.ended) return false
         await this.send(call, response.write(result))
