@@ -1,4 +1,4 @@
-// An audit log that cannot be written stops writes, and nothing else.
+// An audit log that cannot be written stops writes, and sends clients to other members if there are any.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { closeSync, constants, openSync, readSync } from 'node:fs'
@@ -6,6 +6,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { GrpcClient, HttpClient, ServerProcess, eventually, freeAfter, makeTempDir } from '@etcd-ts/testkit'
+import { assemble, createServers, list, withClient } from '../cluster/auto-members.ts'
+import { SOON_MS } from '../common/cluster-faults.ts'
 
 const { KVService, LeaseService } = etcdserverpb
 const TIMED_OUT = { code: 14, text: 'etcdserver: request timed out' }
@@ -52,5 +54,28 @@ void test(
     assert.equal((await http.get('/readyz')).status, 200)
     assert.match((await http.post('/v3/lease/keepalive', `{"ID":"${ID}"}`)).body, /"TTL":"60"/)
     assert.equal((await server.stop()).signal, 'SIGTERM')
+  },
+)
+
+void test(
+  'a member whose audit log stalls steps aside',
+  { skip: process.platform !== 'linux' },
+  async (t) => {
+    const path = join(makeTempDir(t, 'audit'), 'pipe')
+    execFileSync('mkfifo', [path])
+    const servers = await createServers(t, 2)
+    const server = servers[0]!
+    server.flags = [...server.flags, `--audit-file=${path}`]
+    list(servers, 'new')
+    await assemble(servers)
+    await withClient(server, async (client) => {
+      const put = () => client.call(KVService.Put, { key: Buffer.from('key') })
+      await assert.rejects(put())
+      await server.log.waitFor(/sending its clients to other members/, { timeoutMs: SOON_MS })
+      await assert.rejects(put(), /waiting for the audit log/)
+      const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
+      freeAfter(t, () => closeSync(reader))
+      await eventually('a write', SOON_MS, () => put().catch(() => undefined))
+    })
   },
 )

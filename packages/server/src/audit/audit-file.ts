@@ -54,6 +54,11 @@ export class AuditFile {
     return this.#isStalled || this.#unwrittenBytes >= UNWRITTEN_BYTES_MAX
   }
 
+  /** The offset at which records are waiting to be written, if any are. */
+  get waitingAt(): number | undefined {
+    return this.#unwrittenBytes > 0 ? this.#writtenBytes : undefined
+  }
+
   get #unwrittenBytes(): number {
     return this.#addedBytes - this.#writtenBytes
   }

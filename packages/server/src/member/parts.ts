@@ -191,7 +191,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const history = new History({ ...state, activity, quota })
   const streams = new OpenStreams(clock, config.electionTimeoutMs, loop)
   const readiness = new Readiness()
-  const progress = new Progress({ ...member, readiness })
+  const progress = new Progress({ auditFile: ports.auditFile, ...member, readiness })
   progress.onChange(() => progress.isAside && streams.endWatches(progress.rejection()))
   return {
     ...member,

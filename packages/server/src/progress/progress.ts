@@ -4,6 +4,7 @@ import { GrpcError } from '@etcd-ts/grpc'
 import type { LeaseClock } from '../lease/lease-clock.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import type { PeerReleases } from '../membership/peer-releases.ts'
 import type { DiskGuard } from '../quota/disk-guard.ts'
 import { type PeerProgress, type PeerSpace, type PeerSpaceParts, peersSpace } from '../quota/peer-space.ts'
 import type { Tasks } from '../raft/tasks.ts'
@@ -26,12 +27,15 @@ const RELUCTANCE = 3
 const RECONNECT = 2
 /** The time for getting a snapshot, before the member steps aside. */
 const CATCH_UP = 10
+/** The longest sync of a leader that excuses the silence of followers that run etcd. */
+const ETCD_SYNC = 5
 /** The pause between transfers for a nearly full disk, in space checks. A leader accepts no proposals during a transfer. */
 const FULL_PAUSE_CHECKS = 10
 
 const causes: Record<Stage, string> = {
   wal: 'waiting for the disk to sync the WAL',
   database: 'waiting for the disk to commit the database',
+  audit: 'waiting for the audit log to be written',
   leader: 'waiting for a response from the leader',
   entries: "waiting for the leader's entries or snapshot",
   commit: 'waiting for a quorum to acknowledge entries',
@@ -40,6 +44,7 @@ const causes: Record<Stage, string> = {
 export interface ProgressParts extends WaitsParts, PeerSpaceParts {
   readonly cluster: Pick<Cluster, 'id' | 'othersThan' | 'voters'>
   readonly transport: Pick<PeerTransport, 'activeSinceMs'>
+  readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
   readonly diskGuard: Pick<DiskGuard, 'problem'>
   readonly dataWrites: Pick<WaitingWrites, 'error'>
   readonly leaseClock: LeaseClock
@@ -143,6 +148,7 @@ export class Progress {
     this.#track(stall, nowMs)
     leaseClock.tick(stall !== undefined && this.#trouble !== undefined)
     this.#expireRequests(stall)
+    if (this.#mayEtcdBeSyncing()) loop.postponeQuorumCheck()
     const hasBadDisk = this.isAside && isDisk(this.#trouble!.stage)
     loop.setReluctant(hasBadDisk || nowMs - this.#steppedDownMs < RELUCTANCE * stallMs)
     if (stall === undefined) this.#hadSubstitutes = false
@@ -151,11 +157,23 @@ export class Progress {
       tasks.track(this.#survey(stall).catch((error: unknown) => tasks.fail(error)))
   }
 
+  /** etcd responds to no heartbeat during a sync. If all disks are slow, another leader would fare no better. */
+  #mayEtcdBeSyncing(): boolean {
+    const { loop, cluster, peerReleases, stallMs, heartbeatMs } = this.#parts
+    const isSlow = loop.syncStalledMs > heartbeatMs && loop.syncStalledMs < ETCD_SYNC * stallMs
+    return (
+      isSlow &&
+      !this.isAside &&
+      cluster.voters().some(({ id }) => peerReleases.releaseOf(id)?.isEtcdTs === false)
+    )
+  }
+
   #track(stall: Stall | undefined, nowMs: number): void {
     const { loop, stallMs } = this.#parts
     const trouble = this.#trouble
-    // Having no leader is a state of etcd, which clients and probes already know.
-    const counts = stall !== undefined && (this.isAside || stall.stage !== 'leader' || loop.hearsLeader)
+    // Having no leader is a state of etcd, which clients and probes already know. The audit log holds up only writes.
+    const isExcused = stall?.stage === 'audit' || (stall?.stage === 'leader' && !loop.hearsLeader)
+    const counts = stall !== undefined && (this.isAside || !isExcused)
     if (trouble === undefined) {
       if (counts && stall.ms >= UNREADY * stallMs) this.#set(stall, false)
     } else if (counts) {

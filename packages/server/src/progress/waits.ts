@@ -6,7 +6,7 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 
 /** A stall of one stage explains those of the later ones. */
-const STAGES = ['wal', 'database', 'leader', 'entries', 'commit'] as const
+const STAGES = ['wal', 'database', 'leader', 'entries', 'commit', 'audit'] as const
 export type Stage = (typeof STAGES)[number]
 
 export interface Stall {
@@ -23,6 +23,7 @@ export interface WaitsParts {
   readonly loop: RaftLoop
   readonly backend: Pick<Backend, 'isBacklogged'>
   readonly walWrites: Pick<WaitingWrites, 'error'>
+  readonly auditFile: { readonly waitingAt: number | undefined } | undefined
   readonly metrics: Counters
   readonly clock: Clock
   readonly heartbeatMs: number
@@ -46,7 +47,14 @@ export class Waits {
   constructor(parts: WaitsParts) {
     this.#parts = parts
     const wait = (): Wait => new Wait(parts.heartbeatMs)
-    this.#stages = { wal: wait(), database: wait(), leader: wait(), entries: wait(), commit: wait() }
+    this.#stages = {
+      wal: wait(),
+      database: wait(),
+      audit: wait(),
+      leader: wait(),
+      entries: wait(),
+      commit: wait(),
+    }
     this.#applying = wait()
     this.#receiving = wait()
     this.#slowestWork = new RecentMax(RECENT_TIMEOUTS * parts.stallMs)
@@ -56,8 +64,8 @@ export class Waits {
 
   /** Call it once per heartbeat interval. */
   sample(): void {
-    const { loop, backend, walWrites, metrics, clock, stallMs } = this.#parts
-    const { wal, database, leader, entries, commit } = this.#stages
+    const { loop, backend, walWrites, auditFile, metrics, clock, stallMs } = this.#parts
+    const { wal, database, audit, leader, entries, commit } = this.#stages
     const { appliedIndex, lastIndex, isApplying, probe } = loop
     const { largeReads } = metrics.network
     const commitSeconds = metrics.disk.backendCommitSeconds.sum
@@ -68,6 +76,7 @@ export class Waits {
 
     wal.sample(loop.syncStalledMs > 0 || walWrites.error !== undefined, syncs)
     database.sample(isApplying && backend.isBacklogged(), appliedIndex + commitSeconds)
+    audit.sample(auditFile?.waitingAt !== undefined, auditFile?.waitingAt ?? 0)
     // Heartbeats that come and go do not end the wait for a response.
     leader.sample(!loop.hearsLeader || (probe.isPending && !loop.isLeader), probe.responses + largeReads)
     const isBehind = clusterIndex > appliedIndex && !isApplying
@@ -85,6 +94,7 @@ export class Waits {
     else if (!isBehind && probe.isAnsweredSince(this.#interruptedMs ?? 0)) this.#interruptedMs = undefined
     const workMs = Math.max(
       wal.ms,
+      audit.ms,
       this.#applying.ms,
       isReceiving ? this.#receiving.ms : 0,
       1000 * (commitSeconds - this.#commitSeconds),

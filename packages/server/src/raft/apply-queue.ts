@@ -23,10 +23,10 @@ export class ApplyQueue {
   readonly #options: ApplyQueueOptions
   /** Set while a large entry is applied, or entries wait for other work. */
   #applying: Promise<void> | undefined
-  #held: Message[] = []
+  #held: (Message | Promise<void>)[] = []
   /** The position of the next entry in the message that is being applied. */
   #next = 0
-  /** Ends the wait for the backend. */
+  /** Ends the wait for the backend or the WAL. */
   #stopWaiting: (() => void) | undefined
   readonly #stopping = new AbortController()
 
@@ -66,10 +66,7 @@ export class ApplyQueue {
     if (unfinished !== undefined) await scheduler.run(unfinished, { priority: 'raft', signal })
     while (this.#next < entries.length) {
       signal.throwIfAborted()
-      await new Promise<void>((resolve, reject) => {
-        this.#stopWaiting = resolve
-        backend.drained().then(resolve, reject)
-      })
+      await this.#untilStopped(backend.drained())
       await scheduler.run(applier.apply(this.#untilBacklogged(entries)), { priority: 'raft', signal })
     }
   }
@@ -78,6 +75,22 @@ export class ApplyQueue {
   pauseFor(work: Promise<void>): Promise<void> {
     this.#applying = this.#finish(work, () => undefined)
     return this.#applying
+  }
+
+  /** Holds back the entries that are added from now on, until `synced` has resolved. */
+  holdUntil(synced: Promise<void>): void {
+    if (this.#applying === undefined) void this.pauseFor(this.#untilStopped(synced))
+    else {
+      synced.catch((error: unknown) => this.#options.failed(error))
+      this.#held.push(synced)
+    }
+  }
+
+  #untilStopped(work: Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#stopWaiting = resolve
+      work.then(resolve, reject)
+    })
   }
 
   async #finish(work: Promise<unknown>, done: () => void): Promise<void> {
@@ -94,7 +107,10 @@ export class ApplyQueue {
       done()
       const held = this.#held
       this.#held = []
-      for (const later of held) this.add(later)
+      for (const later of held) {
+        if (later instanceof Promise) this.holdUntil(later)
+        else this.add(later)
+      }
       options.resumed()
     } catch (error) {
       if (error !== signal.reason) options.failed(error)

@@ -61,7 +61,16 @@ export class LogWriter {
   /** Calls `done` once the entries, term and vote are durable, or `failed` if the sync fails. */
   sync(done: () => void, failed: (error: unknown) => void): void {
     // A commit index alone is not worth a sync, which every pre-vote would have to wait for.
-    const synced = this.#syncs === 0 && this.#isDurable() ? Promise.resolve() : this.#wal.sync()
+    this.#track(this.#syncs === 0 && this.#isDurable() ? Promise.resolve() : this.#wal.sync(), done, failed)
+  }
+
+  /** Resolves once the commit index is durable too. */
+  syncCommit(): Promise<void> {
+    this.saveCommit()
+    return new Promise((resolve, reject) => this.#track(this.#wal.sync(), resolve, reject))
+  }
+
+  #track(synced: Promise<void>, done: () => void, failed: (error: unknown) => void): void {
     if (this.#syncs++ === 0) this.#syncProgressMs = this.#clock.monotonicMs()
     synced.then(() => {
       this.#syncs--

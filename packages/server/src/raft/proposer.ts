@@ -1,9 +1,7 @@
-import { ApiError, type Codec, etcdserverpb, raftpb } from '@etcd-ts/api'
+import { ApiError, type Codec, etcdserverpb, type raftpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { MvccStore } from '@etcd-ts/mvcc'
-import type { Clock } from '@etcd-ts/platform'
 import { type ConfChange, EntryType, encodeConfChange } from '@etcd-ts/raft'
-import type { Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
 import type { LimitLog } from '../log/index.ts'
 import { type SentRequest, decodeSent, encodeProposal, wrapProposal } from './entry-codec.ts'
@@ -28,14 +26,11 @@ export interface Applied<Result> {
 }
 
 export interface ProposerParts {
-  readonly memberId: bigint
-  readonly wal: Pick<Wal, 'sync'>
   readonly store: Pick<MvccStore, 'revision'>
   readonly loop: RaftLoop
   readonly proposals: Proposals
   readonly requestIds: RequestIds
   readonly tasks: Tasks
-  readonly clock: Clock
   readonly tracer?: RaftTracer | undefined
   /** Rejects a client's request while the WAL waits for room: this member could not apply it. */
   readonly diskGuard: { checkWritable(directory: 'wal'): void }
@@ -201,28 +196,10 @@ export class Proposer {
       () => undefined,
     )
     try {
-      const applied = await result
-      const { memberId } = this.#parts
-      // Until the commit index is durable, a restart could need the vote of the removed member.
-      if (change.type === raftpb.ConfChangeType.ConfChangeRemoveNode && change.nodeId !== memberId)
-        await this.#syncWal()
-      return applied
+      return await result
     } finally {
       this.#confChanges--
     }
-  }
-
-  /** The Raft loop waits for the same sync, and stops the member if it fails. */
-  #syncWal(): Promise<void> {
-    const { wal, loop, clock } = this.#parts
-    return new Promise((resolve, reject) => {
-      const timeoutMs = loop.deadlineMs() - clock.monotonicMs()
-      const timer = clock.setTimer(timeoutMs, () => reject(new ApiError('timeout')))
-      void wal
-        .sync()
-        .then(resolve, () => reject(new ApiError('stopped')))
-        .then(() => timer.cancel())
-    })
   }
 
   #confChange<Result>(change: Omit<ConfChange, 'id'>): Promise<Result> {

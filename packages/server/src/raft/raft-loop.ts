@@ -350,6 +350,12 @@ export class RaftLoop {
     this.#input(() => this.#node.raft.stepDown(successor))
   }
 
+  /** Gives the followers one more heartbeat interval to respond, before this leader steps down. */
+  postponeQuorumCheck(): void {
+    const { raft } = this.#node
+    if (raft.raftState === 'leader' && raft.electionElapsed > 0) raft.electionElapsed--
+  }
+
   /** @see Raft.isReluctant */
   setReluctant(isReluctant: boolean): void {
     this.#node.raft.isReluctant = isReluctant
@@ -588,11 +594,10 @@ export class RaftLoop {
   }
 
   #apply(message: Message): void {
-    if (message.entries.some(isConfChange)) {
-      // Without this commit index, a restart could need the vote of a member that has been removed and has exited.
-      this.saveCommit()
-      this.#options.wal.sync().catch(this.#fail)
-    }
+    const { index = 0 } = message.entries.findLast(isConfChange) ?? {}
+    // Without this commit index, a restart could need the vote of a member that has been removed and has exited.
+    const isDurable = index <= this.#options.wal.durableState.commit
+    if (!isDurable) this.#applyQueue.holdUntil(this.#writer.syncCommit())
     this.#applyQueue.add(message)
   }
 

@@ -122,6 +122,8 @@ function dispatchUnary(
         failOnRejection(call, runComplex(call, Buffer.from(request), traced))
         return
       }
+      // Clients do not fail over on the audit log's own rejection.
+      if (audit?.isBlocked === true && instrument !== undefined) checkProgress(call, row, parts, request)
       if (audit !== undefined && row.audit !== 'none')
         call = auditedCall(call, request, row.method, row.audit === 'writes', audit)
       checkMember(call, row, parts, request)
@@ -151,6 +153,7 @@ function complexTxns(
     const request = await scheduler.run(decodeInSteps(TxnRequest, bytes), options)
     const cost = await scheduler.run(txnCost(request), options)
     if (audit !== undefined) {
+      if (audit.isBlocked) checkProgress(call, row, parts, bytes, { request, cost })
       const shown = await scheduler.run(auditedRequestInSteps(TxnRequest, request), options)
       call.hold(shown.text.length)
       call = auditedAs(call, shown, !isReadOnlyTxn(request), audit)

@@ -252,7 +252,7 @@ void test('a leader that is heard, but hears nobody, is replaced as soon as it s
   await cluster.until('a successor', () => cluster.leader !== undefined, 500)
 })
 
-void test('a removal times out if the WAL hangs before its commit index is durable', async (t) => {
+void test('a removal is neither acknowledged nor listed before its commit index is durable', async (t) => {
   const { cluster } = await start(t)
   await cluster.pass(5000)
   const node = cluster.leader!
@@ -261,7 +261,8 @@ void test('a removal times out if the WAL hangs before its commit index is durab
     operation === 'datasync' && ++syncs === 2 ? { latencyMs: HUNG_MS } : undefined
   const ID = cluster.follower.parts.memberId
   assert.match(await cluster.ask(etcdserverpb.ClusterService.MemberRemove, { ID }, node), /timed out/)
-  assert.equal(node.parts.cluster.member(ID), undefined)
+  assert.ok(node.parts.cluster.member(ID))
+  await cluster.until('the removal', () => node.parts.cluster.isRemoved(ID))
 })
 
 void test("a renewal waits for the leader's slow WAL only if that holds its revocation", async (t) => {
@@ -278,4 +279,20 @@ void test("a renewal waits for the leader's slow WAL only if that holds its revo
   assert.equal(await cluster.settle('a renewal', renew(7n)), 5)
   assert.ok(leader!.loop.appliedIndex < loop.appliedIndex)
   assert.equal(await cluster.settle('a renewal', renew(8n)), 0)
+})
+
+void test('a leader waits for followers that run etcd, which are silent during a sync, as long as its own takes', async (t) => {
+  const { cluster } = await start(t)
+  const leader = cluster.leader!
+  const followers = cluster.nodes.filter((node) => node !== leader)
+  const { term } = leader.loop
+  for (const { parts, process } of followers) {
+    leader.parts.peerReleases.connected(parts.memberId, { version: '3.7.0', isEtcdTs: false })
+    process!.pause()
+  }
+  delay(leader, 'datasync', 3000)
+  void leader.running!.call(Put.path, Put.request.encode(put))
+  await cluster.pass(2900)
+  assert.ok(leader.loop.leadsIn(term))
+  await cluster.until('the end of its term', () => !leader.loop.isLeader, 3000)
 })
