@@ -203,15 +203,15 @@ void describe('clients that read', () => {
   )
 
   void test('get a txn that is larger than the budget of a proxy with a namespace', longCase(), async (t) => {
-    const session = newSession(t, await smallProxy(t, '--namespace=list/'))
+    // Many pairs make the conversion take several iterations.
+    const [keys, small] = [500, value.subarray(0, 3000)]
+    for (let i = 0; i < keys; i++) await client.call(Put, { key: Buffer.from(`small/${i}`), value: small })
+    const session = newSession(t, await smallProxy(t, '--namespace=small/'))
     const all = {
       request: { case: 'requestRange', value: { key: Buffer.of(0), rangeEnd: Buffer.of(0) } },
     } as const
-    const success = Array.from({ length: 7 }, () => all)
-    await read(
-      call(session, Txn.path, Txn.request.encode({ success })),
-      success.length * LIST_KEYS * value.length,
-    )
+    const success = Array.from({ length: 100 }, () => all)
+    await read(call(session, Txn.path, Txn.request.encode({ success })), success.length * keys * small.length)
   })
 
   void test('get a revision that is larger than the budget, in fragments or whole', async (t) => {

@@ -7,7 +7,7 @@ import { runInNewContext } from 'node:vm'
 
 const COLLECT_AFTER_BYTES = 12 * 1024 * 1024
 
-type Collect = (options: { type: 'minor' }) => void
+export type Collect = (options?: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void
 
 let bytesUntilCollection = Infinity
 let collect: Collect | undefined
@@ -52,7 +52,7 @@ function count(length: number): void {
   bytesUntilCollection -= length
 }
 
-function exposeCollector(): Collect {
+export function exposeCollector(): Collect {
   setFlagsFromString('--expose-gc')
   const exposed = runInNewContext('gc') as Collect
   setFlagsFromString('--no-expose-gc')

@@ -6,6 +6,7 @@ import {
   anonymousBytes,
   memoryLimitBytes,
   releaseMemorySoon,
+  shrinkHeap,
 } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
@@ -14,6 +15,9 @@ import type { Counters } from '../metrics/index.ts'
 const REQUESTS_MIN = 8
 /** Above this share of its memory limit, the process collects the garbage that clients leave without waiting for V8. */
 const TIGHT_SHARE = 2 / 3
+/** Above this share, a collection may not finish before the kernel ends the process. */
+const CRITICAL_SHARE = 4 / 5
+const CRITICAL_GROWTH = 1.05
 const LOG_INTERVAL_MS = 10_000
 
 export interface ClientMemoryParts {
@@ -40,8 +44,15 @@ export function createMemoryBudget(
   const budget = new MemoryBudget(limitBytes, maxUnreadResponseBytes, network?.clock)
   metrics.clientMemory = budget
   const tightBytes = memoryLimitBytes() * TIGHT_SHARE
+  const criticalBytes = memoryLimitBytes() * CRITICAL_SHARE
+  let lowestBytes = 0
   budget.onTurnover = () => {
-    if (anonymousBytes() > tightBytes) barrier.watch(releaseMemorySoon())
+    const usedBytes = anonymousBytes()
+    lowestBytes = Math.min(lowestBytes, usedBytes)
+    // Memory that stays high is in use, and a pause would not free it.
+    if (usedBytes > Math.max(criticalBytes, lowestBytes * CRITICAL_GROWTH) && shrinkHeap())
+      lowestBytes = anonymousBytes()
+    if (usedBytes > tightBytes) barrier.watch(releaseMemorySoon())
   }
   let loggedAtMs = -Infinity
   budget.onEvict = ({ socket, heldBytes }) => {
