@@ -7,12 +7,15 @@ const ITERATION_BYTES_MAX = 4 * 1024 * 1024
 /** Consecutive reads of one socket count from this size, which suggests that more is waiting. TLS delivers record by record. */
 const BULK_BYTES = 16 * 1024
 const RESUMED_PER_ITERATION = 16
+const THROTTLED_MS = 100
 
 /**
  * Bounds the time and memory that one event-loop iteration spends on uploads. Node reads up to 2 MiB from each ready
  * socket, so a thousand uploads would delay heartbeats by seconds, and outrun the garbage collector.
  */
 export class ReadQuota {
+  /** Set while the process is short of memory. The quota then lasts `THROTTLED_MS`, so that the collector can catch up. */
+  isThrottled = false
   #leftBytes = ITERATION_BYTES_MAX
   #isRefillScheduled = false
   /** In the order of their turns. A stopped socket may be stopped again, because its stream can restart it. */
@@ -36,9 +39,13 @@ export class ReadQuota {
       stopReading(socket)
       this.#stopped.add(socket)
     }
-    if (this.#isRefillScheduled) return
+    if (!this.#isRefillScheduled) this.#scheduleRefill()
+  }
+
+  #scheduleRefill(): void {
     this.#isRefillScheduled = true
-    this.#clock.soon(this.#refill)
+    if (this.isThrottled) this.#clock.setTimer(THROTTLED_MS, this.#refill)
+    else this.#clock.soon(this.#refill)
   }
 
   readonly #refill = (): void => {
@@ -49,7 +56,7 @@ export class ReadQuota {
       this.#stopped.delete(socket)
       resumeReading(socket)
     }
-    this.#isRefillScheduled = this.#stopped.size > 0
-    if (this.#isRefillScheduled) this.#clock.soon(this.#refill)
+    this.#isRefillScheduled = false
+    if (this.#stopped.size > 0) this.#scheduleRefill()
   }
 }

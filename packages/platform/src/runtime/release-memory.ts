@@ -16,6 +16,7 @@ const SWEEP_MS = 1000
 const URGENT_SWEEP_MS = 100
 
 let isReleasing = false
+let trimming: Promise<void> | undefined
 
 /**
  * Keeps returning unused memory to the system. It affects the whole process, but does not keep it alive.
@@ -76,7 +77,12 @@ export function collectGarbage(): Promise<unknown> {
   }
 }
 
-export async function trimAllocator(): Promise<void> {
+/** Returns the pages of freed buffers to the system. Concurrent calls share one pass. */
+export function trimAllocator(): Promise<void> {
+  return (trimming ??= trim().finally(() => (trimming = undefined)))
+}
+
+async function trim(): Promise<void> {
   try {
     await callLibcInBackground('malloc_trim', 0n)
   } catch {

@@ -7,6 +7,7 @@ import {
   memoryLimitBytes,
   releaseMemorySoon,
   shrinkHeap,
+  trimAllocator,
 } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
@@ -52,7 +53,9 @@ export function createMemoryBudget(
     // Memory that stays high is in use, and a pause would not free it.
     if (usedBytes > Math.max(criticalBytes, lowestBytes * CRITICAL_GROWTH) && shrinkHeap())
       lowestBytes = anonymousBytes()
-    if (usedBytes > tightBytes) barrier.watch(releaseMemorySoon())
+    budget.reads.isThrottled = usedBytes > tightBytes
+    // A collection takes seconds under load, and the heap cannot use the pages of the buffers that are already free.
+    if (usedBytes > tightBytes) barrier.watch(Promise.all([trimAllocator(), releaseMemorySoon()]))
   }
   let loggedAtMs = -Infinity
   budget.onEvict = ({ socket, heldBytes }) => {
