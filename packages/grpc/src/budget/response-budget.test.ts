@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
+import { SimClock } from '@etcd-ts/platform'
 import { MemoryBudget } from './memory-budget.ts'
 import type { ResponseBudget, ResponseReader } from './response-budget.ts'
 
@@ -104,6 +105,22 @@ void describe('the memory for answers', () => {
     })
     assert.ok(!budget.allows(first, 100 * MB))
     assert.ok(budget.admits(second, 100 * MB, assert.fail))
+    assert.equal(budget.unsent.totalBytes, 0)
+  })
+
+  void test('a slow producer keeps its turn until it stops producing', async () => {
+    const clock = new SimClock()
+    const budget = new MemoryBudget(200 * MB, Infinity, clock).responses
+    const [first, slow] = [new Reader(), new Reader()]
+    let isProducing = false
+    const retry = (): void => void (isProducing = true)
+    await budget.reserve(first, 100 * MB)
+    assert.ok(!budget.admits(slow, 100 * MB, retry, () => isProducing))
+    budget.release(first)
+    await clock.advance(30_000)
+    assert.ok(!budget.allows(first, 100 * MB))
+    isProducing = false
+    await clock.advance(2000)
     assert.equal(budget.unsent.totalBytes, 0)
   })
 

@@ -45,7 +45,7 @@ const POLL_INTERVAL_MS = 20
 const NOT_READING_MS_MAX = 60_000
 /** After this time a waiter may exceed the room, and so may the next one after as long again. */
 const OVERDUE_MS = 2000
-/** How long `admits` keeps memory for a stream that has been told to try again. */
+/** How long `admits` keeps memory for a stream that has been told to try again, unless it is still producing. */
 const RETRY_MS_MAX = 2000
 
 /**
@@ -130,20 +130,28 @@ export class ResponseBudget {
    * Like `allows`, for a producer that can make its response again, and keeps nothing of it meanwhile.
    *
    * @param retry called once after a result of false, when it is the reader's turn. It must not throw
+   * @param isProducing whether the response is being made again. Slow producers would otherwise lose every turn to each other
    */
-  admits(reader: ResponseReader, bytes: number, retry: () => void): boolean {
+  admits(reader: ResponseReader, bytes: number, retry: () => void, isProducing?: () => boolean): boolean {
     if (this.release(reader) >= bytes || this.allows(reader, bytes)) return true
     if (this.#waiters.has(reader)) return false
     void this.reserve(reader, bytes).then(() => {
       if (reader.ended) return void this.release(reader)
-      // The producer may find that it has nothing to send any more.
-      const reservation = this.#reservations.get(reader)
-      this.#whole.clock.setTimer(RETRY_MS_MAX, () => {
-        if (this.#reservations.get(reader) === reservation) this.release(reader)
-      })
+      this.#releaseIfUnused(reader, isProducing)
       retry()
     })
     return false
+  }
+
+  /** The producer may find that it has nothing to send any more. */
+  #releaseIfUnused(reader: ResponseReader, isProducing: (() => boolean) | undefined): void {
+    const reservation = this.#reservations.get(reader)
+    if (reservation === undefined) return
+    this.#whole.clock.setTimer(RETRY_MS_MAX, () => {
+      if (this.#reservations.get(reader) !== reservation) return
+      if (!reader.ended && isProducing?.() === true) this.#releaseIfUnused(reader, isProducing)
+      else this.release(reader)
+    })
   }
 
   /**

@@ -335,8 +335,10 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     const { responseBudget } = this.#parts
     const shared = sharedEvents(batch)
     const bytes = shared === undefined ? batch.bytes.length : responseBudget.unsent.costOf(shared)
-    return responseBudget.admits(this.#call.reader, bytes, this.#retry)
+    return responseBudget.admits(this.#call.reader, bytes, this.#retry, this.#isCatchingUp)
   }
+
+  readonly #isCatchingUp = (): boolean => this.behind > 0 && !this.isFull
 
   /** A stream that has filled up meanwhile resumes when it drains. */
   readonly #retry = (): void => {

@@ -228,7 +228,8 @@ export class ClientStream implements Receiver {
     const head = WatchResponse.encode({ header, watchId })
     const bodies = batch.encoded(subscriber.next, subscriber.request.fragment)
     const budget = this.#responseBudget
-    if (!budget.admits(this.#call.reader, budget.unsent.costOf(bodies), this.#resumeHeld))
+    const isRereading = (): boolean => subscriber.source !== undefined && subscriber.next <= lastRevision
+    if (!budget.admits(this.#call.reader, budget.unsent.costOf(bodies), this.#resumeHeld, isRereading))
       return this.#hold(subscriber)
     for (const body of bodies) {
       const acceptsMore =
