@@ -16,6 +16,7 @@ import {
   rangeRequest,
   refused,
   revisions,
+  unpacked,
 } from './testing/test-store.ts'
 
 const valueOf = (store: MvccStore, key: string, revision = 0n): string | undefined => {
@@ -134,6 +135,22 @@ void describe('rows that replace all others', () => {
     await waiting
     assert.deepEqual(revisions(old.backend), revisions(next.backend))
     assert.deepEqual(old.store.compactionHashes(), []) // it was interrupted
+  })
+
+  void test('a range that is read in parts continues in the new rows, unless they are compacted', async (context) => {
+    const [old, next] = [await TestStore.open(context), await TestStore.open(context)]
+    for (const { store } of [old, next])
+      for (let i = 0; i < 3; i++) store.put(putRequest(`k${i}`, 'v'.repeat(600_000)))
+    next.store.put(putRequest('k2', 'second'))
+    const expected = unpacked(old.store.range(allKeys).kvs)
+    const [cursor, late] = [old.store.rangeCursor(allKeys), old.store.rangeCursor(allKeys)]
+    const first = unpacked(runToCompletion(cursor.next()))
+    assert.equal(first.length, 2)
+    await old.store.install(await carry(next.backend, old))
+    assert.deepEqual([...first, ...unpacked(runToCompletion(cursor.next()))], expected)
+    await next.store.compact(BigInt(next.store.revision))
+    await old.store.install(await carry(next.backend, old))
+    assert.throws(() => runToCompletion(late.next()), refused('stopped'))
   })
 
   void test('a hash that is being taken is taken of the new rows', async (context) => {

@@ -315,7 +315,16 @@ export class MvccStore {
   /** @param request must not be `keysOnly` @throws ApiError `futureRevision`, `compacted` */
   rangeCursor(request: etcdserverpb.RangeRequest): RangeCursor {
     const main = askedRevision(request.revision, this.#revision, this.compactedRevision)
-    return new RangeCursor(request, main, this.#rows, this.#lifetime.signal)
+    const first = this.#lifetime.signal
+    return new RangeCursor(request, main, (read) =>
+      this.#withCurrentRows(() => {
+        const { signal } = this.#lifetime
+        signal.throwIfAborted()
+        // The caller's pin has protected only the first rows.
+        if (signal !== first && main < this.retainedRevision) throw new ApiError('stopped')
+        return untilAborted(read(this.#rows), signal)
+      }),
+    )
   }
 
   /**
