@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { connect as connectHttp2, constants } from 'node:http2'
+import { type ClientHttp2Stream, connect as connectHttp2, constants } from 'node:http2'
 import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { authpb, etcdserverpb } from '@etcd-ts/api'
 import { Client, type ClientOptions } from '@etcd-ts/client'
 import { ServerProcess, eventually, freeAfter, makeTempDir } from '@etcd-ts/testkit'
+import { grpcMessage } from '../common/http2-frames.ts'
 import { QUICK_PASSWORDS } from './users.ts'
 
 const SECRET = 'secret'
@@ -135,6 +137,32 @@ void test('a change whose client left before the answer is in the audit file', a
     return text === '' ? undefined : (JSON.parse(text) as { result: string; revision: number })
   })
   assert.deepEqual([line.result, line.revision], ['ok', 2])
+})
+
+void test('audited writes with large responses wait for memory, and are recorded if their client leaves', async (t) => {
+  const path = join(makeTempDir(t, 'audit'), 'audit.json')
+  const flags = [`--audit-file=${path}`, `--max-client-memory-bytes=${2 ** 24}`, '--unsafe-no-fsync']
+  const server = await ServerProcess.start(t, { flags })
+  const session = connectHttp2(server.clientUrl)
+  freeAfter(t, () => session.destroy())
+  const send = (method: string, message: Uint8Array): ClientHttp2Stream =>
+    session
+      .request({ ':method': 'POST', ':path': method, 'content-type': 'application/grpc' })
+      .end(grpcMessage(message))
+  const { Put, DeleteRange } = etcdserverpb.KVService
+  const value = Buffer.alloc(900_000)
+  await buffer(send(Put.path, Put.request.encode({ key: a, value })))
+  const replace = Put.request.encode({ key: a, ignoreValue: true, prevKv: true })
+  const responses = await Promise.all(Array.from({ length: 40 }, () => buffer(send(Put.path, replace))))
+  for (const { length } of responses) assert.ok(length > value.length)
+
+  send(DeleteRange.path, DeleteRange.request.encode({ key: a, prevKv: true })).close(constants.NGHTTP2_CANCEL)
+  const line = await eventually(
+    'the record',
+    120_000,
+    async () => /"DeleteRange".*\n/.exec(readFileSync(path, 'utf8'))?.[0],
+  )
+  assert.match(line, /"revision":43,"result":"ok"/)
 })
 
 void test('a JSON client cannot choose its address in the audit file', async (t) => {

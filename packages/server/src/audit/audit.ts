@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { CallContext } from '@etcd-ts/grpc'
+import type { CallContext, ResponseBudget } from '@etcd-ts/grpc'
 import { commonNameOf } from '../auth/common-name.ts'
 import { type Requesters, addressOf } from '../auth/requesters.ts'
 import type { AuditFile } from './audit-file.ts'
@@ -37,11 +37,14 @@ export interface HeldStream {
 
 /** Writes the user, origin and outcome of requests to the audit file. */
 export class Audit {
+  /** Counts the responses that wait for their records. */
+  readonly responseBudget: ResponseBudget
   readonly #file: AuditFile
   readonly #requesters: Pick<Requesters, 'of'>
   readonly #users = new WeakMap<CallContext, string>()
 
-  constructor(file: AuditFile, requesters: Pick<Requesters, 'of'>) {
+  constructor(file: AuditFile, requesters: Pick<Requesters, 'of'>, responseBudget: ResponseBudget) {
+    this.responseBudget = responseBudget
     this.#file = file
     this.#requesters = requesters
   }

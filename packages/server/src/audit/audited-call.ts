@@ -3,6 +3,7 @@ import {
   type CallContext,
   InternalStatus,
   type Metadata,
+  type ResponseBudget,
   type Status,
   type StreamCall,
   type UnaryCall,
@@ -68,14 +69,16 @@ const UNACKNOWLEDGED: Status = new ApiError('timeout')
 export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall {
   readonly respondInParts: UnaryCall['respondInParts']
   readonly #isChange: boolean
+  readonly #budget: ResponseBudget
   readonly #onEnd: Recorder
   #hasOutcome = false
 
   /** @param isChange whether the call is a write, whose outcome is recorded even if the client has disconnected */
-  constructor(call: UnaryCall, isChange: boolean, onEnd: Recorder) {
+  constructor(call: UnaryCall, isChange: boolean, budget: ResponseBudget, onEnd: Recorder) {
     super(call)
     this.respondInParts = isChange ? undefined : call.respondInParts?.bind(call)
     this.#isChange = isChange
+    this.#budget = budget
     this.#onEnd = onEnd
   }
 
@@ -87,7 +90,9 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
     if (!this.#isChange) this.call.respond(bytes, start, end)
     else if (!this.ended) {
       const kept = Buffer.from(bytes.subarray(start, end))
-      this.#failOnRejection(this.#acknowledge(outcomeOf(this.path, kept), () => this.call.respond(kept)))
+      this.#failOnRejection(
+        this.#acknowledge(outcomeOf(this.path, kept), () => this.call.respond(kept), kept.length),
+      )
     }
   }
 
@@ -97,8 +102,19 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
       await this.#acknowledge(outcomeOfChunks(this.path, chunks), () => this.call.respondChunks(chunks))
   }
 
-  async #acknowledge(outcome: Outcome, respond: () => unknown): Promise<void> {
-    if ((await this.#record('ok', outcome)) === true) await respond()
+  /** @param keptBytes count as unsent until the record is written, so that later responses wait for memory */
+  async #acknowledge(outcome: Outcome, respond: () => unknown, keptBytes = 0): Promise<void> {
+    const written = this.#record('ok', outcome)
+    const { unsent } = this.#budget
+    const holder = { heldBytes: 0 }
+    unsent.count(holder, keptBytes)
+    let isWritten: boolean | undefined
+    try {
+      isWritten = await written
+    } finally {
+      unsent.count(holder, -keptBytes)
+    }
+    if (isWritten === true) await respond()
     else this.call.fail(UNACKNOWLEDGED)
   }
 

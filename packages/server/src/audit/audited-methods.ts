@@ -55,7 +55,7 @@ export function auditedAs(call: UnaryCall, request: object, isChange: boolean, a
   const { path } = call
   if (isChange && audit.isBlocked) throw new GrpcError(Code.Unavailable, AUDIT_BLOCKED)
   const origin = originOfCall(call)
-  const audited: AuditedCall = new AuditedCall(call, isChange, (result, outcome) => {
+  const audited: AuditedCall = new AuditedCall(call, isChange, audit.responseBudget, (result, outcome) => {
     const isDenied = denials.has(errorReason(result))
     if (!isChange && !isDenied) return undefined
     audit.writeCall(audited, { method: nameOf(path), request, ...outcome, result }, origin, !isDenied)

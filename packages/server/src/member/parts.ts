@@ -133,7 +133,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const access = new Access({ ...base, authStore })
   const tokens = during('tokens', () => openTokens({ ...base, authStore, loop }))
   const requesters = new Requesters({ ...base, authStore, tokens })
-  const audit = ports.auditFile && new Audit(ports.auditFile, requesters)
+  const audit = ports.auditFile && new Audit(ports.auditFile, requesters, budget.responses)
   const auth = { authStore, passwords, access, tokens, requesters, audit }
   const member = {
     ...base,

@@ -75,7 +75,7 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
   /** Responds after the deferred read of the write. `applied` must call this synchronously, before a compaction can start. */
   protected respondAfter<Read>(
     { revision, ranges, heldBytes, task }: DeferredRead<Read>,
-    write: (read: Read) => Unwritten,
+    write: (read?: NoInfer<Read>) => Unwritten,
   ): void {
     const { call, parts } = this
     call.applied?.()
@@ -84,7 +84,7 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
     // The pin ends with the read, so compactions wait while it waits for memory, but not while it is sent.
     const read = (): Promise<Read> => parts.scheduler.run(task, onBehalfOf(call)).finally(() => pin.release())
     parts.ranges
-      .respondLarge(call, { ranges, isWrite: true, read, write })
+      .respondLarge(call, { ranges, read, write, writeOutcome: write })
       // The write has been applied, and clients take a single member's `corrupt cluster` for a rejection.
       .catch((error: unknown) => call.fail(isCorruptFile(error) ? CORRUPT_DATABASE : statusOf(error)))
       .finally(() => pin.release())
@@ -113,7 +113,9 @@ export class DeleteRangeCall extends WriteCall<DeleteRangeResult> {
       writer.deleteRange(result, loop.term)
       failOnRejection(this.call, writer.respondTo(this.call))
     } else
-      this.respondAfter(result.unread, (prevKvs) => writer.deleteRange({ ...result, prevKvs }, loop.term))
+      this.respondAfter(result.unread, (prevKvs) =>
+        writer.deleteRange({ ...result, prevKvs: prevKvs ?? [] }, loop.term),
+      )
   }
 }
 
@@ -121,7 +123,7 @@ export class TxnCall extends WriteCall<TxnResult> {
   override applied(result: TxnResult): void {
     if (result.unread === undefined)
       failOnRejection(this.call, this.parts.ranges.send(this.call, this.write(result)))
-    else this.respondAfter(result.unread, (whole) => this.write(whole))
+    else this.respondAfter(result.unread, (whole = result) => this.write(whole))
   }
 
   protected write(result: TxnResult): Unwritten {

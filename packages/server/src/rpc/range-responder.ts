@@ -54,8 +54,8 @@ interface LargeResponse<Result> {
   readonly ranges: readonly etcdserverpb.RangeRequest[]
   /** Calls with the same name share the work of estimating the size. */
   readonly name?: string
-  /** Set if the request has changed the store. */
-  readonly isWrite?: boolean
+  /** Set if the request has changed the store: like `write`, without the pairs that have yet to be read. */
+  readonly writeOutcome?: () => Unwritten
   /** Called once memory has been reserved. */
   read(): Promise<Result>
   write(result: Result): Unwritten
@@ -177,14 +177,17 @@ export class RangeResponder {
    */
   async respondLarge<Result>(call: UnaryCall, response: LargeResponse<Result>): Promise<boolean> {
     const { scheduler, responseBudget } = this.#parts
-    const { ranges, name } = response
+    const { ranges, name, writeOutcome } = response
     call.hold(SLOW_CALL_BYTES)
     try {
       const bytes = await (name === undefined
         ? scheduler.run(this.#estimate(ranges), onBehalfOf(call))
         : this.#estimates.run(name, () => this.#estimate(ranges), call))
       if (!(await responseBudget.reserve(call.reader, bytes))) {
-        call.fail(response.isWrite === true ? WRITTEN_BUT_NOT_READING : NOT_READING)
+        if (writeOutcome === undefined) call.fail(NOT_READING)
+        // An audited write outlives its client, and its record needs the revision.
+        else if (call.reader.ended) await this.send(call, writeOutcome())
+        else call.fail(WRITTEN_BUT_NOT_READING)
         return false
       }
       try {
