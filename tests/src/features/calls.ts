@@ -286,6 +286,10 @@ export const callRows: readonly CallRow[] = [
       },
     }
   }),
+  row(etcdts.MembershipService.SetWanted, MEMBERSHIP, () => ({
+    request: { name: 'nobody' },
+    check: ({ recorded }) => assert.equal(recorded, false),
+  })),
   // Only the leader can detect this error.
   row(Cluster.MemberPromote, MEMBERSHIP, async (world) => {
     const ID = await addLearner(world)

@@ -2532,6 +2532,236 @@ export const HistoryResponse: Codec<HistoryResponse, HistoryResponseInit> = {
   },
 }
 
+export interface SetWantedRequest {
+  name: string
+  wanted: boolean
+}
+/** `SetWantedRequest` with every field optional. */
+export interface SetWantedRequestInit {
+  name?: string | undefined
+  wanted?: boolean | undefined
+}
+
+function newSetWantedRequest(): SetWantedRequest {
+  return { name: '', wanted: false }
+}
+
+function mergeSetWantedRequest(
+  message: SetWantedRequest,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  let nameAt = 0
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10:
+        nameAt = at
+        at = readLength(bytes, at, end)
+        break
+      case 16:
+        message.wanted = readBool(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.SetWantedRequest', [1, 2], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.SetWantedRequest')
+  if (nameAt > 0) message.name = readString(bytes, nameAt, end)
+}
+
+function sizeOfSetWantedRequest(message: SetWantedRequestInit): number {
+  let size = 0
+  const name = message.name
+  if (name !== undefined && name !== '') {
+    size += 1 + sizeOfPayload(utf8Length(name))
+  }
+  const wanted = message.wanted
+  if (wanted !== undefined && wanted) {
+    size += 1 + 1
+  }
+  return size
+}
+function writeSetWantedRequest(message: SetWantedRequestInit, out: Uint8Array, at: number): number {
+  const name = message.name
+  if (name !== undefined && name !== '') {
+    out[at++] = 10
+    at = writeString(out, at, name)
+  }
+  const wanted = message.wanted
+  if (wanted !== undefined && wanted) {
+    out[at++] = 16
+    out[at++] = 1
+  }
+  return at
+}
+
+let fieldsOfSetWantedRequest: readonly Field[] | undefined
+export const SetWantedRequest: Codec<SetWantedRequest, SetWantedRequestInit> = {
+  name: 'etcdts.SetWantedRequest',
+  get fields() {
+    return (fieldsOfSetWantedRequest ??= [
+      { number: 1, name: 'name', property: 'name', type: 'string', kind: 'string', label: 'singular' },
+      { number: 2, name: 'wanted', property: 'wanted', type: 'bool', kind: 'bool', label: 'singular' },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newSetWantedRequest()
+    return { name: init.name ?? '', wanted: init.wanted ?? false }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newSetWantedRequest()
+    mergeSetWantedRequest(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeSetWantedRequest,
+  encode(message) {
+    const bytes = allocate(sizeOfSetWantedRequest(message))
+    writeSetWantedRequest(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfSetWantedRequest,
+  write: writeSetWantedRequest,
+  toJson(message) {
+    return toJson(SetWantedRequest, message)
+  },
+  fromJson(value) {
+    return fromJson(SetWantedRequest, value)
+  },
+}
+
+export interface SetWantedResponse {
+  header: etcdserverpb.ResponseHeader | undefined
+  /** False if the cluster keeps no such records: the serving member runs without that flag, or another runs etcd 3.6 or later. */
+  recorded: boolean
+}
+/** `SetWantedResponse` with every field optional. */
+export interface SetWantedResponseInit {
+  header?: etcdserverpb.ResponseHeaderInit | undefined
+  recorded?: boolean | undefined
+}
+
+function newSetWantedResponse(): SetWantedResponse {
+  return { header: undefined, recorded: false }
+}
+
+function mergeSetWantedResponse(
+  message: SetWantedResponse,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  if (depth > DEPTH_MAX) throw tooDeep('etcdts.SetWantedResponse')
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10: {
+        const stop = readLength(bytes, at, end)
+        etcdserverpb.ResponseHeader.merge(
+          (message.header ??= etcdserverpb.ResponseHeader.create()),
+          bytes,
+          next,
+          stop,
+          depth + 1,
+        )
+        at = stop
+        break
+      }
+      case 16:
+        message.recorded = readBool(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.SetWantedResponse', [1, 2], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.SetWantedResponse')
+}
+
+function sizeOfSetWantedResponse(message: SetWantedResponseInit): number {
+  let size = 0
+  const header = message.header
+  if (header !== undefined) {
+    size += 1 + sizeOfPayload(etcdserverpb.ResponseHeader.encodedSize(header))
+  }
+  const recorded = message.recorded
+  if (recorded !== undefined && recorded) {
+    size += 1 + 1
+  }
+  return size
+}
+function writeSetWantedResponse(message: SetWantedResponseInit, out: Uint8Array, at: number): number {
+  const header = message.header
+  if (header !== undefined) {
+    out[at++] = 10
+    at = writeVarint(out, at, etcdserverpb.ResponseHeader.encodedSize(header))
+    at = etcdserverpb.ResponseHeader.write(header, out, at)
+  }
+  const recorded = message.recorded
+  if (recorded !== undefined && recorded) {
+    out[at++] = 16
+    out[at++] = 1
+  }
+  return at
+}
+
+let fieldsOfSetWantedResponse: readonly Field[] | undefined
+export const SetWantedResponse: Codec<SetWantedResponse, SetWantedResponseInit> = {
+  name: 'etcdts.SetWantedResponse',
+  get fields() {
+    return (fieldsOfSetWantedResponse ??= [
+      {
+        number: 1,
+        name: 'header',
+        property: 'header',
+        type: 'etcdserverpb.ResponseHeader',
+        kind: 'message',
+        label: 'singular',
+        codec: () => etcdserverpb.ResponseHeader,
+      },
+      { number: 2, name: 'recorded', property: 'recorded', type: 'bool', kind: 'bool', label: 'singular' },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newSetWantedResponse()
+    return {
+      header: init.header && etcdserverpb.ResponseHeader.create(init.header),
+      recorded: init.recorded ?? false,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newSetWantedResponse()
+    mergeSetWantedResponse(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeSetWantedResponse,
+  encode(message) {
+    const bytes = allocate(sizeOfSetWantedResponse(message))
+    writeSetWantedResponse(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfSetWantedResponse,
+  write: writeSetWantedResponse,
+  toJson(message) {
+    return toJson(SetWantedResponse, message)
+  },
+  fromJson(value) {
+    return fromJson(SetWantedResponse, value)
+  },
+}
+
 export interface ReportRequest {}
 /** `ReportRequest` with every field optional. */
 export interface ReportRequestInit {}
@@ -4651,6 +4881,17 @@ export const DiagnosticsService = {
     path: '/etcdts.Diagnostics/Report',
     request: ReportRequest,
     response: ReportResponse,
+    clientStreaming: false,
+    serverStreaming: false,
+  },
+} as const satisfies Service
+
+export const MembershipService = {
+  /** Records whether a member may join by itself, with --initial-cluster-state=auto. Requires the root role. */
+  SetWanted: {
+    path: '/etcdts.Membership/SetWanted',
+    request: SetWantedRequest,
+    response: SetWantedResponse,
     clientStreaming: false,
     serverStreaming: false,
   },

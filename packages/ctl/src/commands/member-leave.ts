@@ -1,5 +1,6 @@
 import { ApiError, type ErrorReason, type etcdserverpb, hexId, milliseconds } from '@etcd-ts/api'
-import type { Client } from '@etcd-ts/client'
+import { type Client, RpcError } from '@etcd-ts/client'
+import { Code } from '@etcd-ts/grpc/call'
 import { systemClock } from '@etcd-ts/platform/clock'
 import { printable } from '@etcd-ts/platform/terminal'
 import type { Command, Invocation } from '../cli/command.ts'
@@ -10,7 +11,10 @@ import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 
 type Member = etcdserverpb.Member
 
+const NOTHING = 'No member has to leave\n'
 const RETRY_EVERY_MS = 500
+/** A member that waits to join has tried again within this time. */
+const JOIN_MS = 4000
 const DENIED = new Set<ErrorReason | undefined>([
   'permissionDenied',
   'userEmpty',
@@ -26,9 +30,12 @@ export const leave: Command = {
     'Changes nothing unless a majority of the voters that stay is healthy at their advertised client URLs. A name that',
     'is not a member is skipped, so the command can be repeated. Names may also be comma-separated. A member that has',
     'never started goes by the first label of its peer host name.',
+    '',
+    'With --initial-cluster-state=auto, a member that has left stays out until --undo or --except names it.',
   ].join('\n'),
   flags: [
     { name: 'except', type: 'strings', usage: 'members that stay; without arguments, all others leave' },
+    { name: 'undo', type: 'bool', usage: 'let the named members join again' },
     {
       name: 'wait',
       type: 'duration',
@@ -48,20 +55,96 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('member name not provided')
   const leaves = (name: string): boolean =>
     !except.includes(name) && (names.length === 0 || names.includes(name))
-  // Without connecting, so that a hook with nothing to do passes while the cluster is down.
-  if (names.length > 0 && !names.some(leaves)) return io.out('No member has to leave\n')
-
   const session = await openSession(invocation)
-  const client = await session.connect()
-  const { members } = await client.cluster.memberList({ linearizable: true }, session)
-  const leaving = members.filter((member) => leaves(nameOf(member)))
-  if (leaving.length === 0) return io.out('No member has to leave\n')
+  if (flags.bool('undo')) {
+    if (!(await setWanted(await session.connect(), session, given, true)))
+      throw new ExitError(
+        ExitCode.Error,
+        'this cluster does not record who has left; start the members with empty data directories',
+      )
+    return io.out(`${printable(given.join(', '))} may join again\n`)
+  }
+  if (names.length > 0 && !names.some(leaves)) {
+    // A hook that removes nobody must pass while the cluster is down.
+    await session
+      .connect(undefined, { warns: false, defersLogin: true })
+      .then((client) => setWanted(client, session, except, true))
+      .catch((error: unknown) =>
+        logLine(io, 'warn', 'members that have left stay out; repeat this when the cluster is up', {
+          error: callErrorText(error),
+        }),
+      )
+    return io.out(NOTHING)
+  }
+
+  let client = await session.connect()
+  for (let isFirst = true; ; isFirst = false) {
+    const { members } = await client.cluster.memberList({ linearizable: true }, session)
+    const leaving = members.filter((member) => leaves(nameOf(member)))
+    const plan =
+      leaving.length > 0
+        ? await planFor(session, members, leaving, names.length === 0 ? except : [])
+        : undefined
+    // The given endpoints may be among those that leave.
+    if (plan !== undefined)
+      client = await session.connect(
+        plan.successors.map(({ ID }) => plan.healthy.get(ID)!),
+        { warns: false },
+      )
+    else if (!isFirst) return
+    // First, so that a member that is waiting to join does not take the place of one that leaves.
+    const isRecorded = await setWanted(
+      client,
+      session,
+      [...names.filter(leaves), ...leaving.map(nameOf)],
+      false,
+    )
+    if (isRecorded) await setWanted(client, session, except, true)
+    if (plan === undefined) io.out(NOTHING)
+    else await remove(invocation, session, client, plan)
+    const mayHaveWaiters = (!isRecorded || names.length === 0) && leaving.some(({ isLearner }) => isLearner)
+    if (mayHaveWaiters) await systemClock.sleep(JOIN_MS)
+  }
+}
+
+/** @returns false if the cluster keeps no such records */
+async function setWanted(
+  { cluster }: Client,
+  session: Session,
+  names: readonly string[],
+  wanted: boolean,
+): Promise<boolean> {
+  try {
+    for (const name of new Set(names))
+      if (!(await cluster.setWanted({ name, wanted }, session)).recorded) return false
+    return true
+  } catch (error) {
+    if (error instanceof RpcError && error.code === Code.Unimplemented) return false
+    throw error
+  }
+}
+
+interface Plan {
+  readonly leaving: readonly Member[]
+  /** The healthy voters that stay. */
+  readonly successors: readonly Member[]
+  /** @see healthyUrls */
+  readonly healthy: ReadonlyMap<bigint, string>
+}
+
+/** @param required names that must be members @throws ExitError if the members cannot leave safely */
+async function planFor(
+  session: Session,
+  members: readonly Member[],
+  leaving: readonly Member[],
+  required: readonly string[],
+): Promise<Plan> {
   const voters = members.filter(({ isLearner }) => !isLearner)
   const staying = voters.filter((member) => !leaving.includes(member))
   if (staying.length === 0) throw new ExitError(ExitCode.Error, 'no voting member would stay')
   // A misspelt name would remove the member that it was meant to keep.
-  const unknown = except.filter((name) => !members.some((member) => nameOf(member) === name))
-  if (names.length === 0 && unknown.length > 0)
+  const unknown = required.filter((name) => !members.some((member) => nameOf(member) === name))
+  if (unknown.length > 0)
     throw new ExitError(
       ExitCode.Error,
       `not a member, but named in --except: ${printable(unknown.join(', '))}`,
@@ -78,14 +161,18 @@ async function run(invocation: Invocation): Promise<void> {
       `the members that stay would have no quorum; unhealthy: ${printable(down.join(', '))}`,
     )
   }
+  return { leaving, successors, healthy }
+}
 
-  // The given endpoints may be among those that leave.
-  const lasting = await session.connect(
-    successors.map(({ ID }) => healthy.get(ID)!),
-    { warns: false },
-  )
+async function remove(
+  invocation: Invocation,
+  session: Session,
+  lasting: Client,
+  { leaving, successors, healthy }: Plan,
+): Promise<void> {
+  const { io } = invocation
   // With the unhealthy ones gone first, every membership on the way has a quorum too.
-  for (const member of leaving.sort((a, b) => Number(healthy.has(a.ID)) - Number(healthy.has(b.ID)))) {
+  for (const member of leaving.toSorted((a, b) => Number(healthy.has(a.ID)) - Number(healthy.has(b.ID)))) {
     await retry(invocation, member, async (attempt) => {
       const successor = successors[attempt % successors.length]!
       const { leader } = await lasting.maintenance.status(healthy.get(successor.ID)!, session)

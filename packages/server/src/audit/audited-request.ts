@@ -20,6 +20,7 @@ const SHOWN: ReadonlySet<string> = new Set([
   'targetID',
   'user',
   'version',
+  'wanted',
 ])
 
 const PARTS_PER_STEP = 8192

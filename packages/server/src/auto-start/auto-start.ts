@@ -17,11 +17,15 @@ import {
 } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import { Wal } from '@etcd-ts/wal'
+import { listedIn } from '../bootstrap/identity.ts'
 import { checkNoSnapshots } from '../bootstrap/missing-files.ts'
 import { during } from '../bootstrap/start-failure.ts'
+import { isRunning, isWantedBy, look } from '../bootstrap/survey.ts'
 import { ConfigError, type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
 import type { Member } from '../member/member.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
+import { digestOf, wantedOf } from '../membership/wanted.ts'
+import { WANTED_HEADER } from '../peer/endpoints.ts'
 import { checkRoomToJoin } from '../quota/disk-guard.ts'
 import type { AutoPorts } from './auto-ports.ts'
 import { asFounder, found } from './found.ts'
@@ -42,7 +46,7 @@ export async function retire(
   })
   // The files stay in place until a quorum has shown that `etcdutl recover` will not need them.
   const newcomer = new Newcomer(config, await listedMembers(config, ports), ports)
-  await newcomer.until((survey) => removeOldIdentity(newcomer, runningIn(survey)))
+  await newcomer.until((survey) => removeOldIdentity(newcomer, survey))
   giveUpIdentity(paths, ports.disk)
 }
 
@@ -95,10 +99,9 @@ async function enter(config: ServerConfig, newcomer: Newcomer, survey: Survey): 
   if (running.length === 0 && !newcomer.knowsCluster) return found(newcomer, survey)
   const log = asFounder(newcomer, running)
   if (log !== undefined) return log
-  newcomer.knowsCluster ||= running.some(({ members }) => members.length > 0)
   // A learner that cannot start would keep other members from joining.
   checkRoomToJoin(config, newcomer.ports.disk)
-  return join(newcomer, running)
+  return join(newcomer, survey)
 }
 
 function listedMembers(config: ServerConfig, ports: AutoPorts): Promise<InitialCluster> {
@@ -109,12 +112,26 @@ function listedMembers(config: ServerConfig, ports: AutoPorts): Promise<InitialC
   })
 }
 
+/** Asks the listed members whether a member has been wanted again since they removed it. */
+export async function isWantedAgain(
+  { id, cluster, parts }: Member,
+  { peerHttp }: AutoPorts,
+): Promise<boolean> {
+  const headers = { [WANTED_HEADER]: `${digestOf(parts.config.name)} ${hexId(id)}` }
+  const asked = [...listedIn(parts.config).values()].map((urls) => look(peerHttp, urls, headers))
+  const running = (await Promise.all(asked)).filter(isRunning)
+  return isWantedBy(running.filter(({ clusterId }) => clusterId === cluster.id)) === true
+}
+
 /** Makes a learner a voter. With authentication enabled, a leader that runs etcd accepts that only from a client. */
 export async function promote({ parts }: Member, ports: AutoPorts): Promise<void> {
   const { config, cluster, loop, tasks } = parts
   const client = new MembershipClient(config, ports)
-  const request = (ID: bigint): Promise<unknown> =>
-    parts.reconfiguration.promote(ID).catch(async (error: unknown) => {
+  const request = async (ID: bigint): Promise<unknown> => {
+    // It may have been added just after `member leave` listed the members.
+    const isUnwanted = wantedOf(cluster, digestOf(config.name))?.isWanted === false
+    if (isUnwanted && config.initialClusterState === 'auto') return parts.reconfiguration.remove(ID)
+    return parts.reconfiguration.promote(ID).catch(async (error: unknown) => {
       if (!(error instanceof ApiError && error.reason === 'notLeader')) throw error
       const leader = await client.contact(
         cluster.id,
@@ -122,6 +139,7 @@ export async function promote({ parts }: Member, ports: AutoPorts): Promise<void
       )
       await leader.call(etcdserverpb.ClusterService.MemberPromote, { ID })
     })
+  }
   await becomeVoter({ ...parts, reconfiguration: { promote: request } }, tasks.signal)
   client.close()
 }

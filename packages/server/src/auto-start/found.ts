@@ -1,7 +1,7 @@
 /** Founds a cluster. The first listed name collects an id from every member, and the others find theirs in its membership. */
 import { type Member, type NewLog, clusterIdOf } from '@etcd-ts/data-dir'
+import type { Running } from '../bootstrap/survey.ts'
 import type { Newcomer, Survey } from './newcomer.ts'
-import type { Running } from './survey.ts'
 
 /** @throws Error that says why this member cannot found the cluster now */
 export async function found(newcomer: Newcomer, survey: Survey): Promise<NewLog> {
@@ -40,6 +40,7 @@ function foundersIn({ listed, settings }: Newcomer, survey: Survey): Member[] {
     else if (sighting.settings !== settings)
       problems.push(`${name} has another --initial-cluster or --initial-cluster-token`)
     else if (sighting.offer === undefined) problems.push(`${name} has not ruled out an existing cluster`)
+    else if (members.some(({ id }) => id === sighting.offer)) problems.push(`${name} leads to another member`)
     else
       members.push({
         id: sighting.offer,

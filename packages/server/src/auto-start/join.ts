@@ -1,11 +1,11 @@
 /** Joins a running cluster with the requests that an operator would make. Each step may be repeated after a failure. */
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { NewLog } from '@etcd-ts/data-dir'
+import { type Running, isRunning, isWantedBy, look } from '../bootstrap/survey.ts'
 import { silentLogger } from '../log/index.ts'
 import { compatibilityOf } from '../membership/cluster-compatibility.ts'
 import { type Contact, RECOVER_ADVICE } from './membership-client.ts'
 import type { Newcomer, Survey } from './newcomer.ts'
-import { type Running, isRunning, look } from './survey.ts'
 
 const { MemberAdd, MemberRemove } = etcdserverpb.ClusterService
 const VERSION_TIMEOUT_MS = 2000
@@ -21,10 +21,10 @@ export function runningIn(survey: Survey): Running[] {
 }
 
 /** Has the cluster add this member as a learner. Only the response to that request proves that an id is unused. */
-export async function join(newcomer: Newcomer, running: readonly Running[]): Promise<NewLog> {
-  const contact = await removeOldIdentity(newcomer, running)
+export async function join(newcomer: Newcomer, survey: Survey): Promise<NewLog> {
+  const contact = await removeOldIdentity(newcomer, survey)
   const { member } = await contact.call(MemberAdd, { peerURLs: [...newcomer.peerUrls], isLearner: true })
-  return { memberId: member!.ID, clusterId: running[0]!.clusterId, members: [] }
+  return { memberId: member!.ID, clusterId: contact.clusterId, members: [] }
 }
 
 /**
@@ -33,18 +33,31 @@ export async function join(newcomer: Newcomer, running: readonly Running[]): Pro
  * @returns a member that has a quorum
  * @throws Error that says why that cannot be done now
  */
-export async function removeOldIdentity(newcomer: Newcomer, running: readonly Running[]): Promise<Contact> {
+export async function removeOldIdentity(newcomer: Newcomer, survey: Survey): Promise<Contact> {
   const { peerHttp, logger } = newcomer.ports
-  if (running.length === 0)
-    throw new Error(
-      `a cluster exists, but no member in --initial-cluster responds with its data; ${RECOVER_ADVICE}`,
+  const running = runningIn(survey)
+  if (running.length === 0) {
+    const causes = [...survey].map(([name, each]) =>
+      each.state === 'unknown' ? `; ${name}: ${each.error}` : '',
     )
+    throw new Error(
+      `a cluster exists, but no member in --initial-cluster responds with its data; ${RECOVER_ADVICE}${causes.join('')}`,
+    )
+  }
+  if (isWantedBy(running) === false)
+    throw new Error(
+      `this member was told to leave; to have it back, run "etcdctl member leave --undo ${newcomer.name}"`,
+    )
+  const { clusterId } = running[0]!
   const isOwn = (urls: readonly string[]): boolean => urls.some((url) => newcomer.peerUrls.includes(url))
   const known = new Map(running.flatMap(({ members }) => members.map((member) => [member.id, member])))
   const others = [...known.values()].filter(({ peerUrls }) => !isOwn(peerUrls))
-  const contact = await newcomer.membership.contact(running[0]!.clusterId, others)
+  // A member asks for the password before it says which cluster it is in.
+  const sightings = await Promise.all(others.map(({ peerUrls }) => look(peerHttp, peerUrls)))
+  const present = others.filter((_, at) => isRunning(sightings[at]!) && sightings[at].clusterId === clusterId)
+  const contact = await newcomer.membership.contact(clusterId, present)
   const question = { peerHttp, logger: silentLogger, requestTimeoutMs: VERSION_TIMEOUT_MS }
-  const version = await compatibilityOf(0n, others, question)
+  const version = await compatibilityOf(0n, present, question)
   if (version !== 'compatible') throw new Error(`the cluster version is ${version}`)
   for (const old of contact.members.filter(
     ({ name, peerURLs }) => name === newcomer.name || isOwn(peerURLs),

@@ -1,9 +1,10 @@
 /** Calls the Cluster service of other members, as any client would, and so with the same permission checks. */
-import { type Codec, type ErrorReason, errorReason, etcdserverpb } from '@etcd-ts/api'
+import { type Codec, type ErrorReason, errorReason, etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Member } from '@etcd-ts/data-dir'
-import { type Metadata, MetadataList } from '@etcd-ts/grpc'
+import { MetadataList } from '@etcd-ts/grpc'
 import { messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
+import { CLUSTER_METADATA } from '../rpc/cluster.ts'
 import type { AutoPorts, Connection } from './auto-ports.ts'
 
 const { AuthService, ClusterService } = etcdserverpb
@@ -25,11 +26,14 @@ const NEEDS_TOKEN = new Set<ErrorReason | undefined>([
 interface Rpc<Init, Response> {
   readonly path: string
   readonly request: Pick<Codec<unknown, Init>, 'encode'>
-  readonly response: Pick<Codec<Response, never>, 'decode'>
+  readonly response: {
+    decode(bytes: Uint8Array): Response & { readonly header?: etcdserverpb.ResponseHeader | undefined }
+  }
 }
 
 /** A member that has just served a linearizable read. */
 export interface Contact {
+  readonly clusterId: bigint
   readonly members: readonly etcdserverpb.Member[]
   /** @throws Error that names the method and the URL */
   call<Init, Response>(method: Rpc<Init, Response>, request: Init): Promise<Response>
@@ -38,7 +42,8 @@ export interface Contact {
 interface Endpoint {
   readonly url: string
   readonly connection: Connection
-  metadata: Metadata
+  clusterId: bigint
+  token: string | undefined
 }
 
 class DeniedError extends Error {}
@@ -82,13 +87,14 @@ export class MembershipClient {
     const endpoint = this.#endpoints.get(url) ?? {
       url,
       connection: this.#ports.connect(url, kind),
-      metadata: MetadataList.empty,
+      clusterId,
+      token: undefined,
     }
+    endpoint.clusterId = clusterId
     this.#endpoints.set(url, endpoint)
     const call: Contact['call'] = (method, request) => this.#call(endpoint, method, request)
-    const { header, members } = await call(ClusterService.MemberList, { linearizable: true })
-    if (header?.clusterId !== clusterId) throw new Error(`${url} belongs to another cluster`)
-    return { members, call }
+    const { members } = await call(ClusterService.MemberList, { linearizable: true })
+    return { clusterId, members, call }
   }
 
   /** The password is sent only to a member that has asked for a user. */
@@ -101,13 +107,17 @@ export class MembershipClient {
     try {
       return await send(endpoint, method, request).catch(async (error: unknown) => {
         if (password === '' || !NEEDS_TOKEN.has(errorReason(messageOf(error)))) throw error
-        endpoint.metadata = MetadataList.empty
-        const { token } = await send(endpoint, AuthService.Authenticate, { name, password })
-        endpoint.metadata = MetadataList.from({ token })
+        endpoint.token = undefined
+        endpoint.token = (await send(endpoint, AuthService.Authenticate, { name, password })).token
         return send(endpoint, method, request)
       })
     } catch (cause) {
       const reason = errorReason(messageOf(cause))
+      // The URL may lead elsewhere by the next attempt.
+      if (method.path === ClusterService.MemberList.path && this.#endpoints.get(endpoint.url) === endpoint) {
+        this.#endpoints.delete(endpoint.url)
+        endpoint.connection.close()
+      }
       const message = `${method.path.split('/').at(-1)} at ${endpoint.url}: ${messageOf(cause)}`
       if (reason !== 'authFailed' && !NEEDS_TOKEN.has(reason)) throw new Error(message, { cause })
       throw new DeniedError(`${message}; set --join-user and --join-password to a user with the root role`)
@@ -122,10 +132,18 @@ export class MembershipClient {
 }
 
 async function send<Init, Response>(
-  { connection, metadata }: Endpoint,
+  { connection, clusterId, token }: Endpoint,
   method: Rpc<Init, Response>,
   request: Init,
 ): Promise<Response> {
+  const metadata = MetadataList.from({
+    [CLUSTER_METADATA]: hexId(clusterId),
+    ...(token !== undefined && { token }),
+  })
   const options = { metadata, deadlineMs: TIMEOUT_MS }
-  return method.response.decode(await connection.unary(method.path, method.request.encode(request), options))
+  const response = method.response.decode(
+    await connection.unary(method.path, method.request.encode(request), options),
+  )
+  if (response.header?.clusterId !== clusterId) throw new Error('it belongs to another cluster')
+  return response
 }

@@ -1,25 +1,32 @@
-import { createHash } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
-import { type InitialCluster, type ServerConfig, formatInitialCluster } from '../config/index.ts'
-import { sendError } from '../http/responses.ts'
-import { PAUSE_MAX_MS } from '../peer/backoff.ts'
-import type { AutoPorts } from './auto-ports.ts'
-import { MembershipClient } from './membership-client.ts'
+import { type Listed, describe, hasListed, listedIn } from '../bootstrap/identity.ts'
 import {
   FOUNDING_HEADER,
+  NAME_HEADER,
   OFFER_HEADER,
   PROCESS_HEADER,
   SETTINGS_HEADER,
   type Sighting,
+  isRunning,
   look,
-} from './survey.ts'
+} from '../bootstrap/survey.ts'
+import { type InitialCluster, type ServerConfig, formatInitialCluster } from '../config/index.ts'
+import { sendError } from '../http/responses.ts'
+import { TO_HEADER } from '../membership/peer-http.ts'
+import { digestOf } from '../membership/wanted.ts'
+import { PAUSE_MAX_MS } from '../peer/backoff.ts'
+import { WANTED_HEADER, tokenDigestOf } from '../peer/endpoints.ts'
+import type { AutoPorts } from './auto-ports.ts'
+import { MembershipClient } from './membership-client.ts'
 
 export const NOT_JOINED = 'this member has not joined a cluster yet; its log says why'
 
 /** A running member dials each peer that it misses at least once in this time. */
 const LISTEN_MS = 1.5 * PAUSE_MAX_MS
+/** A dial shows for this long that a cluster exists. Its member may be restarting, or the URL may have been reused. */
+const DIAL_MS = 10_000
 const RETRY_MS = 100
 const RETRY_MS_MAX = 1000
 /** The same reason is logged again after this long. */
@@ -32,28 +39,28 @@ export type Survey = ReadonlyMap<string, Sighting>
 export class Newcomer {
   readonly name: string
   readonly ports: AutoPorts
-  /** The peer URLs in `--initial-cluster`, by name. */
-  readonly listed: ReadonlyMap<string, readonly string[]>
+  readonly listed: Listed
   readonly settings: string
   /** The id that it has in a cluster that it helps to found. Undefined if it has had data before. */
   readonly foundingId: bigint | undefined
   readonly membership: MembershipClient
-  /** Whether there is a cluster that was founded without it. It then never helps to found another. */
-  knowsCluster: boolean
+  readonly #tokenDigest: string | undefined
   readonly #process: string
   readonly #listensUntilMs: number
   /** Whether the latest survey has found a running member, whose cluster it may be about to enter. */
   #isEntering = false
   #foundingRequests = 0
+  #dialledMs = -Infinity
+  /** Whether its cluster, when last seen, had members that are not listed. A founder would not ask those. */
+  #knowsUnlisted = false
 
   constructor(config: ServerConfig, listed: InitialCluster, ports: AutoPorts, foundingId?: bigint) {
     this.name = config.name
     this.ports = ports
-    this.listed = new Map([...listed].map(([name, urls]) => [name, urls.map(({ text }) => text)]))
-    const settings = `${formatInitialCluster(listed)} ${config.initialClusterToken}`
-    this.settings = createHash('sha256').update(settings).digest('hex')
+    this.listed = listedIn(config)
+    this.settings = digestOf(`${formatInitialCluster(listed)} ${config.initialClusterToken}`)
     this.foundingId = foundingId
-    this.knowsCluster = foundingId === undefined
+    this.#tokenDigest = tokenDigestOf(config)
     this.membership = new MembershipClient(config, ports)
     this.#process = Buffer.from(ports.random.bytes(8)).toString('hex')
     this.#listensUntilMs = ports.clock.monotonicMs() + LISTEN_MS
@@ -63,6 +70,12 @@ export class Newcomer {
     return this.listed.get(this.name)!
   }
 
+  /** Whether a cluster may exist even if all listed members are empty. It then does not help to found another. */
+  get knowsCluster(): boolean {
+    const isDialled = this.ports.clock.monotonicMs() - this.#dialledMs < DIAL_MS
+    return this.foundingId === undefined || this.#knowsUnlisted || isDialled
+  }
+
   isSelf(sighting: Sighting): boolean {
     return sighting.state === 'waiting' && sighting.process === this.#process
   }
@@ -70,12 +83,13 @@ export class Newcomer {
   handlePeerRequest({ headers }: IncomingMessage, response: ServerResponse): true {
     const id = hexId(this.foundingId ?? 0n)
     // A member, which need not be listed, expects an earlier identity at this URL.
-    if ((headers['x-raft-to'] ?? id) !== id) this.knowsCluster = true
+    if ((headers[TO_HEADER] ?? id) !== id) this.#dialledMs = this.ports.clock.monotonicMs()
     if (FOUNDING_HEADER in headers) this.#foundingRequests++
     const hasListened = this.ports.clock.monotonicMs() >= this.#listensUntilMs
     if (hasListened && !this.knowsCluster && !this.#isEntering) response.setHeader(OFFER_HEADER, id)
     response.setHeader(PROCESS_HEADER, this.#process)
     response.setHeader(SETTINGS_HEADER, this.settings)
+    response.setHeader(NAME_HEADER, digestOf(this.name))
     sendError(response, 503, NOT_JOINED)
     return true
   }
@@ -83,18 +97,37 @@ export class Newcomer {
   /** Asks all listed members. @throws Error if its own URLs do not lead to this process */
   async survey(isFounding = false): Promise<Survey> {
     const foundingRequests = this.#foundingRequests
+    const headers = { [WANTED_HEADER]: digestOf(this.name), ...(isFounding && { [FOUNDING_HEADER]: 'true' }) }
     const ask = async ([name, urls]: [string, readonly string[]]): Promise<[string, Sighting]> => [
       name,
-      await look(this.ports.peerHttp, urls, isFounding),
+      await this.#verified(name, await look(this.ports.peerHttp, urls, headers)),
     ]
     const survey = new Map(await Promise.all([...this.listed].map(ask)))
     // It has promised the founder that it is in no cluster, so it must not enter one that it saw before that.
     if (!isFounding && foundingRequests !== this.#foundingRequests) return this.survey()
-    this.#isEntering = [...survey.values()].some(({ state }) => state === 'running')
+    const members = [...survey.values()].filter(isRunning).flatMap((running) => running.members)
+    this.#isEntering = members.length > 0
+    if (this.#isEntering)
+      this.#knowsUnlisted = members.some(({ name }) => name !== '' && !this.listed.has(name))
     const own = survey.get(this.name)!
     if (this.isSelf(own)) return survey
     const problem = own.state === 'unknown' ? `cannot be reached (${own.error})` : 'leads to another process'
     throw new Error(`this member's own peer URL, ${this.peerUrls.join()}, ${problem}`)
+  }
+
+  /** A response from anybody but the listed member, or its cluster, counts as none. */
+  async #verified(name: string, sighting: Sighting): Promise<Sighting> {
+    const unknown = (other: string): Sighting => ({ state: 'unknown', error: `its URL leads to ${other}` })
+    if (sighting.state === 'unknown') return sighting
+    if (sighting.state === 'waiting')
+      return differ(sighting.nameDigest, digestOf(name)) ? unknown('a member with another name') : sighting
+    const { clusterId, members, tokenDigest } = sighting
+    const cluster = `the cluster ${hexId(clusterId)}`
+    if (members.length === 0) return unknown(`a member that is still joining ${cluster}`)
+    if (differ(tokenDigest, this.#tokenDigest))
+      return unknown(`${cluster}, with another --initial-cluster-token`)
+    if (await hasListed(members, this.listed)) return sighting
+    return unknown(`${cluster}, none of whose members is in --initial-cluster: ${describe(members)}`)
   }
 
   /**
@@ -129,4 +162,9 @@ export class Newcomer {
       this.membership.close()
     }
   }
+}
+
+/** etcd and earlier releases send neither digest. */
+function differ(one: string | undefined, other: string | undefined): boolean {
+  return one !== undefined && other !== undefined && one !== other
 }

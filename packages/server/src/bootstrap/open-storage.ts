@@ -45,6 +45,7 @@ import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../v2/wall-time.ts'
 import type { Start } from './decide-start.ts'
+import { checkIdentity } from './identity.ts'
 import { absentDatabase, checkNoSnapshots, reportSkippedSnapshot } from './missing-files.ts'
 import { Takeover } from './takeover.ts'
 
@@ -85,7 +86,7 @@ export interface StoragePorts {
   readonly openBackend: (options: LmdbBackendOptions) => Backend
   /** Converts etcd's bbolt database. */
   readonly importBackend: BackendImporter
-  /** Asks the peers before a takeover. */
+  /** Asks the peers before a takeover, or if the flags differ from the stored identity. */
   readonly peerHttp: PeerHttp
   /** Cancels the wait for a locked data directory. */
   readonly stopSignal?: AbortSignal | undefined
@@ -208,6 +209,7 @@ async function openFiles(
     }
     const saved = takeover?.openLog(walOptions) ?? openLog(disk, paths, walOptions)
     wal = saved.wal
+    await checkIdentity(config, saved, ports.peerHttp)
     const stored = from?.kind === 'replay' ? withoutSnapshot(saved, from) : saved
     const opened = restore(stored, log, { nowNs: () => wallNs(clock) })
     if (takeover === undefined) {

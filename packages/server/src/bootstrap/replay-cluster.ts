@@ -68,6 +68,12 @@ export function replayCluster(
   }
 }
 
+/** The membership after the entry `indexMax`, according to the WAL alone. */
+export function clusterAt(log: StoredLog, indexMax: number): ClusterState {
+  const entries = log.entries.filter(({ index }) => index <= indexMax)
+  return replayCluster({ ...log, entries }, { members: [], removed: [], version: undefined }).cluster
+}
+
 function isAccepted(
   change: MembershipChange,
   cluster: Cluster,

@@ -2,7 +2,7 @@ import { JsonNumber, type JsonValue, hexId, parseJson } from '@etcd-ts/api'
 import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
-import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
+import { type PeerHttp, type PeerResponse, addressedTo } from '../membership/peer-http.ts'
 
 export const HASH_KV_PATH = '/members/hashkv'
 
@@ -54,7 +54,11 @@ async function requestHash(
     try {
       const response = await peerHttp.request({
         url: `${peerUrl}${HASH_KV_PATH}`,
-        headers: { 'content-type': 'application/json', 'x-etcd-cluster-id': hexId(clusterId) },
+        headers: {
+          'content-type': 'application/json',
+          'x-etcd-cluster-id': hexId(clusterId),
+          ...addressedTo(member.id),
+        },
         body: Buffer.from(revision === 0 ? '{}' : `{"revision":${revision}}`),
         timeoutMs,
       })

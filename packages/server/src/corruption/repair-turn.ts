@@ -3,7 +3,7 @@ import type { Member } from '@etcd-ts/data-dir'
 import { type Clock, type Random, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import type { PeerHttp } from '../membership/peer-http.ts'
+import { type PeerHttp, addressedTo } from '../membership/peer-http.ts'
 import type { Tasks } from '../raft/tasks.ts'
 
 /** In the response to `/members`: `RepairTurn.state`. */
@@ -85,9 +85,11 @@ export class RepairTurn {
   }
 
   /** A member that takes no part in Raft counts as leaving. */
-  async #stateOf({ peerUrls }: Member): Promise<string | undefined> {
+  async #stateOf({ id, peerUrls }: Member): Promise<string | undefined> {
     const { cluster, peerHttp } = this.#parts
-    const asked = peerUrls.map((url) => peerHttp.request({ url: `${url}/members`, timeoutMs: TIMEOUT_MS }))
+    const asked = peerUrls.map((url) =>
+      peerHttp.request({ url: `${url}/members`, headers: addressedTo(id), timeoutMs: TIMEOUT_MS }),
+    )
     const response = await Promise.any(asked).catch(() => undefined)
     const isRunning = response?.status === 200 && response.headers['x-etcd-cluster-id'] === hexId(cluster.id)
     return isRunning ? response.headers[REPAIR_HEADER] : 'leaving'

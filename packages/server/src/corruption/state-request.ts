@@ -1,7 +1,7 @@
 import { hexId } from '@etcd-ts/api'
 import { type Member } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
-import type { PeerHttp } from '../membership/peer-http.ts'
+import { type PeerHttp, addressedTo } from '../membership/peer-http.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
 /** Peer endpoint that requests a snapshot. The recipient's member id follows the prefix. */
@@ -62,7 +62,7 @@ export async function requestState(
 }
 
 async function post(
-  { peerUrls }: Member,
+  { id, peerUrls }: Member,
   { memberId, cluster, peerHttp }: StateRequestParts,
   { indexMin, signal }: StateRequestOptions,
 ): Promise<boolean> {
@@ -73,7 +73,7 @@ async function post(
       const { status, body } = await peerHttp.request({
         url: `${peerUrl}${STATE_PATH}${hexId(memberId)}${query}`,
         method: 'POST',
-        headers: { 'x-etcd-cluster-id': hexId(cluster.id) },
+        headers: { 'x-etcd-cluster-id': hexId(cluster.id), ...addressedTo(id) },
         timeoutMs: TRANSFER_MS,
         signal,
       })

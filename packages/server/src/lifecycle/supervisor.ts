@@ -2,8 +2,8 @@ import { setMaxListeners } from 'node:events'
 import { type DataPaths, type MemberLock, corruptionIn, dataPaths, isBboltFile } from '@etcd-ts/data-dir'
 import { Wal } from '@etcd-ts/wal'
 import type { AutoPorts } from '../auto-start/auto-ports.ts'
-import { promote, provideLog, retire } from '../auto-start/auto-start.ts'
-import { isUnsettled } from '../auto-start/volume.ts'
+import { isWantedAgain, promote, provideLog, retire } from '../auto-start/auto-start.ts'
+import { giveUpIdentity, isUnsettled } from '../auto-start/volume.ts'
 import { decideStart } from '../bootstrap/decide-start.ts'
 import { lockStorage } from '../bootstrap/open-storage.ts'
 import { watchForRemoval } from '../bootstrap/removed-member.ts'
@@ -38,6 +38,8 @@ export class Supervisor {
   readonly #ports: SupervisorPorts & AutoPorts
   /** Its reason says how to stop. */
   readonly #stopping = new AbortController()
+  /** Aborts when the open member has been removed, and is to join again. */
+  #rejoining = new AbortController()
   #phase: Phase = { is: 'locking' }
   #reportedWait: string | undefined
   #lock: MemberLock | undefined
@@ -55,10 +57,7 @@ export class Supervisor {
       stopSignal: this.#stopping.signal,
       reportWait: (text) => (this.#reportedWait = text),
       servePeers: (handle) => ports.frontend.servePeers(handle),
-      removed: () => {
-        ports.removed()
-        this.stop('gracefully')
-      },
+      removed: () => void this.#removed(() => ports.removed()),
       fatal: (error) => {
         if (corruptionIn(error) !== undefined && !this.#stopping.signal.aborted)
           this.#corruption ??= { error }
@@ -125,6 +124,7 @@ export class Supervisor {
         }
       case 'opening': {
         this.#corruption = undefined
+        this.#rejoining = new AbortController()
         const member = await Member.open(config, ports, this.#lock!, phase.from)
         // Forcing a new cluster again would split off the members that have joined since.
         this.#config = { ...config, forceNewCluster: false }
@@ -149,8 +149,19 @@ export class Supervisor {
       case 'draining':
         // After a failure, the backend may no longer be writable.
         await this.#drain(phase).catch((error: unknown) => phase.failure ?? Promise.reject(error))
+        if (this.#rejoining.signal.aborted) during('storage', () => giveUpIdentity(paths, ports.disk))
         return ports.stopSignal.aborted ? { is: 'stopped', failure: undefined } : this.#plan(phase.failure)
     }
+  }
+
+  async #removed(tellHost: () => void): Promise<void> {
+    const [phase, rejoining] = [this.#phase, this.#rejoining]
+    const mayRejoin = this.#config.initialClusterState === 'auto' && 'member' in phase
+    // A restart does not need a valid list.
+    if (mayRejoin && (await isWantedAgain(phase.member, this.#ports).catch(() => false)))
+      return rejoining.abort()
+    tellHost()
+    this.stop('gracefully')
   }
 
   #enter(phase: Phase): void {
@@ -197,7 +208,7 @@ export class Supervisor {
   /** Waits for `work`, unless the member fails or is told to stop. Its signal aborts when the phase ends. */
   async #whileOpen(member: Member, work: (signal: AbortSignal) => Promise<Phase>): Promise<Phase> {
     const ended = new AbortController()
-    const signals = [this.#stopping.signal, member.parts.tasks.signal]
+    const signals = [this.#stopping.signal, this.#rejoining.signal, member.parts.tasks.signal]
     const isInterrupted = (): boolean => signals.some(({ aborted }) => aborted)
     let interrupt = (): void => undefined
     try {

@@ -14,6 +14,7 @@ import { callInstruments } from '../rpc/instruments.ts'
 import { kvService } from '../rpc/kv.ts'
 import { leaseService } from '../rpc/lease.ts'
 import { maintenanceService } from '../rpc/maintenance.ts'
+import { setWantedMethod } from '../rpc/membership.ts'
 import { watchService } from '../rpc/watch.ts'
 import type { MemberParts } from './parts.ts'
 
@@ -31,6 +32,7 @@ export function memberServices(parts: MemberParts): ServiceTable {
     ...electionService(clientFor, parts),
     ...authService(parts),
     ...healthService(parts),
+    setWantedMethod(parts),
     usageMethod(parts),
     activityMethod(parts),
     historyMethod(parts),

@@ -16,7 +16,7 @@ import { LeaseClock } from '../lease/lease-clock.ts'
 import { openLessor } from '../lease/open-lessor.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { cancelledBy } from '../membership/peer-http.ts'
-import { peerEndpoints } from '../peer/endpoints.ts'
+import { peerEndpoints, tokenDigestOf } from '../peer/endpoints.ts'
 import { ownSpace } from '../quota/own-space.ts'
 import { advanceFirstElection } from '../raft/first-election.ts'
 import { Tasks } from '../raft/tasks.ts'
@@ -50,6 +50,7 @@ export class Member {
     this.services = memberServices(parts)
     this.#peerEndpoints = peerEndpoints({
       ...parts,
+      tokenDigest: tokenDigestOf(parts.config),
       ownSpace: () => ({ ...ownSpace(parts), progress: parts.progress.report() }),
       isDiverged: () => parts.alarms.isCorrupt(parts.memberId) || isSuspect(parts.backend),
     })

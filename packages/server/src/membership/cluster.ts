@@ -34,7 +34,7 @@ export interface DowngradeInfo {
 }
 
 const MEMBERS = '/0/members'
-const REMOVED = '/0/removed_members'
+export const REMOVED = '/0/removed_members'
 const VERSION = '/0/version'
 
 export interface ClusterOptions {

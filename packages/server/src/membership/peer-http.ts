@@ -1,3 +1,13 @@
+import { hexId } from '@etcd-ts/api'
+
+/** The header that names the member for which a request is meant. etcd reads it only in requests for streams. */
+export const TO_HEADER = 'x-raft-to'
+
+/** Headers with which any other member of etcd-ts at the address rejects a request. */
+export function addressedTo(id: bigint): Record<string, string> {
+  return { [TO_HEADER]: hexId(id) }
+}
+
 /** An HTTP request to a peer URL. */
 export interface PeerRequest {
   /** Scheme, host and path. */

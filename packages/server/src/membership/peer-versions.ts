@@ -2,7 +2,7 @@ import { hexId, parseJson } from '@etcd-ts/api'
 import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
-import type { PeerHttp } from './peer-http.ts'
+import { type PeerHttp, addressedTo } from './peer-http.ts'
 import type { Cluster } from './cluster.ts'
 import { rulesAt } from '../compat/rules.ts'
 import { isAtLeast } from '../compat/version.ts'
@@ -75,7 +75,11 @@ export async function versionOf(
 ): Promise<PeerVersion | undefined> {
   for (const peerUrl of peerUrls) {
     try {
-      const { status, body } = await peerHttp.request({ url: `${peerUrl}/version`, timeoutMs })
+      const { status, body } = await peerHttp.request({
+        url: `${peerUrl}/version`,
+        headers: addressedTo(id),
+        timeoutMs,
+      })
       if (status !== 200) throw new Error(`unexpected status ${status}`)
       const { etcdserver, etcdcluster, etcdts } = jsonFields(parseJson(body.toString('utf8')))
       if (typeof etcdserver !== 'string' || typeof etcdcluster !== 'string')

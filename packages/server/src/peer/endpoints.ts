@@ -1,8 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { ApiError, JsonNumber, hexId, parseJson } from '@etcd-ts/api'
+import { ApiError, JsonNumber, hexId, parseHexId, parseJson } from '@etcd-ts/api'
 import { jsonFields, membersJson } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import type { Barrier } from '@etcd-ts/platform'
+import type { ServerConfig } from '../config/index.ts'
 import { HASH_KV_PATH } from '../corruption/peer-hashes.ts'
 import { REPAIR_HEADER, type RepairTurn } from '../corruption/repair-turn.ts'
 import { STATE_PATH } from '../corruption/state-request.ts'
@@ -11,18 +12,23 @@ import { type VersionParts, handleVersion } from '../http/version.ts'
 import { readBody } from '../http/whole-body.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import { TO_HEADER } from '../membership/peer-http.ts'
 import { type Reconfiguration, internalText } from '../membership/reconfiguration.ts'
+import { digestOf, wantedOf } from '../membership/wanted.ts'
 import { type MemberSpace, SPACE_PATH, spaceJson } from '../quota/peer-space.ts'
 import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import { CALLER_GONE } from '../rpc/respond.ts'
 import { Slots } from '../rpc/slots.ts'
+import { headerOf } from './compatibility.ts'
 import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
 
 export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly announcedVersion: string
   readonly cluster: Cluster
+  /** @see tokenDigestOf */
+  readonly tokenDigest?: string | undefined
   readonly store: Pick<MvccStore, 'revision' | 'hashKv'>
   readonly memberId: bigint
   readonly loop: Pick<RaftLoop, 'catchUp' | 'appliedIndex'>
@@ -39,6 +45,15 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
 
 /** In the response to `/members`: the ids of the peers to which this member has a connection. */
 export const CONNECTED_HEADER = 'x-etcd-ts-connected'
+/** In that response: its `tokenDigest`. */
+export const TOKEN_HEADER = 'x-etcd-ts-token'
+/** In the request, the digest of a name and perhaps an id; in the response, the fields of their `Wanted`. */
+export const WANTED_HEADER = 'x-etcd-ts-wanted'
+
+/** Undefined for the default token, which tells no clusters apart. */
+export function tokenDigestOf({ initialClusterToken: token }: ServerConfig): string | undefined {
+  return token === 'etcd-cluster' ? undefined : digestOf(token)
+}
 
 const PROMOTE_PREFIX = '/members/promote/'
 const BODY_BYTES_MAX = 64 * 1024
@@ -61,6 +76,7 @@ export function peerEndpoints(
   }
   return (request, response) => {
     const { pathname } = targetOf(request)
+    if (!pathname.startsWith('/raft') && rejectsOtherMember(parts, request, response)) return true
     if (pathname === '/members') return serveMembers(parts, request, response)
     if (pathname === SPACE_PATH) return serveSpace(parts, request, response)
     if (pathname === HASH_KV_PATH) return run(serveHash(parts, hashes, request, response), response)
@@ -93,6 +109,10 @@ function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, respo
   const connected = members.filter(({ id }) => parts.transport.activeSinceMs(id) !== undefined)
   if (parts.repairTurn?.state !== undefined) response.setHeader(REPAIR_HEADER, parts.repairTurn.state)
   if (connected.length > 0) response.setHeader(CONNECTED_HEADER, connected.map(({ id }) => hexId(id)).join())
+  if (parts.tokenDigest !== undefined) response.setHeader(TOKEN_HEADER, parts.tokenDigest)
+  const [, name, id = ''] = /^(\w+) ?(\w*)$/.exec(headerOf(request.headers, WANTED_HEADER)) ?? []
+  const wanted = name === undefined ? undefined : wantedOf(parts.cluster, name, parseHexId(id))
+  if (wanted !== undefined) response.setHeader(WANTED_HEADER, `${wanted.isWanted} ${wanted.index}`)
   sendOk(response, 'application/json', `${membersJson(members)}\n`)
   return true
 }
@@ -200,6 +220,18 @@ function rejectsOtherCluster(
   const clusterId = request.headers['x-etcd-cluster-id']
   if (typeof clusterId !== 'string' || clusterId === '' || clusterId === hexId(cluster.id)) return false
   sendError(response, 412, 'cluster ID mismatch')
+  return true
+}
+
+/** Responds with an error if the request names another member. @returns whether it did */
+function rejectsOtherMember(
+  parts: PeerEndpointsParts,
+  request: IncomingMessage,
+  response: ServerResponse,
+): boolean {
+  const to = request.headers[TO_HEADER]
+  if (to === undefined || to === hexId(parts.memberId)) return false
+  if (!rejectsOtherCluster(parts, request, response)) sendError(response, 421, 'to field mismatch')
   return true
 }
 

@@ -7,7 +7,6 @@
 import { join } from 'node:path'
 import { BackendError, removeDatabase, replaceDatabase } from '@etcd-ts/backend'
 import {
-  type ClusterState,
   type DataPaths,
   type MemberLock,
   StaleDatabaseError,
@@ -22,8 +21,9 @@ import {
 } from '@etcd-ts/data-dir'
 import type { Snapshot } from '@etcd-ts/raft'
 import { SnapshotStore } from '@etcd-ts/wal'
+import { checkIdentity } from '../bootstrap/identity.ts'
 import type { Replay } from '../bootstrap/open-storage.ts'
-import { replayCluster } from '../bootstrap/replay-cluster.ts'
+import { clusterAt } from '../bootstrap/replay-cluster.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { reportCorruption } from '../corruption/corruption-reports.ts'
 import { mayHaveState } from '../corruption/state-request.ts'
@@ -50,6 +50,7 @@ export async function repairDatabase(
   reportCorruption(corruption, ports)
   lock.releaseDatabase()
   const log = readLog(disk, paths)
+  await checkIdentity(config, log, ports.peerHttp)
   const { members } = clusterAt(log, Infinity)
   const peers = config.forceNewCluster ? [] : members.filter(({ id }) => id !== log.memberId)
   const ownRows = new OwnRows(paths, log.snapshotIndex, ports)
@@ -85,12 +86,6 @@ export async function repairDatabase(
     'snapshot-index': state.kind === 'snapshot' ? state.snapshot.metadata.index : 0,
   })
   return state.kind === 'replay' ? state : 'restart'
-}
-
-/** The membership after the entry `indexMax`, according to the WAL alone. */
-function clusterAt(log: StoredLog, indexMax: number): ClusterState {
-  const entries = log.entries.filter(({ index }) => index <= indexMax)
-  return replayCluster({ ...log, entries }, { members: [], removed: [], version: undefined }).cluster
 }
 
 function mayHaveAllRows(corruption: Error): boolean {

@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Member } from '@etcd-ts/data-dir'
 import type { Method } from '@etcd-ts/grpc'
 import { tokenOf } from '../auth/requesters.ts'
@@ -13,6 +13,9 @@ export interface ClusterParts extends HeaderSource {
   readonly loop: Pick<RaftLoop, 'term' | 'catchUp'>
   readonly reconfiguration: Reconfiguration
 }
+
+/** In the metadata of a member that adds itself: the cluster that it means. Its connection may have reached another since it checked. */
+export const CLUSTER_METADATA = 'x-etcd-cluster-id'
 
 export function memberMessage(member: Member): etcdserverpb.Member {
   return {
@@ -34,7 +37,9 @@ export function clusterService(parts: ClusterParts): [path: string, method: Meth
     members: members.map(memberMessage),
   })
   return [
-    unaryAsync(service.MemberAdd, async (request) => {
+    unaryAsync(service.MemberAdd, async (request, { metadata }) => {
+      const meant = metadata.get(CLUSTER_METADATA)
+      if (meant !== undefined && meant !== hexId(cluster.id)) throw new ApiError('clusterIdMismatch')
       const { member, members } = await reconfiguration.add(request.peerURLs, request.isLearner)
       return { ...response(members), member: memberMessage(member) }
     }),

@@ -47,7 +47,7 @@ const { MaintenanceService: Maintenance, WatchService: Watch } = etcdserverpb
 const { LockService: Lock } = v3lockpb
 const { ElectionService: Election } = v3electionpb
 const { HealthService: Health } = healthpb
-const { DiagnosticsService: Diagnostics } = etcdts
+const { DiagnosticsService: Diagnostics, MembershipService: Membership } = etcdts
 
 // prettier-ignore
 const rows: readonly Columns[] = [
@@ -71,6 +71,7 @@ const rows: readonly Columns[] = [
   [Cluster.MemberUpdate,       'root',      'writes',  'current',  'counted',   'other'],
   [Cluster.MemberPromote,      'root',      'writes',  'current',  'counted',   'other'],
   [Cluster.MemberList,         'user',      'denials', 'voters',   'uncounted', 'other'],
+  [Membership.SetWanted,       'root',      'writes',  'current',  'counted',   'other'],
 
   [Maintenance.Alarm,          'user',      'writes',  'current',  'uncounted', 'other'],
   [Maintenance.Status,         'user',      'denials', 'learners', 'uncounted', 'other'],

@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb, etcdts } from '@etcd-ts/api'
 import type { CallOptions, Caller } from '../caller.ts'
 import { checkPeerUrls } from './peer-urls.ts'
 
@@ -56,6 +56,15 @@ export class ClusterClient {
   ): Promise<etcdserverpb.MemberUpdateResponse> {
     checkPeerUrls(request.peerURLs ?? [])
     return this.#caller.call(ClusterService.MemberUpdate, request, 'once', options)
+  }
+
+  /**
+   * Records whether the member with this name may join by itself, with `--initial-cluster-state=auto`. It removes nobody.
+   *
+   * @throws RpcError `Unimplemented` from etcd
+   */
+  setWanted(request: etcdts.SetWantedRequestInit, options?: CallOptions): Promise<etcdts.SetWantedResponse> {
+    return this.#caller.call(etcdts.MembershipService.SetWanted, request, 'once', options)
   }
 
   /** Promotes a learner to a voting member. */

@@ -4,9 +4,10 @@
  */
 import { parseHexId } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
-import { type RemoteCluster, membersIn } from '../bootstrap/remote-cluster.ts'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
-import { CONNECTED_HEADER } from '../peer/endpoints.ts'
+import type { Wanted } from '../membership/wanted.ts'
+import { CONNECTED_HEADER, TOKEN_HEADER, WANTED_HEADER } from '../peer/endpoints.ts'
+import { type RemoteCluster, membersIn } from './remote-cluster.ts'
 
 /** A random name of the process, by which it recognizes its own response. */
 export const PROCESS_HEADER = 'x-etcd-ts-process'
@@ -14,6 +15,8 @@ export const PROCESS_HEADER = 'x-etcd-ts-process'
 export const OFFER_HEADER = 'x-etcd-ts-offer'
 /** A hash of its `--initial-cluster` and `--initial-cluster-token`. */
 export const SETTINGS_HEADER = 'x-etcd-ts-settings'
+/** A hash of its `--name`. */
+export const NAME_HEADER = 'x-etcd-ts-name'
 /** In a request: the founder will create a cluster from the responses. */
 export const FOUNDING_HEADER = 'x-etcd-ts-founding'
 
@@ -23,6 +26,8 @@ export interface Running extends RemoteCluster {
   readonly state: 'running'
   /** The ids of the peers to which it has a connection. etcd does not report them. */
   readonly connected: readonly bigint[]
+  readonly tokenDigest: string | undefined
+  readonly wanted: Wanted | undefined
 }
 
 export interface Waiting {
@@ -30,6 +35,7 @@ export interface Waiting {
   readonly process: string
   readonly offer: bigint | undefined
   readonly settings: string | undefined
+  readonly nameDigest: string | undefined
 }
 
 export type Sighting = Running | Waiting | { readonly state: 'unknown'; readonly error: string }
@@ -38,9 +44,8 @@ export type Sighting = Running | Waiting | { readonly state: 'unknown'; readonly
 export async function look(
   peerHttp: PeerHttp,
   urls: readonly string[],
-  isFounding = false,
+  headers: Readonly<Record<string, string>> = {},
 ): Promise<Sighting> {
-  const headers = isFounding ? { [FOUNDING_HEADER]: 'true' } : {}
   const ask = (url: string): Promise<Sighting> =>
     peerHttp
       .request({ url: `${url}/members`, headers, timeoutMs: TIMEOUT_MS })
@@ -55,16 +60,30 @@ export function isRunning(sighting: Sighting): sighting is Running {
   return sighting.state === 'running'
 }
 
+/** What the most current of these members says about the name in the request. */
+export function isWantedBy(running: readonly Running[]): boolean | undefined {
+  const records = running.flatMap(({ wanted }) => wanted ?? [])
+  return records.sort((a, b) => b.index - a.index)[0]?.isWanted
+}
+
 function sightingOf(response: PeerResponse): Sighting {
   const { headers } = response
   const process = headers[PROCESS_HEADER]
   if (process !== undefined) {
     const offer = parseHexId(headers[OFFER_HEADER] ?? '')
-    return { state: 'waiting', process, offer, settings: headers[SETTINGS_HEADER] }
+    return {
+      state: 'waiting',
+      process,
+      offer,
+      settings: headers[SETTINGS_HEADER],
+      nameDigest: headers[NAME_HEADER],
+    }
   }
   const members = membersIn(response)
   const clusterId = parseHexId(headers['x-etcd-cluster-id'] ?? '')
   if (clusterId === undefined) throw new Error('the response has no cluster ID')
   const connected = (headers[CONNECTED_HEADER] ?? '').split(',').flatMap((id) => parseHexId(id) ?? [])
-  return { state: 'running', clusterId, members, connected }
+  const [isWanted, index] = headers[WANTED_HEADER]?.split(' ') ?? []
+  const wanted = index === undefined ? undefined : { isWanted: isWanted === 'true', index: Number(index) }
+  return { state: 'running', clusterId, members, connected, tokenDigest: headers[TOKEN_HEADER], wanted }
 }
