@@ -1025,6 +1025,19 @@ interface HistoryResponse {
   points: Load$1[];
 }
 declare const HistoryResponse: Codec$1<HistoryResponse, HistoryResponseInit>;
+interface SetWantedRequestInit {
+  name?: string | undefined;
+  wanted?: boolean | undefined;
+}
+interface SetWantedResponseInit {
+  header?: ResponseHeaderInit | undefined;
+  recorded?: boolean | undefined;
+}
+interface SetWantedResponse {
+  header: ResponseHeader | undefined;
+  recorded: boolean;
+}
+declare const SetWantedResponse: Codec$1<SetWantedResponse, SetWantedResponseInit>;
 interface ReportResponseInit {
   header?: ResponseHeaderInit | undefined;
   members?: readonly MemberInit[] | undefined;
@@ -1338,6 +1351,7 @@ declare class ClusterClient {
   memberAdd(request: MemberAddRequestInit, options?: CallOptions): Promise<MemberAddResponse>;
   memberRemove(request: MemberRemoveRequestInit, options?: CallOptions): Promise<MemberRemoveResponse>;
   memberUpdate(request: MemberUpdateRequestInit, options?: CallOptions): Promise<MemberUpdateResponse>;
+  setWanted(request: SetWantedRequestInit, options?: CallOptions): Promise<SetWantedResponse>;
   memberPromote(request: MemberPromoteRequestInit, options?: CallOptions): Promise<MemberPromoteResponse>;
 }
 declare class KvClient {

@@ -1,6 +1,6 @@
 // `--initial-cluster-state=auto` with real processes. `simulation/auto-simulation.test.ts` has the races.
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -176,6 +176,46 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     await m2.log.waitFor(/waiting to be promoted.*is full/)
     disk.free()
     await assemble([m1, m2])
+  })
+
+  void test('stay out after leaving, with or without their data, until they are wanted again', async (t) => {
+    const servers = (await createServers(t, 3, [IMPATIENT])) as Three
+    const [m1, m2, m3] = servers
+    const exits = async (server: ServerProcess, cause: () => unknown): Promise<void> => {
+      const caused = cause()
+      server.expectExit()
+      await Promise.all([caused, server.exit(SOON_MS)])
+    }
+    list(servers)
+    await assemble(servers)
+    await exits(m2, () => exits(m3, () => etcdctl(m1, 'member', 'leave', 'm1,m2,m3', '--except=m1')))
+    await exits(m2, () => m2.spawn())
+    rmSync(m3.dataDir, { recursive: true })
+    await startWaiting(m3, /member leave --undo m3/)
+
+    await etcdctl(m1, 'member', 'leave', '--undo', 'm3')
+    await etcdctl(m1, 'member', 'leave', 'm1', '--except=m1,m2')
+    const ids = await assemble(servers)
+    assert.ok(existsSync(join(m2.dataDir, 'lost-1', 'member', 'snap', 'db')))
+    await exits(m2, () => etcdctl(m1, 'member', 'remove', ids[1]!.toString(16)))
+  })
+
+  void test('reject a cluster with another token, and a copied data directory', async (t) => {
+    const [m1, m2] = (await createServers(t, 2, ['--initial-cluster-token=one'])) as Three
+    list([m1])
+    await assemble([m1])
+    list([m1, m2])
+    m2.flags = [...m2.flags, '--initial-cluster-token=other']
+    await startWaiting(m2, /with another --initial-cluster-token/)
+
+    await m1.stop()
+    const copies = (await createServers(t, 2)) as Three
+    list(copies)
+    cpSync(m1.dataDir, copies[0].dataDir, { recursive: true })
+    copies[0].spawn()
+    copies[0].expectExit()
+    await copies[0].exit(SOON_MS)
+    assert.match(copies[0].log.lines.join(), /the flags contradict the data directory/)
   })
 
   void test('found no second cluster with a list from before the cluster grew', async (t) => {

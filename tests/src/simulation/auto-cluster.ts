@@ -3,7 +3,7 @@ import { Code } from '@etcd-ts/grpc'
 import { makeDurableDirectory } from '@etcd-ts/platform'
 import type { Member, SupervisorPorts } from '@etcd-ts/server'
 import { HistoryError, SimHost, hexOfId } from '@etcd-ts/testkit'
-import { type ClusterOptions, SimCluster, WAL_DIR } from './sim-cluster.ts'
+import { type ClusterOptions, DATA_DIR, SimCluster, WAL_DIR } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
 import { WireNetwork } from './whole/wire-network.ts'
 
@@ -23,6 +23,8 @@ export class AutoCluster extends SimCluster {
   /** The `--initial-cluster` of later starts. */
   readonly listed = [...this.founders]
   readonly tampers: Tamper[] = []
+  /** Those that have ever been told to leave. */
+  readonly dismissed = new Set<Node>()
   readonly #identities = new Map<bigint, Identity>()
   /** The flags of the hosts that claim to be another member. */
   readonly #impostors = new Map<Node, readonly string[]>()
@@ -30,13 +32,19 @@ export class AutoCluster extends SimCluster {
   readonly #acknowledged: string[] = []
   #writes = 0
 
-  constructor(seed: number, options?: ClusterOptions) {
-    super(seed, { ...options, network: (cluster) => new WireNetwork(cluster) })
+  constructor(seed: number, options?: ClusterOptions, beside?: AutoCluster) {
+    const shared = beside?.network as WireNetwork | undefined
+    super(seed, { ...options, clock: beside?.clock, network: (cluster) => new WireNetwork(cluster, shared) })
+  }
+
+  /** Its `--name`. Unlike the host's, it is the same in every cluster. */
+  nameOf(node: Node): string {
+    return `m${this.nodes.indexOf(node) + 1}`
   }
 
   protected override flagsOf(node: Node): string[] {
-    const list = this.listed.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()
-    const auto = ['--initial-cluster-state=auto', `--initial-cluster=${list}`]
+    const list = this.listed.map((each) => `${this.nameOf(each)}=${each.peerUrl}`).join()
+    const auto = ['--initial-cluster-state=auto', `--initial-cluster=${list}`, `--name=${this.nameOf(node)}`]
     return [...super.flagsOf(node), ...auto, ...(this.#impostors.get(node) ?? [])]
   }
 
@@ -49,6 +57,8 @@ export class AutoCluster extends SimCluster {
       ...base,
       entered: (phase) => {
         if (phase.is === 'joining') this.#checkIdentity(node, phase.member)
+        if (phase.is === 'identifying' && base.disk.exists(`${DATA_DIR}/member/given-up`))
+          node.host.backend.remove()
         base.entered(phase)
       },
     }
@@ -71,14 +81,14 @@ export class AutoCluster extends SimCluster {
 
   /** The id of the member on a host's present volume, once it has been opened. */
   idOf(node: Node): bigint | undefined {
-    return this.#kept().find(([, identity]) => identity.node === node)?.[0]
+    return this.#kept().findLast(([, identity]) => identity.node === node)?.[0]
   }
 
   override async pass(ms: number): Promise<void> {
     await super.pass(ms)
     const { serving } = this
     for (const [id, { node }] of this.#kept()) {
-      if (serving.some(({ parts }) => parts.cluster.isRemoved(id)))
+      if (!this.dismissed.has(node) && serving.some(({ parts }) => parts.cluster.isRemoved(id)))
         throw new HistoryError(`${node.name} was displaced, although it has its data`)
     }
   }
@@ -113,7 +123,7 @@ export class AutoCluster extends SimCluster {
   /** Sends a put of a new key to any member. */
   write(): void {
     if (this.serving.length === 0) return
-    const key = `key ${this.#writes++}`
+    const key = `${this.founders[0]!.name} ${this.#writes++}`
     const { running } = this.random.pick(this.serving)
     void running!.call(Put.path, Put.request.encode({ key: Buffer.from(key) })).then((reply) => {
       if (reply?.status.code === Code.Ok) this.#acknowledged.push(key)
@@ -127,6 +137,8 @@ export class AutoCluster extends SimCluster {
     const reply = await this.settle('a read', node.running!.call(Range.path, all))
     if (reply?.status.code !== Code.Ok) return false
     const keys = new Set(Range.response.decode(reply.bytes).kvs.map(({ key }) => Buffer.from(key).toString()))
+    if ([...keys].some((key) => !key.startsWith(`${this.founders[0]!.name} `)))
+      throw new HistoryError(`${node.name} has writes of another cluster`)
     const lost = expected.filter((key) => !keys.has(key))
     if (lost.length > 0) throw new HistoryError(`${node.name} has lost acknowledged writes: ${lost.join()}`)
     return true

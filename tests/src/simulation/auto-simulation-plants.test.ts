@@ -30,7 +30,14 @@ function requests(
 const silenceIsEmptiness = requests((request, send, { peerUrl }) =>
   send(request).catch(async () => {
     const own = await send({ ...request, url: `${peerUrl}/members` })
-    return { ...own, headers: { ...own.headers, 'x-etcd-ts-offer': new URL(request.url).hostname.slice(1) } }
+    return {
+      ...own,
+      headers: {
+        ...own.headers,
+        'x-etcd-ts-name': undefined,
+        'x-etcd-ts-offer': new URL(request.url).hostname.slice(1),
+      },
+    }
   }),
 )
 

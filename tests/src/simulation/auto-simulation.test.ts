@@ -1,12 +1,19 @@
-// `--initial-cluster-state=auto` in simulated clusters. ETCD_TS_SCALE=250 makes 5,000 seeds.
+// `--initial-cluster-state=auto` in simulated clusters. ETCD_TS_SCALE=500 makes 5,000 seeds or more.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { firstSeed, seeds, underSeed } from '@etcd-ts/testkit'
 import { simulateAutoStart } from './auto-simulation-run.ts'
+import { simulateCrossedClusters } from './crossed-clusters-run.ts'
 
 for (const seed of seeds({ ci: 20, local: 5 })) {
   void test(`members form one cluster, keep its writes and return to full strength, seed ${seed}`, async () => {
     await underSeed(seed, () => simulateAutoStart(seed))
+  })
+}
+
+for (const seed of seeds({ ci: 10, local: 2 })) {
+  void test(`two clusters stay apart with crossed names, copied volumes and reversed scaling, seed ${seed}`, async () => {
+    await underSeed(seed, () => simulateCrossedClusters(seed))
   })
 }
 

@@ -37,6 +37,9 @@ const RECOVERY_MS_MAX = 60_000
 
 export interface ClusterOptions {
   readonly members?: number
+  /** For several clusters in one world: their clock, and the number in the name of this one's first host. */
+  readonly clock?: SimClock | undefined
+  readonly firstHost?: number
   /** Default: a `SimPeerNetwork`. */
   readonly network?: (cluster: SimCluster) => ClusterNetwork
   /** Called when a member has begun a phase. */
@@ -78,7 +81,7 @@ export interface ClusterPlant {
  * leave open.
  */
 export class SimCluster {
-  readonly clock = new SimClock()
+  readonly clock: SimClock
   readonly random: SeededRandom
   readonly network: ClusterNetwork
   readonly counts = { crashes: 0, elections: 0 }
@@ -98,6 +101,7 @@ export class SimCluster {
 
   constructor(seed: number, options: ClusterOptions = {}) {
     const random = new SeededRandom(seed)
+    this.clock = options.clock ?? new SimClock()
     this.random = random
     this.#options = options
     this.network = options.network?.(this) ?? new SimPeerNetwork(this.clock, random.fork())
@@ -129,7 +133,8 @@ export class SimCluster {
 
   /** Adds a host without starting a member on it. */
   addNode(): Node {
-    const node = new Node(`m${this.nodes.length + 1}`, new SimHost(this.random.fork(), { clock: this.clock }))
+    const name = `m${this.nodes.length + (this.#options.firstHost ?? 1)}`
+    const node = new Node(name, new SimHost(this.random.fork(), { clock: this.clock }))
     this.nodes.push(node)
     return node
   }

@@ -147,6 +147,11 @@ export class SimBackendFile {
     return tableOf(this.#file.durable, bucket).map(({ key, value }) => [key.slice(), value.slice()])
   }
 
+  /** Stands in for moving the closed file away, which the simulated disk does not hold. */
+  remove(): void {
+    Object.assign(this.#file, newFile())
+  }
+
   /** An independent file with the same rows. */
   copy(): SimBackendFile {
     return new SimBackendFile(this.#options, { ...this.#file })

@@ -22,17 +22,20 @@ export class WireNetwork implements ClusterNetwork {
   readonly #routes = new Map<string, Route>()
   #peerRoute: Route = {}
 
-  constructor(cluster: SimCluster) {
+  /** @param shared the network of another cluster, whose routes then apply */
+  constructor(cluster: SimCluster, shared?: WireNetwork) {
     const { clock, random } = cluster
     this.#cluster = cluster
     this.#clientProcess = { clock, isAlive: true, whenAwake: (run) => run(), onDeath() {} }
     this.probes = new ProbeCheck(cluster, (node, port) => this.#dial('prober', node, port))
-    this.tcp = new SimTcp(clock, random.fork(), (from, to) => {
-      // Without a delay, a probe also meets the short phases.
-      if (from === 'prober' || to === 'prober') return {}
-      const usual = isMemberHost(from) && isMemberHost(to) ? this.#peerRoute : CLIENT_ROUTE
-      return this.#routes.get(`${from} ${to}`) ?? usual
-    })
+    this.tcp =
+      shared?.tcp ??
+      new SimTcp(clock, random.fork(), (from, to) => {
+        // Without a delay, a probe also meets the short phases.
+        if (from === 'prober' || to === 'prober') return {}
+        const usual = isMemberHost(from) && isMemberHost(to) ? this.#peerRoute : CLIENT_ROUTE
+        return this.#routes.get(`${from} ${to}`) ?? usual
+      })
   }
 
   setLinks(route: Route): void {
