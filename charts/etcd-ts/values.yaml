@@ -6,7 +6,11 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 extraArgs: [] # such as --auto-compaction-retention=1h
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 clusterDomain: cluster.local
+fullnameOverride: '' # set at installation
 
 persistence:
   size: 8Gi
@@ -32,6 +36,15 @@ backup:
   claimName: '' # an existing PersistentVolumeClaim
   schedule: '0 * * * *'
   keepDays: 7
+
+restore:
+  from: '' # a file in backup.claimName, an absolute path in a pod, or "members"
+  replaceCluster: '' # the ID of the cluster whose data is set aside
+
+networkPolicy:
+  enabled: false
+  clients: [] # who may use port 2379; default: the pods of this namespace
+  metrics: [] # who may use port 2381; default: all pods
 
 resources:
   requests: { cpu: 100m, memory: 256Mi }

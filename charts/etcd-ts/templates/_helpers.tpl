@@ -1,6 +1,6 @@
 {{/* With "-backup", the name must fit the 52 characters of a CronJob. */}}
 {{- define "etcd-ts.name" -}}
-{{ contains "etcd" .Release.Name | ternary .Release.Name (print .Release.Name "-etcd") | trunc 45 | trimSuffix "-" }}
+{{ .Values.fullnameOverride | default (contains "etcd" .Release.Name | ternary .Release.Name (print .Release.Name "-etcd")) | trunc 45 | trimSuffix "-" }}
 {{- end }}
 
 {{- define "etcd-ts.labels" -}}
@@ -39,7 +39,7 @@ http{{ if include "etcd-ts.tlsSecret" . }}s{{ end }}
 {{- end }}
 
 {{- define "etcd-ts.password" -}}
-secretKeyRef: { name: {{ quote .Values.auth.secretName }}, key: {{ quote .Values.auth.secretKey }} }
+secretKeyRef: { name: {{ quote .Values.auth.secretName }}, key: {{ quote .Values.auth.secretKey }}{{ if .isHook }}, optional: true{{ end }} }
 {{- end }}
 
 {{/* What all pods share. It ends with the volumes, so that the caller can add some. */}}
@@ -56,7 +56,7 @@ securityContext: {{ toJson .Values.podSecurityContext }}
 volumes:
   - { name: tmp, emptyDir: {} }
   {{- with include "etcd-ts.tlsSecret" . }}
-  - { name: tls, secret: { secretName: {{ quote . }} } }
+  - { name: tls, secret: { secretName: {{ quote . }}{{ if $.isHook }}, optional: true{{ end }} } }
   {{- end }}
 {{- end }}
 

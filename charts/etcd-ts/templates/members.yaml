@@ -10,6 +10,20 @@
 {{- fail "an upgrade cannot turn TLS on or off, or change clusterDomain: the cluster has stored its peer URLs" }}
 {{- end }}
 {{- end }}
+{{- /* Aliases share only .Release. Naming objects after the alias would rename those of existing releases. */}}
+{{- with get .Release (print "etcd-ts/" $name) }}
+{{- if ne . $.Template.Name }}
+{{- fail (printf "two aliases of this chart are both named %s: set fullnameOverride for the new one" $name) }}
+{{- end }}
+{{- end }}
+{{- $_ := set .Release (print "etcd-ts/" $name) .Template.Name }}
+{{- /* With --reuse-values, a release of an earlier chart lacks the newer defaults. */}}
+{{- $from := (.Values.restore).from | default "" }}
+{{- $replaced := (.Values.restore).replaceCluster }}
+{{- $isFromClaim := and $from (ne $from "members") (not (isAbs $from)) }}
+{{- if and (eq $from "members") (not $replaced) }}
+{{- fail "restore.from=members needs restore.replaceCluster" }}
+{{- end }}
 # The list is not in the pod template, so scaling restarts no pod.
 apiVersion: v1
 kind: ConfigMap
@@ -32,7 +46,6 @@ spec:
   serviceName: {{ $name }}-members
   # No member is ready without a quorum.
   podManagementPolicy: Parallel
-  # A removed member can only join again without its data.
   persistentVolumeClaimRetentionPolicy: { whenScaled: {{ .Values.persistence.whenScaled }}, whenDeleted: Retain }
   selector:
     matchLabels: {{- include "etcd-ts.memberLabels" . | nindent 6 }}
@@ -42,6 +55,15 @@ spec:
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
       {{- include "etcd-ts.pod" . | nindent 6 }}
+        {{- if $isFromClaim }}
+        - name: backups
+          persistentVolumeClaim:
+            claimName: {{ required "a relative restore.from needs backup.claimName" .Values.backup.claimName | quote }}
+            readOnly: true
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
       {{- $selector := dict "matchLabels" (include "etcd-ts.memberLabels" . | fromYaml) }}
       {{- $sameNode := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
       affinity:
@@ -85,6 +107,15 @@ spec:
             - --peer-skip-client-san-verification
             - --peer-cert-allowed-hostname={{ $name }}-0.{{ $domain }}
             {{- end }}
+            {{- if .Values.auth.secretName }}
+            - --require-auth
+            {{- end }}
+            {{- if $from }}
+            - {{ print "--restore-from=" (empty $isFromClaim | ternary "" "/backups/") $from | quote }}
+            {{- with $replaced }}
+            - --replace-cluster={{ . }}
+            {{- end }}
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}
@@ -98,6 +129,9 @@ spec:
             # For `kubectl exec POD -- etcdctl`.
             - { name: ETCDCTL_ENDPOINTS, value: "{{ $scheme }}://$(POD_NAME).{{ $domain }}:2379" }
             {{- include "etcd-ts.ctlEnv" . | nindent 12 }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
           ports:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
@@ -120,6 +154,12 @@ spec:
           resources: {{ toJson .Values.resources }}
           {{- include "etcd-ts.container" . | nindent 10 }}
             - { name: data, mountPath: /var/lib/etcd }
+            {{- if $isFromClaim }}
+            - { name: backups, mountPath: /backups, readOnly: true }
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

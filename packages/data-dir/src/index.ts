@@ -69,7 +69,14 @@ export { type NewLog, createLog } from './log/create-log.ts'
 export { type ForcedLog, type LostCluster, forceNewCluster } from './log/force-new-cluster.ts'
 export { LostLogError, LostSnapshotError, StaleDatabaseError, missingLog } from './log/lost-files.ts'
 export { isOfRestore, pointOf, wholeLog } from './log/start-snapshot.ts'
-export { type LogPosition, type StoredLog, lastEntryOf, openLog, readLog } from './log/stored-log.ts'
+export {
+  type LogPosition,
+  type StoredLog,
+  lastEntryOf,
+  openLog,
+  readLog,
+  salvageLog,
+} from './log/stored-log.ts'
 export { type V2Content, findV2Content, holdsV2Data } from './log/v2-content.ts'
 export { HashGroups } from './members/hash-groups.ts'
 export {

@@ -15,13 +15,17 @@ const PODS_MAX = 9
 const PROBES = ['startupProbe', 'livenessProbe', 'readinessProbe'] as const
 
 type Strings = Record<string, string>
-type KeyRef = { name: string; key: string }
+type KeyRef = { name: string; key: string; optional?: boolean }
 type Variable = {
   name: string
   value?: string
   valueFrom?: { secretKeyRef?: KeyRef; configMapKeyRef?: KeyRef }
 }
-type Volume = { name: string; secret?: { secretName: string }; persistentVolumeClaim?: { claimName: string } }
+type Volume = {
+  name: string
+  secret?: { secretName: string; optional?: boolean }
+  persistentVolumeClaim?: { claimName: string }
+}
 
 export interface Resource<Spec = unknown> {
   metadata: { name: string; uid: string; labels?: Strings; deletionTimestamp?: string }
@@ -51,6 +55,7 @@ interface Running {
   readonly host: Host
   isReady: boolean
   isDeleted: boolean
+  program?: HostProgram
 }
 
 export class PodRunner {
@@ -88,12 +93,28 @@ export class PodRunner {
     return output
   }
 
+  /** Like `kubectl logs`. */
+  logs(name: string): string {
+    return (
+      [...this.#running].find(({ pod }) => pod.metadata.name === name)?.program?.log.lines.join('\n') ?? ''
+    )
+  }
+
   async claimDirectory(name: string): Promise<string> {
     return this.#makeVolume((await this.#get(`persistentvolumeclaims/${name}`)).metadata.uid)
   }
 
   #get<T = Resource>(path: string): Promise<T> {
     return this.#api.json('GET', `${CORE}/${path}`)
+  }
+
+  async #dataOf(kind: string, name: string, isOptional = false): Promise<Strings> {
+    const found = (await this.#get<{ items: Resource[] }>(kind)).items.find(
+      ({ metadata }) => metadata.name === name,
+    )
+    if (found === undefined && !isOptional)
+      throw new Error(`a pod needs ${kind}/${name}, which does not exist`)
+    return found?.data ?? {}
   }
 
   async #poll(): Promise<void> {
@@ -170,6 +191,7 @@ export class PodRunner {
   /** Runs and probes a container until it exits or its pod is deleted. @returns whether it exited with 0 */
   async #supervise(running: Running, container: Container): Promise<boolean> {
     const program = await this.#start(running, container)
+    running.program = program
     const exit = program.exitCode()
     while (
       !running.isDeleted &&
@@ -222,14 +244,16 @@ export class PodRunner {
     pod: Pod,
     { secretKeyRef: secret, configMapKeyRef: map }: NonNullable<Variable['valueFrom']>,
   ): Promise<string> {
-    if (secret) return atob((await this.#get(`secrets/${secret.name}`)).data[secret.key]!)
-    return map ? (await this.#get(`configmaps/${map.name}`)).data[map.key]! : pod.metadata.name
+    if (secret) return atob((await this.#dataOf('secrets', secret.name, secret.optional))[secret.key] ?? '')
+    return map
+      ? ((await this.#dataOf('configmaps', map.name, map.optional))[map.key] ?? '')
+      : pod.metadata.name
   }
 
   async #directoryOf(pod: Pod, { name, secret, persistentVolumeClaim: claim }: Volume): Promise<string> {
     if (claim) return this.claimDirectory(claim.claimName)
     const directory = this.#makeVolume(secret ? crypto.randomUUID() : `${pod.metadata.uid}-${name}`)
-    const files = secret ? (await this.#get(`secrets/${secret.secretName}`)).data : {}
+    const files = secret ? await this.#dataOf('secrets', secret.secretName, secret.optional) : {}
     for (const [file, content] of Object.entries(files))
       writeFileSync(join(directory, file), content, 'base64')
     return directory

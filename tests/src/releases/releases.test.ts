@@ -42,7 +42,7 @@ void suite('releases of etcd', { skip, concurrency: 2 }, () => {
       const cluster = `--initial-cluster=m1=${server.peerUrl}`
       await runWell(utl, 'snapshot', 'restore', snapshot, `--data-dir=${server.dataDir}`, ...own, cluster)
       await server.start()
-      assert.deepEqual(await factsOf(t, server), expected)
+      assert.deepEqual(await factsOf(t, server), { ...expected, alarms: [] })
       assert.ok(!existsSync(join(server.dataDir, 'member', 'snap', 'db.etcd')), 'the copy of the snapshot')
     })
 

@@ -35,7 +35,7 @@ export const restoreFlags: readonly FlagSpec[] = [
     name: 'initial-cluster-token',
     type: 'string',
     default: 'etcd-cluster',
-    usage: 'token that distinguishes the new cluster from others',
+    usage: 'token that distinguishes the new cluster from others; choose a new one for each restore',
   },
   {
     name: 'initial-advertise-peer-urls',
@@ -93,6 +93,11 @@ export async function restoreFromFile(invocation: Invocation): Promise<void> {
       logger: loggerOf(io),
     }
     await withSource(snapshot, flags, options.logger, (source) => restoreSnapshot({ ...options, ...source }))
+    if (!flags.changed('initial-cluster-token'))
+      options.logger.warn(
+        'the cluster may have its old ID with a lower term, which clients such as Patroni reject as stale',
+        { advice: 'restore all members with one new --initial-cluster-token, or restart those clients' },
+      )
   } catch (error) {
     if (error instanceof ExitError) throw error
     throw new ExitError(ExitCode.Error, fileErrorText(error), { cause: error })

@@ -1,3 +1,4 @@
+import { etcdserverpb } from '@etcd-ts/api'
 import type { Backend, RowEditor } from '@etcd-ts/backend'
 import { MvccStore, type MvccStoreOptions, revisionOf } from '@etcd-ts/mvcc'
 import { systemClock, systemRandom } from '@etcd-ts/platform'
@@ -35,7 +36,8 @@ export async function compactRows(backend: Backend, revision: number): Promise<R
   return attached
 }
 
-/** Removes the old cluster's alarms. Members raise them again if the cause persists. */
-export function removeAlarms(rows: RowEditor): void {
-  for (const [key] of rows.range('alarm')) rows.delete('alarm', key)
+/** Removes the old cluster's alarms, or those of one type. Members raise them again if the cause persists. */
+export function removeAlarms(rows: RowEditor, type?: etcdserverpb.AlarmType): void {
+  for (const [key] of rows.range('alarm'))
+    if (type === undefined || etcdserverpb.AlarmMember.decode(key).alarm === type) rows.delete('alarm', key)
 }

@@ -34,6 +34,8 @@ export interface RecoveryOptions {
    * @returns the v2 store as JSON
    */
   readonly applyLog: (dataDir: string) => Promise<Uint8Array>
+  /** Whether the caller holds the locks of the old directories. Default: false */
+  readonly isLocked?: boolean
   readonly logger: Reporter
 }
 
@@ -67,7 +69,7 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
     if (path !== undefined) await copyDatabase({ source: path, target: draft.db })
     if (log !== undefined) await copyLog(log.paths, applied?.index ?? 0, draft)
     // If a member started during the copy, the copy may be inconsistent.
-    for (const used of [log, database]) if (used !== undefined) checkStopped(used.paths)
+    for (const used of [log, database]) if (used !== undefined && !options.isLocked) checkStopped(used.paths)
     const v2Store = log === undefined ? newestV2Store(plan.from.paths) : await applyLog(draft.dataDir)
     await restoreMember({
       snapshot: draft.db,

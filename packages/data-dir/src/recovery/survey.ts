@@ -52,13 +52,14 @@ export interface Survey {
 /**
  * Reads and verifies the data directory of a stopped etcd or etcd-ts member, without modifying it.
  *
+ * @param options `isLocked` if the caller holds the directory's lock
  * @throws Error if it is not a data directory, or a member is running on it
  */
-export async function surveyDirectory(paths: DataPaths): Promise<Survey> {
+export async function surveyDirectory(paths: DataPaths, { isLocked = false } = {}): Promise<Survey> {
   if (!systemDisk.exists(paths.member)) {
     throw new Error(`${paths.dataDir} is not a data directory: ${paths.member} does not exist`)
   }
-  checkStopped(paths)
+  if (!isLocked) checkStopped(paths)
   const faults = new Set<string>()
   const onFault = (fault: string): unknown => faults.add(fault)
   let database: SurveyedDatabase | undefined

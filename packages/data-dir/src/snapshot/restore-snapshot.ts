@@ -1,11 +1,12 @@
 import { rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
-import { hexId, quote } from '@etcd-ts/api'
+import { etcdserverpb, hexId, quote } from '@etcd-ts/api'
 import { type RowEditor, writeConsistentIndex } from '@etcd-ts/backend'
 import { makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 import { V2Store } from '@etcd-ts/v2store'
 import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { removeMembership } from '../backup/back-up-member.ts'
+import { removeAlarms } from '../database/compact-rows.ts'
 import { type CopyOptions, type DatabaseFormat, copyDatabase } from '../database/copy-database.ts'
 import { createLog } from '../log/create-log.ts'
 import { confStateJson, confStateOf } from '../members/conf-state.ts'
@@ -116,6 +117,8 @@ async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
     prepare: options.prepare,
     change(copy) {
       replaceMembers(copy, members)
+      // CORRUPT stays, because it may be about this very data.
+      removeAlarms(copy, etcdserverpb.AlarmType.NOSPACE)
       checkFirstRevision(copy.revision() + bumpRevision)
       if (bumpRevision === 0) return
       const revision = copy.skipRevisions(bumpRevision)

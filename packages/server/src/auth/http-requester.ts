@@ -8,7 +8,7 @@ import type { Requesters } from './requesters.ts'
 export interface HttpRequesterParts {
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'revision' | 'findUser' | 'checkRoot'>
   readonly passwords: Pick<Passwords, 'check'>
-  readonly requesters: Pick<Requesters, 'of' | 'learn'>
+  readonly requesters: Pick<Requesters, 'of' | 'learn' | 'isRequired'>
   readonly loop: Pick<RaftLoop, 'catchUp'>
 }
 
@@ -29,7 +29,7 @@ export async function httpRequester(
   { authorization = '', socket }: HttpCredentials,
 ): Promise<Requester | undefined> {
   const basic = parseBasic(authorization)
-  if (basic === undefined) {
+  if (basic === undefined || !authStore.isEnabled) {
     const call = { metadata: MetadataList.from(authorization === '' ? {} : { authorization }), socket }
     await requesters.learn(call)
     return requesters.of(call)

@@ -10,7 +10,10 @@ type Credentials = Pick<CallContext, 'metadata' | 'socket'>
 export interface RequestersParts {
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'revision'>
   readonly tokens: Tokens
-  readonly config: { readonly clientTls: Pick<ServerConfig['clientTls'], 'clientCertAuth'> }
+  readonly config: {
+    readonly clientTls: Pick<ServerConfig['clientTls'], 'clientCertAuth'>
+    readonly requireAuth?: boolean
+  }
 }
 
 /**
@@ -24,6 +27,11 @@ export class Requesters {
     this.#parts = parts
   }
 
+  /** Whether clients need credentials. With `--require-auth`, none are valid while authentication is disabled. */
+  get isRequired(): boolean {
+    return this.#parts.authStore.isEnabled || this.#parts.config.requireAuth === true
+  }
+
   /**
    * The authenticated user of `call`, or undefined while authentication is disabled.
    *
@@ -31,7 +39,10 @@ export class Requesters {
    */
   of(call: Credentials): Requester | undefined {
     const { authStore, tokens, config } = this.#parts
-    if (!authStore.isEnabled) return undefined
+    if (!authStore.isEnabled) {
+      if (this.isRequired) throw new ApiError('userEmpty')
+      return undefined
+    }
     const token = tokenOf(call)
     if (token !== undefined) {
       const requester = tokens.requesterOf(token)

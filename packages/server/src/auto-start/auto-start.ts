@@ -32,7 +32,10 @@ import { asFounder, found } from './found.ts'
 import { join, removeOldIdentity, runningIn } from './join.ts'
 import { MembershipClient } from './membership-client.ts'
 import { Newcomer, type Survey } from './newcomer.ts'
-import { forgetFoundingId, foundingIdOf, giveUpIdentity, isGivenUp, setAside } from './volume.ts'
+import { isReplaced, openSource } from './restore-source.ts'
+import { draftOf, hasRestoredFiles, installRestored } from './restored-files.ts'
+import { Restorer } from './restorer.ts'
+import { forgetFoundingId, foundingIdOf, giveUpIdentity, isGivenUp, isUnsettled, setAside } from './volume.ts'
 
 /** Has the cluster remove the identity whose WAL is lost. Waits for as long as that cannot be done. */
 export async function retire(
@@ -51,7 +54,7 @@ export async function retire(
 }
 
 /**
- * Founds or joins a cluster, and creates the WAL. Waits for as long as the member cannot tell what to do.
+ * Founds, restores or joins a cluster, and creates the WAL. Waits for as long as the member cannot tell what to do.
  *
  * @throws LostLogError if other files show that there was a WAL; ConfigError if `--initial-cluster` does not match this member
  */
@@ -62,35 +65,70 @@ export async function provideLog(
   ports: AutoPorts,
 ): Promise<void> {
   const { disk, logger } = ports
-  if (isGivenUp(paths, disk)) {
+  const settle = async (): Promise<void> => {
+    if (!isGivenUp(paths, disk)) return
     logger.warn('kept the files of the earlier identity; delete them when they are no longer needed', {
       path: await setAside(paths, disk),
     })
     lock.log.release()
   }
-  if (!Wal.exists(disk, paths.wal)) {
-    const usual = dataPaths(config.dataDir).wal
-    if (Wal.exists(disk, usual))
-      throw new ConfigError(
-        `--wal-dir is ${paths.wal}, but the WAL is in ${usual}: move it, or omit the flag`,
-      )
-    removeUnusedDatabase(paths, disk)
-    if (disk.exists(paths.db)) throw missingLog(paths)
-    checkNoSnapshots(paths, disk)
-    const listed = await listedMembers(config, ports)
-    const peerUrls = config.advertisePeerUrls.map(({ text }) => text)
-    const newcomer = new Newcomer(config, listed, ports, await foundingIdOf(paths, peerUrls, ports))
-    const log = await newcomer.until((survey) => enter(config, newcomer, survey))
-    await createLog(disk, paths.wal, log, { lock: lock.log, segmentBytes: ports.walSegmentBytes })
-    logger.info(
-      log.memberId === newcomer.foundingId ? 'founded the cluster' : 'joined the cluster as a learner',
-      {
-        'cluster-id': hexId(log.clusterId),
-        'local-member-id': hexId(log.memberId),
-      },
+  await installRestored(paths, disk, settle)
+  await settle()
+  const hasOldData = isReplaced(config, paths, ports)
+  if (hasOldData || !Wal.exists(disk, paths.wal)) {
+    if (!hasOldData) checkEmpty(paths, ports)
+    const newcomer = await newcomerOf(config, paths, ports, hasOldData)
+    const log = await newcomer.until<NewLog | void>((survey) =>
+      newcomer instanceof Restorer && runningIn(survey).length === 0
+        ? newcomer.restore(survey, draftOf(paths).dataDir)
+        : enter(config, newcomer, survey),
     )
+    if (log === undefined) await installRestored(paths, disk, settle)
+    else {
+      // Only now that the new cluster has accepted this member. Until then, the restore may need its data.
+      if (hasOldData) giveUpIdentity(paths, disk)
+      await settle()
+      await createLog(disk, paths.wal, log, { lock: lock.log, segmentBytes: ports.walSegmentBytes })
+      logger.info(
+        log.memberId === newcomer.foundingId ? 'founded the cluster' : 'joined the cluster as a learner',
+        {
+          'cluster-id': hexId(log.clusterId),
+          'local-member-id': hexId(log.memberId),
+        },
+      )
+    }
   }
   await forgetFoundingId(paths, disk)
+}
+
+/** Whether `provideLog` has work to do even if there is a WAL. */
+export function isChangingIdentity(config: ServerConfig, paths: DataPaths, ports: AutoPorts): boolean {
+  return (
+    isUnsettled(paths, ports.disk) || hasRestoredFiles(paths, ports.disk) || isReplaced(config, paths, ports)
+  )
+}
+
+function checkEmpty(paths: DataPaths, { disk }: AutoPorts): void {
+  const usual = dataPaths(paths.dataDir).wal
+  if (Wal.exists(disk, usual))
+    throw new ConfigError(`--wal-dir is ${paths.wal}, but the WAL is in ${usual}: move it, or omit the flag`)
+  removeUnusedDatabase(paths, disk)
+  if (disk.exists(paths.db)) throw missingLog(paths)
+  checkNoSnapshots(paths, disk)
+}
+
+async function newcomerOf(
+  config: ServerConfig,
+  paths: DataPaths,
+  ports: AutoPorts,
+  hasOldData: boolean,
+): Promise<Newcomer> {
+  const listed = await listedMembers(config, ports)
+  const peerUrls = config.advertisePeerUrls.map(({ text }) => text)
+  const foundingId = hasOldData ? undefined : await foundingIdOf(paths, peerUrls, ports)
+  if (config.restoreFrom === '') return new Newcomer(config, listed, ports, foundingId)
+  const source = await openSource(config, paths, ports, hasOldData)
+  return new Restorer(config, listed, ports, { foundingId, hasOldData, source })
 }
 
 /** One attempt to get an identity. @throws Error that says why the member has to wait */

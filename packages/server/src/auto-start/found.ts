@@ -31,14 +31,21 @@ function idOf(members: readonly Member[]): bigint {
   return clusterIdOf(members.map(({ id }) => id))
 }
 
-function foundersIn({ listed, settings }: Newcomer, survey: Survey): Member[] {
+/** @throws Error that begins with `need`, unless every listed member makes an offer */
+export function foundersIn(
+  { listed, settings }: Newcomer,
+  survey: Survey,
+  need = 'a new cluster needs all listed members to be up and empty',
+): Member[] {
   const members: Member[] = []
   const problems: string[] = []
   for (const [name, sighting] of survey) {
     if (sighting.state === 'unknown') problems.push(`${name} cannot be reached (${sighting.error})`)
     else if (sighting.state === 'running') problems.push(`${name} has data`)
     else if (sighting.settings !== settings)
-      problems.push(`${name} has another --initial-cluster or --initial-cluster-token`)
+      problems.push(
+        `${name} has another --initial-cluster or --initial-cluster-token, or other restore flags`,
+      )
     else if (sighting.offer === undefined) problems.push(`${name} has not ruled out an existing cluster`)
     else if (members.some(({ id }) => id === sighting.offer)) problems.push(`${name} leads to another member`)
     else
@@ -50,7 +57,6 @@ function foundersIn({ listed, settings }: Newcomer, survey: Survey): Member[] {
         isLearner: false,
       })
   }
-  if (problems.length > 0)
-    throw new Error(`a new cluster needs all listed members to be up and empty: ${problems.join('; ')}`)
+  if (problems.length > 0) throw new Error(`${need}: ${problems.join('; ')}`)
   return members.sort((a, b) => (a.id < b.id ? -1 : 1))
 }

@@ -58,7 +58,8 @@ export class Newcomer {
     this.name = config.name
     this.ports = ports
     this.listed = listedIn(config)
-    this.settings = digestOf(`${formatInitialCluster(listed)} ${config.initialClusterToken}`)
+    const restore = config.restoreFrom && ` ${config.restoreFrom} ${config.replaceCluster}`
+    this.settings = digestOf(`${formatInitialCluster(listed)} ${config.initialClusterToken}${restore}`)
     this.foundingId = foundingId
     this.#tokenDigest = tokenDigestOf(config)
     this.membership = new MembershipClient(config, ports)

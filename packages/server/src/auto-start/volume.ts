@@ -62,25 +62,26 @@ export function isUnsettled(paths: DataPaths, disk: Disk): boolean {
 
 /** Moves the files of an identity that was given up out of the way. @returns the directory that has them now */
 export async function setAside(paths: DataPaths, disk: Disk): Promise<string> {
-  const move = async (from: string, to: string): Promise<void> => {
-    makeDurableDirectory(disk, dirname(to))
-    disk.rename(from, to)
-    await disk.syncDirectory(dirname(to))
-    await disk.syncDirectory(dirname(from))
-  }
   const keep = async (from: string, parent: string): Promise<string> => {
     const numbers = disk.list(parent).map((name) => Number(LOST.exec(name)?.[1] ?? 0))
     const lost = join(parent, `lost-${Math.max(...numbers) + 1}`)
-    await move(from, lost)
+    await move(disk, from, lost)
     return lost
   }
   const staged = join(paths.member, GIVEN_UP)
   const isSeparate = resolve(paths.wal) !== resolve(paths.member, 'wal')
   const segments = disk.exists(paths.wal) ? disk.list(paths.wal).filter((name) => name.endsWith('.wal')) : []
   const wal = isSeparate ? join(paths.wal, GIVEN_UP) : join(staged, 'member', 'wal')
-  for (const name of segments) await move(join(paths.wal, name), join(wal, name))
+  for (const name of segments) await move(disk, join(paths.wal, name), join(wal, name))
   if (isSeparate && disk.exists(wal)) await keep(wal, paths.wal)
   for (const name of disk.list(paths.snap))
-    await move(join(paths.snap, name), join(staged, 'member', 'snap', name))
+    await move(disk, join(paths.snap, name), join(staged, 'member', 'snap', name))
   return keep(staged, paths.dataDir)
+}
+
+export async function move(disk: Disk, from: string, to: string): Promise<void> {
+  makeDurableDirectory(disk, dirname(to))
+  disk.rename(from, to)
+  await disk.syncDirectory(dirname(to))
+  await disk.syncDirectory(dirname(from))
 }

@@ -17,6 +17,8 @@ export const OFFER_HEADER = 'x-etcd-ts-offer'
 export const SETTINGS_HEADER = 'x-etcd-ts-settings'
 /** A hash of its `--name`. */
 export const NAME_HEADER = 'x-etcd-ts-name'
+/** What it can contribute to `--restore-from`. */
+export const RESTORE_HEADER = 'x-etcd-ts-restore'
 /** In a request: the founder will create a cluster from the responses. */
 export const FOUNDING_HEADER = 'x-etcd-ts-founding'
 
@@ -35,6 +37,7 @@ export interface Waiting {
   readonly process: string
   readonly offer: bigint | undefined
   readonly settings: string | undefined
+  readonly restore: string | undefined
   readonly nameDigest: string | undefined
 }
 
@@ -76,6 +79,7 @@ function sightingOf(response: PeerResponse): Sighting {
       process,
       offer,
       settings: headers[SETTINGS_HEADER],
+      restore: headers[RESTORE_HEADER],
       nameDigest: headers[NAME_HEADER],
     }
   }

@@ -1,3 +1,4 @@
+import { parseHexId } from '@etcd-ts/api'
 import type { EndpointUrl } from '@etcd-ts/data-dir'
 import { clusterVersionMaxOf } from './cluster-version-max.ts'
 import { parseAuthToken } from './auth-token.ts'
@@ -57,6 +58,9 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     initialClusterState: values.get('initial-cluster-state') as ServerConfig['initialClusterState'],
     joinUser: values.get('join-user') || 'root',
     joinPassword: values.get('join-password'),
+    requireAuth: values.get('require-auth'),
+    restoreFrom: values.get('restore-from'),
+    replaceCluster: parseHexId(values.get('replace-cluster')),
     initialClusterToken: values.get('initial-cluster-token'),
     forceNewCluster: values.get('force-new-cluster'),
     discovery: discoveryOf(values),

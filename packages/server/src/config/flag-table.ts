@@ -55,6 +55,8 @@ const clustering = group('Clustering', [
   flag('choice', 'initial-cluster-state', 'new', "'new' to create a cluster, 'existing' to join one, 'auto' to found, join or rejoin as needed.", { choices: ['new', 'existing', 'auto'] }),
   flag('string', 'join-user', 'root', "With initial-cluster-state 'auto' and authentication enabled: the user that adds this member. It needs the root role."),
   flag('string', 'join-password', '', 'Password of join-user.', { secret: true }),
+  flag('string', 'restore-from', '', "With initial-cluster-state 'auto': found the cluster from this snapshot file, or with 'members', from the most up-to-date member of replace-cluster."),
+  flag('string', 'replace-cluster', '', 'Hexadecimal ID of the cluster that restore-from replaces. Its data is set aside; a member of any other cluster restarts as usual.'),
   flag('string', 'initial-cluster-token', 'etcd-cluster', 'Token that distinguishes clusters bootstrapped with the same URLs.'),
   flag('urls', 'advertise-client-urls', 'http://localhost:2379', 'Client URLs to advertise to the cluster and its clients.'),
   flag('string', 'discovery', '', 'URL of a v2 discovery service, including the cluster token.'),
@@ -124,6 +126,7 @@ const security = group('Security', [
 // prettier-ignore
 const auth = group('Auth', [
   flag('string', 'auth-token', 'simple', "Token type: 'simple', or 'jwt' with options: jwt,pub-key=FILE,priv-key=FILE,sign-method=NAME,ttl=TIME."),
+  flag('bool', 'require-auth', 'false', "Serve no client without authentication. If it is disabled, enable it, with join-password as root's password."),
   flag('uint', 'bcrypt-cost', '10', 'Cost factor of bcrypt password hashes, 4 to 31.'),
   flag('uint', 'auth-token-ttl', '300', 'TTL of simple tokens, in seconds.'),
 ])
@@ -297,6 +300,9 @@ export const ownFlags: readonly FlagName[] = [
   'max-unread-answer-bytes',
   'max-unread-response-bytes',
   'quota-warnings',
+  'replace-cluster',
+  'require-auth',
+  'restore-from',
   'scrub-interval',
   'tls-processes',
 ]

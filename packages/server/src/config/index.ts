@@ -31,3 +31,4 @@ export {
 export { type ProxyArguments, type ProxyValues, parseProxyArguments } from './subcommands.ts'
 export { clientsUseTls } from './tls-files.ts'
 export { MIN_CLUSTER_VERSION, platformName, RUNTIME_VERSION } from './version.ts'
+export { FROM_MEMBERS } from './validate.ts'

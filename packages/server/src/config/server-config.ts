@@ -104,6 +104,10 @@ export interface ServerConfig {
   /** The credentials with which `auto` changes the membership. The password is empty if there are none. */
   readonly joinUser: string
   readonly joinPassword: string
+  readonly requireAuth: boolean
+  /** The path of a snapshot, `FROM_MEMBERS`, or empty. */
+  readonly restoreFrom: string
+  readonly replaceCluster: bigint | undefined
   readonly initialClusterToken: string
   readonly forceNewCluster: boolean
   readonly discovery: DiscoveryConfig

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net'
-import { formatDuration, nanoseconds, quote } from '@etcd-ts/api'
+import { formatDuration, nanoseconds, parseHexId, quote } from '@etcd-ts/api'
+import { PASSWORD_BYTES_MAX } from '@etcd-ts/auth'
 import { type Addresses, readFeatures } from './build-config.ts'
 import { ConfigError } from './diagnostics.ts'
 import type { FlagValues } from './flag-values.ts'
@@ -9,6 +10,8 @@ import { tlsVersions } from './tls-protocol.ts'
 
 export const ADVERTISE_CLIENT_URLS_REQUIRED =
   '--advertise-client-urls is required when --listen-client-urls is set explicitly'
+/** The value of `--restore-from` that recovers from the data directories. */
+export const FROM_MEMBERS = 'members'
 const ELECTION_TIMEOUT_MS_MAX = 50_000
 
 /** Throws a ConfigError for the first violation only, so the checks must stay in etcd's order. */
@@ -37,6 +40,23 @@ export function validate(values: FlagValues, addresses: Addresses & { clientUrls
   if (values.get('proxy') !== 'off')
     throw new ConfigError(`--proxy=${values.get('proxy')} is not supported by this release`)
   checkClusterVersionMax(values.get('cluster-version-max'))
+  checkRestore(values)
+  const passwordBytes = Buffer.byteLength(values.get('join-password'))
+  if (values.get('require-auth') && (passwordBytes === 0 || passwordBytes > PASSWORD_BYTES_MAX))
+    throw new ConfigError(
+      `--require-auth needs root's password in --join-password, of at most ${PASSWORD_BYTES_MAX} bytes`,
+    )
+}
+
+function checkRestore(values: FlagValues): void {
+  const [from, replaced] = [values.get('restore-from'), values.get('replace-cluster')]
+  if (from === '' && replaced !== '') throw new ConfigError('--replace-cluster needs --restore-from')
+  if (from !== '' && values.get('initial-cluster-state') !== 'auto')
+    throw new ConfigError('--restore-from needs --initial-cluster-state=auto')
+  if ((from === FROM_MEMBERS || replaced !== '') && parseHexId(replaced) === undefined)
+    throw new ConfigError(
+      `--replace-cluster ${quote(replaced)} must be the hexadecimal "cluster-id" from a member's log`,
+    )
 }
 
 function checkBinding(urls: readonly EndpointUrl[]): void {

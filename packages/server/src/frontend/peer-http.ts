@@ -29,7 +29,7 @@ export function peerHttpHandler(
     if (route === undefined) sendNotFound(response)
     else if (request.headers.origin !== undefined)
       sendError(response, 403, 'browser requests are not allowed on a peer URL')
-    else if (route.needs === 'peerPort' || !parts.authStore.isEnabled || namesMember(member, request))
+    else if (route.needs === 'peerPort' || !parts.requesters.isRequired || namesMember(member, request))
       serve(request, response)
     else parts.barrier.watch(serveRoot(request, response), () => response.destroy())
   }

@@ -48,7 +48,7 @@ async function rejectsUser(
   { headers, socket }: HttpRequest,
   response: StreamedResponse,
 ): Promise<boolean> {
-  if (!parts.authStore.isEnabled) return false
+  if (!parts.requesters.isRequired) return false
   try {
     parts.authStore.checkRoot(await httpRequester(parts, { authorization: headers.authorization, socket }))
     return false

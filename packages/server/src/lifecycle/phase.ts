@@ -13,7 +13,7 @@ export type Phase =
   | { readonly is: 'locking' }
   /** Has no WAL, and derives its identity from the flags, a discovery service or its peers, as etcd does. */
   | { readonly is: 'bootstrapping' }
-  /** Has no WAL, and founds or joins a cluster with `--initial-cluster-state=auto`. */
+  /** Has no WAL to keep, and founds, restores or joins a cluster with `--initial-cluster-state=auto`. */
   | { readonly is: 'identifying' }
   /** Has a corrupt WAL, and has the cluster remove that identity. */
   | { readonly is: 'retiring'; readonly cause: unknown }
@@ -23,7 +23,7 @@ export type Phase =
   | { readonly is: 'opening'; readonly from: StorageSource }
   /** Takes part in Raft, and catches up. */
   | { readonly is: 'joining'; readonly member: Member }
-  /** Cannot join for lack of a leader or of disk space. A member that is `behind` has never caught up. */
+  /** Cannot join for lack of a leader or of disk space. A member that is `behind` has never caught up, or lacks required authentication. */
   | { readonly is: 'stranded' | 'behind'; readonly member: Member; readonly joined: Promise<void> }
   | { readonly is: 'ready'; readonly member: Member }
   /** Hands over leadership, finishes its requests, and closes its files. */

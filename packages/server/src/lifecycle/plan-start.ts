@@ -8,7 +8,7 @@ export interface Volume {
   readonly hasLog: boolean
   /** Whether the database is in etcd's format. */
   readonly isEtcd: boolean
-  /** Whether a change of identity was begun, and not finished. */
+  /** Whether a change of identity is due, or was begun and not finished. */
   readonly isUnsettled: boolean
 }
 

@@ -1,9 +1,10 @@
 import { setMaxListeners } from 'node:events'
+import { hexId } from '@etcd-ts/api'
 import { type DataPaths, type MemberLock, corruptionIn, dataPaths, isBboltFile } from '@etcd-ts/data-dir'
 import { Wal } from '@etcd-ts/wal'
 import type { AutoPorts } from '../auto-start/auto-ports.ts'
-import { isWantedAgain, promote, provideLog, retire } from '../auto-start/auto-start.ts'
-import { giveUpIdentity, isUnsettled } from '../auto-start/volume.ts'
+import { isChangingIdentity, isWantedAgain, promote, provideLog, retire } from '../auto-start/auto-start.ts'
+import { giveUpIdentity } from '../auto-start/volume.ts'
 import { decideStart } from '../bootstrap/decide-start.ts'
 import { lockStorage } from '../bootstrap/open-storage.ts'
 import { watchForRemoval } from '../bootstrap/removed-member.ts'
@@ -138,6 +139,7 @@ export class Supervisor {
           phase.is === 'stranded'
             ? 'serving clients before this member is ready; its data may be stale'
             : 'rejecting clients until this member has caught up with its cluster',
+          { 'cluster-id': hexId(phase.member.cluster.id) },
         )
         return this.#whileOpen(phase.member, () =>
           phase.joined.then(() => ({ is: 'ready', member: phase.member })),
@@ -193,7 +195,7 @@ export class Supervisor {
     const volume = during('storage', () => ({
       hasLog: Wal.exists(disk, paths.wal),
       isEtcd: isBboltFile(disk, paths.db),
-      isUnsettled: isUnsettled(paths, disk),
+      isUnsettled: isChangingIdentity(this.#config, paths, this.#ports),
     }))
     return planStart(volume, this.#config, failure && { ...failure, in: this.#phase.is })
   }
@@ -250,5 +252,6 @@ async function join(member: Member, signal: AbortSignal): Promise<Phase> {
   const joined = member.join()
   if (!(await Promise.race([joined, untilStranded(parts, signal)])))
     return joined.then(() => ({ is: 'ready', member }))
-  return { is: hasBeenCurrent(parts) ? 'stranded' : 'behind', member, joined }
+  const mayServe = hasBeenCurrent(parts) && (parts.authStore.isEnabled || !parts.config.requireAuth)
+  return { is: mayServe ? 'stranded' : 'behind', member, joined }
 }

@@ -29,6 +29,7 @@ import { memberServices } from './member-services.ts'
 import { openStore } from './open-store.ts'
 import { type MemberParts, assembleParts } from './parts.ts'
 import { publish } from './publication.ts'
+import { enableAuth, keepAuthEnabled } from './required-auth.ts'
 
 /** Interval at which auth tokens are saved. A crash loses at most the tokens issued during one interval. */
 const SAVE_TOKENS_MS = 10_000
@@ -176,6 +177,10 @@ export class Member {
     const { signal } = tasks
     await publish(parts, signal)
     await parts.storageVersion.start(parts.snapshots)
+    if (config.requireAuth) {
+      await enableAuth(parts, signal)
+      tasks.track(keepAuthEnabled(parts, signal))
+    }
     if (tasks.isStopped) return
     parts.versionMonitor.warnIfAboveMax()
     // Persist the cluster id before serving clients, so that a restart can detect a WAL from another cluster.

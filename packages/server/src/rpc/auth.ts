@@ -5,6 +5,7 @@ import { type CallContext, Code, GrpcError, type Method, type UnaryCall } from '
 import { type Requesters, addressOf } from '../auth/requesters.ts'
 import type { Authentication, Tokens } from '../auth/tokens.ts'
 import type { LimitLog } from '../log/index.ts'
+import type { ServerConfig } from '../config/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Applied, ProposedRequest, Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -12,6 +13,7 @@ import { type HeaderSource, fullHeader } from './header.ts'
 import { unaryAsync } from './respond.ts'
 
 export interface AuthParts extends HeaderSource {
+  readonly config: Pick<ServerConfig, 'requireAuth'>
   readonly authStore: AuthStore
   readonly passwords: Passwords
   readonly tokens: Tokens
@@ -59,7 +61,11 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
 
   return [
     unaryAsync(service.AuthEnable, (authEnable, call) => change(call, { authEnable })),
-    unaryAsync(service.AuthDisable, (authDisable, call) => change(call, { authDisable })),
+    unaryAsync(service.AuthDisable, async (authDisable, call) => {
+      if (!parts.config.requireAuth) return change(call, { authDisable })
+      await checked(call)
+      throw new GrpcError(Code.FailedPrecondition, 'auth: this member runs with --require-auth')
+    }),
     unaryAsync(service.AuthStatus, async () => {
       await loop.catchUp()
       const { isEnabled: enabled, revision: authRevision } = authStore
@@ -159,7 +165,7 @@ function hashOf(authStore: AuthStore, name: string): string | undefined {
 }
 
 /** Returns the fields of a log entry that set a password. etcd 3.4 members understand only the plaintext field. */
-async function hashFor(
+export async function hashFor(
   { passwords, cluster }: AuthParts,
   password: string,
 ): Promise<{ password: string; hashedPassword: string }> {

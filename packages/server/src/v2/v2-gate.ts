@@ -13,7 +13,7 @@ import { KEYS_ROOT, requestError } from './keys-request.ts'
 import type { V2Audit } from './v2-audit.ts'
 
 export interface V2GateParts extends HttpRequesterParts {
-  readonly config: Pick<ServerConfig, 'isV2Requested'>
+  readonly config: Pick<ServerConfig, 'isV2Requested' | 'requireAuth'>
   readonly cluster: Pick<Cluster, 'v2'>
   readonly logger: Logger
 }
@@ -35,7 +35,7 @@ const ROOT_ONLY = 'v3 authentication is on: membership changes require a v3 user
  * Prevents the v2 API, which is served by default and has its own users, from bypassing v3 authentication.
  *
  * While v3 authentication is enabled, the v2 API stays open only if `--enable-v2` was set explicitly or the v2 store
- * holds data.
+ * holds data. With `--require-auth`, data is not enough: the API must be protected.
  */
 export class V2Gate {
   readonly #parts: V2GateParts
@@ -75,7 +75,7 @@ export class V2Gate {
 
   /** @returns whether the request may proceed; if not, a response has been sent */
   admits(request: HttpRequest, response: HttpResponse, route: V2Route): boolean | Promise<boolean> {
-    if (!this.#parts.authStore.isEnabled) return true
+    if (!this.#parts.requesters.isRequired) return true
     const need = request.method === 'GET' || request.method === 'HEAD' ? route.read : route.write
     if (need !== 'root' && this.#isOpen()) return true
     if (need !== 'openV2') return this.#admitsUser(request, response, need === 'root')
@@ -101,6 +101,7 @@ export class V2Gate {
 
   #isOpen(): boolean {
     const { config, cluster } = this.#parts
+    if (config.requireAuth) return config.isV2Requested || !this.#guestsHaveAccess()
     return config.isV2Requested || cluster.v2.hasEntries(KEYS_ROOT) || this.#users.hasUsersOrRoles
   }
 

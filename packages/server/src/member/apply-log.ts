@@ -3,8 +3,8 @@ import { type MemberLock, dataPaths, isBboltFile, lockDataDirectory } from '@etc
 import { Scheduler, SystemDisk, systemClock, systemRandom } from '@etcd-ts/platform'
 import { readMemberOptions } from '../config/index.ts'
 import { silentLogger } from '../log/index.ts'
-import { Member } from '../member/member.ts'
-import type { MemberPorts } from '../member/member-ports.ts'
+import { Member } from './member.ts'
+import type { MemberPorts } from './member-ports.ts'
 import { Counters } from '../metrics/index.ts'
 
 /** Ports for a member that neither sends nor receives peer traffic. */

@@ -1,0 +1,56 @@
+/**
+ * Puts a restored member in the place of the old one. Two directories in `member/` let a start continue after a crash:
+ *
+ *     restoring/   a data directory that is being created. Once it has a `member`, the old files are set aside
+ *     restored/    the same after that, while its files are moved into place
+ */
+import { join } from 'node:path'
+import { type DataPaths, dataPaths } from '@etcd-ts/data-dir'
+import { type Disk, makeDurableDirectory } from '@etcd-ts/platform'
+import { Wal } from '@etcd-ts/wal'
+import { giveUpIdentity, move } from './volume.ts'
+
+export function draftOf({ member }: DataPaths): DataPaths {
+  return dataPaths(join(member, 'restoring'))
+}
+
+function stagedOf({ member }: DataPaths): DataPaths {
+  return dataPaths(join(member, 'restored'))
+}
+
+export function hasRestoredFiles(paths: DataPaths, disk: Disk): boolean {
+  return [draftOf(paths), stagedOf(paths)].some(({ dataDir }) => disk.exists(dataDir))
+}
+
+/** Installs a complete restore, and deletes an incomplete one. @param setAside moves the files that were given up */
+export async function installRestored(
+  paths: DataPaths,
+  disk: Disk,
+  setAside: () => Promise<void>,
+): Promise<void> {
+  if (!hasRestoredFiles(paths, disk)) return
+  const [draft, staged] = [draftOf(paths), stagedOf(paths)]
+  if (disk.exists(draft.member)) {
+    if (Wal.exists(disk, paths.wal)) giveUpIdentity(paths, disk)
+    await setAside()
+    await move(disk, draft.dataDir, staged.dataDir)
+  }
+  const namesIn = (path: string): string[] => (disk.exists(path) ? disk.list(path) : [])
+  for (const name of namesIn(staged.snap)) await move(disk, join(staged.snap, name), join(paths.snap, name))
+  // Copied, because `--wal-dir` may be another file system.
+  for (const name of namesIn(staged.wal).filter((each) => each.endsWith('.wal'))) {
+    makeDurableDirectory(disk, paths.wal)
+    disk.writeFile(join(paths.wal, name), disk.readFile(join(staged.wal, name)))
+    const file = disk.open(join(paths.wal, name), 'write')
+    await file.datasync().finally(() => file.close())
+    await disk.syncDirectory(paths.wal)
+  }
+  for (const { dataDir } of [draft, staged]) if (disk.exists(dataDir)) removeTree(disk, dataDir)
+  await disk.syncDirectory(paths.member)
+}
+
+function removeTree(disk: Disk, path: string): void {
+  if (disk.stat(path)?.kind !== 'directory') return disk.unlink(path)
+  for (const name of disk.list(path)) removeTree(disk, join(path, name))
+  disk.removeDirectory(path)
+}

@@ -1,0 +1,115 @@
+/**
+ * `--restore-from`: founds a cluster that has data. One member restores it, and the others join that one as usual.
+ *
+ * @see docs/internals/decisions/0020-recovery.md
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { hexId, parseHexId } from '@etcd-ts/api'
+import type { LogPosition } from '@etcd-ts/data-dir'
+import { messageOf } from '@etcd-ts/platform'
+import { RESTORE_HEADER } from '../bootstrap/survey.ts'
+import { FROM_MEMBERS, type InitialCluster, type ServerConfig } from '../config/index.ts'
+import type { PeerHttp } from '../membership/peer-http.ts'
+import type { AutoPorts } from './auto-ports.ts'
+import { foundersIn } from './found.ts'
+import { Newcomer, type Survey } from './newcomer.ts'
+import type { RestoreSource } from './restore-source.ts'
+
+/** A file that is still being copied fails its check, and reading it is expensive. */
+const RETRY_MS = 3000
+
+/** What a member tells the others, as JSON. */
+interface Claim {
+  readonly hasOldData: boolean
+  readonly position: LogPosition | undefined
+  readonly isRestoring: boolean
+}
+
+interface Holdings {
+  readonly foundingId: bigint | undefined
+  readonly hasOldData: boolean
+  readonly source: RestoreSource | undefined
+}
+
+export class Restorer extends Newcomer {
+  readonly #config: ServerConfig
+  readonly #holdings: Holdings
+  #isRestoring = false
+
+  constructor(config: ServerConfig, listed: InitialCluster, ports: AutoPorts, holdings: Holdings) {
+    // A volume that has had data makes an offer too. That one only tells its processes apart, and never becomes an id.
+    const offer = holdings.foundingId ?? Buffer.from(ports.random.bytes(8)).readBigUInt64BE()
+    super(config, listed, { ...ports, peerHttp: ignoring(config.replaceCluster, ports.peerHttp) }, offer)
+    this.#config = config
+    this.#holdings = holdings
+  }
+
+  override handlePeerRequest(request: IncomingMessage, response: ServerResponse): true {
+    const { hasOldData, source } = this.#holdings
+    const claim: Claim = { hasOldData, position: source?.position(), isRestoring: this.#isRestoring }
+    response.setHeader(RESTORE_HEADER, JSON.stringify(claim))
+    return super.handlePeerRequest(request, response)
+  }
+
+  /** Creates the first member of the new cluster in `dataDir`. @throws Error that says why this member does not do so now */
+  async restore(survey: Survey, dataDir: string): Promise<void> {
+    const { clock, stopSignal } = this.ports
+    const offers = this.#checkTurn(survey)
+    // Set before the second survey, so that of two members that both think it is their turn, at least one sees the other.
+    this.#isRestoring = true
+    try {
+      if (this.#checkTurn(await this.survey(true)) !== offers)
+        throw new Error('a member has restarted during the restore')
+      this.ports.reportWait(`restoring from ${this.#config.restoreFrom}`)
+      try {
+        await this.#holdings.source!.restore(dataDir)
+      } catch (cause) {
+        await clock.sleep(RETRY_MS, stopSignal)
+        throw new Error(`cannot restore from ${this.#config.restoreFrom}: ${messageOf(cause)}`, { cause })
+      }
+    } catch (error) {
+      this.#isRestoring = false
+      throw error
+    }
+  }
+
+  /** @returns the offers of all members @throws Error unless this member is the one to restore */
+  #checkTurn(survey: Survey): string {
+    const { restoreFrom, replaceCluster } = this.#config
+    const offers = foundersIn(
+      this,
+      survey,
+      'a restore needs all listed members to be up, with the same --restore-from and --replace-cluster',
+    )
+    const claims = [...survey].flatMap(([name, each]) =>
+      each.state === 'waiting' ? { ...(JSON.parse(each.restore!) as Claim), name } : [],
+    )
+    // The flags may be left over from long ago, so the loss of every volume must not bring that backup back.
+    if (replaceCluster !== undefined && !claims.some(({ hasOldData }) => hasOldData))
+      throw new Error(
+        `no member has data of the cluster ${hexId(replaceCluster)}; to restore a snapshot into empty members, omit --replace-cluster`,
+      )
+    const [best] = claims
+      .flatMap(({ name, position }) => (position === undefined ? [] : { name, ...position }))
+      .sort((a, b) => b.term - a.term || b.index - a.index || (a.name < b.name ? -1 : 1))
+    const chosen = claims.find(({ name, isRestoring }) => isRestoring && name !== this.name) ?? best
+    if (chosen === undefined)
+      throw new Error(
+        `no member has ${restoreFrom === FROM_MEMBERS ? 'usable data' : `the file ${restoreFrom}`}`,
+      )
+    if (chosen.name !== this.name) throw new Error(`${chosen.name} is restoring the cluster`)
+    return offers.map(({ id }) => id).join()
+  }
+}
+
+/** A member of the replaced cluster counts as unreachable: nobody joins it, and no restore begins while it runs. */
+function ignoring(clusterId: bigint | undefined, peerHttp: PeerHttp): PeerHttp {
+  if (clusterId === undefined) return peerHttp
+  return {
+    async request(request) {
+      const response = await peerHttp.request(request)
+      if (parseHexId(response.headers['x-etcd-cluster-id'] ?? '') !== clusterId) return response
+      throw new Error('it still runs the cluster that is to be replaced; restart it')
+    },
+  }
+}

@@ -1,0 +1,151 @@
+// `--restore-from` and `--require-auth` with real processes.
+import assert from 'node:assert/strict'
+import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, test } from 'node:test'
+import { etcdserverpb, hexId } from '@etcd-ts/api'
+import { ServerProcess, eventually, longCase, makeTempDir } from '@etcd-ts/testkit'
+import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
+import {
+  AS_ROOT,
+  ROOT_PASSWORD,
+  asRoot,
+  assemble,
+  createServers,
+  etcdctl,
+  list,
+  startWaiting,
+  wipe,
+  withClient,
+} from './auto-members.ts'
+
+const { AlarmAction, AlarmType, AuthService, KVService, MaintenanceService } = etcdserverpb
+const COMMON = ['--bcrypt-cost=4', `--join-password=${ROOT_PASSWORD}`, '--strict-reconfig-check=false']
+const key = Buffer.from('key')
+
+const put = (server: ServerProcess, value: string) =>
+  asRoot(server, (client) => client.call(KVService.Put, { key, value: Buffer.from(value) }))
+const getAnonymously = (server: ServerProcess) =>
+  withClient(server, (client) => client.call(KVService.Range, { key }))
+
+async function read(server: ServerProcess): Promise<{ value: string; cluster: string }> {
+  const { header, kvs } = await asRoot(server, (client) => client.call(KVService.Range, { key }))
+  return { value: Buffer.from(kvs[0]!.value).toString(), cluster: hexId(header!.clusterId) }
+}
+
+async function stopAndSet(servers: readonly ServerProcess[], ...flags: string[]): Promise<void> {
+  for (const server of servers) {
+    if (server.running) await server.kill()
+    server.flags = [...COMMON, '--require-auth', ...flags]
+  }
+}
+
+void describe('members that restore themselves', { concurrency: 2, skip: !isOurs }, () => {
+  void test('restore once, with a new ID, with authentication and without NOSPACE', async (t) => {
+    const directory = makeTempDir(t, 'restore')
+    const [file, wal] = [join(directory, 'backup.db'), join(directory, 'wal')]
+    const servers = await createServers(t, 1, [`--wal-dir=${wal}`])
+    const server = servers[0]!
+    list(servers, 'new')
+    await assemble(servers)
+    const { header } = await withClient(server, async (client) => {
+      await client.call(KVService.Put, { key, value: Buffer.from('saved') })
+      return client.call(MaintenanceService.Alarm, {
+        action: AlarmAction.ACTIVATE,
+        alarm: AlarmType.NOSPACE,
+        memberID: 1n,
+      })
+    })
+    await etcdctl(server, 'snapshot', 'save', file)
+    const old = hexId(header!.clusterId)
+    list(servers)
+    await stopAndSet(servers, `--wal-dir=${wal}`, `--restore-from=${file}`, `--replace-cluster=${old}`)
+    await server.start(SOON_MS)
+    await assert.rejects(getAnonymously(server), /permission denied/)
+    await assert.rejects(
+      asRoot(server, (client) => client.call(AuthService.AuthDisable, {})),
+      /--require-auth/,
+    )
+    const { value, cluster } = await read(server)
+    assert.equal(value, 'saved')
+    assert.notEqual(cluster, old)
+    assert.ok(existsSync(join(server.dataDir, 'lost-1/member/snap/db')))
+    await put(server, 'later')
+    await server.kill()
+    // As after a crash between moving the database and the WAL into place.
+    mkdirSync(join(server.dataDir, 'member/restored/member'), { recursive: true })
+    renameSync(wal, join(server.dataDir, 'member/restored/member/wal'))
+    await server.start(SOON_MS)
+    assert.deepEqual(await read(server), { value: 'later', cluster })
+    await wipe(server)
+    rmSync(wal, { recursive: true })
+    await startWaiting(server, /no member has data of the cluster/)
+  })
+
+  void test('recover from the most up-to-date member, once all have stopped', longCase(), async (t) => {
+    const servers = await createServers(t, 3)
+    const [stale, lost, newest] = servers as [ServerProcess, ServerProcess, ServerProcess]
+    list(servers)
+    await stopAndSet(servers)
+    await assemble(servers)
+    await put(stale, 'stale')
+    const flags = ['--restore-from=members', `--replace-cluster=${(await read(stale)).cluster}`]
+    await stale.stop()
+    await stopAndSet([stale], ...flags)
+    await startWaiting(stale, /still runs the cluster/)
+    await put(newest, 'newest')
+    await wipe(lost)
+    await stopAndSet([lost, newest], ...flags)
+    await assemble(servers)
+    const { value, cluster } = await read(stale)
+    assert.equal(value, 'newest')
+    await put(stale, 'later')
+    await wipe(newest)
+    await assemble(servers)
+    assert.deepEqual(await read(newest), { value: 'later', cluster })
+  })
+
+  void test('wait for an intact file, which may be a copy of a database', longCase(), async (t) => {
+    const servers = await createServers(t, 1)
+    const server = servers[0]!
+    const file = join(makeTempDir(t, 'restore'), 'backup.db')
+    list(servers)
+    await stopAndSet(servers)
+    await assemble(servers)
+    await put(server, 'intact value')
+    await etcdctl(server, ...AS_ROOT, 'snapshot', 'save', file)
+    await server.stop()
+    copyFileSync(join(server.dataDir, 'member/snap/db'), `${file}.copy`)
+    const [saved, copy] = [readFileSync(file, 'latin1'), readFileSync(`${file}.copy`, 'latin1')]
+    rmSync(server.dataDir, { recursive: true })
+    for (const bytes of [saved.slice(0, -32), copy.slice(0, 12_288), copy.replaceAll('intact', 'broken')]) {
+      await stopAndSet(servers, `--restore-from=${file}`)
+      writeFileSync(file, bytes, 'latin1')
+      await startWaiting(server, /cannot restore from/)
+    }
+    renameSync(`${file}.copy`, file)
+    await assemble(servers)
+    assert.equal((await read(server)).value, 'intact value')
+  })
+
+  void test('require authentication even if another member disables it', longCase(), async (t) => {
+    const servers = await createServers(t, 2)
+    const [strict, lax] = servers as [ServerProcess, ServerProcess]
+    list(servers)
+    await stopAndSet([strict])
+    await assemble(servers)
+    await asRoot(lax, (client) => client.call(AuthService.AuthDisable, {}))
+    await assert.rejects(getAnonymously(strict), /user name is empty|permission denied/)
+    await eventually('a login', SOON_MS, () => put(lax, 'value'))
+  })
+
+  void test('close a v2 API that has data, if authentication is required', longCase(), async (t) => {
+    const server = await ServerProcess.create(t)
+    const write = async () => (await fetch(`${server.clientUrl}/v2/keys/a?value=b`, { method: 'PUT' })).status
+    await server.start(SOON_MS)
+    assert.equal(await write(), 201)
+    await stopAndSet([server])
+    await server.start(SOON_MS)
+    assert.equal(await write(), 401)
+  })
+})
