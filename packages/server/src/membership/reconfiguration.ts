@@ -19,7 +19,7 @@ import type { Tasks } from '../raft/tasks.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import { type Cluster, rejectionErrors } from './cluster.ts'
 import { limitedLearnerJson } from './learner-limit.ts'
-import type { PeerHttp, PeerResponse } from './peer-http.ts'
+import { type PeerHttp, type PeerResponse, addressedTo } from './peer-http.ts'
 import type { PeerReleases } from './peer-releases.ts'
 
 export interface ReconfigurationParts {
@@ -198,7 +198,7 @@ export class Reconfiguration {
   /** Forwards the request to the leader, trying its URLs in order, until it responds or the request times out. */
   async #forwardPromotion(id: bigint, token: string | undefined): Promise<readonly Member[]> {
     const { authStore, clock, cluster, loop, memberId, peerHttp, requestTimeoutMs, tasks } = this.#parts
-    const headers = {
+    const common = {
       'X-Server-From': hexId(memberId),
       'X-Etcd-Cluster-ID': hexId(cluster.id),
       ...(token === undefined ? {} : { Authorization: token }),
@@ -208,6 +208,8 @@ export class Reconfiguration {
     while (leftMs() > 0) {
       if (tasks.isStopped) throw new ApiError('stopped')
       const peerUrls = cluster.member(loop.leader)?.peerUrls ?? []
+      // A follower at the leader's address would forward the request again, without end.
+      const headers = { ...common, ...addressedTo(loop.leader) }
       for (const peerUrl of peerUrls) {
         if (leftMs() <= 0) break
         try {
