@@ -105,6 +105,26 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.deepEqual(await read(newest), { value: 'later', cluster })
   })
 
+  void test('neither revive the old cluster nor reuse its revisions', longCase(), async (t) => {
+    const servers = await createServers(t, 2)
+    const [m1, m2] = servers as [ServerProcess, ServerProcess]
+    const file = join(makeTempDir(t, 'restore'), 'backup.db')
+    list(servers)
+    await stopAndSet(servers)
+    await assemble(servers)
+    await put(m1, 'saved')
+    await etcdctl(m1, ...AS_ROOT, 'snapshot', 'save', file)
+    const restoring = async () => [`--restore-from=${file}`, `--replace-cluster=${(await read(m1)).cluster}`]
+    await stopAndSet(servers, ...(await restoring()), '--join-password=wrong')
+    await Promise.all([m1.start(SOON_MS), startWaiting(m2, /set --join-user/)])
+    await stopAndSet(servers)
+    await assemble(servers)
+    const { revision } = (await put(m2, 'later')).header!
+    await stopAndSet(servers, ...(await restoring()))
+    await assemble(servers)
+    assert.ok((await put(m2, 'latest')).header!.revision > revision)
+  })
+
   void test('wait for an intact file, which may be a copy of a database', longCase(), async (t) => {
     const servers = await createServers(t, 1)
     const server = servers[0]!

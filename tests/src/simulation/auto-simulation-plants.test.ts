@@ -158,3 +158,16 @@ for (const { rule, scenario, plant, violation } of rules) {
     await assert.rejects(run(plant), violation)
   })
 }
+
+void test('an unlisted member that has dialled may have data, however long it is down', async () => {
+  const cluster = new AutoCluster(1, { members: 3 })
+  const [m1, ...others] = cluster.founders as Members
+  await cluster.rejoin()
+  cluster.listed.length = 1
+  cluster.loseVolume(m1)
+  cluster.restart(m1)
+  await cluster.pass(PATIENCE_MS)
+  for (const node of others) cluster.end(node, 'kill')
+  await cluster.pass(30_000)
+  assert.equal(m1.phase, 'identifying')
+})

@@ -55,8 +55,8 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('member name not provided')
   const leaves = (name: string): boolean =>
     !except.includes(name) && (names.length === 0 || names.includes(name))
-  const session = await openSession(invocation)
   if (flags.bool('undo')) {
+    const session = await openSession(invocation)
     if (!(await setWanted(await session.connect(), session, given, true)))
       throw new ExitError(
         ExitCode.Error,
@@ -66,17 +66,23 @@ async function run(invocation: Invocation): Promise<void> {
   }
   if (names.length > 0 && !names.some(leaves)) {
     // A hook that removes nobody must pass while the cluster is down.
-    await session
-      .connect(undefined, { warns: false, defersLogin: true })
-      .then((client) => setWanted(client, session, except, true))
-      .catch((error: unknown) =>
-        logLine(io, 'warn', 'members that have left stay out; repeat this when the cluster is up', {
-          error: callErrorText(error),
-        }),
+    try {
+      const session = await openSession(invocation)
+      await setWanted(
+        await session.connect(undefined, { warns: false, defersLogin: true }),
+        session,
+        except,
+        true,
       )
+    } catch (error) {
+      logLine(io, 'warn', 'members that have left stay out; repeat this when the cluster is up', {
+        error: callErrorText(error),
+      })
+    }
     return io.out(NOTHING)
   }
 
+  const session = await openSession(invocation)
   let client = await session.connect()
   for (let isFirst = true; ; isFirst = false) {
     const { members } = await client.cluster.memberList({ linearizable: true }, session)

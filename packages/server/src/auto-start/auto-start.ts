@@ -78,14 +78,19 @@ export async function provideLog(
   if (hasOldData || !Wal.exists(disk, paths.wal)) {
     if (!hasOldData) checkEmpty(paths, ports)
     const newcomer = await newcomerOf(config, paths, ports, hasOldData)
-    const log = await newcomer.until<NewLog | void>((survey) =>
-      newcomer instanceof Restorer && runningIn(survey).length === 0
-        ? newcomer.restore(survey, draftOf(paths).dataDir)
-        : enter(config, newcomer, survey),
-    )
+    const log = await newcomer.until<NewLog | void>((survey) => {
+      const running = runningIn(survey)
+      if (newcomer instanceof Restorer && running.length === 0)
+        return newcomer.restore(survey, draftOf(paths).dataDir)
+      // The restored member serves clients, so the old cluster must not return, even if this one cannot join and loses the flags.
+      const isRestored = running.some(
+        ({ members }) => members.filter(({ isLearner }) => !isLearner).length === 1,
+      )
+      if (hasOldData && isRestored) giveUpIdentity(paths, disk)
+      return enter(config, newcomer, survey)
+    })
     if (log === undefined) await installRestored(paths, disk, settle)
     else {
-      // Only now that the new cluster has accepted this member. Until then, the restore may need its data.
       if (hasOldData) giveUpIdentity(paths, disk)
       await settle()
       await createLog(disk, paths.wal, log, { lock: lock.log, segmentBytes: ports.walSegmentBytes })

@@ -17,6 +17,7 @@ import { sendError } from '../http/responses.ts'
 import { TO_HEADER } from '../membership/peer-http.ts'
 import { digestOf } from '../membership/wanted.ts'
 import { PAUSE_MAX_MS } from '../peer/backoff.ts'
+import { headerOf } from '../peer/compatibility.ts'
 import { WANTED_HEADER, tokenDigestOf } from '../peer/endpoints.ts'
 import type { AutoPorts } from './auto-ports.ts'
 import { MembershipClient } from './membership-client.ts'
@@ -51,6 +52,8 @@ export class Newcomer {
   #isEntering = false
   #foundingRequests = 0
   #dialledMs = -Infinity
+  /** The peer URL of an unlisted member that has dialled since the last survey. */
+  #diallerUrl: string | undefined
   /** Whether its cluster, when last seen, had members that are not listed. A founder would not ask those. */
   #knowsUnlisted = false
 
@@ -84,7 +87,12 @@ export class Newcomer {
   handlePeerRequest({ headers }: IncomingMessage, response: ServerResponse): true {
     const id = hexId(this.foundingId ?? 0n)
     // A member, which need not be listed, expects an earlier identity at this URL.
-    if ((headers[TO_HEADER] ?? id) !== id) this.#dialledMs = this.ports.clock.monotonicMs()
+    if ((headers[TO_HEADER] ?? id) !== id) {
+      this.#dialledMs = this.ports.clock.monotonicMs()
+      const [url = ''] = headerOf(headers, 'x-peerurls').split(',')
+      const isListed = [...this.listed.values()].flat().includes(url)
+      if (!isListed && /^\w+:\/\/[^/?#]+$/.test(url)) this.#diallerUrl = url
+    }
     if (FOUNDING_HEADER in headers) this.#foundingRequests++
     const hasListened = this.ports.clock.monotonicMs() >= this.#listensUntilMs
     if (hasListened && !this.knowsCluster && !this.#isEntering) response.setHeader(OFFER_HEADER, id)
@@ -97,6 +105,7 @@ export class Newcomer {
 
   /** Asks all listed members. @throws Error if its own URLs do not lead to this process */
   async survey(isFounding = false): Promise<Survey> {
+    await this.#askDialler()
     const foundingRequests = this.#foundingRequests
     const headers = { [WANTED_HEADER]: digestOf(this.name), ...(isFounding && { [FOUNDING_HEADER]: 'true' }) }
     const ask = async ([name, urls]: [string, readonly string[]]): Promise<[string, Sighting]> => [
@@ -114,6 +123,14 @@ export class Newcomer {
     if (this.isSelf(own)) return survey
     const problem = own.state === 'unknown' ? `cannot be reached (${own.error})` : 'leads to another process'
     throw new Error(`this member's own peer URL, ${this.peerUrls.join()}, ${problem}`)
+  }
+
+  /** If it is of this member's cluster, it has data even after it has stopped dialling. */
+  async #askDialler(): Promise<void> {
+    const url = this.#diallerUrl
+    this.#diallerUrl = undefined
+    if (url === undefined || this.#knowsUnlisted || this.#isEntering) return
+    this.#knowsUnlisted = isRunning(await this.#verified('', await look(this.ports.peerHttp, [url])))
   }
 
   /** A response from anybody but the listed member, or its cluster, counts as none. */

@@ -18,10 +18,16 @@ import { applyLog } from '../member/apply-log.ts'
 import type { AutoPorts } from './auto-ports.ts'
 
 export interface RestoreSource {
+  /** That of its data of the replaced cluster, or 0. */
+  readonly oldRevision: number
   /** How far its state reaches. Undefined while it has none. */
   position(): LogPosition | undefined
-  /** Creates the data directory of a cluster with a new id, and with this member as its only one. */
-  restore(dataDir: string): Promise<void>
+  /**
+   * Creates the data directory of a cluster with a new id, and with this member as its only one.
+   *
+   * @param oldRevision the highest of all members. An earlier restore may have put it far above that of the snapshot
+   */
+  restore(dataDir: string, oldRevision: number): Promise<void>
 }
 
 /** Whether the WAL is of the cluster that `--replace-cluster` names. Nothing else is ever replaced. */
@@ -47,11 +53,18 @@ export async function openSource(
 ): Promise<RestoreSource | undefined> {
   const { name, restoreFrom: snapshot } = config
   const peerUrls = config.advertisePeerUrls.map(({ text }) => text)
+  if (hasOldData)
+    logger.info('this member has data of the cluster to replace', {
+      'cluster-id': hexId(config.replaceCluster!),
+    })
+  const survey = hasOldData ? await surveyDirectory(paths, { isLocked: true }) : undefined
+  const oldRevision = survey?.database?.revision ?? 0
   if (snapshot !== FROM_MEMBERS) {
     const id = bootstrapMemberId(peerUrls, Buffer.from(random.bytes(16)).toString('hex'))
     return {
+      oldRevision,
       position: () => (disk.stat(snapshot)?.kind === 'file' ? { term: 0, index: 0 } : undefined),
-      restore(dataDir) {
+      restore(dataDir, highest) {
         const format = formatOf(snapshot)
         return restoreSnapshot({
           snapshot,
@@ -62,18 +75,18 @@ export async function openSource(
           members: [{ id, name, peerUrls, isLearner: false, clientUrls: [] }],
           // A copy of a member's database has checksums instead.
           skipHashCheck: format === 'etcd-ts',
-          bumpRevision: SKIPPED_REVISIONS,
+          bumpRevision: highest + SKIPPED_REVISIONS,
           logger,
         })
       },
     }
   }
-  if (!hasOldData) return undefined
+  if (survey === undefined) return undefined
   try {
-    const survey = await surveyDirectory(paths, { isLocked: true })
     const plan = planRecovery([survey])
     logger.info('this member has data to recover', { ...plan.last, faults: survey.faults })
     return {
+      oldRevision,
       position: () => plan.last,
       restore: (dataDir) =>
         recoverCluster({ plan, dataDir, name, peerUrls, others: [], applyLog, logger, isLocked: true }),

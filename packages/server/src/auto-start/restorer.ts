@@ -21,6 +21,7 @@ const RETRY_MS = 3000
 /** What a member tells the others, as JSON. */
 interface Claim {
   readonly hasOldData: boolean
+  readonly oldRevision: number
   readonly position: LogPosition | undefined
   readonly isRestoring: boolean
 }
@@ -46,7 +47,12 @@ export class Restorer extends Newcomer {
 
   override handlePeerRequest(request: IncomingMessage, response: ServerResponse): true {
     const { hasOldData, source } = this.#holdings
-    const claim: Claim = { hasOldData, position: source?.position(), isRestoring: this.#isRestoring }
+    const claim: Claim = {
+      hasOldData,
+      oldRevision: source?.oldRevision ?? 0,
+      position: source?.position(),
+      isRestoring: this.#isRestoring,
+    }
     response.setHeader(RESTORE_HEADER, JSON.stringify(claim))
     return super.handlePeerRequest(request, response)
   }
@@ -62,7 +68,10 @@ export class Restorer extends Newcomer {
         throw new Error('a member has restarted during the restore')
       this.ports.reportWait(`restoring from ${this.#config.restoreFrom}`)
       try {
-        await this.#holdings.source!.restore(dataDir)
+        await this.#holdings.source!.restore(
+          dataDir,
+          Math.max(...claimsIn(survey).map(({ oldRevision }) => oldRevision)),
+        )
       } catch (cause) {
         await clock.sleep(RETRY_MS, stopSignal)
         throw new Error(`cannot restore from ${this.#config.restoreFrom}: ${messageOf(cause)}`, { cause })
@@ -81,9 +90,7 @@ export class Restorer extends Newcomer {
       survey,
       'a restore needs all listed members to be up, with the same --restore-from and --replace-cluster',
     )
-    const claims = [...survey].flatMap(([name, each]) =>
-      each.state === 'waiting' ? { ...(JSON.parse(each.restore!) as Claim), name } : [],
-    )
+    const claims = claimsIn(survey)
     // The flags may be left over from long ago, so the loss of every volume must not bring that backup back.
     if (replaceCluster !== undefined && !claims.some(({ hasOldData }) => hasOldData))
       throw new Error(
@@ -100,6 +107,12 @@ export class Restorer extends Newcomer {
     if (chosen.name !== this.name) throw new Error(`${chosen.name} is restoring the cluster`)
     return offers.map(({ id }) => id).join()
   }
+}
+
+function claimsIn(survey: Survey): (Claim & { readonly name: string })[] {
+  return [...survey].flatMap(([name, each]) =>
+    each.state === 'waiting' ? { ...(JSON.parse(each.restore!) as Claim), name } : [],
+  )
 }
 
 /** A member of the replaced cluster counts as unreachable: nobody joins it, and no restore begins while it runs. */

@@ -38,6 +38,8 @@ export function describe(members: readonly Member[]): string {
  */
 export async function checkIdentity(config: ServerConfig, log: StoredLog, peerHttp: PeerHttp): Promise<void> {
   if (config.initialClusterState !== 'auto' || config.forceNewCluster) return
+  // As in etcd, a restart may omit the flags that begin with `--initial`.
+  if (config.initialCluster === `${config.name}=http://localhost:2380`) return
   const { memberId, clusterId } = log
   const { members } = clusterAt(log, Infinity)
   const advertised = config.advertisePeerUrls.map(({ text }) => text)

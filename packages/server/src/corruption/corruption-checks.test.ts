@@ -58,6 +58,7 @@ class Node {
       reconfiguration: undefined as unknown as PeerEndpointsParts['reconfiguration'],
       logger: silentLogger,
       ...unusedParts,
+      memberId: id,
       loop: { appliedIndex: 0, catchUp: () => Promise.resolve() },
     })
     const server = createServer((request, response) => {

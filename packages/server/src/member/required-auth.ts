@@ -31,6 +31,8 @@ export async function keepAuthEnabled(parts: MemberParts, signal: AbortSignal): 
 async function setUpRoot(parts: MemberParts): Promise<void> {
   const { authStore, proposer, config } = parts
   const root = { name: ROOT, ...(await hashFor(parts, config.joinPassword)) }
+  if (authStore.findUser(ROOT)?.options?.noPassword === true)
+    await proposer.proposeAndWait({ authUserDelete: { name: ROOT } })
   // Without authentication, any client could have chosen root's password.
   await proposer.proposeAndWait(
     authStore.findUser(ROOT) === undefined
