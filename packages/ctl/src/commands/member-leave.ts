@@ -68,12 +68,14 @@ async function run(invocation: Invocation): Promise<void> {
     // A hook that removes nobody must pass while the cluster is down.
     try {
       const session = await openSession(invocation)
-      await setWanted(
-        await session.connect(undefined, { warns: false, defersLogin: true }),
-        session,
-        except,
-        true,
-      )
+      const client = await session.connect(undefined, { warns: false, defersLogin: true })
+      if (!(await setWanted(client, session, except, true)) && except.some((name) => !names.includes(name)))
+        logLine(
+          io,
+          'info',
+          'this cluster does not record who has left; such members return only with empty data directories',
+          {},
+        )
     } catch (error) {
       logLine(io, 'warn', 'members that have left stay out; repeat this when the cluster is up', {
         error: callErrorText(error),

@@ -5,6 +5,7 @@ import { type AddressInfo, type Socket, connect, createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
+import { SimClock } from '@etcd-ts/platform'
 import { readBorrowed } from '@etcd-ts/platform/sockets'
 import { systemClock } from '@etcd-ts/platform/clock'
 import { testCertificate, testKey } from '../testing/certificate.ts'
@@ -93,5 +94,20 @@ void test('its turn does not resume a socket that the protocol has paused', asyn
   for (const _ of [1, 2]) await other.send()
   assert.equal(paused.socket.bytesRead, bytesRead)
   paused.socket.resume()
+  await sent
+})
+
+void test('while memory is short, a socket beyond the quota waits for time to pass', async (t) => {
+  const [upload, other] = (await openLinks(t, 2)) as [Link, Link]
+  const clock = new SimClock()
+  const quota = new ReadQuota(clock)
+  quota.isThrottled = true
+  quota.spend(upload.socket, BEYOND_QUOTA_BYTES)
+  const { bytesRead } = upload.socket
+  const sent = upload.send()
+  await clock.advance(50)
+  for (const _ of [1, 2]) await other.send()
+  assert.equal(upload.socket.bytesRead, bytesRead)
+  await clock.advance(50)
   await sent
 })

@@ -172,7 +172,7 @@ export async function promote({ parts }: Member, ports: AutoPorts): Promise<void
   const client = new MembershipClient(config, ports)
   const request = async (ID: bigint): Promise<unknown> => {
     // It may have been added just after `member leave` listed the members.
-    const isUnwanted = wantedOf(cluster, digestOf(config.name))?.isWanted === false
+    const isUnwanted = wantedOf(parts, digestOf(config.name))?.isWanted === false
     if (isUnwanted && config.initialClusterState === 'auto') return parts.reconfiguration.remove(ID)
     return parts.reconfiguration.promote(ID).catch(async (error: unknown) => {
       if (!(error instanceof ApiError && error.reason === 'notLeader')) throw error

@@ -16,6 +16,7 @@ import { LeaseClock } from '../lease/lease-clock.ts'
 import { openLessor } from '../lease/open-lessor.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { cancelledBy } from '../membership/peer-http.ts'
+import { wantedOf } from '../membership/wanted.ts'
 import { peerEndpoints, tokenDigestOf } from '../peer/endpoints.ts'
 import { ownSpace } from '../quota/own-space.ts'
 import { advanceFirstElection } from '../raft/first-election.ts'
@@ -52,6 +53,7 @@ export class Member {
     this.#peerEndpoints = peerEndpoints({
       ...parts,
       tokenDigest: tokenDigestOf(parts.config),
+      wantedOf: (nameDigest, id) => wantedOf(parts, nameDigest, id),
       ownSpace: () => ({ ...ownSpace(parts), progress: parts.progress.report() }),
       isDiverged: () => parts.alarms.isCorrupt(parts.memberId) || isSuspect(parts.backend),
     })

@@ -10,6 +10,7 @@ import type { ServerConfig } from '../config/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type Cluster, REMOVED } from './cluster.ts'
+import type { PeerReleases } from './peer-releases.ts'
 
 const WANTED = '/0/wanted'
 
@@ -21,6 +22,7 @@ export interface Wanted {
 
 export interface WantedParts {
   readonly cluster: Cluster
+  readonly peerReleases: Pick<PeerReleases, 'withoutV2'>
   readonly config: Pick<ServerConfig, 'initialClusterState'>
   readonly loop: Pick<RaftLoop, 'catchUp'>
   readonly v2Admission: Pick<Proposer, 'v2'>
@@ -32,7 +34,14 @@ export function digestOf(text: string): string {
 }
 
 /** @param id a later removal of this identity overrules the record @returns undefined if the name has none */
-export function wantedOf({ v2 }: Pick<Cluster, 'v2'>, nameDigest: string, id?: bigint): Wanted | undefined {
+export function wantedOf(
+  { cluster, peerReleases }: WantedParts,
+  nameDigest: string,
+  id?: bigint,
+): Wanted | undefined {
+  const { v2 } = cluster
+  // Nobody could change the records.
+  if (cluster.members().some((member) => peerReleases.withoutV2(member.id) !== undefined)) return undefined
   const record = v2.hasEntries(WANTED) ? v2.fileAt(`${WANTED}/${nameDigest}`) : undefined
   if (record === undefined) return undefined
   const removedIndex =
@@ -50,7 +59,7 @@ export async function setWanted(parts: WantedParts, name: string, isWanted: bool
   if (config.initialClusterState !== 'auto' && !cluster.v2.hasEntries(WANTED)) return false
   const mayBeRemoved =
     cluster.removedIds().length > 0 && cluster.members().every((each) => each.name !== name)
-  if (isWanted && !mayBeRemoved && wantedOf(cluster, digestOf(name))?.isWanted !== false) return true
+  if (isWanted && !mayBeRemoved && wantedOf(parts, digestOf(name))?.isWanted !== false) return true
   const put: etcdserverpb.RequestInit = {
     Method: 'PUT',
     Path: `${WANTED}/${digestOf(name)}`,

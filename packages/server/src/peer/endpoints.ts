@@ -14,7 +14,7 @@ import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { TO_HEADER } from '../membership/peer-http.ts'
 import { type Reconfiguration, internalText } from '../membership/reconfiguration.ts'
-import { digestOf, wantedOf } from '../membership/wanted.ts'
+import { type Wanted, digestOf } from '../membership/wanted.ts'
 import { type MemberSpace, SPACE_PATH, spaceJson } from '../quota/peer-space.ts'
 import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -36,6 +36,7 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly reconfiguration: Reconfiguration
   readonly transport: Pick<PeerTransport, 'activeSinceMs'>
   readonly repairTurn?: Pick<RepairTurn, 'state'>
+  readonly wantedOf?: (nameDigest: string, id?: bigint) => Wanted | undefined
   readonly ownSpace: () => MemberSpace
   /** Whether this member's data has been found to differ from the majority's, and has not been verified since. */
   readonly isDiverged: () => boolean
@@ -111,7 +112,7 @@ function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, respo
   if (connected.length > 0) response.setHeader(CONNECTED_HEADER, connected.map(({ id }) => hexId(id)).join())
   if (parts.tokenDigest !== undefined) response.setHeader(TOKEN_HEADER, parts.tokenDigest)
   const [, name, id = ''] = /^(\w+) ?(\w*)$/.exec(headerOf(request.headers, WANTED_HEADER)) ?? []
-  const wanted = name === undefined ? undefined : wantedOf(parts.cluster, name, parseHexId(id))
+  const wanted = name === undefined ? undefined : parts.wantedOf?.(name, parseHexId(id))
   if (wanted !== undefined) response.setHeader(WANTED_HEADER, `${wanted.isWanted} ${wanted.index}`)
   sendOk(response, 'application/json', `${membersJson(members)}\n`)
   return true

@@ -10,7 +10,6 @@ import {
   type DataPaths,
   type MemberLock,
   StaleDatabaseError,
-  type StoredLog,
   corruptionIn,
   dataPaths,
   findCorruption,
