@@ -20,3 +20,5 @@ for (const seed of seeds({ ci: 10, local: 2 })) {
 void test('the same seed gives the same history of automatic starts', async () => {
   assert.deepEqual(await simulateAutoStart(firstSeed), await simulateAutoStart(firstSeed))
 })
+
+void test('a member can be wanted again through one that has never seen it', () => simulateCrossedClusters(66))

@@ -67,7 +67,7 @@ export class V2Admission implements Pick<Proposer, 'v2'>, ProposalReviewer {
     return true
   }
 
-  #refusalOf({ Method }: etcdserverpb.RequestInit): string | undefined {
+  #refusalOf({ Method, Path }: etcdserverpb.RequestInit): string | undefined {
     const { memberId, cluster, peerReleases } = this.#parts
     const others = cluster.othersThan(memberId)
     for (const member of others) {
@@ -78,6 +78,8 @@ export class V2Admission implements Pick<Proposer, 'v2'>, ProposalReviewer {
         'use the v3 API, or replace that member with etcd-ts'
       )
     }
+    // The cluster's own records are not v2 data, and keep no member out.
+    if (Path?.startsWith('/0/') === true) return undefined
     // A member without a name has yet to join, and would wait as it does if the write came before it was added.
     const unseen = others.find(({ id, name }) => name !== '' && peerReleases.releaseOf(id) === undefined)
     if (unseen === undefined || (Method !== 'PUT' && Method !== 'POST') || this.#expectsV2()) return undefined
