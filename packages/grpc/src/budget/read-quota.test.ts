@@ -98,11 +98,11 @@ void test('its turn does not resume a socket that the protocol has paused', asyn
 })
 
 void test('while memory is short, a socket beyond the quota waits for time to pass', async (t) => {
-  const [upload, other] = (await openLinks(t, 2)) as [Link, Link]
+  const [upload, other, ...earlier] = (await openLinks(t, SOCKETS)) as [Link, Link, ...Link[]]
   const clock = new SimClock()
   const quota = new ReadQuota(clock)
   quota.isThrottled = true
-  quota.spend(upload.socket, BEYOND_QUOTA_BYTES)
+  for (const { socket } of [...earlier, upload]) quota.spend(socket, BEYOND_QUOTA_BYTES)
   const { bytesRead } = upload.socket
   const sent = upload.send()
   await clock.advance(50)

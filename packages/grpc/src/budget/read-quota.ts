@@ -50,13 +50,19 @@ export class ReadQuota {
 
   readonly #refill = (): void => {
     this.#leftBytes = ITERATION_BYTES_MAX
-    let left = RESUMED_PER_ITERATION
+    this.#resume()
+  }
+
+  readonly #resume = (): void => {
+    let left = this.#leftBytes > 0 ? RESUMED_PER_ITERATION : 0
     for (const socket of this.#stopped) {
       if (left-- === 0) break
       this.#stopped.delete(socket)
       resumeReading(socket)
     }
-    this.#isRefillScheduled = false
-    if (this.#stopped.size > 0) this.#scheduleRefill()
+    if (this.#stopped.size === 0) this.#isRefillScheduled = false
+    // Only a quota that is used up is worth a pause, or small uploads would wait for seconds.
+    else if (this.isThrottled && this.#leftBytes > 0) this.#clock.soon(this.#resume)
+    else this.#scheduleRefill()
   }
 }

@@ -1,4 +1,4 @@
-import { ApiError } from '@etcd-ts/api'
+import { ApiError, raftpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import {
@@ -597,8 +597,27 @@ export class RaftLoop {
     const { index = 0 } = message.entries.findLast(isConfChange) ?? {}
     // Without this commit index, a restart could need the vote of a member that has been removed and has exited.
     const isDurable = index <= this.#options.wal.durableState.commit
-    if (!isDurable) this.#applyQueue.holdUntil(this.#writer.syncCommit())
+    if (!isDurable) {
+      const synced = this.#writer.syncCommit()
+      // Other changes do not wait: until one is applied, Raft drops the next, and ignores a leadership transfer.
+      if (message.entries.some(this.#removesOnlyPeer)) this.#applyQueue.holdUntil(synced)
+      else synced.catch(this.#fail)
+    }
     this.#applyQueue.add(message)
+  }
+
+  /** After any other removal, the voters that stay are also a quorum of the old configuration. */
+  readonly #removesOnlyPeer = ({ type, data }: Entry): boolean => {
+    if (type !== EntryType.EntryConfChange || data === undefined) return false
+    const peers = [...this.#node.raft.tracker.config.voters.incoming].filter(
+      (id) => id !== this.#options.memberId,
+    )
+    const change = raftpb.ConfChange.decode(data)
+    return (
+      change.type === raftpb.ConfChangeType.ConfChangeRemoveNode &&
+      peers.length === 1 &&
+      peers[0] === change.nodeId
+    )
   }
 
   /** Resumes after an apply that spanned several event-loop iterations. */

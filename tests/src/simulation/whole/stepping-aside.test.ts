@@ -252,8 +252,8 @@ void test('a leader that is heard, but hears nobody, is replaced as soon as it s
   await cluster.until('a successor', () => cluster.leader !== undefined, 500)
 })
 
-void test('a removal is neither acknowledged nor listed before its commit index is durable', async (t) => {
-  const { cluster } = await start(t)
+void test('the removal of the only peer is neither acknowledged nor listed before its commit index is durable', async (t) => {
+  const { cluster } = await start(t, 2)
   await cluster.pass(5000)
   const node = cluster.leader!
   let syncs = 0
