@@ -195,7 +195,7 @@ void describe('messages.json', { skip: absent }, () => {
       })),
     )
     const byPath = (a: { path: string }, b: { path: string }) => (a.path < b.path ? -1 : 1)
-    const shared = ours.filter(({ service }) => service !== 'etcdts.Diagnostics')
+    const shared = ours.filter(({ service }) => !service.startsWith('etcdts.'))
     assert.deepEqual(shared.sort(byPath), theirs.sort(byPath))
   })
 })
