@@ -21,4 +21,5 @@ void test('the same seed gives the same history of automatic starts', async () =
   assert.deepEqual(await simulateAutoStart(firstSeed), await simulateAutoStart(firstSeed))
 })
 
-void test('a member can be wanted again through one that has never seen it', () => simulateCrossedClusters(66))
+void test('a member can be wanted again through one that has never seen it', () =>
+  simulateCrossedClusters(66))
