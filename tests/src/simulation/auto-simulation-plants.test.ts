@@ -171,3 +171,28 @@ void test('an unlisted member that has dialled may have data, however long it is
   await cluster.pass(30_000)
   assert.equal(m1.phase, 'identifying')
 })
+
+void test('so may one that has dialled and cannot be asked, which the reason for waiting names', async () => {
+  const cluster = new AutoCluster(1, { members: 3 })
+  const [m1, ...others] = cluster.founders as Members
+  await cluster.rejoin()
+  cluster.listed.length = 1
+  const reasons: string[] = []
+  cluster.tampers.push(
+    requests((request, send) =>
+      request.url.startsWith(m1.peerUrl) ? send(request) : Promise.reject(new Error('unreachable')),
+    ),
+    ({ logger }) => ({
+      logger: Object.assign(Object.create(logger) as typeof logger, {
+        warn: (_: string, fields?: { reason?: unknown }) => void reasons.push(String(fields?.reason)),
+      }),
+    }),
+  )
+  cluster.loseVolume(m1)
+  cluster.restart(m1)
+  await cluster.pass(PATIENCE_MS)
+  for (const node of others) cluster.end(node, 'kill')
+  await cluster.pass(30_000)
+  assert.equal(m1.phase, 'identifying')
+  assert.match(reasons.at(-1)!, new RegExp(`${others[0].peerUrl} has dialled this member`))
+})

@@ -28,6 +28,7 @@ export const NOT_JOINED = 'this member has not joined a cluster yet; its log say
 const LISTEN_MS = 1.5 * PAUSE_MAX_MS
 /** A dial shows for this long that a cluster exists. Its member may be restarting, or the URL may have been reused. */
 const DIAL_MS = 10_000
+const DIALLERS_MAX = 16
 const RETRY_MS = 100
 const RETRY_MS_MAX = 1000
 /** The same reason is logged again after this long. */
@@ -35,6 +36,13 @@ const REPEAT_MS = 30_000
 
 /** What each member of `--initial-cluster` has responded, by name. */
 export type Survey = ReadonlyMap<string, Sighting>
+
+/** A dial from a member that is not listed. */
+interface Dial {
+  readonly clusterId: string
+  /** Whether it named this member's own URL. Otherwise a stale DNS record may have led it here. */
+  readonly isAddressed: boolean
+}
 
 /** A member that has no identity yet: what it tells its peers, and what it learns from them. */
 export class Newcomer {
@@ -52,8 +60,8 @@ export class Newcomer {
   #isEntering = false
   #foundingRequests = 0
   #dialledMs = -Infinity
-  /** The peer URL of an unlisted member that has dialled since the last survey. */
-  #diallerUrl: string | undefined
+  /** By the peer URL of the member that dialled, until that has shown whether it is of this member's cluster. */
+  readonly #dials = new Map<string, Dial>()
   /** Whether its cluster, when last seen, had members that are not listed. A founder would not ask those. */
   #knowsUnlisted = false
 
@@ -77,7 +85,12 @@ export class Newcomer {
   /** Whether a cluster may exist even if all listed members are empty. It then does not help to found another. */
   get knowsCluster(): boolean {
     const isDialled = this.ports.clock.monotonicMs() - this.#dialledMs < DIAL_MS
-    return this.foundingId === undefined || this.#knowsUnlisted || isDialled
+    return this.foundingId === undefined || this.#knowsUnlisted || isDialled || this.#dials.size > 0
+  }
+
+  /** The peer URLs of unlisted members that have dialled this one, and do not respond. */
+  get silentDiallers(): string[] {
+    return [...this.#dials.keys()]
   }
 
   isSelf(sighting: Sighting): boolean {
@@ -91,7 +104,11 @@ export class Newcomer {
       this.#dialledMs = this.ports.clock.monotonicMs()
       const [url = ''] = headerOf(headers, 'x-peerurls').split(',')
       const isListed = [...this.listed.values()].flat().includes(url)
-      if (!isListed && /^\w+:\/\/[^/?#]+$/.test(url)) this.#diallerUrl = url
+      if (!isListed && /^\w+:\/\/[^/?#]+$/.test(url) && this.#dials.size < DIALLERS_MAX) {
+        const isAddressed = this.peerUrls.some((own) => own.endsWith(`//${headers.host}`))
+        if (isAddressed || !this.#dials.has(url))
+          this.#dials.set(url, { clusterId: headerOf(headers, 'x-etcd-cluster-id'), isAddressed })
+      }
     }
     if (FOUNDING_HEADER in headers) this.#foundingRequests++
     const hasListened = this.ports.clock.monotonicMs() >= this.#listensUntilMs
@@ -105,7 +122,7 @@ export class Newcomer {
 
   /** Asks all listed members. @throws Error if its own URLs do not lead to this process */
   async survey(isFounding = false): Promise<Survey> {
-    await this.#askDialler()
+    await Promise.all([...this.#dials].map(([url, dial]) => this.#askDialler(url, dial)))
     const foundingRequests = this.#foundingRequests
     const headers = { [WANTED_HEADER]: digestOf(this.name), ...(isFounding && { [FOUNDING_HEADER]: 'true' }) }
     const ask = async ([name, urls]: [string, readonly string[]]): Promise<[string, Sighting]> => [
@@ -126,11 +143,14 @@ export class Newcomer {
   }
 
   /** If it is of this member's cluster, it has data even after it has stopped dialling. */
-  async #askDialler(): Promise<void> {
-    const url = this.#diallerUrl
-    this.#diallerUrl = undefined
-    if (url === undefined || this.#knowsUnlisted || this.#isEntering) return
-    this.#knowsUnlisted = isRunning(await this.#verified('', await look(this.ports.peerHttp, [url])))
+  async #askDialler(url: string, dial: Dial): Promise<void> {
+    if (!this.#knowsUnlisted && !this.#isEntering) {
+      const sighting = await look(this.ports.peerHttp, [url])
+      if (isRunning(sighting) && hexId(sighting.clusterId) === dial.clusterId) {
+        if (isRunning(await this.#verified('', sighting))) this.#knowsUnlisted = true
+      } else if (this.#dials.get(url)?.isAddressed === true) return
+    }
+    this.#dials.delete(url)
   }
 
   /** A response from anybody but the listed member, or its cluster, counts as none. */
