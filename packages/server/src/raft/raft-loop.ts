@@ -77,6 +77,8 @@ export class RaftLoop {
   readonly #reads: ReadIndex
   readonly #queue: ProposalQueue
   readonly #backlog: ApplyBacklog
+  /** The members whose removal is committed. Raft's configuration has them until that is applied. */
+  readonly #removedIds = new Set<bigint>()
   /** Set by `start`. No batch runs before that. */
   #driven!: DrivenParts
   #applyQueue!: ApplyQueue
@@ -595,29 +597,29 @@ export class RaftLoop {
 
   #apply(message: Message): void {
     const { index = 0 } = message.entries.findLast(isConfChange) ?? {}
+    const isLeftAlone = index > 0 && this.#removesLastPeer(message.entries)
     // Without this commit index, a restart could need the vote of a member that has been removed and has exited.
     const isDurable = index <= this.#options.wal.durableState.commit
     if (!isDurable) {
       const synced = this.#writer.syncCommit()
       // Other changes do not wait: until one is applied, Raft drops the next, and ignores a leadership transfer.
-      if (message.entries.some(this.#removesOnlyPeer)) this.#applyQueue.holdUntil(synced)
+      if (isLeftAlone) this.#applyQueue.holdUntil(synced)
       else synced.catch(this.#fail)
     }
     this.#applyQueue.add(message)
   }
 
   /** After any other removal, the voters that stay are also a quorum of the old configuration. */
-  readonly #removesOnlyPeer = ({ type, data }: Entry): boolean => {
-    if (type !== EntryType.EntryConfChange || data === undefined) return false
-    const peers = [...this.#node.raft.tracker.config.voters.incoming].filter(
-      (id) => id !== this.#options.memberId,
-    )
-    const change = raftpb.ConfChange.decode(data)
-    return (
-      change.type === raftpb.ConfChangeType.ConfChangeRemoveNode &&
-      peers.length === 1 &&
-      peers[0] === change.nodeId
-    )
+  #removesLastPeer(entries: readonly Entry[]): boolean {
+    const removed = entries.flatMap(({ type, data }) => {
+      if (type !== EntryType.EntryConfChange || data === undefined) return []
+      const change = raftpb.ConfChange.decode(data)
+      return change.type === raftpb.ConfChangeType.ConfChangeRemoveNode ? change.nodeId : []
+    })
+    for (const id of removed) this.#removedIds.add(id)
+    const { memberId } = this.#options
+    const peers = [...this.#node.raft.tracker.config.voters.incoming].filter((id) => id !== memberId)
+    return removed.length > 0 && peers.length > 0 && peers.every((id) => this.#removedIds.has(id))
   }
 
   /** Resumes after an apply that spanned several event-loop iterations. */

@@ -265,6 +265,28 @@ void test('the removal of the only peer is neither acknowledged nor listed befor
   await cluster.until('the removal', () => node.parts.cluster.isRemoved(ID))
 })
 
+void test('nor is the removal of the last peer, on a member that has not applied the one before', async (t) => {
+  const started = await start(t)
+  const { cluster } = started
+  const { leader, follower: node } = cluster
+  const other = cluster.nodes.find((each) => each !== leader && each !== node)!
+  const { MemberRemove } = etcdserverpb.ClusterService
+  const ids = [other, leader!].map(({ parts }) => parts.memberId)
+  delay(node, 'commit', 1500)
+  await started.load(leader!, 700)
+  assert.equal(await cluster.ask(MemberRemove, { ID: ids[0]! }, leader), '')
+  await cluster.pass(100)
+  let syncs = 0
+  node.diskFault = ({ operation }) =>
+    operation === 'datasync' && ++syncs === 2 ? { latencyMs: HUNG_MS } : undefined
+  void leader!.running!.call(MemberRemove.path, MemberRemove.request.encode({ ID: ids[1]! }))
+  await cluster.pass(100)
+  assert.equal(node.parts.cluster.members().length, 3)
+  await cluster.pass(3000)
+  assert.equal(node.parts.cluster.members().length, 2)
+  await cluster.until('the removal', () => node.parts.cluster.isRemoved(ids[1]!))
+})
+
 void test("a renewal waits for the leader's slow WAL only if that holds its revocation", async (t) => {
   const { cluster } = await start(t)
   const { leader, follower } = cluster
