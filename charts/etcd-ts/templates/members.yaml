@@ -24,6 +24,19 @@
 {{- if and (eq $from "members") (not $replaced) }}
 {{- fail "restore.from=members needs restore.replaceCluster" }}
 {{- end }}
+{{- /*
+An image that predates --require-auth rejects the flag, and ignores the variable. So only a release that already has
+authentication without the flag gets the variable: any other would run unprotected with such an image.
+*/}}
+{{- $hasAuthWithoutFlag := false }}
+{{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace $name).spec }}
+{{- $live := first .template.spec.containers }}
+{{- range $live.env }}
+{{- if and (eq .name "ETCD_JOIN_PASSWORD") (not (has "--require-auth" $live.command)) }}
+{{- $hasAuthWithoutFlag = true }}
+{{- end }}
+{{- end }}
+{{- end }}
 # The list is not in the pod template, so scaling restarts no pod.
 apiVersion: v1
 kind: ConfigMap
@@ -107,7 +120,7 @@ spec:
             - --peer-skip-client-san-verification
             - --peer-cert-allowed-hostname={{ $name }}-0.{{ $domain }}
             {{- end }}
-            {{- if .Values.auth.secretName }}
+            {{- if and .Values.auth.secretName (not $hasAuthWithoutFlag) }}
             - --require-auth
             {{- end }}
             {{- if $from }}
@@ -125,6 +138,9 @@ spec:
               valueFrom: { configMapKeyRef: { name: {{ $name }}-members, key: initialCluster } }
             {{- if .Values.auth.secretName }}
             - { name: ETCD_JOIN_PASSWORD, valueFrom: { {{ include "etcd-ts.password" . }} } }
+            {{- if $hasAuthWithoutFlag }}
+            - { name: ETCD_REQUIRE_AUTH, value: "true" }
+            {{- end }}
             {{- end }}
             # For `kubectl exec POD -- etcdctl`.
             - { name: ETCDCTL_ENDPOINTS, value: "{{ $scheme }}://$(POD_NAME).{{ $domain }}:2379" }

@@ -109,7 +109,7 @@ scenario('a release keeps its data through scaling and a lost volume', async (t)
 })
 
 scenario('a release of an earlier chart is upgraded, and each change is rolled back', async (t) => {
-  const { pods, helm, upgrade, uidOf, check } = await prepareRelease(t)
+  const { pods, helm, kubectl, etcdctl, upgrade, uidOf, check } = await prepareRelease(t)
   const earlier = makeTempDir(t, 'chart')
   await run([
     'sh',
@@ -121,9 +121,14 @@ scenario('a release of an earlier chart is upgraded, and each change is rolled b
   await upgrade(SECURE, join(earlier, 'charts/etcd-ts'))
   await check('installed the earlier chart', 3)
   const first = await uidOf('etcd-0')
+  const command = () => kubectl('get', 'pod/etcd-0', '--output=jsonpath={.spec.containers[0].command}')
+  const earlierCommand = await command()
   await upgrade('image.tag=next')
   await check('upgraded the chart and the image', 3)
   assert.notEqual(await uidOf('etcd-0'), first)
+  // The earlier image would reject a new flag.
+  assert.equal(await command(), earlierCommand)
+  await assert.rejects(etcdctl('etcd-0', 'auth', 'disable'), /--require-auth/)
   await upgrade('extraArgs={--no-such-flag}')
   await until('a failed start', () => Promise.resolve(pods.logs('etcd-2').includes('no-such-flag')))
   await helm('rollback', 'etcd')
@@ -131,6 +136,7 @@ scenario('a release of an earlier chart is upgraded, and each change is rolled b
   await upgrade(EXTRAS)
   await check('added a volume, a variable and a network policy', 3)
   await pods.exec('etcd-0', 'sh', '-c', 'test -f "$EXTRA"')
+  assert.equal(await command(), earlierCommand)
   await helm('rollback', 'etcd', '1')
   await check('rolled back to the earlier chart', 3)
 })
@@ -192,6 +198,8 @@ scenario('a release that cannot start is repaired, and keeps authentication on',
   await rolledOut(3)
   await upgrade('auth.secretName=root')
   await check('enabled authentication', 3)
+  // The earlier image would ignore the variable, and run without authentication.
+  assert.match(await helm('get', 'manifest', 'etcd'), /^ *- --require-auth$/m)
   await helm('rollback', 'etcd')
   await rolledOut(3)
   await etcdctl('etcd-0', '--user=root', `--password=${PASSWORD}`, 'auth', 'disable')
