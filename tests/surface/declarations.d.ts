@@ -1062,6 +1062,7 @@ interface ReportResponseInit {
   leases?: number | undefined;
   leasesWithoutKeys?: number | undefined;
   clientWatchersMax?: number | undefined;
+  configuredPeerUrls?: readonly string[] | undefined;
 }
 interface ReportResponse {
   header: ResponseHeader | undefined;
@@ -1087,6 +1088,7 @@ interface ReportResponse {
   leases: number;
   leasesWithoutKeys: number;
   clientWatchersMax: number;
+  configuredPeerUrls: string[];
 }
 declare const ReportResponse: Codec$1<ReportResponse, ReportResponseInit>;
 interface ReportedDiskInit {
@@ -1950,7 +1952,7 @@ interface ClusterFacts {
   readonly nowMs: number;
 }
 interface Remedy {
-  readonly purpose: "compact" | "defragment" | "disarm" | "findLargeKeys" | "moveLeader" | "previewLeases" | "promote" | "pruneLeases" | "removeLost" | "removeVoter" | "showLoad" | "showStatus";
+  readonly purpose: "compact" | "defragment" | "disarm" | "findLargeKeys" | "moveLeader" | "previewLeases" | "promote" | "pruneLeases" | "removeLost" | "removeVoter" | "showLoad" | "showStatus" | "updatePeerUrls";
   readonly args: readonly string[];
   readonly endpoint: string;
   readonly keptRevisions?: number;
@@ -1972,6 +1974,8 @@ type Problem = {
   readonly spare: number | undefined;
 } | {
   readonly kind: "partitioned";
+} | {
+  readonly kind: "loopbackPeerUrl";
 } | {
   readonly kind: "frequentElections";
   readonly leaderChanges: number;

@@ -232,6 +232,24 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
     assert.equal(Math.round(Number(findings[0]?.['aheadMs']) / 600_000), -6)
   })
 
+  void test('a restore with only --data-dir', async (t) => {
+    const directory = makeTempDir(t, 'restore')
+    const [snapshot, dataDir] = [join(directory, 'backup.db'), join(directory, 'data')]
+    const { endpoint } = await ServerProcess.start(t, { flags: CALM })
+    await runWell(ourCtlCommand(), `--endpoints=${endpoint}`, ...PATIENT, 'snapshot', 'save', snapshot)
+    await runWell(ourCtlCommand(), 'snapshot', 'restore', snapshot, `--data-dir=${dataDir}`)
+    // A single member never connects to its peer URL.
+    const advertisePeerUrl = 'http://m1.invalid:2380'
+    const cluster = { initialCluster: `m1=${advertisePeerUrl}`, advertisePeerUrl }
+    const restored = await ServerProcess.start(t, { flags: CALM, dataDir, cluster })
+    const operator = new Operator([`--endpoints=${restored.endpoint}`])
+    const output = await operator.finds(['loopbackPeerUrl m1'])
+    assert.match(String(output.findings[0]!['advice']), /snapshot restore/)
+    await operator.pastes(output, ['updatePeerUrls'])
+    await operator.isHealthy()
+    assert.ok((await operator.run('member', 'list', ...PATIENT)).stdout.includes(advertisePeerUrl))
+  })
+
   void test('a paused member', async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 1, flags: CALM })
     const m2 = await cluster.join()

@@ -2868,6 +2868,8 @@ export interface ReportResponse {
   leasesWithoutKeys: number
   /** The most watchers that one user on one host has on this member. */
   clientWatchersMax: number
+  /** Its --initial-advertise-peer-urls, which may differ from the stored ones in `members`. Empty for an earlier release. */
+  configuredPeerUrls: string[]
 }
 /** `ReportResponse` with every field optional. */
 export interface ReportResponseInit {
@@ -2894,6 +2896,7 @@ export interface ReportResponseInit {
   leases?: number | undefined
   leasesWithoutKeys?: number | undefined
   clientWatchersMax?: number | undefined
+  configuredPeerUrls?: readonly string[] | undefined
 }
 
 function newReportResponse(): ReportResponse {
@@ -2921,6 +2924,7 @@ function newReportResponse(): ReportResponse {
     leases: 0,
     leasesWithoutKeys: 0,
     clientWatchersMax: 0,
+    configuredPeerUrls: [],
   }
 }
 
@@ -3060,10 +3064,14 @@ function mergeReportResponse(
         message.clientWatchersMax = readUint32(bytes, at, end)
         at = next
         break
+      case 194:
+        message.configuredPeerUrls.push(readString(bytes, at, end))
+        at = next
+        break
       default:
         at = skipField(
           'etcdts.ReportResponse',
-          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23],
+          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24],
           tag,
           bytes,
           at,
@@ -3178,6 +3186,12 @@ function sizeOfReportResponse(message: ReportResponseInit): number {
   const clientWatchersMax = message.clientWatchersMax
   if (clientWatchersMax !== undefined && clientWatchersMax !== 0) {
     size += 2 + sizeOfVarint(clientWatchersMax)
+  }
+  const configuredPeerUrls = message.configuredPeerUrls
+  if (configuredPeerUrls !== undefined) {
+    for (let i = 0; i < configuredPeerUrls.length; i++) {
+      size += 2 + sizeOfPayload(utf8Length(configuredPeerUrls[i]!))
+    }
   }
   return size
 }
@@ -3325,6 +3339,14 @@ function writeReportResponse(message: ReportResponseInit, out: Uint8Array, at: n
     out[at++] = 184
     out[at++] = 1
     at = writeVarint(out, at, clientWatchersMax)
+  }
+  const configuredPeerUrls = message.configuredPeerUrls
+  if (configuredPeerUrls !== undefined) {
+    for (let i = 0; i < configuredPeerUrls.length; i++) {
+      out[at++] = 194
+      out[at++] = 1
+      at = writeString(out, at, configuredPeerUrls[i]!)
+    }
   }
   return at
 }
@@ -3512,6 +3534,14 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
         kind: 'uint32',
         label: 'singular',
       },
+      {
+        number: 24,
+        name: 'configured_peer_urls',
+        property: 'configuredPeerUrls',
+        type: 'string',
+        kind: 'string',
+        label: 'repeated',
+      },
     ])
   },
   create(init) {
@@ -3540,6 +3570,7 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
       leases: init.leases ?? 0,
       leasesWithoutKeys: init.leasesWithoutKeys ?? 0,
       clientWatchersMax: init.clientWatchersMax ?? 0,
+      configuredPeerUrls: init.configuredPeerUrls?.slice() ?? [],
     }
   },
   decode(bytes, start = 0, end = bytes.length) {

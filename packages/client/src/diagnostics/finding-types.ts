@@ -51,6 +51,7 @@ export interface Remedy {
     | 'removeVoter'
     | 'showLoad'
     | 'showStatus'
+    | 'updatePeerUrls'
   /** The arguments, without those for the connection and the credentials. None needs quoting. */
   readonly args: readonly string[]
   /** The value for `--endpoints`: the member that the command is about, or else one that works. */
@@ -85,6 +86,8 @@ export type Problem =
   | { readonly kind: 'unreachable'; readonly spare: number | undefined }
   /** Those that respond to the client, but are cut off from the leader. */
   | { readonly kind: 'partitioned' }
+  /** Those whose stored peer URLs are all loopback, although their own flags or another member's URLs are not. */
+  | { readonly kind: 'loopbackPeerUrl' }
   /** None. */
   | { readonly kind: 'frequentElections'; readonly leaderChanges: number }
   /** Those with a slow disk; the figure is the worst one's. */

@@ -4,6 +4,7 @@ import type { ClusterFacts, ExaminedMember, ExpiringCertificate, Finding } from 
 import type { Remedy, SkippedCheck } from './finding-types.ts'
 import { diskSpace } from './findings-disk.ts'
 import { leakedLeases, leakedWatchers } from './findings-leaks.ts'
+import { loopbackPeerUrl } from './findings-peer-urls.ts'
 import { storeFindings } from './findings-space.ts'
 
 const SLOW_SYNC_MS = 100
@@ -22,6 +23,7 @@ export function findingsOf(facts: ClusterFacts, details?: Details): Finding[] {
     (member) => (member.facts.syncMs ?? 0) >= SLOW_SYNC_MS && !full.includes(member),
   )
   const findings = [
+    ...loopbackPeerUrl(view),
     ...absences,
     ...diskSpace(view),
     ...storeFindings(view),

@@ -34,6 +34,7 @@ const PURPOSES: Readonly<Record<Exclude<Remedy['purpose'], 'compact'>, string>> 
   removeVoter: 'To remove one, which then stops and cannot rejoin with its data:',
   showLoad: 'See the load and the latencies:',
   showStatus: 'Compare the members:',
+  updatePeerUrls: 'Otherwise, store the URL from its --initial-advertise-peer-urls:',
 }
 
 /** The lines above a command: what it does, and what it destroys. */
@@ -99,6 +100,18 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
           'Check firewalls, peer certificates and the peer URLs',
           ...members.flatMap(({ peerUrls }) => peerUrls),
         ].join(' ') + '.',
+      )
+    case 'loopbackPeerUrl':
+      return text(
+        `${names} ${has} a loopback peer URL, which members on other hosts cannot reach: ${members.flatMap(({ peerUrls }) => peerUrls).join(', ')}.`,
+        "'snapshot restore' stores such a URL by default, and the member's flags do not replace it.",
+        'If several members were restored that way, each is a separate cluster: restore them again with --name, --initial-cluster and --initial-advertise-peer-urls.',
+        ...(finding.remedies.length < members.length
+          ? members.map(
+              ({ id }) =>
+                `Otherwise, run 'etcdctl member update ${hexId(id)} --peer-urls=URL', which needs a quorum.`,
+            )
+          : []),
       )
     case 'frequentElections':
       return text(

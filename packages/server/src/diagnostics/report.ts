@@ -17,7 +17,7 @@ import { type HeaderSource, fullHeader } from '../rpc/header.ts'
 import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
 
 export interface ReportParts extends HeaderSource {
-  readonly config: Pick<ServerConfig, 'autoCompaction'>
+  readonly config: Pick<ServerConfig, 'autoCompaction' | 'advertisePeerUrls'>
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'term' | 'leader' | 'committedIndex' | 'appliedIndex' | 'syncStalledMs'>
   readonly store: MvccStore
@@ -53,6 +53,7 @@ function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
   return {
     header: fullHeader(parts),
     members: cluster.members().map(memberMessage),
+    configuredPeerUrls: config.advertisePeerUrls.map(({ text }) => text),
     peers: metrics.network
       .peers()
       .filter(({ known }) => known)

@@ -100,6 +100,11 @@ export const cluster: typeof english = {
       title: `集群的投票成员数为偶数（${voters}）。`,
       advice: `其容错能力与 ${voters - 1} 个成员时相同。${voters > 2 ? '请添加或移除一个成员。' : '请添加第三个成员。'}`,
     }),
+    loopbackPeerUrl: (names) => ({
+      title: `${members(names)} 的 Peer URL 是回环地址，其他主机无法访问。`,
+      advice:
+        '从快照恢复时默认会保存该地址，请用 etcdctl member update 修改。如果多个成员都是这样恢复的，它们各自是独立的集群：请指定 --name、--initial-cluster 和 --initial-advertise-peer-urls 重新恢复。',
+    }),
     openV2: (names) => ({
       title: `匿名客户端可以访问 ${members(names)} 的 v2 API。`,
       advice: '认证不保护 v2 API。请以 --enable-v2=false 启动各成员，或启用 v2 认证并删除 guest 角色。',
@@ -119,6 +124,7 @@ export const cluster: typeof english = {
     removeVoter: '如需移除一个 Follower：',
     showLoad: '查看负载：',
     showStatus: '查看所有成员的状态：',
+    updatePeerUrls: '保存已配置的 Peer URL：',
   },
   member: '成员',
   storageOfFullest: '存储（使用率最高的成员）',

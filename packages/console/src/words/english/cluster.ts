@@ -114,6 +114,11 @@ export const cluster = {
       title: `The cluster has an even number of voting members (${voters}).`,
       advice: `It tolerates no more failures than with ${voters - 1}. ${voters > 2 ? 'Add or remove one.' : 'Add a third.'}`,
     }),
+    loopbackPeerUrl: (names: readonly string[]) => ({
+      title: `Other hosts cannot reach the loopback peer URL of ${members(names)}.`,
+      advice:
+        'A restore stores it by default. Change it with etcdctl member update. If several members were restored that way, each is a separate cluster: restore them again with --name, --initial-cluster and --initial-advertise-peer-urls.',
+    }),
     openV2: (names: readonly string[]) => ({
       title: `The v2 API is open to anonymous clients on ${members(names)}.`,
       advice:
@@ -134,6 +139,7 @@ export const cluster = {
     removeVoter: 'To remove a follower:',
     showLoad: 'See the load:',
     showStatus: 'See the status of all members:',
+    updatePeerUrls: 'Store the configured peer URL:',
   },
   member: 'Member',
   storageOfFullest: 'Storage, fullest member',

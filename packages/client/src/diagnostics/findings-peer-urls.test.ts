@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { findingsOf } from './findings.ts'
+
+const LOCAL = 'http://localhost:2380'
+const REMOTE = 'https://10.0.0.2:2380'
+
+for (const { name, urls, found } of [
+  { name: 'a loopback peer URL beside a remote one is reported', urls: [[LOCAL], [REMOTE]], found: ['m0'] },
+  {
+    name: 'loopback addresses count like localhost',
+    urls: [['http://127.0.1.1:2380'], ['http://[::1]:2380'], ['http://localhost.example:2380']],
+    found: ['m0', 'm1'],
+  },
+  {
+    name: 'a cluster on one host may use loopback peer URLs',
+    urls: [[LOCAL], ['http://0.0.0.0:2381'], ['unix://m2:2380']],
+    found: [],
+  },
+  { name: 'one remote peer URL is enough for a member', urls: [[LOCAL, REMOTE], [REMOTE]], found: [] },
+  { name: 'unknown peer URLs are not reported', urls: [[], [REMOTE]], found: [] },
+])
+  void test(name, () => {
+    const unasked = {
+      clientUrls: [],
+      isLearner: false,
+      endpoint: undefined,
+      facts: undefined,
+      earlier: undefined,
+    }
+    const members = urls.map((peerUrls, at) => ({ ...unasked, id: BigInt(at + 1), name: `m${at}`, peerUrls }))
+    const finding = findingsOf({ members, isListed: true, clientCertificates: [], nowMs: 0 }).find(
+      ({ kind }) => kind === 'loopbackPeerUrl',
+    )
+    assert.deepEqual(finding?.members.map(({ name }) => name) ?? [], found)
+  })
