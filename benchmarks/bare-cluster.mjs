@@ -11,7 +11,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { Kind, Link } from './bare-link.mjs'
-import { anonymousBytesOf, cpuSecondsOf } from './servers.mjs'
+import { cpuSecondsOf } from './cpu-time.mjs'
+import { anonymousBytesOf } from './servers.mjs'
 import { started } from './started.mjs'
 
 const LENGTH_MS = Number(process.argv[2] ?? 5) * 1000

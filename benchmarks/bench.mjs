@@ -9,7 +9,7 @@ import { root, setup } from '../scripts/setup.mjs'
 import { chartOf } from './chart.mjs'
 import { buildGoClient } from './go-client.mjs'
 import { replaceTable } from './replace-table.mjs'
-import { detailsOf, headlinesOf, summaryOf, tableOf, withoutNoise } from './table.mjs'
+import { ceilingsOf, detailsOf, headlinesOf, summaryOf, tableOf, withoutNoise } from './table.mjs'
 
 const USAGE = `npm run bench [-- OPTIONS]
 
@@ -18,7 +18,8 @@ const USAGE = `npm run bench [-- OPTIONS]
   --baseline PATH bin/etcd of another build of etcd-ts, with which the typical loads are compared too
   --rounds N      rounds per load; the median is reported (default 7)
   --seconds S     approximate length of a round (default 1)
-  --only TEXT     only the loads, rows of --fair or runs of --scale and --faults whose name contains TEXT
+  --only TEXT     only the loads, rows of --fair or runs of --scale, --containers and --faults whose name
+                  contains TEXT
   --typical-only  only the typical loads of etcd's Go client, which take about 15 minutes (at most three rounds, of at
                   least 5 s)
   --no-typical    without the typical loads
@@ -35,13 +36,15 @@ const USAGE = `npm run bench [-- OPTIONS]
   --fair          the same, without the single-member loads
   --keys N        keys in the store for --fair (default 1000000)
   --scale         only large stores, many watchers and leases, and distant members; see benchmarks/README.md
+  --until STEP    with --scale: end each run after the step with this name
+  --containers    only members with a CPU quota and mutual TLS, which takes about five minutes
+  --cgroup DIR    with --containers: a cpu cgroup in which this user may create others (default: that of this process)
   --faults        only what a fault of one member costs the clients; needs root, see docs/reference/faults.md
   --saturation    with --faults: count the false alarms of a saturated cluster instead
   --minutes N     length of --saturation (default 10)
-  --docs          write the results to docs/reference, README.md and benchmarks/results; with --scale, to
-                  docs/operations/sizing.md and benchmarks/results
+  --docs          write the results to docs/reference, README.md and benchmarks/results
 
-The typical loads and --faults need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
+The typical loads, --containers and --faults need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
 `
 
 const { values: options } = parseOptions({
@@ -70,6 +73,9 @@ const { values: options } = parseOptions({
     fair: { type: 'boolean', default: false },
     keys: { type: 'string', default: '1000000' },
     scale: { type: 'boolean', default: false },
+    until: { type: 'string' },
+    containers: { type: 'boolean', default: false },
+    cgroup: { type: 'string' },
     faults: { type: 'boolean', default: false },
     saturation: { type: 'boolean', default: false },
     minutes: { type: 'string', default: '10' },
@@ -87,6 +93,10 @@ const keys = Number(options.keys)
 const minutes = Number(options.minutes)
 if (!(minutes > 0 && minutes < Infinity)) fail('--minutes: a number above 0')
 if (options.saturation && !options.faults) fail('--saturation needs --faults')
+if (options.until !== undefined && !options.scale) fail('--until needs --scale')
+if (options.cgroup !== undefined && !options.containers) fail('--cgroup needs --containers')
+if (options.containers && options.docs && options.only !== '')
+  fail('--containers --docs writes the whole table: omit --only')
 if (!(rounds >= 1) || !(seconds > 0)) fail('--rounds and --seconds: numbers above 0')
 if (!(Number.isInteger(keys) && keys >= 100)) fail('--keys: a whole number from 100 on')
 
@@ -196,7 +206,10 @@ async function measureWithoutLeader(clusters) {
   )
 }
 
-if (!options['typical-only'] && !options.scale && !options.faults && !isInstalled('h2load'))
+if (
+  !['typical-only', 'scale', 'containers', 'faults'].some((mode) => options[mode]) &&
+  !isInstalled('h2load')
+)
   fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
 const ours = new Server('etcd-ts', [join(root, 'bin', 'etcd')])
 const etcd = theirEtcd()
@@ -214,6 +227,17 @@ const report = {
 if (options.scale) {
   const isComplete = await measureScale(servers, report, options).catch((error) => fail(error.message))
   process.exit(isComplete ? 0 : 1)
+}
+
+if (options.containers) {
+  const { measureContainers } = await import('./containers.mjs')
+  const generator = buildGoClient('workload') ?? fail('--containers needs Go')
+  const lines = await measureContainers(servers, generator, report, options).catch((error) =>
+    fail(error.message),
+  )
+  process.stdout.write(`${lines}\n`)
+  if (options.docs) replaceTable(join(root, 'docs', 'reference', 'measurements.md'), lines, 'containers')
+  process.exit(0)
 }
 
 if (options.faults) {
@@ -353,6 +377,7 @@ function writeDocs() {
   writeFileSync(join(results, 'latest.json'), `${JSON.stringify(all, null, 2)}\n`)
   writeFileSync(join(results, 'chart.svg'), chartOf(withoutNoise(all)))
   replaceTable(join(root, 'docs', 'reference', 'performance.md'), summaryOf(all))
+  replaceTable(join(root, 'docs', 'reference', 'performance.md'), ceilingsOf(all), 'ceilings')
   replaceTable(join(root, 'docs', 'reference', 'measurements.md'), detailsOf(withoutNoise(all)))
   replaceTable(join(root, 'README.md'), headlinesOf(all))
 }
@@ -396,6 +421,7 @@ function parseOptions(config) {
   }
 }
 
+/** @returns {never} */
 function fail(text) {
   process.stderr.write(`${text}\n`)
   process.exit(1)

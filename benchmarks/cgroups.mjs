@@ -1,6 +1,9 @@
-// Memory limits for the servers of a benchmark. Linux only.
+// Memory and CPU limits for the servers of a benchmark. Linux only.
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
+/** The default of Linux and of Kubernetes. */
+const PERIOD_US = 100_000
 
 /**
  * Creates a cgroup with a memory limit, which is removed when this process exits.
@@ -10,6 +13,24 @@ import { join } from 'node:path'
  */
 export function limited(parent, name, limitBytes) {
   if (parent === undefined) return []
+  return create(parent, name, { 'memory.max': limitBytes, 'memory.limit_in_bytes': limitBytes })
+}
+
+/** The same with a CPU quota. @param parent a cpu cgroup */
+export function limitedToCores(parent, name, cores) {
+  const quotaUs = cores * PERIOD_US
+  return create(parent, name, { 'cpu.max': `${quotaUs} ${PERIOD_US}`, 'cpu.cfs_quota_us': quotaUs })
+}
+
+/** The directory of this process's cpu cgroup, at the usual mount point. */
+export function ownCpuCgroup() {
+  const own = readFileSync('/proc/self/cgroup', 'utf8')
+  const v1 = /[:,]cpu(?:,\w+)*:(.*)/.exec(own)
+  return v1 === null ? join('/sys/fs/cgroup', /^0::(.*)/m.exec(own)[1]) : join('/sys/fs/cgroup/cpu', v1[1])
+}
+
+/** @param limit its value by the name of its file, in v2 and in v1 */
+function create(parent, name, limit) {
   const cgroup = join(parent, `etcd-ts-${process.pid}-${name}`)
   mkdirSync(cgroup)
   // This runs after the handler of started.mjs, which kills the servers. A cgroup is busy until its process has gone.
@@ -17,7 +38,8 @@ export function limited(parent, name, limitBytes) {
     while (readFileSync(join(cgroup, 'cgroup.procs'), 'utf8') !== '');
     rmdirSync(cgroup)
   })
-  const file = existsSync(join(cgroup, 'memory.max')) ? 'memory.max' : 'memory.limit_in_bytes'
-  writeFileSync(join(cgroup, file), String(limitBytes))
+  const file = Object.keys(limit).find((each) => existsSync(join(cgroup, each)))
+  if (file === undefined) throw new Error(`cgroups in ${parent} have no ${Object.keys(limit).join(' or ')}`)
+  writeFileSync(join(cgroup, file), String(limit[file]))
   return ['sh', '-c', 'echo $$ > "$0" && exec "$@"', join(cgroup, 'cgroup.procs')]
 }

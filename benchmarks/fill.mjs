@@ -22,19 +22,20 @@ export async function inParallel(count, inFlight, call) {
  *
  * @param lease the lease to attach them to; 0n for none
  * @param leaseOf returns the lease of the k-th key, instead
+ * @param stride puts the keys whose numbers are this far apart, rounded down
  * @param perTxn keys per transaction
  */
 export async function fill(
   server,
   prefix,
   count,
-  { makeValue = sameValue, lease = 0n, leaseOf = () => lease, perTxn = 100, inFlight = 8 } = {},
+  { makeValue = sameValue, lease = 0n, leaseOf = () => lease, stride = 1, perTxn = 100, inFlight = 8 } = {},
 ) {
   const client = server.client()
   await inParallel(Math.ceil(count / perTxn), inFlight, async (i) => {
     const success = []
     for (let k = i * perTxn; k < Math.min((i + 1) * perTxn, count); k++) {
-      const put = { key: keyOf(prefix, k), value: makeValue(k), lease: leaseOf(k) }
+      const put = { key: keyOf(prefix, Math.floor(k * stride)), value: makeValue(k), lease: leaseOf(k) }
       success.push({ request: { case: 'requestPut', value: put } })
     }
     await client.unary('/etcdserverpb.KV/Txn', etcdserverpb.TxnRequest.encode({ success }))

@@ -7,7 +7,8 @@ import { root, setup } from '../scripts/setup.mjs'
 
 await setup()
 const { fill } = await import('./fill.mjs')
-const { Server, cpuSecondsOf } = await import('./servers.mjs')
+const { cpuSecondsOf } = await import('./cpu-time.mjs')
+const { Server } = await import('./servers.mjs')
 
 const keys = Number(process.argv[2] ?? 1_000_000)
 const rounds = Number(process.argv[3] ?? 3)

@@ -13,8 +13,8 @@ import { connect as connectTls } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { etcdserverpb } from '@etcd-ts/api'
 import { GrpcClient } from '@etcd-ts/grpc'
+import { cpuSecondsOf } from './cpu-time.mjs'
 
-const CLOCK_TICKS_PER_SECOND = 100
 const PAGE_BYTES = 4096
 /** A cluster counts as idle below this fraction of one core. */
 const CALM_LOAD = 0.2
@@ -41,12 +41,6 @@ export function isInstalled(command) {
   }
 }
 
-/** Seconds of CPU time that a process has used so far. */
-export function cpuSecondsOf(pid) {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ')
-  return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND
-}
-
 /** A process's resident memory without mapped files, such as the database and the executable. */
 export function anonymousBytesOf(pid) {
   return Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) * 1024
@@ -68,6 +62,8 @@ export async function freePort() {
 /** A server process with its own data directory. */
 export class Server {
   #folder
+  /** The shortest pause between health checks during a start. */
+  healthPauseMs = 5
 
   /** @param tls `server` for TLS to clients; `mutual` to require certificates of clients and peers too */
   constructor(name, command, tls) {
@@ -143,7 +139,8 @@ export class Server {
       if (!this.stopping) throw new Error(`${this.name} exited with ${code ?? signal}:\n${log}`)
     })
     // Frequent checks would slow a long start down, so they keep to a precision of 1%.
-    while (!(await this.isHealthy())) await sleep(Math.max(5, (performance.now() - began) / 100))
+    while (!(await this.isHealthy()))
+      await sleep(Math.max(this.healthPauseMs, (performance.now() - began) / 100))
     return (performance.now() - began) / 1000
   }
 
@@ -241,7 +238,9 @@ export class BareServer extends Server {
 export class ClusterServer {
   isKilled = false
 
-  constructor(name, command, { members = 3, tls } = {}) {
+  /** @param {{ members?: number, tls?: string }} [options] */
+  constructor(name, command, options = {}) {
+    const { members = 3, tls } = options
     this.name = name
     this.tls = tls
     this.members = Array.from({ length: members }, () => new Server(name, command, tls))

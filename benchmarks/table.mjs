@@ -1,15 +1,15 @@
 // Formats the report of a benchmark run as Markdown: one section for each kind of load, with its method.
 const whole = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 })
-const count = (value) => whole.format(value)
+export const count = (value) => whole.format(value)
 const mebibytes = (bytes) => `${count(bytes / 2 ** 20)} MiB`
 const ms = (value) => time(value * 1000)
 
-function time(us) {
+export function time(us) {
   if (us >= 10_000) return `${count(us / 1000)} ms`
   return us >= 1000 ? `${(us / 1000).toFixed(1)} ms` : `${us.toFixed(us < 10 ? 1 : 0)} µs`
 }
 
-function pair(theirs, ours, format) {
+export function pair(theirs, ours, format) {
   if (ours === undefined) return ''
   return theirs === undefined ? format(ours) : `${format(theirs)} / ${format(ours)}`
 }
@@ -18,7 +18,7 @@ const columns = (theirs, ours, format) => [theirs === undefined ? '' : format(th
 
 const row = (cells) => `| ${cells.join(' | ')} |`
 
-function table(head, rows) {
+export function table(head, rows) {
   return [head, head.map((_, i) => (i === 0 ? '---' : '---:')), ...rows].map(row).join('\n')
 }
 
@@ -113,6 +113,26 @@ function typicalLoads({ typical }) {
           typicalTable(warm),
         ]),
   ]
+}
+
+/** Returns the estimate for more cores, or undefined if the typical loads have not recorded its figures. */
+export function ceilingsOf({ typical }) {
+  const rows = (typical?.warm ?? []).flatMap(({ name, setup, results: { etcd, 'etcd-ts': ours } }) => {
+    const [mainUs, etcdUs] = [ours.busiestMainThreadUsPerCall, etcd?.busiestMemberUsPerCall]
+    if (!name.endsWith('in flight') || etcdUs === undefined) return []
+    return [
+      [`${setup}: ${name}`, time(mainUs), time(etcdUs), count(1e6 / mainUs), (etcdUs / mainUs).toFixed(1)],
+    ]
+  })
+  if (rows.length === 0) return undefined
+  const head = [
+    'load',
+    'etcd-ts: main thread',
+    'etcd: all threads',
+    'estimated ceiling of etcd-ts, per second',
+    'estimated cores for etcd to reach it',
+  ]
+  return `An estimate from CPU times per request that were measured on ${setupOf(typical)}.\n\n${table(head, rows)}`
 }
 
 function requests({ loads }) {
@@ -276,7 +296,7 @@ function nodeClients({ clients }) {
   ]
 }
 
-function setupOf({ date, machine, etcd }) {
+export function setupOf({ date, machine, etcd }) {
   return `${date}: ${machine}; ${etcd === undefined ? 'etcd is not installed' : `compared with ${nameOf(etcd)}`}`
 }
 
@@ -307,7 +327,8 @@ function markdownOf(report, sections) {
 }
 
 /** Returns the whole report as Markdown. */
-export const tableOf = (report) => markdownOf(report, SECTIONS)
+export const tableOf = (report) =>
+  [markdownOf(report, SECTIONS), ceilingsOf(report) ?? []].flat().join('\n\n')
 
 /** Returns the tables of the performance page. */
 export function summaryOf(report) {

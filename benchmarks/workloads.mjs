@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
+import { cpuSecondsOf, mainThreadSecondsOf } from './cpu-time.mjs'
 import { buildGoClient } from './go-client.mjs'
 import { medianOf } from './loads.mjs'
 import { ClusterServer, tlsFiles } from './servers.mjs'
@@ -42,7 +43,7 @@ const largePut = {
 /** The loads of each setup run in this order on the same processes. */
 const setups = [
   { members: 1, loads: [...steady, ...reads, put, largePut] },
-  { members: 3, loads: [...steady, light, put, largePut] },
+  { members: 3, loads: [...steady, light, ...reads, put, largePut] },
   { members: 3, tls: 'mutual', loads: [...steady, put] },
 ]
 
@@ -151,28 +152,42 @@ class Workloads {
     return { cores: (cluster.cpuSeconds() - before) / seconds, anonymousBytes: cluster.anonymousBytes() }
   }
 
-  async #round(cluster, { flags, secondsMin = 0 }, length = Math.max(this.seconds, secondsMin)) {
-    const endpoints = cluster.members.map(({ clientUrl }) => clientUrl).join()
-    const all = { ...flags, endpoints, seconds: length, ...(cluster.tls && tlsFiles) }
-    const args = Object.entries(all).map(([name, value]) => `-${name}=${value}`)
-    const child = spawn(this.generator, args, { stdio: ['pipe', 'pipe', 'inherit'] })
-    const exited = once(child, 'exit')
-    const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
-    const nextLine = async () => {
-      const { value, done } = await lines.next()
-      if (done) throw new Error(`the load ${flags.load} failed on ${cluster.name}`)
-      return value
-    }
-    await nextLine()
-    const before = cluster.cpuSeconds()
-    child.stdin.write('\n')
-    const { count, seconds, p50Us, p99Us } = JSON.parse(await nextLine())
-    const cpuUsPerCall = ((cluster.cpuSeconds() - before) * 1e6) / count
-    const anonymousBytes = cluster.anonymousBytes()
-    child.stdin.end()
-    await exited
-    return { rate: count / seconds, cpuUsPerCall, p50Us, p99Us, anonymousBytes }
+  #round(cluster, { flags, secondsMin = 0 }, length = Math.max(this.seconds, secondsMin)) {
+    return runLoad(this.generator, cluster, flags, length)
   }
+}
+
+/** Runs one round of a load. @param generator the program of go-client/workload */
+export async function runLoad(generator, cluster, flags, length) {
+  const endpoints = cluster.members.map(({ clientUrl }) => clientUrl).join()
+  const all = { ...flags, endpoints, seconds: length, ...(cluster.tls && tlsFiles) }
+  const args = Object.entries(all).map(([name, value]) => `-${name}=${value}`)
+  const child = spawn(generator, args, { stdio: ['pipe', 'pipe', 'inherit'] })
+  const exited = once(child, 'exit')
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
+  const nextLine = async () => {
+    const { value, done } = await lines.next()
+    if (done) throw new Error(`the load ${flags.load} failed on ${cluster.name}`)
+    return value
+  }
+  await nextLine()
+  const pids = cluster.members.map(({ child }) => child.pid)
+  const [processes, mainThreads] = [cpuSecondsOf, mainThreadSecondsOf].map((secondsOf) => {
+    const before = pids.map(secondsOf)
+    return (count) => pids.map((pid, i) => ((secondsOf(pid) - before[i]) * 1e6) / count)
+  })
+  child.stdin.write('\n')
+  const { count, seconds, p50Us, p99Us } = JSON.parse(await nextLine())
+  const membersUs = processes(count)
+  const cpu = {
+    cpuUsPerCall: membersUs.reduce((sum, us) => sum + us),
+    busiestMemberUsPerCall: Math.max(...membersUs),
+    busiestMainThreadUsPerCall: Math.max(...mainThreads(count)),
+  }
+  const anonymousBytes = cluster.anonymousBytes()
+  child.stdin.end()
+  await exited
+  return { rate: count / seconds, ...cpu, p50Us, p99Us, anonymousBytes }
 }
 
 /** Discards the history of a round, and waits until every member has done so. */

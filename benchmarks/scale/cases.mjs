@@ -1,4 +1,5 @@
 // The cases. Each has two sizes, and `measure(product, size)` takes one product through its steps.
+import { VALUE_BYTES, measureHistory } from './history.mjs'
 import { measureLeases } from './leases.mjs'
 import { measureRoundTrip } from './round-trip.mjs'
 import { measureKeys } from './store.mjs'
@@ -26,6 +27,12 @@ export const cases = [
     title: '500,000 leases with one key each',
     sizes: tenthAndFull(500_000),
     measure: measureLeases,
+  },
+  {
+    name: 'history',
+    title: 'one member with values of 6,000 bytes',
+    sizes: { '100,000 keys': 100_000, '1 GiB': Math.ceil(2 ** 30 / VALUE_BYTES) },
+    measure: measureHistory,
   },
   {
     name: 'data',

@@ -7,10 +7,13 @@ import { tablesOf } from './table.mjs'
 
 const RESULTS = join(root, 'benchmarks', 'results', 'scale.json')
 
-export function publish(result) {
+/** @param isPartial keeps the later steps of the previous result, with their date and machine */
+export function publish(result, { isPartial }) {
   const previous = existsSync(RESULTS) ? JSON.parse(readFileSync(RESULTS, 'utf8')) : []
   const isOther = (other) => ['name', 'size', 'product'].some((field) => other[field] !== result[field])
-  const results = [...previous.filter(isOther), result]
+  const { date, machine, steps = [] } = (isPartial && previous.find((other) => !isOther(other))) || {}
+  const kept = steps.slice(result.steps.length).map((step) => ({ date, machine, ...step }))
+  const results = [...previous.filter(isOther), { ...result, steps: [...result.steps, ...kept] }]
   writeFileSync(RESULTS, `${JSON.stringify(results, null, 2)}\n`)
-  replaceTable(join(root, 'docs', 'operations', 'sizing.md'), tablesOf(results))
+  replaceTable(join(root, 'docs', 'reference', 'measurements.md'), tablesOf(results), 'scale')
 }

@@ -10,7 +10,7 @@ import { step } from './step.mjs'
  * The fill consists of few, large entries. By default, all of them would stay in the WAL, and 5,000 in etcd's memory,
  * and a new member would get the log instead of a snapshot.
  */
-const SHORT_LOG = ['--snapshot-count=400', '--snapshot-catchup-entries=100']
+export const SHORT_LOG = ['--snapshot-count=400', '--snapshot-catchup-entries=100']
 
 export async function measureKeys(product, { keys, valueBytes, perTxn }) {
   const value = randomBytes(valueBytes)

@@ -59,8 +59,9 @@ function tableOf({ title, sizes }, runs, products) {
 }
 
 export function tablesOf(results) {
+  const records = results.flatMap((result) => [result, ...result.steps])
   const distinct = (field) =>
-    [...new Set(results.flatMap((result) => result[field] ?? []))].sort((a, b) => a.localeCompare(b))
+    [...new Set(records.flatMap((record) => record[field] ?? []))].sort((a, b) => a.localeCompare(b))
   const products = distinct('product')
   const etcd = distinct('etcd').join(' or ').replaceAll(' Version:', '')
   const order = products.map((product) => (product === 'etcd' ? etcd : product)).join(' / ')

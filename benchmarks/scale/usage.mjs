@@ -1,6 +1,6 @@
 // Samples the memory and CPU time of processes.
 import { readFileSync } from 'node:fs'
-import { cpuSecondsOf } from '../servers.mjs'
+import { cpuSecondsOf } from '../cpu-time.mjs'
 
 const SAMPLE_MS = 50
 

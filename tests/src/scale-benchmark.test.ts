@@ -14,8 +14,9 @@ const skip = process.platform !== 'linux'
 for (const { name, amount, lastStep } of [
   { name: 'watchers', amount: 200, lastStep: 'all reconnect and replay these' },
   { name: 'leases', amount: 200, lastStep: 'restore and first start' },
+  { name: 'history', amount: 200, lastStep: 'compaction that removes 20 rows' },
 ]) {
-  void test(`the scale benchmark measures ${amount} ${name}`, { skip }, async (t) => {
+  void test(`the scale benchmark runs the case ${name} at size ${amount}`, { skip }, async (t) => {
     const child = fork(RUN, [JSON.stringify({ name, amount, product: 'etcd-ts', command })], { execArgv: [] })
     t.after(() => child.kill())
     const steps: { name: string; seconds: number }[] = []
