@@ -218,6 +218,16 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     assert.match(copies[0].log.lines.join(), /the flags contradict the data directory/)
   })
 
+  void test('found a cluster at an address that another cluster keeps dialling', longCase(), async (t) => {
+    const [m1, m2] = (await createServers(t, 2)) as Three
+    list([m1, m2])
+    await assemble([m1, m2])
+    await wipe(m2)
+    list([m2])
+    m2.flags = [...m2.flags, '--initial-cluster-token=other']
+    await assemble([m2])
+  })
+
   void test('found no second cluster with a list from before the cluster grew', async (t) => {
     const servers = (await createServers(t, 3, [IMPATIENT])) as Three
     const [m1] = servers

@@ -117,19 +117,27 @@ async function run(invocation: Invocation): Promise<void> {
 
 /** @returns false if the cluster keeps no such records */
 async function setWanted(
-  { cluster }: Client,
+  client: Client,
   session: Session,
   names: readonly string[],
   wanted: boolean,
 ): Promise<boolean> {
-  try {
-    for (const name of new Set(names))
-      if (!(await cluster.setWanted({ name, wanted }, session)).recorded) return false
-    return true
-  } catch (error) {
-    if (error instanceof RpcError && error.code === Code.Unimplemented) return false
-    throw error
+  const setThrough = async ({ cluster }: Client): Promise<boolean> => {
+    try {
+      for (const name of new Set(names))
+        if (!(await cluster.setWanted({ name, wanted }, session)).recorded) return false
+      return true
+    } catch (error) {
+      if (error instanceof RpcError && error.code === Code.Unimplemented) return false
+      throw error
+    }
   }
+  if (await setThrough(client)) return true
+  // That member may run etcd or an earlier release, or may not have been started with `auto`.
+  const { members } = await client.cluster.memberList({}, session)
+  for (const url of (await healthyUrls(session, members)).values())
+    if (await setThrough(await session.connect([url], { warns: false }))) return true
+  return false
 }
 
 interface Plan {

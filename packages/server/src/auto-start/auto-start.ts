@@ -8,6 +8,7 @@ import {
   type DataPaths,
   type MemberLock,
   type NewLog,
+  SKIPPED_REVISIONS,
   createLog,
   dataPaths,
   missingLog,
@@ -17,15 +18,15 @@ import {
 } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import { Wal } from '@etcd-ts/wal'
-import { listedIn } from '../bootstrap/identity.ts'
+import { hasListed, listedIn } from '../bootstrap/identity.ts'
 import { checkNoSnapshots } from '../bootstrap/missing-files.ts'
 import { during } from '../bootstrap/start-failure.ts'
-import { isRunning, isWantedBy, look } from '../bootstrap/survey.ts'
+import { type Running, isRunning, isWantedBy, look } from '../bootstrap/survey.ts'
 import { ConfigError, type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
 import type { Member } from '../member/member.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import { digestOf, wantedOf } from '../membership/wanted.ts'
-import { WANTED_HEADER } from '../peer/endpoints.ts'
+import { WANTED_HEADER, tokenDigestOf } from '../peer/endpoints.ts'
 import { checkRoomToJoin } from '../quota/disk-guard.ts'
 import type { AutoPorts } from './auto-ports.ts'
 import { asFounder, found } from './found.ts'
@@ -80,8 +81,10 @@ export async function provideLog(
     const newcomer = await newcomerOf(config, paths, ports, hasOldData)
     const log = await newcomer.until<NewLog | void>((survey) => {
       const running = runningIn(survey)
-      if (newcomer instanceof Restorer && running.length === 0)
-        return newcomer.restore(survey, draftOf(paths).dataDir)
+      if (newcomer instanceof Restorer) {
+        if (running.length === 0) return newcomer.restore(survey, draftOf(paths).dataDir)
+        newcomer.checkRestored(running)
+      }
       // The restored member serves clients, so the old cluster must not return, even if this one cannot join and loses the flags.
       const isRestored = running.some(
         ({ members }) => members.filter(({ isLearner }) => !isLearner).length === 1,
@@ -160,10 +163,26 @@ export async function isWantedAgain(
   { id, cluster, parts }: Member,
   { peerHttp }: AutoPorts,
 ): Promise<boolean> {
-  const headers = { [WANTED_HEADER]: `${digestOf(parts.config.name)} ${hexId(id)}` }
-  const asked = [...listedIn(parts.config).values()].map((urls) => look(peerHttp, urls, headers))
-  const running = (await Promise.all(asked)).filter(isRunning)
-  return isWantedBy(running.filter(({ clusterId }) => clusterId === cluster.id)) === true
+  const { config } = parts
+  const listed = listedIn(config)
+  const ask = async (about: string): Promise<Running[]> => {
+    const asked = [...listed.values()].map((urls) => look(peerHttp, urls, { [WANTED_HEADER]: about }))
+    return (await Promise.all(asked)).filter(isRunning)
+  }
+  const running = await ask(`${digestOf(config.name)} ${hexId(id)}`)
+  const own = running.filter(({ clusterId }) => clusterId === cluster.id)
+  if (isWantedBy(own) === true) return true
+  if (own.length === running.length) return false
+  // The cluster may have been restored since, under another id. It then knows nothing of this identity.
+  const restored: Running[] = []
+  for (const each of await ask(digestOf(config.name))) {
+    const isSuccessor =
+      each.clusterId !== cluster.id &&
+      each.revision >= SKIPPED_REVISIONS &&
+      each.tokenDigest === tokenDigestOf(config)
+    if (isSuccessor && (await hasListed(each.members, listed))) restored.push(each)
+  }
+  return isWantedBy(restored) === true
 }
 
 /** Makes a learner a voter. With authentication enabled, a leader that runs etcd accepts that only from a client. */

@@ -40,8 +40,6 @@ export async function removeOldIdentity(newcomer: Newcomer, survey: Survey): Pro
     const causes = [...survey].map(([name, each]) =>
       each.state === 'unknown' ? `; ${name}: ${each.error}` : '',
     )
-    for (const url of newcomer.silentDiallers)
-      causes.push(`; ${url} has dialled this member: start it, or restart this one if that is gone for good`)
     throw new Error(
       `a cluster exists, but no member in --initial-cluster responds with its data; ${RECOVER_ADVICE}${causes.join('')}`,
     )

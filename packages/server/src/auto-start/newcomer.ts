@@ -1,5 +1,5 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
-import { hexId } from '@etcd-ts/api'
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
+import { hexId, parseHexId } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
 import { type Listed, describe, hasListed, listedIn } from '../bootstrap/identity.ts'
 import {
@@ -54,6 +54,7 @@ export class Newcomer {
   readonly foundingId: bigint | undefined
   readonly membership: MembershipClient
   readonly #tokenDigest: string | undefined
+  readonly #replacedId: bigint | undefined
   readonly #process: string
   readonly #listensUntilMs: number
   /** Whether the latest survey has found a running member, whose cluster it may be about to enter. */
@@ -62,6 +63,8 @@ export class Newcomer {
   #dialledMs = -Infinity
   /** By the peer URL of the member that dialled, until that has shown whether it is of this member's cluster. */
   readonly #dials = new Map<string, Dial>()
+  /** The ids of the other clusters that have dialled it. */
+  readonly #foreignIds = new Set<string>()
   /** Whether its cluster, when last seen, had members that are not listed. A founder would not ask those. */
   #knowsUnlisted = false
 
@@ -73,6 +76,7 @@ export class Newcomer {
     this.settings = digestOf(`${formatInitialCluster(listed)} ${config.initialClusterToken}${restore}`)
     this.foundingId = foundingId
     this.#tokenDigest = tokenDigestOf(config)
+    this.#replacedId = config.replaceCluster
     this.membership = new MembershipClient(config, ports)
     this.#process = Buffer.from(ports.random.bytes(8)).toString('hex')
     this.#listensUntilMs = ports.clock.monotonicMs() + LISTEN_MS
@@ -88,11 +92,6 @@ export class Newcomer {
     return this.foundingId === undefined || this.#knowsUnlisted || isDialled || this.#dials.size > 0
   }
 
-  /** The peer URLs of unlisted members that have dialled this one, and do not respond. */
-  get silentDiallers(): string[] {
-    return [...this.#dials.keys()]
-  }
-
   isSelf(sighting: Sighting): boolean {
     return sighting.state === 'waiting' && sighting.process === this.#process
   }
@@ -100,16 +99,7 @@ export class Newcomer {
   handlePeerRequest({ headers }: IncomingMessage, response: ServerResponse): true {
     const id = hexId(this.foundingId ?? 0n)
     // A member, which need not be listed, expects an earlier identity at this URL.
-    if ((headers[TO_HEADER] ?? id) !== id) {
-      this.#dialledMs = this.ports.clock.monotonicMs()
-      const [url = ''] = headerOf(headers, 'x-peerurls').split(',')
-      const isListed = [...this.listed.values()].flat().includes(url)
-      if (!isListed && /^\w+:\/\/[^/?#]+$/.test(url) && this.#dials.size < DIALLERS_MAX) {
-        const isAddressed = this.peerUrls.some((own) => own.endsWith(`//${headers.host}`))
-        if (isAddressed || !this.#dials.has(url))
-          this.#dials.set(url, { clusterId: headerOf(headers, 'x-etcd-cluster-id'), isAddressed })
-      }
-    }
+    if ((headers[TO_HEADER] ?? id) !== id) this.#dialled(headers)
     if (FOUNDING_HEADER in headers) this.#foundingRequests++
     const hasListened = this.ports.clock.monotonicMs() >= this.#listensUntilMs
     if (hasListened && !this.knowsCluster && !this.#isEntering) response.setHeader(OFFER_HEADER, id)
@@ -118,6 +108,19 @@ export class Newcomer {
     response.setHeader(NAME_HEADER, digestOf(this.name))
     sendError(response, 503, NOT_JOINED)
     return true
+  }
+
+  #dialled(headers: IncomingHttpHeaders): void {
+    const clusterId = headerOf(headers, 'x-etcd-cluster-id')
+    if (clusterId === '' || this.#foreignIds.has(clusterId)) return
+    this.#dialledMs = this.ports.clock.monotonicMs()
+    const [url = ''] = headerOf(headers, 'x-peerurls').split(',')
+    const isListed = [...this.listed.values()].flat().includes(url)
+    // The data of a cluster that is to be replaced does not count once its members have stopped.
+    if (isListed || parseHexId(clusterId) === this.#replacedId) return
+    if (!/^\w+:\/\/[^/?#]+$/.test(url) || this.#dials.size === DIALLERS_MAX) return
+    const isAddressed = this.peerUrls.some((own) => own.endsWith(`//${headers.host}`))
+    if (isAddressed || !this.#dials.has(url)) this.#dials.set(url, { clusterId, isAddressed })
   }
 
   /** Asks all listed members. @throws Error if its own URLs do not lead to this process */
@@ -146,8 +149,13 @@ export class Newcomer {
   async #askDialler(url: string, dial: Dial): Promise<void> {
     if (!this.#knowsUnlisted && !this.#isEntering) {
       const sighting = await look(this.ports.peerHttp, [url])
-      if (isRunning(sighting) && hexId(sighting.clusterId) === dial.clusterId) {
+      if (
+        isRunning(sighting) &&
+        hexId(sighting.clusterId) === dial.clusterId &&
+        sighting.members.length > 0
+      ) {
         if (isRunning(await this.#verified('', sighting))) this.#knowsUnlisted = true
+        else if (this.#foreignIds.size < DIALLERS_MAX) this.#foreignIds.add(dial.clusterId)
       } else if (this.#dials.get(url)?.isAddressed === true) return
     }
     this.#dials.delete(url)
@@ -185,7 +193,12 @@ export class Newcomer {
           this.ports.servePeers(() => false)
           return result
         } catch (error) {
-          const reason = messageOf(error)
+          const silent = [...this.#dials].flatMap(([url, { isAddressed }]) =>
+            isAddressed
+              ? `; ${url} has dialled this member: start it, or restart this one if that is gone for good`
+              : [],
+          )
+          const reason = messageOf(error) + silent.join('')
           this.ports.reportWait(reason)
           repeats = reason === previous ? repeats + 1 : 0
           previous = reason

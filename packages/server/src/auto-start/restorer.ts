@@ -5,9 +5,9 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId, parseHexId } from '@etcd-ts/api'
-import type { LogPosition } from '@etcd-ts/data-dir'
+import { type LogPosition, SKIPPED_REVISIONS } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
-import { RESTORE_HEADER } from '../bootstrap/survey.ts'
+import { RESTORE_HEADER, type Running } from '../bootstrap/survey.ts'
 import { FROM_MEMBERS, type InitialCluster, type ServerConfig } from '../config/index.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import type { AutoPorts } from './auto-ports.ts'
@@ -24,6 +24,8 @@ interface Claim {
   readonly oldRevision: number
   readonly position: LogPosition | undefined
   readonly isRestoring: boolean
+  /** Its failed attempts. Of members with equal positions, one with fewer goes first. */
+  readonly failures: number
 }
 
 interface Holdings {
@@ -36,6 +38,7 @@ export class Restorer extends Newcomer {
   readonly #config: ServerConfig
   readonly #holdings: Holdings
   #isRestoring = false
+  #failures = 0
 
   constructor(config: ServerConfig, listed: InitialCluster, ports: AutoPorts, holdings: Holdings) {
     // A volume that has had data makes an offer too. That one only tells its processes apart, and never becomes an id.
@@ -52,6 +55,7 @@ export class Restorer extends Newcomer {
       oldRevision: source?.oldRevision ?? 0,
       position: source?.position(),
       isRestoring: this.#isRestoring,
+      failures: this.#failures,
     }
     response.setHeader(RESTORE_HEADER, JSON.stringify(claim))
     return super.handlePeerRequest(request, response)
@@ -73,6 +77,7 @@ export class Restorer extends Newcomer {
           Math.max(...claimsIn(survey).map(({ oldRevision }) => oldRevision)),
         )
       } catch (cause) {
+        this.#failures++
         await clock.sleep(RETRY_MS, stopSignal)
         throw new Error(`cannot restore from ${this.#config.restoreFrom}: ${messageOf(cause)}`, { cause })
       }
@@ -80,6 +85,21 @@ export class Restorer extends Newcomer {
       this.#isRestoring = false
       throw error
     }
+  }
+
+  /**
+   * A cluster with another id need not be the restored one: a member that has lost its volume may have founded it.
+   *
+   * @throws Error if this member has old data, and the running members have not skipped the revisions that a restore does
+   */
+  checkRestored(running: readonly Running[]): void {
+    const { hasOldData, source } = this.#holdings
+    const revisionMin = Math.max(source?.oldRevision ?? 0, SKIPPED_REVISIONS)
+    if (!hasOldData || running.some(({ revision }) => revision >= revisionMin)) return
+    throw new Error(
+      `other listed members run the cluster ${hexId(running[0]!.clusterId)}, which is not a restore of ` +
+        `${hexId(this.#config.replaceCluster!)}; to restore, move their data directories away, or else move this member's`,
+    )
   }
 
   /** @returns the offers of all members @throws Error unless this member is the one to restore */
@@ -97,8 +117,13 @@ export class Restorer extends Newcomer {
         `no member has data of the cluster ${hexId(replaceCluster)}; to restore a snapshot into empty members, omit --replace-cluster`,
       )
     const [best] = claims
-      .flatMap(({ name, position }) => (position === undefined ? [] : { name, ...position }))
-      .sort((a, b) => b.term - a.term || b.index - a.index || (a.name < b.name ? -1 : 1))
+      .flatMap(({ name, position, failures }) =>
+        position === undefined ? [] : { name, failures, ...position },
+      )
+      .sort(
+        (a, b) =>
+          b.term - a.term || b.index - a.index || a.failures - b.failures || (a.name < b.name ? -1 : 1),
+      )
     const chosen = claims.find(({ name, isRestoring }) => isRestoring && name !== this.name) ?? best
     if (chosen === undefined)
       throw new Error(

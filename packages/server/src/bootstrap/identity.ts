@@ -18,9 +18,10 @@ export function listedIn({ initialCluster }: Pick<ServerConfig, 'initialCluster'
   return new Map(cluster.map(([name, urls]) => [name, urls.map(({ text }) => text)]))
 }
 
-/** Whether one of `members` is listed, with its name and its peer URL. One that has never started has no name yet. */
+/** Whether one of `members` is listed, with its name and its peer URL. Without a name, a member counts only if none has one. */
 export async function hasListed(members: readonly Member[], listed: Listed): Promise<boolean> {
-  for (const { name, peerUrls } of members) {
+  const named = members.filter(({ name }) => name !== '')
+  for (const { name, peerUrls } of named.length > 0 ? named : members) {
     const urls = name === '' ? [...listed.values()].flat() : (listed.get(name) ?? [])
     if (await shareUrl(urls, peerUrls)) return true
   }

@@ -6,7 +6,7 @@ import { parseHexId } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
 import type { Wanted } from '../membership/wanted.ts'
-import { CONNECTED_HEADER, TOKEN_HEADER, WANTED_HEADER } from '../peer/endpoints.ts'
+import { CONNECTED_HEADER, REVISION_HEADER, TOKEN_HEADER, WANTED_HEADER } from '../peer/endpoints.ts'
 import { type RemoteCluster, membersIn } from './remote-cluster.ts'
 
 /** A random name of the process, by which it recognizes its own response. */
@@ -29,6 +29,8 @@ export interface Running extends RemoteCluster {
   /** The ids of the peers to which it has a connection. etcd does not report them. */
   readonly connected: readonly bigint[]
   readonly tokenDigest: string | undefined
+  /** 0 if it does not report one. */
+  readonly revision: number
   readonly wanted: Wanted | undefined
 }
 
@@ -89,5 +91,14 @@ function sightingOf(response: PeerResponse): Sighting {
   const connected = (headers[CONNECTED_HEADER] ?? '').split(',').flatMap((id) => parseHexId(id) ?? [])
   const [isWanted, index] = headers[WANTED_HEADER]?.split(' ') ?? []
   const wanted = index === undefined ? undefined : { isWanted: isWanted === 'true', index: Number(index) }
-  return { state: 'running', clusterId, members, connected, tokenDigest: headers[TOKEN_HEADER], wanted }
+  const revision = Number(headers[REVISION_HEADER] ?? 0)
+  return {
+    state: 'running',
+    clusterId,
+    members,
+    connected,
+    tokenDigest: headers[TOKEN_HEADER],
+    revision,
+    wanted,
+  }
 }

@@ -5,6 +5,8 @@
  */
 import { createHash } from 'node:crypto'
 import { type etcdserverpb, hexId } from '@etcd-ts/api'
+import { SKIPPED_REVISIONS } from '@etcd-ts/data-dir'
+import type { MvccStore } from '@etcd-ts/mvcc'
 import { V2Error } from '@etcd-ts/v2store'
 import type { ServerConfig } from '../config/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
@@ -24,6 +26,7 @@ export interface WantedParts {
   readonly cluster: Cluster
   readonly peerReleases: Pick<PeerReleases, 'withoutV2'>
   readonly config: Pick<ServerConfig, 'initialClusterState'>
+  readonly store: Pick<MvccStore, 'revision'>
   readonly loop: Pick<RaftLoop, 'catchUp'>
   readonly v2Admission: Pick<Proposer, 'v2'>
 }
@@ -57,8 +60,9 @@ export async function setWanted(parts: WantedParts, name: string, isWanted: bool
   const { cluster, config, loop, v2Admission } = parts
   await loop.catchUp()
   if (config.initialClusterState !== 'auto' && !cluster.v2.hasEntries(WANTED)) return false
-  const mayBeRemoved =
-    cluster.removedIds().length > 0 && cluster.members().every((each) => each.name !== name)
+  // A restored cluster does not know whom its predecessor has removed.
+  const hasRemovals = cluster.removedIds().length > 0 || parts.store.revision >= SKIPPED_REVISIONS
+  const mayBeRemoved = hasRemovals && cluster.members().every((each) => each.name !== name)
   if (isWanted && !mayBeRemoved && wantedOf(parts, digestOf(name))?.isWanted !== false) return true
   const put: etcdserverpb.RequestInit = {
     Method: 'PUT',

@@ -48,6 +48,8 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
 export const CONNECTED_HEADER = 'x-etcd-ts-connected'
 /** In that response: its `tokenDigest`. */
 export const TOKEN_HEADER = 'x-etcd-ts-token'
+/** In that response: the revision of its store. */
+export const REVISION_HEADER = 'x-etcd-ts-revision'
 /** In the request, the digest of a name and perhaps an id; in the response, the fields of their `Wanted`. */
 export const WANTED_HEADER = 'x-etcd-ts-wanted'
 
@@ -110,6 +112,7 @@ function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, respo
   const connected = members.filter(({ id }) => parts.transport.activeSinceMs(id) !== undefined)
   if (parts.repairTurn?.state !== undefined) response.setHeader(REPAIR_HEADER, parts.repairTurn.state)
   if (connected.length > 0) response.setHeader(CONNECTED_HEADER, connected.map(({ id }) => hexId(id)).join())
+  response.setHeader(REVISION_HEADER, parts.store.revision)
   if (parts.tokenDigest !== undefined) response.setHeader(TOKEN_HEADER, parts.tokenDigest)
   const [, name, id = ''] = /^(\w+) ?(\w*)$/.exec(headerOf(request.headers, WANTED_HEADER)) ?? []
   const wanted = name === undefined ? undefined : parts.wantedOf?.(name, parseHexId(id))
