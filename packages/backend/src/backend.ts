@@ -17,9 +17,22 @@ export type Row = readonly [key: Uint8Array, value: Uint8Array]
  * Receives one row of a scan. The key and value are views, valid until the visitor returns or calls the backend. The
  * backend must not be written to during a scan.
  *
+ * @param stored given if the row comes from a file with checksums
  * @returns false to stop the scan
  */
-export type RowVisitor = (key: Borrowed, value: Borrowed) => boolean
+export type RowVisitor = (key: Borrowed, value: Borrowed, stored?: StoredRow) => boolean
+
+/** The current row of a scan. */
+export interface StoredRow {
+  /** Extends a CRC-32C over the key and the value, from the row's checksum alone. */
+  extendCrc(crc: number): number
+}
+
+/**
+ * Says that the visitor of a scan needs only the key of a row and its `StoredRow`. A long value may then be left unread: it is
+ * visited as empty, and neither the key nor the checksum is verified.
+ */
+export type SkipsValue = (key: Borrowed) => boolean
 
 /**
  * Iterates over rows in key order without allocating per row. After `next`, the key is `bytes[keyAt, valueAt)` and
@@ -50,7 +63,13 @@ export interface RowReader {
    *
    * @param to undefined for no upper bound
    */
-  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
+  scan(
+    bucket: Bucket,
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    visit: RowVisitor,
+    skipsValue?: SkipsValue,
+  ): void
   /**
    * Returns a cursor positioned before the first row. This is the fastest way to read a whole bucket. The caller may
    * yield between rows and must close the cursor. A row that is modified concurrently appears in either its old or

@@ -15,6 +15,8 @@ export {
   type RowReader,
   type RowSlot,
   type RowVisitor,
+  type SkipsValue,
+  type StoredRow,
 } from './backend.ts'
 export {
   type BackendImporter,

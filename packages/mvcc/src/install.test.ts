@@ -32,11 +32,12 @@ async function twoStores(
   context: Parameters<typeof TestStore.open>[0],
   count: number,
   options: Parameters<typeof TestStore.open>[1] = {},
+  keys = count,
 ): Promise<{ old: TestStore; next: TestStore }> {
   const old = await TestStore.open(context, options)
   const next = await TestStore.open(context)
   for (const { store } of [old, next]) {
-    for (let i = 0; i < count; i++) store.put(putRequest(`k${i}`, 'first'))
+    for (let i = 0; i < count; i++) store.put(putRequest(`k${i % keys}`, 'first'))
   }
   for (let i = 0; i < count; i += 2) next.store.put(putRequest(`k${i}`, 'second'))
   next.store.deleteRange(deleteRequest('k1'))
@@ -98,10 +99,8 @@ void describe('rows that replace all others', () => {
   })
 
   void test('a compaction of the old rows ends, one of the new rows goes on, and who waited is told', async (context) => {
-    const { old, next } = await twoStores(context, 3000, {
-      compactionBatchRows: 500,
-      compactionPauseMs: 60_000,
-    })
+    const pausing = { compactionBatchRows: 500, compactionPauseMs: 60_000 }
+    const { old, next } = await twoStores(context, 3000, pausing, 10)
     const { store } = old
     const waiting = store.compact(1000n) // stands still after its first batch
     const nextDone = next.store.compact(2000n)

@@ -12,9 +12,11 @@ export interface MvccStoreOptions {
   /** Seeds the key table's hash function. It has no observable effect. */
   readonly random: Random
   readonly leases?: LeaseIndex
-  /** The number of rows that a compaction scans between two pauses. */
+  /** The number of rows that a compaction removes between two pauses. */
   readonly compactionBatchRows?: number
   readonly compactionPauseMs?: number
+  /** Whether a compaction also verifies the rows that it keeps, so that a corrupt checksum cannot enter its hash. Default: false */
+  readonly verifiesKeptRows?: boolean
   readonly cacheBytes?: number
   readonly counts?: OperationCounts
   onHashed?(of: 'backend' | 'history', tookMs: number): void

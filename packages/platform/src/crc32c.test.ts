@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import test from 'node:test'
-import { crc32c, crc32cOfView } from './crc32c.ts'
+import { crc32c, crc32cOfView, reseedCrc32c } from './crc32c.ts'
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -55,4 +55,11 @@ void test('the addon takes over after some megabytes, and gives the same results
   assert.ok(
     Object.keys(createRequire(import.meta.url).cache).some((path) => /crc32\.[\w-]+\.node$/.test(path)),
   )
+})
+
+void test('the CRC of some bytes with one seed gives that with any other', () => {
+  const bytes = Uint8Array.from({ length: 3 << 20 }, (_, i) => Math.imul(i, 0x9e3779b1) >>> 24)
+  for (const length of [0, 1, 2, 3, 17, 255, 256, 6021, 65_535, (1 << 21) - 1, bytes.length])
+    for (const seed of [0, 5, 0x8000_0000, 0xdead_beef, 0xffff_ffff])
+      assert.equal(reseedCrc32c(crc32c(bytes, 0, length, 5), length, 5, seed), crc32c(bytes, 0, length, seed))
 })

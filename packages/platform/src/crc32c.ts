@@ -129,3 +129,37 @@ export function crc32cOfView(view: DataView, start: number, end: number, seed: n
   for (; at < end; at++) crc = (crc >>> 8) ^ T0[(crc ^ view.getUint8(at)) & 0xff]!
   return ~crc >>> 0
 }
+
+/** `zeroTables[n]` advances a CRC over 2^n zero bytes, with one entry for each value of each of its four bytes. */
+const zeroTables: Int32Array[] = []
+
+function afterZeros(crc: number, power: number): number {
+  const table = zeroTables[power] ?? addZeroTable(power)
+  return (
+    table[crc & 0xff]! ^
+    table[0x100 | ((crc >>> 8) & 0xff)]! ^
+    table[0x200 | ((crc >>> 16) & 0xff)]! ^
+    table[0x300 | (crc >>> 24)]!
+  )
+}
+
+function addZeroTable(power: number): Int32Array {
+  const table = new Int32Array(0x400).map((_, at) => {
+    const crc = (at & 0xff) << (8 * (at >>> 8))
+    return power === 0 ? (crc >>> 8) ^ T0[crc & 0xff]! : afterZeros(afterZeros(crc, power - 1), power - 1)
+  })
+  return (zeroTables[power] = table)
+}
+
+/**
+ * Given the `crc` of `length` bytes with `oldSeed`, returns their CRC with `seed`, without reading them. A CRC is linear, so
+ * the results differ by the difference of the seeds, advanced over as many zeros.
+ *
+ * @param length below 2^32
+ */
+export function reseedCrc32c(crc: number, length: number, oldSeed: number, seed: number): number {
+  let difference = oldSeed ^ seed
+  for (let rest = length; rest !== 0; rest &= rest - 1)
+    difference = afterZeros(difference, 31 - Math.clz32(rest & -rest))
+  return (crc ^ difference) >>> 0
+}

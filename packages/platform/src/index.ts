@@ -2,7 +2,7 @@ export { Barrier } from './barrier.ts'
 export { type Borrowed, endLoan } from './borrowed.ts'
 export { type Clock, type Timer, systemClock, TIMER_MS_MAX } from './clock.ts'
 export { openCloseOnExec } from './close-on-exec.ts'
-export { crc32c, crc32cOfView } from './crc32c.ts'
+export { crc32c, crc32cOfView, reseedCrc32c } from './crc32c.ts'
 export {
   DirectoryInUseError,
   type DirectoryLock,

@@ -2,8 +2,8 @@
  * Reads a table directly from the pages of a data file, and verifies everything on the way. The cursor of lmdb-js
  * verifies nothing, and costs a native call and several allocations per row.
  */
-import { type Borrowed, endLoan } from '@etcd-ts/platform'
-import type { RowCursor, RowVisitor } from '../backend.ts'
+import { type Borrowed, endLoan, reseedCrc32c } from '@etcd-ts/platform'
+import type { RowCursor, RowVisitor, SkipsValue, StoredRow } from '../backend.ts'
 import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
 import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from '../checksums.ts'
 import { type BackendError, corruptRow, isCorruptFile } from '../error.ts'
@@ -42,7 +42,7 @@ export interface PagedRowsOptions {
  * A cursor over a table. Its methods throw BackendError `corruptFile`. So does `next` at the end if rows are missing or
  * stale, unless it has skipped any.
  */
-export class PagedRows implements RowCursor {
+export class PagedRows implements RowCursor, StoredRow {
   readonly #pages: PageFile
   /** That of `#pages`. Asking a buffer for it is a call into C++. */
   readonly #memory: ArrayBufferLike
@@ -58,6 +58,8 @@ export class PagedRows implements RowCursor {
   #isLeafIntact = false
   #skipped = 0
   #hasSought = false
+  /** The bytes that the current row's checksum covers. */
+  #rowBytes = 0
   readonly #seen = new Digest()
   /** Reused for every row whose value is on overflow pages. */
   #longRow = new Uint8Array(0)
@@ -85,14 +87,22 @@ export class PagedRows implements RowCursor {
   }
 
   /** Only a new cursor can scan from an empty key. @see RowReader.scan */
-  scan(from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
+  scan(from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor, skipsValue?: SkipsValue): void {
     if (from.length > 0) this.#seek(from)
-    while (this.next() && (to === undefined || this.#compareCurrent(to) < 0)) {
+    const stored = this.#options.checksums && this
+    const isBelowEnd = (): boolean => to === undefined || this.#compareCurrent(to) < 0
+    // The key that ends the scan is verified.
+    const skips = skipsValue && (() => isBelowEnd() && skipsValue(this.#viewOf(this.keyAt, this.valueAt)))
+    while (this.next(skips) && isBelowEnd()) {
       // A caller that continues from such a row would never finish.
       if (this.#compareCurrent(from) < 0)
         throw this.#pages.corruptPage(this.#leaves.current!.page, 'has keys that do not ascend')
-      if (!visit(this.#viewOf(this.keyAt, this.valueAt), this.#viewOf(this.valueAt, this.end))) return
+      if (!visit(this.#viewOf(this.keyAt, this.valueAt), this.#viewOf(this.valueAt, this.end), stored)) return
     }
+  }
+
+  extendCrc(crc: number): number {
+    return reseedCrc32c(this.checksum!, this.#rowBytes, this.#options.checksums!.bucket, crc)
   }
 
   #compareCurrent(key: Uint8Array): number {
@@ -101,7 +111,7 @@ export class PagedRows implements RowCursor {
 
   /** A faster `bytes.subarray`. */
   #viewOf(at: number, end: number): Borrowed {
-    return new Uint8Array(this.flags === Flag.long ? this.#longRow.buffer : this.#memory, at, end - at)
+    return new Uint8Array(this.bytes === this.#longRow ? this.#longView.buffer : this.#memory, at, end - at)
   }
 
   /** Makes `next` continue with the first row at or above `key`. This is cheapest just ahead of the current row. */
@@ -140,13 +150,14 @@ export class PagedRows implements RowCursor {
     return this.#table.compare(memory, node + NODE_HEADER_BYTES, uint16(memory, node + 6), key, 0, key.length)
   }
 
-  next(): boolean {
+  /** @param skips whether the value of the row with the current key, if it is long, may stay unread */
+  next(skips?: () => boolean): boolean {
     do {
       endLoan(this.bytes, this.keyAt, this.end)
       if (this.#row < this.#rows) continue
       if (!this.#leaves.next()) return this.#finish()
       this.#enterLeaf()
-    } while (!this.#readRow())
+    } while (!this.#readRow(skips))
     return true
   }
 
@@ -169,7 +180,7 @@ export class PagedRows implements RowCursor {
   }
 
   /** @returns false if the row is skipped */
-  #readRow(): boolean {
+  #readRow(skips?: () => boolean): boolean {
     const pages = this.#pages
     let { view } = pages
     const node = nodeAt(pages.memory, this.#leafAt, this.#row++)
@@ -179,8 +190,17 @@ export class PagedRows implements RowCursor {
     this.keyAt = node + NODE_HEADER_BYTES
     this.valueAt = this.keyAt + view.getUint16(node + 6, true)
     this.end = this.valueAt + length
-    if (this.flags === Flag.long) view = this.#readLong(length)
+    this.#rowBytes = this.end - this.keyAt - CHECKSUM_BYTES
     const { checksums } = this.#options
+    if (this.flags === Flag.long) {
+      const first = pages.longValueAt(this.#leaves.current!.page, this.valueAt, length)
+      if (checksums !== undefined && length >= CHECKSUM_BYTES && skips?.() === true) {
+        this.end = this.valueAt
+        this.#seen.add((this.checksum = pages.readLongEnd(first, length)))
+        return true
+      }
+      view = this.#readLong(first, length)
+    }
     if (checksums === undefined) {
       this.#seen.add(0)
       return true
@@ -216,9 +236,8 @@ export class PagedRows implements RowCursor {
   }
 
   /** Copies the current row, whose value is on overflow pages, to `#longRow`. */
-  #readLong(length: number): DataView {
+  #readLong(first: number, length: number): DataView {
     const pages = this.#pages
-    const first = pages.longValueAt(this.#leaves.current!.page, this.valueAt, length)
     const key = pages.memory.subarray(this.keyAt, this.valueAt)
     // The page header is read in front of the value, and then overwritten by the key.
     const valueAt = Math.max(key.length, HEADER_BYTES)

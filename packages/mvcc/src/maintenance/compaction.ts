@@ -11,6 +11,7 @@ import { scanRows } from '../rows/scan.ts'
 import { COMPACTION_BATCH_ROWS, COMPACTION_PAUSE_MS, type MvccStoreOptions } from '../store-options.ts'
 import { HistoryHash, leftBy } from './hash.ts'
 import type { Mutex } from './mutex.ts'
+import { RevisionFilter } from './revision-filter.ts'
 import { FINISHED, type Restored, SCHEDULED } from './restore.ts'
 
 const REMEMBERED_HASHES_MAX = 10
@@ -125,6 +126,7 @@ export class Compactions {
       const kept = await this.#run(leftBy(rows.index, revision), signal)
       const hash = new HistoryHash(rows.index, revision, previous, kept)
       const removal = new RowRemoval(rows, revision, this.#kept, hash, this.#scheduler.limits)
+      await this.#run(removal.findOldRows(), signal)
       await this.#removeRows(rows, removal, signal)
       // The hash of an incomplete history would make the leader raise the CORRUPT alarm for the whole cluster.
       const corruption = rows.checkCount(revision, hash.rows - removal.removedRows)
@@ -170,20 +172,18 @@ export class Compactions {
     }
   }
 
-  /** Removes the unreadable rows, with the configured pause after each batch. */
+  /** Removes the unreadable rows, with the configured pause after each batch of them. */
   async #removeRows(rows: Rows, removal: RowRemoval, signal: AbortSignal): Promise<void> {
     const options = this.#options
     const { compactionBatchRows = COMPACTION_BATCH_ROWS, compactionPauseMs = COMPACTION_PAUSE_MS } = options
     const batchRows = compactionBatchRows > 0 ? compactionBatchRows : Infinity
-    let committedRows = 0
-    for (let left = batchRows; ;) {
-      const rowsMax = Math.min(left, COMMIT_ROWS)
-      const hasMore = await this.#run(removal.next(rowsMax), signal, (ms) => options.onCompactionStep?.(ms))
-      if (!hasMore) return
+    for (let committedRows = 0, pausedRows = 0; ;) {
+      const task = removal.next(Math.min(batchRows, COMMIT_ROWS), options.verifiesKeptRows === true)
+      if (!(await this.#run(task, signal, (ms) => options.onCompactionStep?.(ms)))) return
       const isCommitDue = removal.removedRows - committedRows >= COMMIT_ROWS
       if (isCommitDue) committedRows = removal.removedRows
-      const isPauseDue = rowsMax === left && compactionPauseMs > 0
-      left = rowsMax === left ? batchRows : left - rowsMax
+      const isPauseDue = removal.removedRows - pausedRows >= batchRows && compactionPauseMs > 0
+      if (isPauseDue) pausedRows = removal.removedRows
       await Promise.all([
         isCommitDue && rows.backend.commit(),
         // oxlint-disable-next-line no-restricted-properties -- the pause that --compaction-sleep-interval asks for
@@ -208,13 +208,19 @@ export class Compactions {
   }
 }
 
-/** Removes the rows that a compaction makes unreadable, and adds every row that it scans to the compaction's hash. */
+/**
+ * Removes the rows that a compaction makes unreadable, and adds every row that it scans to the compaction's hash. Most rows of a
+ * store stay, and the hash needs only their checksums.
+ */
 class RowRemoval {
   readonly #rows: Rows
   readonly #revision: number
   readonly #hash: HistoryHash
   readonly #limits: Limits
   readonly #reader = new KeyValueReader()
+  /** Has every row that may be unreadable. */
+  readonly #old = new RevisionFilter()
+  readonly #isLive = (key: Uint8Array): boolean => !this.#old.mayHave(readMain(key), readSub(key))
   #from: Uint8Array = new Uint8Array(0)
   readonly #keptBefore: KeptTombstones
   readonly kept: KeptTombstones
@@ -230,13 +236,21 @@ class RowRemoval {
     this.#limits = limits
   }
 
+  /** Must finish before `next`. */
+  findOldRows(): Task<void> {
+    return this.#rows.index.visitOldRows(this.#revision, (main, sub) => this.#old.add(main, sub))
+  }
+
   /** Scans the next `rowsMax` rows. @returns whether rows are left */
-  *next(rowsMax: number): Task<boolean> {
+  *next(rowsMax: number, verifiesKept: boolean): Task<boolean> {
     const { backend } = this.#rows
-    const range = { bucket: 'key', from: this.#from, to: revisionKey(this.#revision + 1), rowsMax } as const
+    const to = revisionKey(this.#revision + 1)
+    const skipsValue = verifiesKept ? undefined : this.#isLive
+    const range = { bucket: 'key', from: this.#from, to, rowsMax, skipsValue } as const
     const unreadable: { key: Uint8Array; valueLength: number }[] = []
-    const next = yield* scanRows(backend, range, this.#limits, (key, value) => {
-      this.#hash.add(key, value)
+    const next = yield* scanRows(backend, range, this.#limits, (key, value, stored) => {
+      if (this.#isLive(key)) return this.#hash.addLive(key, value, stored)
+      this.#hash.add(key, value, stored)
       if (this.#isUnreadable(key, value))
         unreadable.push({ key: new Uint8Array(key), valueLength: value.length })
       else if (isTombstoneKey(key)) this.kept.bytes += rowBytes(key.length, value.length)

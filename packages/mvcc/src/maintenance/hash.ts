@@ -1,5 +1,5 @@
 import { ApiError } from '@etcd-ts/api'
-import { type Backend, type RowReader, bucketNames } from '@etcd-ts/backend'
+import { type Backend, type RowReader, type StoredRow, bucketNames } from '@etcd-ts/backend'
 import { type Limits, type Scheduler, type Task, crc32c } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import { TOMBSTONE_BIT } from '../index/revision-history.ts'
@@ -31,8 +31,18 @@ class RowHash {
     }
   }
 
+  addRow(key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined): void {
+    if (stored === undefined) {
+      this.add(key)
+      this.add(value)
+    } else {
+      this.#crc = stored.extendCrc(this.value)
+      this.#length = 0
+    }
+  }
+
   get value(): number {
-    return crc32c(this.#buffer, 0, this.#length, this.#crc)
+    return this.#length === 0 ? this.#crc : crc32c(this.#buffer, 0, this.#length, this.#crc)
   }
 }
 
@@ -84,7 +94,7 @@ export class HistoryHash {
   }
 
   /** Adds a row of the bucket `key`. Rows must be added in key order. */
-  add(key: Uint8Array, value: Uint8Array): void {
+  add(key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined): void {
     const main = readMain(key)
     if (main > this.#revision) return
     this.rows++
@@ -93,8 +103,13 @@ export class HistoryHash {
       if (isTombstone && main === this.#compacted) return
       if (!this.#isKept(main, isTombstone, key, value)) return
     }
-    this.#hash.add(key)
-    this.#hash.add(value)
+    this.#hash.addRow(key, value, stored)
+  }
+
+  /** Like `add`, for a row that is still the latest of a live key at the revision. */
+  addLive(key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined): void {
+    this.rows++
+    this.#hash.addRow(key, value, stored)
   }
 
   #isKept(main: number, isTombstone: boolean, key: Uint8Array, value: Uint8Array): boolean {
@@ -125,10 +140,9 @@ function* hashBuckets(reader: RowReader, limits: Limits): Task<number> {
   const hash = new RowHash()
   for (const bucket of bucketNames) {
     hash.add(Buffer.from(bucket))
-    yield* scanRows(reader, { bucket }, limits, (key, value) => {
+    yield* scanRows(reader, { bucket }, limits, (key, value, stored) => {
       if (bucket === 'meta' && UNHASHED_META.has(Buffer.from(key).toString('latin1'))) return
-      hash.add(key)
-      hash.add(value)
+      hash.addRow(key, value, stored)
     })
   }
   return hash.value
@@ -163,7 +177,9 @@ export async function hashHistory(
     const hash = new HistoryHash(index, revision, compacted, yield* visibleAt(index, revision))
     // A negative revision has no rows, so its hash is that of the empty history.
     const to = revisionKey(Math.max(0, revision + 1))
-    yield* scanRows(backend, { bucket: 'key', to }, scheduler.limits, (key, value) => hash.add(key, value))
+    yield* scanRows(backend, { bucket: 'key', to }, scheduler.limits, (key, value, stored) =>
+      hash.add(key, value, stored),
+    )
     const corruption = history.checkCount?.(revision, hash.rows)
     if (corruption !== undefined) throw corruption
     return { hash: hash.value, revision, compactRevision: compacted }

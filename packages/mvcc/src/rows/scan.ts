@@ -1,4 +1,4 @@
-import type { Bucket, RowReader } from '@etcd-ts/backend'
+import type { Bucket, RowReader, RowVisitor, SkipsValue, StoredRow } from '@etcd-ts/backend'
 import { BYTES_PER_ROW, type Limits, type Task } from '@etcd-ts/platform'
 
 export interface ScanRange {
@@ -9,6 +9,7 @@ export interface ScanRange {
   readonly to?: Uint8Array
   /** Default: no limit. */
   readonly rowsMax?: number
+  readonly skipsValue?: SkipsValue | undefined
 }
 
 /**
@@ -18,24 +19,27 @@ export interface ScanRange {
  */
 export function* scanRows(
   reader: RowReader,
-  { bucket, from = new Uint8Array(0), to, rowsMax = Infinity }: ScanRange,
+  { bucket, from = new Uint8Array(0), to, rowsMax = Infinity, skipsValue }: ScanRange,
   { rowsPerStep }: Limits,
-  visit: (key: Uint8Array, value: Uint8Array) => void,
+  visit: (key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined) => void,
 ): Task<Uint8Array | undefined> {
   for (let rows = 0, start = from; ;) {
     const stepEnd = Math.min(rows + rowsPerStep, rowsMax)
     let bytesLeft = rowsPerStep * BYTES_PER_ROW
     let next: Uint8Array | undefined
-    reader.scan(bucket, start, to, (key, value) => {
-      if (rows === stepEnd || bytesLeft < 0) {
+    const isStepOver = (): boolean => rows === stepEnd || bytesLeft < 0
+    const visitRow: RowVisitor = (key, value, stored) => {
+      if (isStepOver()) {
         next = new Uint8Array(key)
         return false
       }
       rows++
       bytesLeft -= value.length
-      visit(key, value)
+      visit(key, value, stored)
       return true
-    })
+    }
+    // The key that the next step starts from must be verified, or that could miss rows.
+    reader.scan(bucket, start, to, visitRow, skipsValue && ((key) => !isStepOver() && skipsValue(key)))
     if (next === undefined || rows === rowsMax) return next
     start = next
     yield

@@ -28,6 +28,7 @@ export function openStore(config: ServerConfig, parts: StoreParts): Promise<Mvcc
     random,
     scheduler,
     compactionBatchRows: config.compactionBatchLimit,
+    verifiesKeptRows: config.features.CompactHashCheck,
     compactionPauseMs: config.compactionSleepIntervalMs,
     counts: metrics.mvcc,
     onHashed: (of, tookMs) =>
