@@ -82,23 +82,24 @@ exports.forgetHeapFlag = function forgetHeapFlag() {
   require('node:v8').setFlagsFromString('--max-semi-space-size=0')
 }
 
-/** V8's optimization threshold by Node major version: the default, then the server's value. */
-const optimizing = {
-  20: ['--interrupt-budget=67584', '--interrupt-budget=30000'],
-  22: ['--invocation-count-for-turbofan=3000', '--invocation-count-for-turbofan=1000'],
-}
+/** V8's flags for a server: the default, our value, and the major version of Node, unless it is for all. */
+const serverFlags = [
+  // A parallel scavenge waits for its slowest helper thread, which on a busy machine may be waiting for a CPU.
+  { usual: '--parallel-scavenge', ours: '--no-parallel-scavenge' },
+  // Request buffers count toward the growth of a small heap, so under load V8 would mark it several times a second.
+  { usual: '--heap-growing-percent=0', ours: '--heap-growing-percent=200' },
+  // These have no tier between the baseline and the optimizing compiler, and would need thousands of requests to warm up.
+  { node: 20, usual: '--interrupt-budget=67584', ours: '--interrupt-budget=30000' },
+  { node: 22, usual: '--invocation-count-for-turbofan=3000', ours: '--invocation-count-for-turbofan=1000' },
+  // Keeps scavenging while the old generation is marked, as earlier versions do. Otherwise all requests of that time are
+  // marked too, and then copied in one pause of up to a second.
+  { node: 24, usual: '--separate-gc-phases', ours: '--no-separate-gc-phases' },
+]
 
 let hasServerFlags = false
 
 /**
- * Sets V8's flags for a server. Idempotent.
- *
- * - Functions are optimized sooner. These V8 versions have no tier between the baseline and the optimizing compiler,
- *   so a lightly loaded member would need thousands of requests to warm up.
- * - Scavenges run on the main thread alone and take a few milliseconds. A parallel scavenge waits for its slowest
- *   helper thread, which on a busy machine may be waiting for a CPU.
- * - A full collection runs when the heap has tripled. By default a heap this small may grow only a little, and
- *   request buffers count toward it, so under load V8 would mark it several times a second.
+ * Sets V8's flags for a server, except those on Node's command line. Idempotent.
  *
  * A code cache is valid only for the flags that it was created with. So this runs after `load`, and the flags are
  * reset before the cache is saved. The same holds for Node's own modules, so a member calls this after it has loaded
@@ -108,17 +109,12 @@ exports.setServerFlags = function setServerFlags() {
   if (hasServerFlags) return
   hasServerFlags = true
   const { setFlagsFromString } = require('node:v8')
-  const flags = [
-    ['--parallel-scavenge', '--no-parallel-scavenge'],
-    ['--heap-growing-percent=0', '--heap-growing-percent=200'],
-  ]
-  const sooner = optimizing[process.versions.node.split('.')[0]]
-  // A value on Node's command line takes precedence.
+  const major = parseInt(process.versions.node)
   const isGiven = (flag) => process.execArgv.some((word) => word.startsWith(flag.replace(/\d+$/, '')))
-  if (sooner !== undefined && !isGiven(sooner[0])) flags.push(sooner)
-  for (const [, ours] of flags) setFlagsFromString(ours)
+  const flags = serverFlags.filter(({ node = major, usual }) => node === major && !isGiven(usual))
+  for (const { ours } of flags) setFlagsFromString(ours)
   process.prependOnceListener('exit', () => {
-    for (const [usual] of flags) setFlagsFromString(usual)
+    for (const { usual } of flags) setFlagsFromString(usual)
   })
 }
 

@@ -15,8 +15,17 @@ function flagsAfter(script: string, ...options: string[]): string {
   return stdout
 }
 
-void test("V8 accepts a server's flags", () => {
-  assert.notEqual(flagsAfter(`${program}.setServerFlags()`), flagsAfter(''))
+void test("V8 has each of a server's flags, with the default that is restored at the exit", () => {
+  const spy = `const v8 = require('node:v8'), set = v8.setFlagsFromString
+    ${program}.setServerFlags()
+    v8.setFlagsFromString = (flag) => (set(flag), console.log(flag))
+    process.emit('exit', 0)
+    process.removeAllListeners('exit')`
+  const [, tag, ...defaults] = flagsAfter(spy).split('\n').toReversed()
+  assert.equal(`${tag}\n`, flagsAfter(''))
+  assert.ok(defaults.length >= 2)
+  const options = spawnSync(process.execPath, ['--v8-options'], { encoding: 'utf8' }).stdout
+  for (const flag of defaults) assert.ok(options.includes(`default: ${flag}\n`), flag)
 })
 
 void test('the size of the young generation does not invalidate a code cache', () => {
