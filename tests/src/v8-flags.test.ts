@@ -17,10 +17,10 @@ function flagsAfter(script: string, ...options: string[]): string {
 
 void test("V8 has each of a server's flags, with the default that is restored at the exit", () => {
   const spy = `const v8 = require('node:v8'), set = v8.setFlagsFromString
+    v8.setFlagsFromString = (flag) => (set(flag), v8.isExiting && console.log(flag))
     ${program}.setServerFlags()
-    v8.setFlagsFromString = (flag) => (set(flag), console.log(flag))
-    process.emit('exit', 0)
-    process.removeAllListeners('exit')`
+    v8.isExiting = true
+    process.emit('exit', 0)`
   const [, tag, ...defaults] = flagsAfter(spy).split('\n').toReversed()
   assert.equal(`${tag}\n`, flagsAfter(''))
   assert.ok(defaults.length >= 2)

@@ -67,7 +67,8 @@ export class SyncThread {
       ...workerWithoutPreloads(),
       // The files that the thread opens belong to the caller.
       trackUnmanagedFds: false,
-      resourceLimits: { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
+      // Node alone fills 5 MiB. Near the limit, V8 would run full collections, each of which delays a sync by 20 ms.
+      resourceLimits: { maxOldGenerationSizeMb: 32, maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
     })
     worker.on('message', (reply: Reply) => this.#onReply(reply))
     worker.on('error', (error) => this.#died(error))

@@ -11,6 +11,10 @@ const INTERVAL_MS = 20_000
 const INTERVAL_MS_PER_MIB = 200
 /** Less growth is left alone. Repeated collections would make V8 discard the compiled code of an idle process. */
 const GROWTH_BYTES = 4 * 1024 * 1024
+/** The same for a busy process, where a collection delays requests, and a few MiB of young buffers are always about to be freed. */
+const BUSY_GROWTH_BYTES = 16 * 1024 * 1024
+/** The share of the time in which the event loop of a busy process runs. */
+const BUSY_UTILIZATION = 0.03
 /** V8 frees the buffers that a collection found on another thread. */
 const SWEEP_MS = 1000
 const URGENT_SWEEP_MS = 100
@@ -29,15 +33,17 @@ export async function releaseMemoryPeriodically(): Promise<never> {
   let hadGrown = false
   for (;;) {
     const heapMib = v8.getHeapStatistics().used_heap_size / 2 ** 20
+    const before = performance.eventLoopUtilization()
     await sleep(Math.max(INTERVAL_MS, INTERVAL_MS_PER_MIB * heapMib), undefined, { ref: false })
-    const hasGrown = heldBytes() > collectedBytes + GROWTH_BYTES
+    const isBusy = performance.eventLoopUtilization(before).utilization > BUSY_UTILIZATION
+    const hasGrown = heldBytes() > collectedBytes + (isBusy ? BUSY_GROWTH_BYTES : GROWTH_BYTES)
     // A second collection frees what was still in use during the first.
-    if (hasGrown || hadGrown) {
+    if (hasGrown || (hadGrown && !isBusy)) {
       await collectGarbage()
       await sleep(SWEEP_MS, undefined, { ref: false })
       collectedBytes = heldBytes()
     }
-    hadGrown = hasGrown
+    hadGrown = hasGrown || (hadGrown && isBusy)
     await trimAllocator()
   }
 }
