@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { crc32c } from '@etcd-ts/platform'
 import { SeededRandom, type Scope } from '@etcd-ts/testkit'
+import { revisionKey } from './rows/revision-key.ts'
 import { TestStore, deleteRequest, putOp, putRequest, txnRequest } from './testing/test-store.ts'
 
 function crcOfRows({ backend }: TestStore): number {
@@ -61,3 +62,26 @@ void test('a compaction verifies the rows that it removes, and all rows if it is
   await assert.rejects((await openCorrupt(t, 'A')).store.compact(4n), /wrong checksum/)
   await assert.rejects((await openCorrupt(t, 'C', true)).store.compact(4n), /wrong checksum/)
 })
+
+for (const isRewritten of [false, true]) {
+  void test(`an old row whose revision reads wrong during a compaction is reported, ${isRewritten ? 'although its key is live' : 'and its key stays deleted'}`, async (t) => {
+    const opened = await TestStore.open(t, { onFailed() {} })
+    const { store, backend, path } = opened
+    store.put(putRequest('x', 'v'.repeat(9000)))
+    store.deleteRange(deleteRequest('x'))
+    store.put(putRequest(isRewritten ? 'x' : 'y'))
+    await backend.commit()
+    const flip = (from: Uint8Array, to: Uint8Array): void => {
+      const bytes = readFileSync(path)
+      for (let at; (at = bytes.indexOf(from)) >= 0;) bytes.set(to, at)
+      writeFileSync(path, bytes, { flag: 'r+' })
+    }
+    flip(revisionKey(2), revisionKey(2, 1))
+    await store.compact(4n).catch(() => undefined)
+    assert.deepEqual(store.compactionHashes(), [])
+    await backend.commit()
+    flip(revisionKey(2, 1), revisionKey(2))
+    await opened.reopen()
+    assert.equal(opened.store.keyCount, 1)
+  })
+}

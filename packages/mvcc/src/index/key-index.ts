@@ -415,16 +415,19 @@ export class KeyIndex {
   }
 
   /** Visits the rows up to `atMain` that are tombstones or have been superseded. No compaction may run meanwhile. */
-  *visitOldRows(atMain: number, visit: (main: number, sub: number) => void): Task<void> {
+  *visitOldRows(atMain: number, visit: (id: number, main: number, sub: number) => void): Task<void> {
     const { table } = this
     const history = this.#history
     for (let id = 1; id < table.idEnd; id++) {
       if (id % OLD_KEYS_PER_STEP === 0) yield
       if (table.word(id, KEY) === 0) continue
       const sub = table.word(id, SUB)
-      if (sub >= TOMBSTONE_BIT && this.mainOf(id) <= atMain) visit(this.mainOf(id), sub - TOMBSTONE_BIT)
+      if (sub >= TOMBSTONE_BIT && this.mainOf(id) <= atMain) visit(id, this.mainOf(id), sub - TOMBSTONE_BIT)
       let block = table.word(id, HISTORY)
-      while (block !== 0 && (block = history.visitBlock(block, atMain, visit)) !== 0) yield
+      while (block !== 0) {
+        block = history.visitBlock(block, atMain, (main, sub) => visit(id, main, sub))
+        if (block !== 0) yield
+      }
     }
   }
 

@@ -1,18 +1,15 @@
 import { ApiError } from '@etcd-ts/api'
-import { rowBytes } from '@etcd-ts/backend'
 import type { Limits, Scheduler, Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { RevisionPins } from '../read/pins.ts'
 import type { HashKvResult } from '../results.ts'
-import { KeyValueReader } from '../rows/key-value.ts'
-import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
+import { revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
-import { scanRows } from '../rows/scan.ts'
 import { COMPACTION_BATCH_ROWS, COMPACTION_PAUSE_MS, type MvccStoreOptions } from '../store-options.ts'
 import { HistoryHash, leftBy } from './hash.ts'
 import type { Mutex } from './mutex.ts'
-import { RevisionFilter } from './revision-filter.ts'
 import { FINISHED, type Restored, SCHEDULED } from './restore.ts'
+import { type KeptTombstones, RowRemoval } from './row-removal.ts'
 
 const REMEMBERED_HASHES_MAX = 10
 /** The backend hands all rows of a commit to LMDB in one event-loop iteration, so a compaction commits after this many. */
@@ -22,12 +19,6 @@ const COMMIT_ROWS = 2000
  * keep up would delay each compaction longer than the last, until the database is full.
  */
 export const WATCHER_WAIT_MS_MAX = 60_000
-
-/** The tombstones that a compaction keeps at its own revision, and their `rowBytes`. */
-interface KeptTombstones {
-  readonly revision: number
-  bytes: number
-}
 
 export class Compactions {
   readonly #options: MvccStoreOptions
@@ -129,7 +120,7 @@ export class Compactions {
       await this.#run(removal.findOldRows(), signal)
       await this.#removeRows(rows, removal, signal)
       // The hash of an incomplete history would make the leader raise the CORRUPT alarm for the whole cluster.
-      const corruption = rows.checkCount(revision, hash.rows - removal.removedRows)
+      const corruption = removal.check()
       let indexPauseMs = 0
       await this.#run(compactIndex(rows.index, revision, this.#scheduler.limits), signal, (tookMs) => {
         indexPauseMs = Math.max(indexPauseMs, tookMs)
@@ -205,75 +196,6 @@ export class Compactions {
   async close(): Promise<void> {
     this.#isClosing = true
     await this.#last
-  }
-}
-
-/**
- * Removes the rows that a compaction makes unreadable, and adds every row that it scans to the compaction's hash. Most rows of a
- * store stay, and the hash needs only their checksums.
- */
-class RowRemoval {
-  readonly #rows: Rows
-  readonly #revision: number
-  readonly #hash: HistoryHash
-  readonly #limits: Limits
-  readonly #reader = new KeyValueReader()
-  /** Has every row that may be unreadable. */
-  readonly #old = new RevisionFilter()
-  readonly #isLive = (key: Uint8Array): boolean => !this.#old.mayHave(readMain(key), readSub(key))
-  #from: Uint8Array = new Uint8Array(0)
-  readonly #keptBefore: KeptTombstones
-  readonly kept: KeptTombstones
-  removedRows = 0
-
-  /** @param keptBefore the previous compaction's, which is reduced as its tombstones are removed */
-  constructor(rows: Rows, revision: number, keptBefore: KeptTombstones, hash: HistoryHash, limits: Limits) {
-    this.#rows = rows
-    this.#revision = revision
-    this.#keptBefore = keptBefore
-    this.kept = { revision, bytes: 0 }
-    this.#hash = hash
-    this.#limits = limits
-  }
-
-  /** Must finish before `next`. */
-  findOldRows(): Task<void> {
-    return this.#rows.index.visitOldRows(this.#revision, (main, sub) => this.#old.add(main, sub))
-  }
-
-  /** Scans the next `rowsMax` rows. @returns whether rows are left */
-  *next(rowsMax: number, verifiesKept: boolean): Task<boolean> {
-    const { backend } = this.#rows
-    const to = revisionKey(this.#revision + 1)
-    const skipsValue = verifiesKept ? undefined : this.#isLive
-    const range = { bucket: 'key', from: this.#from, to, rowsMax, skipsValue } as const
-    const unreadable: { key: Uint8Array; valueLength: number }[] = []
-    const next = yield* scanRows(backend, range, this.#limits, (key, value, stored) => {
-      if (this.#isLive(key)) return this.#hash.addLive(key, value, stored)
-      this.#hash.add(key, value, stored)
-      if (this.#isUnreadable(key, value))
-        unreadable.push({ key: new Uint8Array(key), valueLength: value.length })
-      else if (isTombstoneKey(key)) this.kept.bytes += rowBytes(key.length, value.length)
-    })
-    for (const { key, valueLength } of unreadable) {
-      this.#rows.remove(key, valueLength)
-      if (isTombstoneKey(key) && readMain(key) === this.#keptBefore.revision)
-        this.#keptBefore.bytes -= rowBytes(key.length, valueLength)
-      if (++this.removedRows % this.#limits.rowsPerStep === 0) yield
-    }
-    if (next !== undefined) this.#from = next
-    return next !== undefined
-  }
-
-  #isUnreadable(key: Uint8Array, value: Uint8Array): boolean {
-    const { index } = this.#rows
-    const reader = this.#reader
-    reader.readKey(value)
-    const id = index.find(value, reader.keyAt, reader.keyLength)
-    const main = readMain(key)
-    // A tombstone below the compaction revision is removed together with the generation that it ended.
-    if (id === 0 || (isTombstoneKey(key) && main < this.#revision)) return true
-    return !index.survives(id, main, readSub(key), this.#revision)
   }
 }
 

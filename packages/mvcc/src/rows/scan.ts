@@ -1,6 +1,9 @@
 import type { Bucket, RowReader, RowVisitor, SkipsValue, StoredRow } from '@etcd-ts/backend'
 import { BYTES_PER_ROW, type Limits, type Task } from '@etcd-ts/platform'
 
+/** A value that is skipped costs the read of a page, which may not be cached. */
+const SKIPPED_BYTES = 4096
+
 export interface ScanRange {
   readonly bucket: Bucket
   /** Default: the first row. */
@@ -34,7 +37,7 @@ export function* scanRows(
         return false
       }
       rows++
-      bytesLeft -= value.length
+      bytesLeft -= value.length === 0 ? SKIPPED_BYTES : value.length
       visit(key, value, stored)
       return true
     }
