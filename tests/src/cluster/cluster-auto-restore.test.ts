@@ -165,6 +165,20 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.equal((await read(m2)).value, 'later')
   })
 
+  void test('keep a member that has left out of the recovered cluster', longCase(), async (t) => {
+    const servers = await createServers(t, 2)
+    const [m1, m2] = servers as [ServerProcess, ServerProcess]
+    list([m1])
+    await stopAndSet(servers)
+    await assemble([m1])
+    await etcdctl(m1, ...AS_ROOT, 'member', 'leave', 'm2')
+    await put(m1, 'value')
+    await stopAndSet([m1], '--restore-from=members', `--replace-cluster=${(await read(m1)).cluster}`)
+    await assemble([m1])
+    list(servers)
+    await startWaiting(m2, /was told to leave/)
+  })
+
   void test('wait for an intact file, which may be a copy of a database', longCase(), async (t) => {
     const servers = await createServers(t, 1)
     const server = servers[0]!

@@ -154,8 +154,9 @@ async function createMemberLog({ wal, snap }: DataPaths, options: RestoreOptions
   const store = new V2Store({ nowNs: () => 0n })
   if (v2Store !== undefined) {
     store.restore(v2Store)
-    // Drop the old cluster's membership and version.
-    for (const name of store.namesIn('/0')) store.delete(`/0/${name}`, { dir: true, recursive: true })
+    // Drop the old cluster's membership and version. Members that were told to leave still stay out.
+    for (const name of store.namesIn('/0'))
+      if (name !== 'wanted') store.delete(`/0/${name}`, { dir: true, recursive: true })
   }
   for (const member of members) {
     store.create(`/0/members/${hexId(member.id)}/raftAttributes`, { value: raftAttributesJson(member) })

@@ -161,7 +161,7 @@ function listedMembers(config: ServerConfig, ports: AutoPorts): Promise<InitialC
 /** Asks the listed members whether a member has been wanted again since they removed it. */
 export async function isWantedAgain(
   { id, cluster, parts }: Member,
-  { peerHttp }: AutoPorts,
+  { peerHttp, logger }: AutoPorts,
 ): Promise<boolean> {
   const { config } = parts
   const listed = listedIn(config)
@@ -182,6 +182,10 @@ export async function isWantedAgain(
       each.tokenDigest === tokenDigestOf(config)
     if (isSuccessor && (await hasListed(each.members, listed))) restored.push(each)
   }
+  if (restored.length === 0)
+    logger.warn('listed members run another cluster; to join it, move the data directory away', {
+      'remote-cluster-id': hexId(running.find((each) => !own.includes(each))!.clusterId),
+    })
   return isWantedBy(restored) === true
 }
 

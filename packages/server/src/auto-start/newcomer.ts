@@ -195,7 +195,7 @@ export class Newcomer {
         } catch (error) {
           const silent = [...this.#dials].flatMap(([url, { isAddressed }]) =>
             isAddressed
-              ? `; ${url} has dialled this member: start it, or restart this one if that is gone for good`
+              ? `; ${url} has dialled this member: start it with its data, or restart this one if that is lost`
               : [],
           )
           const reason = messageOf(error) + silent.join('')
