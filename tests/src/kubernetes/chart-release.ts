@@ -164,6 +164,11 @@ export async function prepareRelease(t: TestContext) {
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
   await api.json('POST', `${CORE}/persistentvolumeclaims`, { metadata: { name: 'backups' }, spec: claim })
   symlinkSync(join(repositoryRoot, 'charts'), join(env.HOME, 'charts'))
+  const deleted = () =>
+    until(
+      'the end of all deletions',
+      async () => !(await kubectl('get', 'pods,pvc', '--output=json')).includes('deletionTimestamp'),
+    )
   /** Runs those commands of the manual that contain the given texts, in one shell. */
   const manual = async (texts: readonly string[], variables = {}): Promise<void> => {
     const page = readFileSync(join(repositoryRoot, 'docs/operations/helm.md'), 'utf8')
@@ -176,8 +181,11 @@ export async function prepareRelease(t: TestContext) {
       ...variables,
       VOLUME,
     })
+    await deleted()
   }
-  const loseVolumes = (...names: string[]) =>
-    kubectl('delete', ...names.map((name) => `pvc/data-${name}`), ...names.map((name) => `pod/${name}`))
+  const loseVolumes = async (...names: string[]): Promise<void> => {
+    await kubectl('delete', '--wait=false', ...names.flatMap((name) => [`pvc/data-${name}`, `pod/${name}`]))
+    await deleted()
+  }
   return { api, pods, helm, kubectl, etcdctl, upgrade, uidOf, rolledOut, check, manual, loseVolumes }
 }
