@@ -29,12 +29,6 @@ export interface StoredRow {
 }
 
 /**
- * Says that the visitor of a scan needs only the key of a row and its `StoredRow`. A long value may then be left unread: it is
- * visited as empty, and neither the key nor the checksum is verified.
- */
-export type SkipsValue = (key: Borrowed) => boolean
-
-/**
  * Iterates over rows in key order without allocating per row. After `next`, the key is `bytes[keyAt, valueAt)` and
  * the value is `bytes[valueAt, end)`. Both are valid until the next call.
  */
@@ -63,13 +57,7 @@ export interface RowReader {
    *
    * @param to undefined for no upper bound
    */
-  scan(
-    bucket: Bucket,
-    from: Uint8Array,
-    to: Uint8Array | undefined,
-    visit: RowVisitor,
-    skipsValue?: SkipsValue,
-  ): void
+  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
   /**
    * Returns a cursor positioned before the first row. This is the fastest way to read a whole bucket. The caller may
    * yield between rows and must close the cursor. A row that is modified concurrently appears in either its old or

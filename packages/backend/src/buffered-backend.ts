@@ -21,7 +21,6 @@ import {
   type RowCursor,
   type RowSlot,
   type RowVisitor,
-  type SkipsValue,
 } from './backend.ts'
 import { exportSnapshot } from './export.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
@@ -229,14 +228,8 @@ export class BufferedBackend implements Backend {
     return rangeOf(this, bucket, from, to)
   }
 
-  scan(
-    bucket: Bucket,
-    from: Uint8Array,
-    to: Uint8Array | undefined,
-    visit: RowVisitor,
-    skipsValue?: SkipsValue,
-  ): void {
-    scanMerged(this.#store, [...this.#waiting, this.#current], bucket, from, to, visit, skipsValue)
+  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
+    scanMerged(this.#store, [...this.#waiting, this.#current], bucket, from, to, visit)
   }
 
   allRows(bucket: Bucket): RowCursor {

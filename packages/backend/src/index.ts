@@ -15,7 +15,6 @@ export {
   type RowReader,
   type RowSlot,
   type RowVisitor,
-  type SkipsValue,
   type StoredRow,
 } from './backend.ts'
 export {

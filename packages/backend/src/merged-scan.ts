@@ -1,4 +1,4 @@
-import type { RowVisitor, SkipsValue } from './backend.ts'
+import type { RowVisitor } from './backend.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
 import { type PendingRow, REMOVED, type RowBatch, compareKeys, compareToKey } from './row-batch.ts'
 import type { StoreReader } from './row-store.ts'
@@ -20,11 +20,10 @@ export function scanMerged(
   from: Uint8Array,
   to: Uint8Array | undefined,
   visit: RowVisitor,
-  skipsValue?: SkipsValue,
 ): void {
   const sources = sourcesFrom(batches, bucketIndex[bucket], from)
   if (sources.length === 0) {
-    store.scan(bucket, from, to, visit, skipsValue)
+    store.scan(bucket, from, to, visit)
     return
   }
   let stopped = false
@@ -35,7 +34,7 @@ export function scanMerged(
     if (valueLength === REMOVED) return true
     return visit(bytes.subarray(keyAt, valueAt), bytes.subarray(valueAt, valueAt + valueLength))
   }
-  const visitStored: RowVisitor = (key, value, stored) => {
+  store.scan(bucket, from, to, (key, value, stored) => {
     for (; pending !== undefined;) {
       const difference = compareToKey(pending, key)
       if (difference > 0) break
@@ -45,8 +44,7 @@ export function scanMerged(
     }
     stopped = !visit(key, value, stored)
     return !stopped
-  }
-  store.scan(bucket, from, to, visitStored, skipsValue)
+  })
   while (!stopped && pending !== undefined && (to === undefined || compareToKey(pending, to) < 0)) {
     stopped = !visitPending()
   }

@@ -6,7 +6,6 @@ import type {
   ExportOptions,
   RowCursor,
   RowVisitor,
-  SkipsValue,
 } from './backend.ts'
 import type { BackendError } from './error.ts'
 import type { RowBatch } from './row-batch.ts'
@@ -15,13 +14,7 @@ export interface StoreReader {
   /** @see Backend.peek */
   peek(bucket: Bucket, key: Uint8Array, readsAhead?: boolean): Uint8Array | undefined
   /** @see RowReader.scan */
-  scan(
-    bucket: Bucket,
-    from: Uint8Array,
-    to: Uint8Array | undefined,
-    visit: RowVisitor,
-    skipsValue?: SkipsValue,
-  ): void
+  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
   /** Implemented if the store has something faster than repeated scans. @see RowReader.allRows */
   allRows?(bucket: Bucket): RowCursor
   /** Returns a faster reader, whose `allRows` has only the keys and the lengths of the values, and does not verify them. */

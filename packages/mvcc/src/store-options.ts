@@ -15,8 +15,6 @@ export interface MvccStoreOptions {
   /** The number of rows that a compaction removes between two pauses. */
   readonly compactionBatchRows?: number
   readonly compactionPauseMs?: number
-  /** Whether a compaction also verifies the rows that it keeps, so that a corrupt checksum cannot enter its hash. Default: false */
-  readonly verifiesKeptRows?: boolean
   readonly cacheBytes?: number
   readonly counts?: OperationCounts
   onHashed?(of: 'backend' | 'history', tookMs: number): void

@@ -636,9 +636,8 @@ void describe('compaction', () => {
     const errors: unknown[] = []
     const { store, backend } = await TestStore.open(context, { onFailed: (error) => errors.push(error) })
     store.put(putRequest('a', ''))
-    store.put(putRequest('a', ''))
-    backend.put('key', revisionKey(2), bytes('\x0a\x7f'))
-    await assert.rejects(store.compact(3n))
+    backend.put('key', revisionKey(1), bytes('\x0a\x7f'))
+    await assert.rejects(store.compact(2n))
     assert.equal(errors.length, 1)
   })
 })

@@ -2,7 +2,7 @@
 import { closeSync, openSync } from 'node:fs'
 import type { RootDatabase, Transaction } from 'lmdb'
 import { hasForeignLocks, hasReaders, makeMapPrivate, messageOf } from '@etcd-ts/platform'
-import type { RowCursor, RowVisitor, SkipsValue } from '../backend.ts'
+import type { RowCursor, RowVisitor } from '../backend.ts'
 import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
 import { type Digest, emptyDigests, encodeDigests } from '../checksums.ts'
@@ -215,14 +215,8 @@ export class LmdbFile implements StoreReader {
     return this.view.peek(bucket, key)
   }
 
-  scan(
-    bucket: Bucket,
-    from: Uint8Array,
-    to: Uint8Array | undefined,
-    visit: RowVisitor,
-    skipsValue?: SkipsValue,
-  ): void {
-    this.view.scan(bucket, from, to, visit, skipsValue)
+  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
+    this.view.scan(bucket, from, to, visit)
   }
 
   allRows(bucket: Bucket): RowCursor {

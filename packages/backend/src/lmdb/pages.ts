@@ -75,7 +75,7 @@ export class PageFile {
   /** Reused for every read, because faulting in fresh memory costs as much as the read itself. */
   readonly memory: Buffer
   readonly view: DataView
-  /** The offset of the last page of `memory`, which `read` does not use. */
+  /** The offset of the last page of `memory`, which no read uses. */
   readonly scratchAt: number
   /** Called with each run of pages that is reached. */
   onReached: ((first: number, count: number) => void) | undefined
@@ -184,21 +184,15 @@ export class PageFile {
       throw this.corruptPage(first, 'does not hold the value that it should')
   }
 
-  /** Reads the last four bytes of the value of `length` bytes that starts in the page `first`. */
-  readLongEnd(first: number, length: number): number {
-    this.#readAt(first, this.view, this.scratchAt, 4, HEADER_BYTES + length - 4)
-    return this.view.getUint32(this.scratchAt, true)
-  }
-
   /** Reads pages into `memory`. @returns a view that is valid until the next call */
   read(first: number, count: number): Borrowed {
     this.#readAt(first, this.view, 0, count * this.pageSize)
     return this.memory.subarray(0, count * this.pageSize)
   }
 
-  #readAt(page: number, view: DataView, at: number, length: number, offset = 0): void {
+  #readAt(page: number, view: DataView, at: number, length: number): void {
     try {
-      if (readSync(this.#file.descriptor, view, at, length, page * this.pageSize + offset) === length) return
+      if (readSync(this.#file.descriptor, view, at, length, page * this.pageSize) === length) return
     } catch (error) {
       throw errorCode(error) === 'EIO' ? this.corruptPage(page, 'cannot be read: input/output error') : error
     }

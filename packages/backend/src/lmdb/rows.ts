@@ -3,7 +3,7 @@
  * verifies nothing, and costs a native call and several allocations per row.
  */
 import { type Borrowed, endLoan, reseedCrc32c } from '@etcd-ts/platform'
-import type { RowCursor, RowVisitor, SkipsValue, StoredRow } from '../backend.ts'
+import type { RowCursor, RowVisitor, StoredRow } from '../backend.ts'
 import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
 import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from '../checksums.ts'
 import { type BackendError, corruptRow, isCorruptFile } from '../error.ts'
@@ -58,8 +58,6 @@ export class PagedRows implements RowCursor, StoredRow {
   #isLeafIntact = false
   #skipped = 0
   #hasSought = false
-  /** The bytes that the current row's checksum covers. */
-  #rowBytes = 0
   readonly #seen = new Digest()
   /** Reused for every row whose value is on overflow pages. */
   #longRow = new Uint8Array(0)
@@ -87,13 +85,10 @@ export class PagedRows implements RowCursor, StoredRow {
   }
 
   /** Only a new cursor can scan from an empty key. @see RowReader.scan */
-  scan(from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor, skipsValue?: SkipsValue): void {
+  scan(from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
     if (from.length > 0) this.#seek(from)
     const stored = this.#options.checksums && this
-    const isBelowEnd = (): boolean => to === undefined || this.#compareCurrent(to) < 0
-    // The key that ends the scan is verified.
-    const skips = skipsValue && (() => isBelowEnd() && skipsValue(this.#viewOf(this.keyAt, this.valueAt)))
-    while (this.next(skips) && isBelowEnd()) {
+    while (this.next() && (to === undefined || this.#compareCurrent(to) < 0)) {
       // A caller that continues from such a row would never finish.
       if (this.#compareCurrent(from) < 0)
         throw this.#pages.corruptPage(this.#leaves.current!.page, 'has keys that do not ascend')
@@ -102,7 +97,7 @@ export class PagedRows implements RowCursor, StoredRow {
   }
 
   extendCrc(crc: number): number {
-    return reseedCrc32c(this.checksum!, this.#rowBytes, this.#options.checksums!.bucket, crc)
+    return reseedCrc32c(this.checksum!, this.end - this.keyAt, this.#options.checksums!.bucket, crc)
   }
 
   #compareCurrent(key: Uint8Array): number {
@@ -111,7 +106,7 @@ export class PagedRows implements RowCursor, StoredRow {
 
   /** A faster `bytes.subarray`. */
   #viewOf(at: number, end: number): Borrowed {
-    return new Uint8Array(this.bytes === this.#longRow ? this.#longView.buffer : this.#memory, at, end - at)
+    return new Uint8Array(this.flags === Flag.long ? this.#longRow.buffer : this.#memory, at, end - at)
   }
 
   /** Makes `next` continue with the first row at or above `key`. This is cheapest just ahead of the current row. */
@@ -150,14 +145,13 @@ export class PagedRows implements RowCursor, StoredRow {
     return this.#table.compare(memory, node + NODE_HEADER_BYTES, uint16(memory, node + 6), key, 0, key.length)
   }
 
-  /** @param skips whether the value of the row with the current key, if it is long, may stay unread */
-  next(skips?: () => boolean): boolean {
+  next(): boolean {
     do {
       endLoan(this.bytes, this.keyAt, this.end)
       if (this.#row < this.#rows) continue
       if (!this.#leaves.next()) return this.#finish()
       this.#enterLeaf()
-    } while (!this.#readRow(skips))
+    } while (!this.#readRow())
     return true
   }
 
@@ -180,7 +174,7 @@ export class PagedRows implements RowCursor, StoredRow {
   }
 
   /** @returns false if the row is skipped */
-  #readRow(skips?: () => boolean): boolean {
+  #readRow(): boolean {
     const pages = this.#pages
     let { view } = pages
     const node = nodeAt(pages.memory, this.#leafAt, this.#row++)
@@ -190,17 +184,8 @@ export class PagedRows implements RowCursor, StoredRow {
     this.keyAt = node + NODE_HEADER_BYTES
     this.valueAt = this.keyAt + view.getUint16(node + 6, true)
     this.end = this.valueAt + length
-    this.#rowBytes = this.end - this.keyAt - CHECKSUM_BYTES
+    if (this.flags === Flag.long) view = this.#readLong(length)
     const { checksums } = this.#options
-    if (this.flags === Flag.long) {
-      const first = pages.longValueAt(this.#leaves.current!.page, this.valueAt, length)
-      if (checksums !== undefined && length >= CHECKSUM_BYTES && skips?.() === true) {
-        this.end = this.valueAt
-        this.#seen.add((this.checksum = pages.readLongEnd(first, length)))
-        return true
-      }
-      view = this.#readLong(first, length)
-    }
     if (checksums === undefined) {
       this.#seen.add(0)
       return true
@@ -236,8 +221,9 @@ export class PagedRows implements RowCursor, StoredRow {
   }
 
   /** Copies the current row, whose value is on overflow pages, to `#longRow`. */
-  #readLong(first: number, length: number): DataView {
+  #readLong(length: number): DataView {
     const pages = this.#pages
+    const first = pages.longValueAt(this.#leaves.current!.page, this.valueAt, length)
     const key = pages.memory.subarray(this.keyAt, this.valueAt)
     // The page header is read in front of the value, and then overwritten by the key.
     const valueAt = Math.max(key.length, HEADER_BYTES)

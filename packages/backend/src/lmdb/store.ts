@@ -9,7 +9,6 @@ import type {
   ExportOptions,
   RowCursor,
   RowVisitor,
-  SkipsValue,
 } from '../backend.ts'
 import { type Bucket, bucketNames } from '../buckets.ts'
 import { BufferedBackend, type BufferedBackendOptions } from '../buffered-backend.ts'
@@ -171,14 +170,8 @@ export class LmdbStore implements RowStore {
     return this.#live().view.peek(bucket, key, readsAhead)
   }
 
-  scan(
-    bucket: Bucket,
-    from: Uint8Array,
-    to: Uint8Array | undefined,
-    visit: RowVisitor,
-    skipsValue?: SkipsValue,
-  ): void {
-    this.#live().scan(bucket, from, to, visit, skipsValue)
+  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
+    this.#live().scan(bucket, from, to, visit)
   }
 
   allRows(bucket: Bucket): RowCursor {

@@ -10,8 +10,6 @@ import { pairBytes, tombstoneBytes } from './row-sizes.ts'
 
 /** For scans of the whole index. */
 const KEYS_PER_STEP = 10_000
-/** For a scan that visits up to a block of 1,023 revisions per key. */
-const OLD_KEYS_PER_STEP = 128
 
 export interface SizeSink {
   /**
@@ -412,23 +410,6 @@ export class KeyIndex {
       if (this.sub < TOMBSTONE_BIT || (orDeleted && this.main === atMain)) return true
     }
     return false
-  }
-
-  /** Visits the rows up to `atMain` that are tombstones or have been superseded. No compaction may run meanwhile. */
-  *visitOldRows(atMain: number, visit: (id: number, main: number, sub: number) => void): Task<void> {
-    const { table } = this
-    const history = this.#history
-    for (let id = 1; id < table.idEnd; id++) {
-      if (id % OLD_KEYS_PER_STEP === 0) yield
-      if (table.word(id, KEY) === 0) continue
-      const sub = table.word(id, SUB)
-      if (sub >= TOMBSTONE_BIT && this.mainOf(id) <= atMain) visit(id, this.mainOf(id), sub - TOMBSTONE_BIT)
-      let block = table.word(id, HISTORY)
-      while (block !== 0) {
-        block = history.visitBlock(block, atMain, (main, sub) => visit(id, main, sub))
-        if (block !== 0) yield
-      }
-    }
   }
 
   /** Whether a compaction at `atMain` keeps the row (main, sub) of a key. */

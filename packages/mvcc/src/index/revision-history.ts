@@ -184,17 +184,6 @@ export class RevisionHistory {
     return later
   }
 
-  /**
-   * Visits the revisions of one block that are at or before `atMain`.
-   *
-   * @returns the next older block, or 0. Unlike the newest, it stays in place until a compaction
-   */
-  visitBlock(block: number, atMain: number, visit: (main: number, sub: number) => void): number {
-    for (let slot = this.#search(block, atMain); slot > block; slot--)
-      visit(this.#main(slot), this.#sub(slot) % TOMBSTONE_BIT)
-    return this.#older(block)
-  }
-
   /** Loads the start of a history into the CPU cache. @returns a meaningless number */
   prefetch(history: number): number {
     return this.#count(history)

@@ -1,15 +1,17 @@
 import { ApiError } from '@etcd-ts/api'
+import { rowBytes } from '@etcd-ts/backend'
 import type { Limits, Scheduler, Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { RevisionPins } from '../read/pins.ts'
 import type { HashKvResult } from '../results.ts'
-import { revisionKey } from '../rows/revision-key.ts'
+import { KeyValueReader } from '../rows/key-value.ts'
+import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
+import { scanRows } from '../rows/scan.ts'
 import { COMPACTION_BATCH_ROWS, COMPACTION_PAUSE_MS, type MvccStoreOptions } from '../store-options.ts'
 import { HistoryHash, leftBy } from './hash.ts'
 import type { Mutex } from './mutex.ts'
 import { FINISHED, type Restored, SCHEDULED } from './restore.ts'
-import { type KeptTombstones, RowRemoval } from './row-removal.ts'
 
 const REMEMBERED_HASHES_MAX = 10
 /** The backend hands all rows of a commit to LMDB in one event-loop iteration, so a compaction commits after this many. */
@@ -19,6 +21,12 @@ const COMMIT_ROWS = 2000
  * keep up would delay each compaction longer than the last, until the database is full.
  */
 export const WATCHER_WAIT_MS_MAX = 60_000
+
+/** The tombstones that a compaction keeps at its own revision, and their `rowBytes`. */
+interface KeptTombstones {
+  readonly revision: number
+  bytes: number
+}
 
 export class Compactions {
   readonly #options: MvccStoreOptions
@@ -117,10 +125,9 @@ export class Compactions {
       const kept = await this.#run(leftBy(rows.index, revision), signal)
       const hash = new HistoryHash(rows.index, revision, previous, kept)
       const removal = new RowRemoval(rows, revision, this.#kept, hash, this.#scheduler.limits)
-      await this.#run(removal.findOldRows(), signal)
       await this.#removeRows(rows, removal, signal)
       // The hash of an incomplete history would make the leader raise the CORRUPT alarm for the whole cluster.
-      const corruption = removal.check()
+      const corruption = rows.checkCount(revision, hash.rows - removal.removedRows)
       let indexPauseMs = 0
       await this.#run(compactIndex(rows.index, revision, this.#scheduler.limits), signal, (tookMs) => {
         indexPauseMs = Math.max(indexPauseMs, tookMs)
@@ -169,7 +176,7 @@ export class Compactions {
     const { compactionBatchRows = COMPACTION_BATCH_ROWS, compactionPauseMs = COMPACTION_PAUSE_MS } = options
     const batchRows = compactionBatchRows > 0 ? compactionBatchRows : Infinity
     for (let committedRows = 0, pausedRows = 0; ;) {
-      const task = removal.next(Math.min(batchRows, COMMIT_ROWS), options.verifiesKeptRows === true)
+      const task = removal.next(Math.min(batchRows, COMMIT_ROWS))
       if (!(await this.#run(task, signal, (ms) => options.onCompactionStep?.(ms)))) return
       const isCommitDue = removal.removedRows - committedRows >= COMMIT_ROWS
       if (isCommitDue) committedRows = removal.removedRows
@@ -196,6 +203,61 @@ export class Compactions {
   async close(): Promise<void> {
     this.#isClosing = true
     await this.#last
+  }
+}
+
+/** Removes the rows that a compaction makes unreadable, and adds every row that it scans to the compaction's hash. */
+class RowRemoval {
+  readonly #rows: Rows
+  readonly #revision: number
+  readonly #hash: HistoryHash
+  readonly #limits: Limits
+  readonly #reader = new KeyValueReader()
+  #from: Uint8Array = new Uint8Array(0)
+  readonly #keptBefore: KeptTombstones
+  readonly kept: KeptTombstones
+  removedRows = 0
+
+  /** @param keptBefore the previous compaction's, which is reduced as its tombstones are removed */
+  constructor(rows: Rows, revision: number, keptBefore: KeptTombstones, hash: HistoryHash, limits: Limits) {
+    this.#rows = rows
+    this.#revision = revision
+    this.#keptBefore = keptBefore
+    this.kept = { revision, bytes: 0 }
+    this.#hash = hash
+    this.#limits = limits
+  }
+
+  /** Scans the next `rowsMax` rows. @returns whether rows are left */
+  *next(rowsMax: number): Task<boolean> {
+    const { backend } = this.#rows
+    const range = { bucket: 'key', from: this.#from, to: revisionKey(this.#revision + 1), rowsMax } as const
+    const unreadable: { key: Uint8Array; valueLength: number }[] = []
+    const next = yield* scanRows(backend, range, this.#limits, (key, value, stored) => {
+      this.#hash.add(key, value, stored)
+      if (this.#isUnreadable(key, value))
+        unreadable.push({ key: new Uint8Array(key), valueLength: value.length })
+      else if (isTombstoneKey(key)) this.kept.bytes += rowBytes(key.length, value.length)
+    })
+    for (const { key, valueLength } of unreadable) {
+      this.#rows.remove(key, valueLength)
+      if (isTombstoneKey(key) && readMain(key) === this.#keptBefore.revision)
+        this.#keptBefore.bytes -= rowBytes(key.length, valueLength)
+      if (++this.removedRows % this.#limits.rowsPerStep === 0) yield
+    }
+    if (next !== undefined) this.#from = next
+    return next !== undefined
+  }
+
+  #isUnreadable(key: Uint8Array, value: Uint8Array): boolean {
+    const { index } = this.#rows
+    const reader = this.#reader
+    reader.readKey(value)
+    const id = index.find(value, reader.keyAt, reader.keyLength)
+    const main = readMain(key)
+    // A tombstone below the compaction revision is removed together with the generation that it ended.
+    if (id === 0 || (isTombstoneKey(key) && main < this.#revision)) return true
+    return !index.survives(id, main, readSub(key), this.#revision)
   }
 }
 

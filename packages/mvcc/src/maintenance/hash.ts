@@ -106,12 +106,6 @@ export class HistoryHash {
     this.#hash.addRow(key, value, stored)
   }
 
-  /** Like `add`, for a row that is still the latest of a live key at the revision. */
-  addLive(key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined): void {
-    this.rows++
-    this.#hash.addRow(key, value, stored)
-  }
-
   #isKept(main: number, isTombstone: boolean, key: Uint8Array, value: Uint8Array): boolean {
     const reader = this.#reader
     reader.readKey(value)

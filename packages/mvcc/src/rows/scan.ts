@@ -1,8 +1,5 @@
-import type { Bucket, RowReader, RowVisitor, SkipsValue, StoredRow } from '@etcd-ts/backend'
+import type { Bucket, RowReader, StoredRow } from '@etcd-ts/backend'
 import { BYTES_PER_ROW, type Limits, type Task } from '@etcd-ts/platform'
-
-/** A value that is skipped costs the read of a page, which may not be cached. */
-const SKIPPED_BYTES = 4096
 
 export interface ScanRange {
   readonly bucket: Bucket
@@ -12,7 +9,6 @@ export interface ScanRange {
   readonly to?: Uint8Array
   /** Default: no limit. */
   readonly rowsMax?: number
-  readonly skipsValue?: SkipsValue | undefined
 }
 
 /**
@@ -22,7 +18,7 @@ export interface ScanRange {
  */
 export function* scanRows(
   reader: RowReader,
-  { bucket, from = new Uint8Array(0), to, rowsMax = Infinity, skipsValue }: ScanRange,
+  { bucket, from = new Uint8Array(0), to, rowsMax = Infinity }: ScanRange,
   { rowsPerStep }: Limits,
   visit: (key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined) => void,
 ): Task<Uint8Array | undefined> {
@@ -30,19 +26,16 @@ export function* scanRows(
     const stepEnd = Math.min(rows + rowsPerStep, rowsMax)
     let bytesLeft = rowsPerStep * BYTES_PER_ROW
     let next: Uint8Array | undefined
-    const isStepOver = (): boolean => rows === stepEnd || bytesLeft < 0
-    const visitRow: RowVisitor = (key, value, stored) => {
-      if (isStepOver()) {
+    reader.scan(bucket, start, to, (key, value, stored) => {
+      if (rows === stepEnd || bytesLeft < 0) {
         next = new Uint8Array(key)
         return false
       }
       rows++
-      bytesLeft -= value.length === 0 ? SKIPPED_BYTES : value.length
+      bytesLeft -= value.length
       visit(key, value, stored)
       return true
-    }
-    // The key that the next step starts from must be verified, or that could miss rows.
-    reader.scan(bucket, start, to, visitRow, skipsValue && ((key) => !isStepOver() && skipsValue(key)))
+    })
     if (next === undefined || rows === rowsMax) return next
     start = next
     yield

@@ -28,7 +28,6 @@ export function openStore(config: ServerConfig, parts: StoreParts): Promise<Mvcc
     random,
     scheduler,
     compactionBatchRows: config.compactionBatchLimit,
-    verifiesKeptRows: config.features.CompactHashCheck || config.corruptCheckIntervalMs > 0,
     compactionPauseMs: config.compactionSleepIntervalMs,
     counts: metrics.mvcc,
     onHashed: (of, tookMs) =>
