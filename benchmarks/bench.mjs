@@ -104,7 +104,7 @@ await setup()
 // These use the built packages.
 const { etcdserverpb } = await import('@etcd-ts/api')
 const { findEtcd } = await import('./find-etcd.mjs')
-const { BareServer, ClusterServer, Server, isInstalled } = await import('./servers.mjs')
+const { ClusterServer, Server, isInstalled } = await import('./servers.mjs')
 const { measureFair } = await import('./fair/measure.mjs')
 const { SNAPSHOT_COUNT } = await import('./fair/rows.mjs')
 const { measureScale } = await import('./scale/measure.mjs')
@@ -181,11 +181,8 @@ async function measureLoads(servers) {
     client.close()
     await fill(server, 'bench/page/', 500)
   }
-  const bare = new BareServer()
-  started.push(bare)
-  await bare.start()
-  const rows = await measure([...servers, bare], loadsOf(options.only), { rounds, seconds })
-  for (const server of [...servers, bare]) await server.stop()
+  const rows = await measure(servers, loadsOf(options.only), { rounds, seconds })
+  for (const server of servers) await server.stop()
   return rows
 }
 

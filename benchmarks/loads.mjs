@@ -84,15 +84,6 @@ export const calls = {
   ),
 }
 
-/**
- * As many bytes to read and to sync, for the bare server. They are in a header, because h2load sends a second request before
- * the answer to the first one only if these have no bodies.
- */
-const bare = {
-  write: { path: '/', options: ['--h1', '-H', ':method: PUT', '-H', `put: ${'v'.repeat(put.length)}`] },
-  read: h1Call({ path: '/' }),
-}
-
 /** The last warm-up round lasts at least this long. */
 const WARM_UP_SECONDS = 1
 /** The warm-up makes at least this many requests, because JIT compilation depends on counts, not on time. */
@@ -107,12 +98,11 @@ export const flights = [
 /** @returns the loads of a single member whose names contain `only` */
 export const loadsOf = (only) =>
   [
-    ...flights.map((flight) => ({ name: 'Put', ...flight, parts: [calls.put], bare: bare.write })),
+    ...flights.map((flight) => ({ name: 'Put', ...flight, parts: [calls.put] })),
     ...flights.map((flight) => ({
       name: 'Range, serializable',
       ...flight,
       parts: [calls.serializable],
-      bare: bare.read,
     })),
     ...flights.map((flight) => ({ name: 'Range, linearizable', ...flight, parts: [calls.linearizable] })),
     { name: 'Range of 500 keys', ...flights[0], parts: [calls.page] },
@@ -182,8 +172,9 @@ async function h2load(server, call, load, count) {
 /** One round of one load on one server. */
 export async function h2loadRound(server, load, counts) {
   const cpuBefore = server.cpuSeconds()
-  const parts = server.name === 'bare' ? [load.bare] : load.parts
-  const results = await Promise.all(parts.map((call, index) => h2load(server, call, load, counts[index])))
+  const results = await Promise.all(
+    load.parts.map((call, index) => h2load(server, call, load, counts[index])),
+  )
   const total = counts.reduce((sum, count) => sum + count, 0)
   const times = results.flatMap((result) => result.times).sort((a, b) => a - b)
   return {
@@ -221,10 +212,9 @@ async function calibrate(server, load, round, seconds) {
  *
  * @returns one row per load
  */
-export async function measure(all, loads, { rounds, seconds }) {
+export async function measure(servers, loads, { rounds, seconds }) {
   const measured = []
   for (const load of loads) {
-    const servers = all.filter(({ name }) => name !== 'bare' || load.bare !== undefined)
     process.stderr.write(`${labelOf(load)} ...\n`)
     const round = load.round ?? h2loadRound
     const rows = Object.fromEntries(servers.map((server) => [server.name, []]))

@@ -1,6 +1,5 @@
 // The servers under test: real processes, each with its own data directory.
 import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { get as getPlain } from 'node:http'
 import { get as getSecure } from 'node:https'
@@ -216,21 +215,6 @@ export class Server {
 
   remove() {
     if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
-  }
-}
-
-/** The minimal Node server of bare-server.mjs. */
-export class BareServer extends Server {
-  constructor() {
-    super('bare', [process.execPath, fileURLToPath(new URL('bare-server.mjs', import.meta.url))])
-  }
-
-  async start() {
-    await this.choosePorts()
-    const [program, script] = this.command
-    const args = [script, String(this.port), join(this.folder, 'log')]
-    this.child = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-    await once(this.child.stdout, 'data')
   }
 }
 

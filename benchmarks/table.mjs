@@ -137,23 +137,10 @@ export function ceilingsOf({ typical }) {
 
 function requests({ loads }) {
   if (loads.length === 0) return []
-  const bare = loads.filter(({ results }) => results.bare !== undefined)
-  const limits = bare.map(({ name, inFlight, results }) => [
-    name,
-    inFlight,
-    count(results.bare.rate),
-    time(results.bare.cpuUsPerCall),
-  ])
   return [
     '## The ceiling: one hot key',
     'h2load repeats one request, with a value of 256 bytes. For three members, CPU time and RSS are the sum of all three.',
     loadTable(loads),
-    ...(limits.length === 0
-      ? []
-      : [
-          'For scale, a minimal Node server that only reads each request, syncs concurrent writes together, and responds:',
-          table(['load', 'in flight', 'per second', 'CPU time each'], limits),
-        ]),
   ]
 }
 
@@ -373,5 +360,7 @@ export function headlinesOf({ typical, big, withoutLeader, etcd, machine }) {
       format(results.etcd[field]),
       format(results['etcd-ts'][field]),
     ])
-  return rows.length === 0 ? undefined : table([machine, nameOf(etcd), 'etcd-ts'], rows)
+  return rows.length === 0
+    ? undefined
+    : table([typical?.machine ?? machine, nameOf(typical?.etcd ?? etcd), 'etcd-ts'], rows)
 }
