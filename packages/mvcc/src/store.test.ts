@@ -570,6 +570,16 @@ void describe('compaction', () => {
     store.deleteRange(deleteRequest('last'))
   }
 
+  void test('it pauses after each batch of removed rows, wherever they lie among those that it keeps', async (context) => {
+    const left: number[] = []
+    const sleep = (): Promise<boolean> => Promise.resolve(left.push(opened.backend.range('key').length) > 0)
+    const clock = { ...systemClock, sleep }
+    const opened = await TestStore.open(context, { clock, compactionBatchRows: 7, compactionPauseMs: 1 })
+    for (let i = 0; i < 36; i++) opened.store.put(putRequest(i % 7 === 0 ? `kept ${i}` : 'overwritten'))
+    await opened.store.compact(BigInt(opened.store.revision))
+    assert.deepEqual(left, [29, 22, 15, 8])
+  })
+
   void test('stopped after each batch and opened again, it ends as one that was not (D-28)', async (context) => {
     const whole = await TestStore.open(context)
     fill(whole.store)

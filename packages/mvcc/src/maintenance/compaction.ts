@@ -176,16 +176,19 @@ export class Compactions {
     const { compactionBatchRows = COMPACTION_BATCH_ROWS, compactionPauseMs = COMPACTION_PAUSE_MS } = options
     const batchRows = compactionBatchRows > 0 ? compactionBatchRows : Infinity
     for (let committedRows = 0, pausedRows = 0; ;) {
-      const task = removal.next(Math.min(batchRows, COMMIT_ROWS))
+      const task = removal.next({
+        scannedMax: Math.min(batchRows, COMMIT_ROWS),
+        removedMax: pausedRows + batchRows - removal.removedRows,
+      })
       if (!(await this.#run(task, signal, (ms) => options.onCompactionStep?.(ms)))) return
       const isCommitDue = removal.removedRows - committedRows >= COMMIT_ROWS
       if (isCommitDue) committedRows = removal.removedRows
-      const isPauseDue = removal.removedRows - pausedRows >= batchRows && compactionPauseMs > 0
+      const isPauseDue = removal.removedRows - pausedRows === batchRows
       if (isPauseDue) pausedRows = removal.removedRows
       await Promise.all([
         isCommitDue && rows.backend.commit(),
         // oxlint-disable-next-line no-restricted-properties -- the pause that --compaction-sleep-interval asks for
-        isPauseDue && options.clock.sleep(compactionPauseMs, signal),
+        isPauseDue && compactionPauseMs > 0 && options.clock.sleep(compactionPauseMs, signal),
       ])
     }
   }
@@ -213,7 +216,10 @@ class RowRemoval {
   readonly #hash: HistoryHash
   readonly #limits: Limits
   readonly #reader = new KeyValueReader()
-  #from: Uint8Array = new Uint8Array(0)
+  /** Where the scan continues; undefined at its end. */
+  #from: Uint8Array | undefined = new Uint8Array(0)
+  /** Scanned, but not removed yet. In key order. */
+  readonly #unreadable: { key: Uint8Array; valueLength: number }[] = []
   readonly #keptBefore: KeptTombstones
   readonly kept: KeptTombstones
   removedRows = 0
@@ -228,25 +234,28 @@ class RowRemoval {
     this.#limits = limits
   }
 
-  /** Scans the next `rowsMax` rows. @returns whether rows are left */
-  *next(rowsMax: number): Task<boolean> {
-    const { backend } = this.#rows
-    const range = { bucket: 'key', from: this.#from, to: revisionKey(this.#revision + 1), rowsMax } as const
-    const unreadable: { key: Uint8Array; valueLength: number }[] = []
-    const next = yield* scanRows(backend, range, this.#limits, (key, value, stored) => {
-      this.#hash.add(key, value, stored)
-      if (this.#isUnreadable(key, value))
-        unreadable.push({ key: new Uint8Array(key), valueLength: value.length })
-      else if (isTombstoneKey(key)) this.kept.bytes += rowBytes(key.length, value.length)
-    })
-    for (const { key, valueLength } of unreadable) {
+  /** Scans and removes the next rows. @returns whether rows are left */
+  *next({ scannedMax, removedMax }: { scannedMax: number; removedMax: number }): Task<boolean> {
+    const unreadable = this.#unreadable
+    if (unreadable.length === 0 && this.#from !== undefined)
+      this.#from = yield* this.#scan(this.#from, scannedMax)
+    for (const { key, valueLength } of unreadable.splice(0, removedMax)) {
       this.#rows.remove(key, valueLength)
       if (isTombstoneKey(key) && readMain(key) === this.#keptBefore.revision)
         this.#keptBefore.bytes -= rowBytes(key.length, valueLength)
       if (++this.removedRows % this.#limits.rowsPerStep === 0) yield
     }
-    if (next !== undefined) this.#from = next
-    return next !== undefined
+    return unreadable.length > 0 || this.#from !== undefined
+  }
+
+  #scan(from: Uint8Array, rowsMax: number): Task<Uint8Array | undefined> {
+    const range = { bucket: 'key', from, to: revisionKey(this.#revision + 1), rowsMax } as const
+    return scanRows(this.#rows.backend, range, this.#limits, (key, value, stored) => {
+      this.#hash.add(key, value, stored)
+      if (this.#isUnreadable(key, value))
+        this.#unreadable.push({ key: new Uint8Array(key), valueLength: value.length })
+      else if (isTombstoneKey(key)) this.kept.bytes += rowBytes(key.length, value.length)
+    })
   }
 
   #isUnreadable(key: Uint8Array, value: Uint8Array): boolean {
