@@ -82,42 +82,6 @@ exports.forgetHeapFlag = function forgetHeapFlag() {
   require('node:v8').setFlagsFromString('--max-semi-space-size=0')
 }
 
-/** V8's flags for a server: the default, our value, and the major version of Node, unless it is for all. */
-const serverFlags = [
-  // A parallel scavenge waits for its slowest helper thread, which on a busy machine may be waiting for a CPU.
-  { usual: '--parallel-scavenge', ours: '--no-parallel-scavenge' },
-  // Request buffers count toward the growth of a small heap, so under load V8 would mark it several times a second.
-  { usual: '--heap-growing-percent=0', ours: '--heap-growing-percent=200' },
-  // These have no tier between the baseline and the optimizing compiler, and would need thousands of requests to warm up.
-  { node: 20, usual: '--interrupt-budget=67584', ours: '--interrupt-budget=30000' },
-  { node: 22, usual: '--invocation-count-for-turbofan=3000', ours: '--invocation-count-for-turbofan=1000' },
-  // Keeps scavenging while the old generation is marked, as earlier versions do. Otherwise all requests of that time are
-  // marked too, and then copied in one pause of up to a second.
-  { node: 24, usual: '--separate-gc-phases', ours: '--no-separate-gc-phases' },
-]
-
-let hasServerFlags = false
-
-/**
- * Sets V8's flags for a server, except those on Node's command line. Idempotent.
- *
- * A code cache is valid only for the flags that it was created with. So this runs after `load`, and the flags are
- * reset before the cache is saved. The same holds for Node's own modules, so a member calls this after it has loaded
- * them and started its threads.
- */
-exports.setServerFlags = function setServerFlags() {
-  if (hasServerFlags) return
-  hasServerFlags = true
-  const { setFlagsFromString } = require('node:v8')
-  const major = parseInt(process.versions.node)
-  const isGiven = (flag) => process.execArgv.some((word) => word.startsWith(flag.replace(/\d+$/, '')))
-  const flags = serverFlags.filter(({ node = major, usual }) => node === major && !isGiven(usual))
-  for (const { ours } of flags) setFlagsFromString(ours)
-  process.prependOnceListener('exit', () => {
-    for (const { usual } of flags) setFlagsFromString(usual)
-  })
-}
-
 function readIfThere(path) {
   try {
     return readFileSync(path)

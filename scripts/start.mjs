@@ -5,11 +5,10 @@ import { setup } from './setup.mjs'
 await setup()
 const require = createRequire(import.meta.url)
 require('../bin/process-name.js').nameProcess('etcd')
-const { loadMain, setServerFlags } = require('../bin/program.js')
+const { loadMain } = require('../bin/program.js')
 const { runServer } = loadMain('server')
 await runServer(process.argv.slice(2), process.env, {
   onReady(addresses, consoleUrl) {
-    setServerFlags()
     process.stdout.write(
       `etcd-ts listens on ${addresses.join(', ')}; in another shell, type: bin/etcdctl put greeting hello\n`,
     )

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { pathToFileURL } from 'node:url'
 import { repositoryRoot } from '@etcd-ts/testkit'
 
 const program = `require(${JSON.stringify(join(repositoryRoot, 'bin', 'program.js'))})`
@@ -15,18 +16,25 @@ function flagsAfter(script: string, ...options: string[]): string {
   return stdout
 }
 
-void test("V8 has each of a server's flags, with the default that is restored at the exit", () => {
-  const spy = `const v8 = require('node:v8'), set = v8.setFlagsFromString
-    v8.setFlagsFromString = (flag) => (set(flag), v8.isExiting && console.log(flag))
-    ${program}.setServerFlags()
-    v8.isExiting = true
-    process.emit('exit', 0)`
-  const [, tag, ...defaults] = flagsAfter(spy).split('\n').toReversed()
-  assert.equal(`${tag}\n`, flagsAfter(''))
-  assert.ok(defaults.length >= 2)
-  const options = spawnSync(process.execPath, ['--v8-options'], { encoding: 'utf8' }).stdout
-  for (const flag of defaults) assert.ok(options.includes(`default: ${flag}\n`), flag)
-})
+for (const use of ['server', 'download'])
+  void test(`V8 has each of the flags for a ${use}, with the default that is restored at the exit`, () => {
+    const table = pathToFileURL(join(repositoryRoot, 'packages/platform/dist/runtime/v8-flags.js'))
+    const script = `const v8 = require('node:v8'), set = v8.setFlagsFromString
+      v8.setFlagsFromString = (flag) => (set(flag), v8.isExiting && console.log(flag))
+      require('node:module').syncBuiltinESMExports()
+      import(${JSON.stringify(table)}).then(({ setV8Flags }) => {
+        setV8Flags('${use}')
+        v8.isExiting = true
+        process.on('exit', () => console.log(v8.cachedDataVersionTag()))
+      })`
+    const { stdout, stderr } = spawnSync(process.execPath, ['--eval', script], { encoding: 'utf8' })
+    assert.equal(stderr, '')
+    const [, tag, ...defaults] = stdout.split('\n').toReversed()
+    assert.equal(`${tag}\n`, flagsAfter(''))
+    assert.ok(defaults.length > 0)
+    const options = spawnSync(process.execPath, ['--v8-options'], { encoding: 'utf8' }).stdout
+    for (const flag of defaults) assert.ok(options.includes(`default: ${flag}\n`), flag)
+  })
 
 void test('the size of the young generation does not invalidate a code cache', () => {
   assert.equal(flagsAfter(`${program}.forgetHeapFlag()`, '--max-semi-space-size=8'), flagsAfter(''))

@@ -40,9 +40,9 @@ export { type Recursion, type Task, inSteps, resultOf, runToCompletion } from '.
 export {
   allocateShortLived,
   collectShortLivedBuffers,
-  prepareForDownload,
   shortLivedChunks,
 } from './runtime/short-lived-buffers.ts'
+export { setV8Flags } from './runtime/v8-flags.ts'
 export { SimClock } from './sim-clock.ts'
 export { SortedMap } from './sorted-map.ts'
 export { SortedRuns } from './sorted-runs.ts'

@@ -5,6 +5,7 @@ import {
   decodeText,
   messageOf,
   releaseMemoryPeriodically,
+  setV8Flags,
   systemClock,
   systemDisk,
 } from '@etcd-ts/platform'
@@ -43,6 +44,8 @@ export async function runServer(
   env: Readonly<Record<string, string | undefined>>,
   options: RunServerOptions = {},
 ): Promise<void> {
+  // A proxy never reports that it is ready, and a member with much data or without a quorum takes long.
+  systemClock.setTimer(1000, () => setV8Flags('server'))
   const proxy = parseProxyArguments(argv)
   if (proxy !== undefined) {
     if (process.pid === 1) process.on('SIGINT', exitBySignal).on('SIGTERM', exitBySignal)
@@ -68,6 +71,7 @@ export async function runServer(
   }
   writeNotes(logger, parsed.notes)
   const onReady = (addresses: readonly string[], consoleUrl: string | undefined): void => {
+    setV8Flags('server')
     notifySystemd(env, logger)
     writeToTerminal(
       parsed.config.log,

@@ -7,7 +7,8 @@ import { type Client, statusText } from '@etcd-ts/client'
 import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
 import {
   messageOf,
-  prepareForDownload,
+  collectShortLivedBuffers,
+  setV8Flags,
   releaseMemoryPeriodically,
   shortLivedChunks,
   systemDisk,
@@ -213,7 +214,8 @@ async function* databaseOf(
   const report = (message: string): void => {
     logLine(io, 'info', message, { endpoint, size: humanSize(sizeBytes), 'db-size': humanSize(dbSize) })
   }
-  prepareForDownload()
+  collectShortLivedBuffers()
+  setV8Flags('download')
   const chunks = shortLivedChunks(client.maintenance.snapshot(endpoint, options))
   for await (const blob of withCheckedDigest(chunks)) {
     yield blob

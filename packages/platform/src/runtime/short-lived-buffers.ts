@@ -17,17 +17,6 @@ export function collectShortLivedBuffers(): void {
   bytesUntilCollection = COLLECT_AFTER_BYTES
 }
 
-/**
- * Like `collectShortLivedBuffers`, for a tool that is about to download a large file. Its heap is so small that the buffers in
- * flight alone would cause ten full collections per second, so the heap may now grow fivefold between them.
- */
-export function prepareForDownload(): void {
-  collectShortLivedBuffers()
-  setFlagsFromString('--heap-growing-percent=400')
-  // A code cache may be saved at exit, and is valid only for the flags that are set then.
-  process.prependOnceListener('exit', () => setFlagsFromString('--heap-growing-percent=0'))
-}
-
 /** Returns a buffer with memory of its own and arbitrary content, for data that is garbage within milliseconds. */
 export function allocateShortLived(length: number): Buffer {
   count(length)
