@@ -104,6 +104,15 @@ void test('a bigint keeps all its digits, and undefined is left out', () => {
   assert.ok(lines[0]?.endsWith('"msg":"ids","id":18446744073709551615}\n'), lines[0])
 })
 
+void test('a field may be nested, or refer to itself', () => {
+  const { logger, lines } = memoryLog()
+  const member: Record<string, unknown> = { ids: [1n, undefined], url: new URL('http://m1/'), text: '"\n' }
+  member['leader'] = member
+  logger.info('nested', { member })
+  const json = '{"ids":[1,null],"url":"http://m1/","text":"\\"\\n","leader":"[Circular]"}'
+  assert.ok(lines[0]?.endsWith(`"member":${json}}\n`), lines[0])
+})
+
 void test('notes made before there was a log are written in order', () => {
   const { logger, lines } = memoryLog()
   writeNotes(logger, [

@@ -1,7 +1,6 @@
 import { type Clock, messageOf, withSourcePositions } from '@etcd-ts/platform'
-import { pino } from 'pino'
 import type { Note } from '../config/diagnostics.ts'
-import type { LogLevel, LogSettings } from '../config/log-settings.ts'
+import { type LogLevel, type LogSettings, logLevels } from '../config/log-settings.ts'
 import { openSink, type Sink } from './open-sink.ts'
 import { zapTime } from './zap-time.ts'
 
@@ -70,93 +69,50 @@ export function loggerOf(
   clock: Clock,
   caller: string,
 ): RootLogger {
-  const write = (line: string): void => sink.write(settings.format === 'console' ? asConsole(line) : line)
-  const lines = pino(
-    {
-      base: null,
-      level: settings.level,
-      customLevels: { panic: 55 },
-      timestamp: () => `,"ts":"${zapTime(clock.wallMs())}"`,
-      formatters: { level: (level) => ({ level }) },
-    },
-    { write },
-  )
-  return new PinoLogger(lines, sink, caller)
-}
-
-type Lines = ReturnType<typeof pino<'panic'>>
-
-class PinoLogger implements RootLogger {
-  readonly #lines: Lines
-  readonly #sink: Sink
-  readonly #caller: string
-
-  constructor(lines: Lines, sink: Sink, caller: string) {
-    this.#lines = lines
-    this.#sink = sink
-    this.#caller = caller
+  const isEnabled = (level: LogLevel): boolean =>
+    logLevels.indexOf(level) >= logLevels.indexOf(settings.level)
+  const write = (level: LogLevel, msg: string, fields: LogFields = {}): void => {
+    if (!isEnabled(level)) return
+    const line = jsonOf({ level, ts: zapTime(clock.wallMs()), caller, msg, ...fields })!
+    sink.write(`${settings.format === 'console' ? asConsole(line) : line}\n`)
   }
-
-  debug(message: string, fields?: LogFields): void {
-    this.#write('debug', message, fields)
-  }
-
-  info(message: string, fields?: LogFields): void {
-    this.#write('info', message, fields)
-  }
-
-  warn(message: string, fields?: LogFields): void {
-    this.#write('warn', message, fields)
-  }
-
-  error(message: string, fields?: LogFields): void {
-    this.#write('error', message, fields)
-  }
-
-  panic(message: string, fields?: LogFields): void {
-    this.#writeLast('panic', message, fields)
-  }
-
-  fatal(message: string, fields?: LogFields): void {
-    this.#writeLast('fatal', message, fields)
-  }
-
-  isEnabled(level: LogLevel): boolean {
-    return this.#lines.isLevelEnabled(level)
-  }
-
-  child(caller: string): Logger {
-    return new PinoLogger(this.#lines, this.#sink, caller)
-  }
-
-  setBlocking(isBlocking: boolean): void {
-    this.#sink.setBlocking?.(isBlocking)
-  }
-
-  flush(): void {
-    this.#sink.flush()
-  }
-
-  close(): void {
-    this.#sink.flush()
-    this.#sink.close()
-  }
-
-  #write(level: LogLevel, message: string, fields: LogFields = {}): void {
-    if (!this.#lines.isLevelEnabled(level)) return
-    // pino keeps the order of an object's fields, but would write a separate message argument last.
-    const line: Record<string, unknown> = { caller: this.#caller, msg: message }
-    for (const [name, value] of Object.entries(fields))
-      line[name] = value instanceof Error ? messageOf(value) : value
-    this.#lines[level](line)
-  }
-
-  #writeLast(level: 'panic' | 'fatal', message: string, fields: LogFields = {}): void {
+  const writeLast = (level: 'panic' | 'fatal', message: string, fields: LogFields = {}): void => {
     const error = Object.values(fields).find((value) => value instanceof Error)
     const trace = error?.stack === undefined ? {} : { stacktrace: withSourcePositions(error.stack) }
-    this.#write(level, message, { ...fields, ...trace })
-    this.#sink.flush()
+    write(level, message, { ...fields, ...trace })
+    sink.flush()
   }
+  return {
+    debug: (message, fields) => write('debug', message, fields),
+    info: (message, fields) => write('info', message, fields),
+    warn: (message, fields) => write('warn', message, fields),
+    error: (message, fields) => write('error', message, fields),
+    panic: (message, fields) => writeLast('panic', message, fields),
+    fatal: (message, fields) => writeLast('fatal', message, fields),
+    isEnabled,
+    child: (name) => loggerOf(sink, settings, clock, name),
+    setBlocking: (isBlocking) => sink.setBlocking?.(isBlocking),
+    flush: () => sink.flush(),
+    close() {
+      sink.flush()
+      sink.close()
+    },
+  }
+}
+
+/** Like `JSON.stringify`, but with all digits of a bigint and the message of an error. It does not throw for a cycle. */
+function jsonOf(value: unknown, parents: readonly object[] = []): string | undefined {
+  if (typeof value === 'bigint') return String(value)
+  if (value instanceof Error) return JSON.stringify(messageOf(value))
+  if (typeof value !== 'object' || value === null || 'toJSON' in value) return JSON.stringify(value)
+  if (parents.includes(value)) return '"[Circular]"'
+  const path = [...parents, value]
+  if (Array.isArray(value)) return `[${value.map((item) => jsonOf(item, path) ?? 'null').join()}]`
+  const fields = Object.entries(value).flatMap(([name, field]) => {
+    const json = jsonOf(field, path)
+    return json === undefined ? [] : [`${JSON.stringify(name)}:${json}`]
+  })
+  return `{${fields.join()}}`
 }
 
 /** Writes the lines that were held back while the configuration was parsed. */
@@ -169,5 +125,5 @@ function asConsole(line: string): string {
   const { level, ts, caller, msg, ...fields } = JSON.parse(line) as Record<string, unknown>
   const parts = [ts, level, caller, msg].map((part) => String(part))
   if (Object.keys(fields).length > 0) parts.push(JSON.stringify(fields))
-  return `${parts.join('\t')}\n`
+  return parts.join('\t')
 }
