@@ -1,8 +1,7 @@
-import { type IncomingMessage, request as requestPlain } from 'node:http'
-import { request as requestTls } from 'node:https'
+import type { IncomingMessage } from 'node:http'
 import { TLSSocket } from 'node:tls'
 import { type FetchPage, type HttpPage, isSecure, parseEndpoint, type TlsOptions } from '@etcd-ts/client'
-import { plainRequestOptions } from '@etcd-ts/platform/dns'
+import { startRequest } from '@etcd-ts/platform/http-request'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import { openTunnel } from './tunnel.ts'
 
@@ -17,24 +16,18 @@ export async function fetchPage(
 ): Promise<HttpPage> {
   const parsed = parseEndpoint(endpoint)
   const { host, port, path: socketPath } = parsed
+  const tunnel = socketPath === undefined ? openTunnel({ host, port }) : undefined
+  const address = socketPath === undefined ? { host, port } : { path: socketPath }
+  const target = tunnel ? { ...address, host, socket: tunnel } : address
   const options = {
-    ...(socketPath === undefined ? { host, port } : { socketPath }),
     method: body === undefined ? 'GET' : 'POST',
     path,
     headers: { connection: 'close' },
     signal,
   }
-  const address = socketPath === undefined ? { host, port } : { path: socketPath }
-  const tunnel = socketPath === undefined ? openTunnel({ host, port }) : undefined
-  const target = tunnel ? { host, socket: tunnel } : address
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = isSecure(parsed, tls)
-      ? requestTls({ ...options, ...dialerOf(tls).requestOptions(target) }, resolve)
-      : requestPlain(
-          { ...options, ...(tunnel ? { createConnection: () => tunnel } : plainRequestOptions(address)) },
-          resolve,
-        )
-    request.on('error', reject).end(body)
+    const request = startRequest(target, isSecure(parsed, tls) ? dialerOf(tls) : undefined, options)
+    request.on('response', resolve).on('error', reject).end(body)
   })
   const { socket, headers, statusCode: status = 0 } = response
   const validTo = socket instanceof TLSSocket ? socket.getPeerCertificate().valid_to : undefined

@@ -1,16 +1,9 @@
 /** Sends one HTTP request and reads the whole response, with the error texts of etcdctl. */
 import { constants } from 'node:buffer'
-import {
-  request as requestPlain,
-  type ClientRequest,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-  type RequestOptions,
-} from 'node:http'
-import { request as requestTls } from 'node:https'
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { unescape } from 'node:querystring'
-import { plainRequestOptions } from '@etcd-ts/platform/dns'
+import { startRequest } from '@etcd-ts/platform/http-request'
 import { TlsDialer } from '@etcd-ts/platform/tls'
 import { TransportError, transportError } from './transport-error.ts'
 import { urlText, type HttpUrl } from './url.ts'
@@ -82,25 +75,16 @@ export async function roundTrip(request: HttpRequest, options: RoundTripOptions)
 
 function send({ method, url, headers, body }: HttpRequest, options: TransportOptions): ClientRequest {
   const isTls = url.scheme === 'https' || url.scheme === 'unixs'
-  const isUnix = url.scheme.startsWith('unix')
   const address = addressOf(url, isTls)
-  const target: RequestOptions = {
+  const tunnel = url.scheme === 'https' ? openTunnel(address) : undefined
+  const remote = tunnel ? { ...address, socket: tunnel } : address
+  const target = url.scheme.startsWith('unix') ? { path: url.host } : remote
+  return startRequest(target, isTls ? new TlsDialer(options) : undefined, {
     method,
     path: `${url.path === '' ? '/' : url.path}${url.query === '' ? '' : `?${url.query}`}`,
     headers: { ...headers, ...(body !== undefined && { 'Content-Length': Buffer.byteLength(body) }) },
     ...(url.user !== '' && { auth: unescape(url.user.includes(':') ? url.user : `${url.user}:`) }),
-    ...(isUnix ? { socketPath: url.host } : address),
-  }
-  const tunnel = url.scheme === 'https' ? openTunnel(address) : undefined
-  const remote = tunnel ? { host: address.host, socket: tunnel } : address
-  // Use a new connection for each request, so that a stale pooled connection cannot fail it.
-  const sent = isTls
-    ? requestTls({
-        ...target,
-        ...new TlsDialer(options).requestOptions(isUnix ? { path: url.host } : remote),
-      })
-    : requestPlain({ ...target, ...plainRequestOptions(isUnix ? { path: url.host } : address) })
-  return sent.end(body)
+  }).end(body)
 }
 
 function addressOf({ host }: HttpUrl, isTls: boolean): { host: string; port: number } {

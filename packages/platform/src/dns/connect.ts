@@ -1,4 +1,3 @@
-import type { RequestOptions } from 'node:http'
 import { type LookupFunction, type NetConnectOpts, type Socket, connect, isIP } from 'node:net'
 import { lookupHost } from './lookup-host.ts'
 
@@ -28,9 +27,4 @@ export function withLookup<S extends Socket>(open: (options: { lookup?: LookupFu
 /** `net.connect` with our resolver. */
 export function connectTo(target: NetConnectOpts): Socket {
   return withLookup((options) => connect({ ...target, ...options }))
-}
-
-/** Options that make a `node:http` request use a new connection to `target`. The request must not set `agent`. */
-export function plainRequestOptions(target: NetConnectOpts): RequestOptions {
-  return { defaultPort: 80, createConnection: () => connectTo({ ...target, noDelay: true }) }
 }

@@ -1,3 +1,3 @@
-export { connectTo, plainRequestOptions, withLookup } from './connect.ts'
+export { connectTo, withLookup } from './connect.ts'
 export { lookupHost } from './lookup-host.ts'
 export { lookupNames, lookupServices } from './queries.ts'

@@ -1,4 +1,3 @@
-import type { RequestOptions } from 'node:https'
 import { type Socket, isIP } from 'node:net'
 import {
   type SecureContext,
@@ -110,11 +109,6 @@ export class TlsDialer {
         socket.destroy(error as Error)
       }
     })
-  }
-
-  /** Options that make a `node:https` request use a new connection to `target`. The request must not set `agent`. */
-  requestOptions(target: TlsTarget): RequestOptions {
-    return { defaultPort: 443, createConnection: () => this.connect(target) }
   }
 }
 

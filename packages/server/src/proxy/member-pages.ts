@@ -1,7 +1,6 @@
-import { type IncomingMessage, get as getPlain } from 'node:http'
-import { get as getSecure } from 'node:https'
+import type { IncomingMessage } from 'node:http'
 import { isSecure, parseEndpoint } from '@etcd-ts/client'
-import { plainRequestOptions } from '@etcd-ts/platform/dns'
+import { startRequest } from '@etcd-ts/platform/http-request'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import { readBody } from '../http/whole-body.ts'
 import { Slots } from '../rpc/slots.ts'
@@ -30,19 +29,10 @@ async function fetchPage(path: string, { endpoints, tls }: Sources): Promise<Pag
   for (const { address, hostname, port, url } of endpoints) {
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        const signal = AbortSignal.timeout(TIMEOUT_MS)
-        const request = isSecure(parseEndpoint(url), tls)
-          ? getSecure(
-              `https://${address}${path}`,
-              { signal, ...dialerOf(tls).requestOptions({ host: hostname, port }) },
-              resolve,
-            )
-          : getPlain(
-              `http://${address}${path}`,
-              { signal, ...plainRequestOptions({ host: hostname, port: port || 80 }) },
-              resolve,
-            )
-        request.on('error', reject)
+        const dialer = isSecure(parseEndpoint(url), tls) ? dialerOf(tls) : undefined
+        const target = { host: hostname, port: port || (dialer ? 443 : 80) }
+        const request = startRequest(target, dialer, { path, signal: AbortSignal.timeout(TIMEOUT_MS) })
+        request.on('response', resolve).on('error', reject).end()
       })
       const body = String(await readBody(response, PAGE_BYTES_MAX).finally(() => response.destroy()))
       if (response.statusCode === 200) return { contentType: response.headers['content-type'] ?? '', body }

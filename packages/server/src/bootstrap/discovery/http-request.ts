@@ -1,13 +1,8 @@
-import {
-  type ClientRequest,
-  type IncomingMessage,
-  type RequestOptions,
-  request as requestHttp,
-} from 'node:http'
-import { request as requestHttps } from 'node:https'
+import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
+import { urlToHttpOptions } from 'node:url'
 import type { Clock } from '@etcd-ts/platform'
-import { plainRequestOptions } from '@etcd-ts/platform/dns'
+import { startRequest } from '@etcd-ts/platform/http-request'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import { readBody } from '../../http/whole-body.ts'
 
@@ -79,11 +74,16 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
       }
       outgoing.end(body)
     }
-    const isSecure = url.protocol === 'https:'
+    const { path, auth } = urlToHttpOptions(url)
     if (proxy === undefined) {
-      send((isSecure ? requestHttps : requestHttp)(url, { method, ...connectionTo(url) }))
-    } else if (isSecure) {
-      const tunnel = openTunnel(proxy, url)
+      send(requestTo(url, { method, path, auth }))
+    } else if (url.protocol === 'https:') {
+      const Host = `${url.hostname}:${hostOf(url).port}`
+      const tunnel = requestTo(proxy, {
+        method: 'CONNECT',
+        path: Host,
+        headers: { Host, ...proxyHeaders(proxy) },
+      })
       open.add(tunnel)
       tunnel.on('error', settle)
       tunnel.once('connect', ({ statusCode }, socket: Socket) => {
@@ -92,43 +92,18 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
           settle(new Error(`the proxy ${proxy.host} responded to CONNECT with status ${statusCode}`))
           return
         }
-        send(
-          requestHttps(url, {
-            method,
-            ...dialerOf().requestOptions({ host: hostOf(url).host, socket }),
-          }),
-        )
+        send(startRequest({ ...hostOf(url), socket }, dialerOf(), { method, path, auth }))
       })
       tunnel.end()
     } else {
-      send(
-        requestHttp({
-          ...hostOf(proxy),
-          method,
-          path: url.href,
-          ...plainRequestOptions(hostOf(proxy)),
-          headers: { Host: url.host, ...proxyHeaders(proxy) },
-        }),
-      )
+      const headers = { Host: url.host, ...proxyHeaders(proxy) }
+      send(startRequest(hostOf(proxy), undefined, { method, path: url.href, headers }))
     }
   })
 }
 
-function openTunnel(proxy: URL, url: URL): ClientRequest {
-  const target = `${url.hostname}:${url.port === '' ? '443' : url.port}`
-  const request = proxy.protocol === 'https:' ? requestHttps : requestHttp
-  return request({
-    ...hostOf(proxy),
-    ...connectionTo(proxy),
-    method: 'CONNECT',
-    path: target,
-    headers: { Host: target, ...proxyHeaders(proxy) },
-  })
-}
-
-/** Options for a dedicated connection, without pooling. */
-function connectionTo(url: URL): RequestOptions {
-  return url.protocol === 'https:' ? dialerOf().requestOptions(hostOf(url)) : plainRequestOptions(hostOf(url))
+function requestTo(url: URL, options: RequestOptions): ClientRequest {
+  return startRequest(hostOf(url), url.protocol === 'https:' ? dialerOf() : undefined, options)
 }
 
 function hostOf(url: URL): { host: string; port: number } {
