@@ -1063,6 +1063,7 @@ interface ReportResponseInit {
   leasesWithoutKeys?: number | undefined;
   clientWatchersMax?: number | undefined;
   configuredPeerUrls?: readonly string[] | undefined;
+  hasWeakerPeerPort?: boolean | undefined;
 }
 interface ReportResponse {
   header: ResponseHeader | undefined;
@@ -1089,6 +1090,7 @@ interface ReportResponse {
   leasesWithoutKeys: number;
   clientWatchersMax: number;
   configuredPeerUrls: string[];
+  hasWeakerPeerPort: boolean;
 }
 declare const ReportResponse: Codec$1<ReportResponse, ReportResponseInit>;
 interface ReportedDiskInit {
@@ -2019,6 +2021,8 @@ type Problem = {
   readonly voters: number;
 } | {
   readonly kind: "openV2";
+} | {
+  readonly kind: "weakPeerPort";
 };
 type Finding = Problem & {
   readonly severity: "warning" | "critical";

@@ -250,6 +250,14 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
     assert.ok((await operator.run('member', 'list', ...PATIENT)).stdout.includes(advertisePeerUrl))
   })
 
+  void test('a peer port that other hosts can reach, beside a client port on loopback', async (t) => {
+    const { endpoint } = await ServerProcess.start(t, {
+      flags: [...CALM, '--listen-peer-urls=http://0.0.0.0:0'],
+    })
+    const { findings } = await new Operator([`--endpoints=${endpoint}`]).finds(['weakPeerPort m1'])
+    assert.match(String(findings[0]!['advice']), /--peer-trusted-ca-file/)
+  })
+
   void test('a paused member', async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 1, flags: CALM })
     const m2 = await cluster.join()

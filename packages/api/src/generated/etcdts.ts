@@ -2870,6 +2870,8 @@ export interface ReportResponse {
   clientWatchersMax: number
   /** Its --initial-advertise-peer-urls, which may differ from the stored ones in `members`. Empty for an earlier release. */
   configuredPeerUrls: string[]
+  /** Whether a peer listener, which also serves the client gRPC API, is less protected than every client listener. */
+  hasWeakerPeerPort: boolean
 }
 /** `ReportResponse` with every field optional. */
 export interface ReportResponseInit {
@@ -2897,6 +2899,7 @@ export interface ReportResponseInit {
   leasesWithoutKeys?: number | undefined
   clientWatchersMax?: number | undefined
   configuredPeerUrls?: readonly string[] | undefined
+  hasWeakerPeerPort?: boolean | undefined
 }
 
 function newReportResponse(): ReportResponse {
@@ -2925,6 +2928,7 @@ function newReportResponse(): ReportResponse {
     leasesWithoutKeys: 0,
     clientWatchersMax: 0,
     configuredPeerUrls: [],
+    hasWeakerPeerPort: false,
   }
 }
 
@@ -3068,10 +3072,14 @@ function mergeReportResponse(
         message.configuredPeerUrls.push(readString(bytes, at, end))
         at = next
         break
+      case 200:
+        message.hasWeakerPeerPort = readBool(bytes, at, end)
+        at = next
+        break
       default:
         at = skipField(
           'etcdts.ReportResponse',
-          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24],
+          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25],
           tag,
           bytes,
           at,
@@ -3192,6 +3200,10 @@ function sizeOfReportResponse(message: ReportResponseInit): number {
     for (let i = 0; i < configuredPeerUrls.length; i++) {
       size += 2 + sizeOfPayload(utf8Length(configuredPeerUrls[i]!))
     }
+  }
+  const hasWeakerPeerPort = message.hasWeakerPeerPort
+  if (hasWeakerPeerPort !== undefined && hasWeakerPeerPort) {
+    size += 2 + 1
   }
   return size
 }
@@ -3347,6 +3359,12 @@ function writeReportResponse(message: ReportResponseInit, out: Uint8Array, at: n
       out[at++] = 1
       at = writeString(out, at, configuredPeerUrls[i]!)
     }
+  }
+  const hasWeakerPeerPort = message.hasWeakerPeerPort
+  if (hasWeakerPeerPort !== undefined && hasWeakerPeerPort) {
+    out[at++] = 200
+    out[at++] = 1
+    out[at++] = 1
   }
   return at
 }
@@ -3542,6 +3560,14 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
         kind: 'string',
         label: 'repeated',
       },
+      {
+        number: 25,
+        name: 'has_weaker_peer_port',
+        property: 'hasWeakerPeerPort',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
     ])
   },
   create(init) {
@@ -3571,6 +3597,7 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
       leasesWithoutKeys: init.leasesWithoutKeys ?? 0,
       clientWatchersMax: init.clientWatchersMax ?? 0,
       configuredPeerUrls: init.configuredPeerUrls?.slice() ?? [],
+      hasWeakerPeerPort: init.hasWeakerPeerPort ?? false,
     }
   },
   decode(bytes, start = 0, end = bytes.length) {

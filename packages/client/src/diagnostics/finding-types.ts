@@ -119,6 +119,8 @@ export type Problem =
   | { readonly kind: 'evenVoters'; readonly voters: number }
   /** Those that serve the v2 API to anonymous clients. */
   | { readonly kind: 'openV2' }
+  /** Those whose peer port, which also serves the client gRPC API, is less protected than their client port. */
+  | { readonly kind: 'weakPeerPort' }
 
 /** Something that is wrong with a cluster. There is at most one finding of each kind. */
 export type Finding = Problem & {

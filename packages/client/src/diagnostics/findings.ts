@@ -36,6 +36,7 @@ export function findingsOf(facts: ClusterFacts, details?: Details): Finding[] {
     ...certificateExpiry(view),
     ...(absences.length === 0 ? evenVoters(view) : []),
     ...openV2(view),
+    ...weakPeerPort(view),
   ]
   return findings.sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'))
 }
@@ -159,6 +160,11 @@ function evenVoters(view: ClusterView): Finding[] {
 function openV2({ responding }: ClusterView): Finding[] {
   const members = responding.filter(({ facts }) => facts.isV2Open)
   return members.length === 0 ? [] : [{ kind: 'openV2', severity: 'warning', members, remedies: [] }]
+}
+
+function weakPeerPort({ responding }: ClusterView): Finding[] {
+  const members = responding.filter(({ facts }) => facts.report?.hasWeakerPeerPort)
+  return members.length === 0 ? [] : [{ kind: 'weakPeerPort', severity: 'warning', members, remedies: [] }]
 }
 
 /** The checks that lacked facts about members that responded. */

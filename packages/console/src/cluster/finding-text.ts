@@ -26,6 +26,7 @@ export function findingText(finding: Finding): FindingText {
     case 'loopbackPeerUrl':
     case 'corrupt':
     case 'openV2':
+    case 'weakPeerPort':
       return texts[finding.kind](names)
     case 'frequentElections':
       return texts.frequentElections(finding.leaderChanges)

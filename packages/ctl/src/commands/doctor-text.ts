@@ -199,6 +199,11 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
         `The v2 API of ${names} is open to anonymous clients, although authentication is enabled.`,
         `Restart ${it} with --enable-v2=false. If you need v2, enable its own authentication and remove the role guest.`,
       )
+    case 'weakPeerPort':
+      return text(
+        `The peer port of ${names} is less protected than the client port, and also serves the client gRPC API.`,
+        'Use https peer URLs with --peer-trusted-ca-file, or make sure that only members can reach that port.',
+      )
   }
 }
 

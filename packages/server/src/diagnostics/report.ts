@@ -15,9 +15,10 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import { memberMessage } from '../rpc/cluster.ts'
 import { type HeaderSource, fullHeader } from '../rpc/header.ts'
 import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
+import { hasWeakerPeerPort } from './peer-port.ts'
 
 export interface ReportParts extends HeaderSource {
-  readonly config: Pick<ServerConfig, 'autoCompaction' | 'advertisePeerUrls'>
+  readonly config: ServerConfig
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'term' | 'leader' | 'committedIndex' | 'appliedIndex' | 'syncStalledMs'>
   readonly store: MvccStore
@@ -54,6 +55,7 @@ function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
     header: fullHeader(parts),
     members: cluster.members().map(memberMessage),
     configuredPeerUrls: config.advertisePeerUrls.map(({ text }) => text),
+    hasWeakerPeerPort: hasWeakerPeerPort(config),
     peers: metrics.network
       .peers()
       .filter(({ known }) => known)

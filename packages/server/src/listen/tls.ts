@@ -72,6 +72,11 @@ export function peerTlsOf(config: ServerConfig, source: TlsSource, serverName?: 
   )
 }
 
+/** Whether a TLS listener accepts only clients with a certificate. */
+export function requiresCertificate(tls: TlsConfig): boolean {
+  return tls.clientCertAuth || tls.trustedCaFile !== ''
+}
+
 function listenerTls(
   config: TlsVersions,
   tls: TlsConfig,
@@ -81,7 +86,7 @@ function listenerTls(
 ): LiveSettings<ListenerTls> | undefined {
   const prefix = side === 'peer' ? 'peer-' : ''
   if (tls.certFile === '' || tls.keyFile === '') return undefined
-  const isRequired = tls.clientCertAuth || tls.trustedCaFile !== ''
+  const isRequired = requiresCertificate(tls)
   const { allowedCommonNames, allowedHostnames } = tls
   return source.settings((files) => {
     const { certificate, key } = files.keyPair(

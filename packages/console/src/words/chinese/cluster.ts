@@ -105,6 +105,11 @@ export const cluster: typeof english = {
       advice:
         '从快照恢复时默认会保存该地址，请用 etcdctl member update 修改。如果多个成员都是这样恢复的，它们各自是独立的集群：请指定 --name、--initial-cluster 和 --initial-advertise-peer-urls 重新恢复。',
     }),
+    weakPeerPort: (names) => ({
+      title: `${members(names)} 的 Peer 端口的保护弱于客户端端口。`,
+      advice:
+        '该端口也提供客户端 gRPC API。请使用 https 的 Peer URL 并指定 --peer-trusted-ca-file，或确保只有成员能访问该端口。',
+    }),
     openV2: (names) => ({
       title: `匿名客户端可以访问 ${members(names)} 的 v2 API。`,
       advice: '认证不保护 v2 API。请以 --enable-v2=false 启动各成员，或启用 v2 认证并删除 guest 角色。',

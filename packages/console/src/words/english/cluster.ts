@@ -119,6 +119,11 @@ export const cluster = {
       advice:
         'A restore stores it by default. Change it with etcdctl member update. If several members were restored that way, each is a separate cluster: restore them again with --name, --initial-cluster and --initial-advertise-peer-urls.',
     }),
+    weakPeerPort: (names: readonly string[]) => ({
+      title: `The peer port of ${members(names)} is less protected than the client port.`,
+      advice:
+        'It also serves the client gRPC API. Use https peer URLs with --peer-trusted-ca-file, or make sure that only members can reach that port.',
+    }),
     openV2: (names: readonly string[]) => ({
       title: `The v2 API is open to anonymous clients on ${members(names)}.`,
       advice:
