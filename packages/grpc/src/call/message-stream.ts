@@ -197,11 +197,12 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
   }
 
   /**
-   * Returns window only between messages. An incomplete message gets more through the `AssemblyBudget` alone, which
-   * bounds its memory.
+   * Returns window only until the length of the next message is known. From then on, that message gets more through the
+   * `AssemblyBudget` alone, which bounds its memory. One of the two must always apply, or the sender would wait for ever.
    */
   protected override returnWindow(): void {
-    if (this.wantsMessages && !this.#paused && this.#partial === undefined) super.returnWindow()
+    const hasLength = this.#partial?.prefixBytes === MESSAGE_PREFIX_BYTES
+    if (this.wantsMessages && !this.#paused && !hasLength) super.returnWindow()
   }
 
   #acceptPrefix(flag: number, length: number): boolean {
