@@ -77,6 +77,16 @@ void describe('HashKV', () => {
     assert.equal((await opened.store.hashKv(4n)).compactRevision, 4)
   })
 
+  void test('as in etcd, all rows count if the only key was deleted and rewritten by the revision', async (context) => {
+    const { store, backend } = await TestStore.open(context)
+    for (const key of ['a', 'b']) store.put(putRequest(key))
+    await store.compact(3n)
+    store.txn(txnRequest([deleteOp(deleteRequest('\0', '\0')), putOp(putRequest('a'))]))
+    const rows = backend.range('key')
+    assert.equal(rows.length, 5)
+    assert.equal((await store.hashKv(0n)).hash, crc32c(Buffer.concat([bytes('key'), ...rows.flat()])))
+  })
+
   void test('revisions that have no hash', async (context) => {
     const { store } = await workedExample(context)
     await assert.rejects(store.hashKv(3n), refused('compacted'))

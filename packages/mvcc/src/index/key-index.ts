@@ -402,12 +402,18 @@ export class KeyIndex {
     return later + this.#latestBytes(id)
   }
 
-  /** Whether any key is live at `atMain` or, with `orDeleted`, was deleted by exactly that revision. */
+  /** Whether any key has a row that `isVisible` at `atMain` or, with `orDeleted`, one that `survives` a compaction there. */
   *hasAnyAt(atMain: number, orDeleted: boolean): Task<boolean> {
     for (let id = 1; id < this.table.idEnd; id++) {
       if (id % KEYS_PER_STEP === 0) yield
       if (this.table.word(id, KEY) === 0 || !this.findAt(id, atMain)) continue
-      if (this.sub < TOMBSTONE_BIT || (orDeleted && this.main === atMain)) return true
+      const { main, sub } = this
+      if (
+        orDeleted
+          ? this.survives(id, main, sub % TOMBSTONE_BIT, atMain)
+          : this.isVisible(id, main, sub, atMain)
+      )
+        return true
     }
     return false
   }
