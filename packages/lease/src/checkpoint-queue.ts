@@ -49,7 +49,7 @@ export class CheckpointQueue {
       const leftMs = lease.expiryMs - nowMs
       const remainingSeconds = Math.ceil(leftMs / 1000)
       if (leftMs <= this.#intervalMs || remainingSeconds >= lease.ttl) continue
-      lease.isCheckpointing = true
+      lease.mayHaveCheckpoint = true
       taken.push({ id: lease.id, remainingSeconds })
     }
     if (this.#head > this.#queue.length / 2) {

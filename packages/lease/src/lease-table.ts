@@ -12,6 +12,8 @@ export interface ReadingOptions {
   readonly minTtlSeconds: number
   /** Whether checkpoints survive a restart, in the state that `rows` hold. Must be the same on all members, or their backends diverge. */
   readonly persistsCheckpoints: (rows: RowReader) => boolean
+  /** Interval at which the primary checkpoints each lease whose TTL is longer. 0 disables checkpoints. */
+  readonly checkpointIntervalMs?: number
   /** Leases or keys processed between two yields. */
   readonly rowsPerStep?: number
 }
@@ -21,7 +23,7 @@ export class LeaseTable {
 
   /** Loads the leases from a backend. Keys are not stored with them; the MVCC store attaches those. */
   static *read(rows: RowReader, options: ReadingOptions): Task<LeaseTable> {
-    const { minTtlSeconds, rowsPerStep = ROWS_PER_STEP } = options
+    const { rowsPerStep = ROWS_PER_STEP } = options
     const hasCheckpoints = options.persistsCheckpoints(rows)
     const table = new LeaseTable()
     for (let from: Uint8Array | undefined = NO_BYTES; from !== undefined;) {
@@ -33,7 +35,7 @@ export class LeaseTable {
           from = new Uint8Array(key)
           return false
         }
-        table.#add(value, minTtlSeconds, hasCheckpoints)
+        table.#add(value, options, hasCheckpoints)
         return true
       })
       if (from !== undefined) yield
@@ -41,9 +43,11 @@ export class LeaseTable {
     return table
   }
 
-  #add(row: Uint8Array, minTtlSeconds: number, hasCheckpoints: boolean): void {
+  #add(row: Uint8Array, options: ReadingOptions, hasCheckpoints: boolean): void {
+    const { minTtlSeconds, checkpointIntervalMs = 0 } = options
     const { ID, TTL, RemainingTTL } = leasepb.Lease.decode(row)
     const lease = new Lease(ID, Math.max(Number(TTL), minTtlSeconds))
+    lease.mayHaveCheckpoint = checkpointIntervalMs > 0 && lease.ttl * 1000 > checkpointIntervalMs
     lease.hasStoredCheckpoint = RemainingTTL > 0
     // etcd and earlier builds leave a cleared checkpoint in its row unless they persist checkpoints.
     if (hasCheckpoints) lease.remainingTtl = Number(RemainingTTL)

@@ -10,8 +10,11 @@ export class Lease {
   readonly ttl: number
   /** Remaining TTL at the last checkpoint, in seconds; 0 if there is none. */
   remainingTtl = 0
-  /** A checkpoint has been proposed but not applied, so `remainingTtl` does not reflect it yet. */
-  isCheckpointing = false
+  /**
+   * Other members may have a checkpoint that `remainingTtl` does not reflect: one that has been proposed but not applied,
+   * or one that was only in memory when this member loaded the lease.
+   */
+  mayHaveCheckpoint = false
   /**
    * The lease's row holds a checkpoint. A renewal must clear it even while checkpoints are not persisted, as after a
    * downgrade, or it would shorten the lease once they are again.

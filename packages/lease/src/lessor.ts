@@ -22,8 +22,6 @@ export interface LessorOptions extends ReadingOptions {
   /** Not owned: the lessor does not close it. */
   readonly backend: Backend
   readonly clock: Pick<Clock, 'monotonicMs'>
-  /** Interval at which the primary checkpoints each lease whose TTL is longer. 0 disables checkpoints. */
-  readonly checkpointIntervalMs?: number
 }
 
 /** The result of a renewal: the lease, with its TTL restarted, or the reason why it was not renewed. */
@@ -158,7 +156,7 @@ export class Lessor {
     const lease = this.#leases.get(id)
     if (lease === undefined) return
     lease.remainingTtl = remainingSeconds
-    lease.isCheckpointing = false
+    lease.mayHaveCheckpoint = false
     const clearsRow = remainingSeconds === 0 && lease.hasStoredCheckpoint
     if (clearsRow || this.#options.persistsCheckpoints(this.#options.backend)) this.#store(lease)
   }
@@ -224,7 +222,7 @@ export class Lessor {
     this.#ensureStarted(lease)
     const nowMs = this.#options.clock.monotonicMs()
     if (lease.expiryMs <= nowMs) return 'ending'
-    if (lease.remainingTtl > 0 || lease.isCheckpointing || lease.hasStoredCheckpoint) return 'checkpointed'
+    if (lease.remainingTtl > 0 || lease.mayHaveCheckpoint || lease.hasStoredCheckpoint) return 'checkpointed'
     lease.expiryMs = nowMs + lease.ttl * 1000
     // A later expiry is handled lazily, when the lease reaches the top of the heap. An earlier one is possible
     // because promotion extends leases, and must be rescheduled now.

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { firstSeed, seeds, skipLong, trace, underSeed } from '@etcd-ts/testkit'
 import { LeaseSimulation } from './lease-simulation-run.ts'
+import type { Node } from './sim-node.ts'
 
 const tried = seeds({ ci: 2, local: 1 })
 
@@ -100,6 +101,30 @@ void test('a renewed lease has its whole time again, under the next leader too',
   assert.equal(await simulation.withLeader((node) => simulation.renew(node, leaseId)), TTL_S)
   cluster.leader?.process?.die()
   await cluster.rejoin()
+  const left = (await simulation.withLeader((node) => simulation.timeToLive(node, leaseId))) ?? NaN
+  assert.ok(left > TTL_S - CHANGE_S_MAX, `${left} s are left`)
+})
+
+void test('a renewal clears a checkpoint that the leader has lost in a restart, and the others still have', async () => {
+  const flags = [...slow, '--feature-gates=LeaseCheckpoint=true']
+  const simulation = new LeaseSimulation(firstSeed, { time: {}, flags })
+  const { cluster } = simulation
+  const moveLeader = (node: Node): Promise<void> => {
+    cluster.leader!.loop.transferLeader(node.parts.memberId)
+    return cluster.until('a new leader', () => cluster.leader === node && cluster.isOne())
+  }
+  await simulation.start()
+  const first = cluster.leader!
+  const restarted = cluster.nodes.find((node) => node !== first)!
+  const leaseId = (await simulation.withLeader((node) => simulation.grant(node, TTL_S))) ?? 0n
+  await simulation.passFast((CHECKPOINT_S + CHANGE_S_MAX / 2) * 1000)
+  await simulation.withLeader((node) => simulation.put(node, 'key', leaseId))
+  await simulation.passFast(1000)
+  restarted.process!.die()
+  await cluster.rejoin()
+  await moveLeader(restarted)
+  assert.equal(await simulation.withLeader((node) => simulation.renew(node, leaseId)), TTL_S)
+  await moveLeader(first)
   const left = (await simulation.withLeader((node) => simulation.timeToLive(node, leaseId))) ?? NaN
   assert.ok(left > TTL_S - CHANGE_S_MAX, `${left} s are left`)
 })
