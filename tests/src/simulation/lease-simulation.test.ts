@@ -4,9 +4,12 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
 import { firstSeed, seeds, skipLong, trace, underSeed } from '@etcd-ts/testkit'
 import { LeaseSimulation } from './lease-simulation-run.ts'
 import type { Node } from './sim-node.ts'
+
+const { MemberUpdate } = etcdserverpb.ClusterService
 
 const tried = seeds({ ci: 2, local: 1 })
 
@@ -127,6 +130,25 @@ void test('a renewal clears a checkpoint that the leader has lost in a restart, 
   await moveLeader(first)
   const left = (await simulation.withLeader((node) => simulation.timeToLive(node, leaseId))) ?? NaN
   assert.ok(left > TTL_S - CHANGE_S_MAX, `${left} s are left`)
+})
+
+void test('a membership change that Raft drops does not revive a lease that is being revoked', async () => {
+  const simulation = new LeaseSimulation(firstSeed, { time: {}, flags: slow })
+  const { cluster } = simulation
+  await simulation.start()
+  const leader = cluster.leader!
+  const leaseId = (await simulation.withLeader((node) => simulation.grant(node, 10))) ?? 0n
+  await simulation.withLeader((node) => simulation.put(node, 'key', leaseId))
+  const { lessor } = leader.parts
+  await cluster.until('the last seconds', () => lessor.remainingMs(lessor.find(leaseId)!) < 3000)
+  for (const node of cluster.nodes)
+    node.diskFault = ({ operation }) => (operation === 'datasync' ? { latencyMs: 2000 } : undefined)
+  // Raft replaces all changes but the first with empty entries, like the one that starts a term.
+  const update = MemberUpdate.request.encode({ ID: leader.parts.memberId, peerURLs: [leader.peerUrl] })
+  for (const { running } of cluster.nodes) void running!.call(MemberUpdate.path, update)
+  // Those are in the second sync, and the revocation is in the third.
+  await cluster.pass(3800)
+  assert.equal(await simulation.withLeader((node) => simulation.renew(node, leaseId)), 0)
 })
 
 void test('a follower with a lease that the leader lacks reports that there is none', async () => {

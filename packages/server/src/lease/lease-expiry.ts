@@ -69,10 +69,13 @@ export class LeaseExpiry implements LeaderDuty {
   /**
    * Called when the first entry of `term` is applied. All earlier grants and revocations are then applied too, so the
    * leader can promote its lessor.
+   *
+   * Raft also replaces a membership change that it drops with an empty entry. A second promotion would restart every TTL,
+   * even that of a lease whose revocation is already in the log.
    */
   termStarted(term: number): void {
     const { lessor, loop, scheduler, tasks, electionTimeoutMs } = this.#parts
-    if (!loop.leadsIn(term)) return
+    if (!loop.leadsIn(term) || lessor.isPrimary) return
     const task = lessor.promoteInSteps(electionTimeoutMs)
     if (scheduler.runInline(task) === undefined) tasks.track(scheduler.run(task, { priority: 'raft' }))
   }
