@@ -8,6 +8,7 @@ import type { Node } from './sim-node.ts'
 
 const { Put } = etcdserverpb.KVService
 const { LeaseGrant } = etcdserverpb.LeaseService
+const { MemberUpdate } = etcdserverpb.ClusterService
 
 const MIB = 1024 * 1024
 const PENDING_BYTES_MAX = 100_000
@@ -168,3 +169,13 @@ for (const latenciesMs of [
     assert.equal(cluster.leader!.loop.term, term + 1)
   })
 }
+
+void test('consecutive membership changes succeed through any member, although the leader applies them last', async () => {
+  const cluster = await OperatedCluster.start()
+  const { follower } = cluster
+  const leader = cluster.leader!
+  leader.diskFault = ({ operation }) => (operation === 'datasync' ? { latencyMs: 200 } : undefined)
+  const update = { ID: follower.parts.memberId, peerURLs: [follower.peerUrl] }
+  for (const node of [follower, follower, leader])
+    assert.equal(await cluster.ask(MemberUpdate, update, node), '')
+})

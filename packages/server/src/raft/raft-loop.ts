@@ -276,8 +276,24 @@ export class RaftLoop {
 
   /** Adds `entry` to the next batch. The batch waits while no leader accepts proposals. */
   propose(requestId: number, entry: Entry): void {
+    if (isConfChange(entry)) this.#afterCommittedChange(() => this.#enqueue(requestId, entry))
+    else this.#enqueue(requestId, entry)
+  }
+
+  #enqueue(requestId: number, entry: Entry): void {
     this.#queue.add(requestId, entry)
     this.wake()
+  }
+
+  /**
+   * Raft drops a membership change until the leader has applied the previous one, which a follower with a faster disk may
+   * already have acknowledged to its client. If the wait fails, the proposal is lost, as it could be in the network.
+   */
+  #afterCommittedChange(propose: () => void): void {
+    const { role, log } = this.#node.raft
+    const index = role.kind === 'leader' ? role.pendingConfIndex : 0
+    if (log.applied < index && index <= log.committed) this.catchUp().then(propose, () => {})
+    else propose()
   }
 
   /**
@@ -321,6 +337,7 @@ export class RaftLoop {
     if (message.type === MessageType.MsgProp && this.#isStarted) {
       for (const reviewer of this.#driven.proposalReviewers)
         if (reviewer.intercept(message, this.#step)) return
+      if (message.entries.some(isConfChange)) return this.#afterCommittedChange(() => this.#step(message))
     }
     this.#step(message)
   }
