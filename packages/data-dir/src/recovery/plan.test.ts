@@ -117,6 +117,18 @@ for (const { name, surveys, from, log, database, isCertain } of [
     isCertain: false,
   },
   {
+    name: 'a log is preferred to a database that is as advanced, which has no v2 keys',
+    surveys: [
+      survey(1n, { db: '9/2' }),
+      survey(2n, { log: '9/2', db: '9/2' }),
+      survey(3n, { log: '9/2', db: '9/2' }),
+    ],
+    from: 'm2',
+    log: 'm2',
+    database: 'm2',
+    isCertain: true,
+  },
+  {
     name: 'a whole log that cannot be used proves nothing',
     surveys: [survey(1n, { log: '140/2', snapshot: '100/2' }), survey(2n, { log: '10/2', db: '10/2' })],
     from: 'm2',

@@ -97,8 +97,12 @@ function termAt({ snapshot, terms }: SurveyedLog, index: number): number {
 /** Prefers `a` if neither is ahead, unless only `b` has its whole v2 store. */
 function newer(a: State | undefined, b: State): State {
   if (a === undefined || isAhead(b.last, a.last)) return b
-  const hasMore = a.from.lacksSnapshot === true && b.log?.lacksSnapshot === false
-  return hasMore && !isAhead(a.last, b.last) ? b : a
+  return hasV2Store(b) && !hasV2Store(a) && !isAhead(a.last, b.last) ? b : a
+}
+
+/** The v2 store is in no database, only in a `.snap` file and the entries after it. */
+function hasV2Store({ log }: State): boolean {
+  return log !== undefined && log.lacksSnapshot !== true
 }
 
 function isAhead(a: LogPosition, b: LogPosition): boolean {
