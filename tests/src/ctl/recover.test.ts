@@ -278,6 +278,26 @@ void test(
   },
 )
 
+void test('without a majority, the database that the CORRUPT alarm names is not used', async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('right') })
+  const [named, other] = cluster.members.map(({ server }) => server)
+  const { header } = await clientOf(t, named!).call(MaintenanceService.Status, {})
+  await cluster.call(MaintenanceService.Alarm, {
+    action: etcdserverpb.AlarmAction.ACTIVATE,
+    alarm: etcdserverpb.AlarmType.CORRUPT,
+    memberID: header!.memberId,
+  })
+  await cluster.settled()
+  for (const member of cluster.members) await member.stop()
+  await spoil(cluster.members[0]!, 'right', 'wrong')
+  const alone = await recover(named!.dataDir)
+  assert.match(alone.directories[0]!.faults.join(), /snap\/db: the CORRUPT alarm is raised for this member$/)
+  const dataDir = join(makeTempDir(t, 'recovered'), 'data')
+  await recover(named!.dataDir, other!.dataDir, `--data-dir=${dataDir}`, '--yes')
+  assert.equal(await valueOf(clientOf(t, await ServerProcess.start(t, { dataDir })), 'key'), 'right')
+})
+
 /** Runs a command that must fail and leave the directory unchanged. Returns its message. */
 async function refusal(command: readonly string[], ...args: readonly string[]): Promise<string> {
   const files = contentOf(folder)

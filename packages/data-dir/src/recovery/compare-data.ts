@@ -2,14 +2,14 @@ import { ApiError } from '@etcd-ts/api'
 import type { HashKvResult } from '@etcd-ts/mvcc'
 import { hashKvOf } from '../database/hash-history.ts'
 import { HashGroups } from '../members/hash-groups.ts'
-import type { Survey } from './survey.ts'
+import type { Survey, SurveyedDatabase } from './survey.ts'
 
 /**
  * Compares the hashes of several databases at their latest common revision. Databases have no checksums, so this is
  * the only way to detect a corrupted value.
  *
- * @returns the surveys, with a fault added to each that differs. If a majority of the members agrees, the other
- *   databases are treated as corrupt; otherwise all are kept
+ * @returns the surveys, with a fault added to each that differs. If a majority of the members agrees, or all
+ *   that no CORRUPT alarm names, the other databases are treated as corrupt; otherwise all are kept
  */
 export async function compareData(surveys: readonly Survey[]): Promise<readonly Survey[]> {
   const databases = surveys.flatMap(({ database }) => database ?? [])
@@ -22,7 +22,7 @@ export async function compareData(surveys: readonly Survey[]): Promise<readonly 
   for (const [i, { hash }] of hashes.entries()) groups.add(hash, holders[i]!)
   if (groups.size === 1) return surveys
   const memberCount = Math.max(...databases.map(({ members }) => members.length))
-  const right = groups.majorityOf(memberCount)
+  const right = groups.majorityOf(memberCount) ?? groupWithoutAlarm(groups, databases)
   return surveys.map((survey) => {
     if (survey.database === undefined || right?.includes(survey) === true) return survey
     const fault = `${survey.database.path}: the data at revision ${revision} differs from the other directories`
@@ -32,6 +32,17 @@ export async function compareData(surveys: readonly Survey[]): Promise<readonly 
     ]
     return { ...survey, database: right === undefined ? survey.database : undefined, faults }
   })
+}
+
+/** Returns the only group without a member that a CORRUPT alarm names, if there is exactly one. */
+function groupWithoutAlarm(
+  groups: HashGroups<number, Survey>,
+  databases: readonly SurveyedDatabase[],
+): readonly Survey[] | undefined {
+  const corruptIds = databases.flatMap((database) => database.corruptIds)
+  const isNamed = ({ log }: Survey): boolean => log !== undefined && corruptIds.includes(log.memberId)
+  const left = [...groups].map(([, group]) => group).filter((group) => !group.some(isNamed))
+  return left.length === 1 ? left[0] : undefined
 }
 
 /**

@@ -50,7 +50,8 @@ function survey(
             memberChanges: changes,
             isIntact,
           },
-    database: db === undefined ? undefined : { path: 'db', applied: place(db), revision: 1, members },
+    database:
+      db === undefined ? undefined : { path: 'db', applied: place(db), revision: 1, members, corruptIds: [] },
     faults: [],
   }
 }

@@ -1,4 +1,4 @@
-import { raftpb } from '@etcd-ts/api'
+import { etcdserverpb, raftpb } from '@etcd-ts/api'
 import { type RowReader, readConsistentIndex } from '@etcd-ts/backend'
 import { DamagedRowsError, hashStoredHistory } from '@etcd-ts/mvcc'
 import { messageOf, systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
@@ -35,6 +35,8 @@ export interface SurveyedDatabase {
   readonly applied: LogPosition
   readonly revision: number
   readonly members: readonly Member[]
+  /** The members for which the CORRUPT alarm is raised. */
+  readonly corruptIds: readonly bigint[]
 }
 
 export interface Survey {
@@ -69,6 +71,9 @@ export async function surveyDirectory(paths: DataPaths, { isLocked = false } = {
     onFault(messageOf(error))
   }
   const log = surveyLog(paths, database?.applied.index ?? 0, onFault)
+  // A recovery drops the alarm, so nothing else would warn of this data.
+  if (log !== undefined && database?.corruptIds.includes(log.memberId) === true)
+    onFault(`${database.path}: the CORRUPT alarm is raised for this member`)
   const lost = lostSnapshot(paths)
   if (lost !== undefined) onFault(lost)
   return { paths, log, database, lacksSnapshot: lost !== undefined, faults: [...faults] }
@@ -168,6 +173,11 @@ async function surveyDatabase(path: string): Promise<SurveyedDatabase> {
     applied: readConsistentIndex(rows),
     revision,
     members: rows.range('members').map(([, json]) => parseMember(Buffer.from(json).toString('utf8'))),
+    corruptIds: rows
+      .range('alarm')
+      .map(([key]) => etcdserverpb.AlarmMember.decode(key))
+      .filter(({ alarm }) => alarm === etcdserverpb.AlarmType.CORRUPT)
+      .map(({ memberID }) => memberID),
   })
   if (formatOf(path) === 'etcd') {
     const { revision } = await inspectDatabase(path).catch((error: unknown) => {
