@@ -213,6 +213,32 @@ void test('the changes of another cluster do not continue a backup', async (t) =
   assert.match(await failedRestore(t, folder), /-10.changes is corrupt.*--rev=10 /)
 })
 
+void test('a backup stays restorable after its clock has been set back', async (t) => {
+  const bench = new Workbench(t)
+  const { client } = await bench.start({ dataDir: bench.path('member') })
+  const folder = bench.path('backups')
+  const now = Date.now
+  let aheadMs = 600_000
+  t.mock.method(Date, 'now', () => now() + aheadMs)
+  const first = keep(t, client, folder)
+  await first.saved(1)
+  await client.kv.put({ key: Buffer.from('ahead') })
+  await first.saved(2)
+  await first.stop()
+
+  aheadMs = 0
+  const second = keep(t, client, folder)
+  await client.kv.put({ key: Buffer.from('corrected') })
+  await second.saved(3)
+  await second.stop()
+
+  // A gap needs a new snapshot, which must count as the newest.
+  for (const key of ['lost', 'last']) await client.kv.put({ key: Buffer.from(key) })
+  await client.kv.compact({ revision: 5n, physical: true })
+  await keep(t, client, folder).saved(5)
+  assert.equal((await stateOf((await restore(t, folder)).client)).revision, 5)
+})
+
 void test('a late progress record does not move the recovery point back', async (t) => {
   const backups = await Backups.open(directoryStore(copyOfOlder(t)))
   const writer = await BackupWriter.begin(backups, { clusterId: 1n, revision: 9 }, true)

@@ -85,7 +85,7 @@ export class BackupWriter {
 
   #beginFile(): void {
     const { store, changes } = this.#backups
-    const timeMs = Date.now()
+    const timeMs = timeAfter(changes, Date.now())
     const revision = this.#revision
     const name = backupName('changes', timeMs, revision)
     const file = store.create(name)
@@ -102,8 +102,7 @@ export class BackupWriter {
       throw error
     }
     this.#isSynced = false
-    // A file with the same name had no changes and has just been replaced.
-    if (changes.at(-1)?.name !== name) changes.push({ name, timeMs, revision })
+    changes.push({ name, timeMs, revision })
   }
 
   /**
@@ -197,7 +196,8 @@ export class BackupWriter {
       throw new Error(`${what}, but the member has ${member.hash}`)
     }
     this.#nextFile()
-    const file = { name: backupName('db', timeMs, revision), timeMs, revision }
+    const namedMs = timeAfter(snapshots, timeMs)
+    const file = { name: backupName('db', namedMs, revision), timeMs: namedMs, revision }
     await store.add(snapshot, file.name)
     snapshots.push(file)
     this.#snapshotMs = timeMs
@@ -241,6 +241,11 @@ export class BackupWriter {
       this.#file.close()
     }
   }
+}
+
+/** The time for the name of the next file. Readers order files by it, so it increases even if the clock is set back. */
+function timeAfter(files: readonly BackupFile[], timeMs: number): number {
+  return Math.max(timeMs, (files.at(-1)?.timeMs ?? 0) + 1)
 }
 
 function notFollowed(): Error {
