@@ -298,6 +298,22 @@ void test('without a majority, the database that the CORRUPT alarm names is not 
   assert.equal(await valueOf(clientOf(t, await ServerProcess.start(t, { dataDir })), 'key'), 'right')
 })
 
+void test('the directory of a removed member is recovered as one of the remaining members', async (t) => {
+  const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
+  await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('kept') })
+  const { server: removed } = await cluster.leader()
+  const client = clientOf(t, removed)
+  const { header } = await client.call(MaintenanceService.Status, {})
+  const exited = removed.exit()
+  await client.call(ClusterService.MemberRemove, { ID: header!.memberId })
+  await exited
+  await cluster.kill()
+  const dataDir = join(makeTempDir(t, 'recovered'), 'data')
+  const { newCluster } = await recover(removed.dataDir, `--data-dir=${dataDir}`, '--yes')
+  assert.equal(newCluster.name, cluster.members.find(({ server }) => server !== removed)!.server.name)
+  assert.equal(await valueOf(clientOf(t, await ServerProcess.start(t, { dataDir })), 'key'), 'kept')
+})
+
 /** Runs a command that must fail and leave the directory unchanged. Returns its message. */
 async function refusal(command: readonly string[], ...args: readonly string[]): Promise<string> {
   const files = contentOf(folder)

@@ -188,3 +188,7 @@ void test('the last voter stays a member, because the log can contain its reject
   const plan = planRecovery([survey(1n, { log: '11/2', db: '8/2', changes })])
   assert.deepEqual([plan.survivor?.id, plan.members.map(({ id }) => id)], [1n, [1n, 4n]])
 })
+
+void test('a voter starts the new cluster if the directory does not say whose it is', () => {
+  assert.equal(planRecovery([survey(2n, { db: '9/2' })]).survivor?.id, 1n)
+})

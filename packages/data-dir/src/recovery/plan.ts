@@ -14,7 +14,10 @@ export interface RecoveryPlan {
   readonly last: LogPosition
   /** The members of the old cluster, as of the recovered state. */
   readonly members: readonly Member[]
-  /** The member whose name and URLs the new cluster starts with; undefined if unknown. */
+  /**
+   * The member whose name and URLs the new cluster starts with: that of `from`, or any voter if that one is unknown or
+   * has been removed. Undefined if the membership is unknown.
+   */
   readonly survivor: Member | undefined
   readonly certainty: Certainty
 }
@@ -54,7 +57,7 @@ export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
   return {
     ...best,
     members,
-    survivor: members.find(({ id }) => id === log?.memberId),
+    survivor: members.find(({ id }) => id === log?.memberId) ?? members.find(({ isLearner }) => !isLearner),
     certainty: certainties.findLast(({ whole, needed }) => whole < needed) ?? certainties.at(-1)!,
   }
 }

@@ -67,7 +67,7 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
     makeDurableDirectory(systemDisk, draft.snap)
     const { path, applied } = database?.database ?? {}
     if (path !== undefined) await copyDatabase({ source: path, target: draft.db })
-    if (log !== undefined) await copyLog(log.paths, applied?.index ?? 0, draft)
+    if (log !== undefined) await copyLog(log.paths, applied?.index ?? 0, draft, plan.survivor)
     // If a member started during the copy, the copy may be inconsistent.
     for (const used of [log, database]) if (used !== undefined && !options.isLocked) checkStopped(used.paths)
     const v2Store = log === undefined ? newestV2Store(plan.from.paths) : await applyLog(draft.dataDir)
@@ -97,12 +97,21 @@ function newestV2Store({ snap }: DataPaths): Uint8Array | undefined {
   return new SnapshotStore(systemDisk, snap).readNewest(() => true)?.data
 }
 
-/** Copies the usable part of a WAL, for a database that has applied the entries through `applied`. */
-async function copyLog(from: DataPaths, applied: number, to: DataPaths): Promise<void> {
+/**
+ * Copies the usable part of a WAL, for a database that has applied the entries through `applied`.
+ *
+ * @param owner the member that will apply the copy. The one that wrote the WAL cannot, if it has been removed
+ */
+async function copyLog(
+  from: DataPaths,
+  applied: number,
+  to: DataPaths,
+  owner: Member | undefined,
+): Promise<void> {
   const log = salvageLog(systemDisk, from, applied, () => undefined)
   const { memberId, clusterId, snapshot, entries } = log
   if (snapshot !== undefined) await new SnapshotStore(systemDisk, to.snap).save(snapshot)
-  const metadata = etcdserverpb.Metadata.encode({ NodeID: memberId, ClusterID: clusterId })
+  const metadata = etcdserverpb.Metadata.encode({ NodeID: owner?.id ?? memberId, ClusterID: clusterId })
   const wal = Wal.create(systemDisk, to.wal, { metadata })
   const { index, term } = lastEntryOf(log)
   wal.append(log.hardState ?? { term, vote: 0n, commit: index }, entries, snapshot?.metadata)

@@ -53,7 +53,7 @@ export async function applyLog(dataDir: string): Promise<Uint8Array> {
         metrics: new Counters(false),
         openBackend: openLmdbBackend,
         importBackend: importBbolt,
-        removed: () => undefined, // the only member cannot be removed
+        removed: () => failure.abort(new Error('the member has been removed from its cluster')),
         fatal: (error) => failure.abort(error),
       },
       lock,
