@@ -22,6 +22,7 @@ import {
 } from '@etcd-ts/testkit'
 import { spoil } from '../common/spoil.ts'
 import { real, skipWithoutReal } from '../common/mixed-programs.ts'
+import { MIB, SmallDisk } from '../crash/small-disk.ts'
 import { V2Client } from '../v2/v2-client.ts'
 import { runTool, runWell } from './run-tool.ts'
 
@@ -312,6 +313,21 @@ void test('the directory of a removed member is recovered as one of the remainin
   const { newCluster } = await recover(removed.dataDir, `--data-dir=${dataDir}`, '--yes')
   assert.equal(newCluster.name, cluster.members.find(({ server }) => server !== removed)!.server.name)
   assert.equal(await valueOf(clientOf(t, await ServerProcess.start(t, { dataDir })), 'key'), 'kept')
+})
+
+void test('a disk that fills while the log is applied fails the recovery, and is left empty', async (t) => {
+  // It has room for the log, but not for the database too.
+  const disk = SmallDisk.mount(t, 'tmpfs', 6 * MIB)
+  if (disk === undefined) return
+  const server = await ServerProcess.start(t)
+  const client = clientOf(t, server)
+  for (let i = 0; i < 4; i++)
+    await client.call(KVService.Put, { key: Buffer.from(`key ${i}`), value: Buffer.alloc(MIB) })
+  await server.stop()
+  writeFileSync(join(server.dataDir, 'member', 'snap', 'db'), '')
+  const target = `--data-dir=${join(disk.path, 'data')}`
+  assert.match(await refusal(utl, server.dataDir, target, '--yes'), /no space left/i)
+  assert.deepEqual(readdirSync(disk.path), [])
 })
 
 /** Runs a command that must fail and leave the directory unchanged. Returns its message. */

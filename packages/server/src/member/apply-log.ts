@@ -50,6 +50,7 @@ export async function applyLog(dataDir: string): Promise<Uint8Array> {
         scheduler: new Scheduler(clock),
         random: systemRandom,
         logger: silentLogger,
+        waitsForRoom: false, // nobody would learn of the wait
         metrics: new Counters(false),
         openBackend: openLmdbBackend,
         importBackend: importBbolt,
@@ -61,6 +62,7 @@ export async function applyLog(dataDir: string): Promise<Uint8Array> {
     )
     try {
       await Promise.race([member.start().then(() => member.join()), rejection(failure.signal)])
+      failure.signal.throwIfAborted() // `join` also resolves if the member has stopped
       return member.parts.cluster.v2.format()
     } finally {
       await member.stop()

@@ -26,6 +26,8 @@ export interface MemberPorts {
   readonly tracing?: Tracing | undefined
   readonly profiler?: Profiler | undefined
   readonly walSegmentBytes?: number
+  /** Whether a write that finds the disk full waits for room. Otherwise it is fatal. Default: true */
+  readonly waitsForRoom?: boolean
   /** Overrides `SPACE_CHECK_MS`, so that alarms and defragmentations fit into a short simulation. */
   readonly spaceCheckMs?: number | undefined
   /** Initial value of the request id counter, below 2^47. Random by default. */

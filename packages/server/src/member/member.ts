@@ -98,9 +98,10 @@ export class Member {
     from: StorageSource,
   ): Promise<Member> {
     const tasks = new Tasks(ports.clock, (error) => ports.fatal(error))
+    const endOfWaits = ports.waitsForRoom === false ? AbortSignal.abort() : tasks.signal
     const waits = {
-      dataWrites: new WaitingWrites(ports, tasks.signal),
-      walWrites: new WaitingWrites(ports, tasks.signal),
+      dataWrites: new WaitingWrites(ports, endOfWaits),
+      walWrites: new WaitingWrites(ports, endOfWaits),
     }
     let member: Member | undefined
     const failures = {
