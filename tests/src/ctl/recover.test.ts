@@ -1,7 +1,16 @@
 // `etcdutl recover`: a new cluster from the data directories of one that has lost its quorum.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -328,6 +337,18 @@ void test('a disk that fills while the log is applied fails the recovery, and is
   const target = `--data-dir=${join(disk.path, 'data')}`
   assert.match(await refusal(utl, server.dataDir, target, '--yes'), /no space left/i)
   assert.deepEqual(readdirSync(disk.path), [])
+})
+
+void test('the steps keep members from starting on the WAL directories of the old cluster', async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  await cluster.settled()
+  await cluster.kill()
+  const { dataDir } = cluster.members[0]!.server
+  const walDir = join(makeTempDir(t, 'separate'), 'wal')
+  renameSync(join(dataDir, 'member', 'wal'), walDir)
+  const { steps } = await recover(dataDir, `--wal-dir=${walDir}`)
+  assert.match(steps[1]!, /move the files of recovered.etcd\/member\/wal/)
+  assert.match(steps[2]!, /empty data and WAL directories/)
 })
 
 /** Runs a command that must fail and leave the directory unchanged. Returns its message. */

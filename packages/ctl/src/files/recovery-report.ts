@@ -1,5 +1,5 @@
 import { hexId, shellWord } from '@etcd-ts/api'
-import { type Member, type RecoveryPlan, SKIPPED_REVISIONS, type Survey } from '@etcd-ts/data-dir'
+import { type Member, type RecoveryPlan, SKIPPED_REVISIONS, type Survey, dataPaths } from '@etcd-ts/data-dir'
 import { printable } from '@etcd-ts/platform/terminal'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
@@ -61,11 +61,11 @@ function cellsOf(survey: Survey): string[] {
 }
 
 function textOf(recovery: Recovery): string {
-  const { surveys, plan, cluster } = recovery
+  const { surveys, plan } = recovery
   return [
     ...surveys.flatMap(({ faults }) => faults.map((fault) => `corrupt: ${fault}\n`)),
     `\n${sourceOf(plan)}\n${certaintyOf(plan)}\n\n`,
-    ...stepsOf(cluster).map((step, i) => `${i + 1}. ${step}\n`),
+    ...stepsOf(recovery).map((step, i) => `${i + 1}. ${step}\n`),
   ]
     .join('')
     .replace(/[^\n]+/g, printable)
@@ -101,11 +101,14 @@ function certaintyOf(plan: RecoveryPlan): string {
 }
 
 /** `etcdutl` performs the first step, and the operator the rest. */
-function stepsOf(cluster: NewCluster): string[] {
+function stepsOf({ surveys, cluster }: Recovery): string[] {
   const { dataDir, name, peerUrls, clientUrls, others } = cluster
+  const hasWalDir = surveys.some(({ paths }) => paths.wal !== dataPaths(paths.dataDir).wal)
+  const walStep = `\n   Give it an empty WAL directory first, and move the files of ${dataPaths(dataDir).wal} there.`
   const steps = [
     `Create ${dataDir}, a new cluster with ${name} as its only voter. Its revision is bumped by ${SKIPPED_REVISIONS}, so that clients notice the recovery.`,
-    `Start ${name} with its usual flags, but with --data-dir=${shellWord(dataDir)} ${identityFlags(name, peerUrls)}`,
+    `Start ${name} with its usual flags, but with --data-dir=${shellWord(dataDir)} ${identityFlags(name, peerUrls)}` +
+      (hasWalDir ? walStep : ''),
   ]
   if (others.length === 0) return steps
   const names = new Intl.ListFormat('en').format(others.map(nameOf))
@@ -113,7 +116,8 @@ function stepsOf(cluster: NewCluster): string[] {
   const etcdctl = endpoint === undefined ? 'etcdctl' : `etcdctl --endpoints=${shellWord(endpoint)}`
   return [
     ...steps,
-    `Start ${names} with their usual flags, but with empty data directories and with\n` +
+    // With their old WALs, they would rebuild their databases and resume the old cluster.
+    `Start ${names} with their usual flags, but with empty data and WAL directories and with\n` +
       `     --become-voter --initial-cluster-state=existing --initial-cluster=${shellWord(initialCluster(cluster))}\n` +
       others
         .map((other) => `   and ${nameOf(other)} with ${identityFlags(nameOf(other), other.peerUrls)}\n`)
@@ -166,7 +170,7 @@ function recordOf(recovery: Recovery): object {
     mayMissWrites: mayMissWrites(plan),
     unusedLog: plan.certainty.unused?.paths.dataDir,
     newCluster: { ...cluster, others: cluster.others.map(nameOf) },
-    steps: stepsOf(cluster),
+    steps: stepsOf(recovery),
   }
 }
 
@@ -182,6 +186,6 @@ function fieldsOf(recovery: Recovery): string {
     fieldLine('MostAdvanced', plan.from.paths.dataDir),
     fieldLine('MayMissWrites', mayMissWrites(plan)),
     fieldLine('NewDataDir', cluster.dataDir),
-    ...stepsOf(cluster).map((step) => fieldLine('Step', step)),
+    ...stepsOf(recovery).map((step) => fieldLine('Step', step)),
   ].join('')
 }
