@@ -1,7 +1,16 @@
 // `etcdutl recover`: a new cluster from the data directories of one that has lost its quorum.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -22,6 +31,7 @@ import {
 } from '@etcd-ts/testkit'
 import { spoil } from '../common/spoil.ts'
 import { real, skipWithoutReal } from '../common/mixed-programs.ts'
+import { MIB, SmallDisk } from '../crash/small-disk.ts'
 import { V2Client } from '../v2/v2-client.ts'
 import { runTool, runWell } from './run-tool.ts'
 
@@ -277,6 +287,69 @@ void test(
       assert.match(faults.join(), /no majority determines which is correct$/)
   },
 )
+
+void test('without a majority, the database that the CORRUPT alarm names is not used', async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('right') })
+  const [named, other] = cluster.members.map(({ server }) => server)
+  const { header } = await clientOf(t, named!).call(MaintenanceService.Status, {})
+  await cluster.call(MaintenanceService.Alarm, {
+    action: etcdserverpb.AlarmAction.ACTIVATE,
+    alarm: etcdserverpb.AlarmType.CORRUPT,
+    memberID: header!.memberId,
+  })
+  await cluster.settled()
+  for (const member of cluster.members) await member.stop()
+  await spoil(cluster.members[0]!, 'right', 'wrong')
+  const alone = await recover(named!.dataDir)
+  assert.match(alone.directories[0]!.faults.join(), /snap\/db: the CORRUPT alarm is raised for this member$/)
+  const dataDir = join(makeTempDir(t, 'recovered'), 'data')
+  await recover(named!.dataDir, other!.dataDir, `--data-dir=${dataDir}`, '--yes')
+  assert.equal(await valueOf(clientOf(t, await ServerProcess.start(t, { dataDir })), 'key'), 'right')
+})
+
+void test('the directory of a removed member is recovered as one of the remaining members', async (t) => {
+  const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
+  await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('kept') })
+  const { server: removed } = await cluster.leader()
+  const client = clientOf(t, removed)
+  const { header } = await client.call(MaintenanceService.Status, {})
+  const exited = removed.exit()
+  await client.call(ClusterService.MemberRemove, { ID: header!.memberId })
+  await exited
+  await cluster.kill()
+  const dataDir = join(makeTempDir(t, 'recovered'), 'data')
+  const { newCluster } = await recover(removed.dataDir, `--data-dir=${dataDir}`, '--yes')
+  assert.equal(newCluster.name, cluster.members.find(({ server }) => server !== removed)!.server.name)
+  assert.equal(await valueOf(clientOf(t, await ServerProcess.start(t, { dataDir })), 'key'), 'kept')
+})
+
+void test('a disk that fills while the log is applied fails the recovery, and is left empty', async (t) => {
+  // It has room for the log, but not for the database too.
+  const disk = SmallDisk.mount(t, 'tmpfs', 6 * MIB)
+  if (disk === undefined) return
+  const server = await ServerProcess.start(t)
+  const client = clientOf(t, server)
+  for (let i = 0; i < 4; i++)
+    await client.call(KVService.Put, { key: Buffer.from(`key ${i}`), value: Buffer.alloc(MIB) })
+  await server.stop()
+  writeFileSync(join(server.dataDir, 'member', 'snap', 'db'), '')
+  const target = `--data-dir=${join(disk.path, 'data')}`
+  assert.match(await refusal(utl, server.dataDir, target, '--yes'), /no space left/i)
+  assert.deepEqual(readdirSync(disk.path), [])
+})
+
+void test('the steps keep members from starting on the WAL directories of the old cluster', async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  await cluster.settled()
+  await cluster.kill()
+  const { dataDir } = cluster.members[0]!.server
+  const walDir = join(makeTempDir(t, 'separate'), 'wal')
+  renameSync(join(dataDir, 'member', 'wal'), walDir)
+  const { steps } = await recover(dataDir, `--wal-dir=${walDir}`)
+  assert.match(steps[1]!, /move the files of recovered.etcd\/member\/wal/)
+  assert.match(steps[2]!, /empty data and WAL directories/)
+})
 
 /** Runs a command that must fail and leave the directory unchanged. Returns its message. */
 async function refusal(command: readonly string[], ...args: readonly string[]): Promise<string> {

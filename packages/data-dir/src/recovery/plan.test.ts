@@ -50,7 +50,8 @@ function survey(
             memberChanges: changes,
             isIntact,
           },
-    database: db === undefined ? undefined : { path: 'db', applied: place(db), revision: 1, members },
+    database:
+      db === undefined ? undefined : { path: 'db', applied: place(db), revision: 1, members, corruptIds: [] },
     faults: [],
   }
 }
@@ -117,6 +118,18 @@ for (const { name, surveys, from, log, database, isCertain } of [
     isCertain: false,
   },
   {
+    name: 'a log is preferred to a database that is as advanced, which has no v2 keys',
+    surveys: [
+      survey(1n, { db: '9/2' }),
+      survey(2n, { log: '9/2', db: '9/2' }),
+      survey(3n, { log: '9/2', db: '9/2' }),
+    ],
+    from: 'm2',
+    log: 'm2',
+    database: 'm2',
+    isCertain: true,
+  },
+  {
     name: 'a whole log that cannot be used proves nothing',
     surveys: [survey(1n, { log: '140/2', snapshot: '100/2' }), survey(2n, { log: '10/2', db: '10/2' })],
     from: 'm2',
@@ -174,4 +187,8 @@ void test('the last voter stays a member, because the log can contain its reject
   })
   const plan = planRecovery([survey(1n, { log: '11/2', db: '8/2', changes })])
   assert.deepEqual([plan.survivor?.id, plan.members.map(({ id }) => id)], [1n, [1n, 4n]])
+})
+
+void test('a voter starts the new cluster if the directory does not say whose it is', () => {
+  assert.equal(planRecovery([survey(2n, { db: '9/2' })]).survivor?.id, 1n)
 })

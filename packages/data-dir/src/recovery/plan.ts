@@ -14,7 +14,10 @@ export interface RecoveryPlan {
   readonly last: LogPosition
   /** The members of the old cluster, as of the recovered state. */
   readonly members: readonly Member[]
-  /** The member whose name and URLs the new cluster starts with; undefined if unknown. */
+  /**
+   * The member whose name and URLs the new cluster starts with: that of `from`, or any voter if that one is unknown or
+   * has been removed. Undefined if the membership is unknown.
+   */
   readonly survivor: Member | undefined
   readonly certainty: Certainty
 }
@@ -54,7 +57,7 @@ export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
   return {
     ...best,
     members,
-    survivor: members.find(({ id }) => id === log?.memberId),
+    survivor: members.find(({ id }) => id === log?.memberId) ?? members.find(({ isLearner }) => !isLearner),
     certainty: certainties.findLast(({ whole, needed }) => whole < needed) ?? certainties.at(-1)!,
   }
 }
@@ -97,8 +100,12 @@ function termAt({ snapshot, terms }: SurveyedLog, index: number): number {
 /** Prefers `a` if neither is ahead, unless only `b` has its whole v2 store. */
 function newer(a: State | undefined, b: State): State {
   if (a === undefined || isAhead(b.last, a.last)) return b
-  const hasMore = a.from.lacksSnapshot === true && b.log?.lacksSnapshot === false
-  return hasMore && !isAhead(a.last, b.last) ? b : a
+  return hasV2Store(b) && !hasV2Store(a) && !isAhead(a.last, b.last) ? b : a
+}
+
+/** The v2 store is in no database, only in a `.snap` file and the entries after it. */
+function hasV2Store({ log }: State): boolean {
+  return log !== undefined && log.lacksSnapshot !== true
 }
 
 function isAhead(a: LogPosition, b: LogPosition): boolean {
