@@ -1,44 +1,23 @@
-// `npm run test:long [-- --minutes N] [--kubernetes]`: the cases and seeds for which CI has no time. It needs the programs
-// that `.ci/run` installs. After one round, further rounds with new seeds start until N minutes have passed.
+// `npm run test:long [-- --minutes N] [--kubernetes]`: the long tier, then a round of all seeded tests with seeds that CI does not try.
+// It needs the programs that `.ci/run` installs. Further rounds with new seeds start until N minutes have passed.
 // ETCD_TS_SEED sets the first seed, and ETCD_TS_SCALE multiplies the length.
 import { spawnSync } from 'node:child_process'
+import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { findTestFiles } from './testing/test-files.mjs'
 
-/** The cases that CI skips: the testkit's `longCase` marks them. */
-const CASES = { scale: 1, patterns: ['--long-cases'] }
+const seeded = findTestFiles().filter(({ isSeeded }) => isSeeded)
+const ofRealMembers = seeded.filter(({ kind }) => kind === 'clusters' || kind === 'single members')
 
-/** Each multiplies CI's seeds and operations by its `scale`. */
-const SEEDED = [
-  { scale: 10, patterns: ['corruption/campaign'] },
-  {
-    scale: 2,
-    patterns: [
-      'tests/src/growth/',
-      'tests/src/hostile/',
-      'crash/crash-points',
-      'simulation/snapshot-crash',
-      ...['read/deferred-reads', 'read/large-reads', 'store-model', 'write/large-writes'].map(
-        (name) => `mvcc/src/${name}.test`,
-      ),
-      ...['kills', 'partitions', 'remove-leader', 'replace'].map((name) => `/cluster-${name}.test`),
-    ],
-  },
-  { scale: 3, patterns: ['cluster', 'member', 'lease', 'lock'].map((name) => `/${name}-simulation.test`) },
-  {
-    scale: 10,
-    patterns: [
-      '/auto-simulation.test',
-      '/whole-simulation.test',
-      '/liveness.test',
-      'raft/src/simulation/',
-      '/raft-wal-simulation.test',
-    ],
-  },
+/** The runs of a round. Each multiplies CI's seeds and operations by its `scale`. */
+const ROUND = [
+  { scale: 5, args: ['--seeded', 'packages/', 'tests/src/simulation/'] },
+  { scale: 1, args: ['--seeded', ...new Set(ofRealMembers.map(({ source }) => `${dirname(source)}/`))] },
 ]
 
-/** More than any test takes in one round. */
-const SEEDS_PER_ROUND = 1000
+/** More than any test takes in CI. */
+const SEEDS_PER_ROUND = 10_000
 
 const { values: options } = parseArgs({
   options: { minutes: { type: 'string', default: '0' }, kubernetes: { type: 'boolean' } },
@@ -60,18 +39,18 @@ function run(variables, args) {
   if (status !== 0) failedCommands.push([...assignments, 'npm', ...args].join(' '))
 }
 
-function runTests({ scale, patterns }, variables = {}) {
+function runTests({ scale, args }, variables = {}) {
   const ETCD_TS_SCALE = String(scale * Number(process.env.ETCD_TS_SCALE || 1))
-  run({ CI: 'true', ETCD_TS_SCALE, ...variables }, ['test', '--silent', '--', ...patterns])
+  run({ CI: 'true', ETCD_TS_SCALE, ...variables }, ['test', '--silent', '--', ...args])
 }
 
-runTests(CASES)
+runTests({ scale: 1, args: ['--long-cases', '--unseeded'] })
 if (options.kubernetes)
   for (const name of ['kubernetes', 'chart']) run({}, ['run', '--silent', `test:${name}`])
-const firstSeed = Number(process.env.ETCD_TS_SEED || 1)
-for (let i = 0; i < SEEDED.length || performance.now() < endMs; i++) {
-  const round = Math.floor(i / SEEDED.length)
-  runTests(SEEDED[i % SEEDED.length], { ETCD_TS_SEED: String(firstSeed + round * SEEDS_PER_ROUND) })
+const firstSeed = Number(process.env.ETCD_TS_SEED || SEEDS_PER_ROUND + 1)
+for (let i = 0; i < ROUND.length || performance.now() < endMs; i++) {
+  const round = Math.floor(i / ROUND.length)
+  runTests(ROUND[i % ROUND.length], { ETCD_TS_SEED: String(firstSeed + round * SEEDS_PER_ROUND) })
 }
 for (const command of failedCommands) console.log(`Failed; to repeat it: ${command}`)
 console.log(`${runs - failedCommands.length} of ${runs} runs passed`)

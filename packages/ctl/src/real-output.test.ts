@@ -13,11 +13,11 @@ import {
   eventually,
   findEtcd,
   freeAfter,
-  longCase,
   makeTempDir,
   ourCtlCommand,
   reservePort,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { run as etcdctl } from './main.ts'
 import { MemoryIo } from './testing/memory-io.ts'
@@ -183,7 +183,7 @@ void suite('the output of 3.7', { skip: skipWithout(release, 'etcd 3.7') ?? fals
 
   for (const format of FORMATS) {
     void test(`etcdctl -w ${format}`, (t) => compareCtl(t, ctlCases, ['-w', format]))
-    void test(`etcdctl -w ${format} --hex`, longCase(format === 'simple' || format === 'table'), (t) =>
+    void test(`etcdctl -w ${format} --hex`, tier('long', format === 'simple' || format === 'table'), (t) =>
       compareCtl(t, ctlCases, ['-w', format, '--hex']),
     )
   }

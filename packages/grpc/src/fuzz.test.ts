@@ -8,7 +8,7 @@ import { HpackDecoder, HpackError } from './http2/hpack/decoder.ts'
 import { block, data, frame, headers, message, requestPairs, settings, uint32 } from './testing/raw-peer.ts'
 import { startServer } from './testing/test-server.ts'
 
-void test('a random header block gives fields or an HpackError, and nothing else', async () => {
+void test('a random header block gives fields or an HpackError, and nothing else, for each seed', async () => {
   const decodeSome = (random: SeededRandom): void => {
     const decoder = new HpackDecoder(16_384)
     for (let i = 0; i < 3; i++) {
@@ -72,7 +72,7 @@ function conversation(random: SeededRandom): Buffer[] {
   return frames
 }
 
-void test('no conversation breaks the server', async () => {
+void test('no conversation breaks the server, for each seed', async () => {
   const server = await startServer({ limits: { goAwayLingerMs: 20, sweepIntervalMs: 10 } })
   const client = server.client()
   const converse = async (random: SeededRandom): Promise<void> => {

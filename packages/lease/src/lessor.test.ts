@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ApiError, type ErrorReason } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import { runToCompletion } from '@etcd-ts/platform'
-import { SeededRandom, SimBackendFile, SimClock } from '@etcd-ts/testkit'
+import { SeededRandom, SimBackendFile, SimClock, seeds, underSeed } from '@etcd-ts/testkit'
 import { LEASE_TTL_MAX, Lessor, type LessorOptions, minTtlSeconds } from './lessor.ts'
 
 const MIN_TTL = 2
@@ -432,10 +432,8 @@ class Model {
   isPrimary = false
 }
 
-const MODEL_SEEDS = 30
-
-void test(`the lessor matches the reference model (${MODEL_SEEDS} seeds)`, async () => {
-  for (let seed = 1; seed <= MODEL_SEEDS; seed++) await compareWithModel(seed)
+void test('the lessor matches the reference model, for each seed', async () => {
+  for (const seed of seeds({ ci: 30, local: 30 })) await underSeed(seed, () => compareWithModel(seed))
 })
 
 async function compareWithModel(seed: number): Promise<void> {

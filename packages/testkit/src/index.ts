@@ -32,8 +32,7 @@ export {
   inCi,
   seeds,
   isScaled,
-  longCase,
-  skipLong,
+  tier,
   trace,
   underSeed,
 } from './base/settings.ts'

@@ -84,7 +84,7 @@ void test('a segment that has lost its last record breaks the chain, but a purge
   assert.doesNotThrow(() => [...verifyWal(disk, DIR)])
 })
 
-void test('appends, cuts, purges, a full disk and a crash are not corruption', async () => {
+void test('appends, cuts, purges, a full disk and a crash are not corruption, for each seed', async () => {
   for (const seed of seeds({ ci: 20, local: 5 })) {
     await underSeed(seed, async () => {
       const random = new SeededRandom(seed)

@@ -272,7 +272,7 @@ function optionsFor(random: Random): MemberOptions {
   }
 }
 
-void test('a loss of power keeps everything acknowledged, whichever unsynced sectors are gone', async () => {
+void test('a loss of power keeps everything acknowledged, whichever unsynced sectors are gone, for each seed', async () => {
   for (const seed of tried) {
     await underSeed(seed, async () => {
       const random = new SeededRandom(seed)
@@ -293,7 +293,7 @@ void test('a loss of power keeps everything acknowledged, whichever unsynced sec
   }
 })
 
-void test('a disk that does not write sectors whole leaves a log that is rejected, or has everything acknowledged', async () => {
+void test('a disk that does not write sectors whole leaves a log that is rejected, or has everything acknowledged, for each seed', async () => {
   for (const seed of tried) {
     await underSeed(seed, async () => {
       const random = new SeededRandom(seed)
@@ -332,7 +332,7 @@ for (const isFollower of [false, true]) {
   })
 }
 
-void test('after a failed sync nothing more is acknowledged, and a restart finds everything acknowledged before', async () => {
+void test('after a failed sync nothing more is acknowledged, and a restart finds everything acknowledged before, for each seed', async () => {
   for (const seed of tried.slice(0, Math.ceil(tried.length / 4))) {
     await underSeed(seed, async () => {
       const random = new SeededRandom(seed)
@@ -364,7 +364,7 @@ const retryWhileFull: RetryWhileFull = async (write) => {
   }
 }
 
-void test('a disk that is full at any write only delays the sync, and a crash meanwhile loses nothing', async () => {
+void test('a disk that is full at any write only delays the sync, and a crash meanwhile loses nothing, for each seed', async () => {
   for (const seed of tried) {
     await underSeed(seed, async () => {
       const random = new SeededRandom(seed)

@@ -18,6 +18,7 @@ void test('each call is answered for those alone who have a right to it', async 
   for (let i = 0; i < 50; i++)
     await first.grpc.call(etcdserverpb.KVService.Put, { key: toBytes('k'), value: toBytes(`${i}`) })
   await away?.start()
+  await away?.receivedSnapshot()
   await signInAtAll(cluster.members)
 
   for (const member of cluster.members) {

@@ -133,7 +133,7 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
       'health',
     ]
 
-  void test('servers accept the chains of clients and peers that etcd accepts', async (t) => {
+  void test(`servers accept the chains of clients and peers that etcd accepts (seed ${firstSeed})`, async (t) => {
     const flags = [`--client-crl-file=${crlFile}`, `--peer-crl-file=${crlFile}`]
     const [real, ours] = await Promise.all([started(t, etcd!, flags), started(t, ourServer(), flags)])
     const expected = await acceptedByServer(chains, real.clientPort)
@@ -191,7 +191,7 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
     ['names for an address', names, '127.0.0.1'],
     ['names for a host', names, 'localhost'],
   ] as [string, SetUp[], string][])
-    void test(`clients accept the ${what} that etcdctl accepts`, async (t) => {
+    void test(`clients accept the ${what} that etcdctl accepts (seed ${firstSeed})`, async (t) => {
       const args = health(`--cacert=${caFile}`)
       // The real `endpoint health` reads the CAs once for each endpoint, and its `get` connects to all of them anyway.
       const get = (urls: string): string[] => [...args(urls).slice(0, -2), 'get', 'key']

@@ -17,10 +17,10 @@ import {
   eventually,
   findProgram,
   freeAfter,
-  longCase,
   makeTempDir,
   reservePorts,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { QUICK_PASSWORDS, addRole, addUser, enableAuth, signInAtAll } from '../auth/users.ts'
 import { faultFlags, startCluster } from '../common/cluster-faults.ts'
@@ -259,6 +259,6 @@ void describe(
   () => {
     void test('with etcd3 and a password', (t) => failOver(t, 'etcd3'))
     const withoutV2 = skipWithout(pythonOfV2, 'a Python with python-etcd')
-    void test('with etcd', { skip: withoutV2, ...longCase() }, (t) => failOver(t, 'etcd'))
+    void test('with etcd', { skip: withoutV2, ...tier('long') }, (t) => failOver(t, 'etcd'))
   },
 )

@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, 
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
-import { ServerProcess, eventually, longCase, makeTempDir } from '@etcd-ts/testkit'
+import { ServerProcess, eventually, makeTempDir, tier } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
 import {
   AS_ROOT,
@@ -82,7 +82,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     await startWaiting(server, /no member has data of the cluster/)
   })
 
-  void test('recover from the most up-to-date member, once all have stopped', longCase(), async (t) => {
+  void test('recover from the most up-to-date member, once all have stopped', tier('long'), async (t) => {
     const servers = await createServers(t, 3)
     const [stale, lost, newest] = servers as [ServerProcess, ServerProcess, ServerProcess]
     list(servers)
@@ -105,7 +105,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.deepEqual(await read(newest), { value: 'later', cluster })
   })
 
-  void test('neither revive the old cluster nor reuse its revisions', longCase(), async (t) => {
+  void test('neither revive the old cluster nor reuse its revisions', tier('long'), async (t) => {
     const servers = await createServers(t, 2)
     const [m1, m2] = servers as [ServerProcess, ServerProcess]
     const file = join(makeTempDir(t, 'restore'), 'backup.db')
@@ -146,7 +146,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.equal((await read(m1)).value, 'only here')
   })
 
-  void test('let a member that left before the restore return when it is wanted', longCase(), async (t) => {
+  void test('let a member that left before the restore return when it is wanted', tier('long'), async (t) => {
     const servers = await createServers(t, 2)
     const [m1, m2] = servers as [ServerProcess, ServerProcess]
     list(servers)
@@ -165,7 +165,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.equal((await read(m2)).value, 'later')
   })
 
-  void test('keep a member that has left out of the recovered cluster', longCase(), async (t) => {
+  void test('keep a member that has left out of the recovered cluster', tier('long'), async (t) => {
     const servers = await createServers(t, 2)
     const [m1, m2] = servers as [ServerProcess, ServerProcess]
     list([m1])
@@ -179,7 +179,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     await startWaiting(m2, /was told to leave/)
   })
 
-  void test('wait for an intact file, which may be a copy of a database', longCase(), async (t) => {
+  void test('wait for an intact file, which may be a copy of a database', tier('long'), async (t) => {
     const servers = await createServers(t, 1)
     const server = servers[0]!
     const file = join(makeTempDir(t, 'restore'), 'backup.db')
@@ -202,7 +202,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.equal((await read(server)).value, 'intact value')
   })
 
-  void test('require authentication even if another member disables it', longCase(), async (t) => {
+  void test('require authentication even if another member disables it', tier('long'), async (t) => {
     const servers = await createServers(t, 2)
     const [strict, lax] = servers as [ServerProcess, ServerProcess]
     list(servers)
@@ -213,7 +213,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     await eventually('a login', SOON_MS, () => put(lax, 'value'))
   })
 
-  void test('close a v2 API that has data, if authentication is required', longCase(), async (t) => {
+  void test('close a v2 API that has data, if authentication is required', tier('long'), async (t) => {
     const server = await ServerProcess.create(t)
     const write = async () => (await fetch(`${server.clientUrl}/v2/keys/a?value=b`, { method: 'PUT' })).status
     await server.start(SOON_MS)

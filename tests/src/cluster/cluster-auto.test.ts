@@ -7,11 +7,11 @@ import { etcdserverpb } from '@etcd-ts/api'
 import {
   ServerProcess,
   findEtcd,
-  longCase,
   makeTempDir,
   ourServer,
   reservePort,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { nameless } from '../common/certificates.ts'
 import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
@@ -51,7 +51,7 @@ function corruptWal(directory: string): string {
 
 // The members spend most of these tests waiting.
 void describe('members with one command line', { concurrency: 2, skip: !isOurs }, () => {
-  void test('grow from 1 to 3 to 5, shrink to 3, and lose each volume in turn', longCase(), async (t) => {
+  void test('grow from 1 to 3 to 5, shrink to 3, and lose each volume in turn', tier('long'), async (t) => {
     const servers = await createServers(t, 5, [PASSWORD_FLAG, ...SNAPSHOTS_OFTEN])
     const grow = (size: number): Promise<bigint[]> => {
       list(servers.slice(0, size))
@@ -218,7 +218,7 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     assert.match(copies[0].log.lines.join(), /the flags contradict the data directory/)
   })
 
-  void test('found a cluster at an address that another cluster keeps dialling', longCase(), async (t) => {
+  void test('found a cluster at an address that another cluster keeps dialling', tier('long'), async (t) => {
     const [m1, m2] = (await createServers(t, 2)) as Three
     list([m1, m2])
     await assemble([m1, m2])

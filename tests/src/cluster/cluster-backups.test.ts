@@ -14,7 +14,6 @@ import {
   makeTempDir,
   ourCtlCommand,
   ourUtlCommand,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { SOON_MS, others, startCluster } from '../common/cluster-faults.ts'
 import { runTool, runWell } from '../ctl/run-tool.ts'
@@ -25,7 +24,7 @@ const RESTORED = 4
 const ctl = ourCtlCommand()
 const utl = ourUtlCommand()
 
-void test(`${kills} members are killed while backups are made`, { skip: skipLong }, async (t) => {
+void test(`${kills} members are killed while backups are made (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   const cluster = await startCluster(t)
   const workload = Workload.start(t, {

@@ -1,15 +1,7 @@
 // Leaders are repeatedly killed and restarted. No acknowledged write is lost, the history is linearizable, and the
 // majority accepts writes again.
 import { test } from 'node:test'
-import {
-  SeededRandom,
-  Workload,
-  checkCluster,
-  count,
-  firstSeed,
-  registerSteps,
-  skipLong,
-} from '@etcd-ts/testkit'
+import { SeededRandom, Workload, checkCluster, count, firstSeed, registerSteps } from '@etcd-ts/testkit'
 import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
@@ -17,7 +9,7 @@ const kills = count({ ci: 2, local: 1 })
 const periodMs = 2500
 const RESTART_AFTER_MS = 1000
 
-void test(`the leader is killed ${kills} times, and comes back each time`, { skip: skipLong }, async (t) => {
+void test(`the leader is killed ${kills} times, and comes back each time (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   const cluster = await startCluster(t)
   const workload = Workload.start(t, {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type ServerProcess, eventually, findEtcd, longCase, ourServer, skipWithout } from '@etcd-ts/testkit'
+import { type ServerProcess, eventually, findEtcd, ourServer, skipWithout, tier } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { AS_ROOT, asRoot, assemble, createServers, etcdctl, list } from './auto-members.ts'
 
@@ -26,7 +26,7 @@ void describe('member leave', { concurrency: true }, () => {
   ] as const) {
     void test(
       `removes a dead member, a learner and the leader of ${name}`,
-      { skip: skipWithout(program, name), ...longCase(name !== 'etcd-ts') },
+      { skip: skipWithout(program, name), ...tier('long', name !== 'etcd-ts') },
       async (t) => {
         const servers = await createServers(t, 3)
         for (const server of servers) server.program = program!

@@ -13,7 +13,6 @@ import {
   eventually,
   freeAfter,
   toBytes,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { SOON_MS, startPatientCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
@@ -132,7 +131,7 @@ function takenBy({ server }: ClusterMember): { rssBytes: number; files: number }
 
 void test(
   `${clients} clients with a lease, a watch and puts, while the leader is killed twice`,
-  { skip: process.platform === 'linux' ? skipLong : 'memory and open files are read from /proc' },
+  { skip: process.platform === 'linux' ? false : 'memory and open files are read from /proc' },
   async (t) => {
     const cluster = await startPatientCluster(t, ELECTION_MS)
     const before = new Map(cluster.members.map((member) => [member, takenBy(member)]))

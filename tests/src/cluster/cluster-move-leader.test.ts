@@ -13,7 +13,6 @@ import {
   eventually,
   firstSeed,
   registerSteps,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { SOON_MS, others, refusal, refusalOfLeader, startCluster } from '../common/cluster-faults.ts'
 
@@ -33,7 +32,7 @@ async function move(cluster: ClusterProcess, target: ClusterMember): Promise<voi
   })
 }
 
-void test(`leadership moves ${moves} times under writes`, { skip: skipLong }, async (t) => {
+void test(`leadership moves ${moves} times under writes (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   const cluster = await startCluster(t)
   const voters = [...cluster.members]

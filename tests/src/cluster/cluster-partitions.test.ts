@@ -12,7 +12,6 @@ import {
   count,
   firstSeed,
   listSteps,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { SOON_MS, others, refusal, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
@@ -68,7 +67,7 @@ const kinds: Record<string, Partition> = {
   },
 }
 
-void test(`five members, ${partitions} partitions of the network`, { skip: skipLong }, async (t) => {
+void test(`five members, ${partitions} partitions of the network (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   const cluster = await startCluster(t, { size: 5, links: true })
   const workload = Workload.start(t, {

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { Workload, checkCluster, count, firstSeed, registerSteps, skipLong } from '@etcd-ts/testkit'
+import { Workload, checkCluster, count, firstSeed, registerSteps } from '@etcd-ts/testkit'
 import { SOON_MS, refusalOfLeader, startCluster } from '../common/cluster-faults.ts'
 
 const removals = count({ ci: 1, local: 1 })
 const { MemberRemove } = etcdserverpb.ClusterService
 
 // The removed leader hands over and exits, and the others continue under a new one.
-void test(`the leader is removed ${removals} times under writes`, { skip: skipLong }, async (t) => {
+void test(`the leader is removed ${removals} times under writes (seed ${firstSeed})`, async (t) => {
   const cluster = await startCluster(t)
   const workload = Workload.start(t, {
     endpoints: () => cluster.endpoints,
@@ -29,7 +29,7 @@ void test(`the leader is removed ${removals} times under writes`, { skip: skipLo
 })
 
 // The last member continues alone. Its removal is rejected although the strict check is off.
-void test('all members but one are removed', { skip: skipLong }, async (t) => {
+void test(`all members but one are removed (seed ${firstSeed})`, async (t) => {
   const cluster = await startCluster(t, { size: 2 })
   const workload = Workload.start(t, {
     endpoints: () => cluster.endpoints,

@@ -10,7 +10,6 @@ import {
   count,
   eventually,
   registerSteps,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs, others, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
@@ -19,7 +18,7 @@ const slowMs = count({ ci: 3000, local: 1000 })
 
 void test(
   'the disk of the leader is slow, and then stalls',
-  { skip: isOurs ? skipLong : 'faults of the disk are for our server only' },
+  { skip: isOurs ? false : 'faults of the disk are for our server only' },
   async (t) => {
     const faults = new FaultInjector(t)
     const env = faults.environment()

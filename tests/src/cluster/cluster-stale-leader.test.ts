@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { eventually, skipLong } from '@etcd-ts/testkit'
+import { eventually } from '@etcd-ts/testkit'
 import { CATCH_UP_MS, SOON_MS, others, refusal, startCluster } from '../common/cluster-faults.ts'
 
 const { Put, Range, Txn } = etcdserverpb.KVService
@@ -11,7 +11,7 @@ const KEYS = Array.from({ length: 10 }, (_, i) => Buffer.from(`key ${i}`))
 /** A member that waits for a majority gives up after seven seconds, with the default election timeout. */
 const GIVES_UP_MS = 12_000
 
-void test('a leader that is cut off answers no linearizable read', { skip: skipLong }, async (t) => {
+void test('a leader that is cut off answers no linearizable read', async (t) => {
   const cluster = await startCluster(t, { links: true })
   const old = await cluster.leader()
   for (const key of KEYS) await old.grpc.call(Put, { key, value: Buffer.from('old') })

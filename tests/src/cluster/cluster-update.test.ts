@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { eventually, skipLong } from '@etcd-ts/testkit'
+import { eventually } from '@etcd-ts/testkit'
 import { CATCH_UP_MS, isOurs, memberListOf, refusal, startCluster } from '../common/cluster-faults.ts'
 
 const { MemberPromote, MemberUpdate } = etcdserverpb.ClusterService
 const { Put } = etcdserverpb.KVService
 
 /** Real etcd 3.4 turns a learner into a voter when its URLs change (etcd issue 21694). */
-const skip = isOurs ? skipLong : 'real etcd does not'
+const skip = isOurs ? false : 'real etcd does not'
 
 void test('the peer URLs of a voter and of a learner change', { skip }, async (t) => {
   const cluster = await startCluster(t)

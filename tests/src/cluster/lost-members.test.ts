@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type ClusterMember, ClusterProcess, longCase, skipLong } from '@etcd-ts/testkit'
+import { type ClusterMember, ClusterProcess, tier } from '@etcd-ts/testkit'
 import { fill, ours, quickFlags, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
 const { Put, Range } = etcdserverpb.KVService
@@ -16,7 +16,7 @@ async function startInVain(member: ClusterMember): Promise<string> {
 
 for (const host of [ours, real]) {
   const skip = host === real ? skipWithoutReal : false
-  void describe(`a cluster of ${host.title}`, { skip, ...longCase(host !== ours) }, () => {
+  void describe(`a cluster of ${host.title}`, { skip, ...tier('long', host !== ours) }, () => {
     void test('a member that lost its data cannot come back under its old id', async (t) => {
       const cluster = await ClusterProcess.start(t, { programs: [ours, host, host], flags: quickFlags })
       const [member] = cluster.members
@@ -45,7 +45,7 @@ for (const program of [ours, real]) {
   const skip = program === real ? skipWithoutReal : false
   void test(
     `the last member of ${program.title} becomes a new cluster, which grows again`,
-    { skip, ...longCase(program !== ours) },
+    { skip, ...tier('long', program !== ours) },
     async (t) => {
       const cluster = await ClusterProcess.start(t, { program, size: 3, flags: quickFlags })
       const [survivor] = cluster.members
@@ -81,43 +81,39 @@ for (const program of [ours, real]) {
   )
 }
 
-void test(
-  'one of three voters and a learner becomes a new cluster with all data, however short the log is',
-  { skip: skipLong },
-  async (t) => {
-    const flags = ['--enable-v2', '--snapshot-count=2', '--strict-reconfig-check=false']
-    const cluster = await ClusterProcess.start(t, { flags })
-    await fill(t, cluster, 50)
-    await cluster.join({ learner: true })
-    for (let i = 0; i < 5; i++) await cluster.call(Put, { key: Buffer.from('more'), value: Buffer.from([i]) })
-    const { hash, revision } = await cluster.assertEqualHashes()
-    await cluster.kill()
+void test('one of three voters and a learner becomes a new cluster with all data, however short the log is', async (t) => {
+  const flags = ['--enable-v2', '--snapshot-count=2', '--strict-reconfig-check=false']
+  const cluster = await ClusterProcess.start(t, { flags })
+  await fill(t, cluster, 50)
+  await cluster.join({ learner: true })
+  for (let i = 0; i < 5; i++) await cluster.call(Put, { key: Buffer.from('more'), value: Buffer.from([i]) })
+  const { hash, revision } = await cluster.assertEqualHashes()
+  await cluster.kill()
 
-    const [survivor, ...lost] = cluster.members as [ClusterMember, ...ClusterMember[]]
-    const { server, name } = survivor
-    for (const flag of ['--force-new-cluster', undefined]) {
-      if (server.running) await survivor.stop()
-      server.flags = flag === undefined ? flags : [...flags, flag]
-      await survivor.start()
-      assert.deepEqual(await names(survivor), [name])
-      for (const url of [`${server.clientUrl}/v2/members`, `${server.peerUrl}/members`]) {
-        const answer = (await (await fetch(url)).json()) as { members: unknown[] } | unknown[]
-        const members = Array.isArray(answer) ? answer : answer.members
-        assert.deepEqual(
-          members.map((member) => (member as { name: string }).name),
-          [name],
-          url,
-        )
-      }
+  const [survivor, ...lost] = cluster.members as [ClusterMember, ...ClusterMember[]]
+  const { server, name } = survivor
+  for (const flag of ['--force-new-cluster', undefined]) {
+    if (server.running) await survivor.stop()
+    server.flags = flag === undefined ? flags : [...flags, flag]
+    await survivor.start()
+    assert.deepEqual(await names(survivor), [name])
+    for (const url of [`${server.clientUrl}/v2/members`, `${server.peerUrl}/members`]) {
+      const answer = (await (await fetch(url)).json()) as { members: unknown[] } | unknown[]
+      const members = Array.isArray(answer) ? answer : answer.members
+      assert.deepEqual(
+        members.map((member) => (member as { name: string }).name),
+        [name],
+        url,
+      )
     }
-    for (const member of lost) await cluster.remove(member)
-    assert.equal((await cluster.assertEqualHashes(revision)).hash, hash)
-    await cluster.join()
-    await cluster.join()
-    await fill(t, cluster, 50)
-    await cluster.assertEqualHashes()
-  },
-)
+  }
+  for (const member of lost) await cluster.remove(member)
+  assert.equal((await cluster.assertEqualHashes(revision)).hash, hash)
+  await cluster.join()
+  await cluster.join()
+  await fill(t, cluster, 50)
+  await cluster.assertEqualHashes()
+})
 
 async function names(member: ClusterMember): Promise<string[]> {
   const { members } = await member.grpc.call(etcdserverpb.ClusterService.MemberList, {})

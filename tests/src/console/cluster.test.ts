@@ -3,48 +3,42 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'
-import { ClusterProcess, freeAfter, ourUtlCommand, ServerProcess, skipLong } from '@etcd-ts/testkit'
+import { ClusterProcess, freeAfter, ourUtlCommand, ServerProcess } from '@etcd-ts/testkit'
 import { assertReadable } from './accessibility.ts'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
 const skip = withoutBrowser
 
-test(
-  'leadership transfer and membership changes, with a preview of the quorum',
-  { skip: skip || skipLong },
-  async (t) => {
-    const cluster = await ClusterProcess.start(t)
-    const others = cluster.members.map(({ server }) => server.clientUrl)
-    const etcd = new Etcd(others)
-    freeAfter(t, () => etcd.close())
-    const leader = await cluster.leader()
-    const own = leader.server.clientUrl
-    const follower = cluster.members.find((member) => member !== leader)!
-    const { page, expect } = await openConsole(t, { url: own, others })
-    expect(/status of 503|ERR_CONNECTION_RE(FUSED|SET)/) // between two leaders, and when the removed member ends
-    await page.getByRole('link', { name: follower.name }).click()
-    await page.getByRole('button', { name: 'Make leader' }).click()
-    await page.getByRole('dialog').getByRole('button', { name: 'Make leader' }).click()
-    await page.getByText('Leader', { exact: true }).waitFor()
-    await assertReadable(page)
-    await page.getByRole('button', { name: 'Remove' }).click()
-    await page.getByText('The quorum will be 2 of 2 voting members.').waitFor()
-    await assertReadable(page)
-    await page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click()
-    await follower.server.exit()
-    await page
-      .getByRole('heading', { name: 'The cluster has an even number of voting members (2).' })
-      .waitFor()
-    await page.getByRole('button', { name: 'Add member' }).click()
-    await page.getByLabel('Name').fill('new')
-    await page.getByLabel('Peer URL').fill('http://127.0.0.1:1')
-    await page.getByRole('button', { name: 'Add', exact: true }).click()
-    await page.getByText('--initial-cluster-state=existing').waitFor()
-    const members = await etcd.members.list()
-    assert.equal(members.length, 3)
-    assert.equal(members.find(({ isLearner }) => isLearner)?.peerUrls[0], 'http://127.0.0.1:1')
-  },
-)
+test('leadership transfer and membership changes, with a preview of the quorum', { skip }, async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  const others = cluster.members.map(({ server }) => server.clientUrl)
+  const etcd = new Etcd(others)
+  freeAfter(t, () => etcd.close())
+  const leader = await cluster.leader()
+  const own = leader.server.clientUrl
+  const follower = cluster.members.find((member) => member !== leader)!
+  const { page, expect } = await openConsole(t, { url: own, others })
+  expect(/status of 503|ERR_CONNECTION_RE(FUSED|SET)/) // between two leaders, and when the removed member ends
+  await page.getByRole('link', { name: follower.name }).click()
+  await page.getByRole('button', { name: 'Make leader' }).click()
+  await page.getByRole('dialog').getByRole('button', { name: 'Make leader' }).click()
+  await page.getByText('Leader', { exact: true }).waitFor()
+  await assertReadable(page)
+  await page.getByRole('button', { name: 'Remove' }).click()
+  await page.getByText('The quorum will be 2 of 2 voting members.').waitFor()
+  await assertReadable(page)
+  await page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click()
+  await follower.server.exit()
+  await page.getByRole('heading', { name: 'The cluster has an even number of voting members (2).' }).waitFor()
+  await page.getByRole('button', { name: 'Add member' }).click()
+  await page.getByLabel('Name').fill('new')
+  await page.getByLabel('Peer URL').fill('http://127.0.0.1:1')
+  await page.getByRole('button', { name: 'Add', exact: true }).click()
+  await page.getByText('--initial-cluster-state=existing').waitFor()
+  const members = await etcd.members.list()
+  assert.equal(members.length, 3)
+  assert.equal(members.find(({ isLearner }) => isLearner)?.peerUrls[0], 'http://127.0.0.1:1')
+})
 
 test('a member that joins later shows its status after a reload', { skip }, async (t) => {
   const cluster = await ClusterProcess.start(t, { size: 1 })

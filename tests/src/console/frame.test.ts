@@ -1,7 +1,7 @@
 /** The home page of the web console, navigation and signing in. */
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'
-import { ClusterProcess, inCi, ServerProcess, skipLong } from '@etcd-ts/testkit'
+import { ClusterProcess, inCi, ServerProcess } from '@etcd-ts/testkit'
 import { assertReadable } from './accessibility.ts'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
@@ -24,7 +24,7 @@ test('the home page shows the health at each screen size and in each language', 
   }
 })
 
-test('the page reports the failure of its member and fails over', { skip: skip || skipLong }, async (t) => {
+test('the page reports the failure of its member and fails over', { skip }, async (t) => {
   const cluster = await ClusterProcess.start(t)
   const others = cluster.members.map(({ server }) => server.clientUrl)
   const opened = await openConsole(t, { url: others[0]!, others, path: '#/keys' })

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'
-import { ClusterProcess, freeAfter, longCase, ServerProcess, skipLong } from '@etcd-ts/testkit'
+import { ClusterProcess, freeAfter, ServerProcess, tier } from '@etcd-ts/testkit'
 import type { Locator, Page } from 'playwright-core'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
@@ -47,29 +47,25 @@ async function meetMembers(page: Page): Promise<void> {
   await page.getByRole('link', { name: 'Users' }).click()
 }
 
-test(
-  'the page reports a restart of the only member and keeps unsaved input',
-  { skip: skip || skipLong },
-  async (t) => {
-    const server = await ServerProcess.start(t)
-    const opened = await Promise.all(
-      places.map(async (place) => {
-        const { page, expect } = await openConsole(t, { url: server.clientUrl, path: place.path })
-        expect(/ERR_|WebSocket|status of 50/)
-        return { page, place, input: await typeAt(page, place) }
-      }),
-    )
-    await server.kill()
-    for (const { page } of opened) await page.getByText('The cluster is unreachable.').first().waitFor()
-    await server.start()
-    for (const { page, place, input } of opened) {
-      await page.getByText('The cluster is unreachable.').first().waitFor({ state: 'detached' })
-      assert.equal(await textIn(input), place.text ?? 'typed', `${place.path} ${place.button}`)
-    }
-  },
-)
+test('the page reports a restart of the only member and keeps unsaved input', { skip }, async (t) => {
+  const server = await ServerProcess.start(t)
+  const opened = await Promise.all(
+    places.map(async (place) => {
+      const { page, expect } = await openConsole(t, { url: server.clientUrl, path: place.path })
+      expect(/ERR_|WebSocket|status of 50/)
+      return { page, place, input: await typeAt(page, place) }
+    }),
+  )
+  await server.kill()
+  for (const { page } of opened) await page.getByText('The cluster is unreachable.').first().waitFor()
+  await server.start()
+  for (const { page, place, input } of opened) {
+    await page.getByText('The cluster is unreachable.').first().waitFor({ state: 'detached' })
+    assert.equal(await textIn(input), place.text ?? 'typed', `${place.path} ${place.button}`)
+  }
+})
 
-test('a form is submitted to another member after a failover', { skip: skip || skipLong }, async (t) => {
+test('a form is submitted to another member after a failover', { skip }, async (t) => {
   const cluster = await ClusterProcess.start(t)
   const others = cluster.members.map(({ server }) => server.clientUrl)
   const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/users' })
@@ -86,7 +82,7 @@ test('a form is submitted to another member after a failover', { skip: skip || s
   assert.deepEqual(await etcd.roles.list(), ['app'])
 })
 
-test('signing in again works after a failover', { skip: skip || skipLong }, async (t) => {
+test('signing in again works after a failover', { skip }, async (t) => {
   const cluster = await ClusterProcess.start(t, { flags: ['--bcrypt-cost=4'] })
   const others = cluster.members.map(({ server }) => server.clientUrl)
   const first = new Etcd(others)
@@ -116,24 +112,28 @@ test('signing in again works after a failover', { skip: skip || skipLong }, asyn
   await page.getByRole('heading', { name: 'app' }).waitFor()
 })
 
-test('keys are browsed and exported without a quorum, with a warning', { skip, ...longCase() }, async (t) => {
-  const cluster = await ClusterProcess.start(t)
-  const others = cluster.members.map(({ server }) => server.clientUrl)
-  const etcd = new Etcd(others.slice(0, 1))
-  freeAfter(t, () => etcd.close())
-  await etcd.put('/app/color', 'blue')
-  for (const member of cluster.members.slice(1)) await member.kill()
-  const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/keys?folder=/app/' })
-  expect(/ERR_|WebSocket|status of 50/)
-  await page.getByText('may be stale').waitFor()
-  await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Export' }).click()])
-  await page.getByRole('link', { name: 'color' }).first().click()
-  await page.getByRole('treeitem', { name: 'color' }).waitFor()
-  const value = page.getByRole('textbox', { name: 'Value' })
-  await value.getByText('blue').waitFor()
+test(
+  'keys are browsed and exported without a quorum, with a warning',
+  { skip, ...tier('long') },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t)
+    const others = cluster.members.map(({ server }) => server.clientUrl)
+    const etcd = new Etcd(others.slice(0, 1))
+    freeAfter(t, () => etcd.close())
+    await etcd.put('/app/color', 'blue')
+    for (const member of cluster.members.slice(1)) await member.kill()
+    const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/keys?folder=/app/' })
+    expect(/ERR_|WebSocket|status of 50/)
+    await page.getByText('may be stale').waitFor()
+    await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Export' }).click()])
+    await page.getByRole('link', { name: 'color' }).first().click()
+    await page.getByRole('treeitem', { name: 'color' }).waitFor()
+    const value = page.getByRole('textbox', { name: 'Value' })
+    await value.getByText('blue').waitFor()
 
-  await cluster.members[1]!.server.start()
-  await page.getByText('may be stale').waitFor({ state: 'detached' })
-  await etcd.put('/app/color', 'green')
-  await value.getByText('green').waitFor()
-})
+    await cluster.members[1]!.server.start()
+    await page.getByText('may be stale').waitFor({ state: 'detached' })
+    await etcd.put('/app/color', 'green')
+    await value.getByText('green').waitFor()
+  },
+)

@@ -17,7 +17,7 @@ import {
 } from '@etcd-ts/data-dir'
 import { systemDisk } from '@etcd-ts/platform'
 import { silentLogger } from '@etcd-ts/server'
-import { type Scope, ServerProcess, eventually, longCase, makeTempDir, ourUtlCommand } from '@etcd-ts/testkit'
+import { type Scope, ServerProcess, eventually, makeTempDir, ourUtlCommand, tier } from '@etcd-ts/testkit'
 import { SnapshotStore } from '@etcd-ts/wal'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { skipUnlessOurs } from '../crash/written-server.ts'
@@ -206,7 +206,7 @@ async function tryFaults(t: TestContext, row: Row): Promise<void> {
 void suite('lost files', { skip: skipUnlessOurs }, () => {
   for (const row of rows) {
     const title = `${row.name}, ${row.age}${row.hasWalDir === true ? ', with --wal-dir' : ''}`
-    void test(title, longCase(row.isInCi !== true), (t) => tryFaults(t, row))
+    void test(title, tier('long', row.isInCi !== true), (t) => tryFaults(t, row))
   }
 
   void test('the programs name the lost snapshot of a restored member, and say what to do', async (t) => {

@@ -11,11 +11,11 @@ import {
   ClusterProcess,
   eventually,
   findEtcd,
-  longCase,
   ourServer,
   reservePort,
   type ServerProgram,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { localhost } from '../common/certificates.ts'
 import { SOON_MS, refusal } from '../common/cluster-faults.ts'
@@ -24,7 +24,7 @@ import { skipUnlessOurs } from '../crash/written-server.ts'
 import { assertRepaired, corrupt, databaseOf, fill, key, other } from './corrupt-value.ts'
 
 const { KVService, LeaseService, MaintenanceService, AlarmAction, AlarmType } = etcdserverpb
-const long = longCase()
+const long = tier('long')
 const etcd = findEtcd('3.7')
 
 const logged = ({ server }: ClusterMember, pattern: RegExp): Promise<string> =>
@@ -90,7 +90,7 @@ void suite('a repair', { skip: skipUnlessOurs }, () => {
     },
   )
 
-  void test('says that it waits for disk space', long, async (t) => {
+  void test('says that it waits for disk space', async (t) => {
     const started = await onSmallDisk(t, ourServer())
     if (started === undefined) return
     const { cluster, member, disk } = started
@@ -107,7 +107,7 @@ void suite('a repair', { skip: skipUnlessOurs }, () => {
     await assertRepaired(cluster, member, revision)
   })
 
-  void test('does not wait for a paused peer', long, async (t) => {
+  void test('does not wait for a paused peer', async (t) => {
     const cluster = await ClusterProcess.start(t)
     const revision = await fill(cluster)
     const [paused, , member] = byId(cluster) as [ClusterMember, ClusterMember, ClusterMember]
@@ -164,7 +164,7 @@ void suite('a repair', { skip: skipUnlessOurs }, () => {
     )
   })
 
-  void test('does not copy a member that has the CORRUPT alarm', long, async (t) => {
+  void test('does not copy a member that has the CORRUPT alarm', async (t) => {
     const cluster = await ClusterProcess.start(t)
     await fill(cluster)
     const [diverged, good, member] = byId(cluster) as [ClusterMember, ClusterMember, ClusterMember]
@@ -175,7 +175,7 @@ void suite('a repair', { skip: skipUnlessOurs }, () => {
     assert.match(await logged(member, /received and saved database snapshot/), new RegExp(good.idHex))
   })
 
-  void test('rejects a removed member, which may be of another history', long, async (t) => {
+  void test('rejects a removed member, which may be of another history', async (t) => {
     const cluster = await ClusterProcess.start(t)
     const [removed, peer, member] = byId(cluster) as [ClusterMember, ClusterMember, ClusterMember]
     await removed.stop()

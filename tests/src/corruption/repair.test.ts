@@ -13,7 +13,6 @@ import {
   findEtcd,
   ourServer,
   ourUtlCommand,
-  skipLong,
   skipWithout,
 } from '@etcd-ts/testkit'
 import { SOON_MS, refusal } from '../common/cluster-faults.ts'
@@ -39,21 +38,17 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
       assert.match(await log.waitFor(line), /"bytes":[1-9]\d*,"format":"rows"/)
   })
 
-  void test(
-    'is found by the scrub, and repaired without a stop if the quorum needs the member',
-    { skip: skipLong },
-    async (t) => {
-      const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--scrub-interval=200ms'] })
-      const revision = await fill(cluster)
-      const member = cluster.members[0]!
-      await corrupt(databaseOf(member))
-      await member.server.log.waitFor(/repaired the database/, { timeoutMs: SOON_MS })
-      await assertRepaired(cluster, member, revision)
-      assert.equal(member.server.log.find(/restarting local member/), undefined)
-    },
-  )
+  void test('is found by the scrub, and repaired without a stop if the quorum needs the member', async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--scrub-interval=200ms'] })
+    const revision = await fill(cluster)
+    const member = cluster.members[0]!
+    await corrupt(databaseOf(member))
+    await member.server.log.waitFor(/repaired the database/, { timeoutMs: SOON_MS })
+    await assertRepaired(cluster, member, revision)
+    assert.equal(member.server.log.find(/restarting local member/), undefined)
+  })
 
-  void test('waits for a peer, and passes liveness probes meanwhile', { skip: skipLong }, async (t) => {
+  void test('waits for a peer, and passes liveness probes meanwhile', async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--snapshot-count=2'] })
     const revision = await fill(cluster)
     const [member, peer] = [cluster.members[0]!, cluster.members[1]!]
@@ -69,48 +64,44 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     await assertRepaired(cluster, member, revision)
   })
 
-  void test(
-    'on every member, in another row, stops no quorum and is repaired',
-    { skip: skipLong },
-    async (t) => {
-      const cluster = await ClusterProcess.start(t)
-      const values = cluster.members.map(({ name }) => Buffer.from(`superseded on ${name}`))
-      for (const value of values) await cluster.call(KVService.Put, { key, value })
-      await fill(cluster)
-      const read = (member: ClusterMember, i: number) =>
-        member.grpc.call(KVService.Range, { key, revision: BigInt(2 + i) })
-      const assertWhole = async (): Promise<void> => {
-        for (const [i, member] of cluster.members.entries())
-          assert.deepEqual(
-            Buffer.from((await eventually('the value', SOON_MS, () => read(member, i))).kvs[0]!.value),
-            values[i],
-          )
-        await cluster.assertEqualHashes()
-      }
-      for (const [i, member] of cluster.members.entries()) await corrupt(databaseOf(member), values[i])
-      await Promise.all(cluster.members.map((member, i) => assert.rejects(read(member, i))))
-      await assertWhole()
-      const steps = cluster.members
-        .flatMap(({ server }) =>
-          server.log.lines.filter((line) => /"msg":"(repairing the database|restarting local)/.test(line)),
+  void test('on every member, in another row, stops no quorum and is repaired', async (t) => {
+    const cluster = await ClusterProcess.start(t)
+    const values = cluster.members.map(({ name }) => Buffer.from(`superseded on ${name}`))
+    for (const value of values) await cluster.call(KVService.Put, { key, value })
+    await fill(cluster)
+    const read = (member: ClusterMember, i: number) =>
+      member.grpc.call(KVService.Range, { key, revision: BigInt(2 + i) })
+    const assertWhole = async (): Promise<void> => {
+      for (const [i, member] of cluster.members.entries())
+        assert.deepEqual(
+          Buffer.from((await eventually('the value', SOON_MS, () => read(member, i))).kvs[0]!.value),
+          values[i],
         )
-        .map((line) => JSON.parse(line) as { ts: string; msg: string })
-        .sort((a, b) => a.ts.localeCompare(b.ts))
-      assert.match(steps.map(({ msg }) => msg.split(' ')[0]).join(), /^(repairing,restarting,?)+$/)
+      await cluster.assertEqualHashes()
+    }
+    for (const [i, member] of cluster.members.entries()) await corrupt(databaseOf(member), values[i])
+    await Promise.all(cluster.members.map((member, i) => assert.rejects(read(member, i))))
+    await assertWhole()
+    const steps = cluster.members
+      .flatMap(({ server }) =>
+        server.log.lines.filter((line) => /"msg":"(repairing the database|restarting local)/.test(line)),
+      )
+      .map((line) => JSON.parse(line) as { ts: string; msg: string })
+      .sort((a, b) => a.ts.localeCompare(b.ts))
+    assert.match(steps.map(({ msg }) => msg.split(' ')[0]).join(), /^(repairing,restarting,?)+$/)
 
-      await Promise.all(cluster.members.map((member) => member.stop()))
-      for (const [i, member] of cluster.members.entries()) await corrupt(databaseOf(member), values[i])
-      await cluster.start()
-      await assertWhole()
-    },
-  )
+    await Promise.all(cluster.members.map((member) => member.stop()))
+    for (const [i, member] of cluster.members.entries()) await corrupt(databaseOf(member), values[i])
+    await cluster.start()
+    await assertWhole()
+  })
 
   for (const [release, isLogShort] of [
     ['3.7', true],
     ['3.4', false],
   ] as const) {
     const etcd = findEtcd(release)?.server
-    const skip = skipLong || skipWithout(etcd, `etcd ${release}`)
+    const skip = skipWithout(etcd, `etcd ${release}`)
     void test(
       `is repaired beside etcd ${release} with ${isLogShort ? 'a short' : 'its whole'} log`,
       { skip },
@@ -154,7 +145,7 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     assert.equal((await cluster.call(KVService.Range, { key: other })).count, 1)
   })
 
-  void test('is not reported for an empty last WAL file', { skip: skipLong }, async (t) => {
+  void test('is not reported for an empty last WAL file', async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 1 })
     await fill(cluster)
     const member = cluster.members[0]!
@@ -164,7 +155,7 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     await runWell(ourUtlCommand(), 'check', 'data', `--data-dir=${dataDir}`)
   })
 
-  void test('in the WAL is found by the scrub and by etcdutl', { skip: skipLong }, async (t) => {
+  void test('in the WAL is found by the scrub and by etcdutl', async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 1, flags: ['--scrub-interval=200ms'] })
     await fill(cluster)
     const member = cluster.members[0]!

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
-import { FaultInjector, ServerProcess, eventually, longCase, makeTempDir } from '@etcd-ts/testkit'
+import { FaultInjector, ServerProcess, eventually, makeTempDir, tier } from '@etcd-ts/testkit'
 import { SOON_MS, startCluster, startPatientCluster } from '../common/cluster-faults.ts'
 import { MIB } from './small-disk.ts'
 import { skipUnlessOurs } from './written-server.ts'
@@ -52,7 +52,7 @@ const largePut = { key: Buffer.from('key'), value: Buffer.alloc(MIB) }
 
 void test(
   'a follower whose WAL hangs stops queueing entries, and catches up later',
-  { ...options, ...longCase() },
+  { ...options, ...tier('long') },
   async (t) => {
     const electionMs = 5000
     const faults = new FaultInjector(t)
@@ -73,7 +73,7 @@ void test(
 
 void test(
   'the only member rejects writes once too many wait for its WAL',
-  { ...options, ...longCase() },
+  { ...options, ...tier('long') },
   async (t) => {
     const faults = new FaultInjector(t)
     const member = await (await startCluster(t, { size: 1, env: faults.environment() })).leader()

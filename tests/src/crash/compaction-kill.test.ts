@@ -21,7 +21,7 @@ function churn(random: SeededRandom, round: number): TxnOperation[] {
   return operations
 }
 
-void test(`${kills} SIGKILLs during compactions lose no revision and no pair`, async (t) => {
+void test(`${kills} SIGKILLs during compactions lose no revision and no pair (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   const server = await ServerProcess.start(t, { flags: ['--experimental-compaction-batch-limit=10'] })
   const session = new ModelSession(t, server)

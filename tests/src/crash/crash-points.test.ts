@@ -29,7 +29,7 @@ const diskCalls: readonly FaultCall[] = [
 const skip = ourServer().title === 'etcd-ts' ? false : `${ourServer().title} does not run in Node`
 
 void test(
-  `${points} crashes at calls to the disk lose nothing acknowledged and leave nothing in part`,
+  `${points} crashes at calls to the disk lose nothing acknowledged and leave nothing in part (seed ${firstSeed})`,
   { skip },
   async (t) => {
     /** Sends the requests until they are done or the server dies. */

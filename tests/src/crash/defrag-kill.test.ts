@@ -10,7 +10,7 @@ import { arbitraryMoment } from '../common/moments.ts'
 
 const kills = count({ ci: 5, local: 2 })
 
-void test(`${kills} SIGKILLs during defragmentation change no pair and leave no file behind`, async (t) => {
+void test(`${kills} SIGKILLs during defragmentation change no pair and leave no file behind (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   const server = await ServerProcess.start(t)
   const session = new ModelSession(t, server)

@@ -14,7 +14,6 @@ import {
   freeAfter,
   makeTempDir,
   show,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { checkMany, clientOf, putMany, skipUnlessOurs } from './written-server.ts'
 
@@ -100,7 +99,7 @@ void test('a slow fdatasync delays answers and loses nothing', { skip: skipUnles
 
 void test(
   'a first start that fails at any call to the disk can be made again',
-  { skip: skipUnlessOurs || skipLong },
+  { skip: skipUnlessOurs },
   async (t) => {
     const calls = ['open', 'write', 'fdatasync', 'fsync', 'ftruncate', 'rename', 'mkdir'] as const
     const start = async (

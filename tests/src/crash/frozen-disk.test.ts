@@ -4,7 +4,7 @@ import { existsSync, readdirSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Client } from '@etcd-ts/client'
-import { FaultInjector, ServerProcess, eventually, freeAfter, longCase, makeTempDir } from '@etcd-ts/testkit'
+import { FaultInjector, ServerProcess, eventually, freeAfter, makeTempDir, tier } from '@etcd-ts/testkit'
 import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
 import { MIB, SmallDisk } from './small-disk.ts'
 import { clientOf, putMany, skipUnlessOurs } from './written-server.ts'
@@ -77,7 +77,7 @@ void test(
 
 void test(
   'the main thread changes no file to receive a snapshot or to purge',
-  { ...options, ...longCase() },
+  { ...options, ...tier('long') },
   async (t) => {
     const faults = new FaultInjector(t)
     const flags = () => ['--snapshot-count=10', '--snapshot-catchup-entries=1', '--max-snapshots=1']

@@ -7,7 +7,7 @@ import { type RetryWhileFull, isDiskFull, systemClock } from '@etcd-ts/platform'
 import { SeededRandom, count, firstSeed } from '@etcd-ts/testkit'
 import { MIB, SmallDisk } from './small-disk.ts'
 
-void test('commits that find no room, or room for a part, succeed once there is more', async (t) => {
+void test(`commits that find no room, or room for a part, succeed once there is more (seed ${firstSeed})`, async (t) => {
   const disk = SmallDisk.mount(t, 'tmpfs', 24 * MIB)
   if (disk === undefined) return
   const random = new SeededRandom(firstSeed)

@@ -5,7 +5,7 @@ import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client } from '@etcd-ts/client'
-import { ServerProcess, eventually, freeAfter, longCase, makeTempDir, ourCtlCommand } from '@etcd-ts/testkit'
+import { ServerProcess, eventually, freeAfter, makeTempDir, ourCtlCommand, tier } from '@etcd-ts/testkit'
 import { runTool, runWell } from '../ctl/run-tool.ts'
 import { Scrape } from '../metrics/scrape.ts'
 import { MIB, SmallDisk } from './small-disk.ts'
@@ -40,7 +40,7 @@ async function start(t: TestContext, disk: SmallDisk, flags: readonly string[] =
 }
 
 for (const type of ['tmpfs', 'ext4'] as const) {
-  const options = { skip: skipUnlessOurs, ...longCase(type === 'ext4') }
+  const options = { skip: skipUnlessOurs, ...tier('long', type === 'ext4') }
 
   void test(`a member that fills ${type} keeps a reserve, and can make room itself`, options, async (t) => {
     const disk = SmallDisk.mount(t, type, 64 * MIB)
@@ -201,7 +201,7 @@ void test(
 
 void test(
   'a full btrfs does not kill a member through its mapped lock file',
-  { skip: skipUnlessOurs, ...longCase() },
+  { skip: skipUnlessOurs, ...tier('long') },
   async (t) => {
     const disk = SmallDisk.mount(t, 'btrfs', 200 * MIB)
     if (disk === undefined) return

@@ -58,7 +58,7 @@ class Writer {
   }
 }
 
-void test(`${kills} SIGKILLs under concurrent writes lose no acknowledged write and leave none in part`, async (t) => {
+void test(`${kills} SIGKILLs under concurrent writes lose no acknowledged write and leave none in part (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   // Frequent Raft snapshots and log compactions, so that some kills interrupt them.
   const server = await ServerProcess.start(t, { flags: ['--snapshot-count=1000'] })

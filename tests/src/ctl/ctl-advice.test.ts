@@ -11,11 +11,10 @@ import {
   eventually,
   findEtcd,
   freeAfter,
-  longCase,
   makeTempDir,
   ourServer,
-  skipLong,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { paste } from './run-tool.ts'
 
@@ -71,7 +70,7 @@ function commandsIn(text: string): string[] {
   return text.match(/(?<=^ +)etcdctl .*/gm) ?? assert.fail(text)
 }
 
-void suite('advice', { concurrency: 4, skip: skipLong }, () => {
+void suite('advice', { concurrency: 4 }, () => {
   for (const { title, program, options } of [
     { title: 'etcd-ts', program: ourServer(), options: {} },
     { title: 'etcd', program: etcd!, options: withEtcd },
@@ -98,7 +97,7 @@ void suite('advice', { concurrency: 4, skip: skipLong }, () => {
     ])
       void test(
         `${title}: undo finds the revision and makes room for ${keys}% of the quota`,
-        { ...options, ...longCase(!isOurs) },
+        { ...options, ...tier('long', !isOurs) },
         async (t) => {
           const { ctl, shell, ...store } = await stage(t, program, size)
           await store.fillAndDelete(keys)
@@ -114,7 +113,7 @@ void suite('advice', { concurrency: 4, skip: skipLong }, () => {
 
     void test(
       `${title}: leaked leases are named and revoked`,
-      { ...options, ...longCase(!isOurs) },
+      { ...options, ...tier('long', !isOurs) },
       async (t) => {
         const { ctl, shell, client, acceptsWrites } = await stage(t, program, 1, isOurs ? 650_000 : 1_500_000)
         const grant = () => client.lease.grant({ TTL: 3600n })
@@ -150,7 +149,7 @@ void suite('advice', { concurrency: 4, skip: skipLong }, () => {
       },
     )
 
-    void test(`${title}: leaked watchers are named`, { ...options, ...longCase(!isOurs) }, async (t) => {
+    void test(`${title}: leaked watchers are named`, { ...options, ...tier('long', !isOurs) }, async (t) => {
       const { ctl, client } = await stage(t, program, 1)
       await Promise.all(Array.from({ length: 5000 }, () => client.watch(APP).created))
       const advice = await ctl('doctor', 6)

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { systemDisk } from '@etcd-ts/platform'
-import { ServerProcess, eventually, longCase, makeTempDir, ourCtlCommand, skipLong } from '@etcd-ts/testkit'
+import { ServerProcess, eventually, makeTempDir, ourCtlCommand, tier } from '@etcd-ts/testkit'
 import { Wal } from '@etcd-ts/wal'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { V2Client } from '../v2/v2-client.ts'
@@ -38,9 +38,8 @@ for (const { program, name, skip } of [
   for (const withV3 of [false, true]) {
     for (const writes of [20, 400]) {
       const title = `a backup of ${name}${withV3 ? ' with the keys of API 3' : ''} after ${writes} writes is a cluster of its own`
-      const isOneOfAll = withV3 && writes === 400
       const isMixture = withV3 !== (writes === 400)
-      void test(title, { skip: skip || (!isOneOfAll && skipLong), ...longCase(isMixture) }, async (t) => {
+      void test(title, { skip, ...tier('long', isMixture) }, async (t) => {
         const server = await ServerProcess.start(t, { program, flags: FLAGS })
         const client = new V2Client(t, server.clientUrl)
         for (let i = 0; i < writes; i++) await client.event('PUT', `/v2/keys/dir/${i % 30}`, `value=${i}`)

@@ -19,11 +19,11 @@ import {
   eventually,
   findEtcd,
   freeAfter,
-  longCase,
   makeTempDir,
   ourCtlCommand,
   ourServer,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { TRUE, commonNames, der, issue, keyOf, sequence } from '../certificates/issue.ts'
 import { oracle, skipWithoutOracle } from '../common/oracle.ts'
@@ -417,7 +417,7 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
   for (const release of ['3.4', '3.5', '3.6', '3.7'] as const) {
     const program = findEtcd(release)?.server
     const skip = skipWithout(program, `etcd ${release}`)
-    void test(`etcd ${release}`, { skip, ...longCase(release !== '3.7') }, async (t) => {
+    void test(`etcd ${release}`, { skip, ...tier('long', release !== '3.7') }, async (t) => {
       const hasV2 = release < '3.6'
       const flags = [
         ...CALM,

@@ -17,11 +17,11 @@ import {
   findEtcd,
   firstSeed,
   freeAfter,
-  longCase,
   makeTempDir,
   ourCtlCommand,
   ourServer,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { runTool, runWell } from './run-tool.ts'
 
@@ -58,119 +58,128 @@ for (const release of [undefined, ...etcdReleases]) {
   const program = release ? findEtcd(release)?.server : ourServer()
   const options = {
     skip: skipWithout(program, `etcd ${release}`) ?? false,
-    ...longCase(release === '3.5' || release === '3.6'),
+    ...tier('long', release === '3.5' || release === '3.6'),
   }
-  void test(`the key commands on ${release ?? 'etcd-ts'}, with low limits`, options, async (t) => {
-    const flags = ['--max-txn-ops=50', '--max-request-bytes=100000']
-    const { client, ctl, path, put, stored, write, shell } = await start(t, { program: program!, flags })
+  void test(
+    `the key commands on ${release ?? 'etcd-ts'}, with low limits (seed ${firstSeed})`,
+    options,
+    async (t) => {
+      const flags = ['--max-txn-ops=50', '--max-request-bytes=100000']
+      const { client, ctl, path, put, stored, write, shell } = await start(t, { program: program!, flags })
 
-    await t.test('ls shows one level, details and a tree, and escapes keys', async () => {
-      for (const key of ['/l/a', '/l/a/b/c', '/l/a/d', '/l/a0', '/l/\x1b\udcff/e']) await put(key, 'abc')
-      assert.equal(await runWell(ctl, 'ls'), '/l/\n')
-      assert.equal(
-        await runWell(ctl, 'ls', '/l/', '--tree', '--depth=2'),
-        '"/l/\\x1b\\xff/"\n  e\n/l/a\n/l/a/\n  b/\n  d\n/l/a0\n',
-      )
-      assert.equal(
-        (await runWell(ctl, 'ls', '-l', '/l/a')).replace(/ +/g, ' '),
-        ' KEYS BYTES REVISION LEASE NAME\n - 3 2 - /l/a\n 2 - - - /l/a/\n - 3 5 - /l/a0\n',
-      )
-    })
-
-    await t.test('random binary keys survive an export, an edit and an import from a pipe', async () => {
-      const random = new SeededRandom(firstSeed)
-      const text = (max: number): string => textOf(random.bytes(random.below(max)))
-      await Promise.all(
-        Array.from({ length: 400 }, () => put(`/r/${text(20)}`, text(random.pick([3, 20_000])))),
-      )
-      await put('/r/color', 'light blue')
-      const before = await stored('/r/')
-      writeFileSync(path, await runWell(ctl, 'export', '/r/', '--max-recv-bytes=200000'))
-      await client.kv.deleteRange({ key: bytesOf('/r/'), rangeEnd: bytesOf('/r/\udcf0') })
-      await Promise.all([put('/r/extra'), put('/r0')])
-      const { code, stderr } = await shell(`sed 's/light blue/red/' ${path} | ctl import - --prune --apply`)
-      assert.equal(code, 0, stderr)
-      assert.deepEqual(await stored('/r'), { ...before, '/r/color': 'red', '/r0': '' })
-    })
-
-    await t.test('a plan changes nothing, and later writes survive it', async () => {
-      for (const name of 'bcdef') await put(`/p/${name}`, 'old')
-      write('/p/', { '/p/a': 'new', '/p/b': 'new', '/p/c': 'new', '/p/d': 'old' })
-      const plan = await runTool(ctl, 'import', path, '--prune')
-      assert.equal(
-        plan.stdout,
-        '+ /p/a: "new"\n~ /p/b: "old" -> "new"\n~ /p/c: "old" -> "new"\n- /p/e\n- /p/f\n',
-      )
-      const later = { '/p/a': 'mine', '/p/b': 'mine', '/p/d': 'mine', '/p/e': 'mine', '/p/g': 'mine' }
-      for (const key of Object.keys(later)) await put(key, 'mine')
-      const run = await runTool(ctl, 'import', path, '--prune', ...plan.stderr.match(/--\S+/g)!)
-      assert.match(run.stderr, /^0 created, 1 changed, 1 deleted, 3 skipped\n/)
-      assert.equal(run.code, 1)
-      assert.deepEqual(await stored('/p/'), { ...later, '/p/c': 'new' })
-    })
-
-    await t.test('a key keeps its lease, and is skipped if that is gone', async () => {
-      for (const ID of [26n, 27n]) await put(`/t/${ID}`, '', (await client.lease.grant({ ID, TTL: 600n })).ID)
-      writeFileSync(path, await runWell(ctl, 'export', '/t/'))
-      await client.kv.deleteRange({ key: bytesOf('/t/26') })
-      await client.lease.revoke({ ID: 27n })
-      assert.equal(
-        await runWell(ctl, 'import', path, '--apply'),
-        '! /t/27 (skipped: its lease does not exist)\n+ /t/26\n',
-      )
-      await client.lease.revoke({ ID: 26n })
-      assert.deepEqual(await stored('/t/'), {})
-    })
-
-    await t.test(
-      'a plan shows what was deleted after the export, and the lease of a key to prune',
-      async () => {
-        await put('/n/gone')
-        const exported = await runWell(ctl, 'export', '--prefix', '/n/')
-        writeFileSync(path, exported.replace('[', '[{"key": "/n/added", "value": ""},'))
-        await client.kv.deleteRange({ key: bytesOf('/n/gone') })
-        const { header } = await put('/n/lock/1c', '', (await client.lease.grant({ ID: 28n, TTL: 600n })).ID)
+      await t.test('ls shows one level, details and a tree, and escapes keys', async () => {
+        for (const key of ['/l/a', '/l/a/b/c', '/l/a/d', '/l/a0', '/l/\x1b\udcff/e']) await put(key, 'abc')
+        assert.equal(await runWell(ctl, 'ls'), '/l/\n')
         assert.equal(
-          await runWell(ctl, 'import', path, '--prune'),
-          '+ /n/added: ""\n+ /n/gone (deleted after the export): ""\n- /n/lock/1c (modified after the export) (lease 1c)\n',
+          await runWell(ctl, 'ls', '/l/', '--tree', '--depth=2'),
+          '"/l/\\x1b\\xff/"\n  e\n/l/a\n/l/a/\n  b/\n  d\n/l/a0\n',
         )
-        await client.kv.compact({ revision: BigInt(header!.revision) })
-        assert.match(await runWell(ctl, 'import', path), /gone \(new, or deleted after the export\)/)
-      },
-    )
-
-    await t.test('an undo adapts to the limits', async () => {
-      const before = await stored('/r/')
-      const { header } = await client.kv.deleteRange({ key: bytesOf('/r/'), rangeEnd: bytesOf('/r0') })
-      await runWell(ctl, 'undo', '--prefix', '/r/', '--apply', `--rev=${header!.revision - 1}`)
-      assert.deepEqual(await stored('/r/'), before)
-    })
-
-    await t.test('a value that is too large, or a truncated file, changes nothing', async () => {
-      await put('/s/kept')
-      for (const size of [150_000, 1_000_000, 3_000_000]) {
-        write('/s/', { ...numbered('/s/', 200), '/s/large': 'x'.repeat(size) })
-        assert.match(
-          (await runTool(ctl, 'import', path, '--apply')).stderr,
-          /line 201: .* exceeds --max-request-bytes/,
+        assert.equal(
+          (await runWell(ctl, 'ls', '-l', '/l/a')).replace(/ +/g, ' '),
+          ' KEYS BYTES REVISION LEASE NAME\n - 3 2 - /l/a\n 2 - - - /l/a/\n - 3 5 - /l/a0\n',
         )
-      }
-      // It fits into a put, but not into the transaction, which repeats the key.
-      write('/s/', { ...numbered('/s/', 200), [`/s/${'k'.repeat(1000)}`]: 'x'.repeat(97_500) })
-      assert.equal((await runTool(ctl, 'import', path, '--apply')).code, 3)
-      assert.equal((await shell(`ctl import <(head -n 150 ${path}) --prune --apply`)).code, 3)
-      assert.deepEqual(await stored('/s/'), { '/s/kept': '' })
-    })
+      })
 
-    await t.test('an export has one revision, and fails if that is compacted', async () => {
-      const [whole, cut] = [0, 1].map(() => exportKeys((send) => send(client), '/r/', {}))
-      await Promise.all([whole!.next(), cut!.next(), cut!.next()])
-      const { revision } = (await put('/r/later')).header!
-      for await (const { text } of whole!) assert.ok(!text.includes('/r/later'))
-      await client.kv.compact({ revision: BigInt(revision) })
-      await assert.rejects(cut!.next(), { reason: 'compacted' })
-    })
-  })
+      await t.test('random binary keys survive an export, an edit and an import from a pipe', async () => {
+        const random = new SeededRandom(firstSeed)
+        const text = (max: number): string => textOf(random.bytes(random.below(max)))
+        await Promise.all(
+          Array.from({ length: 400 }, () => put(`/r/${text(20)}`, text(random.pick([3, 20_000])))),
+        )
+        await put('/r/color', 'light blue')
+        const before = await stored('/r/')
+        writeFileSync(path, await runWell(ctl, 'export', '/r/', '--max-recv-bytes=200000'))
+        await client.kv.deleteRange({ key: bytesOf('/r/'), rangeEnd: bytesOf('/r/\udcf0') })
+        await Promise.all([put('/r/extra'), put('/r0')])
+        const { code, stderr } = await shell(`sed 's/light blue/red/' ${path} | ctl import - --prune --apply`)
+        assert.equal(code, 0, stderr)
+        assert.deepEqual(await stored('/r'), { ...before, '/r/color': 'red', '/r0': '' })
+      })
+
+      await t.test('a plan changes nothing, and later writes survive it', async () => {
+        for (const name of 'bcdef') await put(`/p/${name}`, 'old')
+        write('/p/', { '/p/a': 'new', '/p/b': 'new', '/p/c': 'new', '/p/d': 'old' })
+        const plan = await runTool(ctl, 'import', path, '--prune')
+        assert.equal(
+          plan.stdout,
+          '+ /p/a: "new"\n~ /p/b: "old" -> "new"\n~ /p/c: "old" -> "new"\n- /p/e\n- /p/f\n',
+        )
+        const later = { '/p/a': 'mine', '/p/b': 'mine', '/p/d': 'mine', '/p/e': 'mine', '/p/g': 'mine' }
+        for (const key of Object.keys(later)) await put(key, 'mine')
+        const run = await runTool(ctl, 'import', path, '--prune', ...plan.stderr.match(/--\S+/g)!)
+        assert.match(run.stderr, /^0 created, 1 changed, 1 deleted, 3 skipped\n/)
+        assert.equal(run.code, 1)
+        assert.deepEqual(await stored('/p/'), { ...later, '/p/c': 'new' })
+      })
+
+      await t.test('a key keeps its lease, and is skipped if that is gone', async () => {
+        for (const ID of [26n, 27n])
+          await put(`/t/${ID}`, '', (await client.lease.grant({ ID, TTL: 600n })).ID)
+        writeFileSync(path, await runWell(ctl, 'export', '/t/'))
+        await client.kv.deleteRange({ key: bytesOf('/t/26') })
+        await client.lease.revoke({ ID: 27n })
+        assert.equal(
+          await runWell(ctl, 'import', path, '--apply'),
+          '! /t/27 (skipped: its lease does not exist)\n+ /t/26\n',
+        )
+        await client.lease.revoke({ ID: 26n })
+        assert.deepEqual(await stored('/t/'), {})
+      })
+
+      await t.test(
+        'a plan shows what was deleted after the export, and the lease of a key to prune',
+        async () => {
+          await put('/n/gone')
+          const exported = await runWell(ctl, 'export', '--prefix', '/n/')
+          writeFileSync(path, exported.replace('[', '[{"key": "/n/added", "value": ""},'))
+          await client.kv.deleteRange({ key: bytesOf('/n/gone') })
+          const { header } = await put(
+            '/n/lock/1c',
+            '',
+            (await client.lease.grant({ ID: 28n, TTL: 600n })).ID,
+          )
+          assert.equal(
+            await runWell(ctl, 'import', path, '--prune'),
+            '+ /n/added: ""\n+ /n/gone (deleted after the export): ""\n- /n/lock/1c (modified after the export) (lease 1c)\n',
+          )
+          await client.kv.compact({ revision: BigInt(header!.revision) })
+          assert.match(await runWell(ctl, 'import', path), /gone \(new, or deleted after the export\)/)
+        },
+      )
+
+      await t.test('an undo adapts to the limits', async () => {
+        const before = await stored('/r/')
+        const { header } = await client.kv.deleteRange({ key: bytesOf('/r/'), rangeEnd: bytesOf('/r0') })
+        await runWell(ctl, 'undo', '--prefix', '/r/', '--apply', `--rev=${header!.revision - 1}`)
+        assert.deepEqual(await stored('/r/'), before)
+      })
+
+      await t.test('a value that is too large, or a truncated file, changes nothing', async () => {
+        await put('/s/kept')
+        for (const size of [150_000, 1_000_000, 3_000_000]) {
+          write('/s/', { ...numbered('/s/', 200), '/s/large': 'x'.repeat(size) })
+          assert.match(
+            (await runTool(ctl, 'import', path, '--apply')).stderr,
+            /line 201: .* exceeds --max-request-bytes/,
+          )
+        }
+        // It fits into a put, but not into the transaction, which repeats the key.
+        write('/s/', { ...numbered('/s/', 200), [`/s/${'k'.repeat(1000)}`]: 'x'.repeat(97_500) })
+        assert.equal((await runTool(ctl, 'import', path, '--apply')).code, 3)
+        assert.equal((await shell(`ctl import <(head -n 150 ${path}) --prune --apply`)).code, 3)
+        assert.deepEqual(await stored('/s/'), { '/s/kept': '' })
+      })
+
+      await t.test('an export has one revision, and fails if that is compacted', async () => {
+        const [whole, cut] = [0, 1].map(() => exportKeys((send) => send(client), '/r/', {}))
+        await Promise.all([whole!.next(), cut!.next(), cut!.next()])
+        const { revision } = (await put('/r/later')).header!
+        for await (const { text } of whole!) assert.ok(!text.includes('/r/later'))
+        await client.kv.compact({ revision: BigInt(revision) })
+        await assert.rejects(cut!.next(), { reason: 'compacted' })
+      })
+    },
+  )
 }
 
 void test('failures and prompts', async (t) => {

@@ -10,8 +10,8 @@ import {
   findEtcd,
   skipWithout,
   freeAfter,
-  longCase,
   ourCtlCommand,
+  tier,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { inTerminal, skipWithoutTerminal } from './in-terminal.ts'
@@ -37,7 +37,7 @@ function runningOf({ stdout }: RunningCtl): number[] {
 
 for (const { program, options } of [
   { program: ours, options: { skip: process.platform !== 'linux' } },
-  { program: real, options: { skip: process.platform !== 'linux' || skipWithoutReal, ...longCase() } },
+  { program: real, options: { skip: process.platform !== 'linux' || skipWithoutReal, ...tier('long') } },
 ])
   void test(`lock with a command on ${program.title}`, options, async (t) => {
     const { endpoint, clientPort } = await ServerProcess.start(t, { program })
@@ -175,7 +175,7 @@ for (const { program, options } of [
 const etcd = findEtcd('3.7')?.server
 void test(
   'a command outlasts a paused leader, whatever the order of the endpoints',
-  { skip: skipWithout(etcd, 'etcd 3.7') ?? false, ...longCase() },
+  { skip: skipWithout(etcd, 'etcd 3.7') ?? false, ...tier('long') },
   async (t) => {
     const cluster = await ClusterProcess.start(t, { program: etcd!, size: 3 })
     const { endpoints } = cluster

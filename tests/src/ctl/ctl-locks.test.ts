@@ -12,12 +12,12 @@ import {
   type ServerProgram,
   eventually,
   findProgram,
-  longCase,
   makeTempDir,
   ourCtlCommand,
   ourServer,
   realServer,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { RunningCtl } from './running-ctl.ts'
 
@@ -193,7 +193,7 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
     { title: 'etcd-ts', program: ourServer() },
   ]) {
     const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd') ?? false
-    const options = { skip, ...longCase(program === real) }
+    const options = { skip, ...tier('long', program === real) }
 
     void test(`commands that end by themselves, on ${title}`, options, async (t) => {
       const answersOf = async (ctl: readonly string[]): Promise<(readonly [string, Answer])[]> => {

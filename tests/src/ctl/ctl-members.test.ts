@@ -1,3 +1,4 @@
+// @schedule first
 // Commands about members with real etcdctl and with ours, on clusters of real etcd and of ours. Texts, output
 // streams and exit codes are the same, except for times, the ids of new members, and what 3.7 has added.
 import assert from 'node:assert/strict'
@@ -12,11 +13,11 @@ import {
   type ServerProgram,
   eventually,
   findProgram,
-  longCase,
   ourCtlCommand,
   ourServer,
   realServer,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { withoutAdditions } from './golden-additions.ts'
 
@@ -95,7 +96,7 @@ function readable(answer: Answer, codec: AnyCodec | undefined, format: Format): 
 
 function describeCommands(program: ServerProgram | undefined, title: string): void {
   const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd')
-  void describe(`etcdctl with members of ${title}`, { skip, ...longCase(title === 'real etcd') }, () => {
+  void describe(`etcdctl with members of ${title}`, { skip, ...tier('long', title === 'real etcd') }, () => {
     const scope = new ManualScope()
     const programs = [[realCtl ?? ''], ourCtlCommand()]
     let cluster: ClusterProcess

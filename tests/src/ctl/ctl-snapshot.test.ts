@@ -17,7 +17,6 @@ import {
   makeTempDir,
   ourCtlCommand,
   ourUtlCommand,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { runWell } from './run-tool.ts'
@@ -49,31 +48,27 @@ async function hashAt(client: GrpcClient, revision: number): Promise<number> {
   return hash
 }
 
-void test(
-  'every member saves a state that it really had, while clients write',
-  { skip: skipLong },
-  async (t) => {
-    const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
-    await cluster.join({ learner: true })
-    const load = WriteLoad.start(t, { endpoints: () => cluster.endpoints.slice(0, 3) })
-    const folder = makeTempDir(t, 'snapshots')
-    for (const { name, endpoint } of cluster.members) {
-      await load.progress(200)
-      const path = join(folder, `${name}.db`)
-      const printed = await runWell(ctl, `--endpoints=${endpoint}`, 'snapshot', 'save', path)
-      assert.equal(printed, `Snapshot saved at ${path}\n`)
-    }
-    await load.stop()
-    const reader = clientOf(t, cluster.members[0]!)
-    for (const { name } of cluster.members) {
-      const path = join(folder, `${name}.db`)
-      const { revision } = await statusOf(path)
-      assert.ok(revision > 200, `${revision}`)
-      const [hash] = (await runWell(utl, 'hashkv', path)).split(', ')
-      assert.equal(Number(hash), await hashAt(reader, revision), name)
-    }
-  },
-)
+void test('every member saves a state that it really had, while clients write', async (t) => {
+  const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
+  await cluster.join({ learner: true })
+  const load = WriteLoad.start(t, { endpoints: () => cluster.endpoints.slice(0, 3) })
+  const folder = makeTempDir(t, 'snapshots')
+  for (const { name, endpoint } of cluster.members) {
+    await load.progress(200)
+    const path = join(folder, `${name}.db`)
+    const printed = await runWell(ctl, `--endpoints=${endpoint}`, 'snapshot', 'save', path)
+    assert.equal(printed, `Snapshot saved at ${path}\n`)
+  }
+  await load.stop()
+  const reader = clientOf(t, cluster.members[0]!)
+  for (const { name } of cluster.members) {
+    const path = join(folder, `${name}.db`)
+    const { revision } = await statusOf(path)
+    assert.ok(revision > 200, `${revision}`)
+    const [hash] = (await runWell(utl, 'hashkv', path)).split(', ')
+    assert.equal(Number(hash), await hashAt(reader, revision), name)
+  }
+})
 
 void test('the gateway sends the same file', async (t) => {
   const server = await ServerProcess.start(t)
@@ -154,38 +149,30 @@ for (const { title, source, saves, restores, target } of [
   })
 }
 
-void test(
-  'three members restored from one file are a cluster, whose revisions tell old watchers of the restore',
-  { skip: skipLong },
-  async (t) => {
-    const source = await ServerProcess.start(t)
-    const old = clientOf(t, source)
-    await old.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('value') })
-    const snapshot = join(makeTempDir(t, 'snapshot'), 'snap.db')
-    await runWell(ctl, `--endpoints=${source.endpoint}`, 'snapshot', 'save', snapshot)
+void test('three members restored from one file are a cluster, whose revisions tell old watchers of the restore', async (t) => {
+  const source = await ServerProcess.start(t)
+  const old = clientOf(t, source)
+  await old.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('value') })
+  const snapshot = join(makeTempDir(t, 'snapshot'), 'snap.db')
+  await runWell(ctl, `--endpoints=${source.endpoint}`, 'snapshot', 'save', snapshot)
 
-    const cluster = await ClusterProcess.create(t, { token: 'again' })
-    const urls = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()
-    for (const { name, peerUrl, server } of cluster.members) {
-      const own = [
-        `--name=${name}`,
-        `--initial-advertise-peer-urls=${peerUrl}`,
-        `--data-dir=${server.dataDir}`,
-      ]
-      const common = [`--initial-cluster=${urls}`, '--initial-cluster-token=again']
-      const bump = ['--bump-revision=1000000', '--mark-compacted']
-      await runWell(utl, 'snapshot', 'restore', snapshot, ...own, ...common, ...bump)
-    }
-    await cluster.start()
-    const { kvs, header } = await cluster.call(KVService.Range, { key: Buffer.from('key') })
-    assert.equal(Buffer.from(kvs[0]?.value ?? []).toString(), 'value')
-    assert.equal(header?.revision, 1_000_002)
-    assert.equal((await cluster.memberList()).length, 3)
-    await cluster.assertEqualHashes()
-    const { compactRevision } = await refusedWatch(t, cluster.members[0]!, 3n)
-    assert.equal(compactRevision, 1_000_002)
-  },
-)
+  const cluster = await ClusterProcess.create(t, { token: 'again' })
+  const urls = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()
+  for (const { name, peerUrl, server } of cluster.members) {
+    const own = [`--name=${name}`, `--initial-advertise-peer-urls=${peerUrl}`, `--data-dir=${server.dataDir}`]
+    const common = [`--initial-cluster=${urls}`, '--initial-cluster-token=again']
+    const bump = ['--bump-revision=1000000', '--mark-compacted']
+    await runWell(utl, 'snapshot', 'restore', snapshot, ...own, ...common, ...bump)
+  }
+  await cluster.start()
+  const { kvs, header } = await cluster.call(KVService.Range, { key: Buffer.from('key') })
+  assert.equal(Buffer.from(kvs[0]?.value ?? []).toString(), 'value')
+  assert.equal(header?.revision, 1_000_002)
+  assert.equal((await cluster.memberList()).length, 3)
+  await cluster.assertEqualHashes()
+  const { compactRevision } = await refusedWatch(t, cluster.members[0]!, 3n)
+  assert.equal(compactRevision, 1_000_002)
+})
 
 void test('a revision bump must leave room for writes', async (t) => {
   const server = await ServerProcess.start(t)

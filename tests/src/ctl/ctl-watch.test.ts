@@ -8,11 +8,11 @@ import {
   type ServerProgram,
   eventually,
   findProgram,
-  longCase,
   ourCtlCommand,
   ourServer,
   realServer,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { RunningCtl } from './running-ctl.ts'
 
@@ -36,7 +36,7 @@ function describeWatch(program: ServerProgram | undefined, title: string): void 
     const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd')
     void test(
       `${ctl.title} watch ends when ${title} loses its leader`,
-      { skip, ...longCase(program === real) },
+      { skip, ...tier('long', program === real) },
       async (t) => {
         const cluster = await ClusterProcess.start(t, { size: 2, ...(program && { program }), flags: FLAGS })
         const [member, other] = cluster.members

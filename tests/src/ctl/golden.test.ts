@@ -1,3 +1,4 @@
+// @schedule first
 // Replays recorded sessions of etcdctl and etcd with our programs in place of one or both. `golden-plan.ts` assigns
 // the cases to the combinations.
 import assert from 'node:assert/strict'
@@ -8,7 +9,6 @@ import { type TestContext, suite, test } from 'node:test'
 import {
   findProgram,
   isScaled,
-  longCase,
   makeTempDir,
   ourCtlCommand,
   ourServer,
@@ -17,6 +17,7 @@ import {
   sharedFolder,
   skipWithout,
   skipWithoutShared,
+  tier,
 } from '@etcd-ts/testkit'
 import { withoutAdditions } from './golden-additions.ts'
 import { type Pair, adapted, expectedDifferences, recordedIn } from './golden-differences.ts'
@@ -226,7 +227,7 @@ async function compareFamily(t: TestContext, repetition: Repetition): Promise<vo
 const skip = skipWithoutShared || (skipWithout(python, 'python3') ?? false)
 
 // The recorder often waits for servers, so several run side by side. The long run replays more cases than CI.
-void suite('recorded answers', { concurrency: 4, skip, ...longCase(isScaled) }, () => {
+void suite('recorded answers', { concurrency: 4, skip, ...tier('long', isScaled) }, () => {
   for (const family of chosenFamilies) {
     const cases = linesOf(join(golden, 'cases', `${family}.jsonl`)).map((text) => JSON.parse(text) as Case)
     for (const repetition of repetitionsOf(family, cases)) {

@@ -11,12 +11,11 @@ import {
   ServerProcess,
   eventually,
   freeAfter,
-  longCase,
   makeTempDir,
   ourCtlCommand,
   ourUtlCommand,
   reservePort,
-  skipLong,
+  tier,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
@@ -107,7 +106,7 @@ class World {
 
 for (const { title, program, options } of [
   { title: 'this project', program: ours, options: {} },
-  { title: 'etcd', program: real, options: { skip: skipWithoutReal, ...longCase() } },
+  { title: 'etcd', program: real, options: { skip: skipWithoutReal, ...tier('long') } },
 ]) {
   void test(`a folder leads back to any revision and moment of a member of ${title}`, options, async (t) => {
     const world = await World.start(t, program)
@@ -172,7 +171,7 @@ void test('a member that is away, or that is a learner, leaves the snapshot to t
   await program.printed('Snapshot saved at')
 })
 
-void test('a key that is restored still ends with its lease', { skip: skipLong }, async (t) => {
+void test('a key that is restored still ends with its lease', async (t) => {
   const world = await World.start(t)
   const keeper = world.keep()
   await keeper.printed('Snapshot saved at')
@@ -188,55 +187,47 @@ void test('a key that is restored still ends with its lease', { skip: skipLong }
   assert.equal(Buffer.from(keys[0] ?? []).toString(), 'key')
 })
 
-void test(
-  'after a compaction that came first, a new snapshot follows, and the gap is known',
-  { skip: skipLong },
-  async (t) => {
-    const world = await World.start(t)
-    const first = world.keep()
-    await first.printed('Snapshot saved at')
-    const early = await world.put('key', '1')
-    await world.saved(early)
-    assert.equal(await first.end('SIGTERM'), 0)
-    for (let i = 0; i < 5; i++) await world.put('key', `lost ${i}`)
-    const revision = await world.put('key', '2')
-    await world.client.call(KVService.Compact, { revision: BigInt(revision) })
+void test('after a compaction that came first, a new snapshot follows, and the gap is known', async (t) => {
+  const world = await World.start(t)
+  const first = world.keep()
+  await first.printed('Snapshot saved at')
+  const early = await world.put('key', '1')
+  await world.saved(early)
+  assert.equal(await first.end('SIGTERM'), 0)
+  for (let i = 0; i < 5; i++) await world.put('key', `lost ${i}`)
+  const revision = await world.put('key', '2')
+  await world.client.call(KVService.Compact, { revision: BigInt(revision) })
 
-    const second = world.keep()
-    await second.printed('Snapshot saved at')
-    assert.match(second.stderr, /"level":"error".*compacted before they could be saved/)
-    const last = await world.put('key', '3')
-    const { snapshots } = await world.saved(last)
-    assert.equal(snapshots, 2)
-    await world.assertRestores(last)
-    await world.restore(`--rev=${early}`)
-    const gap = ['snapshot', 'restore', world.folder, `--rev=${early + 1}`, '--data-dir=/nowhere/data']
-    assert.match((await runTool(utl, ...gap)).stderr, /do not cover the changes after revision/)
-  },
-)
+  const second = world.keep()
+  await second.printed('Snapshot saved at')
+  assert.match(second.stderr, /"level":"error".*compacted before they could be saved/)
+  const last = await world.put('key', '3')
+  const { snapshots } = await world.saved(last)
+  assert.equal(snapshots, 2)
+  await world.assertRestores(last)
+  await world.restore(`--rev=${early}`)
+  const gap = ['snapshot', 'restore', world.folder, `--rev=${early + 1}`, '--data-dir=/nowhere/data']
+  assert.match((await runTool(utl, ...gap)).stderr, /do not cover the changes after revision/)
+})
 
-void test(
-  'old snapshots go, and the metrics tell how old the newest state is',
-  { skip: skipLong },
-  async (t) => {
-    const world = await World.start(t)
-    const metrics = join(makeTempDir(t, 'metrics'), 'etcd.prom')
-    const keeper = world.keep('--every=1s', '--keep=1s', `--metrics-file=${metrics}`)
-    await keeper.printed('Snapshot saved at')
-    const [first = ''] = readdirSync(world.folder).filter((name) => name.endsWith('.db'))
-    await eventually('the end of the first snapshot', SOON_MS, () =>
-      Promise.resolve(readdirSync(world.folder).includes(first) ? undefined : true),
-    )
-    const revision = await world.put('key', 'value')
-    await world.saved(revision)
-    await world.assertRestores(revision)
-    const { stdout } = await runTool(['cat', metrics])
-    const restorable = /^etcd_backup_restorable_timestamp_seconds (\S+)$/m.exec(stdout)?.[1]
-    assert.ok(Math.abs(Number(restorable) - Date.now() / 1000) < 60, stdout)
-  },
-)
+void test('old snapshots go, and the metrics tell how old the newest state is', async (t) => {
+  const world = await World.start(t)
+  const metrics = join(makeTempDir(t, 'metrics'), 'etcd.prom')
+  const keeper = world.keep('--every=1s', '--keep=1s', `--metrics-file=${metrics}`)
+  await keeper.printed('Snapshot saved at')
+  const [first = ''] = readdirSync(world.folder).filter((name) => name.endsWith('.db'))
+  await eventually('the end of the first snapshot', SOON_MS, () =>
+    Promise.resolve(readdirSync(world.folder).includes(first) ? undefined : true),
+  )
+  const revision = await world.put('key', 'value')
+  await world.saved(revision)
+  await world.assertRestores(revision)
+  const { stdout } = await runTool(['cat', metrics])
+  const restorable = /^etcd_backup_restorable_timestamp_seconds (\S+)$/m.exec(stdout)?.[1]
+  assert.ok(Math.abs(Number(restorable) - Date.now() / 1000) < 60, stdout)
+})
 
-void test('a full disk costs one snapshot, and no change', { skip: skipLong }, async (t) => {
+void test('a full disk costs one snapshot, and no change', async (t) => {
   const world = await World.start(t)
   const faults = new FaultInjector(t)
   faults.inject({ calls: ['write'], path: 'unfinished', error: 'ENOSPC', times: 1 })
@@ -251,7 +242,7 @@ void test('a full disk costs one snapshot, and no change', { skip: skipLong }, a
   assert.ok(!readdirSync(world.folder).includes('unfinished') || keeper.running)
 })
 
-void test('what does not fit is refused by name', { skip: skipLong }, async (t) => {
+void test('what does not fit is refused by name', async (t) => {
   const world = await World.start(t)
   const keeper = world.keep()
   await keeper.printed('Snapshot saved at')
@@ -280,7 +271,7 @@ void test('what does not fit is refused by name', { skip: skipLong }, async (t) 
   assert.match((await restore(makeTempDir(t, 'empty'))).stderr, /has no complete backup/)
 })
 
-const longOnLinux = { skip: process.platform !== 'linux' && 'needs /proc', ...longCase() }
+const longOnLinux = { skip: process.platform !== 'linux' && 'needs /proc', ...tier('long') }
 
 void test('the backup returns the memory that a snapshot has needed', longOnLinux, async (t) => {
   const world = await World.start(t)

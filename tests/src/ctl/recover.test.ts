@@ -18,7 +18,6 @@ import {
   makeTempDir,
   ourUtlCommand,
   reservePort,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { spoil } from '../common/spoil.ts'
 import { real, skipWithoutReal } from '../common/mixed-programs.ts'
@@ -133,37 +132,29 @@ void test('what is left of a cluster becomes a new one, in which the others are 
   assert.equal(members.length, cluster.members.length)
 })
 
-void test(
-  'a log with an early snapshot is used from its first entry on, if the database is damaged',
-  { skip: skipLong },
-  async (t) => {
-    const cluster = await ClusterProcess.start(t, { flags: ['--snapshot-count=2'] })
-    await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('value') })
-    await cluster.settled()
-    await cluster.kill()
-    const { dataDir } = cluster.members[0]!.server
-    writeFileSync(join(dataDir, 'member', 'snap', 'db'), '')
-    const recovered = join(makeTempDir(t, 'recovered'), 'data')
-    await recover(dataDir, `--data-dir=${recovered}`, '--yes')
-    const database = openDataFile(join(recovered, 'member', 'snap', 'db'))
-    freeAfter(t, () => database.close())
-    assert.equal(database.range('key').length, 2)
-  },
-)
+void test('a log with an early snapshot is used from its first entry on, if the database is damaged', async (t) => {
+  const cluster = await ClusterProcess.start(t, { flags: ['--snapshot-count=2'] })
+  await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('value') })
+  await cluster.settled()
+  await cluster.kill()
+  const { dataDir } = cluster.members[0]!.server
+  writeFileSync(join(dataDir, 'member', 'snap', 'db'), '')
+  const recovered = join(makeTempDir(t, 'recovered'), 'data')
+  await recover(dataDir, `--data-dir=${recovered}`, '--yes')
+  const database = openDataFile(join(recovered, 'member', 'snap', 'db'))
+  freeAfter(t, () => database.close())
+  assert.equal(database.range('key').length, 2)
+})
 
-void test(
-  'a directory of etcd becomes another one of etcd',
-  { skip: skipLong || skipWithoutReal },
-  async (t) => {
-    const server = await ServerProcess.start(t, { program: real })
-    await clientOf(t, server).call(KVService.Put, { key: Buffer.from('last'), value: Buffer.from('kept') })
-    await server.kill()
-    const dataDir = join(makeTempDir(t, 'recovered'), 'data')
-    await recover(server.dataDir, `--data-dir=${dataDir}`, '--yes')
-    const again = await ServerProcess.start(t, { program: real, dataDir })
-    assert.equal(await valueOf(clientOf(t, again), 'last'), 'kept')
-  },
-)
+void test('a directory of etcd becomes another one of etcd', { skip: skipWithoutReal }, async (t) => {
+  const server = await ServerProcess.start(t, { program: real })
+  await clientOf(t, server).call(KVService.Put, { key: Buffer.from('last'), value: Buffer.from('kept') })
+  await server.kill()
+  const dataDir = join(makeTempDir(t, 'recovered'), 'data')
+  await recover(server.dataDir, `--data-dir=${dataDir}`, '--yes')
+  const again = await ServerProcess.start(t, { program: real, dataDir })
+  assert.equal(await valueOf(clientOf(t, again), 'last'), 'kept')
+})
 
 // The corrupt directories are derived from that of one member.
 const scope = new ManualScope()
@@ -203,7 +194,7 @@ function flipped(bytes: Buffer, offset: number): Buffer {
   return bytes
 }
 
-for (const { name, skip = false, file, change, mayMiss, fault } of [
+for (const { name, file, change, mayMiss, fault } of [
   {
     name: 'a flipped bit in the log',
     file: /\.wal$/,
@@ -227,7 +218,6 @@ for (const { name, skip = false, file, change, mayMiss, fault } of [
   },
   {
     name: 'a text instead of the database',
-    skip: skipLong,
     file: /snap\/db$/,
     change: () => Buffer.from('no database'),
     mayMiss: false,
@@ -235,14 +225,13 @@ for (const { name, skip = false, file, change, mayMiss, fault } of [
   },
   {
     name: 'a flipped bit in the newest snapshot',
-    skip: skipLong,
     file: /\.snap$/,
     change: (bytes: Buffer) => flipped(bytes, bytes.length - 20),
     mayMiss: false,
     fault: /\.snap: crc mismatch/,
   },
 ]) {
-  void test(`${name} is found, and everything is recovered all the same`, { skip }, async (t) => {
+  void test(`${name} is found, and everything is recovered all the same`, async (t) => {
     const directory = damaged(name, file, change)
     const before = contentOf(directory)
     const dataDir = join(makeTempDir(t, 'recovered'), 'data')
@@ -257,26 +246,22 @@ for (const { name, skip = false, file, change, mayMiss, fault } of [
   })
 }
 
-void test(
-  'a value that has changed on one disk is found by comparison, and that of the others is used',
-  { skip: skipLong },
-  async (t) => {
-    const cluster = await ClusterProcess.start(t)
-    await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('right') })
-    await cluster.settled()
-    for (const member of cluster.members) await member.stop()
-    const directories = cluster.members.map(({ server }) => server.dataDir)
-    await spoil(cluster.members[0]!, 'right', 'wrong')
-    const report = await recover(...directories, `--data-dir=${at('unused')}`)
-    const faults = report.directories.map((directory) => directory.faults.join())
-    assert.match(faults[0]!, /snap\/db: the data at revision 2 differs from the other directories$/)
-    assert.deepEqual(faults.slice(1), ['', ''])
-    assert.notEqual(report.database, directories[0])
-    const two = await recover(...directories.slice(0, 2), `--data-dir=${at('unused')}`)
-    for (const { faults } of two.directories)
-      assert.match(faults.join(), /no majority determines which is correct$/)
-  },
-)
+void test('a value that has changed on one disk is found by comparison, and that of the others is used', async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('right') })
+  await cluster.settled()
+  for (const member of cluster.members) await member.stop()
+  const directories = cluster.members.map(({ server }) => server.dataDir)
+  await spoil(cluster.members[0]!, 'right', 'wrong')
+  const report = await recover(...directories, `--data-dir=${at('unused')}`)
+  const faults = report.directories.map((directory) => directory.faults.join())
+  assert.match(faults[0]!, /snap\/db: the data at revision 2 differs from the other directories$/)
+  assert.deepEqual(faults.slice(1), ['', ''])
+  assert.notEqual(report.database, directories[0])
+  const two = await recover(...directories.slice(0, 2), `--data-dir=${at('unused')}`)
+  for (const { faults } of two.directories)
+    assert.match(faults.join(), /no majority determines which is correct$/)
+})
 
 /** Runs a command that must fail and leave the directory unchanged. Returns its message. */
 async function refusal(command: readonly string[], ...args: readonly string[]): Promise<string> {

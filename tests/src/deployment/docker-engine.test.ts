@@ -1,9 +1,10 @@
+// @tier long
 // The Dockerfile, compose.yaml and the manual's container commands, on a real Docker engine.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, afterEach, before, suite, test } from 'node:test'
-import { ManualScope, eventually, isScaled, longCase, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
+import { ManualScope, eventually, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
 import { DockerEngine, missingForDocker } from './docker-engine.ts'
 
 const WAIT_MS = 60_000
@@ -16,7 +17,7 @@ function commandIn(file: string, start: string): string {
 }
 
 const missing = missingForDocker()
-const options = { skip: isScaled && skipWithout(missing === undefined, missing ?? ''), ...longCase() }
+const options = { skip: skipWithout(missing === undefined, missing ?? '') }
 
 void suite('on a Docker engine', options, () => {
   const scope = new ManualScope()

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import { eventually, findProgram, repositoryRoot, skipLong, skipWithout } from '@etcd-ts/testkit'
+import { eventually, findProgram, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
 import { Guide, type Step, agrees } from './guide-transcripts.ts'
 import { GuideWorld, type Shell } from './guide-world.ts'
 
@@ -78,7 +78,7 @@ void describe('guides', () => {
 
   const skip = rewrites
     ? false
-    : (skipWithout(findProgram('curl') && findProgram('bash'), 'curl or bash') ?? skipLong)
+    : (skipWithout(findProgram('curl') && findProgram('bash'), 'curl or bash') ?? false)
   void test('every step does what they show', { skip }, async (t) => {
     const world = await GuideWorld.create(t)
     const replay = new Replay(world)

@@ -8,11 +8,11 @@ import {
   ManualScope,
   type ServerProgram,
   eventually,
-  longCase,
   ourServer,
   realServer,
   repositoryRoot,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { type Finished, type Host, type HostProgram, makeHosts, missingForHosts } from './three-hosts.ts'
 
@@ -38,7 +38,7 @@ const noHosts = skipWithout(missing === undefined, missing ?? '')
 
 function describeHosts(program: ServerProgram | undefined, title: string, folder: string): void {
   const skip = noHosts ?? skipWithout(program, 'etcd')
-  void describe(`three hosts run ${title}`, { skip, ...longCase(title === 'real etcd') }, () => {
+  void describe(`three hosts run ${title}`, { skip, ...tier('long', title === 'real etcd') }, () => {
     const scope = new ManualScope()
     const members: HostProgram[] = []
     let hosts: Host[]

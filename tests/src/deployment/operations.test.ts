@@ -12,19 +12,18 @@ import {
   eventually,
   findProgram,
   freeAfter,
-  longCase,
   makeTempDir,
   repositoryRoot,
   reservePorts,
   skipWithout,
-  skipLong,
+  tier,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { EXCLUDED, blocks } from './operations-blocks.ts'
 
 const { AlarmAction, AlarmType, ClusterService, KVService, MaintenanceService } = etcdserverpb
 const run = promisify(execFile)
-const skip = skipWithout(findProgram('bash'), 'bash') ?? skipLong
+const skip = skipWithout(findProgram('bash'), 'bash') ?? false
 
 const covered = new Set(Object.values(EXCLUDED).flat())
 
@@ -330,7 +329,7 @@ procedure(
       'etcdctl --endpoints=https://10.0.0.1:2379 --cacert=ca.crt --cert=client.crt --key=client.key endpoint health --cluster'
     await eventually('healthy members', 120_000, () => type(health, folder, servers).catch(() => undefined))
   },
-  { skip: skipWithout(findProgram('openssl'), 'openssl') ?? skip, ...longCase() },
+  { skip: skipWithout(findProgram('openssl'), 'openssl') ?? skip, ...tier('long') },
 )
 
 procedure(

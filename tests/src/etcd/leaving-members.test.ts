@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Client } from '@etcd-ts/client'
-import { ClusterProcess, eventually, freeAfter, longCase, ourCtlCommand } from '@etcd-ts/testkit'
+import { ClusterProcess, eventually, freeAfter, ourCtlCommand, tier } from '@etcd-ts/testkit'
 import { startGrpcProxy } from '../common/proxies.ts'
 import { Etcd as BrowserEtcd } from '../console/browser-world.ts'
 import { RunningCtl } from '../ctl/running-ctl.ts'
@@ -9,7 +9,7 @@ import { RunningCtl } from '../ctl/running-ctl.ts'
 for (const fault of ['partitioned', 'paused'])
   void test(
     `etcdctl, the gRPC proxy and browsers leave a ${fault} member`,
-    longCase(fault === 'paused'),
+    tier('long', fault === 'paused'),
     async (t) => {
       const flags = ['--heartbeat-interval=100', '--election-timeout=1000']
       const cluster = await ClusterProcess.start(t, { flags, links: true })

@@ -4,12 +4,12 @@ import { Etcd, type EtcdOptions, type Store } from '@etcd-ts/client'
 import {
   findEtcd,
   ManualScope,
-  longCase,
   ourServer,
   realServer,
   ServerProcess,
   type ServerProgram,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 
@@ -32,7 +32,7 @@ export function onServers(title: string, declare: (setup: Setup) => void): void 
     { name: 'etcd 3.7', program: oracle, skip: skipWithoutOracle },
     { name: 'etcd-ts', program: ourServer(), skip: false },
   ]) {
-    void describe(`${title} on ${name}`, { skip, concurrency: true, ...longCase(isOld) }, () => {
+    void describe(`${title} on ${name}`, { skip, concurrency: true, ...tier('long', isOld) }, () => {
       const scope = new ManualScope()
       let server: ServerProcess | undefined
       before(async () => {

@@ -98,7 +98,7 @@ function edit(random: SeededRandom, shape: Shape, value: unknown, isRoot = false
   return kind === 4 ? Object.assign(value!, changed) : { ...value!, ...changed }
 }
 
-void test('update changes the stored JSON as its function changes the value', async (t) => {
+void test('update changes the stored JSON as its function changes the value, for each seed', async (t) => {
   const etcd = new Etcd((await ServerProcess.start(t)).endpoint)
   freeAfter(t, () => etcd.close())
   const raw = etcd.at('', json())

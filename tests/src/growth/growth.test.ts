@@ -1,7 +1,7 @@
 // The work for a request is in proportion to its size. `benchmarks/request-growth.mjs` is the timed form of this test.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc'
 import { SeededRandom, isScaled, makeTempDir, seeds, underSeed } from '@etcd-ts/testkit'
@@ -26,18 +26,13 @@ async function checkGrowth(member: MeteredMember, shape: Shape): Promise<void> {
   }
 }
 
-void test('ten times the size of a request costs about ten times the steps', async (t) => {
-  const flags = [`--audit-file=${join(makeTempDir(t), 'audit.log')}`]
-  const member = await MeteredMember.start(t, 'steps', BYTES_MAX, flags)
-  for (const shape of hardShapes) await t.test(shape.name, () => checkGrowth(member, shape))
+function startMember(t: TestContext): Promise<MeteredMember> {
+  return MeteredMember.start(t, 'steps', BYTES_MAX, [`--audit-file=${join(makeTempDir(t), 'audit.log')}`])
+}
 
-  const seed = seeds({ ci: 1, local: 1 })[0]!
-  await t.test(`generated shapes (seed ${seed})`, () =>
-    underSeed(seed, async () => {
-      for (const shape of allShapes(new SeededRandom(seed)).slice(0, isScaled ? 200 : 20))
-        await checkGrowth(member, shape)
-    }),
-  )
+void test('ten times the size of a request costs about ten times the steps', async (t) => {
+  const member = await startMember(t)
+  for (const shape of hardShapes) await t.test(shape.name, () => checkGrowth(member, shape))
 
   await t.test('a complex txn without credentials is not decoded', async () => {
     const request = hardShapes[0]!.build(BYTES_MAX)
@@ -53,3 +48,12 @@ void test('ten times the size of a request costs about ten times the steps', asy
     assert.ok(steps < served.steps / 100, `${steps} of ${served.steps} steps`)
   })
 })
+
+for (const seed of seeds({ ci: 1, local: 1 }))
+  void test(`the steps for generated shapes grow with their size (seed ${seed})`, async (t) => {
+    const member = await startMember(t)
+    await underSeed(seed, async () => {
+      for (const shape of allShapes(new SeededRandom(seed)).slice(0, isScaled ? 200 : 20))
+        await checkGrowth(member, shape)
+    })
+  })

@@ -20,7 +20,6 @@ import {
   fromBytes,
   seenRevisions,
   toBytes,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { startCluster } from '../common/cluster-faults.ts'
 
@@ -156,7 +155,7 @@ function leadersOf(seen: readonly SeenRevision[]): number[] {
   return leaders
 }
 
-void test(`${2 * reigns} elections are won, and a member is killed`, { skip: skipLong }, async (t) => {
+void test(`${2 * reigns} elections are won, and a member is killed (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   const cluster = await startCluster(t)
   const [watched] = await cluster.followers()

@@ -2,7 +2,7 @@
 // survive, and all others expire.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { count, eventually, firstSeed, skipLong } from '@etcd-ts/testkit'
+import { count, eventually, firstSeed } from '@etcd-ts/testkit'
 import { SOON_MS, others, startCluster } from '../common/cluster-faults.ts'
 import { LATE_MS_MAX, LeaseRun, describeReport, eachAtATime } from './lease-run.ts'
 import { arbitraryMoment } from '../common/moments.ts'
@@ -21,7 +21,7 @@ const REVOKE_TIMEOUT_MS = 1_000
 /** A new leader lets no more leases than this expire in a second. */
 const EXPIRIES_PER_SECOND = 750
 
-void test(`leadership moves ${moves} times, with ${leases} leases`, { skip: skipLong }, async (t) => {
+void test(`leadership moves ${moves} times, with ${leases} leases (seed ${firstSeed})`, async (t) => {
   const cluster = await startCluster(t)
   const run = await LeaseRun.start(t, cluster, firstSeed)
   const kept = await run.grant(KEPT, { ttl: () => KEPT_TTL, keys: 1 }, (lease) => run.keeper.keep(lease))

@@ -2,7 +2,7 @@
 // member, neither during the stall nor after it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FaultInjector, eventually, firstSeed, skipLong } from '@etcd-ts/testkit'
+import { FaultInjector, eventually, firstSeed } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs, others, startCluster } from '../common/cluster-faults.ts'
 import { LeaseRun, describeReport } from './lease-run.ts'
 import { arbitraryMoment } from '../common/moments.ts'
@@ -14,8 +14,8 @@ const KEPT_TTL = 10
 const LEFT_TTL = 3
 
 void test(
-  `the disk of the leader stands still under ${KEPT} live leases`,
-  { skip: isOurs ? skipLong : 'faults of the disk are for our server only' },
+  `the disk of the leader stands still under ${KEPT} live leases (seed ${firstSeed})`,
+  { skip: isOurs ? false : 'faults of the disk are for our server only' },
   async (t) => {
     const faults = new FaultInjector(t)
     const cluster = await startCluster(t, { env: faults.environment() })

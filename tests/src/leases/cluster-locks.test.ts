@@ -140,7 +140,7 @@ void describe('locks', { concurrency: true }, () => {
   }
 
   // A client that loses its lease while it waits, or leaves, does not get the lock, and does not block the others.
-  void test(`${waits} locks, each with a waiter whose lease ends and one that leaves`, async (t) => {
+  void test(`${waits} locks, each with a waiter whose lease ends and one that leaves (seed ${firstSeed})`, async (t) => {
     let lateWinners = 0
     const round = async (i: number): Promise<void> => {
       const name = `waits ${i}`
@@ -184,7 +184,7 @@ void describe('locks', { concurrency: true }, () => {
 
   // A client that was paused for longer than its lease believes that it still holds the lock. Writes that require the lock's
   // key are safe; others overwrite each other, which proves that the test can fail.
-  void test(`${pauses} holders of locks are paused for longer than their lease`, async (t) => {
+  void test(`${pauses} holders of locks are paused for longer than their lease (seed ${firstSeed})`, async (t) => {
     const made = { guarded: 0, unguarded: 0 }
     const counted = { guarded: 0, unguarded: 0 }
     /** On a busy machine a client may lose its lease while waiting, and then starts over. */

@@ -14,7 +14,7 @@ const GONE_WITHIN_MS = 120_000
 const TOLD_WITHIN_S = 30
 
 void test(
-  'leases in a cluster of real etcd and ours: whoever leads, they are granted, renewed, told of, revoked and expire alike',
+  `leases in a cluster of real etcd and ours: whoever leads, they are granted, renewed, told of, revoked and expire alike (seed ${firstSeed})`,
   { skip: skipWithoutReal },
   async (t) => {
     const cluster = await ClusterProcess.start(t, { programs: [ours, real, real], flags: openFlags })

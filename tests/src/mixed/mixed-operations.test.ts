@@ -30,7 +30,7 @@ const NO_ANSWER_TEXTS: readonly string[] = ['raft proposal dropped', 'context de
 const UNKNOWN = 2
 
 void test(
-  `${operations} mixed operations leave equal stores in all members, also after restarts`,
+  `${operations} mixed operations leave equal stores in all members, also after restarts (seed ${firstSeed})`,
   { skip: skipWithoutReal },
   async (t) => {
     const random = new SeededRandom(firstSeed)

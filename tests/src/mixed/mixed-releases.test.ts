@@ -1,17 +1,10 @@
+// @schedule first
 // Every step of a migration, with every release of etcd. It is the table in docs/operations/migrating.md.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import {
-  etcdReleases,
-  findEtcd,
-  longCase,
-  repositoryRoot,
-  seeds,
-  skipWithout,
-  underSeed,
-} from '@etcd-ts/testkit'
+import { etcdReleases, findEtcd, repositoryRoot, seeds, skipWithout, tier, underSeed } from '@etcd-ts/testkit'
 import { ours } from '../common/mixed-programs.ts'
 import { MixedCluster } from './mixed-cluster.ts'
 
@@ -65,7 +58,7 @@ void describe('migration', { concurrency: 2 }, () => {
     const etcd = findEtcd(release)?.server
     const options = {
       skip: skipWithout(etcd, `etcd ${release}`),
-      ...longCase(release !== etcdReleases.at(-1)),
+      ...tier('long', release !== etcdReleases.at(-1)),
     }
     for (const [title, first, steps] of [
       [`a cluster of etcd ${release} moves to etcd-ts and back`, etcd, fromEtcd],

@@ -76,6 +76,7 @@ void test('members of etcd 3.7 are taken over without a usable .snap file', { sk
     copyFileSync(paths.db, old)
     await write(cluster, 120)
     await member.start()
+    await member.receivedSnapshot()
     await cluster.settled()
     await member.stop()
     const { snapshotIndex } = readLog(systemDisk, paths)
@@ -93,6 +94,7 @@ void test('members of etcd 3.7 are taken over without a usable .snap file', { sk
     await other.start()
     const { snapshot } = readLog(systemDisk, dataPaths(dataDir))
     const learner = await cluster.join({ program: serverOf('3.7'), learner: true })
+    await learner.receivedSnapshot()
     await cluster.settled()
     await other.stop()
     // The learner's first snapshot is the one that it received.

@@ -12,10 +12,10 @@ import {
   type ServerProgram,
   eventually,
   findEtcd,
-  longCase,
   ourServer,
   ourUtlCommand,
   skipWithout,
+  tier,
   toBytes,
 } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
@@ -65,7 +65,7 @@ async function assertAllApply(cluster: ClusterProcess): Promise<void> {
 for (const release of ['3.6', '3.7'] as const) {
   void test(
     `etcd ${release} joins once the v2 data is deleted, and v2 is then read-only`,
-    { ...needs(release), ...longCase(release === '3.6') },
+    { ...needs(release), ...tier('long', release === '3.6') },
     async (t) => {
       const cluster = await ClusterProcess.start(t, { size: 1, flags: FLAGS })
       const leader = cluster.members[0]!

@@ -1,3 +1,4 @@
+// @schedule first
 // The v2 API in clusters of both programs: the same tree, indexes and events on all members.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
@@ -7,8 +8,8 @@ import {
   SeededRandom,
   type ServerProgram,
   eventually,
-  longCase,
   ourServer,
+  tier,
 } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import {
@@ -98,7 +99,7 @@ for (const { host, guest, title } of [
   { host: ours, guest: real, title: 'a member of real etcd in a cluster of ours' },
 ]) {
   for (const catchUp of ['log', 'snapshot'] as const) {
-    const options = { ...SETTLED, ...longCase(catchUp === 'log' && host === ours) }
+    const options = { ...SETTLED, ...tier('long', catchUp === 'log' && host === ours) }
     void test(`${title} has the v2 tree after it caught up by ${catchUp}`, options, async (t) => {
       const cluster = await ClusterProcess.start(t, { size: 2, program: host, flags })
       await write(clientsOf(t, cluster), 5, 300)
@@ -108,6 +109,7 @@ for (const { host, guest, title } of [
         await fill(t, cluster, WRITES_BEFORE_SNAPSHOTS)
       }
       const member = await cluster.join({ program: guest })
+      if (catchUp === 'snapshot') await member.receivedSnapshot()
       const clients = clientsOf(t, cluster)
       await assertEqualTrees(cluster, clients)
       await write(clients, 6, 150)

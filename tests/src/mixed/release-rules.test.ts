@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { longCase, repositoryRoot } from '@etcd-ts/testkit'
+import { repositoryRoot, tier } from '@etcd-ts/testkit'
 
 const server = join(repositoryRoot, 'packages', 'server', 'dist')
 const table = pathToFileURL(join(server, 'compat', 'rules.js')).href
@@ -29,12 +29,26 @@ void test('every rule names its test', async () => {
   assert.deepEqual(Object.keys(testFiles), Object.keys(releaseRules))
 })
 
+/** Runs a test file after `change` to the rules. @returns the titles of its tests that `passed` and that `failed` */
+function run(file: string, change: string): { passed: string[]; failed: string[] } {
+  const preload = `import { releaseRules } from '${table}'; ${change}`
+  const args = [`--import=data:text/javascript,${encodeURIComponent(preload)}`, '--test-reporter=tap']
+  const { NODE_TEST_CONTEXT: _, ...env } = process.env
+  const { stdout } = spawnSync(process.execPath, [...args, join(server, `${file}.test.js`)], { env })
+  const titles = (pattern: RegExp): string[] => stdout.toString().match(pattern) ?? []
+  return { passed: titles(/(?<=^ *ok \d+ - ).*/gm), failed: titles(/(?<=^ *not ok \d+ - ).*/gm) }
+}
+
 for (const [name, file] of Object.entries(testFiles))
-  for (const [when, since] of Object.entries({ always: 0, never: 99 }))
-    void test(`${file} fails if ${name} ${when} holds`, longCase(), () => {
-      const change = `import { releaseRules } from '${table}'; releaseRules.${name}.since = ${since}`
-      const args = [`--import=data:text/javascript,${encodeURIComponent(change)}`, '--test-reporter=tap']
-      const { NODE_TEST_CONTEXT: _, ...env } = process.env
-      const { stdout } = spawnSync(process.execPath, [...args, join(server, `${file}.test.js`)], { env })
-      assert.match(stdout.toString(), /^# fail [1-9]/m)
-    })
+  void test(`${file} fails if ${name} always holds, and if it never does`, tier('long'), () => {
+    const control = run(file, '')
+    assert.deepEqual(control.failed, [], 'with the rules unchanged')
+    for (const since of [0, 99]) {
+      // A file that cannot be loaded fails too, but in none of its tests.
+      const { failed } = run(file, `releaseRules.${name}.since = ${since}`)
+      assert.ok(
+        failed.some((title) => control.passed.includes(title)),
+        `no test fails with the rule since 3.${since}`,
+      )
+    }
+  })

@@ -14,15 +14,7 @@ import {
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { buildSync } from 'esbuild'
-import {
-  ManualScope,
-  ServerProcess,
-  longCase,
-  makeTempDir,
-  repositoryRoot,
-  skipWithout,
-  skipLong,
-} from '@etcd-ts/testkit'
+import { ManualScope, ServerProcess, makeTempDir, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
 import { runtimesSuite } from './runtimes.ts'
 
 const consoleFolder = join(repositoryRoot, 'dist', 'console')
@@ -300,7 +292,7 @@ void test("a member defragments and hashes a password where a FileHandle cannot 
   assert.equal(run('defragment.mjs', body), '')
 })
 
-void test("a member's threads find their addons under Yarn's Plug'n'Play", longCase(), () => {
+void test("a member's threads find their addons under Yarn's Plug'n'Play", tier('long'), () => {
   const cwd = makeTempDir(scope, 'yarn')
   writeFileSync(join(cwd, 'package.json'), '{ "private": true }')
   const env = {
@@ -407,7 +399,7 @@ const runners = join(repositoryRoot, 'tests', 'runners', 'node_modules')
 const skipRunners = skipWithout(existsSync(runners), 'Jest and Vitest (.ci/run installs them)') ?? false
 
 for (const { file, command, skip } of [
-  { file: 'node.test.mjs', command: ['--test'], skip: skipLong },
+  { file: 'node.test.mjs', command: ['--test'], skip: false },
   { file: 'vitest.test.mjs', command: ['node_modules/vitest/vitest.mjs', 'run'], skip: skipRunners },
   { file: 'jest.test.js', command: ['node_modules/jest/bin/jest.js'], skip: skipRunners },
 ]) {
@@ -430,8 +422,8 @@ const skipTsc5 = skipWithout(existsSync(tsc5), 'TypeScript 5 (.ci/run installs i
 
 for (const [module, moduleResolution, file, skip, compiler] of [
   ['nodenext', 'nodenext', 'types.mts', false, tsc],
-  ['nodenext', 'nodenext', 'types.cts', skipLong, tsc],
-  ['preserve', 'bundler', 'types.ts', skipLong, tsc],
+  ['nodenext', 'nodenext', 'types.cts', false, tsc],
+  ['preserve', 'bundler', 'types.ts', false, tsc],
   ['commonjs', 'node10', 'types.ts', skipTsc5, tsc5],
 ] as const) {
   void test(`the types hold with ${moduleResolution} resolution in a ${file.slice(5)} file`, { skip }, () => {

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { gzipSync } from 'node:zlib'
-import { longCase, makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
+import { makeTempDir, repositoryRoot, tier } from '@etcd-ts/testkit'
 
 interface Bill {
   readonly components: readonly {
@@ -148,34 +148,38 @@ void test("an archive must not name the machine's mirror or build directory", (t
   assert.throws(() => check('/build/here/dist'), /a\.tgz contains \/build\/here/)
 })
 
-void test('npm run release makes and checks all files, and leaves none after a refusal', longCase(), (t) => {
-  const listed = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
-    cwd: repositoryRoot,
-    encoding: 'utf8',
-  })
-  const paths = listed.split('\0').filter((path) => path !== '' && existsSync(join(repositoryRoot, path)))
-  const { root } = new Repository(t, paths)
-  const release = () =>
-    spawnSync('npm', ['run', 'release', '--', '--image=registry.example/etcd'], {
-      cwd: root,
+void test(
+  'npm run release makes and checks all files, and leaves none after a refusal',
+  tier('long'),
+  (t) => {
+    const listed = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
+      cwd: repositoryRoot,
       encoding: 'utf8',
     })
-  const { status, stderr } = release()
-  assert.equal(status, 0, stderr)
+    const paths = listed.split('\0').filter((path) => path !== '' && existsSync(join(repositoryRoot, path)))
+    const { root } = new Repository(t, paths)
+    const release = () =>
+      spawnSync('npm', ['run', 'release', '--', '--image=registry.example/etcd'], {
+        cwd: root,
+        encoding: 'utf8',
+      })
+    const { status, stderr } = release()
+    assert.equal(status, 0, stderr)
 
-  const cwd = join(root, 'dist', 'release')
-  const chart = `etcd-ts-chart-${version}.tgz`
-  const files = ['RELEASE-NOTES.md', `etcd-ts-${version}.cdx.json`, `etcd-ts-${version}.tgz`, chart]
-  files.push(`etcd-ts-client-${version}.tgz`)
-  assert.deepEqual(readdirSync(cwd).toSorted(), [...files, 'SHA256SUMS'].toSorted())
-  const output = (command: string, ...args: string[]): string =>
-    execFileSync(command, args, { cwd, encoding: 'utf8', env: { ...process.env, LC_ALL: 'C' } })
-  assert.equal(output('sha256sum', '-c', 'SHA256SUMS'), files.map((name) => `${name}: OK\n`).join(''))
-  assert.match(output('tar', '-xOf', chart, 'etcd-ts/values.yaml'), /repository: registry\.example\/etcd\n/)
+    const cwd = join(root, 'dist', 'release')
+    const chart = `etcd-ts-chart-${version}.tgz`
+    const files = ['RELEASE-NOTES.md', `etcd-ts-${version}.cdx.json`, `etcd-ts-${version}.tgz`, chart]
+    files.push(`etcd-ts-client-${version}.tgz`)
+    assert.deepEqual(readdirSync(cwd).toSorted(), [...files, 'SHA256SUMS'].toSorted())
+    const output = (command: string, ...args: string[]): string =>
+      execFileSync(command, args, { cwd, encoding: 'utf8', env: { ...process.env, LC_ALL: 'C' } })
+    assert.equal(output('sha256sum', '-c', 'SHA256SUMS'), files.map((name) => `${name}: OK\n`).join(''))
+    assert.match(output('tar', '-xOf', chart, 'etcd-ts/values.yaml'), /repository: registry\.example\/etcd\n/)
 
-  writeFileSync(join(root, 'new'), '')
-  const refused = release()
-  assert.equal(refused.status, 1)
-  assert.match(refused.stderr, /The checkout has changes/)
-  assert.ok(!existsSync(cwd))
-})
+    writeFileSync(join(root, 'new'), '')
+    const refused = release()
+    assert.equal(refused.status, 1)
+    assert.match(refused.stderr, /The checkout has changes/)
+    assert.ok(!existsSync(cwd))
+  },
+)

@@ -12,10 +12,10 @@ import {
   type Scope,
   ServerProcess,
   freeAfter,
-  longCase,
   makeTempDir,
   repositoryRoot,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { pem } from '../certificates/issue.ts'
 import { type SetUp, chainSetUps, nameSetUps, validSetUp } from '../certificates/set-ups.ts'
@@ -25,7 +25,7 @@ type Command = readonly [string, ...string[]]
 
 const tools = join(repositoryRoot, 'tests', 'runtimes', 'node_modules')
 const runners = join(repositoryRoot, 'tests', 'runners', 'node_modules')
-const long = longCase()
+const long = tier('long')
 const withTools = {
   ...long,
   skip: long.skip ?? skipWithout(existsSync(tools), 'tests/runtimes (.ci/run --long installs it)') ?? false,
@@ -104,7 +104,7 @@ export function runtimesSuite(scope: Scope, project: string, tarballs: () => rea
     ['cjs', 'cjs'],
   ] as const) {
     const file = `start.${extension}`
-    testApplication(`on this Node as ${format}`, longCase(format === 'cjs'), () => run(node, file))
+    testApplication(`on this Node as ${format}`, tier('long', format === 'cjs'), () => run(node, file))
     for (const [name, [program, ...args]] of Object.entries(runtimes))
       testApplication(`on ${name} as ${format}`, withTools, () => run(program, ...args, file))
 

@@ -11,7 +11,6 @@ import {
   firstSeed,
   makeTempDir,
   ourUtlCommand,
-  skipLong,
   skipWithout,
 } from '@etcd-ts/testkit'
 import { arbitraryMoment } from '../common/moments.ts'
@@ -26,24 +25,20 @@ const check = (dataDir: string): Promise<string> =>
 
 void suite('format 2', { skip: skipWithout(findProgram('tar'), 'tar') ?? false }, () => {
   for (const kib of [4, 16, 64])
-    void test(
-      `with pages of ${kib} KiB gets checksums at the first start`,
-      { skip: kib > 4 && skipLong },
-      async (t) => {
-        const { facts, dataDir } = unpack(t, `format-2-${kib}k`)
-        const { v2, ...expected } = facts
-        assert.equal(readFileSync(databaseOf(dataDir)).readUInt32LE(PAGE_SIZE_AT), kib * 1024)
-        assert.match(await check(dataDir), /has no checksums/)
-        const server = await ServerProcess.start(t, { dataDir, flags: ['--enable-v2'] })
-        assert.deepEqual(await factsOf(t, server), expected)
-        assert.deepEqual(await v2KeysOf(server), v2)
-        await server.stop()
-        assert.equal(readFileSync(databaseOf(dataDir)).readUInt32LE(PAGE_SIZE_AT), 4096)
-        assert.doesNotMatch(await check(dataDir), /has no checksums/)
-      },
-    )
+    void test(`with pages of ${kib} KiB gets checksums at the first start`, async (t) => {
+      const { facts, dataDir } = unpack(t, `format-2-${kib}k`)
+      const { v2, ...expected } = facts
+      assert.equal(readFileSync(databaseOf(dataDir)).readUInt32LE(PAGE_SIZE_AT), kib * 1024)
+      assert.match(await check(dataDir), /has no checksums/)
+      const server = await ServerProcess.start(t, { dataDir, flags: ['--enable-v2'] })
+      assert.deepEqual(await factsOf(t, server), expected)
+      assert.deepEqual(await v2KeysOf(server), v2)
+      await server.stop()
+      assert.equal(readFileSync(databaseOf(dataDir)).readUInt32LE(PAGE_SIZE_AT), 4096)
+      assert.doesNotMatch(await check(dataDir), /has no checksums/)
+    })
 
-  void test('loses nothing if the member is killed during the migration', { skip: skipLong }, async (t) => {
+  void test(`loses nothing if the member is killed during the migration (seed ${firstSeed})`, async (t) => {
     const random = new SeededRandom(firstSeed)
     const { facts, dataDir: recorded } = unpack(t, 'format-2-4k')
     const { v2: _, ...expected } = facts

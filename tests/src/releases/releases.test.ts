@@ -3,15 +3,7 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite, test } from 'node:test'
-import {
-  ServerProcess,
-  findProgram,
-  longCase,
-  makeTempDir,
-  ourUtlCommand,
-  skipLong,
-  skipWithout,
-} from '@etcd-ts/testkit'
+import { ServerProcess, findProgram, makeTempDir, ourUtlCommand, skipWithout, tier } from '@etcd-ts/testkit'
 import { runTool, runWell } from '../ctl/run-tool.ts'
 import { factsOf, v2KeysOf } from './facts.ts'
 import { unpack } from './unpack.ts'
@@ -22,7 +14,7 @@ const skip = skipWithout(findProgram('tar'), 'tar') ?? false
 
 void suite('releases of etcd', { skip, concurrency: 2 }, () => {
   for (const release of ['3.3', '3.4', '3.5', '3.6', '3.7']) {
-    const options = { skip: release !== '3.7' && skipLong, ...longCase(!['3.4', '3.7'].includes(release)) }
+    const options = tier('long', !['3.4', '3.7'].includes(release))
 
     void test(`a stopped member of ${release} goes on`, options, async (t) => {
       const { facts, dataDir } = unpack(t, release)

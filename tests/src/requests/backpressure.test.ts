@@ -13,8 +13,8 @@ import {
   ServerProcess,
   eventually,
   freeAfter,
-  longCase,
   ourServer,
+  tier,
 } from '@etcd-ts/testkit'
 import { grpcMessage } from '../common/http2-frames.ts'
 import { MEBIBYTE } from '../common/process-memory.ts'
@@ -122,7 +122,7 @@ void describe('clients that read', () => {
       await Promise.all(sessions(t).map((session) => read(ask(session))))
     })
 
-  void test('all get what they delete', longCase(), async (t) => {
+  void test('all get what they delete', tier('long'), async (t) => {
     const keys = Array.from({ length: CLIENTS }, (_, i) => Buffer.from(`deleted/${i}`))
     for (const key of keys) await client.call(Put, { key, value })
     const session = newSession(t, server.endpoint)
@@ -130,7 +130,7 @@ void describe('clients that read', () => {
     await Promise.all(requests.map((request) => read(call(session, DeleteRange.path, request))))
   })
 
-  void test('all get large events and values through the proxy', longCase(), async (t) => {
+  void test('all get large events and values through the proxy', tier('long'), async (t) => {
     const all = sessions(t, await smallProxy(t), 4 * CLIENTS)
     await fanOut(
       all.map((session) => watch(session, { key })),
@@ -185,7 +185,7 @@ void describe('clients that read', () => {
 
   void test(
     'keep an HTTP/1.1 connection whose progress the kernel hides for seconds',
-    longCase(),
+    tier('long'),
     async (t) => {
       const body = JSON.stringify({
         key: LIST.key.toString('base64'),
@@ -202,17 +202,24 @@ void describe('clients that read', () => {
     },
   )
 
-  void test('get a txn that is larger than the budget of a proxy with a namespace', longCase(), async (t) => {
-    // Many pairs make the conversion take several iterations.
-    const [keys, small] = [500, value.subarray(0, 3000)]
-    for (let i = 0; i < keys; i++) await client.call(Put, { key: Buffer.from(`small/${i}`), value: small })
-    const session = newSession(t, await smallProxy(t, '--namespace=small/'))
-    const all = {
-      request: { case: 'requestRange', value: { key: Buffer.of(0), rangeEnd: Buffer.of(0) } },
-    } as const
-    const success = Array.from({ length: 100 }, () => all)
-    await read(call(session, Txn.path, Txn.request.encode({ success })), success.length * keys * small.length)
-  })
+  void test(
+    'get a txn that is larger than the budget of a proxy with a namespace',
+    tier('long'),
+    async (t) => {
+      // Many pairs make the conversion take several iterations.
+      const [keys, small] = [500, value.subarray(0, 3000)]
+      for (let i = 0; i < keys; i++) await client.call(Put, { key: Buffer.from(`small/${i}`), value: small })
+      const session = newSession(t, await smallProxy(t, '--namespace=small/'))
+      const all = {
+        request: { case: 'requestRange', value: { key: Buffer.of(0), rangeEnd: Buffer.of(0) } },
+      } as const
+      const success = Array.from({ length: 100 }, () => all)
+      await read(
+        call(session, Txn.path, Txn.request.encode({ success })),
+        success.length * keys * small.length,
+      )
+    },
+  )
 
   void test('get a revision that is larger than the budget, in fragments or whole', async (t) => {
     const streams = [true, true, false].map((fragment) =>
@@ -230,7 +237,7 @@ void describe('clients that read', () => {
 
 void test(
   'the eviction of a large call spares the Locks that wait on its connection',
-  longCase(),
+  tier('long'),
   async (t) => {
     const server = await ServerProcess.start(t, {
       flags: [`--max-client-memory-bytes=${BUDGET_BYTES}`, '--unsafe-no-fsync'],

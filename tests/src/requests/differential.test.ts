@@ -19,10 +19,10 @@ import {
   count,
   encodeCall,
   freeAfter,
-  longCase,
   ourServer,
   seeds,
   show,
+  tier,
   underSeed,
   withoutOpenChoices,
 } from '@etcd-ts/testkit'
@@ -157,7 +157,7 @@ for (const protocol of protocols) {
   for (const [i, seed] of tried.entries()) {
     void test(
       `${protocol}, seed ${seed}: ${length} random operations, ours, etcd and the model agree`,
-      { skip: skipWithoutOracle, ...longCase(i >= 2) },
+      { skip: skipWithoutOracle, ...tier('long', i >= 2) },
       async (t) => {
         const sides = await Promise.all(
           [oursFor(seed), oracle].map((program) => startSide(t, program, protocol)),

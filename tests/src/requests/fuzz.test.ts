@@ -90,7 +90,7 @@ void describe('damaged requests', () => {
     assert.deepEqual(await state(), before, 'after a restart')
   }
 
-  void test(`${requests} damaged gRPC requests over all methods: each gets a status`, async (t) => {
+  void test(`${requests} damaged gRPC requests over all methods: each gets a status (seed ${firstSeed})`, async (t) => {
     const random = new SeededRandom(firstSeed)
     const methods = Object.values(services).flatMap((service) => Object.values(service))
     const codes = new Map<number, number>()
@@ -121,7 +121,7 @@ void describe('damaged requests', () => {
     }
   }
 
-  void test(`${requests} damaged JSON requests over all paths: each gets an HTTP status`, async (t) => {
+  void test(`${requests} damaged JSON requests over all paths: each gets an HTTP status (seed ${firstSeed})`, async (t) => {
     const random = new SeededRandom(firstSeed + 1)
     const methods = [...gatewayMethods]
     const statuses = new Map<number, number>()

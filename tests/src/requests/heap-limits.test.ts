@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { GrpcKvClient, ServerProcess, freeAfter, skipLong } from '@etcd-ts/testkit'
+import { GrpcKvClient, ServerProcess, freeAfter } from '@etcd-ts/testkit'
 
 const { Alarm } = etcdserverpb.MaintenanceService
 const { LeaseGrant, LeaseRevoke } = etcdserverpb.LeaseService
 const { ACTIVATE, DEACTIVATE } = etcdserverpb.AlarmAction
 
-void test('leases that would not fit into the heap are rejected', { skip: skipLong }, async (t) => {
+void test('leases that would not fit into the heap are rejected', async (t) => {
   const env = { NODE_OPTIONS: '--max-old-space-size=32 --max-semi-space-size=1' }
   const server = await ServerProcess.start(t, { env })
   const kv = new GrpcKvClient(server.endpoint)

@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test'
 import { promisify } from 'node:util'
 import { Client } from '@etcd-ts/client'
 import { etcdserverpb } from '@etcd-ts/api'
-import { ManualScope, ServerProcess, freeAfter, ourCtlCommand, skipLong } from '@etcd-ts/testkit'
+import { ManualScope, ServerProcess, freeAfter, ourCtlCommand } from '@etcd-ts/testkit'
 import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
 
 const run = promisify(execFile)
@@ -23,7 +23,7 @@ const BUDGET_BYTES = 16 * MEBIBYTE
 const nameOf = (i: number): string => `k${String(i).padStart(5, '0')}`
 const textOf = (key: Uint8Array): string => Buffer.from(key).toString()
 
-void describe('a range of 12 MB', { skip: skipLong }, () => {
+void describe('a range of 12 MB', () => {
   const scope = new ManualScope()
   let server: ServerProcess
   let client: Client

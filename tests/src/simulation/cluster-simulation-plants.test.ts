@@ -1,8 +1,8 @@
 // Tests of the simulation itself: bugs are planted under and between members, and it must find each.
 import assert from 'node:assert/strict'
-import { type TestOptions, test } from 'node:test'
+import { test } from 'node:test'
 import { MessageType, newMessage } from '@etcd-ts/raft'
-import { type SimIoCall, skipLong } from '@etcd-ts/testkit'
+import { type SimIoCall } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
 import type { ClusterPlant } from './sim-cluster.ts'
 import type { Feature } from './features.ts'
@@ -25,24 +25,21 @@ async function crashAfterSnapshot(simulation: ClusterSimulation): Promise<void> 
   await simulation.recover()
 }
 
-for (const { name, plant, features, run, options = {} } of [
+for (const { name, plant, features, run } of [
   {
     name: 'disks that never sync the log',
     features: ['crashes'],
-    options: { skip: skipLong },
     plant: () => ({ faults: lies(isSyncOf(/wal/)) }),
   },
   {
     name: 'disks that skip one sync of the log in ten',
     features: ['crashes'],
-    options: { skip: skipLong },
     plant: () => ({ faults: lies(isSyncOf(/wal/), 10) }),
   },
   {
     name: 'disks that never make the names of snapshots durable',
     features: ['snapshots'],
     run: crashAfterSnapshot,
-    options: { skip: skipLong },
     plant: () => ({
       faults: lies((call) => call.operation === 'syncDirectory' && call.path.endsWith('snap')),
     }),
@@ -66,13 +63,11 @@ for (const { name, plant, features, run, options = {} } of [
   {
     name: 'leaders that read without asking whether they lead',
     features: ['partitions', 'longTroubles'],
-    options: { skip: skipLong },
     plant: unasked,
   },
   {
     name: 'members whose vote counts before they have cast it',
     features: ['partitions', 'longTroubles'],
-    options: { skip: skipLong },
     plant: () =>
       between((message, receive) => {
         if (message.type !== MessageType.MsgVote) return
@@ -120,9 +115,8 @@ for (const { name, plant, features, run, options = {} } of [
   readonly features?: readonly Feature[]
   /** Default: `survive`. */
   readonly run?: (simulation: ClusterSimulation) => Promise<void>
-  readonly options?: TestOptions
 }[]) {
-  void test(`found: ${name}`, options, async (t) => {
+  void test(`found: ${name}`, async (t) => {
     for (let seed = 1; seed <= SEEDS_MAX; seed++) {
       try {
         const simulation = new ClusterSimulation(seed, { plant: plant(), features })

@@ -1,3 +1,4 @@
+// @schedule first
 /**
  * Whole clusters in one process, with simulated time, disks and network. Each seed turns a random subset of features on, and one
  * model checks every response. See `ClusterSimulation`.

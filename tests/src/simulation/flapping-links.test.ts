@@ -10,7 +10,7 @@ const flags = ['--pre-vote=true', '--election-timeout=1000']
 const CUT_MS_MAX = 300
 const HEALED_MS_MIN = 120
 
-void test(`links that fail ${FLAPS} times for a moment cause no election`, () =>
+void test(`links that fail ${FLAPS} times for a moment cause no election (seed ${firstSeed})`, () =>
   underSeed(firstSeed, async () => {
     const simulation = new SimCluster(firstSeed, { members: 3, time: {}, flags, trace })
     const { random, network, counts } = simulation

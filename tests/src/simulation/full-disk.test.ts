@@ -154,7 +154,7 @@ for (const { name, request } of [
   })
 }
 
-void test('a disk that fills at once stops neither the cluster nor its member, which catches up later', async () => {
+void test('a disk that fills at once stops neither the cluster nor its member, which catches up later, for each seed', async () => {
   for (const seed of seeds({ ci: 4, local: 2 })) {
     await underSeed(seed, async () => {
       const cluster = new SimCluster(seed, { members: 3 })
@@ -189,7 +189,7 @@ void test('a disk that fills at once stops neither the cluster nor its member, w
   }
 })
 
-void test('clusters whose disks fill up during other faults give the responses of the model', async () => {
+void test('clusters whose disks fill up during other faults give the responses of the model, for each seed', async () => {
   for (const seed of seeds({ ci: 4, local: 2 })) {
     await underSeed(seed, async () => {
       const simulation = new ClusterSimulation(seed)

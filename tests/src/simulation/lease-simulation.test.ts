@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { firstSeed, seeds, skipLong, trace, underSeed } from '@etcd-ts/testkit'
+import { firstSeed, seeds, trace, underSeed } from '@etcd-ts/testkit'
 import { LeaseSimulation } from './lease-simulation-run.ts'
 
 const tried = seeds({ ci: 2, local: 1 })
 
-void test(`leases of ${tried.length} clusters in trouble end in time, whole and alike`, async (t) => {
+void test(`leases of ${tried.length} clusters in trouble end in time, whole and alike, for each seed`, async (t) => {
   const total = { expired: 0, revoked: 0, calls: 0 }
   for (const seed of tried) {
     const simulation = new LeaseSimulation(seed, { trace })
@@ -29,7 +29,7 @@ const CHECKPOINT_S = 300
 const CHANGE_S_MAX = 20
 const slow = ['--heartbeat-interval=500', '--election-timeout=5000']
 
-for (const { name, gates, afterLeaders, afterRestart, options = {} } of [
+for (const { name, gates, afterLeaders, afterRestart } of [
   {
     name: 'goes on under the next leader and after a restart, with persistent checkpoints',
     gates: ['LeaseCheckpoint=true', 'LeaseCheckpointPersist=true'],
@@ -41,17 +41,15 @@ for (const { name, gates, afterLeaders, afterRestart, options = {} } of [
     gates: ['LeaseCheckpoint=true'],
     afterLeaders: TTL_S - 2 * CHECKPOINT_S,
     afterRestart: TTL_S,
-    options: { skip: skipLong },
   },
   {
     name: 'begins anew under the next leader, without checkpoints',
     gates: [],
     afterLeaders: TTL_S,
     afterRestart: TTL_S,
-    options: { skip: skipLong },
   },
 ]) {
-  void test(`the time of a long lease ${name}`, options, async () => {
+  void test(`the time of a long lease ${name}`, async () => {
     const flags = [...slow, `--feature-gates=${gates.join()}`]
     const simulation = new LeaseSimulation(firstSeed, { time: {}, flags })
     const { cluster } = simulation

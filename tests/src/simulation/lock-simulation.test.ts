@@ -7,7 +7,7 @@ import { LockSimulation } from './lock-simulation-run.ts'
 
 const tried = seeds({ ci: 3, local: 1 })
 
-void test(`a lock of ${tried.length} clusters in trouble has one holder at a time`, async (t) => {
+void test(`a lock of ${tried.length} clusters in trouble has one holder at a time, for each seed`, async (t) => {
   let changes = 0
   for (const seed of tried) {
     changes += await underSeed(seed, () => new LockSimulation(seed, { trace }).survive())

@@ -1,7 +1,7 @@
 // Tests of the simulation itself: bugs are planted under a member, and it must find each.
 import assert from 'node:assert/strict'
-import { type TestOptions, test } from 'node:test'
-import { type SimIoCall, skipLong } from '@etcd-ts/testkit'
+import { test } from 'node:test'
+import { type SimIoCall } from '@etcd-ts/testkit'
 import { type Plant, Simulation } from './member-simulation-run.ts'
 import { lies, moved, puts } from './plants.ts'
 
@@ -9,11 +9,10 @@ const SEEDS_MAX = 50
 
 const isSyncOf = (path: RegExp) => (call: SimIoCall) => call.operation === 'datasync' && path.test(call.path)
 
-for (const { name, plant, options = {} } of [
+for (const { name, plant } of [
   { name: 'a disk that never syncs the log', plant: () => ({ faults: lies(isSyncOf(/wal/)) }) },
   {
     name: 'a disk that skips one sync of the log in twenty',
-    options: { skip: skipLong },
     plant: () => ({ faults: lies(isSyncOf(/wal/), 20) }),
   },
   {
@@ -22,7 +21,6 @@ for (const { name, plant, options = {} } of [
   },
   {
     name: 'a disk that never makes names in the log durable',
-    options: { skip: skipLong },
     plant: () => ({ faults: lies((call) => call.operation === 'syncDirectory' && /wal/.test(call.path)) }),
   },
   {
@@ -31,7 +29,6 @@ for (const { name, plant, options = {} } of [
   },
   {
     name: 'a backend whose commits are not atomic',
-    options: { skip: skipLong },
     plant: (): Plant => ({ faults: (call) => (call.operation === 'commit' ? { tears: true } : undefined) }),
   },
   {
@@ -44,21 +41,18 @@ for (const { name, plant, options = {} } of [
   },
   {
     name: 'a consistent index that is one entry ahead',
-    options: { skip: skipLong },
     plant: () => puts((_, key, value) => (key === 'consistent_index' ? moved(value, 1) : value)),
   },
   {
     name: 'an alarm that is not stored',
-    options: { skip: skipLong },
     plant: () => puts((bucket, _, value) => (bucket === 'alarm' ? undefined : value)),
   },
   {
     name: 'a compaction that is not stored',
-    options: { skip: skipLong },
     plant: () => puts((_, key, value) => (key === 'scheduledCompactRev' ? undefined : value)),
   },
-] as { name: string; plant: () => Plant; options?: TestOptions }[]) {
-  void test(`found: ${name}`, options, async (t) => {
+] as { name: string; plant: () => Plant }[]) {
+  void test(`found: ${name}`, async (t) => {
     for (let seed = 1; seed <= SEEDS_MAX; seed++) {
       try {
         await new Simulation(seed, { plant: plant() }).surviveCrashes()

@@ -1,3 +1,4 @@
+// @tier quick
 // A whole member in one process, with simulated time and disk. It crashes again and again, at any call to the
 // outside, or its disk fails; nothing acknowledged is lost.
 import assert from 'node:assert/strict'
@@ -11,8 +12,8 @@ import {
   firstSeed,
   hasChosenSeed,
   seeds,
+  tier,
   underSeed,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { Simulation, type SimulationOptions } from './member-simulation-run.ts'
 
@@ -21,26 +22,22 @@ const pointCount = count({ ci: 7, local: 3 })
 /** The call to the outside at which the member crashes; 0: try many. */
 const chosenCall = Number(process.env['ETCD_TS_CRASH_CALL'] ?? 0)
 
-void test(`${tried.length} members that crash three times lose no acknowledged write`, async () => {
+void test(`${tried.length} members that crash three times lose no acknowledged write, for each seed`, async () => {
   for (const seed of tried) {
     await underSeed(seed, () => new Simulation(seed).surviveCrashes())
   }
 })
 
-void test(
-  'the same seed gives the same calls to the outside and the same answers',
-  { skip: skipLong },
-  async () => {
-    for (const seed of tried.slice(0, 3)) {
-      await underSeed(seed, async () => {
-        const [first, second] = [new Simulation(seed), new Simulation(seed)]
-        await first.surviveCrashes()
-        await second.surviveCrashes()
-        assert.deepEqual(second.host.journal, first.host.journal)
-      })
-    }
-  },
-)
+void test('the same seed gives the same calls to the outside and the same answers', tier('ci'), async () => {
+  for (const seed of tried.slice(0, 3)) {
+    await underSeed(seed, async () => {
+      const [first, second] = [new Simulation(seed), new Simulation(seed)]
+      await first.surviveCrashes()
+      await second.surviveCrashes()
+      assert.deepEqual(second.host.journal, first.host.journal)
+    })
+  }
+})
 
 /** Small segments and few files, and enough time to purge them. */
 const busyDisk: SimulationOptions = {
@@ -58,8 +55,8 @@ const busyDisk: SimulationOptions = {
 }
 
 void test(
-  'a member recovers from a crash, of itself or the machine, at any call to the outside',
-  { skip: skipLong },
+  `a member recovers from a crash, of itself or the machine, at any call to the outside (seed ${firstSeed})`,
+  tier('ci'),
   async () => {
     const calls = 200
     const undisturbed = new Simulation(firstSeed, busyDisk)
@@ -146,7 +143,7 @@ for (const { name, matches, fault } of [
   },
   { name: 'commit of the backend', matches: (call) => call.operation === 'commit', fault: { code: 'EIO' } },
 ] satisfies { name: string; matches: (call: SimIoCall) => boolean; fault: ReturnType<SimFaults> }[]) {
-  void test(`after a failed ${name} the member stops answering, ends and recovers`, async () => {
+  void test(`after a failed ${name} the member stops answering, ends and recovers, for each seed`, async () => {
     let failures = 0
     for (const seed of tried.slice(0, Math.max(4, tried.length / 10))) {
       await underSeed(seed, async () => {
@@ -182,7 +179,7 @@ for (const { name, matches } of [
   { name: 'rename of a snapshot', matches: (call) => isOf(call, 'rename', /\.snap$/) },
   { name: 'commit of the backend', matches: (call) => call.operation === 'commit' },
 ] satisfies { name: string; matches: (call: SimIoCall) => boolean }[]) {
-  void test(`a full disk at a ${name} is waited out`, async () => {
+  void test(`a full disk at a ${name} is waited out, for each seed`, async () => {
     for (const seed of seeds({ ci: 1, local: 1 })) {
       await underSeed(seed, async () => {
         const simulation = new Simulation(seed, busyDisk)

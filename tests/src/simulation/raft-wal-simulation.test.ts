@@ -1,3 +1,4 @@
+// @tier quick
 /**
  * Random histories of a raft group whose members keep their state in the real log and the real snapshot files, on disks
  * that lose sectors: see `Simulation` in packages/raft.
@@ -5,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { type TestOptions, test } from 'node:test'
 import { type Plant, Simulation, type SimulationResult } from '@etcd-ts/raft/simulation'
-import { SimClock, firstSeed, seeds, skipLong, trace, underSeed } from '@etcd-ts/testkit'
+import { SimClock, firstSeed, seeds, tier, trace, underSeed } from '@etcd-ts/testkit'
 import { type StorePlant, WalStore } from './raft-wal-store.ts'
 
 const tried = seeds({ ci: 40, local: 10 })
@@ -52,7 +53,7 @@ async function simulate(
 const replayable = (seed: number): Promise<SimulationResult> =>
   underSeed(seed, () => simulate(seed, undefined, trace))
 
-void test(`${tried.length} random histories on real logs keep raft's promises`, async (context) => {
+void test(`${tried.length} random histories on real logs keep raft's promises, for each seed`, async (context) => {
   const total: Record<string, number> = {}
   for (const seed of tried) {
     const { fingerprint: _, ...counts } = await replayable(seed)
@@ -72,14 +73,14 @@ for (const { name, planted, options = {} } of [
   {
     name: 'a disk that skips one sync in fifty',
     planted: { store: 'syncSkipped' },
-    options: { skip: skipLong },
+    options: tier('ci'),
   },
   { name: 'a disk that never makes names durable', planted: { store: 'namesNotSynced' } },
   { name: 'a damaged log that is cut off and used', planted: { store: 'damageCutOff' } },
   {
     name: 'a snapshot point before its file',
     planted: { store: 'pointBeforeFile' },
-    options: { skip: skipLong },
+    options: tier('ci'),
   },
 ] as { name: string; planted: Planted; options?: TestOptions }[]) {
   void test(`found: ${name}`, options, async (context) => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { longCase, skipLong } from '@etcd-ts/testkit'
+import { tier } from '@etcd-ts/testkit'
 
 type Edit = readonly [file: string, text: string, replacement: string]
 
@@ -144,7 +144,7 @@ function preloadOf(edits: readonly Edit[]): string {
 
 for (const { rule, edits, run, finds } of cases) {
   const [file, name] = run
-  const options = { skip: skipLong, ...longCase(file === WHOLE) }
+  const options = tier('long', file === WHOLE)
   void test(`${file.split('/').at(-1)} fails unless ${rule}`, options, (t) => {
     const { NODE_TEST_CONTEXT: _, ETCD_TS_SEED: __, ...env } = process.env
     // It stops at the first seed that fails.

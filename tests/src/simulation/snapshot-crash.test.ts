@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SeededRandom, type SimEnd, count, skipLong } from '@etcd-ts/testkit'
+import { SeededRandom, type SimEnd, count } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
 import type { Node } from './sim-node.ts'
 
@@ -96,7 +96,7 @@ for (const { name, role } of [
   { name: 'the sender of a snapshot may crash at any moment', role: 'sender' },
   { name: 'the receiver of a snapshot may crash at any call to the outside', role: 'receiver' },
 ] satisfies { name: string; role: Role }[]) {
-  void test(name, { skip: skipLong }, async (context) => {
+  void test(name, async (context) => {
     const { ms, calls } = await undisturbed()
     const total = role === 'sender' ? Math.ceil(ms) : calls
     const random = new SeededRandom(SEED)

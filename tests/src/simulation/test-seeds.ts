@@ -24,7 +24,7 @@ function messagesOf(error: unknown): string[] {
 }
 
 export function testSeeds(what: string, tried: readonly number[], Simulation: Constructor): void {
-  void test(`${tried.length} ${what} in trouble give the responses of the model`, async (context) => {
+  void test(`${tried.length} ${what} in trouble give the responses of the model, for each seed`, async (context) => {
     const total = new Map<string, number>()
     const failed: number[] = []
     for (const seed of tried) {

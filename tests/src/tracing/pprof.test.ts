@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import { Client } from '@etcd-ts/client'
 import { startMember } from '@etcd-ts/server'
-import { ServerProcess, eventually, findProgram, freeAfter, longCase, makeTempDir } from '@etcd-ts/testkit'
+import { ServerProcess, eventually, findProgram, freeAfter, makeTempDir, tier } from '@etcd-ts/testkit'
 import { Profile } from 'pprof-format'
 
 const flags = ['--enable-pprof', '--bcrypt-cost=4']
@@ -90,7 +90,7 @@ void test("an embedded member's heap profile outlasts that of its application", 
 })
 
 // Go compiles the tool when it is first used.
-void test('go tool pprof reads the profiles', longCase(), async (t) => {
+void test('go tool pprof reads the profiles', tier('long'), async (t) => {
   const server = await ServerProcess.start(t, { flags })
   const go = findProgram('go') ?? '/usr/local/go/bin/go'
   const env = { ...process.env, PPROF_TMPDIR: makeTempDir(t) }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { ClusterProcess, ServerProcess, longCase, makeTempDir, ourUtlCommand } from '@etcd-ts/testkit'
+import { ClusterProcess, ServerProcess, makeTempDir, ourUtlCommand, tier } from '@etcd-ts/testkit'
 import { runWell } from '../ctl/run-tool.ts'
 import { V2Client } from './v2-client.ts'
 
@@ -13,7 +13,7 @@ const WAIT_MS = 120_000
 /** Each takes 58 MiB in a snapshot. */
 const pathOf = (i: number): string => `/v2/keys/${i}${'n'.repeat(100_000)}${'/a'.repeat(600)}`
 
-void test('a v2 store of more than 512 MiB is snapshotted, sent and recovered', longCase(), async (t) => {
+void test('a v2 store of more than 512 MiB is snapshotted, sent and recovered', tier('long'), async (t) => {
   const flags = [`--snapshot-count=${SNAPSHOT_COUNT}`, '--snapshot-catchup-entries=1']
   const cluster = await ClusterProcess.start(t, { size: 1, flags })
   const { server } = cluster.members[0]!

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type Socket, connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { ServerProcess, count, eventually, skipLong } from '@etcd-ts/testkit'
+import { ServerProcess, count, eventually } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
 import { V2Client, type V2NodeJson } from './v2-client.ts'
@@ -80,37 +80,33 @@ void test('a large answer that nobody reads does not hold up others', async (t) 
   assert.ok(await client.event('PUT', '/v2/keys/other', 'value=1'))
 })
 
-void test(
-  'deep paths and large directories can be created, read and removed',
-  { skip: skipLong },
-  async (t) => {
-    const server = await start(t)
-    const clients = Array.from({ length: 16 }, () => new V2Client(t, server.clientUrl))
-    const fill = async (client: V2Client, from: number): Promise<void> => {
-      for (let i = from; i < names.length; i += clients.length)
-        await client.event('PUT', `/v2/keys/large/${names[i]}`, `value=${i}`)
-    }
-    await Promise.all(clients.map(fill))
-    const [client] = clients as [V2Client]
-    const { node: large } = (await client.event('GET', '/v2/keys/large?sorted=true'))!
-    assert.deepEqual(
-      large.nodes?.map(({ key }) => key),
-      names.map((name) => `/large/${name}`),
-    )
-    const depth = 2000
-    const path = '/d'.repeat(depth)
-    const { node: deep } = (await client.event('PUT', `/v2/keys${path}`, 'value=deep'))!
-    assert.equal(deep.key, path)
-    let node: V2NodeJson | undefined = (await client.event('GET', '/v2/keys/d?recursive=true'))!.node
-    for (let i = 1; i < depth; i++) node = node?.nodes?.[0]
-    assert.deepEqual(node, deep)
-    // After the restart, some nodes come from a snapshot and some from the log.
-    await server.restart()
-    for (const directory of ['d', 'large'])
-      assert.ok(await client.event('DELETE', `/v2/keys/${directory}?recursive=true`))
-    assert.equal((await client.event('GET', '/v2/keys/?recursive=true'))!.node.nodes, undefined)
-  },
-)
+void test('deep paths and large directories can be created, read and removed', async (t) => {
+  const server = await start(t)
+  const clients = Array.from({ length: 16 }, () => new V2Client(t, server.clientUrl))
+  const fill = async (client: V2Client, from: number): Promise<void> => {
+    for (let i = from; i < names.length; i += clients.length)
+      await client.event('PUT', `/v2/keys/large/${names[i]}`, `value=${i}`)
+  }
+  await Promise.all(clients.map(fill))
+  const [client] = clients as [V2Client]
+  const { node: large } = (await client.event('GET', '/v2/keys/large?sorted=true'))!
+  assert.deepEqual(
+    large.nodes?.map(({ key }) => key),
+    names.map((name) => `/large/${name}`),
+  )
+  const depth = 2000
+  const path = '/d'.repeat(depth)
+  const { node: deep } = (await client.event('PUT', `/v2/keys${path}`, 'value=deep'))!
+  assert.equal(deep.key, path)
+  let node: V2NodeJson | undefined = (await client.event('GET', '/v2/keys/d?recursive=true'))!.node
+  for (let i = 1; i < depth; i++) node = node?.nodes?.[0]
+  assert.deepEqual(node, deep)
+  // After the restart, some nodes come from a snapshot and some from the log.
+  await server.restart()
+  for (const directory of ['d', 'large'])
+    assert.ok(await client.event('DELETE', `/v2/keys/${directory}?recursive=true`))
+  assert.equal((await client.event('GET', '/v2/keys/?recursive=true'))!.node.nodes, undefined)
+})
 
 void test('a thousand requests that wait and disconnect leave nothing behind', async (t) => {
   const server = await start(t)
@@ -148,37 +144,33 @@ void test('more events than fit into one turn all arrive', async (t) => {
   }
 })
 
-void test(
-  'a flood of wrong passwords does not hold up others, and reveals nothing',
-  { skip: skipLong },
-  async (t) => {
-    const server = await start(t)
-    const client = new V2Client(t, server.clientUrl)
-    const basic = (text: string): string => `Basic ${Buffer.from(text).toString('base64')}`
-    const root = JSON.stringify({ user: 'root', password: 'open-sesame' })
-    const made = await client.ask({
-      method: 'PUT',
-      path: '/v2/auth/users/root',
-      body: [root, 'application/json'],
+void test('a flood of wrong passwords does not hold up others, and reveals nothing', async (t) => {
+  const server = await start(t)
+  const client = new V2Client(t, server.clientUrl)
+  const basic = (text: string): string => `Basic ${Buffer.from(text).toString('base64')}`
+  const root = JSON.stringify({ user: 'root', password: 'open-sesame' })
+  const made = await client.ask({
+    method: 'PUT',
+    path: '/v2/auth/users/root',
+    body: [root, 'application/json'],
+  })
+  assert.doesNotMatch(made.body, /open-sesame|\$2a\$/)
+  await client.ask({ method: 'PUT', path: '/v2/auth/enable' })
+  let answered = 0
+  const flood = Array.from({ length: guesses }, async (_, i) => {
+    const one = new V2Client(t, server.clientUrl)
+    const { status } = await one.ask({
+      method: 'GET',
+      path: '/v2/keys/a',
+      authorization: basic(`root:secret-guess-${i}`),
     })
-    assert.doesNotMatch(made.body, /open-sesame|\$2a\$/)
-    await client.ask({ method: 'PUT', path: '/v2/auth/enable' })
-    let answered = 0
-    const flood = Array.from({ length: guesses }, async (_, i) => {
-      const one = new V2Client(t, server.clientUrl)
-      const { status } = await one.ask({
-        method: 'GET',
-        path: '/v2/keys/a',
-        authorization: basic(`root:secret-guess-${i}`),
-      })
-      answered++
-      return status
-    })
-    const { status } = await client.ask({ method: 'GET', path: '/v2/keys/' })
-    assert.equal(status, 200)
-    assert.ok(answered < flood.length, 'a guest was answered before the flood was over')
-    assert.deepEqual(new Set(await Promise.all(flood)), new Set([401]))
-    await server.stop()
-    assert.equal(server.log.find(/open-sesame|secret-guess|\$2a\$/), undefined)
-  },
-)
+    answered++
+    return status
+  })
+  const { status } = await client.ask({ method: 'GET', path: '/v2/keys/' })
+  assert.equal(status, 200)
+  assert.ok(answered < flood.length, 'a guest was answered before the flood was over')
+  assert.deepEqual(new Set(await Promise.all(flood)), new Set([401]))
+  await server.stop()
+  assert.equal(server.log.find(/open-sesame|secret-guess|\$2a\$/), undefined)
+})

@@ -7,10 +7,10 @@ import {
   ClusterProcess,
   ServerProcess,
   type ServerProgram,
-  longCase,
   ourServer,
   realServer,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 
 const key = Buffer.from('k/')
@@ -88,7 +88,7 @@ async function toldUpTo(watch: Watch<string>, last: string): Promise<string[]> {
 
 function describeWatchers(program: ServerProgram | undefined, title: string): void {
   const skip = skipWithout(program, 'etcd')
-  const options = { skip, concurrency: true, ...longCase(title === 'real etcd') }
+  const options = { skip, concurrency: true, ...tier('long', title === 'real etcd') }
   void describe(`watchers of our client on ${title}`, options, () => {
     const server = { ...(program !== undefined && { program }), flags: FLAGS }
 

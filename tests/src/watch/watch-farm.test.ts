@@ -22,7 +22,7 @@ const ELECTION_MS = 5000
 const WATCHERS = 8
 const REGISTERS = 10
 
-void test(`clients write and watch for ${lastsMs} ms, with a compaction every 200 ms`, async (t) => {
+void test(`clients write and watch for ${lastsMs} ms, with a compaction every 200 ms (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   const cluster = await startPatientCluster(t, ELECTION_MS)
   const full = await watchEverything(t, cluster.members)

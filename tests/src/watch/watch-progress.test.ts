@@ -15,7 +15,6 @@ import {
   isProgress,
   newestRevision,
   watchCreate,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { isOurs } from '../common/cluster-faults.ts'
 import { RawWatchStream } from './raw-watch-stream.ts'
@@ -51,29 +50,25 @@ async function serverWithHistory(
 }
 
 // etcd 3.4.23 reports progress immediately.
-void test(
-  `progress requests every 10 ms overtake no event while ${WATCHERS} watchers are ${behind} events behind`,
-  { skip: skipLong },
-  async (t) => {
-    const { server, truth } = await serverWithHistory(t, behind)
-    const recorder = recorderOf(t, server)
-    for (let i = 0; i < WATCHERS; i++) {
-      const range = i % 2 === 0 ? EVERYTHING : { key: 'key 1', rangeEnd: 'key 5' }
-      recorder.watch(`watch ${i}`, {
-        ...range,
-        startRevision: 1,
-        prevKv: i % 3 === 0,
-        progressNotify: i % 4 === 0,
-      })
-    }
-    const asking = setInterval(() => recorder.askForProgress(), 10)
-    t.after(() => clearInterval(asking))
-    await recorder.until('progress', () => recorder.progressAnswers > 2)
-    const report = await checkTold([recorder], truth, [])
-    clearInterval(asking)
-    t.diagnostic(JSON.stringify(report))
-  },
-)
+void test(`progress requests every 10 ms overtake no event while ${WATCHERS} watchers are ${behind} events behind`, async (t) => {
+  const { server, truth } = await serverWithHistory(t, behind)
+  const recorder = recorderOf(t, server)
+  for (let i = 0; i < WATCHERS; i++) {
+    const range = i % 2 === 0 ? EVERYTHING : { key: 'key 1', rangeEnd: 'key 5' }
+    recorder.watch(`watch ${i}`, {
+      ...range,
+      startRevision: 1,
+      prevKv: i % 3 === 0,
+      progressNotify: i % 4 === 0,
+    })
+  }
+  const asking = setInterval(() => recorder.askForProgress(), 10)
+  t.after(() => clearInterval(asking))
+  await recorder.until('progress', () => recorder.progressAnswers > 2)
+  const report = await checkTold([recorder], truth, [])
+  clearInterval(asking)
+  t.diagnostic(JSON.stringify(report))
+})
 
 void test('idle watchers get progress notifications, whatever others on their stream wait for', async (t) => {
   const { server, kv, truth } = await serverWithHistory(t, PUTS_PER_TXN)

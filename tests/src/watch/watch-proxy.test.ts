@@ -245,7 +245,7 @@ void test('a limit on streams, a compaction and a member without a leader', asyn
   await assertEvents(streams, 80, revisions)
 })
 
-void test('random watchers keep their guarantees while members are killed and compact', async (t) => {
+void test(`random watchers keep their guarantees while members are killed and compact (seed ${firstSeed})`, async (t) => {
   await underSeed(firstSeed, async () => {
     const random = new SeededRandom(firstSeed)
     const programs = [ourServer(), ourServer(), findEtcd('3.7')?.server ?? ourServer()]

@@ -21,7 +21,6 @@ import {
   ourServer,
   seenRevisions,
   watchCreate,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { CATCH_UP_MS, SOON_MS, faultFlags } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
@@ -40,77 +39,72 @@ const VALUE_BYTES = 4000
 const MORE_BYTES_MAX = 96 * MEBIBYTE
 
 // When they read again, they receive everything, or an error that it has been compacted.
-void test(
-  `${STALLED + UNREAD} clients stop reading for ${stallMs} ms, and others do not notice`,
-  { skip: skipLong },
-  async (t) => {
-    // A short log, because the member keeps it in memory.
-    const server = await ServerProcess.start(t, { flags: faultFlags(ourServer()) })
-    const reader = recorderOf(t, server)
-    const live = await reader.watching('live', { ...EVERYTHING, startRevision: 1 })
-    const workload = Workload.start(t, {
-      endpoints: () => [server.endpoint],
-      step: mixedSteps({ valueBytes: VALUE_BYTES, txnPutsMax: 3 }),
-      clients: 8,
-      pauseMsMax: 8,
-    })
-    await workload.acknowledged(500, SOON_MS)
-    const before = memoryBytes(server.pid, 'anonymous') ?? 0
-    const stalled = Array.from({ length: STALLED }, (_, i) => {
-      const recorder = recorderOf(t, server)
-      recorder.pause()
-      // Some watchers are behind from the start, others fall behind because they do not read.
-      const ask = { ...EVERYTHING, startRevision: i % 4 < 2 ? 1 : 0, prevKv: i % 2 === 0 }
-      return { recorder, watch: recorder.watch(`stalled ${i}`, ask) }
-    })
-    for (let i = 0; i < UNREAD; i++) {
-      const unread = await UnreadConnection.open(t, server.clientPort)
-      for (let k = 0; k < WATCHERS_OF_UNREAD; k++)
-        unread.send(watchCreate({ ...EVERYTHING, startRevision: 1 }))
-    }
-    let most = before
-    let told = 0
-    for (const endMs = performance.now() + stallMs; performance.now() < endMs;) {
-      await arbitraryMoment(200)
-      most = Math.max(most, memoryBytes(server.pid, 'anonymous') ?? 0)
-      // The reading watchers must get a write's event before the stalled ones resume.
-      const value = String(told++)
-      await workload.call(server.endpoint, { kind: 'put', key: 'k/told', value }, SOON_MS)
-      const isTold = (): boolean => live.events.findLast(({ kv }) => kv.key === 'k/told')?.kv.value === value
-      await reader.until('the event', isTold, SOON_MS)
-    }
-    const [early, late] = [stalled.slice(0, STALLED / 2), stalled.slice(STALLED / 2)]
-    for (const { recorder } of early) recorder.resume()
-    for (const { recorder, watch } of early) {
-      await recorder.until(
-        'what was held up',
-        () => watch.nextRevision >= live.nextRevision - 1000,
-        CATCH_UP_MS,
-      )
-    }
-    await workload.stop()
-    const last = live.nextRevision - 1
-    const compaction = { revision: last, calledMs: performance.now() }
-    await workload.call(server.endpoint, { kind: 'compact', revision: BigInt(last), physical: true })
-    for (const { recorder } of late) recorder.resume()
-    await workload.call(server.endpoint, { kind: 'put', key: 'k/end', value: 'end' })
-    for (const { recorder, watch } of [...stalled, { recorder: reader, watch: live }]) {
-      await recorder.until('the end', () => watch.events.at(-1)?.kv.key === 'k/end', CATCH_UP_MS)
-    }
-
-    const grown = (most - before) / MEBIBYTE
-    const store = seenRevisions(live.answers)
-    checkRevisions(workload.history.calls, store, { inOrder: true })
-    const truth = new WatchTruth(store)
-    const report = await checkTold([reader, ...stalled.map(({ recorder }) => recorder)], truth, [compaction])
-    const p99 = delayMs(workload.history.calls, store, 0.99)
-    t.diagnostic(
-      `${truth.revision} revisions, ${JSON.stringify(report)}, ${grown.toFixed(0)} MiB more, ` +
-        `events came ${p99.toFixed(0)} ms after the write (p99)`,
+void test(`${STALLED + UNREAD} clients stop reading for ${stallMs} ms, and others do not notice`, async (t) => {
+  // A short log, because the member keeps it in memory.
+  const server = await ServerProcess.start(t, { flags: faultFlags(ourServer()) })
+  const reader = recorderOf(t, server)
+  const live = await reader.watching('live', { ...EVERYTHING, startRevision: 1 })
+  const workload = Workload.start(t, {
+    endpoints: () => [server.endpoint],
+    step: mixedSteps({ valueBytes: VALUE_BYTES, txnPutsMax: 3 }),
+    clients: 8,
+    pauseMsMax: 8,
+  })
+  await workload.acknowledged(500, SOON_MS)
+  const before = memoryBytes(server.pid, 'anonymous') ?? 0
+  const stalled = Array.from({ length: STALLED }, (_, i) => {
+    const recorder = recorderOf(t, server)
+    recorder.pause()
+    // Some watchers are behind from the start, others fall behind because they do not read.
+    const ask = { ...EVERYTHING, startRevision: i % 4 < 2 ? 1 : 0, prevKv: i % 2 === 0 }
+    return { recorder, watch: recorder.watch(`stalled ${i}`, ask) }
+  })
+  for (let i = 0; i < UNREAD; i++) {
+    const unread = await UnreadConnection.open(t, server.clientPort)
+    for (let k = 0; k < WATCHERS_OF_UNREAD; k++) unread.send(watchCreate({ ...EVERYTHING, startRevision: 1 }))
+  }
+  let most = before
+  let told = 0
+  for (const endMs = performance.now() + stallMs; performance.now() < endMs;) {
+    await arbitraryMoment(200)
+    most = Math.max(most, memoryBytes(server.pid, 'anonymous') ?? 0)
+    // The reading watchers must get a write's event before the stalled ones resume.
+    const value = String(told++)
+    await workload.call(server.endpoint, { kind: 'put', key: 'k/told', value }, SOON_MS)
+    const isTold = (): boolean => live.events.findLast(({ kv }) => kv.key === 'k/told')?.kv.value === value
+    await reader.until('the event', isTold, SOON_MS)
+  }
+  const [early, late] = [stalled.slice(0, STALLED / 2), stalled.slice(STALLED / 2)]
+  for (const { recorder } of early) recorder.resume()
+  for (const { recorder, watch } of early) {
+    await recorder.until(
+      'what was held up',
+      () => watch.nextRevision >= live.nextRevision - 1000,
+      CATCH_UP_MS,
     )
-    assert.ok(grown * MEBIBYTE < MORE_BYTES_MAX, `${grown.toFixed(0)} MiB more`)
-  },
-)
+  }
+  await workload.stop()
+  const last = live.nextRevision - 1
+  const compaction = { revision: last, calledMs: performance.now() }
+  await workload.call(server.endpoint, { kind: 'compact', revision: BigInt(last), physical: true })
+  for (const { recorder } of late) recorder.resume()
+  await workload.call(server.endpoint, { kind: 'put', key: 'k/end', value: 'end' })
+  for (const { recorder, watch } of [...stalled, { recorder: reader, watch: live }]) {
+    await recorder.until('the end', () => watch.events.at(-1)?.kv.key === 'k/end', CATCH_UP_MS)
+  }
+
+  const grown = (most - before) / MEBIBYTE
+  const store = seenRevisions(live.answers)
+  checkRevisions(workload.history.calls, store, { inOrder: true })
+  const truth = new WatchTruth(store)
+  const report = await checkTold([reader, ...stalled.map(({ recorder }) => recorder)], truth, [compaction])
+  const p99 = delayMs(workload.history.calls, store, 0.99)
+  t.diagnostic(
+    `${truth.revision} revisions, ${JSON.stringify(report)}, ${grown.toFixed(0)} MiB more, ` +
+      `events came ${p99.toFixed(0)} ms after the write (p99)`,
+  )
+  assert.ok(grown * MEBIBYTE < MORE_BYTES_MAX, `${grown.toFixed(0)} MiB more`)
+})
 
 /** A quantile of the latency from a write's response to its event. */
 function delayMs(calls: readonly HistoryCall[], seen: readonly SeenRevision[], part: number): number {

@@ -1,3 +1,5 @@
+// @tier ci
+// @schedule first
 // Random histories: what a backup or a recovery returns is what the cluster had, and what it reports as missing is what is missing.
 import { test } from 'node:test'
 import { seeds, underSeed } from '@etcd-ts/testkit'

@@ -28,7 +28,7 @@ void test(`${tried.length} random histories from seed ${tried[0]} on keep raft's
   }
 })
 
-void test(`D-05: ${tried.length} random histories of readers have no read that is too old`, async (context) => {
+void test(`D-05: ${tried.length} random histories of readers have no read that is too old, for each seed`, async (context) => {
   let reads = 0
   for (const seed of tried) {
     const result = await run({ seed, focus: 'reads', rounds: READ_ROUNDS })
@@ -38,11 +38,11 @@ void test(`D-05: ${tried.length} random histories of readers have no read that i
   if (tried.length >= 100) assert.ok(reads > tried.length)
 })
 
-void test(`${tried.length} random histories of partitions have no stale read in a minority`, async () => {
+void test(`${tried.length} random histories of partitions have no stale read in a minority, for each seed`, async () => {
   for (const seed of tried) await run({ seed, focus: 'minorities', rounds: READ_ROUNDS })
 })
 
-void test(`${tried.length} random histories of lagging disks and membership changes are safe`, async () => {
+void test(`${tried.length} random histories of lagging disks and membership changes are safe, for each seed`, async () => {
   for (const seed of tried) await run({ seed, focus: 'disks', rounds: ROUNDS / 2 })
 })
 

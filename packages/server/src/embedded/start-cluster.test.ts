@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { connect } from 'node:http2'
 import { test } from 'node:test'
 import { EtcdError } from '@etcd-ts/client'
@@ -40,7 +40,10 @@ void test('a member sends nothing to its clients once kill has been called', asy
 })
 
 void test('a member that is behind the in-memory log catches up from a snapshot', async (t) => {
-  const cluster = await startCluster({ snapshotCatchupEntries: 5 })
+  const log = new EventEmitter()
+  const hear = (message: string): void => void log.emit(message)
+  const logger = { debug: hear, info: hear, warn: hear, error: hear }
+  const cluster = await startCluster({ snapshotCatchupEntries: 5, logger })
   freeAfter(t, () => cluster.close())
   const killed = cluster.members.find((member) => member !== cluster.leader)!
   await killed.kill()
@@ -51,7 +54,7 @@ void test('a member that is behind the in-memory log catches up from a snapshot'
     if (member !== killed)
       assert.ok(member.activeParts!.log.firstIndex() > 5, `${member.name} keeps all of it`)
   }
-  await killed.start()
+  await Promise.all([once(log, 'applied snapshot', { signal: AbortSignal.timeout(60_000) }), killed.start()])
   for (const i of [0, 23]) assert.equal((await killed.client().get(`color/${i}`)).value, value)
 })
 

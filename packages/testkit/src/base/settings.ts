@@ -9,9 +9,6 @@ export const inCi = process.env['CI'] === 'true'
 /** Whether this is a plain `npm test`, which uses no external programs, so that its duration does not depend on what is installed. */
 export const isQuickRun = process.env['ETCD_TS_QUICK'] === '1'
 
-/** The `skip` option of a slow case that only CI runs. */
-export const skipLong = inCi ? false : 'takes long; CI=true runs it'
-
 /** The size of a case (operations, kills, seeds, milliseconds of load) with and without `CI=true`. */
 export interface Length {
   readonly ci: number
@@ -21,16 +18,20 @@ export interface Length {
 const scale = Number(process.env['ETCD_TS_SCALE'] || 1)
 if (!(scale > 0)) throw new Error('ETCD_TS_SCALE must be a positive number')
 
-/** Whether `ETCD_TS_SCALE` is set, as by `npm run test:long`. That adds the cases for which CI has no time. */
+/** Whether `ETCD_TS_SCALE` is set, as by `npm run test:long`. That adds the long tier. */
 export const isScaled = Boolean(process.env['ETCD_TS_SCALE'])
 
 /**
- * The options of a test or suite for which CI has no time, such as a further column of a matrix. `npm run test:long` finds these
- * cases in all files by `only`, and so repeats no others. Spread the result last: `{ skip, ...longCase(release !== '3.7') }`.
+ * The options of a test or suite that belongs to a later tier than its file. Spread them last: `{ skip, ...tier('long') }`.
+ *
+ * @param applies false leaves the test in the tier of its file, as for one column of a matrix: `tier('long', release !== '3.7')`
  */
-export function longCase(isLong = true): { readonly only?: true; readonly skip?: string } {
-  if (!isLong) return {}
-  return isScaled ? { only: true } : { skip: 'npm run test:long runs it' }
+export function tier(name: 'ci' | 'long', applies = true): { readonly only?: true; readonly skip?: string } {
+  if (!applies) return {}
+  if (name === 'ci') return isQuickRun ? { skip: 'npm test -- --all runs it' } : {}
+  if (!isScaled) return { skip: 'npm run test:long runs it' }
+  // `--long-cases` passes this flag. Even without it, Node would leave out every test that lacks `only`.
+  return process.execArgv.includes('--test-only') ? { only: true } : {}
 }
 
 /** The size of a case in this run: `length` times `ETCD_TS_SCALE`, rounded up. */

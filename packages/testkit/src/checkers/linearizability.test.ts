@@ -327,7 +327,7 @@ void test('random histories, some with a changed answer: the search says what tr
   assert.ok(found > 500, `${found} violations`)
 })
 
-void test('long histories of eight clients with unanswered operations are searched', () => {
+void test('long histories of eight clients with unanswered operations are searched, for each seed', () => {
   for (const seed of seeds({ ci: 3, local: 1 })) {
     const history = randomHistory(new SeededRandom(seed), {
       clients: 8,

@@ -85,6 +85,15 @@ export class ClusterMember {
     rmSync(this.server.dataDir, { recursive: true, force: true })
   }
 
+  /**
+   * Waits until the member has installed a peer's snapshot since its last start. Without this, a test of catching up also passes
+   * if the leader still has the entries.
+   */
+  async receivedSnapshot(): Promise<void> {
+    const from = this.server.log.lines.length - this.server.linesOfThisRun().length
+    await this.server.log.waitFor(/"applied snapshot"/, { from })
+  }
+
   /** @throws GrpcError */
   status(options: CallOptions = {}): Promise<etcdserverpb.StatusResponse> {
     return this.grpc.call(etcdserverpb.MaintenanceService.Status, {}, options)

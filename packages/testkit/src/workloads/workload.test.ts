@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { checkCluster } from './cluster-check.ts'
-import { longCase } from '../base/settings.ts'
+import { tier } from '../base/settings.ts'
 import { ClusterProcess } from '../processes/cluster-process.ts'
 import { realServer, skipWithout } from '../processes/programs.ts'
 import { Workload, listSteps, registerSteps } from './workload.ts'
@@ -14,7 +14,7 @@ void describe('workloads on real etcd', { skip: skipWithout(program, 'real etcd'
     { kind: 'registers', step: registerSteps() },
     { kind: 'lists', step: listSteps() },
   ] as const) {
-    const options = longCase(kind === 'registers')
+    const options = tier('long', kind === 'registers')
     void test(`${kind}: a leader is killed, and every answer is explained`, options, async (t) => {
       const cluster = await ClusterProcess.start(t, { ...(program && { program }) })
       const endpoints = (): string[] => cluster.endpoints
