@@ -27,4 +27,4 @@ jobs:
           go-version-file: tests/etcd-3.7/go.mod
           cache: false
       - uses: mamba-org/setup-micromamba@v2
-      - run: ETCD_TS_SEED=$((GITHUB_RUN_NUMBER * 100000)) .ci/run --long --minutes 240 --kubernetes
+      - run: ETCD_TS_SEED=$((GITHUB_RUN_NUMBER * 1000000)) .ci/run --long --minutes 240 --kubernetes

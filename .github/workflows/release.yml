@@ -1,4 +1,4 @@
-# Publishes a release when its tag is pushed (CONTRIBUTING.md, "Making a release"). The job that runs the repository's code and its
+# Publishes a release when its tag is pushed (CONTRIBUTING.md, "Making a release"). The jobs that run the repository's code and its
 # dependencies can only read; each of the others can write to one place.
 name: release
 
@@ -11,7 +11,13 @@ permissions: {}
 concurrency: release
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+    permissions:
+      contents: read
+
   build:
+    needs: ci
     runs-on: ubuntu-latest
     timeout-minutes: 30
     permissions:
@@ -31,8 +37,6 @@ jobs:
         run: |
           echo "image=ghcr.io/${GITHUB_REPOSITORY,,}" >> "$GITHUB_OUTPUT"
           echo "version=${GITHUB_REF_NAME#v}" >> "$GITHUB_OUTPUT"
-      # GitHub sets CI=true, which would make a missing program a failure.
-      - run: CI=false npm test
       - run: npm run release -- --image "$IMAGE"
         env:
           IMAGE: ${{ steps.names.outputs.image }}

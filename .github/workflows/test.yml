@@ -1,5 +1,5 @@
-# All test files, at their short length, on each supported Node and operating system. Tests that need real etcd or a browser are skipped unless the
-# runner has them; `.ci/run` installs those on Debian.
+# The quick and ci tiers, at their short length, on each supported Node and operating system. Tests that need real etcd or a browser are
+# skipped unless the runner has them; ci.yml runs those.
 name: test
 
 on:
@@ -27,5 +27,5 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      # GitHub sets CI=true, which would select the long cases and make a missing program a failure.
+      # GitHub sets CI=true, which would select the full length and make a missing program a failure.
       - run: CI=false npm test -- --all

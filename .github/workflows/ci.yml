@@ -1,0 +1,34 @@
+# All of `.ci/run`, in shards. A release needs it too. Debian has the programs that it installs.
+name: ci
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  shard:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4]
+    runs-on: ubuntu-latest
+    # The tests mount small file systems and create network namespaces.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: tests/etcd-3.7/go.mod
+          cache: false
+      - run: .ci/run --shard ${{ matrix.shard }}/${{ strategy.job-total }}
