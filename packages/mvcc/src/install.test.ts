@@ -1,3 +1,4 @@
+// @tier ci
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { describe, test } from 'node:test'

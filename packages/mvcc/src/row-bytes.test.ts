@@ -1,3 +1,4 @@
+// @tier ci
 // The sizes that the store keeps for the quota equal a recount of its rows, whatever has happened to it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

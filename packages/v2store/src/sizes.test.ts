@@ -1,3 +1,4 @@
+// @tier ci
 // Everything that clients can make the store retain is bounded in bytes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// @tier ci
 // The page writer and the page cursor against LMDB itself, which must read, and go on writing, what the builder wrote.
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'

@@ -1,3 +1,4 @@
+// @tier ci
 // Corruption that leaves only valid checksums behind, and healthy files that might be taken for corrupt.
 import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'

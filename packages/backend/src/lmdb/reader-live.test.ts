@@ -1,3 +1,4 @@
+// @tier ci
 // Reading a data file while a member commits to it, or replaces it.
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'

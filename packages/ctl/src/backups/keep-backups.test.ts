@@ -1,3 +1,4 @@
+// @tier ci
 // `testdata/older-backups` was written by `snapshot save --every` when it saved neither compactions nor the ends of leases:
 //
 //   revision 2   put before      after a lease of 7200 s was granted; the snapshot follows

@@ -1,3 +1,4 @@
+// @tier ci
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SeededRandom, inCi } from '@etcd-ts/testkit'

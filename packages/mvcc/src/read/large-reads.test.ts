@@ -1,3 +1,4 @@
+// @tier ci
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'

@@ -1,3 +1,4 @@
+// @tier ci
 /**
  * Random watchers of a random history, against a list of all that happened: whatever a watcher's start, however often its
  * receiver is full, and whether or not the store is compacted or replaced meanwhile, it gets every event once, in order,
