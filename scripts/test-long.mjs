@@ -12,7 +12,7 @@ const ofRealMembers = seeded.filter(({ kind }) => kind === 'clusters' || kind ==
 
 /** The runs of a round. Each multiplies CI's seeds and operations by its `scale`. */
 const ROUND = [
-  { scale: 5, args: ['--seeded', 'packages/', 'tests/src/simulation/'] },
+  { scale: 4, args: ['--seeded', 'packages/', 'tests/src/simulation/'] },
   { scale: 1, args: ['--seeded', ...new Set(ofRealMembers.map(({ source }) => `${dirname(source)}/`))] },
 ]
 

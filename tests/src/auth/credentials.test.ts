@@ -1,3 +1,4 @@
+// @tier quick
 // Password hashes and signed tokens that etcd 3.7 accepts or rejects are judged the same here.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'

@@ -125,26 +125,30 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.ok((await put(m2, 'latest')).header!.revision > revision)
   })
 
-  void test('keep their data from an empty cluster, which a member without its volume has founded', async (t) => {
-    const servers = await createServers(t, 2)
-    const [m1, m2] = servers as [ServerProcess, ServerProcess]
-    list(servers)
-    await stopAndSet(servers)
-    await assemble(servers)
-    await put(m2, 'only here')
-    const flags = ['--restore-from=members', `--replace-cluster=${(await read(m2)).cluster}`]
-    await stopAndSet(servers, ...flags)
-    await wipe(m1)
-    list([m1])
-    await stopAndSet([m1])
-    await assemble([m1])
-    await startWaiting(m2, /is not a restore of/)
-    await wipe(m1)
-    list(servers)
-    await stopAndSet([m1], ...flags)
-    await assemble(servers)
-    assert.equal((await read(m1)).value, 'only here')
-  })
+  void test(
+    'keep their data from an empty cluster, which a member without its volume has founded',
+    tier('long'),
+    async (t) => {
+      const servers = await createServers(t, 2)
+      const [m1, m2] = servers as [ServerProcess, ServerProcess]
+      list(servers)
+      await stopAndSet(servers)
+      await assemble(servers)
+      await put(m2, 'only here')
+      const flags = ['--restore-from=members', `--replace-cluster=${(await read(m2)).cluster}`]
+      await stopAndSet(servers, ...flags)
+      await wipe(m1)
+      list([m1])
+      await stopAndSet([m1])
+      await assemble([m1])
+      await startWaiting(m2, /is not a restore of/)
+      await wipe(m1)
+      list(servers)
+      await stopAndSet([m1], ...flags)
+      await assemble(servers)
+      assert.equal((await read(m1)).value, 'only here')
+    },
+  )
 
   void test('let a member that left before the restore return when it is wanted', tier('long'), async (t) => {
     const servers = await createServers(t, 2)

@@ -178,27 +178,31 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     await assemble([m1, m2])
   })
 
-  void test('stay out after leaving, with or without their data, until they are wanted again', async (t) => {
-    const servers = (await createServers(t, 3, [IMPATIENT])) as Three
-    const [m1, m2, m3] = servers
-    const exits = async (server: ServerProcess, cause: () => unknown): Promise<void> => {
-      const caused = cause()
-      server.expectExit()
-      await Promise.all([caused, server.exit(SOON_MS)])
-    }
-    list(servers)
-    await assemble(servers)
-    await exits(m2, () => exits(m3, () => etcdctl(m1, 'member', 'leave', 'm1,m2,m3', '--except=m1')))
-    await exits(m2, () => m2.spawn())
-    rmSync(m3.dataDir, { recursive: true })
-    await startWaiting(m3, /member leave --undo m3/)
+  void test(
+    'stay out after leaving, with or without their data, until they are wanted again',
+    tier('long'),
+    async (t) => {
+      const servers = (await createServers(t, 3, [IMPATIENT])) as Three
+      const [m1, m2, m3] = servers
+      const exits = async (server: ServerProcess, cause: () => unknown): Promise<void> => {
+        const caused = cause()
+        server.expectExit()
+        await Promise.all([caused, server.exit(SOON_MS)])
+      }
+      list(servers)
+      await assemble(servers)
+      await exits(m2, () => exits(m3, () => etcdctl(m1, 'member', 'leave', 'm1,m2,m3', '--except=m1')))
+      await exits(m2, () => m2.spawn())
+      rmSync(m3.dataDir, { recursive: true })
+      await startWaiting(m3, /member leave --undo m3/)
 
-    await etcdctl(m1, 'member', 'leave', '--undo', 'm3')
-    await etcdctl(m1, 'member', 'leave', 'm1', '--except=m1,m2')
-    const ids = await assemble(servers)
-    assert.ok(existsSync(join(m2.dataDir, 'lost-1', 'member', 'snap', 'db')))
-    await exits(m2, () => etcdctl(m1, 'member', 'remove', ids[1]!.toString(16)))
-  })
+      await etcdctl(m1, 'member', 'leave', '--undo', 'm3')
+      await etcdctl(m1, 'member', 'leave', 'm1', '--except=m1,m2')
+      const ids = await assemble(servers)
+      assert.ok(existsSync(join(m2.dataDir, 'lost-1', 'member', 'snap', 'db')))
+      await exits(m2, () => etcdctl(m1, 'member', 'remove', ids[1]!.toString(16)))
+    },
+  )
 
   void test('reject a cluster with another token, and a copied data directory', async (t) => {
     const [m1, m2] = (await createServers(t, 2, ['--initial-cluster-token=one'])) as Three
@@ -228,7 +232,7 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     await assemble([m2])
   })
 
-  void test('found no second cluster with a list from before the cluster grew', async (t) => {
+  void test('found no second cluster with a list from before the cluster grew', tier('long'), async (t) => {
     const servers = (await createServers(t, 3, [IMPATIENT])) as Three
     const [m1] = servers
     list(servers)

@@ -1,3 +1,4 @@
+// @tier long
 // Hundreds of clients fail over when their member dies. Members release the memory and file descriptors that clients
 // used.
 import assert from 'node:assert/strict'

@@ -16,7 +16,7 @@ import {
 import { SOON_MS, others, refusal, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const partitions = count({ ci: 3, local: 1 })
+const partitions = count({ ci: 3, local: 1, long: 6 })
 const lastsMs = 1500
 
 /** Cuts links. @returns the members that certainly lack a majority, and those that have one */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { Workload, checkCluster, count, firstSeed, registerSteps } from '@etcd-ts/testkit'
+import { Workload, checkCluster, count, firstSeed, registerSteps, tier } from '@etcd-ts/testkit'
 import { SOON_MS, refusalOfLeader, startCluster } from '../common/cluster-faults.ts'
 
 const removals = count({ ci: 1, local: 1 })
@@ -29,7 +29,7 @@ void test(`the leader is removed ${removals} times under writes (seed ${firstSee
 })
 
 // The last member continues alone. Its removal is rejected although the strict check is off.
-void test(`all members but one are removed (seed ${firstSeed})`, async (t) => {
+void test(`all members but one are removed (seed ${firstSeed})`, tier('long'), async (t) => {
   const cluster = await startCluster(t, { size: 2 })
   const workload = Workload.start(t, {
     endpoints: () => cluster.endpoints,

@@ -12,6 +12,7 @@ import {
   eventually,
   makeTempDir,
   registerSteps,
+  tier,
 } from '@etcd-ts/testkit'
 import {
   CATCH_UP_MS,
@@ -30,7 +31,7 @@ const WIPED = isOurs ? /has already been bootstrapped/ : LOST
 
 // The member has lost votes and entries that it had acknowledged. The others continue, and a member with a new id
 // replaces it.
-void test('a member with a wiped disk cannot come back under its old id', async (t) => {
+void test('a member with a wiped disk cannot come back under its old id', tier('long'), async (t) => {
   const cluster = await startCluster(t)
   const leader = await cluster.leader()
   const [member] = others(cluster.members, leader)

@@ -1,3 +1,4 @@
+// @tier quick
 // All members end suddenly, right after a write was acknowledged. Whichever way one of them is recovered, it has that write.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

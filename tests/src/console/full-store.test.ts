@@ -2,7 +2,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Etcd, EtcdError } from '@etcd-ts/client'
-import { ClusterProcess, findEtcd, freeAfter, ourServer, ServerProcess, skipWithout } from '@etcd-ts/testkit'
+import {
+  ClusterProcess,
+  findEtcd,
+  freeAfter,
+  ourServer,
+  ServerProcess,
+  skipWithout,
+  tier,
+} from '@etcd-ts/testkit'
 import type { Locator, Page } from 'playwright-core'
 import { assertReadable } from './accessibility.ts'
 import { openConsole, withoutBrowser } from './in-browser.ts'
@@ -67,7 +75,7 @@ const real = findEtcd('3.7')?.server
 
 test(
   'members of etcd are defragmented, and the alarm stays until all have room',
-  { skip: withoutBrowser || (skipWithout(real, 'etcd 3.7') ?? false) },
+  { skip: withoutBrowser || (skipWithout(real, 'etcd 3.7') ?? false), ...tier('long') },
   async (t) => {
     const cluster = await ClusterProcess.start(t, { programs: [ourServer(), real!, real!], flags })
     const others = cluster.members.map(({ server }) => server.clientUrl)

@@ -5,13 +5,21 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { bytesOf, decodeBase64, mvccpb } from '@etcd-ts/api'
 import { Etcd, prefix } from '@etcd-ts/client'
-import { count, freeAfter, ManualScope, repositoryRoot, ServerProcess } from '@etcd-ts/testkit'
+import {
+  count,
+  freeAfter,
+  ManualScope,
+  isScaled,
+  repositoryRoot,
+  ServerProcess,
+  tier,
+} from '@etcd-ts/testkit'
 import type { Page } from 'playwright-core'
 import { assertReadable } from './accessibility.ts'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
 const skip = withoutBrowser
-const children = count({ ci: 100_000, local: 5000 })
+const children = count({ ci: 5000, local: 5000, long: 100_000 })
 const KEYS_PER_TXN = 1000
 const MARKUP = '<img src=x onerror=alert(1)>'
 const POD = '/registry/pods/default/web-7d4b9c-x2k8p'
@@ -112,40 +120,44 @@ test('values are decoded, and heartbeats are set apart', { skip }, async (t) => 
   await changes.getByRole('link', { name: 'updated /nodes/299 3 times' }).waitFor()
 })
 
-test(`the table of sizes sorts, stays current, and copes with ${children} children`, { skip }, async (t) => {
-  const { page } = await openConsole(t, { url, path: '#/keys?folder=/app/' })
-  await page.getByRole('row', { name: /^logs\/ 1 20\.\d kB 60\.\d kB 80\.\d kB$/ }).waitFor()
-  assert.deepEqual(await namesIn(page), ['logs/', 'large', 'users/', '<img s'])
-  for (const [column, names] of [
-    ['Live', ['large', 'logs/', 'users/', '<img s']],
-    ['Keys', ['users/', '<img s', 'large', 'logs/']],
-    ['Name', ['<img s', 'large', 'logs/', 'users/']],
-    ['Name', ['users/', 'logs/', 'large', '<img s']],
-  ] as const) {
-    await page.getByRole('columnheader').getByRole('button', { name: column }).click()
-    assert.deepEqual(await namesIn(page), names, column)
-  }
-  await etcd.delete('/app/large')
-  await page.getByRole('row', { name: /^large deleted 0 – 50\.\d kB/ }).waitFor()
+test(
+  `the table of sizes sorts, stays current, and copes with ${children} children`,
+  { skip, ...tier('long', isScaled) },
+  async (t) => {
+    const { page } = await openConsole(t, { url, path: '#/keys?folder=/app/' })
+    await page.getByRole('row', { name: /^logs\/ 1 20\.\d kB 60\.\d kB 80\.\d kB$/ }).waitFor()
+    assert.deepEqual(await namesIn(page), ['logs/', 'large', 'users/', '<img s'])
+    for (const [column, names] of [
+      ['Live', ['large', 'logs/', 'users/', '<img s']],
+      ['Keys', ['users/', '<img s', 'large', 'logs/']],
+      ['Name', ['<img s', 'large', 'logs/', 'users/']],
+      ['Name', ['users/', 'logs/', 'large', '<img s']],
+    ] as const) {
+      await page.getByRole('columnheader').getByRole('button', { name: column }).click()
+      assert.deepEqual(await namesIn(page), names, column)
+    }
+    await etcd.delete('/app/large')
+    await page.getByRole('row', { name: /^large deleted 0 – 50\.\d kB/ }).waitFor()
 
-  await page.getByRole('rowheader').getByRole('link', { name: 'users/' }).click()
-  await page.getByRole('rowheader', { name: 'ada' }).waitFor()
-  let reads = 0
-  page.on('request', (request) => void (request.url().endsWith('/diagnostics/usage') && reads++))
-  const startMs = performance.now()
-  for (let from = 0; from < children; from += KEYS_PER_TXN) {
-    const puts = Array.from({ length: KEYS_PER_TXN }, (_, i) => ({
-      put: `/app/users/${from + i}`,
-      value: '',
-    }))
-    await etcd.txn({ do: puts })
-  }
-  await page.getByText(`the 1,000 largest of ${(children + 3).toLocaleString('en')} entries`).waitFor()
-  // A slow machine can only make the reads rarer.
-  assert(reads <= 2 + (performance.now() - startMs) / 2000, `${reads} reads`)
-  await page.getByRole('button', { name: 'Next' }).click()
-  await page.getByText('21–40 of 1,000').waitFor()
-})
+    await page.getByRole('rowheader').getByRole('link', { name: 'users/' }).click()
+    await page.getByRole('rowheader', { name: 'ada' }).waitFor()
+    let reads = 0
+    page.on('request', (request) => void (request.url().endsWith('/diagnostics/usage') && reads++))
+    const startMs = performance.now()
+    for (let from = 0; from < children; from += KEYS_PER_TXN) {
+      const puts = Array.from({ length: KEYS_PER_TXN }, (_, i) => ({
+        put: `/app/users/${from + i}`,
+        value: '',
+      }))
+      await etcd.txn({ do: puts })
+    }
+    await page.getByText(`the 1,000 largest of ${(children + 3).toLocaleString('en')} entries`).waitFor()
+    // A slow machine can only make the reads rarer.
+    assert(reads <= 2 + (performance.now() - startMs) / 2000, `${reads} reads`)
+    await page.getByRole('button', { name: 'Next' }).click()
+    await page.getByText('21–40 of 1,000').waitFor()
+  },
+)
 
 // Last, because it enables authentication.
 test('a restricted user sees the sizes of the permitted keys, and no clients', { skip }, async (t) => {

@@ -65,7 +65,7 @@ test('the page reports a restart of the only member and keeps unsaved input', { 
   }
 })
 
-test('a form is submitted to another member after a failover', { skip }, async (t) => {
+test('a form is submitted to another member after a failover', { skip, ...tier('long') }, async (t) => {
   const cluster = await ClusterProcess.start(t)
   const others = cluster.members.map(({ server }) => server.clientUrl)
   const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/users' })
@@ -82,7 +82,7 @@ test('a form is submitted to another member after a failover', { skip }, async (
   assert.deepEqual(await etcd.roles.list(), ['app'])
 })
 
-test('signing in again works after a failover', { skip }, async (t) => {
+test('signing in again works after a failover', { skip, ...tier('long') }, async (t) => {
   const cluster = await ClusterProcess.start(t, { flags: ['--bcrypt-cost=4'] })
   const others = cluster.members.map(({ server }) => server.clientUrl)
   const first = new Etcd(others)

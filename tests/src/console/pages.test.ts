@@ -17,6 +17,7 @@ import {
   type Scope,
   ServerProcess,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { openConsole, withoutBrowser, withoutPages } from './in-browser.ts'
 
@@ -173,22 +174,26 @@ test('it works in a browser, and behind a proxy below a path', { skip: withoutBr
   })
 })
 
-test('the page fails over when its member dies', { skip: withoutBrowser, timeout: 600_000 }, async (t) => {
-  const cluster = await ClusterProcess.start(t)
-  const [own, ...others] = cluster.members.map(({ server }) => server.clientUrl)
-  const { page, expect } = await openConsole(t, { url: own!, others })
-  expect(/Failed to load resource|WebSocket connection/)
-  await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
-  await cluster.members[0]!.server.kill()
-  await page.getByRole('heading', { name: 'm1 is unreachable.' }).waitFor()
-  const etcd = new Etcd(others)
-  freeAfter(t, () => etcd.close())
-  await etcd.put('/written-later', 'x')
-  await page.getByText('/written-later').first().waitFor()
-  const { server } = cluster.members[0]!
-  // Another process holds its data directory.
-  rmSync(server.dataDir, { recursive: true })
-  await ServerProcess.start(t, { dataDir: server.dataDir })
-  server.spawn()
-  await page.getByText('m1 is running, but not ready.').waitFor()
-})
+test(
+  'the page fails over when its member dies',
+  { skip: withoutBrowser, timeout: 600_000, ...tier('long') },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t)
+    const [own, ...others] = cluster.members.map(({ server }) => server.clientUrl)
+    const { page, expect } = await openConsole(t, { url: own!, others })
+    expect(/Failed to load resource|WebSocket connection/)
+    await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
+    await cluster.members[0]!.server.kill()
+    await page.getByRole('heading', { name: 'm1 is unreachable.' }).waitFor()
+    const etcd = new Etcd(others)
+    freeAfter(t, () => etcd.close())
+    await etcd.put('/written-later', 'x')
+    await page.getByText('/written-later').first().waitFor()
+    const { server } = cluster.members[0]!
+    // Another process holds its data directory.
+    rmSync(server.dataDir, { recursive: true })
+    await ServerProcess.start(t, { dataDir: server.dataDir })
+    server.spawn()
+    await page.getByText('m1 is running, but not ready.').waitFor()
+  },
+)

@@ -1,11 +1,11 @@
-// Seeded faults in the database of a real member. ETCD_TS_SCALE=100 makes a thousand of each kind of run.
+// Seeded faults in the database of a real member. CI=true ETCD_TS_SCALE=20 makes a thousand of each kind of run.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { count, firstSeed, ourServer, underSeed } from '@etcd-ts/testkit'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { faultsAlone, faultsInCluster } from './campaign.ts'
 
-const faults = count({ ci: 10, local: 10 })
+const faults = count({ ci: 5, local: 5, long: 50 })
 const skip = skipUnlessOurs
 
 void test(

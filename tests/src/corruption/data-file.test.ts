@@ -62,7 +62,7 @@ for (const seed of seeds({ ci: 1, local: 1 }))
       await backend.close()
 
       let rejected = 0
-      const faults = count({ ci: 600, local: 100 })
+      const faults = count({ ci: 200, local: 100, long: 600 })
       for (let i = 0; i < faults; i++) {
         rmSync(`${path}-lock`, { force: true })
         writeFileSync(path, files.at(-1)!)

@@ -14,6 +14,7 @@ import {
   ourServer,
   ourUtlCommand,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { SOON_MS, refusal } from '../common/cluster-faults.ts'
 import { skipUnlessOurs } from '../crash/written-server.ts'
@@ -104,7 +105,7 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     const skip = skipWithout(etcd, `etcd ${release}`)
     void test(
       `is repaired beside etcd ${release} with ${isLogShort ? 'a short' : 'its whole'} log`,
-      { skip },
+      { skip, ...tier('long', release === '3.4') },
       (t) => repairBesideEtcd(t, etcd!, isLogShort),
     )
   }

@@ -14,7 +14,7 @@ import {
 } from '@etcd-ts/testkit'
 import { ModelSession } from './model-session.ts'
 
-const points = count({ ci: 4, local: 2 })
+const points = count({ ci: 4, local: 2, long: 8 })
 const CALLS = 60
 const diskCalls: readonly FaultCall[] = [
   'open',

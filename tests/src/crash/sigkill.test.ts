@@ -1,3 +1,4 @@
+// @tier quick
 // A server is killed repeatedly under concurrent writes. The seed determines the writes, but not the timing of the
 // kills.
 import assert from 'node:assert/strict'

@@ -38,8 +38,8 @@ for (const { program, name, skip } of [
   for (const withV3 of [false, true]) {
     for (const writes of [20, 400]) {
       const title = `a backup of ${name}${withV3 ? ' with the keys of API 3' : ''} after ${writes} writes is a cluster of its own`
-      const isMixture = withV3 !== (writes === 400)
-      void test(title, { skip, ...tier('long', isMixture) }, async (t) => {
+      const isVariant = withV3 !== (writes === 400) || (program !== ours && !withV3)
+      void test(title, { skip, ...tier('long', isVariant) }, async (t) => {
         const server = await ServerProcess.start(t, { program, flags: FLAGS })
         const client = new V2Client(t, server.clientUrl)
         for (let i = 0; i < writes; i++) await client.event('PUT', `/v2/keys/dir/${i % 30}`, `value=${i}`)
@@ -80,33 +80,37 @@ for (const { program, name, skip } of [
   { program: ours, name: 'etcd-ts', skip: false },
   { program: real, name: 'real etcd', skip: skipWithoutReal },
 ]) {
-  void test(`a backup of a running ${name} has its last write`, { skip }, async (t) => {
-    const server = await ServerProcess.start(t, { program, flags: FLAGS })
-    await new V2Client(t, server.clientUrl).event('PUT', '/v2/keys/last', 'value=1')
-    const log = join(server.dataDir, 'member', 'wal')
-    await eventually('the last entry to be known as committed', 120_000, async () => {
-      const { hardState, entries } = Wal.read(systemDisk, log, { index: 0, term: 0 })
-      return hardState?.commit === entries.at(-1)?.index || undefined
-    })
-    const target = join(makeTempDir(t, 'backup'), 'copy.etcd')
-    const flags = [`--data-dir=${server.dataDir}`, `--backup-dir=${target}`]
-    const { status, stderr } = backup(...flags)
-    assert.equal(status, 0, stderr)
-    const copy = await ServerProcess.start(t, {
-      program,
-      dataDir: target,
-      flags: [...FLAGS, '--force-new-cluster'],
-    })
-    const kept = await new V2Client(t, copy.clientUrl).event('GET', '/v2/keys/last')
-    assert.equal(kept?.node.value, '1')
+  void test(
+    `a backup of a running ${name} has its last write`,
+    { skip, ...tier('long', program !== ours) },
+    async (t) => {
+      const server = await ServerProcess.start(t, { program, flags: FLAGS })
+      await new V2Client(t, server.clientUrl).event('PUT', '/v2/keys/last', 'value=1')
+      const log = join(server.dataDir, 'member', 'wal')
+      await eventually('the last entry to be known as committed', 120_000, async () => {
+        const { hardState, entries } = Wal.read(systemDisk, log, { index: 0, term: 0 })
+        return hardState?.commit === entries.at(-1)?.index || undefined
+      })
+      const target = join(makeTempDir(t, 'backup'), 'copy.etcd')
+      const flags = [`--data-dir=${server.dataDir}`, `--backup-dir=${target}`]
+      const { status, stderr } = backup(...flags)
+      assert.equal(status, 0, stderr)
+      const copy = await ServerProcess.start(t, {
+        program,
+        dataDir: target,
+        flags: [...FLAGS, '--force-new-cluster'],
+      })
+      const kept = await new V2Client(t, copy.clientUrl).event('GET', '/v2/keys/last')
+      assert.equal(kept?.node.value, '1')
 
-    const again = backup(...flags)
-    assert.equal(again.status, 1)
-    assert.match(
-      again.stderr,
-      /failed creating backup snapshot dir .*: expected ".*" to be empty, got \[".*db".*\]\n$/,
-    )
-  })
+      const again = backup(...flags)
+      assert.equal(again.status, 1)
+      assert.match(
+        again.stderr,
+        /failed creating backup snapshot dir .*: expected ".*" to be empty, got \[".*db".*\]\n$/,
+      )
+    },
+  )
 }
 
 void test('the command says why it cannot copy a directory', async (t) => {

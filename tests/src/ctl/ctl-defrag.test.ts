@@ -1,3 +1,4 @@
+// @tier quick
 // A database gives back its free pages while its member is stopped, or starts.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

@@ -23,6 +23,7 @@ import {
   ourServer,
   reservePort,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { QUICK_PASSWORDS, enableAuth } from '../auth/users.ts'
 import { type Draft, TRUE, commonNames, der, issue, keyOf, sequence } from '../certificates/issue.ts'
@@ -92,63 +93,71 @@ void describe('the cause of a failure', { concurrency: 3 }, () => {
     const options = { skip: skip || (skipWithout(program, title) ?? false) }
 
     for (const version of ['TLS1.2', 'TLS1.3']) {
-      void test(`${title} with ${version}`, options, async (t) => {
-        const files = certificates(t, 'ours')
-        const flags = [`--tls-max-version=${version}`]
-        const server = await ServerProcess.start(t, { program: program!, tls: files, flags })
-        const good = optionsOf(files)
-        const { ca } = good
-        const foreign = optionsOf(certificates(t, 'theirs'))
-        for (const [tls, kind] of [
-          [good, undefined],
-          [{ ...good, ca: undefined }, 'unknownCa'],
-          [{ ...good, ca: foreign.ca }, 'unknownCa'],
-          [{ ...good, serverName: 'other.test' }, 'wrongHost'],
-          [{ ca }, 'clientCertificateMissing'],
-          [{ ...foreign, ca }, 'clientCertificateRejected'],
-          [optionsOf(certificates(t, 'ours', [-2, -1])), 'clientCertificateExpired'],
-          [undefined, 'tlsRequired'],
-        ] as const) {
-          assert.equal(await kindAt(server.endpoint, tls), kind)
-        }
-      })
+      void test(
+        `${title} with ${version}`,
+        { ...options, ...tier('long', title !== 'etcd-ts' && version === 'TLS1.2') },
+        async (t) => {
+          const files = certificates(t, 'ours')
+          const flags = [`--tls-max-version=${version}`]
+          const server = await ServerProcess.start(t, { program: program!, tls: files, flags })
+          const good = optionsOf(files)
+          const { ca } = good
+          const foreign = optionsOf(certificates(t, 'theirs'))
+          for (const [tls, kind] of [
+            [good, undefined],
+            [{ ...good, ca: undefined }, 'unknownCa'],
+            [{ ...good, ca: foreign.ca }, 'unknownCa'],
+            [{ ...good, serverName: 'other.test' }, 'wrongHost'],
+            [{ ca }, 'clientCertificateMissing'],
+            [{ ...foreign, ca }, 'clientCertificateRejected'],
+            [optionsOf(certificates(t, 'ours', [-2, -1])), 'clientCertificateExpired'],
+            [undefined, 'tlsRequired'],
+          ] as const) {
+            assert.equal(await kindAt(server.endpoint, tls), kind)
+          }
+        },
+      )
     }
 
-    void test(`${title} without a quorum, then paused`, options, async (t) => {
-      const cluster = await ClusterProcess.start(t, {
-        program: program!,
-        size: 2,
-        flags: ['--heartbeat-interval=50', '--election-timeout=500'],
-      })
-      const [left, gone] = [cluster.members[0]!, cluster.members[1]!]
-      assert.equal(await kindAt(`https://${left.endpoint}`), 'tlsUnsupported')
-      // The peer port of etcd-ts serves gRPC too, as it did in earlier releases of etcd.
-      assert.equal(
-        await kindAt(`127.0.0.1:${left.server.peerPort}`),
-        program === etcd ? 'peerPort' : undefined,
-      )
-      await gone.kill()
-      await eventually(
-        'the loss of the leader',
-        30_000,
-        async () => (await kindAt(left.endpoint)) === 'noLeader' || undefined,
-      )
-      await assertShows(
-        t,
-        `--endpoints=${left.endpoint},${gone.endpoint} ${SOON} put a b`,
-        1,
-        new RegExp(`^Error: .*\netcdctl: there is no leader on ${left.endpoint}\\. .*doctor.*$`),
-      )
-      left.pause()
-      await assertShows(
-        t,
-        `--endpoints=${left.endpoint},${gone.endpoint} ${SOON} endpoint health`,
-        1,
-        new RegExp(
-          `cluster\netcdctl: no response from ${left.endpoint}, .*\netcdctl: nothing is listening on ${gone.endpoint} .*$`,
-        ),
-      )
-    })
+    void test(
+      `${title} without a quorum, then paused`,
+      { ...options, ...tier('long', title !== 'etcd-ts') },
+      async (t) => {
+        const cluster = await ClusterProcess.start(t, {
+          program: program!,
+          size: 2,
+          flags: ['--heartbeat-interval=50', '--election-timeout=500'],
+        })
+        const [left, gone] = [cluster.members[0]!, cluster.members[1]!]
+        assert.equal(await kindAt(`https://${left.endpoint}`), 'tlsUnsupported')
+        // The peer port of etcd-ts serves gRPC too, as it did in earlier releases of etcd.
+        assert.equal(
+          await kindAt(`127.0.0.1:${left.server.peerPort}`),
+          program === etcd ? 'peerPort' : undefined,
+        )
+        await gone.kill()
+        await eventually(
+          'the loss of the leader',
+          30_000,
+          async () => (await kindAt(left.endpoint)) === 'noLeader' || undefined,
+        )
+        await assertShows(
+          t,
+          `--endpoints=${left.endpoint},${gone.endpoint} ${SOON} put a b`,
+          1,
+          new RegExp(`^Error: .*\netcdctl: there is no leader on ${left.endpoint}\\. .*doctor.*$`),
+        )
+        left.pause()
+        await assertShows(
+          t,
+          `--endpoints=${left.endpoint},${gone.endpoint} ${SOON} endpoint health`,
+          1,
+          new RegExp(
+            `cluster\netcdctl: no response from ${left.endpoint}, .*\netcdctl: nothing is listening on ${gone.endpoint} .*$`,
+          ),
+        )
+      },
+    )
   }
 
   void test('an expired server certificate', async (t) => {

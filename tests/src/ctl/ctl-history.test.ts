@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb, mvccpb } from '@etcd-ts/api'
 import { Client, historyOf, prefixEnd } from '@etcd-ts/client'
-import { ServerProcess, freeAfter, ourCtlCommand } from '@etcd-ts/testkit'
+import { ServerProcess, freeAfter, ourCtlCommand, tier } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { runWell } from './run-tool.ts'
 
@@ -11,44 +11,54 @@ for (const { program, skip } of [
   { program: ours, skip: false },
   { program: real, skip: skipWithoutReal },
 ]) {
-  void test(`the history of keys of ${program.title}`, { skip }, async (t) => {
-    const { endpoint } = await ServerProcess.start(t, { program })
-    const ctl = (...args: string[]): Promise<string> =>
-      runWell(ourCtlCommand(), `--endpoints=${endpoint}`, ...args)
-    assert.equal(await ctl('history', 'app/gone'), '')
-    await ctl('put', 'app/gone', 'one')
-    await ctl('put', 'app/kept', 'blue')
-    await ctl('del', 'app/gone')
-    await ctl('put', 'app/gone', 'two')
-    await ctl('del', 'app/gone')
-    await ctl('put', 'other', '1')
-    const late = '5 PUT\napp/gone\ntwo\n6 DELETE\napp/gone\n\n'
-    assert.equal(await ctl('history', 'app/gone'), `2 PUT\napp/gone\none\n4 DELETE\napp/gone\n\n${late}`)
-    const all = `2 PUT\napp/gone\none\n3 PUT\napp/kept\nblue\n4 DELETE\napp/gone\n\n${late}`
-    assert.equal(await ctl('history', 'app/', '--prefix'), all)
+  void test(
+    `the history of keys of ${program.title}`,
+    { skip, ...tier('long', program !== ours) },
+    async (t) => {
+      const { endpoint } = await ServerProcess.start(t, { program })
+      const ctl = (...args: string[]): Promise<string> =>
+        runWell(ourCtlCommand(), `--endpoints=${endpoint}`, ...args)
+      assert.equal(await ctl('history', 'app/gone'), '')
+      await ctl('put', 'app/gone', 'one')
+      await ctl('put', 'app/kept', 'blue')
+      await ctl('del', 'app/gone')
+      await ctl('put', 'app/gone', 'two')
+      await ctl('del', 'app/gone')
+      await ctl('put', 'other', '1')
+      const late = '5 PUT\napp/gone\ntwo\n6 DELETE\napp/gone\n\n'
+      assert.equal(await ctl('history', 'app/gone'), `2 PUT\napp/gone\none\n4 DELETE\napp/gone\n\n${late}`)
+      const all = `2 PUT\napp/gone\none\n3 PUT\napp/kept\nblue\n4 DELETE\napp/gone\n\n${late}`
+      assert.equal(await ctl('history', 'app/', '--prefix'), all)
 
-    await ctl('compaction', '4')
-    assert.equal(await ctl('history', 'app/gone'), late)
-    assert.equal(await ctl('history', 'app/', '--prefix'), `3 PUT\napp/kept\nblue\n${late}`)
-    await ctl('compaction', '7')
-    assert.equal(await ctl('history', 'app/gone'), '')
-    assert.equal(await ctl('history', 'app/', '--prefix'), '3 PUT\napp/kept\nblue\n')
-  })
+      await ctl('compaction', '4')
+      assert.equal(await ctl('history', 'app/gone'), late)
+      assert.equal(await ctl('history', 'app/', '--prefix'), `3 PUT\napp/kept\nblue\n${late}`)
+      await ctl('compaction', '7')
+      assert.equal(await ctl('history', 'app/gone'), '')
+      assert.equal(await ctl('history', 'app/', '--prefix'), '3 PUT\napp/kept\nblue\n')
+    },
+  )
 
-  void test(`a long history of ${program.title}, which a watch tells in parts`, { skip }, async (t) => {
-    const { endpoint } = await ServerProcess.start(t, { program })
-    const client = await Client.connect({ endpoints: [endpoint] })
-    freeAfter(t, () => client.close())
-    const key = Buffer.from('key')
-    const puts = Array.from({ length: 1500 }, (_, i) => client.kv.put({ key, value: Buffer.from(String(i)) }))
-    await Promise.all(puts)
-    await client.kv.deleteRange({ key })
-    await client.kv.put({ key: Buffer.from('other') })
-    const versions: number[] = []
-    for await (const { kv } of historyOf(client, { key, rangeEnd: prefixEnd(key) }))
-      versions.push(kv!.version)
-    assert.deepEqual(versions, [...puts.map((_, i) => i + 1), 0])
-  })
+  void test(
+    `a long history of ${program.title}, which a watch tells in parts`,
+    { skip, ...tier('long', program !== ours) },
+    async (t) => {
+      const { endpoint } = await ServerProcess.start(t, { program })
+      const client = await Client.connect({ endpoints: [endpoint] })
+      freeAfter(t, () => client.close())
+      const key = Buffer.from('key')
+      const puts = Array.from({ length: 1500 }, (_, i) =>
+        client.kv.put({ key, value: Buffer.from(String(i)) }),
+      )
+      await Promise.all(puts)
+      await client.kv.deleteRange({ key })
+      await client.kv.put({ key: Buffer.from('other') })
+      const versions: number[] = []
+      for await (const { kv } of historyOf(client, { key, rangeEnd: prefixEnd(key) }))
+        versions.push(kv!.version)
+      assert.deepEqual(versions, [...puts.map((_, i) => i + 1), 0])
+    },
+  )
 }
 
 void test('a history in every format', async (t) => {

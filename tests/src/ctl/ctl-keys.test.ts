@@ -58,7 +58,7 @@ for (const release of [undefined, ...etcdReleases]) {
   const program = release ? findEtcd(release)?.server : ourServer()
   const options = {
     skip: skipWithout(program, `etcd ${release}`) ?? false,
-    ...tier('long', release === '3.5' || release === '3.6'),
+    ...tier('long', release !== undefined && release !== '3.7'),
   }
   void test(
     `the key commands on ${release ?? 'etcd-ts'}, with low limits (seed ${firstSeed})`,

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { text as readText } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { Client, type KeyChange, changesBetween, prefixEnd, undoChanges } from '@etcd-ts/client'
-import { ServerProcess, freeAfter, ourCtlCommand } from '@etcd-ts/testkit'
+import { ServerProcess, freeAfter, ourCtlCommand, tier } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { runTool, runWell } from './run-tool.ts'
 
@@ -13,42 +13,46 @@ for (const { program, skip } of [
   { program: ours, skip: false },
   { program: real, skip: skipWithoutReal },
 ]) {
-  void test(`keys of ${program.title} go back to a revision`, { skip }, async (t) => {
-    const { endpoint } = await ServerProcess.start(t, { program })
-    const ctl = (...args: string[]): Promise<string> =>
-      runWell(ourCtlCommand(), `--endpoints=${endpoint}`, ...args)
-    await ctl('put', 'app/color', 'blue')
-    await ctl('put', 'app/gone', 'kept')
-    await ctl('put', 'other', '1')
-    await ctl('put', 'app/color', 'green')
-    await ctl('del', 'app/gone')
-    await ctl('put', 'app/new', 'extra')
-    await ctl('put', 'other', '2')
-    const forth = 'app/color\n-blue\n+green\napp/gone\n-kept\napp/new\n+extra\n'
-    assert.equal(await ctl('diff', '4', '0', 'app/', '--prefix'), forth)
-    assert.equal(await ctl('diff', '4', '5'), 'app/color\n-blue\n+green\n')
+  void test(
+    `keys of ${program.title} go back to a revision`,
+    { skip, ...tier('long', program !== ours) },
+    async (t) => {
+      const { endpoint } = await ServerProcess.start(t, { program })
+      const ctl = (...args: string[]): Promise<string> =>
+        runWell(ourCtlCommand(), `--endpoints=${endpoint}`, ...args)
+      await ctl('put', 'app/color', 'blue')
+      await ctl('put', 'app/gone', 'kept')
+      await ctl('put', 'other', '1')
+      await ctl('put', 'app/color', 'green')
+      await ctl('del', 'app/gone')
+      await ctl('put', 'app/new', 'extra')
+      await ctl('put', 'other', '2')
+      const forth = 'app/color\n-blue\n+green\napp/gone\n-kept\napp/new\n+extra\n'
+      assert.equal(await ctl('diff', '4', '0', 'app/', '--prefix'), forth)
+      assert.equal(await ctl('diff', '4', '5'), 'app/color\n-blue\n+green\n')
 
-    for (const flags of [[], ['--rev=4'], ['--rev=4', '--apply']]) {
-      const { stderr } = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, 'undo', 'app/', ...flags)
-      assert.match(stderr, /add --prefix/)
-    }
+      for (const flags of [[], ['--rev=4'], ['--rev=4', '--apply']]) {
+        const { stderr } = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, 'undo', 'app/', ...flags)
+        assert.match(stderr, /add --prefix/)
+      }
 
-    const undo = ['undo', 'app/', '--prefix', '--rev=4']
-    assert.equal(await ctl(...undo), 'app/color\n-green\n+blue\napp/gone\n+kept\napp/new\n-extra\n')
-    assert.equal(await ctl('get', 'app/color'), 'app/color\ngreen\n')
-    assert.equal(await ctl(...undo, '--apply'), '3 keys restored\n')
-    assert.equal(await ctl('get', '', '--prefix'), 'app/color\nblue\napp/gone\nkept\nother\n2\n')
-    assert.equal(await ctl(...undo), '')
+      const undo = ['undo', 'app/', '--prefix', '--rev=4']
+      assert.equal(await ctl(...undo), 'app/color\n-green\n+blue\napp/gone\n+kept\napp/new\n-extra\n')
+      assert.equal(await ctl('get', 'app/color'), 'app/color\ngreen\n')
+      assert.equal(await ctl(...undo, '--apply'), '3 keys restored\n')
+      assert.equal(await ctl('get', '', '--prefix'), 'app/color\nblue\napp/gone\nkept\nother\n2\n')
+      assert.equal(await ctl(...undo), '')
 
-    const back = ['undo', 'other', '--rev=4', '--apply']
-    const refused = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, ...back, '-w', 'table')
-    assert.deepEqual([refused.code, await ctl('get', 'other')], [4, 'other\n2\n'])
-    assert.equal(await ctl(...back, '-w', 'json'), '{"restored":1,"refused":0,"expired":0}\n')
+      const back = ['undo', 'other', '--rev=4', '--apply']
+      const refused = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, ...back, '-w', 'table')
+      assert.deepEqual([refused.code, await ctl('get', 'other')], [4, 'other\n2\n'])
+      assert.equal(await ctl(...back, '-w', 'json'), '{"restored":1,"refused":0,"expired":0}\n')
 
-    await ctl('compaction', '6')
-    const { code, stderr } = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, ...undo)
-    assert.deepEqual([code, stderr], [1, 'Error: etcdserver: mvcc: required revision has been compacted\n'])
-  })
+      await ctl('compaction', '6')
+      const { code, stderr } = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, ...undo)
+      assert.deepEqual([code, stderr], [1, 'Error: etcdserver: mvcc: required revision has been compacted\n'])
+    },
+  )
 }
 
 void test('keys that another program changes meanwhile are left alone, and those whose lease has ended', async (t) => {

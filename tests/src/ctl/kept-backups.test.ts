@@ -160,16 +160,20 @@ void test('snapshots and compactions cause no warnings', async (t) => {
   assert.equal(keeper.stderr, '')
 })
 
-void test('a member that is away, or that is a learner, leaves the snapshot to the next one', async (t) => {
-  const cluster = await ClusterProcess.start(t, { size: 1 })
-  const learner = await cluster.join({ learner: true })
-  const away = await reservePort(t)
-  const endpoints = [`127.0.0.1:${away}`, learner.server.endpoint, cluster.members[0]!.server.endpoint]
-  const folder = join(makeTempDir(t, 'backups'), 'folder')
-  const words = [`--endpoints=${endpoints.join()}`, 'snapshot', 'save', '--every=1h', folder]
-  const program = new RunningCtl(t, ctl, words)
-  await program.printed('Snapshot saved at')
-})
+void test(
+  'a member that is away, or that is a learner, leaves the snapshot to the next one',
+  tier('long'),
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 1 })
+    const learner = await cluster.join({ learner: true })
+    const away = await reservePort(t)
+    const endpoints = [`127.0.0.1:${away}`, learner.server.endpoint, cluster.members[0]!.server.endpoint]
+    const folder = join(makeTempDir(t, 'backups'), 'folder')
+    const words = [`--endpoints=${endpoints.join()}`, 'snapshot', 'save', '--every=1h', folder]
+    const program = new RunningCtl(t, ctl, words)
+    await program.printed('Snapshot saved at')
+  },
+)
 
 void test('a key that is restored still ends with its lease', async (t) => {
   const world = await World.start(t)
@@ -187,30 +191,34 @@ void test('a key that is restored still ends with its lease', async (t) => {
   assert.equal(Buffer.from(keys[0] ?? []).toString(), 'key')
 })
 
-void test('after a compaction that came first, a new snapshot follows, and the gap is known', async (t) => {
-  const world = await World.start(t)
-  const first = world.keep()
-  await first.printed('Snapshot saved at')
-  const early = await world.put('key', '1')
-  await world.saved(early)
-  assert.equal(await first.end('SIGTERM'), 0)
-  for (let i = 0; i < 5; i++) await world.put('key', `lost ${i}`)
-  const revision = await world.put('key', '2')
-  await world.client.call(KVService.Compact, { revision: BigInt(revision) })
+void test(
+  'after a compaction that came first, a new snapshot follows, and the gap is known',
+  tier('long'),
+  async (t) => {
+    const world = await World.start(t)
+    const first = world.keep()
+    await first.printed('Snapshot saved at')
+    const early = await world.put('key', '1')
+    await world.saved(early)
+    assert.equal(await first.end('SIGTERM'), 0)
+    for (let i = 0; i < 5; i++) await world.put('key', `lost ${i}`)
+    const revision = await world.put('key', '2')
+    await world.client.call(KVService.Compact, { revision: BigInt(revision) })
 
-  const second = world.keep()
-  await second.printed('Snapshot saved at')
-  assert.match(second.stderr, /"level":"error".*compacted before they could be saved/)
-  const last = await world.put('key', '3')
-  const { snapshots } = await world.saved(last)
-  assert.equal(snapshots, 2)
-  await world.assertRestores(last)
-  await world.restore(`--rev=${early}`)
-  const gap = ['snapshot', 'restore', world.folder, `--rev=${early + 1}`, '--data-dir=/nowhere/data']
-  assert.match((await runTool(utl, ...gap)).stderr, /do not cover the changes after revision/)
-})
+    const second = world.keep()
+    await second.printed('Snapshot saved at')
+    assert.match(second.stderr, /"level":"error".*compacted before they could be saved/)
+    const last = await world.put('key', '3')
+    const { snapshots } = await world.saved(last)
+    assert.equal(snapshots, 2)
+    await world.assertRestores(last)
+    await world.restore(`--rev=${early}`)
+    const gap = ['snapshot', 'restore', world.folder, `--rev=${early + 1}`, '--data-dir=/nowhere/data']
+    assert.match((await runTool(utl, ...gap)).stderr, /do not cover the changes after revision/)
+  },
+)
 
-void test('old snapshots go, and the metrics tell how old the newest state is', async (t) => {
+void test('old snapshots go, and the metrics tell how old the newest state is', tier('long'), async (t) => {
   const world = await World.start(t)
   const metrics = join(makeTempDir(t, 'metrics'), 'etcd.prom')
   const keeper = world.keep('--every=1s', '--keep=1s', `--metrics-file=${metrics}`)

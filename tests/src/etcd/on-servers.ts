@@ -23,16 +23,26 @@ export interface Setup {
   readonly storeFor: (t: TestContext) => Store
 }
 
-/** Declares a suite for each server: etcd 3.7 and ours, and in the long run the etcd of this machine and 3.5. */
+/** The suites that CI also runs on etcd 3.7. The others build on their calls. */
+const ON_ETCD_IN_CI = [
+  'every method',
+  'keys and values',
+  'locks and elections',
+  'transactions',
+  'users and roles',
+  'watches',
+]
+
+/** Declares a suite for each server: ours, etcd 3.7, and in the long tier the etcd of this machine and 3.5. */
 export function onServers(title: string, declare: (setup: Setup) => void): void {
   const [installed, built] = [realServer(), findEtcd('3.5')?.server]
-  for (const { name, program, skip, isOld = false } of [
-    { name: 'real etcd', program: installed, skip: skipWithout(installed, 'etcd') ?? false, isOld: true },
-    { name: 'etcd 3.5', program: built, skip: skipWithout(built, 'etcd 3.5') ?? false, isOld: true },
-    { name: 'etcd 3.7', program: oracle, skip: skipWithoutOracle },
+  for (const { name, program, skip, isLong = false } of [
+    { name: 'real etcd', program: installed, skip: skipWithout(installed, 'etcd') ?? false, isLong: true },
+    { name: 'etcd 3.5', program: built, skip: skipWithout(built, 'etcd 3.5') ?? false, isLong: true },
+    { name: 'etcd 3.7', program: oracle, skip: skipWithoutOracle, isLong: !ON_ETCD_IN_CI.includes(title) },
     { name: 'etcd-ts', program: ourServer(), skip: false },
   ]) {
-    void describe(`${title} on ${name}`, { skip, concurrency: true, ...tier('long', isOld) }, () => {
+    void describe(`${title} on ${name}`, { skip, concurrency: true, ...tier('long', isLong) }, () => {
       const scope = new ManualScope()
       let server: ServerProcess | undefined
       before(async () => {

@@ -1,3 +1,4 @@
+// @tier long
 // Candidates campaign through all members while one member is killed. Every reported winner really led, and observers
 // see exactly those leaders, in order.
 import assert from 'node:assert/strict'

@@ -1,3 +1,4 @@
+// @tier long
 // Leadership moves several times in quick succession while there are a thousand leases. Those that are renewed
 // survive, and all others expire.
 import assert from 'node:assert/strict'

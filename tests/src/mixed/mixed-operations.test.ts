@@ -1,3 +1,4 @@
+// @tier long
 // Random calls to a cluster of both programs while its members change. All stores stay equal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

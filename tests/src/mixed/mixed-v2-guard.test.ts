@@ -206,7 +206,7 @@ void test(
 
 void test(
   'a downgrade to 3.5 leaves equal v2 indexes, and a history without gaps',
-  needs('3.6'),
+  { ...needs('3.6'), ...tier('long') },
   async (t) => {
     const cluster = await ClusterProcess.create(t, { size: 2, program: etcd('3.6'), flags: FLAGS })
     const [first, second] = cluster.members as [ClusterMember, ClusterMember]

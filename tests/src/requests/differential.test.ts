@@ -157,7 +157,7 @@ for (const protocol of protocols) {
   for (const [i, seed] of tried.entries()) {
     void test(
       `${protocol}, seed ${seed}: ${length} random operations, ours, etcd and the model agree`,
-      { skip: skipWithoutOracle, ...tier('long', i >= 2) },
+      { skip: skipWithoutOracle, ...tier('long', i >= 1) },
       async (t) => {
         const sides = await Promise.all(
           [oursFor(seed), oracle].map((program) => startSide(t, program, protocol)),

@@ -1,3 +1,4 @@
+// @tier quick
 // Transactions that must be accepted or rejected exactly as etcd does.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'

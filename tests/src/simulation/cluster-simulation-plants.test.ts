@@ -1,3 +1,4 @@
+// @tier long
 // Tests of the simulation itself: bugs are planted under and between members, and it must find each.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

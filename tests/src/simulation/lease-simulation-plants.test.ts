@@ -1,3 +1,4 @@
+// @tier long
 // Tests of the simulation itself: bugs in the handling of leases are planted, and it must find each.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

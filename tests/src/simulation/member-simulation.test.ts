@@ -1,4 +1,3 @@
-// @tier quick
 // A whole member in one process, with simulated time and disk. It crashes again and again, at any call to the
 // outside, or its disk fails; nothing acknowledged is lost.
 import assert from 'node:assert/strict'
@@ -12,7 +11,6 @@ import {
   firstSeed,
   hasChosenSeed,
   seeds,
-  tier,
   underSeed,
 } from '@etcd-ts/testkit'
 import { Simulation, type SimulationOptions } from './member-simulation-run.ts'
@@ -28,7 +26,7 @@ void test(`${tried.length} members that crash three times lose no acknowledged w
   }
 })
 
-void test('the same seed gives the same calls to the outside and the same answers', tier('ci'), async () => {
+void test('the same seed gives the same calls to the outside and the same answers', async () => {
   for (const seed of tried.slice(0, 3)) {
     await underSeed(seed, async () => {
       const [first, second] = [new Simulation(seed), new Simulation(seed)]
@@ -54,48 +52,44 @@ const busyDisk: SimulationOptions = {
   paceMs: 1500,
 }
 
-void test(
-  `a member recovers from a crash, of itself or the machine, at any call to the outside (seed ${firstSeed})`,
-  tier('ci'),
-  async () => {
-    const calls = 200
-    const undisturbed = new Simulation(firstSeed, busyDisk)
-    await undisturbed.live({ calls })
-    const total = undisturbed.calls
-    undisturbed.host.end('kill')
-    assert.ok(total > 300, `${total} calls to the outside`)
-    const random = new SeededRandom(firstSeed)
-    const every = Array.from({ length: total }, (_, i) => i + 1)
-    const points =
-      chosenCall > 0
-        ? [chosenCall]
-        : pointCount >= total
-          ? every
-          : Array.from({ length: pointCount }, () => random.between(1, total))
-    for (const dieAtCall of points) {
-      const tryIt = async (): Promise<void> => {
-        for (const how of ['kill', 'powerLoss'] satisfies SimEnd[]) {
-          const simulation = new Simulation(firstSeed, busyDisk)
-          await simulation.live({ calls, dieAtCall })
-          simulation.host.end(how)
-          // The next process may crash during recovery, or live until files are purged.
-          const diesAgain = dieAtCall % 2 === 0
-          await simulation.live({
-            calls: 0,
-            restMs: 65_000,
-            ...(diesAgain ? { dieAtCall: (dieAtCall % 30) + 1 } : {}),
-          })
-          simulation.host.end(how)
-          await simulation.live({ calls: 20 })
-          simulation.host.end('powerLoss')
-          await simulation.live({ calls: 0 })
-          simulation.mustNotHaveGivenUp()
-        }
+void test(`a member recovers from a crash, of itself or the machine, at any call to the outside (seed ${firstSeed})`, async () => {
+  const calls = 200
+  const undisturbed = new Simulation(firstSeed, busyDisk)
+  await undisturbed.live({ calls })
+  const total = undisturbed.calls
+  undisturbed.host.end('kill')
+  assert.ok(total > 300, `${total} calls to the outside`)
+  const random = new SeededRandom(firstSeed)
+  const every = Array.from({ length: total }, (_, i) => i + 1)
+  const points =
+    chosenCall > 0
+      ? [chosenCall]
+      : pointCount >= total
+        ? every
+        : Array.from({ length: pointCount }, () => random.between(1, total))
+  for (const dieAtCall of points) {
+    const tryIt = async (): Promise<void> => {
+      for (const how of ['kill', 'powerLoss'] satisfies SimEnd[]) {
+        const simulation = new Simulation(firstSeed, busyDisk)
+        await simulation.live({ calls, dieAtCall })
+        simulation.host.end(how)
+        // The next process may crash during recovery, or live until files are purged.
+        const diesAgain = dieAtCall % 2 === 0
+        await simulation.live({
+          calls: 0,
+          restMs: 65_000,
+          ...(diesAgain ? { dieAtCall: (dieAtCall % 30) + 1 } : {}),
+        })
+        simulation.host.end(how)
+        await simulation.live({ calls: 20 })
+        simulation.host.end('powerLoss')
+        await simulation.live({ calls: 0 })
+        simulation.mustNotHaveGivenUp()
       }
-      await underSeed(firstSeed, tryIt, { ETCD_TS_CRASH_CALL: dieAtCall })
     }
-  },
-)
+    await underSeed(firstSeed, tryIt, { ETCD_TS_CRASH_CALL: dieAtCall })
+  }
+})
 
 const isOf = (call: SimIoCall, operation: string, path: RegExp): boolean =>
   call.device === 'disk' && call.operation === operation && path.test(call.path)

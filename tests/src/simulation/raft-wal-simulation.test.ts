@@ -4,7 +4,7 @@
  * that lose sectors: see `Simulation` in packages/raft.
  */
 import assert from 'node:assert/strict'
-import { type TestOptions, test } from 'node:test'
+import { test } from 'node:test'
 import { type Plant, Simulation, type SimulationResult } from '@etcd-ts/raft/simulation'
 import { SimClock, firstSeed, seeds, tier, trace, underSeed } from '@etcd-ts/testkit'
 import { type StorePlant, WalStore } from './raft-wal-store.ts'
@@ -66,24 +66,22 @@ void test('the same seed gives the same history', async () => {
   assert.deepEqual(await replayable(firstSeed), await replayable(firstSeed))
 })
 
-for (const { name, planted, options = {} } of [
+for (const { name, planted } of [
   { name: 'a member that acknowledges before it has synced', planted: { driver: 'ackBeforeSync' } },
   { name: 'a vote that is not written', planted: { driver: 'voteNotPersisted' } },
   { name: 'a configuration that is not stored', planted: { driver: 'configNotStored' } },
   {
     name: 'a disk that skips one sync in fifty',
     planted: { store: 'syncSkipped' },
-    options: tier('ci'),
   },
   { name: 'a disk that never makes names durable', planted: { store: 'namesNotSynced' } },
   { name: 'a damaged log that is cut off and used', planted: { store: 'damageCutOff' } },
   {
     name: 'a snapshot point before its file',
     planted: { store: 'pointBeforeFile' },
-    options: tier('ci'),
   },
-] as { name: string; planted: Planted; options?: TestOptions }[]) {
-  void test(`found: ${name}`, options, async (context) => {
+] as { name: string; planted: Planted }[]) {
+  void test(`found: ${name}`, tier('long'), async (context) => {
     for (let seed = 1; seed <= SEEDS_TO_FIND_PLANT_MAX; seed++) {
       try {
         await simulate(seed, planted)

@@ -144,7 +144,7 @@ function preloadOf(edits: readonly Edit[]): string {
 
 for (const { rule, edits, run, finds } of cases) {
   const [file, name] = run
-  const options = tier('long', file === WHOLE)
+  const options = tier('long', file !== RAFT_SIMULATION)
   void test(`${file.split('/').at(-1)} fails unless ${rule}`, options, (t) => {
     const { NODE_TEST_CONTEXT: _, ETCD_TS_SEED: __, ...env } = process.env
     // It stops at the first seed that fails.

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { type ClusterMember, ClusterProcess, type ServerProgram, eventually } from '@etcd-ts/testkit'
+import { type ClusterMember, ClusterProcess, type ServerProgram, eventually, tier } from '@etcd-ts/testkit'
 import { SOON_MS, faultFlags } from '../common/cluster-faults.ts'
 import { V2Client, type V2EventJson, withoutRemainingTime } from './v2-client.ts'
 
@@ -134,39 +134,43 @@ async function refreshUntil(signal: AbortSignal, client: V2Client): Promise<numb
   return count
 }
 
-void test('lives end once, on all members at the same index, whoever leads; not early, and not when they are refreshed', async (t) => {
-  const cluster = await startCluster(t)
-  const clients = cluster.members.map((member) => clientOf(t, member))
-  const streams = await Promise.all(
-    clients.map((client) => client.wait('/v2/keys/?wait=true&recursive=true&stream=true')),
-  )
-  const endsAfter = new Map<string, number>()
-  for (let i = 0; i < 20; i++) {
-    const event = await clients[i % 3]!.event('PUT', `/v2/keys/short/${i}`, `value=${i}&ttl=${LIFE_S}`)
-    endsAfter.set(event!.node.key!, Date.parse(event!.node.expiration!))
-  }
-  await clients[0]!.event('PUT', '/v2/keys/kept', `value=x&ttl=${LIFE_S}`)
-  const isOver = new AbortController()
-  const refreshed = refreshUntil(isOver.signal, clients[1]!)
-  await cluster.moveLeader((await cluster.followers())[0]!)
-  const expiriesOf = ({ lines }: (typeof streams)[number]): V2EventJson[] =>
-    lines.map(withoutRemainingTime).filter(({ action }) => action === 'expire')
-  const arrived = new Map<string, number>()
-  await eventually('all lives to end', SOON_MS, () => {
-    for (const { node } of expiriesOf(streams[0]!))
-      if (!arrived.has(node.key!)) arrived.set(node.key!, Date.now())
-    return Promise.resolve(streams.every((stream) => expiriesOf(stream).length >= 20) || undefined)
-  })
-  isOver.abort()
-  assert.ok((await refreshed) > 0)
-  const expected = expiriesOf(streams[0]!)
-  for (const stream of streams) assert.deepEqual(expiriesOf(stream), expected)
-  assert.deepEqual(new Set(expected.map(({ node }) => node.key)), new Set(endsAfter.keys()))
-  for (const [key, atMs] of endsAfter) assert.ok(arrived.get(key)! >= atMs, `${key} ended early`)
-  for (const stream of streams) stream.close()
-})
+void test(
+  'lives end once, on all members at the same index, whoever leads; not early, and not when they are refreshed',
+  tier('long'),
+  async (t) => {
+    const cluster = await startCluster(t)
+    const clients = cluster.members.map((member) => clientOf(t, member))
+    const streams = await Promise.all(
+      clients.map((client) => client.wait('/v2/keys/?wait=true&recursive=true&stream=true')),
+    )
+    const endsAfter = new Map<string, number>()
+    for (let i = 0; i < 20; i++) {
+      const event = await clients[i % 3]!.event('PUT', `/v2/keys/short/${i}`, `value=${i}&ttl=${LIFE_S}`)
+      endsAfter.set(event!.node.key!, Date.parse(event!.node.expiration!))
+    }
+    await clients[0]!.event('PUT', '/v2/keys/kept', `value=x&ttl=${LIFE_S}`)
+    const isOver = new AbortController()
+    const refreshed = refreshUntil(isOver.signal, clients[1]!)
+    await cluster.moveLeader((await cluster.followers())[0]!)
+    const expiriesOf = ({ lines }: (typeof streams)[number]): V2EventJson[] =>
+      lines.map(withoutRemainingTime).filter(({ action }) => action === 'expire')
+    const arrived = new Map<string, number>()
+    await eventually('all lives to end', SOON_MS, () => {
+      for (const { node } of expiriesOf(streams[0]!))
+        if (!arrived.has(node.key!)) arrived.set(node.key!, Date.now())
+      return Promise.resolve(streams.every((stream) => expiriesOf(stream).length >= 20) || undefined)
+    })
+    isOver.abort()
+    assert.ok((await refreshed) > 0)
+    const expected = expiriesOf(streams[0]!)
+    for (const stream of streams) assert.deepEqual(expiriesOf(stream), expected)
+    assert.deepEqual(new Set(expected.map(({ node }) => node.key)), new Set(endsAfter.keys()))
+    for (const [key, atMs] of endsAfter) assert.ok(arrived.get(key)! >= atMs, `${key} ended early`)
+    for (const stream of streams) stream.close()
+  },
+)
 
-void test('lives go on ending after the leader was killed and after a restart', async (t) => {
+void test('lives go on ending after the leader was killed and after a restart', tier('long'), async (t) => {
   const cluster = await startCluster(t)
   const clients = cluster.members.map((member) => clientOf(t, member))
   await clients[0]!.event('PUT', '/v2/keys/a', 'value=1&ttl=3')

@@ -10,6 +10,7 @@ import {
   realServer,
   seeds,
   skipWithout,
+  tier,
   underSeed,
 } from '@etcd-ts/testkit'
 import { type V2Answer, V2Client } from './v2-client.ts'
@@ -154,7 +155,7 @@ for (const seed of tried) {
   const length = Math.ceil(operations / tried.length)
   void test(
     `v2 auth: ${length} random requests get the answers of real etcd, seed ${seed}`,
-    { skip: skipWithout(real, 'real etcd') ?? false },
+    { skip: skipWithout(real, 'real etcd') ?? false, ...tier('long', seed !== tried[0]) },
     async (t) => {
       const clients = await Promise.all(
         [ourServer(), real!].map(async (program) => {

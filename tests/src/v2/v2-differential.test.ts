@@ -232,7 +232,7 @@ for (const [i, seed] of tried.entries()) {
   const length = Math.ceil(operations / tried.length)
   void test(
     `v2: ${length} random requests get the answers and events of real etcd, seed ${seed}`,
-    { skip: skipWithout(real, 'real etcd'), ...tier('long', i >= 2) },
+    { skip: skipWithout(real, 'real etcd'), ...tier('long', i >= 1) },
     async (t) => {
       const sides = await Promise.all([ourServer(), real!].map((program) => startSide(t, program)))
       await underSeed(seed, () => new Comparison(sides, seed).run(length))

@@ -13,6 +13,8 @@ export const isQuickRun = process.env['ETCD_TS_QUICK'] === '1'
 export interface Length {
   readonly ci: number
   readonly local: number
+  /** Replaces `ci` in the long tier. */
+  readonly long?: number
 }
 
 const scale = Number(process.env['ETCD_TS_SCALE'] || 1)
@@ -35,7 +37,10 @@ export function tier(name: 'ci' | 'long', applies = true): { readonly only?: tru
 }
 
 /** The size of a case in this run: `length` times `ETCD_TS_SCALE`, rounded up. */
-export const count = ({ ci, local }: Length): number => Math.ceil((inCi ? ci : local) * scale)
+export function count({ ci, local, long = ci }: Length): number {
+  const full = isScaled ? long : ci
+  return Math.ceil((inCi ? full : local) * scale)
+}
 
 const chosenSeeds = process.env['ETCD_TS_SEED']?.split(',').map(Number) ?? []
 if (!chosenSeeds.every((seed) => Number.isInteger(seed) && seed >= 0))

@@ -47,7 +47,6 @@ const diskCopies = {
 /** The searches of CI. */
 export const shortBounds: Record<string, Bounds> = {
   elections: { ...elections, faulty: 3, budget: { ...elections.budget, partition: 1 } },
-  growth: { ...growth, faulty: 3 },
   snapshots: { ...snapshots, faulty: 1 },
   diskCopies: { ...diskCopies, faulty: 1 },
 }
@@ -57,6 +56,7 @@ export const longBounds: Record<string, Bounds> = {
   allElections: elections,
   allPreVotes: { ...elections, preVote: true },
   threeElections: { ...elections, faulty: 3, budget: { ...elections.budget, timeout: 3, crash: 2 } },
+  growth: { ...growth, faulty: 3 },
   leaderInGrowth: { ...growth, faulty: 1 },
   shrinkage: { ...shrinkage, faulty: 3 },
   followerInSnapshots: { ...snapshots, faulty: 3 },
