@@ -16,8 +16,8 @@ import {
   ManualScope,
   type Scope,
   ServerProcess,
-  skipLong,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { openConsole, withoutBrowser, withoutPages } from './in-browser.ts'
 
@@ -176,7 +176,7 @@ test('it works in a browser, and behind a proxy below a path', { skip: withoutBr
 
 test(
   'the page fails over when its member dies',
-  { skip: withoutBrowser || skipLong, timeout: 600_000 },
+  { skip: withoutBrowser, timeout: 600_000, ...tier('long') },
   async (t) => {
     const cluster = await ClusterProcess.start(t)
     const [own, ...others] = cluster.members.map(({ server }) => server.clientUrl)

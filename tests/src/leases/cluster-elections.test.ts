@@ -1,3 +1,4 @@
+// @tier long
 // Candidates campaign through all members while one member is killed. Every reported winner really led, and observers
 // see exactly those leaders, in order.
 import assert from 'node:assert/strict'
@@ -20,7 +21,6 @@ import {
   fromBytes,
   seenRevisions,
   toBytes,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { startCluster } from '../common/cluster-faults.ts'
 
@@ -156,7 +156,7 @@ function leadersOf(seen: readonly SeenRevision[]): number[] {
   return leaders
 }
 
-void test(`${2 * reigns} elections are won, and a member is killed`, { skip: skipLong }, async (t) => {
+void test(`${2 * reigns} elections are won, and a member is killed (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)
   const cluster = await startCluster(t)
   const [watched] = await cluster.followers()

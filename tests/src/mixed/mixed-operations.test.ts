@@ -1,3 +1,4 @@
+// @tier long
 // Random calls to a cluster of both programs while its members change. All stores stay equal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -30,7 +31,7 @@ const NO_ANSWER_TEXTS: readonly string[] = ['raft proposal dropped', 'context de
 const UNKNOWN = 2
 
 void test(
-  `${operations} mixed operations leave equal stores in all members, also after restarts`,
+  `${operations} mixed operations leave equal stores in all members, also after restarts (seed ${firstSeed})`,
   { skip: skipWithoutReal },
   async (t) => {
     const random = new SeededRandom(firstSeed)

@@ -12,7 +12,6 @@ import {
   hasChosenSeed,
   seeds,
   underSeed,
-  skipLong,
 } from '@etcd-ts/testkit'
 import { Simulation, type SimulationOptions } from './member-simulation-run.ts'
 
@@ -21,26 +20,22 @@ const pointCount = count({ ci: 7, local: 3 })
 /** The call to the outside at which the member crashes; 0: try many. */
 const chosenCall = Number(process.env['ETCD_TS_CRASH_CALL'] ?? 0)
 
-void test(`${tried.length} members that crash three times lose no acknowledged write`, async () => {
+void test(`${tried.length} members that crash three times lose no acknowledged write, for each seed`, async () => {
   for (const seed of tried) {
     await underSeed(seed, () => new Simulation(seed).surviveCrashes())
   }
 })
 
-void test(
-  'the same seed gives the same calls to the outside and the same answers',
-  { skip: skipLong },
-  async () => {
-    for (const seed of tried.slice(0, 3)) {
-      await underSeed(seed, async () => {
-        const [first, second] = [new Simulation(seed), new Simulation(seed)]
-        await first.surviveCrashes()
-        await second.surviveCrashes()
-        assert.deepEqual(second.host.journal, first.host.journal)
-      })
-    }
-  },
-)
+void test('the same seed gives the same calls to the outside and the same answers', async () => {
+  for (const seed of tried.slice(0, 3)) {
+    await underSeed(seed, async () => {
+      const [first, second] = [new Simulation(seed), new Simulation(seed)]
+      await first.surviveCrashes()
+      await second.surviveCrashes()
+      assert.deepEqual(second.host.journal, first.host.journal)
+    })
+  }
+})
 
 /** Small segments and few files, and enough time to purge them. */
 const busyDisk: SimulationOptions = {
@@ -57,48 +52,44 @@ const busyDisk: SimulationOptions = {
   paceMs: 1500,
 }
 
-void test(
-  'a member recovers from a crash, of itself or the machine, at any call to the outside',
-  { skip: skipLong },
-  async () => {
-    const calls = 200
-    const undisturbed = new Simulation(firstSeed, busyDisk)
-    await undisturbed.live({ calls })
-    const total = undisturbed.calls
-    undisturbed.host.end('kill')
-    assert.ok(total > 300, `${total} calls to the outside`)
-    const random = new SeededRandom(firstSeed)
-    const every = Array.from({ length: total }, (_, i) => i + 1)
-    const points =
-      chosenCall > 0
-        ? [chosenCall]
-        : pointCount >= total
-          ? every
-          : Array.from({ length: pointCount }, () => random.between(1, total))
-    for (const dieAtCall of points) {
-      const tryIt = async (): Promise<void> => {
-        for (const how of ['kill', 'powerLoss'] satisfies SimEnd[]) {
-          const simulation = new Simulation(firstSeed, busyDisk)
-          await simulation.live({ calls, dieAtCall })
-          simulation.host.end(how)
-          // The next process may crash during recovery, or live until files are purged.
-          const diesAgain = dieAtCall % 2 === 0
-          await simulation.live({
-            calls: 0,
-            restMs: 65_000,
-            ...(diesAgain ? { dieAtCall: (dieAtCall % 30) + 1 } : {}),
-          })
-          simulation.host.end(how)
-          await simulation.live({ calls: 20 })
-          simulation.host.end('powerLoss')
-          await simulation.live({ calls: 0 })
-          simulation.mustNotHaveGivenUp()
-        }
+void test(`a member recovers from a crash, of itself or the machine, at any call to the outside (seed ${firstSeed})`, async () => {
+  const calls = 200
+  const undisturbed = new Simulation(firstSeed, busyDisk)
+  await undisturbed.live({ calls })
+  const total = undisturbed.calls
+  undisturbed.host.end('kill')
+  assert.ok(total > 300, `${total} calls to the outside`)
+  const random = new SeededRandom(firstSeed)
+  const every = Array.from({ length: total }, (_, i) => i + 1)
+  const points =
+    chosenCall > 0
+      ? [chosenCall]
+      : pointCount >= total
+        ? every
+        : Array.from({ length: pointCount }, () => random.between(1, total))
+  for (const dieAtCall of points) {
+    const tryIt = async (): Promise<void> => {
+      for (const how of ['kill', 'powerLoss'] satisfies SimEnd[]) {
+        const simulation = new Simulation(firstSeed, busyDisk)
+        await simulation.live({ calls, dieAtCall })
+        simulation.host.end(how)
+        // The next process may crash during recovery, or live until files are purged.
+        const diesAgain = dieAtCall % 2 === 0
+        await simulation.live({
+          calls: 0,
+          restMs: 65_000,
+          ...(diesAgain ? { dieAtCall: (dieAtCall % 30) + 1 } : {}),
+        })
+        simulation.host.end(how)
+        await simulation.live({ calls: 20 })
+        simulation.host.end('powerLoss')
+        await simulation.live({ calls: 0 })
+        simulation.mustNotHaveGivenUp()
       }
-      await underSeed(firstSeed, tryIt, { ETCD_TS_CRASH_CALL: dieAtCall })
     }
-  },
-)
+    await underSeed(firstSeed, tryIt, { ETCD_TS_CRASH_CALL: dieAtCall })
+  }
+})
 
 const isOf = (call: SimIoCall, operation: string, path: RegExp): boolean =>
   call.device === 'disk' && call.operation === operation && path.test(call.path)
@@ -146,7 +137,7 @@ for (const { name, matches, fault } of [
   },
   { name: 'commit of the backend', matches: (call) => call.operation === 'commit', fault: { code: 'EIO' } },
 ] satisfies { name: string; matches: (call: SimIoCall) => boolean; fault: ReturnType<SimFaults> }[]) {
-  void test(`after a failed ${name} the member stops answering, ends and recovers`, async () => {
+  void test(`after a failed ${name} the member stops answering, ends and recovers, for each seed`, async () => {
     let failures = 0
     for (const seed of tried.slice(0, Math.max(4, tried.length / 10))) {
       await underSeed(seed, async () => {
@@ -182,7 +173,7 @@ for (const { name, matches } of [
   { name: 'rename of a snapshot', matches: (call) => isOf(call, 'rename', /\.snap$/) },
   { name: 'commit of the backend', matches: (call) => call.operation === 'commit' },
 ] satisfies { name: string; matches: (call: SimIoCall) => boolean }[]) {
-  void test(`a full disk at a ${name} is waited out`, async () => {
+  void test(`a full disk at a ${name} is waited out, for each seed`, async () => {
     for (const seed of seeds({ ci: 1, local: 1 })) {
       await underSeed(seed, async () => {
         const simulation = new Simulation(seed, busyDisk)
