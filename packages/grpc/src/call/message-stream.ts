@@ -248,7 +248,8 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     if (partial === undefined) return
     this.#partial = undefined
     this.hold(-(partial.body?.length ?? 0))
-    if (partial.reserved > 0) this.connection.assembly.release(partial.reserved)
+    // Even if it was still waiting, because those behind it may fit.
+    if (partial.hasRequestedWindow) this.connection.assembly.release(partial.reserved)
   }
 
   /** Discards all buffered input when the call ends. */

@@ -262,8 +262,10 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     if (stream.remoteClosed) return this.resetStream(stream, ErrorCode.StreamClosed)
     if (length > stream.receiveWindow) return this.resetStream(stream, ErrorCode.FlowControlError)
     stream.receiveWindow -= length
-    stream.consumedWindow += length
+    stream.consumedWindow += end - start
     const endStream = (flags & Flag.EndStream) !== 0
+    // A stream is granted the window that its payload needs, and padding must not use that up.
+    if (length > end - start && !endStream) this.grantWindow(stream, length - (end - start))
     if (stream.contentLeft >= 0) {
       stream.contentLeft -= end - start
       if (stream.contentLeft < 0 || (endStream && stream.contentLeft > 0))

@@ -228,6 +228,8 @@ export class Sender {
       from = to
       prefixBytes = 0
     } while (from < end)
+    // `message` leaves the last bytes of a window unused, and a peer may refill only a window that is empty.
+    if (Math.min(this.window, stream.sendWindow) < MESSAGE_PREFIX_BYTES) this.pump()
     return this.#acceptsMore(stream)
   }
 

@@ -5,6 +5,7 @@ import type { MemoryBudget } from '../budget/memory-budget.ts'
 import { writeGoAway, writePing } from '../http2/control-frames.ts'
 import { FramedConnection } from '../http2/framed-connection.ts'
 import { ErrorCode, Setting, STREAM_ID_MAX } from '../http2/frames.ts'
+import { isTls } from '../http2/is-tls.ts'
 import { DECODER_TABLE_BYTES, HpackDecoder } from '../http2/hpack/decoder.ts'
 import { isPseudo } from '../http2/hpack/header-field.ts'
 import { FloodCost, FloodCredit, type Limits, PING_STRIKES_MAX } from '../http2/limits.ts'
@@ -289,8 +290,12 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   // ---- pings
 
-  /** grpc-go's policy: a ping that arrives too early is a strike, and any response frame clears the strikes. */
+  /**
+   * grpc-go's policy: a ping that arrives too early is a strike, and any response frame clears the strikes. etcd serves TLS
+   * with Go's HTTP server, which has no such policy, so only the flood guard applies there.
+   */
   protected onPing(): void {
+    if (isTls(this.socket)) return
     const nowMs = this.clock.monotonicMs()
     const { pingPolicy } = this.host
     const sinceMs = nowMs - this.#lastPingAtMs
