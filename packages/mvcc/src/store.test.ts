@@ -77,6 +77,16 @@ void describe('HashKV', () => {
     assert.equal((await opened.store.hashKv(4n)).compactRevision, 4)
   })
 
+  void test('as in etcd, all rows count if the only key was deleted and rewritten by the revision', async (context) => {
+    const { store, backend } = await TestStore.open(context)
+    for (const key of ['a', 'b']) store.put(putRequest(key))
+    await store.compact(3n)
+    store.txn(txnRequest([deleteOp(deleteRequest('\0', '\0')), putOp(putRequest('a'))]))
+    const rows = backend.range('key')
+    assert.equal(rows.length, 5)
+    assert.equal((await store.hashKv(0n)).hash, crc32c(Buffer.concat([bytes('key'), ...rows.flat()])))
+  })
+
   void test('revisions that have no hash', async (context) => {
     const { store } = await workedExample(context)
     await assert.rejects(store.hashKv(3n), refused('compacted'))
@@ -569,6 +579,16 @@ void describe('compaction', () => {
     store.put(putRequest('last', ''))
     store.deleteRange(deleteRequest('last'))
   }
+
+  void test('it pauses after each batch of removed rows, wherever they lie among those that it keeps', async (context) => {
+    const left: number[] = []
+    const sleep = (): Promise<boolean> => Promise.resolve(left.push(opened.backend.range('key').length) > 0)
+    const clock = { ...systemClock, sleep }
+    const opened = await TestStore.open(context, { clock, compactionBatchRows: 7, compactionPauseMs: 1 })
+    for (let i = 0; i < 36; i++) opened.store.put(putRequest(i % 7 === 0 ? `kept ${i}` : 'overwritten'))
+    await opened.store.compact(BigInt(opened.store.revision))
+    assert.deepEqual(left, [29, 22, 15, 8])
+  })
 
   void test('stopped after each batch and opened again, it ends as one that was not (D-28)', async (context) => {
     const whole = await TestStore.open(context)
