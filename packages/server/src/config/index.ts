@@ -14,7 +14,13 @@ export {
 export { type FlagOptions, isLogOption, readMemberOptions } from './member-options.ts'
 export { ineffectiveProxyFlags } from './proxy-flags.ts'
 export { parseServerArguments, type ServerArguments } from './server-arguments.ts'
-export { type DiscoveryConfig, type ServerConfig, type TlsConfig, noTls } from './server-config.ts'
+export {
+  type DiscoveryConfig,
+  type ServerConfig,
+  type TlsConfig,
+  noTls,
+  requiresCertificate,
+} from './server-config.ts'
 export {
   formatInitialCluster,
   isSecure,

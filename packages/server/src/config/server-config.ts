@@ -35,6 +35,11 @@ export const noTls: TlsConfig = {
   skipClientSanVerification: false,
 }
 
+/** Whether a TLS listener accepts only clients with a certificate. */
+export function requiresCertificate(tls: TlsConfig): boolean {
+  return tls.clientCertAuth || tls.trustedCaFile !== ''
+}
+
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
 
 export interface DiscoveryConfig {

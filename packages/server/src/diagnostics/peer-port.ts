@@ -1,6 +1,5 @@
 import { type EndpointUrl, isSecure, isUnix } from '@etcd-ts/data-dir'
-import type { ServerConfig, TlsConfig } from '../config/index.ts'
-import { requiresCertificate } from '../listen/tls.ts'
+import { type ServerConfig, type TlsConfig, requiresCertificate } from '../config/index.ts'
 
 type Listeners = Pick<ServerConfig, 'listenClientUrls' | 'listenPeerUrls' | 'clientTls' | 'peerTls'>
 

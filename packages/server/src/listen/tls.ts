@@ -2,7 +2,7 @@ import { constants, createPrivateKey } from 'node:crypto'
 import { type TlsOptions, createSecureContext } from 'node:tls'
 import { messageOf } from '@etcd-ts/platform'
 import { TlsDialer, TrustedCas, protocolOptions } from '@etcd-ts/platform/tls'
-import type { ServerConfig, TlsConfig } from '../config/index.ts'
+import { type ServerConfig, type TlsConfig, requiresCertificate } from '../config/index.ts'
 import type { PeerTls } from '../peer/peer-address.ts'
 import type { ClientCertificateRules } from './client-certificate.ts'
 import type { LiveSettings, TlsSource } from './tls-source.ts'
@@ -70,11 +70,6 @@ export function peerTlsOf(config: ServerConfig, source: TlsSource, serverName?: 
         skipVerify: tls.auto,
       }),
   )
-}
-
-/** Whether a TLS listener accepts only clients with a certificate. */
-export function requiresCertificate(tls: TlsConfig): boolean {
-  return tls.clientCertAuth || tls.trustedCaFile !== ''
 }
 
 function listenerTls(
