@@ -5,7 +5,7 @@ import { count, firstSeed, ourServer, underSeed } from '@etcd-ts/testkit'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { faultsAlone, faultsInCluster } from './campaign.ts'
 
-const faults = count({ ci: 5, local: 5, long: 50 })
+const faults = count({ ci: 10, local: 10, long: 50 })
 const skip = skipUnlessOurs
 
 void test(
