@@ -16,16 +16,21 @@ const last = Buffer.from('the last value')
 
 export const databaseOf = ({ server }: ClusterMember): string => join(server.dataDir, 'member', 'snap', 'db')
 
-/** Flips a bit in every copy of `text`. It waits for the last write of `fill`, after which that page is not copied. */
-export async function corrupt(path: string, text = value): Promise<void> {
-  const bytes = await eventually('a commit', SOON_MS, () => {
-    const content = readFileSync(path)
-    return Promise.resolve(content.includes(last) ? content : undefined)
-  })
+/** Flips a bit in every copy of `text` in a file. @returns the number of copies */
+export function flipBits(path: string, text: Uint8Array): number {
+  const bytes = readFileSync(path)
   const file = openSync(path, 'r+')
+  let copies = 0
   for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1))
-    writeSync(file, Uint8Array.of(bytes[at]! ^ 1), 0, 1, at)
+    copies += writeSync(file, Uint8Array.of(bytes[at]! ^ 1), 0, 1, at)
   closeSync(file)
+  return copies
+}
+
+/** Corrupts `text` after the last write of `fill`, when its page is no longer copied. */
+export async function corrupt(path: string, text = value): Promise<void> {
+  await eventually('a commit', SOON_MS, () => Promise.resolve(readFileSync(path).includes(last) || undefined))
+  flipBits(path, text)
 }
 
 /** Writes `value` and overwrites it, so that no cache holds it. @returns its revision */

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Client, Etcd, prefix } from '@etcd-ts/client'
-import { ClusterProcess, type Scope, type TlsFiles, freeAfter } from '@etcd-ts/testkit'
+import { ClusterProcess, type FaultInjector, type Scope, type TlsFiles, freeAfter } from '@etcd-ts/testkit'
 import { localhost } from '../common/certificates.ts'
 import { SOON_MS } from '../common/cluster-faults.ts'
 
@@ -35,8 +35,12 @@ export function flagsOf(dataDir: string): string[] {
 }
 
 /** @param logDirectory receives the logs of the last members when `scope` ends */
-export async function startSecureCluster(scope: Scope, logDirectory: string): Promise<ClusterProcess> {
-  const cluster = await ClusterProcess.create(scope, { links: true, tls: tlsFiles })
+export async function startSecureCluster(
+  scope: Scope,
+  disks: FaultInjector,
+  logDirectory: string,
+): Promise<ClusterProcess> {
+  const cluster = await ClusterProcess.create(scope, { links: true, tls: tlsFiles, env: disks.environment() })
   freeAfter(scope, () => {
     for (const { name, server } of cluster.members) {
       writeFileSync(join(logDirectory, `${name}.log`), server.log.lines.join('\n'))

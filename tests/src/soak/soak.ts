@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import type { Client } from '@etcd-ts/client'
-import { type Scope, SeededRandom, freeAfter } from '@etcd-ts/testkit'
+import { FaultInjector, type Scope, SeededRandom, freeAfter } from '@etcd-ts/testkit'
 import { Backup } from './backup.ts'
 import { connect, startSecureCluster } from './cluster.ts'
 import { JUDGED_MINUTES_MIN, describeTrend, trendsOf } from './curves.ts'
@@ -32,7 +32,8 @@ const SAMPLE_MS_MAX = 10_000
  */
 export async function soak(scope: Scope, { minutes, seed, directory, print }: SoakOptions): Promise<void> {
   mkdirSync(directory, { recursive: true })
-  const cluster = await startSecureCluster(scope, directory)
+  const disks = new FaultInjector(scope)
+  const cluster = await startSecureCluster(scope, disks, directory)
   const backup = new Backup(scope, cluster)
   const stopClients = new AbortController()
   const stopObjects = new AbortController()
@@ -60,7 +61,7 @@ export async function soak(scope: Scope, { minutes, seed, directory, print }: So
   await Promise.race([recording, createObjects(run, run.connect())])
 
   const durationMs = minutes * 60_000
-  const faults = new Faults(cluster, run, print)
+  const faults = new Faults(cluster, disks, run, print)
   const hashes = new Hashes(cluster)
   const lock = new LockWitness()
   const sampler = new Sampler({ cluster, backup, faults, run, minutes, directory, print })
