@@ -2,12 +2,14 @@
 // restart.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
 import { SeededRandom, ServerProcess, type TxnOperation, count, firstSeed } from '@etcd-ts/testkit'
 import { ModelSession } from './model-session.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
 const kills = count({ ci: 4, local: 2 })
 const KEYS = 120
+const FINISHED = /finished scheduled compaction/
 
 /** A txn of many puts and nearly as many deletes, each of another key. */
 function churn(random: SeededRandom, round: number): TxnOperation[] {
@@ -52,13 +54,34 @@ void test(`${kills} SIGKILLs during compactions lose no revision and no pair (se
   }
 
   // The restarted process resumes the last interrupted compaction automatically.
-  const finished = /finished scheduled compaction/
   const earlier = server.log.find(
-    new RegExp(`${finished.source}.*"compact-revision":${model.compactRevision}\\b`),
+    new RegExp(`${FINISHED.source}.*"compact-revision":${model.compactRevision}\\b`),
   )
-  if (earlier === undefined) await server.log.waitFor(finished)
+  if (earlier === undefined) await server.log.waitFor(FINISHED)
   await session.call({ kind: 'put', key: 'last', value: 'end' })
   await session.call({ kind: 'compact', revision: BigInt(model.revision), physical: true })
   await session.verify('at the end')
   assert.equal((await session.state()).compactRevision, model.revision)
+})
+
+void test('a compaction that is killed after its first batch is finished by the next process', async (t) => {
+  const flags = ['--compaction-batch-limit=10']
+  const server = await ServerProcess.start(t, { flags: [...flags, '--compaction-sleep-interval=1h'] })
+  const session = new ModelSession(t, server)
+  const random = new SeededRandom(1)
+  for (let round = 0; round < 5; round++)
+    await session.call({ kind: 'txn', compare: [], success: churn(random, round), failure: [] })
+  // Hash covers every stored row, and waits for a commit.
+  const storedHash = async (): Promise<number> =>
+    (await session.grpc.call(etcdserverpb.MaintenanceService.Hash, {})).hash
+  await session.call({ kind: 'compact', revision: BigInt(session.model.revision), physical: false })
+  const halfDone = await storedHash()
+  await server.kill()
+  assert.equal(server.log.find(FINISHED), undefined)
+
+  server.flags = flags
+  await server.start()
+  await server.log.waitFor(FINISHED)
+  await session.verify('after the restart')
+  assert.notEqual(await storedHash(), halfDone)
 })

@@ -1,29 +1,37 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
 import { Client } from '@etcd-ts/client'
-import { ClusterProcess, eventually, freeAfter, ourCtlCommand, tier } from '@etcd-ts/testkit'
+import { ClusterProcess, freeAfter, ourCtlCommand, tier } from '@etcd-ts/testkit'
 import { startGrpcProxy } from '../common/proxies.ts'
 import { Etcd as BrowserEtcd } from '../console/browser-world.ts'
 import { RunningCtl } from '../ctl/running-ctl.ts'
 
-for (const fault of ['partitioned', 'paused'])
+const { KVService } = etcdserverpb
+
+for (const [fault, role] of [
+  ['partitioned', 'leader'],
+  ['partitioned', 'follower'],
+  ['paused', 'leader'],
+  ['paused', 'follower'],
+])
   void test(
-    `etcdctl, the gRPC proxy and browsers leave a ${fault} member`,
-    tier('long', fault === 'paused'),
+    `etcdctl, the gRPC proxy and browsers leave a ${fault} ${role}`,
+    tier('long', fault === 'paused' || role === 'follower'),
     async (t) => {
       const flags = ['--heartbeat-interval=100', '--election-timeout=1000']
       const cluster = await ClusterProcess.start(t, { flags, links: true })
-      const faulty = (await cluster.followers())[0]!
+      const faulty = role === 'leader' ? await cluster.leader() : (await cluster.followers())[0]!
       const members = [faulty, ...cluster.members.filter((member) => member !== faulty)]
       const connect = (endpoint: string): Client => {
         const client = Client.create({ endpoints: [endpoint] })
         freeAfter(t, () => client.close())
         return client
       }
-      const direct = connect(members[1]!.endpoint)
       const key = Buffer.from('key')
+      // A write that was forwarded to the faulty leader fails.
       const put = (value: string) =>
-        eventually('a write', 120_000, () => direct.kv.put({ key, value: Buffer.from(value) }))
+        cluster.call(KVService.Put, { key, value: Buffer.from(value) }, { except: faulty })
       const endpoints = `--endpoints=${members.map(({ endpoint }) => endpoint).join()}`
       const ctl = (...args: string[]) =>
         new RunningCtl(t, ourCtlCommand(), [endpoints, '--keepalive-time=0', ...args])

@@ -25,6 +25,19 @@ void test(`leases of ${tried.length} clusters in trouble end in time, whole and 
   t.diagnostic(JSON.stringify(total))
 })
 
+void test('under a stable leader, a lease expires within 600 ms after its TTL', async () => {
+  const simulation = new LeaseSimulation(firstSeed, { time: {} })
+  await simulation.start()
+  // They expire at every phase of the leader's timer.
+  for (let i = 0; i < 20; i++) {
+    const leaseId = (await simulation.withLeader((node) => simulation.grant(node, 3))) ?? 0n
+    await simulation.withLeader((node) => simulation.put(node, `key ${i}`, leaseId))
+    await simulation.cluster.pass(37)
+  }
+  await simulation.untilNoneIsLeft(4)
+  assert.equal((await simulation.check(600)).expired, 20)
+})
+
 // With checkpoints, the leader reports the remaining time of each lease to the others every five minutes. It depends on the
 // feature gates whether that survives a new leader and a restart. These members have exact clocks, so that it can be measured.
 const TTL_S = 1200

@@ -4,13 +4,12 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SeededRandom, type SimEnd, count } from '@etcd-ts/testkit'
+import { SeededRandom, type SimEnd, count, firstSeed } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
 import type { Node } from './sim-node.ts'
 
-const SEED = 1
 const SNAP_DIR = '/data/member/snap'
-const pointCount = count({ ci: 6, local: 2 })
+const pointCount = count({ ci: 6, local: 2, long: 25 })
 
 type Role = 'sender' | 'receiver'
 
@@ -22,7 +21,7 @@ interface Situation {
 
 /** A follower has just restarted, and is so far behind that it needs a snapshot. */
 async function situation(): Promise<Situation> {
-  const simulation = new ClusterSimulation(SEED, {
+  const simulation = new ClusterSimulation(firstSeed, {
     members: 3,
     features: ['finestSlices'],
     flags: [
@@ -96,12 +95,12 @@ for (const { name, role } of [
   { name: 'the sender of a snapshot may crash at any moment', role: 'sender' },
   { name: 'the receiver of a snapshot may crash at any call to the outside', role: 'receiver' },
 ] satisfies { name: string; role: Role }[]) {
-  void test(name, async (context) => {
+  void test(`${name} (seed ${firstSeed})`, async (context) => {
     const { ms, calls } = await undisturbed()
     const total = role === 'sender' ? Math.ceil(ms) : calls
-    const random = new SeededRandom(SEED)
+    const random = new SeededRandom(firstSeed)
     const every = Array.from({ length: total }, (_, i) => i + 1)
-    const points = pointCount >= total ? every : every.filter(() => random.below(total) < pointCount)
+    const points = every.filter((point) => point === 1 || random.below(total) < pointCount)
     let early = 0
     for (const point of points) {
       for (const how of ['kill', 'powerLoss'] satisfies SimEnd[]) {
