@@ -1,6 +1,16 @@
 // `--restore-from` and `--require-auth` with real processes.
 import assert from 'node:assert/strict'
-import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  watch,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
@@ -103,6 +113,41 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     await wipe(newest)
     await assemble(servers)
     assert.deepEqual(await read(newest), { value: 'later', cluster })
+  })
+
+  void test('discard a restore if the old cluster has resumed meanwhile', async (t) => {
+    const servers = await createServers(t, 3)
+    const [m1, m2, m3] = servers as [ServerProcess, ServerProcess, ServerProcess]
+    const file = join(makeTempDir(t, 'restore'), 'backup.db')
+    list(servers)
+    await stopAndSet(servers)
+    await assemble(servers)
+    await etcdctl(m1, ...AS_ROOT, 'snapshot', 'save', file)
+    await put(m1, 'current')
+    const before = await read(m1)
+    await stopAndSet(servers, `--restore-from=${file}`, `--replace-cluster=${before.cluster}`)
+    await new Promise<void>((resolve) => {
+      const watcher = watch(join(m1.dataDir, 'member'), { signal: t.signal }, (_, name) => {
+        if (name !== 'restoring') return
+        m1.pause()
+        watcher.close()
+        resolve()
+      })
+      for (const server of servers) server.spawn()
+    })
+    const files = readdirSync(m1.dataDir, { recursive: true }).join('\n')
+    if (/^lost-1|^member\/restor.*\/member$/m.test(files)) {
+      m1.resume()
+      return t.skip('the restore ended before it could be paused')
+    }
+    await stopAndSet([m2, m3])
+    await Promise.all([m2.start(SOON_MS), m3.start(SOON_MS)])
+    const from = m1.log.lines.length
+    m1.resume()
+    await m1.log.waitFor(/still runs the cluster|kept the files/, { from, timeoutMs: SOON_MS })
+    await stopAndSet([m1])
+    await m1.start(SOON_MS)
+    assert.deepEqual(await read(m1), before)
   })
 
   void test('neither revive the old cluster nor reuse its revisions', tier('long'), async (t) => {

@@ -34,7 +34,7 @@ import { join, removeOldIdentity, runningIn } from './join.ts'
 import { MembershipClient } from './membership-client.ts'
 import { Newcomer, type Survey } from './newcomer.ts'
 import { isReplaced, openSource } from './restore-source.ts'
-import { draftOf, hasRestoredFiles, installRestored } from './restored-files.ts'
+import { draftRestore, hasRestoredFiles, installRestored } from './restored-files.ts'
 import { Restorer } from './restorer.ts'
 import { forgetFoundingId, foundingIdOf, giveUpIdentity, isGivenUp, isUnsettled, setAside } from './volume.ts'
 
@@ -82,7 +82,8 @@ export async function provideLog(
     const log = await newcomer.until<NewLog | void>((survey) => {
       const running = runningIn(survey)
       if (newcomer instanceof Restorer) {
-        if (running.length === 0) return newcomer.restore(survey, draftOf(paths).dataDir)
+        if (running.length === 0)
+          return draftRestore(paths, disk, (dataDir) => newcomer.restore(survey, dataDir))
         newcomer.checkRestored(running)
       }
       // The restored member serves clients, so the old cluster must not return, even if this one cannot join and loses the flags.

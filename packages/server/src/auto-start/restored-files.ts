@@ -1,7 +1,7 @@
 /**
  * Puts a restored member in the place of the old one. Two directories in `member/` let a start continue after a crash:
  *
- *     restoring/   a data directory that is being created. Once it has a `member`, the old files are set aside
+ *     restoring/   a data directory that is being created, in `pending/`. Once it has a `member`, the old files are set aside
  *     restored/    the same after that, while its files are moved into place
  */
 import { join } from 'node:path'
@@ -10,12 +10,28 @@ import { type Disk, makeDurableDirectory } from '@etcd-ts/platform'
 import { Wal } from '@etcd-ts/wal'
 import { giveUpIdentity, move } from './volume.ts'
 
-export function draftOf({ member }: DataPaths): DataPaths {
+function draftOf({ member }: DataPaths): DataPaths {
   return dataPaths(join(member, 'restoring'))
 }
 
 function stagedOf({ member }: DataPaths): DataPaths {
   return dataPaths(join(member, 'restored'))
+}
+
+/** Creates the restore that `installRestored` installs. It counts only once `fill` has resolved, whatever that has written. */
+export async function draftRestore(
+  paths: DataPaths,
+  disk: Disk,
+  fill: (dataDir: string) => Promise<void>,
+): Promise<void> {
+  const draft = draftOf(paths)
+  const pending = dataPaths(join(draft.dataDir, 'pending'))
+  try {
+    await fill(pending.dataDir)
+    await move(disk, pending.member, draft.member)
+  } finally {
+    if (disk.exists(pending.dataDir)) removeTree(disk, pending.dataDir)
+  }
 }
 
 export function hasRestoredFiles(paths: DataPaths, disk: Disk): boolean {

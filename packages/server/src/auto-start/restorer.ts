@@ -65,11 +65,14 @@ export class Restorer extends Newcomer {
   async restore(survey: Survey, dataDir: string): Promise<void> {
     const { clock, stopSignal } = this.ports
     const offers = this.#checkTurn(survey)
+    const confirm = async (): Promise<void> => {
+      if (this.#checkTurn(await this.survey(true)) !== offers)
+        throw new Error('a member has restarted during the restore')
+    }
     // Set before the second survey, so that of two members that both think it is their turn, at least one sees the other.
     this.#isRestoring = true
     try {
-      if (this.#checkTurn(await this.survey(true)) !== offers)
-        throw new Error('a member has restarted during the restore')
+      await confirm()
       this.ports.reportWait(`restoring from ${this.#config.restoreFrom}`)
       try {
         await this.#holdings.source!.restore(
@@ -81,6 +84,8 @@ export class Restorer extends Newcomer {
         await clock.sleep(RETRY_MS, stopSignal)
         throw new Error(`cannot restore from ${this.#config.restoreFrom}: ${messageOf(cause)}`, { cause })
       }
+      // That may have taken minutes, in which the others may have lost the flags and resumed the old cluster.
+      await confirm()
     } catch (error) {
       this.#isRestoring = false
       throw error
