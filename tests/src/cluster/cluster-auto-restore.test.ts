@@ -16,6 +16,7 @@ import { describe, test } from 'node:test'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import { ServerProcess, eventually, makeTempDir, tier } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
+import { spoil } from '../common/spoil.ts'
 import {
   AS_ROOT,
   ROOT_PASSWORD,
@@ -113,6 +114,25 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     await wipe(newest)
     await assemble(servers)
     assert.deepEqual(await read(newest), { value: 'later', cluster })
+  })
+
+  void test('recover from a member that the CORRUPT alarm does not name', async (t) => {
+    const servers = await createServers(t, 2)
+    const [m1, m2] = servers as [ServerProcess, ServerProcess]
+    list(servers)
+    await stopAndSet(servers)
+    const [memberID] = await assemble(servers)
+    await put(m1, 'right')
+    const before = await read(m1)
+    const alarm = { action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT, memberID: memberID! }
+    await asRoot(m2, (client) => client.call(MaintenanceService.Alarm, alarm))
+    await asRoot(m1, (client) => client.call(MaintenanceService.Alarm, {}))
+    await m2.stop()
+    await m1.stop()
+    await spoil({ server: m1 }, 'right', 'wrong')
+    await stopAndSet(servers, '--restore-from=members', `--replace-cluster=${before.cluster}`)
+    await assemble(servers)
+    assert.equal((await read(m2)).value, 'right')
   })
 
   void test('discard a restore if the old cluster has resumed meanwhile', async (t) => {

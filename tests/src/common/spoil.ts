@@ -5,7 +5,11 @@ import { systemClock } from '@etcd-ts/platform'
 import type { ClusterMember } from '@etcd-ts/testkit'
 
 /** Changes a value on the disk of a stopped member, with a valid checksum. */
-export async function spoil({ server }: ClusterMember, from: string, to: string): Promise<void> {
+export async function spoil(
+  { server }: Pick<ClusterMember, 'server'>,
+  from: string,
+  to: string,
+): Promise<void> {
   const backend = openLmdbBackend({
     path: join(server.dataDir, 'member', 'snap', 'db'),
     clock: systemClock,

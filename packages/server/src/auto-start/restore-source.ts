@@ -20,6 +20,8 @@ import type { AutoPorts } from './auto-ports.ts'
 export interface RestoreSource {
   /** That of its data of the replaced cluster, or 0. */
   readonly oldRevision: number
+  /** Whether the CORRUPT alarm names this member. Undefined if its data has no such alarm. */
+  readonly isCorrupt?: boolean | undefined
   /** How far its state reaches. Undefined while it has none. */
   position(): LogPosition | undefined
   /**
@@ -85,8 +87,10 @@ export async function openSource(
   try {
     const plan = planRecovery([survey])
     logger.info('this member has data to recover', { ...plan.last, faults: survey.faults })
+    const corruptIds = survey.database?.corruptIds ?? []
     return {
       oldRevision,
+      isCorrupt: corruptIds.length === 0 ? undefined : corruptIds.some((id) => id === survey.log?.memberId),
       position: () => plan.last,
       restore: (dataDir) =>
         recoverCluster({ plan, dataDir, name, peerUrls, others: [], applyLog, logger, isLocked: true }),

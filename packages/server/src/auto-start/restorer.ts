@@ -23,6 +23,7 @@ interface Claim {
   readonly hasOldData: boolean
   readonly oldRevision: number
   readonly position: LogPosition | undefined
+  readonly isCorrupt: boolean | undefined
   readonly isRestoring: boolean
   /** Its failed attempts. Of members with equal positions, one with fewer goes first. */
   readonly failures: number
@@ -54,6 +55,7 @@ export class Restorer extends Newcomer {
       hasOldData,
       oldRevision: source?.oldRevision ?? 0,
       position: source?.position(),
+      isCorrupt: source?.isCorrupt,
       isRestoring: this.#isRestoring,
       failures: this.#failures,
     }
@@ -121,7 +123,10 @@ export class Restorer extends Newcomer {
       throw new Error(
         `no member has data of the cluster ${hexId(replaceCluster)}; to restore a snapshot into empty members, omit --replace-cluster`,
       )
+    // The alarm stops writes, so a member that has applied it lacks none, even if the corrupt one has a longer log.
+    const hasIntact = claims.some(({ isCorrupt }) => isCorrupt === false)
     const [best] = claims
+      .filter(({ isCorrupt }) => !hasIntact || isCorrupt !== true)
       .flatMap(({ name, position, failures }) =>
         position === undefined ? [] : { name, failures, ...position },
       )
