@@ -34,6 +34,8 @@ interface Verified extends Requester {
 export class JwtTokens extends Tokens {
   readonly #parts: JwtTokensParts
   readonly #known = new Map<string, Verified>()
+  /** A stream checks its token for every message, and cannot verify it again if the cache has evicted it. */
+  readonly #held = new WeakMap<object, Verified>()
   /** The auth revision of each user's last password change or deletion, and of the last invalidation of all tokens. */
   readonly #changedAt = new Map<string, number>()
   #clearedAt = 0
@@ -56,20 +58,23 @@ export class JwtTokens extends Tokens {
       .sign(signingKey)
   }
 
-  override requesterOf(token: string): Requester | undefined {
-    const known = this.#known.get(token)
+  override requesterOf(token: string, holder?: object): Requester | undefined {
+    const known = this.#known.get(token) ?? (holder && this.#held.get(holder))
     if (known === undefined) return undefined
     const { user, authRevision, expiryMs } = known
     const validFrom = Math.max(this.#clearedAt, this.#changedAt.get(user) ?? 0)
     return expiryMs > this.#parts.clock.wallMs() && authRevision >= validFrom ? known : undefined
   }
 
-  override learn(token: string): Promise<void> | undefined {
-    return this.#known.has(token) ? undefined : this.#verify(token)
+  override learn(token: string, holder?: object): Promise<void> | undefined {
+    const known = this.#known.get(token)
+    if (known === undefined) return this.#verify(token, holder)
+    if (holder !== undefined) this.#held.set(holder, known)
+    return undefined
   }
 
   /** Caches the token if it is valid. An invalid token simply stays unknown. */
-  async #verify(token: string): Promise<void> {
+  async #verify(token: string, holder: object | undefined): Promise<void> {
     const { signMethod, verifyingKey } = this.#parts
     try {
       const options = { algorithms: [signMethod], requiredClaims: ['exp'] }
@@ -77,7 +82,9 @@ export class JwtTokens extends Tokens {
       const { username, revision, exp = 0 } = payload
       if (typeof username !== 'string' || username === '') return
       if (typeof revision !== 'number' || !Number.isSafeInteger(revision) || revision < 1) return
-      this.#remember(token, { user: username, authRevision: revision, expiryMs: exp * 1000 })
+      const verified = { user: username, authRevision: revision, expiryMs: exp * 1000 }
+      this.#remember(token, verified)
+      if (holder !== undefined) this.#held.set(holder, verified)
     } catch {
       // Not logged: the error may contain the token.
     }

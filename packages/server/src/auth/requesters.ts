@@ -45,7 +45,7 @@ export class Requesters {
     }
     const token = tokenOf(call)
     if (token !== undefined) {
-      const requester = tokens.requesterOf(token)
+      const requester = tokens.requesterOf(token, call.metadata)
       if (requester === undefined) throw new ApiError('invalidAuthToken')
       return requester
     }
@@ -59,7 +59,7 @@ export class Requesters {
     const { authStore, tokens } = this.#parts
     if (!authStore.isEnabled) return undefined
     const token = tokenOf(call)
-    return token === undefined ? undefined : tokens.learn(token)
+    return token === undefined ? undefined : tokens.learn(token, call.metadata)
   }
 }
 

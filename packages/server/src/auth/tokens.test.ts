@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { AuthStore } from '@etcd-ts/auth'
+import { MetadataList } from '@etcd-ts/grpc'
 import { SystemDisk, systemClock, systemRandom } from '@etcd-ts/platform'
 import { SimBackendFile, SimClock, SimDisk, makeTempDir } from '@etcd-ts/testkit'
 import { SignJWT } from 'jose'
@@ -11,6 +12,7 @@ import { rulesAt } from '../compat/rules.ts'
 import { parseAuthToken } from '../config/auth-token.ts'
 import { silentLogger } from '../log/index.ts'
 import { openTokens } from './open-tokens.ts'
+import { Requesters } from './requesters.ts'
 import type { Tokens } from './tokens.ts'
 
 const clock = new SimClock()
@@ -185,6 +187,27 @@ void test('a key that the method cannot use is named at the start', (t) => {
     /pub-key=.* does not match priv-key=/,
   )
   assert.throws(() => signed(t, 'ES256,ttl=0s', { 'priv-key': ofEc }), /ttl must be at least 1s/)
+})
+
+void test('the JWT of an open call stays valid when other tokens fill the cache', async (t) => {
+  const authStore = newStore()
+  const tokens = signed(t, 'HS256', { 'priv-key': 'a secret that is long enough'.repeat(3) }, authStore)
+  const requesters = new Requesters({
+    tokens,
+    authStore: { isEnabled: true, revision: authStore.revision },
+    config: { clientTls: { clientCertAuth: false } },
+  })
+  const token = await tokens.issue(ALICE)
+  // The first call verifies the token, and the second finds it in the cache.
+  const calls = [1, 2].map(() => ({ metadata: MetadataList.from({ token }), socket: undefined }))
+  for (const call of calls) await requesters.learn(call)
+  for (let i = 0; i < 13; i++)
+    await tokens.learn(await tokens.issue({ ...ALICE, user: `${i}`.padEnd(2 ** 20) }))
+  for (const call of calls) assert.equal(requesters.of(call)?.user, 'alice')
+
+  authStore.changePassword('alice', Buffer.from('new'))
+  tokens.userChanged('alice')
+  for (const call of calls) assert.throws(() => requesters.of(call), /invalid auth token/)
 })
 
 void test('long tokens and names of changed users do not pile up', async (t) => {

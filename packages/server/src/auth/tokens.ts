@@ -23,11 +23,19 @@ export abstract class Tokens {
   /** Creates the token that is returned to the client. @throws GrpcError if this member cannot issue tokens */
   abstract issue(authentication: Authentication): string | Promise<string>
 
-  /** The user that a token belongs to. Undefined if it is invalid, has expired, or needs `learn` first. */
-  abstract requesterOf(token: string): Requester | undefined
+  /**
+   * The user that a token belongs to. Undefined if it is invalid, has expired, or needs `learn` first.
+   *
+   * @param holder as given to `learn`
+   */
+  abstract requesterOf(token: string, holder?: object): Requester | undefined
 
-  /** Resolves an unknown token asynchronously. Undefined if waiting would not change the result of `requesterOf`. */
-  learn(_token: string): Promise<void> | undefined {
+  /**
+   * Resolves an unknown token asynchronously. Undefined if waiting would not change the result of `requesterOf`.
+   *
+   * @param _holder an object that always has this token, and for which it stays known
+   */
+  learn(_token: string, _holder?: object): Promise<void> | undefined {
     return undefined
   }
 
