@@ -80,7 +80,7 @@ async function putWithTtl<Read, Written>(
   const { calls } = scope
   if (options.lease !== undefined) throw new TypeError('ttl and lease cannot be used together')
   const limits = calls.sharedLimits(options)
-  const { id } = await grant(calls, ttl, limits())
+  const { ID: id } = await grant(calls, ttl, limits())
   try {
     return await putKey(scope, key, value, { ...options, ...limits(), lease: id })
   } catch (error) {

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Clock, defaultClock, type Timer } from '../core/clock.ts'
+import { Session } from '../core/concurrency/session.ts'
+import type { Client } from '../core/client.ts'
 import { StubStore } from '../testing/stub-store.ts'
 import { EtcdError } from './errors.ts'
 import { Etcd } from './etcd.ts'
@@ -36,6 +38,21 @@ void test('the signal of a lease reports expiry before its timer fires', async (
   assert(lease.signal.reason instanceof EtcdError)
   await etcd.close()
 })
+
+for (const [name, open] of Object.entries({
+  lease: async (client: Client) => {
+    const { signal } = await new Etcd(client).lease(2)
+    return !signal.aborted
+  },
+  session: async (client: Client) => (await Session.open(client, { ttlSeconds: 2n })).live,
+})) {
+  void test(`a ${name} is live although its grant has waited for longer than the TTL`, async (t) => {
+    const clock = new LateClock()
+    const isLive = open(await new StubStore().connect(t, clock))
+    clock.aheadMs = 3_000
+    assert.equal(await isLive, true)
+  })
+}
 
 void test('revoking a lease takes effect immediately, also for other clients', async (t) => {
   const store = new StubStore()

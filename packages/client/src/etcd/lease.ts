@@ -1,5 +1,6 @@
-import { textOf } from '@etcd-ts/api'
+import { type etcdserverpb, textOf } from '@etcd-ts/api'
 import { signalForRelease } from '../core/async.ts'
+import { freshGrant } from '../core/lease/fresh-grant.ts'
 import type { KeptLease } from '../core/lease/kept-lease.ts'
 import { isTransient } from '../core/retry-policy.ts'
 import { secondsOf } from '../options/numbers.ts'
@@ -66,11 +67,15 @@ export class Lease implements AsyncDisposable {
 
   /** @internal Use `Store.lease`. */
   static async grant(calls: Calls, seconds: number, limits?: Limits): Promise<Lease> {
-    const askedMs = calls.clock.monotonicMs()
-    const { id, ttl } = await grant(calls, seconds, limits)
+    const left = calls.sharedLimits(limits)
+    const granted = await freshGrant(
+      calls.clock,
+      () => grant(calls, seconds, limits),
+      (id) => calls.waiting(left(), (signal) => calls.core.lease.keepAliveOnce(id, { signal })),
+    )
+    const ttl = Number(granted.ttlSeconds)
     const marginMs = Math.min(ttl * 1000 * MARGIN, MARGIN_MAX_MS)
-    const granted = { ttlSeconds: BigInt(ttl), askedMs }
-    return new Lease(calls, calls.core.lease.keepAlive(id, { granted, marginMs }), ttl)
+    return new Lease(calls, calls.core.lease.keepAlive(granted.leaseId, { granted, marginMs }), ttl)
   }
 
   /**
@@ -160,10 +165,9 @@ export async function grant(
   calls: Calls,
   ttl: number,
   limits?: Limits,
-): Promise<{ readonly id: bigint; readonly ttl: number }> {
+): Promise<etcdserverpb.LeaseGrantResponse> {
   const request = { TTL: BigInt(Math.ceil(secondsOf('ttl', ttl))) }
-  const { ID, TTL } = await calls.repeatable(limits, (options) => calls.core.lease.grant(request, options))
-  return { id: ID, ttl: Number(TTL) }
+  return calls.repeatable(limits, (options) => calls.core.lease.grant(request, options))
 }
 
 /** Revokes a lease. Succeeds if it does not exist. */

@@ -1,5 +1,6 @@
 import { ApiError } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
+import { freshGrant } from '../lease/fresh-grant.ts'
 import type { KeptLease } from '../lease/kept-lease.ts'
 import { signalForRelease, withAnySignal } from '../async.ts'
 import { TIMER_MS_MAX } from '../clock.ts'
@@ -55,13 +56,13 @@ export class Session {
   static async open(client: TransportClient, settings: SessionOptions = {}): Promise<Session> {
     OPEN.check(settings)
     const { ttlSeconds = TTL_SECONDS, leaseId, ...options } = settings
-    const askedMs = client.clock.monotonicMs()
-    const { ID, TTL } =
-      leaseId === undefined
-        ? await client.lease.grant({ TTL: ttlSeconds }, options)
-        : await client.lease.keepAliveOnce(leaseId, options)
-    const lease = client.lease.keepAlive(ID, { granted: { ttlSeconds: TTL, askedMs } })
-    return new Session(client, lease, TTL)
+    const renew = (id: bigint) => client.lease.keepAliveOnce(id, options)
+    const granted = await freshGrant(
+      client.clock,
+      () => (leaseId === undefined ? client.lease.grant({ TTL: ttlSeconds }, options) : renew(leaseId)),
+      renew,
+    )
+    return new Session(client, client.lease.keepAlive(granted.leaseId, { granted }), granted.ttlSeconds)
   }
 
   get leaseId(): bigint {
