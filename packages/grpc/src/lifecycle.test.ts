@@ -466,3 +466,26 @@ void test('calls after close, with a passed deadline or an aborted signal do not
   assert.equal(await new Promise((resolve) => (stream.onEnd = ({ code }) => resolve(code))), Code.Cancelled)
   assert.equal(sockets, 0)
 })
+
+void test('closing a client also ends the calls of a connection that is draining', async (t) => {
+  const server = await startServer()
+  t.after(() => server.stop())
+  const client = server.client()
+  const stream = client.stream('/test.Test/EchoStream')
+  const echo = (): Promise<unknown> =>
+    new Promise((resolve) => {
+      stream.onMessage = resolve
+      stream.write(Buffer.of(1))
+    })
+  let code: number | undefined
+  stream.onEnd = (status) => (code = status.code)
+  await echo()
+  // Like a proxy that reloads: it sends GOAWAY, and serves the open streams for as long as they last.
+  const goAway = Buffer.alloc(8)
+  goAway.writeUInt32BE(STREAM_ID_MAX)
+  server.sockets[0]!.write(frame(FrameType.GoAway, 0, 0, goAway))
+  await echo()
+  assert.equal(client.connected, false)
+  client.close()
+  assert.equal(code, Code.Cancelled)
+})

@@ -40,7 +40,7 @@ export interface GrpcClientOptions {
   readonly keepalive?: ClientKeepalive
   /**
    * Drains a connection that has reached the server's limit of streams, so that further calls use a new one instead of
-   * waiting. `close` does not end the calls of a drained connection. Default: false.
+   * waiting. Default: false.
    */
   readonly replaceFullConnection?: boolean
   /** Overrides for `clientLimits`. */
@@ -84,6 +84,9 @@ export class GrpcClient {
   readonly #connect: () => Socket
   readonly #sweeper: Sweeper
   readonly #replacesFull: boolean
+  /** Includes those that are draining, as after a GOAWAY, whose streams may stay open indefinitely. */
+  readonly #connections = new Set<ClientConnection>()
+  /** The one for new calls. */
   #connection: ClientConnection | undefined
   #closed = false
   #readyWaiters: { resolve: () => void; reject: (error: GrpcError) => void }[] = []
@@ -114,7 +117,10 @@ export class GrpcClient {
       lastStatus: undefined,
       onReady: () => this.#settle(undefined),
       onUnusable: (connection) => this.#onUnusable(connection),
-      forget: (connection) => this.#sweeper.delete(connection),
+      forget: (connection) => {
+        this.#connections.delete(connection)
+        this.#sweeper.delete(connection)
+      },
     }
   }
 
@@ -172,10 +178,10 @@ export class GrpcClient {
     return stream
   }
 
-  /** Closes the connection, and ends its calls with status Cancelled. */
+  /** Closes all connections, and ends their calls with status Cancelled. */
   close(): void {
     this.#closed = true
-    this.#connection?.shutDown()
+    for (const connection of this.#connections) connection.shutDown()
     this.#connection = undefined
   }
 
@@ -203,6 +209,7 @@ export class GrpcClient {
     if (this.#closed) return undefined
     if (this.#connection?.usable !== true) {
       this.#connection = new ClientConnection(this.#connect(), this.#settings)
+      this.#connections.add(this.#connection)
       this.#sweeper.add(this.#connection)
     }
     return this.#connection
