@@ -292,3 +292,17 @@ void test('a maintenance call goes to the given endpoint', async (t) => {
 void test('a client needs an endpoint', async () => {
   await assert.rejects(Client.connect({ endpoints: [] }), { message: 'etcdclient: no available endpoints' })
 })
+
+void test('a large response does not wait for a larger one on the same connection', async (t) => {
+  const responses = [40, 5].map((mebibytes) =>
+    KVService.Range.response.encode({ count: mebibytes, kvs: [{ value: Buffer.alloc(mebibytes << 20) }] }),
+  )
+  const member = await StubMember.start(t, {
+    [KVService.Range.path]: (call) => call.respond(responses.shift()!),
+  })
+  const client = await connect(t, { endpoints: [member.endpoint] })
+  const finished: number[] = []
+  const read = async (): Promise<unknown> => finished.push((await client.kv.range({ key })).count)
+  await Promise.all([read(), read()])
+  assert.deepEqual(finished, [5, 40])
+})

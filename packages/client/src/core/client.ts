@@ -201,6 +201,8 @@ function socketOptions(options: ClientOptions, clock: Clock, dialTimeoutMs: numb
     ...(onConnection && { onConnection }),
     grpc: {
       userAgent: USER_AGENT,
+      // A large response must not wait for another one: the member would take its client for stalled, and drop it.
+      limits: { grantBytesMax: Infinity },
       maxSendMessageBytes: options.maxSendBytes ?? SEND_BYTES_MAX,
       maxRecvMessageBytes: options.maxReceiveBytes ?? RECEIVE_BYTES_MAX,
       ...(keepalive && {
