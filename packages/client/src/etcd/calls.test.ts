@@ -4,6 +4,7 @@ import { type ErrorReason, etcdserverpb } from '@etcd-ts/api'
 import { failWith, StubMember } from '../testing/stub-member.ts'
 import { ConflictError, EtcdError } from './errors.ts'
 import { Etcd } from './etcd.ts'
+import { everything } from './keys.ts'
 
 const { KVService } = etcdserverpb
 const header = { revision: 7 }
@@ -131,4 +132,27 @@ void test("instanceof matches errors from another copy of the client, but not ot
   assert.ok(new copy.EtcdError('lost', '') instanceof EtcdError)
   assert.ok(!(new copy.EtcdError('lost', '') instanceof ConflictError))
   assert.ok(!(Object.assign(new Error(), { reason: 'declined', outcome: 'failed' }) instanceof EtcdError))
+})
+
+void test('a serializable list continues at a member that is behind its first page', async (t) => {
+  const { Range } = KVService
+  const member = await StubMember.start(t, {
+    [Range.path]: (call, bytes) => {
+      const { revision, serializable } = Range.request.decode(bytes)
+      if (revision > 0n && serializable) return failWith(call, 'futureRevision')
+      const kvs = [{ key: Buffer.from(revision > 0n ? 'b' : 'a') }]
+      call.respond(Range.response.encode({ header, kvs, more: revision === 0n }))
+    },
+  })
+  const etcd = new Etcd(member.endpoint)
+  t.after(() => etcd.close())
+  const entries = await etcd.list(everything, { serializable: true }).all()
+  assert.deepEqual(
+    entries.map(({ key }) => key),
+    ['a', 'b'],
+  )
+  // A revision that the caller has chosen may really be in the future.
+  await assert.rejects(etcd.list(everything, { serializable: true, revision: 9 }).all(), {
+    reason: 'futureRevision',
+  })
 })

@@ -96,14 +96,27 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
       onInvalid,
     } = this.#options
     const isPaged = sort === 'key' && !reverse
-    let request = listRequest(space, this.#keys, this.#options)
+    const first = listRequest(space, this.#keys, this.#options)
+    let request = first
     let pageEntries = isPaged ? PAGE_ENTRIES_FIRST : Infinity
     for (let left = limit; ;) {
       const count = Math.min(left, pageEntries)
       const page = { ...request, limit: count === Infinity ? undefined : BigInt(count) }
-      const { header, kvs, more } = await calls.repeatable({ ...limits(), serializable }, (options) =>
-        calls.core.kv.range(page, options),
-      )
+      const read = (serializable: boolean | undefined) =>
+        calls.repeatable({ ...limits(), serializable }, (options) =>
+          calls.core.kv.range({ ...page, serializable }, options),
+        )
+      const { header, kvs, more } = await read(serializable).catch((error: unknown) => {
+        // This member is behind the one that served the first page. A linearizable read waits for it to catch up.
+        if (
+          request !== first &&
+          serializable &&
+          error instanceof EtcdError &&
+          error.reason === 'futureRevision'
+        )
+          return read(false)
+        throw error
+      })
       const revision = Number(request.revision ?? header!.revision)
       this.#revision = revision
       // With `keysOnly`, `Value` is undefined.
