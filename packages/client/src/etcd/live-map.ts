@@ -1,4 +1,5 @@
 import { ApiError, mvccpb } from '@etcd-ts/api'
+import { withAnySignal } from '../core/async.ts'
 import { factorBetween, sleep, wallMsOf } from '../core/clock.ts'
 import { checkArgument, checkLimits } from '../options/shape.ts'
 import type { Timeline } from '../core/timeline.ts'
@@ -209,7 +210,13 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
       for (let pollMs = POLL_FIRST_MS; this.#revision < revision; pollMs *= 2) {
         this.signal.throwIfAborted()
         await this.#advance(revision, Math.min(pollMs, POLL_MAX_MS), signal)
-        if (this.#revision < revision) await this.#skipAhead({ signal })
+        if (this.#revision >= revision) return
+        await withAnySignal([signal, this.signal], (signal) =>
+          this.#skipAhead({ signal, timeoutMs: Infinity }),
+        ).catch((error: unknown) => {
+          this.signal.throwIfAborted()
+          throw error
+        })
       }
     })
   }
