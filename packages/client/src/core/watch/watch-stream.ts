@@ -153,7 +153,7 @@ export class WatchStream implements WatcherOwner {
       watcher.onStreamLost(error)
       if (this.#options.resume === false) watcher.end()
     }
-    const creating = this.#creating === undefined || this.#creating.over ? [] : [this.#creating]
+    const creating = this.#owns(this.#creating) ? [this.#creating] : []
     this.#queue = new Set([...this.#watchers.values(), ...creating, ...this.#queue])
     this.#creating = undefined
     this.#watchers.clear()
@@ -260,11 +260,11 @@ export class WatchStream implements WatcherOwner {
         return
       }
       watcher?.end(rejection)
-    } else if (watcher === undefined || watcher.over) {
-      this.#cancelId(response.watchId)
-    } else {
+    } else if (this.#owns(watcher)) {
       this.#watchers.set(response.watchId, watcher)
       watcher.onCreated(response)
+    } else {
+      this.#cancelId(response.watchId)
     }
     this.#creating = undefined
     this.#advance()
@@ -305,6 +305,11 @@ export class WatchStream implements WatcherOwner {
   }
 
   // ---- watchers
+
+  /** A watcher may end, or move to another stream, while its create request is in flight. */
+  #owns(watcher: BufferedWatcher | undefined): watcher is BufferedWatcher {
+    return watcher?.owner === this && !watcher.over
+  }
 
   onEnded(watcher: BufferedWatcher): void {
     this.#count--

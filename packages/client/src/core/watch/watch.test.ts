@@ -373,6 +373,27 @@ void test('a slow consumer leaves a shared stream when another watcher joins it'
   assert.deepEqual([await revisions(slow), await revisions(slow)], [[2], [3]])
 })
 
+void test('a slow consumer that leaves a shared stream during its creation is cancelled there', async (t) => {
+  const { client, streams, members } = await setUp(t)
+  const slow = client.watch({ key })
+  const broken = await streams.next()
+  await broken.create(0n, 1)
+  broken.send({ watchId: 0n, events: [put(2, 'x'.repeat(1024 * 1024))] })
+  // The response to this follows the event on the same connection.
+  while (broken.call.bufferedBytes > 0) await assert.rejects(client.kv.range({ key }))
+  await assert.rejects(client.kv.range({ key }))
+  members[0]!.breakConnections()
+  const shared = await streams.next()
+  await shared.creation()
+  client.watch({ key })
+  shared.send({ watchId: 5n, created: true, header: { revision: 2 } })
+  assert.deepEqual(await shared.request(), { case: 'cancelRequest', value: { watchId: 5n } })
+  const own = await streams.next()
+  await own.create(0n, 2)
+  own.send({ watchId: 0n, events: [put(3)] })
+  assert.deepEqual([await revisions(slow), await revisions(slow)], [[2], [3]])
+})
+
 void test('cancelling sends a cancel request, and the last watcher closes the stream', async (t) => {
   const { client, streams } = await setUp(t)
   const [first, second] = [client.watch({ key }), client.watch({ key })]
