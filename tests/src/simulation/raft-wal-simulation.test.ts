@@ -24,6 +24,7 @@ async function simulate(
   trace?: (text: string) => void,
 ): Promise<SimulationResult> {
   const clock = new SimClock()
+  const startMs = clock.monotonicMs()
   const failures: unknown[] = []
   const damages = { left: 1 }
   const simulation = new Simulation({
@@ -40,6 +41,8 @@ async function simulate(
         random,
         plant: planted?.store,
         damages,
+        // Raft makes progress only if a sync is much shorter than the election timeout, which may be four rounds.
+        latencyMax: () => (clock.monotonicMs() - startMs < ROUNDS ? 5 : 1),
         failed: (error) => failures.push(error),
       }),
   })

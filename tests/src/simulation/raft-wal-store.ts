@@ -40,6 +40,8 @@ export interface WalStoreOptions {
   readonly plant: StorePlant | undefined
   /** How many more disks may be corrupted, across all members. */
   readonly damages: { left: number }
+  /** How many rounds a sync may take now. */
+  readonly latencyMax: () => number
   /** Receives the errors of operations that are not awaited. */
   failed(error: unknown): void
 }
@@ -219,7 +221,7 @@ export class WalStore implements MemberStore {
     if (operation !== 'datasync' && !isName) return undefined
     if (isName ? plant === 'namesNotSynced' : plant === 'syncSkipped' && random.chance(2))
       return { lies: true }
-    return random.chance(50) ? undefined : { latencyMs: random.below(6) }
+    return random.chance(50) ? undefined : { latencyMs: random.below(this.#options.latencyMax() + 1) }
   }
 
   /** Performs the queued writes in order, as far as possible without waiting. */

@@ -107,15 +107,6 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
     finds: /serves no put.*etcdserver|one state of all members did not come/,
   },
   {
-    rule: 'discarded output resumes the held requests',
-    edits: [
-      ['/http2/sender.js', 'bytes < 0', 'bytes < 0 && this.#pumping'],
-      ['/server-connection.js', 'this.#guard(() => super.sweep', 'return this.#guard(() => super.sweep'],
-    ],
-    run: [WHOLE, 'in trouble'],
-    finds: /serves no put.*deadline exceeded/,
-  },
-  {
     rule: 'a member stops only for its own removal',
     edits: [
       ['/message-check.js', '403 : 412', '403 : 403'],

@@ -9,8 +9,17 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { etcdserverpb } from '@etcd-ts/api'
 import { Client } from '@etcd-ts/client'
-import { ClientLink, type Scope, SeededRandom, eventually, freeAfter, trace } from '@etcd-ts/testkit'
+import {
+  ClientLink,
+  GrpcClient,
+  type Scope,
+  SeededRandom,
+  eventually,
+  freeAfter,
+  trace,
+} from '@etcd-ts/testkit'
 import { keepBackups } from '../backups/keep-backups.ts'
 import { run } from '../main.ts'
 import { FillingDisk, damageFile } from './backup-disk.ts'
@@ -275,6 +284,10 @@ class BackupRun {
   async #compact(revision: number): Promise<void> {
     if (revision <= this.#epoch.compactions.at(-1)!) return
     trace?.(`compact ${revision}`)
+    // Hash waits for a commit. Rows that are written and removed within one would never count toward the size.
+    const grpc = new GrpcClient(this.#member.endpoint)
+    await grpc.call(etcdserverpb.MaintenanceService.Hash, {}).finally(() => grpc.close())
+    await this.#noteSize()
     await this.#member.client.kv.compact({ revision: BigInt(revision), physical: true })
     this.#note(this.#state, revision)
   }

@@ -289,7 +289,9 @@ export class Simulation {
     this.#group.network.clear()
     for (let rounds = 0; rounds < ROUNDS_TO_CALM_DOWN; rounds++) yield* this.#calmRound()
     if (!this.#canRecover()) return
-    const majority = someMajority(this.#latestMembers(), this.#random)
+    // As in etcd's library, a follower with a higher term otherwise ignores the leader, and may be unable to campaign.
+    const { checkQuorum, preVote } = this.#group.options
+    const majority = checkQuorum || preVote ? someMajority(this.#latestMembers(), this.#random) : undefined
     if (majority !== undefined) {
       const ids = majority.map(({ id }) => id)
       this.#group.note(`${ids.join(' ')} alone`)
