@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { everything, json, prefix } from '@etcd-ts/client'
+import { ServerProcess } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
-onServers('transactions', ({ connect, storeFor }) => {
+onServers('transactions', ({ connect, program, storeFor }) => {
   void test('the steps of the branch that is taken are made as one', async (t) => {
     const store = storeFor(t)
     await store.put('old', '1')
@@ -176,6 +177,23 @@ onServers('transactions', ({ connect, storeFor }) => {
       entries.reduce((sum, { value }) => sum + value, 0),
       30,
     )
+  })
+
+  void test('a function runs again if its own revision is compacted, and not for another one', async (t) => {
+    const etcd = connect(t, { endpoints: (await ServerProcess.start(t, { program })).endpoint })
+    const compact = async (): Promise<void> => etcd.compact((await etcd.put('b', '')).revision)
+    let runs = 0
+    await etcd.transact(async (tx) => {
+      await tx.get('a')
+      if (runs++ === 0) await compact()
+      await tx.get('b')
+    })
+    assert.equal(runs, 2)
+    const work = etcd.transact(async () => {
+      assert.equal(runs++, 2)
+      await etcd.get('a', { revision: 1 })
+    })
+    await assert.rejects(work, { reason: 'compacted' })
   })
 
   void test('a function that throws leaves nothing behind', async (t) => {

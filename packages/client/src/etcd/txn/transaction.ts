@@ -93,13 +93,15 @@ export async function transact<Read, Written, Result>(
       if (isCommitted) return result
       contended = attempt.busiestKey()
     } catch (error) {
-      // The revision being read was compacted. Start again at a newer one.
-      if (!(error instanceof EtcdError && error.reason === 'compacted')) throw error
+      // Start again at a newer revision. That would not help another read that `work` makes at a compacted revision.
+      if (!(attempt.isCompacted && isCompaction(error))) throw error
     } finally {
       turn?.pass()
     }
   }
 }
+
+const isCompaction = (error: unknown): boolean => error instanceof EtcdError && error.reason === 'compacted'
 
 const whole = rootKeyspace(bytes)
 
@@ -118,6 +120,8 @@ interface Known {
 
 /** The read set and write set of one run of a `transact` function. Keys include their prefix here. */
 class Attempt {
+  /** Whether a read has found its revision compacted. */
+  isCompacted = false
   readonly #calls: Calls
   readonly #limits: () => Limits
   /** The revision of all reads, fixed by the first. */
@@ -217,7 +221,12 @@ class Attempt {
       const there = { ...request, revision }
       return this.#calls.repeatable(this.#limits(), (options) => this.#calls.core.kv.range(there, options))
     }
-    if (this.#revision !== undefined) return read(BigInt(await this.#revision))
+    if (this.#revision !== undefined) {
+      return read(BigInt(await this.#revision)).catch((error: unknown) => {
+        this.isCompacted ||= isCompaction(error)
+        throw error
+      })
+    }
     const first = read()
     this.#revision = first.then(({ header }) => header!.revision)
     this.#revision.catch(() => undefined) // reported through `first`
