@@ -24,7 +24,7 @@ const MIXED: readonly Pair[] = ['our etcdctl, real etcd', 'real etcdctl, our etc
 
 const asked = process.env['ETCD_TS_GOLDEN']
 const isQuick = asked === undefined && !inCi
-/** CI has time for every twelfth case. The long run replays them all. */
+/** CI has time for every 24th case. The long run replays them all. */
 const isSampled = asked === undefined && inCi && !isScaled
 
 /** The families that this run replays. */
@@ -66,7 +66,7 @@ function pairsOf(family: string, recorded: Case, index: number): readonly Pair[]
 
 /** @param all all cases of the family */
 export function repetitionsOf(family: string, all: readonly Case[]): Repetition[] {
-  const cases = isSampled ? all.filter((_, index) => index % 12 === 0) : all
+  const cases = isSampled ? all.filter((_, index) => index % 24 === 0) : all
   const repetitions: Repetition[] = [OURS, ...MIXED].map((pair) => ({
     family,
     pair,
