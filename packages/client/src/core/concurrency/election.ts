@@ -2,7 +2,7 @@ import { ApiError, compareBytes, type etcdserverpb, type v3electionpb } from '@e
 import type { CallOptions } from '../caller.ts'
 import type { TransportClient } from '../transport-client.ts'
 import { Contender, isCreatedAt, type QueuePosition } from './contender.ts'
-import { limitsShape, type Session } from './session.ts'
+import { contend, limitsShape, type Session } from './session.ts'
 
 const CAMPAIGN = limitsShape('Election.campaign')
 const PROCLAIM = limitsShape('Election.proclaim')
@@ -92,9 +92,7 @@ export class Election {
       return position
     }
     this.#position = undefined
-    this.#position = await this.#session
-      .run(enqueue, options.signal, options.timeoutMs)
-      .catch((error: unknown) => this.#contender.giveUp(error))
+    this.#position = await contend(this.#session, this.#contender, enqueue, options)
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
 import { Contender, isCreatedAt } from './contender.ts'
-import { limitsShape, type Session } from './session.ts'
+import { contend, limitsShape, type Session } from './session.ts'
 
 interface Held {
   readonly createRevision: number
@@ -72,9 +72,7 @@ export class Mutex {
       return { ...position, header: await this.#contender.waitForTurn(position, signal) }
     }
     this.#held = undefined
-    this.#held = await this.#session
-      .run(wait, options.signal, options.timeoutMs)
-      .catch((error: unknown) => this.#contender.giveUp(error))
+    this.#held = await contend(this.#session, this.#contender, wait, options)
   }
 
   /**
@@ -87,9 +85,7 @@ export class Mutex {
     TRY_LOCK.check(options)
     const enter = (signal: AbortSignal) => this.#contender.enter(NOTHING, signal)
     this.#held = undefined
-    const position = await this.#session
-      .run(enter, options.signal, options.timeoutMs)
-      .catch((error: unknown) => this.#contender.giveUp(error))
+    const position = await contend(this.#session, this.#contender, enter, options)
     if (position.isFirst) this.#held = position
     else await this.#contender.leave()
     return position.isFirst

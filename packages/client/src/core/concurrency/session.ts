@@ -1,5 +1,6 @@
 import { ApiError } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
+import type { Contender } from './contender.ts'
 import { freshGrant } from '../lease/fresh-grant.ts'
 import type { KeptLease } from '../lease/kept-lease.ts'
 import { signalForRelease, withAnySignal } from '../async.ts'
@@ -138,4 +139,14 @@ export class Session {
   #expired(): ApiError {
     return new ApiError('sessionExpired', { cause: this.lost.reason })
   }
+}
+
+/** Runs a contender's `work` while the session lasts. If it fails, the contender leaves its queue. */
+export function contend<Result>(
+  session: Session,
+  contender: Contender,
+  work: (signal: AbortSignal) => Promise<Result>,
+  { signal, timeoutMs }: Pick<CallOptions, 'signal' | 'timeoutMs'>,
+): Promise<Result> {
+  return session.run(work, signal, timeoutMs).catch((error: unknown) => contender.giveUp(error))
 }
