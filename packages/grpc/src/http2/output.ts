@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { endLoan } from '@etcd-ts/platform/borrowed'
+import { isCongested } from '@etcd-ts/platform/sockets'
 import type { Account } from '../budget/account.ts'
 import { BufferPool } from './buffer-pool.ts'
 
@@ -21,7 +22,7 @@ const BLOCKED_BYTES = 64 * 1024
 /**
  * The threshold for a TLS socket, which reports a completed write only in the next event-loop iteration. With a low
  * threshold, responses that wait in between are promoted to the old generation, and collecting them costs more than
- * encrypting them.
+ * encrypting them. It does not apply on a congested link, where lease renewals would wait behind the backlog.
  */
 const TLS_BLOCKED_BYTES = 1024 * 1024
 
@@ -166,7 +167,7 @@ export class Output {
       if (socket.writableLength === 0) release(buffer, at)
       else this.#hasLent = true
     }
-    const mayHoldMore = this.#keepsBytes && held <= HELD_MAX
+    const mayHoldMore = this.#keepsBytes && held <= HELD_MAX && !isCongested(socket)
     this.blocked ||= socket.writableLength >= (mayHoldMore ? TLS_BLOCKED_BYTES : BLOCKED_BYTES)
     this.chargeBacklog()
   }

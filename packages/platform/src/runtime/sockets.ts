@@ -45,6 +45,11 @@ export function takenBytes(socket: Socket): number {
     : bytesWritten - writeQueueSize
 }
 
+/** Whether the kernel's send buffer is full. The backlog of a TLS socket does not tell, because every write leaves one. */
+export function isCongested(socket: Socket): boolean {
+  return ((underlyingSocket(socket) as Internals)._handle?.writeQueueSize ?? 0) > 0
+}
+
 /**
  * Destroys a TLS socket whose peer has reset the connection without Node noticing. Node ignores the failure of a write
  * that TLS itself makes, such as that of a session ticket. No later write completes then, and the socket never closes.

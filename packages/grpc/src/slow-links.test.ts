@@ -1,0 +1,43 @@
+/** Peers that are slow, or that wait for their turn, must not be treated as if they had stopped. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import test from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import tls from 'node:tls'
+import type { StreamCall } from './call/service.ts'
+import { FrameType, PREFACE, Setting, WINDOW_MAX } from './http2/frames.ts'
+import { GrpcServer } from './server/server.ts'
+import { testCertificate, testKey } from './testing/certificate.ts'
+import { data, frame, headers, listen, message, settings, uint32 } from './testing/raw-peer.ts'
+import { streaming } from './testing/test-server.ts'
+
+const DO = '/test.Test/Do'
+const MEBIBYTE = 1 << 20
+
+async function until(holds: () => boolean): Promise<void> {
+  while (!holds()) await setImmediate()
+}
+
+void test('a TLS connection that is congested by a large response keeps a short backlog, and is still read', async (t) => {
+  const calls: StreamCall[] = []
+  const server = new GrpcServer({ services: streaming((call) => calls.push(call)) })
+  const listener = tls.createServer({ key: testKey, cert: testCertificate }, (socket) =>
+    server.handle(socket),
+  )
+  const accepted = once(listener, 'secureConnection')
+  const peer = tls.connect({ port: await listen(listener), host: '127.0.0.1', rejectUnauthorized: false })
+  t.after(() => (peer.destroy(), listener.close(), server.close(0)))
+  peer.write(PREFACE)
+  peer.write(frame(FrameType.Settings, 0, 0, settings([Setting.InitialWindowSize, WINDOW_MAX])))
+  peer.write(Buffer.concat([frame(FrameType.WindowUpdate, 0, 0, uint32(64 * MEBIBYTE)), headers(1, DO)]))
+  const [socket] = (await accepted) as [tls.TLSSocket]
+  await until(() => calls.length > 0)
+  const call = calls[0]!
+  call.writeChunks!(Array<Buffer>(64).fill(Buffer.alloc(MEBIBYTE)))
+  await until(() => !call.reader.isReading)
+  assert.ok(socket.writableLength < MEBIBYTE, `a backlog of ${socket.writableLength} bytes`)
+  for (let i = 0; i < 3; i++) {
+    peer.write(data(1, message('renewal')))
+    await new Promise((received) => (call.onMessage = received))
+  }
+})
