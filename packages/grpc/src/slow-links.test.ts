@@ -4,12 +4,15 @@ import { once } from 'node:events'
 import test from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import tls from 'node:tls'
+import { SimClock, systemClock } from '@etcd-ts/platform'
 import type { StreamCall } from './call/service.ts'
+import { Code, type Status } from './call/status.ts'
 import { FrameType, PREFACE, Setting, WINDOW_MAX } from './http2/frames.ts'
+import { defaultLimits } from './http2/limits.ts'
 import { GrpcServer } from './server/server.ts'
 import { testCertificate, testKey } from './testing/certificate.ts'
 import { data, frame, headers, listen, message, settings, uint32 } from './testing/raw-peer.ts'
-import { streaming } from './testing/test-server.ts'
+import { startServer, streaming } from './testing/test-server.ts'
 
 const DO = '/test.Test/Do'
 const MEBIBYTE = 1 << 20
@@ -40,4 +43,29 @@ void test('a TLS connection that is congested by a large response keeps a short 
     peer.write(data(1, message('renewal')))
     await new Promise((received) => (call.onMessage = received))
   }
+})
+
+/** Timers wait for the test, but output flows as it does on the real sockets. */
+class ManualTimers extends SimClock {
+  override soon(run: () => void): void {
+    systemClock.soon(run)
+  }
+}
+
+void test('an upload waits for its window as long as the server takes', async (t) => {
+  const calls: StreamCall[] = []
+  const server = await startServer({ services: streaming((call) => (call.pause(true), calls.push(call))) })
+  t.after(() => server.stop())
+  const clock = new ManualTimers()
+  const stream = server.client({ clock }).stream(DO)
+  const ended = new Promise<Status>((resolve) => (stream.onEnd = resolve))
+  stream.write(Buffer.alloc(MEBIBYTE))
+  await until(
+    () => stream.bufferedBytes <= MEBIBYTE + 5 - defaultLimits.streamWindowBytes && calls.length > 0,
+  )
+  await clock.advance(2 * defaultLimits.stallTimeoutMs)
+  const call = calls[0]!
+  call.onMessage = () => call.end()
+  call.pause(false)
+  assert.equal((await ended).code, Code.Ok)
 })

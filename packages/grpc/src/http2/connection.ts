@@ -235,16 +235,6 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     else if (state !== 'ok') {
       this.lost(closeReasons[state])
       this.socket.destroy()
-    } else if (this.sender.pendingBytes > 0) this.#sweepStalledStreams(nowMs)
-  }
-
-  #sweepStalledStreams(nowMs: number): void {
-    for (const stream of this.streams.values())
-      if (this.sender.isStalled(stream, nowMs)) this.onStalled(stream)
-  }
-
-  /** Called when a stream's buffered output has made no progress within the stall timeout. */
-  protected onStalled(stream: S): void {
-    this.resetStream(stream, ErrorCode.InternalError)
+    }
   }
 }

@@ -34,7 +34,7 @@ export interface Limits {
    */
   readonly socketBacklogBytesMax: number
   /**
-   * A stream is aborted if none of its buffered bytes could be sent for this long. A socket that accepts no bytes for
+   * A server aborts a stream if none of its buffered bytes could be sent for this long. A socket that accepts no bytes for
    * this long is destroyed.
    */
   readonly stallTimeoutMs: number

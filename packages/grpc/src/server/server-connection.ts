@@ -89,7 +89,10 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   }
 
   override sweep(nowMs: number): void {
-    this.#guard(() => super.sweep(nowMs))
+    this.#guard(() => {
+      super.sweep(nowMs)
+      if (this.sender.pendingBytes > 0) this.#endStalledStreams(nowMs)
+    })
   }
 
   #guard(work: () => void): void {
@@ -283,9 +286,13 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     })
   }
 
-  protected override onStalled(stream: ServerStream | HttpStream): void {
-    if (stream instanceof HttpStream) super.onStalled(stream)
-    else stream.abandon()
+  /** A client does not do this, because its upload may only be waiting in the server's `AssemblyBudget`. */
+  #endStalledStreams(nowMs: number): void {
+    for (const stream of this.streams.values()) {
+      if (!this.sender.isStalled(stream, nowMs)) continue
+      if (stream instanceof HttpStream) this.resetStream(stream, ErrorCode.InternalError)
+      else stream.abandon()
+    }
   }
 
   // ---- pings
