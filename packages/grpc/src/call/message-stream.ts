@@ -12,6 +12,8 @@ import { Code, type Status } from './status.ts'
  * buffer of the full size saves the copies, and is taken once this share of the message has arrived.
  */
 const SPARE_SHARE = 1 / 16
+/** Room for the bytes that `showProgress` admits, so that each of them does not cause a copy of the message. */
+const ROOM_BYTES_MIN = 4096
 
 /** The status of a stream that ended in the middle of a message. */
 export const TRUNCATED_MESSAGE: Status = { code: Code.Internal, message: 'unexpected EOF' }
@@ -35,7 +37,7 @@ class PartialMessage {
     const { body } = this
     const needed = this.bodyBytes + bytes
     if (body !== undefined && body.length >= needed) return body
-    const reachable = Math.min(this.length, needed + window)
+    const reachable = Math.min(this.length, needed + Math.max(window, ROOM_BYTES_MIN))
     const spare = needed >= reachable * SPARE_SHARE ? pool.takeSpare(reachable) : undefined
     const grown = spare ?? pool.take(Math.min(reachable, 2 * needed))
     if (body !== undefined) {
@@ -60,6 +62,8 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
   protected wantsMessages = true
   #partial: PartialMessage | undefined = undefined
   #paused = false
+  /** Whether delivery has resumed since the last `showProgress`. */
+  #hasResumed = false
   /** Bytes received while paused. They share one buffer, so that tiny frames add no per-frame overhead. */
   #kept: Buffer | undefined = undefined
   #keptBytes = 0
@@ -107,12 +111,27 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     if (paused === this.#paused) return
     this.#paused = paused
     if (paused) return
+    this.#hasResumed = true
     const kept = this.#takeKept()
     if (kept !== undefined) this.#read(kept, 0, kept.length)
     // A message handler may have paused the stream again.
     if (this.#paused || !this.wantsMessages) return
     if (this.#isEndPending) this.onRemoteEnd()
     else if (!this.remoteClosed) this.returnWindow()
+  }
+
+  /**
+   * A server drops a response that gets no window for long. This lends it one byte if the stream is being read, but is
+   * still working through a full window, or if its message is waiting in the `AssemblyBudget`. Call it periodically.
+   */
+  showProgress(): void {
+    const hasResumed = this.#hasResumed
+    this.#hasResumed = false
+    if (this.receiveWindow > 0 || this.remoteClosed) return
+    // Never the last byte: the message must not complete while it is in the queue.
+    if (this.#paused ? !hasResumed : this.neededWindow <= 1) return
+    this.consumedWindow--
+    this.connection.grantWindow(this, 1)
   }
 
   #keep(bytes: Buffer, start: number, end: number): void {

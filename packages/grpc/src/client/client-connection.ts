@@ -45,6 +45,7 @@ export interface CallStream extends Stream, DeadlineItem, OpenCall {
   readonly path: string
   readonly ended: boolean
   onOpened(): void
+  showProgress(): void
   onHeaderBlock(decoder: HpackDecoder, endStream: boolean): void
   refused(status: Status): void
 }
@@ -218,6 +219,11 @@ export class ClientConnection extends FramedConnection<CallStream> {
   }
 
   // ---- responses
+
+  override sweep(nowMs: number): void {
+    super.sweep(nowMs)
+    for (const call of this.streams.values()) call.showProgress()
+  }
 
   protected onHeaderBlock(
     streamId: number,

@@ -278,7 +278,8 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     if (endStream) {
       stream.onRemoteEnd()
       if (stream.localClosed) this.removeStream(stream)
-    } else if (length < TINY_DATA_BYTES && stream.isInsideMessage) this.charge(FloodCost.tinyData)
+    } else if (length < TINY_DATA_BYTES && stream.isInsideMessage && stream.receiveWindow > 0)
+      this.charge(FloodCost.tinyData)
   }
 
   #onDataWithoutStream(streamId: number, payloadBytes: number): void {

@@ -127,7 +127,7 @@ export const FloodCredit = {
 /** A reset does not count as rapid if the call has waited this long: the server may be slow or have no quorum. */
 export const RAPID_RESET_MS = 10
 
-/** A DATA frame below this size that completes no message is charged as `tinyData`. */
+/** A DATA frame below this size that neither completes a message nor fills the window is charged as `tinyData`. */
 export const TINY_DATA_BYTES = 256
 
 /** grpc-go's default message size limits. */
