@@ -19,7 +19,11 @@ export function processMetrics(): readonly Metric[] {
 
 function startProcessMetrics(): Registry {
   const registry = new Registry()
+  // prom-client counts CPU time from now on, and etcd from the start of the process.
+  const { user, system } = process.cpuUsage()
   collectDefaultMetrics({ register: registry })
+  for (const [kind, microseconds] of Object.entries({ _user: user, _system: system, '': user + system }))
+    (registry.getSingleMetric(`process_cpu${kind}_seconds_total`) as Counter).inc(microseconds / 1e6)
   const limit = readAddressSpaceLimit()
   if (limit === undefined) return registry // the rest needs Linux's /proc
   const max = new Gauge({
