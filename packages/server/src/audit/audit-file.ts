@@ -29,8 +29,8 @@ export class AuditFile {
   readonly #output: Output
   readonly #clock: Clock
   readonly #logger: Logger
-  /** The lines that have not been passed to the output. */
-  #lines: Buffer[] = []
+  /** The lines that have not been passed to the output. As a small buffer, each could keep a whole slab of Node's pool alive. */
+  #lines: string[] = []
   #addedBytes = 0
   #writtenBytes = 0
   /** In ascending order. */
@@ -76,9 +76,9 @@ export class AuditFile {
     }
     // oxlint-disable-next-line no-restricted-globals -- formats a time from the injected clock
     const time = new Date(this.#clock.wallMs()).toISOString()
-    const line = Buffer.from(`${recordText({ time, ...fields })}\n`)
+    const line = `${recordText({ time, ...fields })}\n`
     this.#lines.push(line)
-    this.#addedBytes += line.length
+    this.#addedBytes += Buffer.byteLength(line)
     this.#draining ??= this.#drain()
   }
 
@@ -101,7 +101,7 @@ export class AuditFile {
     // The records of one batch of entries share a write.
     await Promise.resolve()
     while (this.#lines.length > 0 && !this.#isClosed) {
-      let rest = Buffer.concat(this.#lines)
+      let rest = Buffer.from(this.#lines.join(''))
       this.#lines = []
       while (rest.length > 0 && !this.#isClosed) {
         const count = await this.#append(rest)
