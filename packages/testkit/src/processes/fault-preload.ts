@@ -167,6 +167,9 @@ async function install(root: string): Promise<void> {
       )
       return undefined
     }
+    // These tell `promisify` the names of the results, such as `bytesWritten`.
+    for (const symbol of Object.getOwnPropertySymbols(run))
+      Object.defineProperty(wrapped, symbol, Object.getOwnPropertyDescriptor(run, symbol)!)
     Object.assign(fs, { [name]: wrapped })
   }
 
