@@ -22,7 +22,7 @@ import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
 import { runTool, runWell } from './run-tool.ts'
 import { RunningCtl } from './running-ctl.ts'
 
-const { KVService, LeaseService, MaintenanceService } = etcdserverpb
+const { AuthService, KVService, LeaseService, MaintenanceService } = etcdserverpb
 const ctl = ourCtlCommand()
 const utl = ourUtlCommand()
 const SOON_MS = 120_000
@@ -174,6 +174,25 @@ void test(
     await program.printed('Snapshot saved at')
   },
 )
+
+void test('a partitioned member leaves the snapshot to the next one, even at the same revision', async (t) => {
+  const cluster = await ClusterProcess.start(t, { links: true })
+  const leader = await cluster.leader()
+  const [stale] = await cluster.followers()
+  cluster.isolate(stale!)
+  await leader.grpc.call(AuthService.RoleAdd, { name: 'later' })
+  await eventually('the loss of the leader', SOON_MS, async () => {
+    return (await stale!.status()).leader === 0n || undefined
+  })
+  const folder = join(makeTempDir(t, 'backups'), 'folder')
+  const endpoints = `--endpoints=${stale!.endpoint},${cluster.endpoints.join()}`
+  const keeper = new RunningCtl(t, ctl, [endpoints, 'snapshot', 'save', '--every=1h', folder])
+  await keeper.printed('Snapshot saved at')
+  const dataDir = join(makeTempDir(t, 'restored'), 'data')
+  await runWell(utl, 'snapshot', 'restore', folder, `--data-dir=${dataDir}`)
+  const { endpoint } = await ServerProcess.start(t, { dataDir })
+  assert.equal(await runWell(ctl, `--endpoints=${endpoint}`, 'role', 'list'), 'later\n')
+})
 
 void test('a key that is restored still ends with its lease', async (t) => {
   const world = await World.start(t)

@@ -20,6 +20,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -321,6 +322,32 @@ void test('a corrupt snapshot does not make the one before it expire', async (t)
   const { client, stderr } = await restore(t, folder)
   assert.match(stderr, /"warn".*a snapshot is corrupt.*010.000Z-2.db/)
   assert.equal((await stateOf(client)).revision, 9)
+})
+
+void test('the snapshot of a lagging member is rejected, and one that was saved hides no later revision', async (t) => {
+  const bench = new Workbench(t)
+  const { client, endpoint } = await bench.start({ dataDir: bench.path('data') })
+  const save = async (name: string) => {
+    const path = bench.path(name)
+    await writeFile(path, client.maintenance.snapshot(endpoint))
+    const { hash, compactRevision, header } = await client.maintenance.hashKv(endpoint, 0n)
+    return { path, member: { hash, compactRevision, revision: header!.revision } }
+  }
+  const stale = await save('stale')
+  const key = Buffer.from('key')
+  await client.kv.put({ key })
+  const current = await save('current')
+  const folder = bench.path('backups')
+  mkdirSync(folder)
+  const backups = await Backups.open(directoryStore(folder))
+  const writer = await BackupWriter.begin(backups, { clusterId: 1n, revision: 1 }, false)
+  writer.write([mvccpb.Event.create({ kv: (await client.kv.range({ key })).kvs[0]! })], [])
+  await writer.add(current.path, current.member, Date.now())
+  await writer.thin(-Infinity)
+  await assert.rejects(writer.add(stale.path, stale.member, Date.now()), /still at revision 1/)
+  await writer.close()
+  cpSync(stale.path, join(folder, '21000101T000000.000Z-1.db'))
+  assert.equal((await stateOf((await restore(t, folder)).client)).revision, 2)
 })
 
 void test('a restore starts again if a running backup removes its snapshot', async (t) => {

@@ -72,10 +72,12 @@ async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string>
   const { store } = backups
   // Check first: a stream would hang on an unresponsive member, and a learner does not serve the hash needed for
   // verification.
-  const { header, isLearner } = await client.maintenance.status(endpoint, { timeoutMs, signal })
+  const { header, isLearner, leader } = await client.maintenance.status(endpoint, { timeoutMs, signal })
   // After a restore, a member of the old cluster may still be running.
   if (header?.clusterId !== keeping.clusterId) throw new Error('the member belongs to another cluster')
   if (isLearner) throw new ApiError('notSupportedForLearner')
+  // A partitioned member serves snapshots too. Its revision does not show that it lacks changes to users and roles.
+  if (leader === 0n) throw new ApiError('noLeader')
   try {
     systemDisk.makeDirectory(store.drafts)
     const draft = join(store.drafts, 'snapshot.db')

@@ -16,7 +16,8 @@ interface Awaited {
 export class BackupWriter {
   readonly #backups: Backups
   readonly #clusterId: bigint
-  readonly #begin: number
+  /** For the next snapshot. The changes after an earlier revision may be missing, or have expired. */
+  #snapshotRevisionMin: number
   #revision: number
   #file!: ChangeWriter
   /** Resolves when the previous change file is durable. */
@@ -34,7 +35,7 @@ export class BackupWriter {
   private constructor(backups: Backups, { clusterId, revision }: Position) {
     this.#backups = backups
     this.#clusterId = clusterId
-    this.#begin = revision
+    this.#snapshotRevisionMin = revision
     this.#revision = revision
   }
 
@@ -184,13 +185,13 @@ export class BackupWriter {
    *
    * @param snapshot its path in the scratch directory
    * @param timeMs that of a progress record which was requested after the snapshot and the hash
-   * @throws Error if the hashes differ
+   * @throws Error if the hashes differ, or the snapshot is behind the previous one
    */
   async add(snapshot: string, member: MemberHash, timeMs: number): Promise<BackupFile> {
     await this.reached(member.revision)
     const { store, snapshots } = this.#backups
     const { hash, snapshotRevision: revision } = await hashRestored(this.#backups, snapshot, member)
-    if (revision < this.#begin) throw new Error(`the member is still at revision ${revision}`)
+    if (revision < this.#snapshotRevisionMin) throw new Error(`the member is still at revision ${revision}`)
     if (hash !== member.hash) {
       const what = `the restored backup has the hash ${hash} at revision ${member.revision}`
       throw new Error(`${what}, but the member has ${member.hash}`)
@@ -201,6 +202,7 @@ export class BackupWriter {
     await store.add(snapshot, file.name)
     snapshots.push(file)
     this.#snapshotMs = timeMs
+    this.#snapshotRevisionMin = revision
     await this.#continueFrom(file)
     return file
   }

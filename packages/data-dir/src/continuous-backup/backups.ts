@@ -117,7 +117,8 @@ export class Backups {
    */
   async approach(target: RestoreTarget = {}): Promise<RestorePoint | undefined> {
     const { revision = Infinity, timeMs = Infinity } = target
-    for (const snapshot of this.snapshots.toReversed()) {
+    // Older versions saved the snapshots of lagging members, so the newest one need not have the highest revision.
+    for (const snapshot of this.snapshots.toSorted((a, b) => a.revision - b.revision).reverse()) {
       if (snapshot.revision > revision || snapshot.timeMs > timeMs || !(await this.#verifyOnce(snapshot)))
         continue
       return rollForward(snapshot, await this.changesAfter(snapshot.revision), target)
