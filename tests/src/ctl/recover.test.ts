@@ -293,6 +293,36 @@ void test('without a majority, the database that the CORRUPT alarm names is not 
   assert.equal(await valueOf(clientOf(t, await ServerProcess.start(t, { dataDir })), 'key'), 'right')
 })
 
+for (const { name, staleAfter, isCompacted } of [
+  { name: 'ends before the difference', staleAfter: 'before', isCompacted: false },
+  { name: 'ends at a compacted revision', staleAfter: 'right', isCompacted: true },
+]) {
+  void test(`a directory that ${name} does not hide it among the others`, async (t) => {
+    const cluster = await ClusterProcess.start(t)
+    const [named, other, stale] = cluster.members
+    let revision = 0
+    for (const value of ['before', 'right', 'later', 'last']) {
+      const put = { key: Buffer.from(`key ${revision}`), value: Buffer.from(value) }
+      revision = (await cluster.call(KVService.Put, put)).header!.revision
+      if (value !== staleAfter) continue
+      await cluster.settled()
+      await stale!.stop()
+    }
+    if (isCompacted) await cluster.call(KVService.Compact, { revision: BigInt(revision), physical: true })
+    await cluster.call(MaintenanceService.Alarm, {
+      action: etcdserverpb.AlarmAction.ACTIVATE,
+      alarm: etcdserverpb.AlarmType.CORRUPT,
+      memberID: named!.id,
+    })
+    await cluster.settled()
+    for (const member of [named!, other!]) await member.stop()
+    await spoil(named!, 'right', 'wrong')
+    const report = await recover(...cluster.members.map(({ server }) => server.dataDir))
+    assert.match(report.directories[0]!.faults.join(), /differs from the other directories$/)
+    assert.equal(report.database, other!.server.dataDir)
+  })
+}
+
 void test('the directory of a removed member is recovered as one of the remaining members', async (t) => {
   const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
   await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('kept') })

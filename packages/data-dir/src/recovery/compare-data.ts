@@ -5,17 +5,24 @@ import { HashGroups } from '../members/hash-groups.ts'
 import type { Survey, SurveyedDatabase } from './survey.ts'
 
 /**
- * Compares the hashes of several databases at their latest common revision. Databases have no checksums, so this is
- * the only way to detect a corrupted value.
+ * Compares the hashes of several databases at the revision of each, so that a stale one hides no later difference
+ * between the others. That is the only way to detect divergent data, or a corrupted value in a database without checksums.
  *
  * @returns the surveys, with a fault added to each that differs. If a majority of the members agrees, or all
  *   that no CORRUPT alarm names, the other databases are treated as corrupt; otherwise all are kept
  */
 export async function compareData(surveys: readonly Survey[]): Promise<readonly Survey[]> {
-  const databases = surveys.flatMap(({ database }) => database ?? [])
-  if (databases.length < 2) return surveys
-  const revision = Math.min(...databases.map((database) => database.revision))
-  const holders = surveys.filter(({ database }) => database !== undefined)
+  const revisions = new Set(surveys.flatMap(({ database }) => database?.revision ?? []))
+  let compared = surveys
+  for (const revision of [...revisions].sort((a, b) => a - b)) compared = await compareAt(compared, revision)
+  return compared
+}
+
+/** Compares the databases that have reached `revision`. */
+async function compareAt(surveys: readonly Survey[], revision: number): Promise<readonly Survey[]> {
+  const holders = surveys.filter(({ database }) => database !== undefined && database.revision >= revision)
+  if (holders.length < 2) return surveys
+  const databases = holders.map(({ database }) => database!)
   const hashes = await comparableHashes(holders, revision)
   if (hashes === undefined) return surveys
   const groups = new HashGroups<number, Survey>()
@@ -24,8 +31,8 @@ export async function compareData(surveys: readonly Survey[]): Promise<readonly 
   const memberCount = Math.max(...databases.map(({ members }) => members.length))
   const right = groups.majorityOf(memberCount) ?? groupWithoutAlarm(groups, databases)
   return surveys.map((survey) => {
-    if (survey.database === undefined || right?.includes(survey) === true) return survey
-    const fault = `${survey.database.path}: the data at revision ${revision} differs from the other directories`
+    if (!holders.includes(survey) || right?.includes(survey) === true) return survey
+    const fault = `${survey.database!.path}: the data at revision ${revision} differs from the other directories`
     const faults = [
       ...survey.faults,
       right === undefined ? `${fault}, and no majority determines which is correct` : fault,
