@@ -77,14 +77,18 @@ export class Reconfiguration {
     const peerUrls = checkedUrls(urls)
     const id = addedMemberId(peerUrls, Math.floor(clock.wallMs() / 1000))
     const member: Member = { id, peerUrls, isLearner, name: '', clientUrls: [] }
-    this.#checkAddition(member)
+    const check = (): void => this.#checkAddition(member)
+    check()
     const members = await (isLearner
       ? this.#addLearner(member)
-      : this.#propose({
-          type: ConfChangeType.ConfChangeAddNode,
-          nodeId: id,
-          context: Buffer.from(memberJson(member)),
-        }))
+      : this.#propose(
+          {
+            type: ConfChangeType.ConfChangeAddNode,
+            nodeId: id,
+            context: Buffer.from(memberJson(member)),
+          },
+          check,
+        ))
     this.#logApplied('add', id)
     if (holdsV2Data(cluster.v2)) {
       logger.warn('the cluster has v2 data, so the new member must not run etcd 3.6 or later', {
@@ -121,12 +125,16 @@ export class Reconfiguration {
 
   /** @throws ApiError `memberNotEnoughStarted`, `unhealthy`, or an error from applying the change */
   async remove(id: bigint): Promise<readonly Member[]> {
-    this.#checkRemoval(id)
-    const members = await this.#propose({
-      type: ConfChangeType.ConfChangeRemoveNode,
-      nodeId: id,
-      context: undefined,
-    })
+    const check = (): void => this.#checkRemoval(id)
+    check()
+    const members = await this.#propose(
+      {
+        type: ConfChangeType.ConfChangeRemoveNode,
+        nodeId: id,
+        context: undefined,
+      },
+      check,
+    )
     this.#logApplied('remove', id)
     return members
   }
@@ -304,9 +312,12 @@ export class Reconfiguration {
     ).length
   }
 
-  /** @returns the membership after the change has been applied locally */
-  #propose(change: Omit<ConfChange, 'id'>): Promise<readonly Member[]> {
-    return this.#parts.proposer.confChange(change)
+  /**
+   * @param check repeated when the change's turn comes: changes that are each safe can together cost the quorum
+   * @returns the membership after the change has been applied locally
+   */
+  #propose(change: Omit<ConfChange, 'id'>, check?: () => void): Promise<readonly Member[]> {
+    return this.#parts.proposer.confChange(change, check)
   }
 
   #logApplied(change: string, id: bigint): void {

@@ -183,14 +183,18 @@ export class Proposer {
    * Assigns an id to a configuration change and proposes it after all earlier ones have completed. Raft silently
    * drops a change while another is pending, so its client would time out.
    *
+   * @param check called after the earlier changes, whose outcome it may depend on; throws to reject this one
    * @throws ApiError `tooManyRequests` (as a rejection) if too many are queued
    */
-  async confChange<Result>(change: Omit<ConfChange, 'id'>): Promise<Result> {
+  async confChange<Result>(change: Omit<ConfChange, 'id'>, check?: () => void): Promise<Result> {
     if (this.#confChanges >= CONF_CHANGES_MAX)
       throw this.#parts.limitLog.exceeded('pending membership changes', CONF_CHANGES_MAX)
     this.#confChanges++
     const before = this.#lastConfChange
-    const result = before.then(() => this.#confChange<Result>(change))
+    const result = before.then(() => {
+      check?.()
+      return this.#confChange<Result>(change)
+    })
     this.#lastConfChange = result.then(
       () => undefined,
       () => undefined,
