@@ -42,3 +42,22 @@ void test('concurrent removals do not cost the quorum', async () => {
   assert.equal(await countAccepted(cluster, MemberRemove.path, requests), 2)
   assert.equal(await cluster.ask(Put, { key: toBytes('key') }), '')
 })
+
+void test('removals that time out without a quorum are not applied when it returns', async () => {
+  const cluster = await startStrict(3)
+  const survivor = cluster.follower
+  const others = cluster.nodes.filter((node) => node !== survivor)
+  const requests = others.map(({ parts }) => MemberRemove.request.encode({ ID: parts.memberId }))
+  for (const node of others) cluster.end(node, 'kill')
+  await cluster.until('the loss of the leader', () => survivor.loop.leader === 0n)
+  const messages: string[] = []
+  for (const request of [...requests, ...requests])
+    void survivor
+      .running!.call(MemberRemove.path, request)
+      .then((reply) => messages.push(reply!.status.message))
+  await cluster.pass(survivor.parts.requestTimeoutMs + 500)
+  assert.deepEqual(messages, Array(4).fill('etcdserver: request timed out'))
+  for (const node of others) cluster.start(node)
+  await cluster.rejoin()
+  assert.equal(cluster.members().length, 3)
+})

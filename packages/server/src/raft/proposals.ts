@@ -36,7 +36,7 @@ const WAITING_BYTES_MAX = 256 * 1024 * 1024
 /**
  * The pending proposals of this member, by request id. The id -1 stands for a peer's proposal and never has a waiter.
  *
- * Invariant: proposals are registered in deadline order, so `expire` can stop at the first one that is not due.
+ * Invariant: request ids ascend with deadlines, so `expire` can stop at the first one that is not due.
  */
 export class Proposals {
   readonly #waiting = new AscendingMap<Waiter>()

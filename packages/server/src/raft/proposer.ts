@@ -1,6 +1,7 @@
 import { ApiError, type Codec, etcdserverpb, type raftpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { MvccStore } from '@etcd-ts/mvcc'
+import type { Clock } from '@etcd-ts/platform'
 import { type ConfChange, EntryType, encodeConfChange } from '@etcd-ts/raft'
 import type { ServerConfig } from '../config/index.ts'
 import type { LimitLog } from '../log/index.ts'
@@ -31,6 +32,7 @@ export interface ProposerParts {
   readonly proposals: Proposals
   readonly requestIds: RequestIds
   readonly tasks: Tasks
+  readonly clock: Clock
   readonly tracer?: RaftTracer | undefined
   /** Rejects a client's request while the WAL waits for room: this member could not apply it. */
   readonly diskGuard: { checkWritable(directory: 'wal'): void }
@@ -181,7 +183,8 @@ export class Proposer {
 
   /**
    * Assigns an id to a configuration change and proposes it after all earlier ones have completed. Raft silently
-   * drops a change while another is pending, so its client would time out.
+   * drops a change while another is pending, so its client would time out. The wait counts towards the request timeout, or
+   * changes that piled up without a quorum would be applied long after their clients had given up.
    *
    * @param check called after the earlier changes, whose outcome it may depend on; throws to reject this one
    * @throws ApiError `tooManyRequests` (as a rejection) if too many are queued
@@ -190,10 +193,17 @@ export class Proposer {
     if (this.#confChanges >= CONF_CHANGES_MAX)
       throw this.#parts.limitLog.exceeded('pending membership changes', CONF_CHANGES_MAX)
     this.#confChanges++
-    const before = this.#lastConfChange
-    const result = before.then(() => {
+    const { loop, requestIds, clock } = this.#parts
+    // Both are taken now, because pending proposals expire in the order of their ids.
+    const requestId = requestIds.next()
+    const deadlineMs = loop.deadlineMs()
+    const result = this.#lastConfChange.then(() => {
+      if (clock.monotonicMs() >= deadlineMs) throw new ApiError('timeout')
       check?.()
-      return this.#confChange<Result>(change)
+      const data = encodeConfChange({ ...change, id: requestIds.full(requestId) })
+      return this.#promise((waiter: Waiter<Result>) =>
+        this.#submit(requestId, data, { ...waiter, deadlineMs }, EntryType.EntryConfChange),
+      )
     })
     this.#lastConfChange = result.then(
       () => undefined,
@@ -204,15 +214,6 @@ export class Proposer {
     } finally {
       this.#confChanges--
     }
-  }
-
-  #confChange<Result>(change: Omit<ConfChange, 'id'>): Promise<Result> {
-    return this.#promise((waiter: Waiter<Result>) => {
-      const { requestIds } = this.#parts
-      const requestId = requestIds.next()
-      const data = encodeConfChange({ ...change, id: requestIds.full(requestId) })
-      this.#submit(requestId, data, waiter, EntryType.EntryConfChange)
-    })
   }
 
   #submit(
