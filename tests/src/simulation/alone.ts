@@ -21,6 +21,7 @@ export const alone: Pick<
     send: nobody,
     sendSnapshot: nobody,
     activeSinceMs: () => undefined,
+    isCongested: () => false,
     handle: () => false,
     stop: () => Promise.resolve(),
   }),

@@ -198,6 +198,10 @@ class SimPeerTransport implements PeerTransport {
     return this.#peers.get(id)?.activeSinceMs
   }
 
+  isCongested(): boolean {
+    return false
+  }
+
   stop(): Promise<void> {
     this.#isStopped = true
     return Promise.resolve()

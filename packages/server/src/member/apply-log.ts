@@ -18,6 +18,7 @@ const noNetwork: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
     send: () => undefined,
     sendSnapshot: () => Promise.resolve(false),
     activeSinceMs: () => undefined,
+    isCongested: () => false,
     handle: () => false,
     stop: () => Promise.resolve(),
   }),

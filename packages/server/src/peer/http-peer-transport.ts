@@ -166,6 +166,10 @@ export class HttpPeerTransport implements PeerTransport {
     return this.#peers.get(id)?.status.sinceMs
   }
 
+  isCongested(id: bigint): boolean {
+    return this.#peers.get(id)?.isCongested === true
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true
     for (const id of this.#remotes.keys()) this.#dropRemote(id)

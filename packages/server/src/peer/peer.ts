@@ -96,6 +96,10 @@ export class Peer {
     this.#snapshotBackoff.reset()
   }
 
+  get isCongested(): boolean {
+    return this.#messages?.isCongested === true
+  }
+
   send(message: Message): void {
     if (this.#trySend(message)) return
     this.metrics.sentFailures++

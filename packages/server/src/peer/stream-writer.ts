@@ -67,6 +67,11 @@ export class StreamWriter {
     this.#timer = this.#armHeartbeat()
   }
 
+  /** Whether a quarter of the queue is in use. */
+  get isCongested(): boolean {
+    return 4 * this.#queue.length >= QUEUED_MESSAGES_MAX || 4 * this.#queuedBytes >= QUEUED_BYTES_MAX
+  }
+
   /** @returns false if the message was dropped because the queue is full or the stream is closed */
   send(message: Message, sizeBound: number): boolean {
     if (this.#isClosed) return false

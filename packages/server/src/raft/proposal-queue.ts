@@ -6,6 +6,8 @@ import type { PeerTransport } from './transport.ts'
 
 /** The time that a former leader has to pass on proposals, in calls of `failLost` per second of the election timeout. */
 const ORPHAN_SWEEPS = 6
+/** A follower cuts its batch once it has this size, so that it fits into a stream that is not congested. */
+const FORWARDED_BYTES = 8 * 1024 * 1024
 
 /**
  * Batches the proposals of one event-loop iteration, and holds them while no leader accepts proposals.
@@ -94,13 +96,24 @@ export class ProposalQueue {
     const entries = this.#entries
     const requestIds = this.#requestIds
     if (entries.length === 0) return
-    this.#entries = []
-    this.#requestIds = []
+    const count = this.#batchLength()
+    this.#entries = entries.splice(count)
+    this.#requestIds = requestIds.splice(count)
+    this.#isWaiting = this.#entries.length > 0
     if (this.#node.proposeEntries(entries) === undefined) return
     // This leader has been removed from the cluster. Keep the batch for the next one.
-    this.#entries = entries
-    this.#requestIds = requestIds
+    this.#entries = entries.concat(this.#entries)
+    this.#requestIds = requestIds.concat(this.#requestIds)
     this.#isWaiting = true
+  }
+
+  #batchLength(): number {
+    const entries = this.#entries
+    if (this.#node.raft.role.kind === 'leader') return entries.length
+    let count = 0
+    for (let bytes = 0; count < entries.length && bytes < FORWARDED_BYTES; count++)
+      bytes += entries[count]!.data?.length ?? 0
+    return count
   }
 
   /** Drops queued entries whose requests were cancelled or timed out while there was no leader. */
@@ -111,11 +124,14 @@ export class ProposalQueue {
     this.#requestIds = this.#requestIds.filter((_, i) => kept[i])
   }
 
-  /** Whether a leader is known and reachable. If it is this member, it must not be transferring leadership. */
+  /**
+   * Whether a leader is known and reachable. If it is this member, it must not be transferring leadership. A congested
+   * stream could drop the proposal, which Raft does not retransmit.
+   */
   #canPropose(transport: PeerTransport): boolean {
     const { role, lead } = this.#node.raft
     if (role.kind === 'leader') return role.transferee === NONE
-    return lead !== NONE && transport.activeSinceMs(lead) !== undefined
+    return lead !== NONE && transport.activeSinceMs(lead) !== undefined && !transport.isCongested(lead)
   }
 }
 

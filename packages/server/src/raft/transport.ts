@@ -20,6 +20,8 @@ export interface PeerTransport {
   sendSnapshot(message: Message, database: DatabaseExport): Promise<boolean>
   /** Monotonic time since which the peer has been continuously reachable, or undefined if it is unreachable. */
   activeSinceMs(id: bigint): number | undefined
+  /** Whether the stream that carries proposals to the peer has a backlog, so that more should wait. */
+  isCongested(id: bigint): boolean
   /** Serves a peer's request. @returns false if the path does not belong to the transport */
   handle(request: IncomingMessage, response: ServerResponse): boolean
   stop(): Promise<void>
