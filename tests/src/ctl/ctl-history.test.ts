@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb, mvccpb } from '@etcd-ts/api'
 import { Client, historyOf, prefixEnd } from '@etcd-ts/client'
-import { ServerProcess, freeAfter, ourCtlCommand, tier } from '@etcd-ts/testkit'
+import { ServerProcess, freeAfter, ourCtlCommand, reservePort, tier } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
-import { runWell } from './run-tool.ts'
+import { runTool, runWell } from './run-tool.ts'
 
 for (const { program, skip } of [
   { program: ours, skip: false },
@@ -82,3 +82,11 @@ void test('a history in every format', async (t) => {
   assert.match(await show('table'), /^\| +2 \| +PUT \| "key" \| "value" \| +1 \| +0 \|$/m)
   assert.match(await show('fields'), /^"Type" : DELETE\n"Key" : "key"\n/m)
 })
+
+for (const command of ['history a', 'diff 1 2', 'undo --rev=1 a', 'undo --rev=1 --apply a']) {
+  void test(`${command} fails after --command-timeout if no member is reachable`, async (t) => {
+    const flags = [`--endpoints=127.0.0.1:${await reservePort(t)}`, '--command-timeout=100ms']
+    const { code, stderr } = await runTool(ourCtlCommand(), ...flags, ...command.split(' '))
+    assert.deepEqual([code, stderr], [1, 'Error: context deadline exceeded\n'])
+  })
+}

@@ -6,6 +6,7 @@ import { allOf, changeViews } from '../output/changes.ts'
 import { display } from '../output/display.ts'
 import { badArguments } from '../process/exit.ts'
 import { NO_END, checkRangeFlags, keyRange } from './get.ts'
+import { checkReachable } from './history.ts'
 
 export const diff: Command = {
   name: 'diff',
@@ -32,6 +33,7 @@ async function run(invocation: Invocation): Promise<void> {
   const range = key === undefined ? { key: NO_END, rangeEnd: NO_END } : keyRange(flags, key, end)
   const session = await openSession(invocation)
   const client = await session.connect()
+  await checkReachable(client, range, session)
   const changes = await allOf(changesBetween(client.kv, range, revisions))
   display(io, session.format, changeViews(changes, session))
 }

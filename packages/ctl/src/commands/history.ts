@@ -1,7 +1,7 @@
 import { etcdserverpb, type mvccpb, quote } from '@etcd-ts/api'
-import { historyOf } from '@etcd-ts/client'
+import { type Client, historyOf, type KeyRange } from '@etcd-ts/client'
 import type { Command, Invocation } from '../cli/command.ts'
-import { openSession } from '../connection/session.ts'
+import { openSession, type Session } from '../connection/session.ts'
 import { display } from '../output/display.ts'
 import { eventFields, eventsJson, typeName } from '../output/events.ts'
 import { keyText, valueText } from '../output/safe-text.ts'
@@ -35,6 +35,7 @@ async function run(invocation: Invocation): Promise<void> {
   const range = keyRange(flags, key, end)
   const session = await openSession(invocation)
   const client = await session.connect()
+  await checkReachable(client, range, session)
   const events: mvccpb.Event[] = []
   for await (const event of historyOf(client, range)) events.push(event)
   display(io, session.format, {
@@ -44,6 +45,11 @@ async function run(invocation: Invocation): Promise<void> {
     protobuf: () => etcdserverpb.WatchResponse.encode({ events }),
     fields: () => events.map((event) => eventFields(event, defaultStyle)).join(''),
   })
+}
+
+/** Reading the history can take long and has no timeout, so it would wait forever for an unreachable cluster. */
+export async function checkReachable(client: Client, { key }: KeyRange, session: Session): Promise<void> {
+  await client.kv.range({ key, countOnly: true }, session)
 }
 
 function simpleLines({ type, kv }: mvccpb.Event, hex: boolean): Uint8Array[] {

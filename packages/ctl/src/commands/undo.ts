@@ -12,6 +12,7 @@ import { checkFormat, display } from '../output/display.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { interruption } from '../process/interruption.ts'
 import { checkRangeFlags, keyRange } from './get.ts'
+import { checkReachable } from './history.ts'
 import { checkSkips } from './keys/common.ts'
 import { callErrorOf, UndoReport } from './undo-report.ts'
 import { notableRevisions } from './undo-revisions.ts'
@@ -65,6 +66,7 @@ async function run(invocation: Invocation): Promise<void> {
     )
     throw badArguments(`${NEEDS_REVISION}\n${advice}`)
   }
+  await checkReachable(client, range, session)
   if (!flags.bool('apply')) {
     const planned = (await allOf(changesBetween(client.kv, range, { from }))).map(reversed)
     display(io, session.format, changeViews(planned, session))
