@@ -4,18 +4,20 @@ import { type ErrorReason, errorTable, etcdserverpb } from '@etcd-ts/api'
 import type { StreamCall } from '@etcd-ts/grpc'
 import { SimClock } from '@etcd-ts/platform'
 import { Client } from './client.ts'
+import type { Credentials } from './tokens.ts'
 import { Etcd } from '../etcd/etcd.ts'
 import { failWith, type Handler, StubMember } from '../testing/stub-member.ts'
 import { StubWatches } from '../testing/stub-watch.ts'
 
 const { AuthService, KVService, LeaseService } = etcdserverpb
-const credentials = { username: 'root', password: 'pw' }
+const root = { username: 'root', password: 'pw' }
 const key = Buffer.from('k')
 
 /** A client whose token has expired. Its next authentications fail with `failures`, and then yield the token `new`. */
 async function setUp(
   t: TestContext,
   failures: ErrorReason[],
+  credentials: Credentials = root,
 ): Promise<{ client: Client; streams: StubWatches }> {
   let token = 'old'
   const authenticate: Handler = (call) => {
@@ -92,7 +94,7 @@ void test('an observer of leaders outlasts a failed authentication', async (t) =
 void test('calls wait for their first token until their own timeout, and warn if they have none', async (t) => {
   const warn = t.mock.method(console, 'warn', () => undefined)
   const clock = new SimClock()
-  const etcd = new Etcd({ endpoints: 'unix://missing.sock', clock, credentials })
+  const etcd = new Etcd({ endpoints: 'unix://missing.sock', clock, credentials: root })
   t.after(() => etcd.close())
   const ended: string[] = []
   const put = etcd.put('a', '1', { timeoutMs: 20_000 })
@@ -107,4 +109,10 @@ void test('calls wait for their first token until their own timeout, and warn if
   await assert.rejects(put, { reason: 'unavailable', outcome: 'failed' })
   assert.deepEqual(ended, ['put'])
   assert.equal(warn.mock.callCount(), 1)
+})
+
+test('an undefined token counts as none, so the password is used', async (t) => {
+  const fromEnvironment = { ...root, token: undefined }
+  const { client } = await setUp(t, [], fromEnvironment)
+  assert.equal((await client.kv.put({ key })).header?.revision, 7)
 })

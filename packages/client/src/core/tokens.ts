@@ -44,20 +44,20 @@ export class Tokens implements TokenSource {
     this.#auth = auth
     this.#timeoutMs = timeoutMs
     this.#clock = clock
-    if (credentials && 'token' in credentials) this.token = credentials.token
+    if (credentials && hasToken(credentials)) this.token = credentials.token
     this.isFirstMissing = credentials !== undefined && 'password' in credentials
   }
 
   /** Undefined without a password. */
   get username(): string | undefined {
-    if (!this.#credentials || 'token' in this.#credentials) return undefined
+    if (!this.#credentials || hasToken(this.#credentials)) return undefined
     const { username = '', name = username }: { username?: string; name?: string } = this.#credentials
     return name
   }
 
   async renew({ timeoutMs = Infinity, signal, persists = false }: RenewOptions): Promise<boolean> {
     const credentials = this.#credentials
-    if (!credentials || 'token' in credentials) return false
+    if (!credentials || hasToken(credentials)) return false
     const clock = this.#clock
     const endMs = deadlineOf(clock, timeoutMs)
     const remaining = (): Deadline => ({ timeoutMs: endMs - clock.monotonicMs(), signal })
@@ -94,6 +94,12 @@ export class Tokens implements TokenSource {
     this.isFirstMissing = false
     return true
   }
+}
+
+/** A token that is undefined, as from an unset environment variable, does not replace a password. */
+function hasToken(credentials: Credentials): credentials is { readonly token: string } {
+  if (!('token' in credentials)) return false
+  return credentials.token !== undefined || !('password' in credentials && credentials.password !== undefined)
 }
 
 /** Whether an authentication has failed because of the cluster's state, and not because of the credentials. */
