@@ -141,6 +141,12 @@ onServers('keys and values', ({ connect, storeFor, server }) => {
     await assert.rejects(store.count('a' as never), TypeError)
   })
 
+  void test('a range that ends at the empty key is empty', async (t) => {
+    const etcd = connect(t)
+    await etcd.put(t.name, '')
+    assert.equal((await etcd.deleteAll(range(t.name, ''))).deleted, 0)
+  })
+
   void test('keys and values may be any bytes', async (t) => {
     const store = storeFor(t)
     const key = Uint8Array.of(0xff, 0, 0xc3, 0x28, 0xff)
