@@ -285,7 +285,7 @@ class BackupRun {
     if (revision <= this.#epoch.compactions.at(-1)!) return
     trace?.(`compact ${revision}`)
     // Hash waits for a commit. Rows that are written and removed within one would never count toward the size.
-    const grpc = new GrpcClient(this.#member.endpoint)
+    const grpc = new GrpcClient(new URL(this.#member.endpoint).host)
     await grpc.call(etcdserverpb.MaintenanceService.Hash, {}).finally(() => grpc.close())
     await this.#noteSize()
     await this.#member.client.kv.compact({ revision: BigInt(revision), physical: true })
