@@ -68,7 +68,7 @@ void test('a member with a wiped disk cannot come back under its old id', tier('
 
 // It either catches up, or exits because the leader knows that it has lost entries. Under a leader elected since
 // then, it always catches up.
-void test('a member comes back with an old copy of its data', async (t) => {
+void test('a member comes back with an old copy of its data', tier('long'), async (t) => {
   const flags = (program: ServerProgram): string[] => [...faultFlags(program), '--log-level=debug']
   const cluster = await startCluster(t, { flags })
   const leader = await cluster.leader()

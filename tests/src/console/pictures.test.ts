@@ -1,3 +1,4 @@
+// @tier long
 /** The screenshots of the web console in the docs. `ETCD_TS_REWRITE=1` retakes them, which needs a CJK font. */
 import { join } from 'node:path'
 import { test } from 'node:test'

@@ -17,6 +17,7 @@ import {
   makeTempDir,
   ourCtlCommand,
   ourUtlCommand,
+  tier,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { runWell } from './run-tool.ts'
@@ -48,7 +49,7 @@ async function hashAt(client: GrpcClient, revision: number): Promise<number> {
   return hash
 }
 
-void test('every member saves a state that it really had, while clients write', async (t) => {
+void test('every member saves a state that it really had, while clients write', tier('long'), async (t) => {
   const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
   await cluster.join({ learner: true })
   const load = WriteLoad.start(t, { endpoints: () => cluster.endpoints.slice(0, 3) })

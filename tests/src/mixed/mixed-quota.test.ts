@@ -13,6 +13,7 @@ import {
   freeAfter,
   ourServer,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 
 const { KVService, MaintenanceService, AlarmAction } = etcdserverpb
@@ -91,7 +92,7 @@ class Member {
   }
 }
 
-void test('at least as many values fit as in etcd', { skip }, async (t) => {
+void test('at least as many values fit as in etcd', { skip, ...tier('long') }, async (t) => {
   const flags = [...WITHOUT_BURSTS, '--heartbeat-interval=10', '--election-timeout=50']
   const members = await Promise.all(
     [real!.server, ourServer()].map((program) => Member.start(t, program, flags)),

@@ -13,6 +13,7 @@ import {
   count,
   freeAfter,
   toBytes,
+  tier,
 } from '@etcd-ts/testkit'
 import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
@@ -26,7 +27,7 @@ function keptDatabaseOf(server: ServerProcess): string {
 
 void test(
   'ours is started on the data directories of a cluster of real etcd, one after the other, under load',
-  { skip: skipWithoutReal },
+  { skip: skipWithoutReal, ...tier('long') },
   async (t) => {
     const cluster = await ClusterProcess.start(t, { program: real, flags: openFlags })
     const load = WriteLoad.start(t, { endpoints: () => cluster.endpoints })
