@@ -271,6 +271,28 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.equal((await read(server)).value, 'intact value')
   })
 
+  void test('wait while they have different files under one name', async (t) => {
+    const servers = await createServers(t, 2)
+    const [m1, m2] = servers as [ServerProcess, ServerProcess]
+    const fileOf = ({ dataDir }: ServerProcess): string => join(dataDir, 'backup.db')
+    list(servers)
+    await stopAndSet(servers)
+    await assemble(servers)
+    for (const server of servers) {
+      await put(server, `saved on ${server.name}`)
+      await etcdctl(server, ...AS_ROOT, 'snapshot', 'save', fileOf(server))
+    }
+    await stopAndSet(servers, '--restore-from=backup.db', `--replace-cluster=${(await read(m1)).cluster}`)
+    for (const server of servers) {
+      const command = ['sh', '-c', 'cd "$0" && exec "$@"', server.dataDir, ...server.program.command]
+      server.program = { ...server.program, command }
+    }
+    await Promise.all(servers.map((server) => startWaiting(server, /m1, m2 have different files/)))
+    rmSync(fileOf(m1))
+    await assemble(servers)
+    assert.equal((await read(m2)).value, 'saved on m2')
+  })
+
   void test('require authentication even if another member disables it', tier('long'), async (t) => {
     const servers = await createServers(t, 2)
     const [strict, lax] = servers as [ServerProcess, ServerProcess]

@@ -1,4 +1,5 @@
 /** What one member can contribute to `--restore-from`. */
+import { createHash } from 'node:crypto'
 import { hexId } from '@etcd-ts/api'
 import {
   type DataPaths,
@@ -12,10 +13,12 @@ import {
   salvageLog,
   surveyDirectory,
 } from '@etcd-ts/data-dir'
-import { messageOf } from '@etcd-ts/platform'
+import { type Disk, messageOf } from '@etcd-ts/platform'
 import { FROM_MEMBERS, type ServerConfig } from '../config/index.ts'
 import { applyLog } from '../member/apply-log.ts'
 import type { AutoPorts } from './auto-ports.ts'
+
+const FINGERPRINT_BYTES = 128 * 1024
 
 export interface RestoreSource {
   /** That of its data of the replaced cluster, or 0. */
@@ -24,6 +27,8 @@ export interface RestoreSource {
   readonly isCorrupt?: boolean | undefined
   /** How far its state reaches. Undefined while it has none. */
   position(): LogPosition | undefined
+  /** Tells its file from those of other members. Undefined while it has none. */
+  fingerprint?(): string | undefined
   /**
    * Creates the data directory of a cluster with a new id, and with this member as its only one.
    *
@@ -63,9 +68,11 @@ export async function openSource(
   const oldRevision = survey?.database?.revision ?? 0
   if (snapshot !== FROM_MEMBERS) {
     const id = bootstrapMemberId(peerUrls, Buffer.from(random.bytes(16)).toString('hex'))
+    const hasFile = (): boolean => disk.stat(snapshot)?.kind === 'file'
     return {
       oldRevision,
-      position: () => (disk.stat(snapshot)?.kind === 'file' ? { term: 0, index: 0 } : undefined),
+      position: () => (hasFile() ? { term: 0, index: 0 } : undefined),
+      fingerprint: () => (hasFile() ? fingerprintOf(disk, snapshot) : undefined),
       restore(dataDir, highest) {
         const format = formatOf(snapshot)
         return restoreSnapshot({
@@ -98,5 +105,23 @@ export async function openSource(
   } catch (error) {
     logger.error("this member's data cannot be recovered", { error: messageOf(error) })
     return undefined
+  }
+}
+
+/** Hashes both ends of a file: a database begins with its meta pages, and a snapshot ends with its hash. */
+function fingerprintOf(disk: Disk, path: string): string {
+  try {
+    const file = disk.open(path, 'read')
+    try {
+      const hash = createHash('sha256')
+      const bytes = new Uint8Array(FINGERPRINT_BYTES)
+      for (const position of [0, Math.max(0, file.size() - bytes.length)])
+        hash.update(bytes.subarray(0, file.readAt(bytes, position)))
+      return hash.digest('hex')
+    } finally {
+      file.close()
+    }
+  } catch {
+    return 'unreadable' // the restore reports the cause
   }
 }

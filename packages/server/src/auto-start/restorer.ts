@@ -23,6 +23,7 @@ interface Claim {
   readonly hasOldData: boolean
   readonly oldRevision: number
   readonly position: LogPosition | undefined
+  readonly fingerprint: string | undefined
   readonly isCorrupt: boolean | undefined
   readonly isRestoring: boolean
   /** Its failed attempts. Of members with equal positions, one with fewer goes first. */
@@ -55,6 +56,7 @@ export class Restorer extends Newcomer {
       hasOldData,
       oldRevision: source?.oldRevision ?? 0,
       position: source?.position(),
+      fingerprint: source?.fingerprint?.(),
       isCorrupt: source?.isCorrupt,
       isRestoring: this.#isRestoring,
       failures: this.#failures,
@@ -122,6 +124,12 @@ export class Restorer extends Newcomer {
     if (replaceCluster !== undefined && !claims.some(({ hasOldData }) => hasOldData))
       throw new Error(
         `no member has data of the cluster ${hexId(replaceCluster)}; to restore a snapshot into empty members, omit --replace-cluster`,
+      )
+    // One of them may be left over from an earlier restore.
+    const holders = claims.filter(({ fingerprint }) => fingerprint !== undefined)
+    if (holders.some(({ fingerprint }) => fingerprint !== holders[0]!.fingerprint))
+      throw new Error(
+        `${holders.map(({ name }) => name).join(', ')} have different files at ${restoreFrom}; delete all but the one to restore`,
       )
     // The alarm stops writes, so a member that has applied it lacks none, even if the corrupt one has a longer log.
     const hasIntact = claims.some(({ isCorrupt }) => isCorrupt === false)
