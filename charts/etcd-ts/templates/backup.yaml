@@ -1,5 +1,7 @@
 {{- $name := include "etcd-ts.name" . }}
 {{- if .Values.backup.claimName }}
+{{- /* The claim may hold other backups. A scheduled pod is named NAME-backup-MINUTE-, cut to 58 characters, plus five random ones. */}}
+{{- $pod := print (print $name "-backup-########-" | trunc 58 | replace "#" "[0-9]") (repeat 5 "[a-z0-9]") }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -33,7 +35,7 @@ spec:
                 - { name: backups, mountPath: /backups }
           containers:
             - name: prune
-              command: [find, /backups, -maxdepth, "1", -name, "{{ $name }}-backup-*.db*", -mmin, "+{{ mul .Values.backup.keepDays 1440 }}", -delete]
+              command: [find, /backups, -maxdepth, "1", -name, "{{ $pod }}.db*", -mmin, "+{{ mul .Values.backup.keepDays 1440 }}", -delete]
               resources: {{ toJson .Values.jobResources }}
               {{- include "etcd-ts.container" . | nindent 14 }}
                 - { name: backups, mountPath: /backups }

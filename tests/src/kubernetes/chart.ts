@@ -5,7 +5,7 @@ import { cpSync, existsSync, readdirSync, utimesSync, writeFileSync } from 'node
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
-import { parseAllDocuments } from 'yaml'
+import { parse, parseAllDocuments } from 'yaml'
 import {
   CHART,
   CLIENT,
@@ -72,6 +72,26 @@ scenario('two aliases never share a name', async (t) => {
     .map(({ kind, metadata }) => `${kind}/${metadata.name}`)
   assert.equal(new Set(names).size, names.length)
   assert.ok(names.includes('StatefulSet/app-etcd'))
+})
+
+scenario('only the snapshots of the schedule expire', async (t) => {
+  for (const name of ['etcd', 'n'.repeat(42), 'n'.repeat(45)]) {
+    const backups = makeTempDir(t, 'backups')
+    // Kubernetes cuts the name of the Job to make room for the random suffix.
+    const pod = `${`${name}-backup-29000000-`.slice(0, 58)}b2c4d`
+    const kept = ['2026-12-30', '20261230-120000', 'before-upgrade'].map(
+      (each) => `${name}-backup-${each}.db`,
+    )
+    for (const file of [...kept, `${pod}.db`, `${pod}.db.part`]) {
+      writeFileSync(join(backups, file), '')
+      utimesSync(join(backups, file), 0, 0)
+    }
+    const values = `--set=backup.claimName=backups,fullnameOverride=${name}`
+    const cronJob = await run(['helm', 'template', CHART, values, '--show-only=templates/backup.yaml'])
+    const command = parse(/command: (\[find.*)/.exec(cronJob)![1]!) as string[]
+    await run(command.map((word) => (word === '/backups' ? backups : word)))
+    assert.deepEqual(readdirSync(backups).toSorted(), kept)
+  }
 })
 
 scenario('a release keeps its data through scaling and a lost volume', async (t) => {
@@ -146,7 +166,7 @@ scenario('a backup is restored, and a lost quorum is recovered', async (t) => {
   await upgrade(SECURE)
   await check('installed', 3)
   const backups = await pods.claimDirectory('backups')
-  const expired = join(backups, 'etcd-backup-1.db')
+  const expired = join(backups, 'etcd-backup-29000000-b2c4d.db')
   writeFileSync(expired, '')
   utimesSync(expired, 0, 0)
   await kubectl('create', 'job', 'etcd-backup-2', '--from=cronjob/etcd-backup')
