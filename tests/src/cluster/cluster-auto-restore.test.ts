@@ -93,6 +93,22 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     await startWaiting(server, /no member has data of the cluster/)
   })
 
+  void test('skip the same number of revisions in each restore', async (t) => {
+    const servers = await createServers(t, 1)
+    const server = servers[0]!
+    const file = join(makeTempDir(t, 'restore'), 'backup.db')
+    list(servers)
+    await stopAndSet(servers)
+    await assemble(servers)
+    for (let round = 0; round < 2; round++) {
+      const { revision, clusterId } = (await put(server, 'saved')).header!
+      await etcdctl(server, ...AS_ROOT, 'snapshot', 'save', file)
+      await stopAndSet(servers, `--restore-from=${file}`, `--replace-cluster=${hexId(clusterId)}`)
+      await assemble(servers)
+      assert.equal((await put(server, 'later')).header!.revision, revision + 1_000_000_001)
+    }
+  })
+
   void test('recover from the most up-to-date member, once all have stopped', tier('long'), async (t) => {
     const servers = await createServers(t, 3)
     const [stale, lost, newest] = servers as [ServerProcess, ServerProcess, ServerProcess]

@@ -38,6 +38,8 @@ export interface RestoreOptions {
    * for no bump.
    */
   readonly bumpRevision: number
+  /** The revision that the replaced cluster has reached. The bump starts there if the snapshot is older. Default: 0 */
+  readonly oldRevision?: number
   /** Edits the snapshot's rows, for example to replay later changes. */
   readonly prepare?: CopyOptions['prepare']
   /** The v2 store as JSON, which snapshot files do not include. Default: empty */
@@ -106,7 +108,7 @@ export async function restoreMember(options: RestoreOptions): Promise<void> {
 
 /** Copies the database, replacing the old cluster's members with the new ones. */
 async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
-  const { snapshot, members, bumpRevision, format = 'etcd', isCompact = false, logger } = options
+  const { snapshot, members, oldRevision = 0, format = 'etcd', isCompact = false, logger } = options
   let reportedMs = Date.now()
   await copyDatabase({
     source: snapshot,
@@ -119,6 +121,7 @@ async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
       replaceMembers(copy, members)
       // CORRUPT stays, because it may be about this very data.
       removeAlarms(copy, etcdserverpb.AlarmType.NOSPACE)
+      const bumpRevision = options.bumpRevision + Math.max(0, oldRevision - copy.revision())
       checkFirstRevision(copy.revision() + bumpRevision)
       if (bumpRevision === 0) return
       const revision = copy.skipRevisions(bumpRevision)

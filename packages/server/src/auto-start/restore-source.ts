@@ -84,7 +84,8 @@ export async function openSource(
           members: [{ id, name, peerUrls, isLearner: false, clientUrls: [] }],
           // A copy of a member's database has checksums instead.
           skipHashCheck: format === 'etcd-ts',
-          bumpRevision: highest + SKIPPED_REVISIONS,
+          bumpRevision: SKIPPED_REVISIONS,
+          oldRevision: highest,
           logger,
         })
       },
