@@ -204,6 +204,24 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     },
   )
 
+  void test('say how to join a cluster that needs no recovery', async (t) => {
+    const servers = await createServers(t, 2)
+    const [m1, m2] = servers as [ServerProcess, ServerProcess]
+    list([m1])
+    const [id] = await assemble([m1])
+    const moveTo = (url: string) => etcdctl(m1, 'member', 'update', id!.toString(16), `--peer-urls=${url}`)
+    list(servers)
+    await moveTo(m1.peerUrl.replace('https:', 'http:'))
+    await startWaiting(m2, /etcdctl member update/)
+    await m2.kill()
+    await moveTo(m1.peerUrl)
+    await etcdctl(m1, 'member', 'add', m2.name, `--peer-urls=${m2.peerUrl}`)
+    await startWaiting(m2, /--initial-cluster-state=existing/)
+    await m2.kill()
+    m2.cluster = { ...m2.cluster!, state: 'existing' }
+    await assemble(servers)
+  })
+
   void test('reject a cluster with another token, and a copied data directory', async (t) => {
     const [m1, m2] = (await createServers(t, 2, ['--initial-cluster-token=one'])) as Three
     list([m1])

@@ -1,6 +1,8 @@
 /** Joins a running cluster with the requests that an operator would make. Each step may be repeated after a failure. */
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { NewLog } from '@etcd-ts/data-dir'
+import { messageOf } from '@etcd-ts/platform'
+import { describe } from '../bootstrap/identity.ts'
 import { type Running, isRunning, isWantedBy, look } from '../bootstrap/survey.ts'
 import { silentLogger } from '../log/index.ts'
 import { compatibilityOf } from '../membership/cluster-compatibility.ts'
@@ -55,7 +57,21 @@ export async function removeOldIdentity(newcomer: Newcomer, survey: Survey): Pro
   // A member asks for the password before it says which cluster it is in.
   const sightings = await Promise.all(others.map(({ peerUrls }) => look(peerHttp, peerUrls)))
   const present = others.filter((_, at) => isRunning(sightings[at]!) && sightings[at].clusterId === clusterId)
-  const contact = await newcomer.membership.contact(clusterId, present)
+  if (present.length === 0)
+    throw new Error(
+      `no member responds at the peer URL that the cluster has stored (${describe(others)}); if those have changed, run "etcdctl member update"`,
+    )
+  const contact = await newcomer.membership.contact(clusterId, present).catch((cause: unknown) => {
+    const added = [...known.values()].find(
+      (each) => each.name === '' && !each.isLearner && isOwn(each.peerUrls),
+    )
+    if (added === undefined) throw cause
+    // The quorum may need this very voter, which then cannot be removed.
+    throw new Error(
+      `member ${hexId(added.id)} was added with this peer URL; if it has never run, start it once with --initial-cluster-state=existing; otherwise: ${messageOf(cause)}`,
+      { cause },
+    )
+  })
   const question = { peerHttp, logger: silentLogger, requestTimeoutMs: VERSION_TIMEOUT_MS }
   const version = await compatibilityOf(0n, present, question)
   if (version !== 'compatible') throw new Error(`the cluster version is ${version}`)
