@@ -71,7 +71,7 @@ export class AuthRetry {
     sent: Pick<TokenSource, 'token'> = this.#tokens,
   ): Promise<boolean> {
     const { token } = sent
-    if (!isAuthProblem(error)) return false
+    if (!isAuthProblem(error, token)) return false
     if (error.reason === 'authOldRevision') {
       if (++this.#oldRevisions > OLD_REVISIONS_MAX) return false
       // Without jitter, each retry could arrive just after the next change in a series of auth changes.
@@ -87,7 +87,14 @@ export class AuthRetry {
   }
 }
 
-/** Whether the token is invalid, or users and roles changed while the request was in flight. */
-export function isAuthProblem(error: Error): error is ApiError {
-  return error instanceof ApiError && (error.reason === 'authOldRevision' || TOKEN_PROBLEMS.has(error.reason))
+/**
+ * Whether the token is missing or invalid, or users and roles changed while the request was in flight.
+ *
+ * @param token the one that the request carried
+ */
+export function isAuthProblem(error: Error, token: string | undefined): error is ApiError {
+  if (!(error instanceof ApiError)) return false
+  // Without a token, a request has the permissions of its client certificate, so its user is not reported as empty.
+  if (error.reason === 'permissionDenied') return token === undefined
+  return error.reason === 'authOldRevision' || TOKEN_PROBLEMS.has(error.reason)
 }

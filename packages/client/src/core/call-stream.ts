@@ -23,6 +23,8 @@ export interface StreamHandlers<Response> {
 
 /** A stream that `Caller.stream` has opened. */
 export class CallStream<Init, Response> implements StreamListener {
+  /** @internal The auth token that the stream was opened with. */
+  token: string | undefined
   readonly #endTrace: ((error: Error | undefined) => void) | undefined
   readonly #method: StreamMethod<Init, Response>
   readonly #handlers: StreamHandlers<Response>

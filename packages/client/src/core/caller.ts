@@ -220,7 +220,7 @@ export class Caller {
     if (!(error instanceof GrpcError)) throw failure
     const attempt = call.failures++
     this.#onRetry?.({ target: this.#target, attempt, text: statusText(error.code, error.message) })
-    if (isAuthProblem(failure)) {
+    if (isAuthProblem(failure, token)) {
       call.authRetry ??= this.authRetry()
       if (await call.authRetry.allows(failure, this.#remaining(call), { token })) return
     }
@@ -261,6 +261,7 @@ export class Caller {
     const stream = new CallStream(method, handlers, traced?.end)
     try {
       if (this.#tokens.isFirstMissing) await this.#tokens.renew({ signal, persists: movable && this.retries })
+      stream.token = this.#tokens.token
       const options = { ...this.#transportOptions({ signal, requireLeader }, movable), onSilent }
       stream.onOpen(await this.#transport.stream(method.path, stream, withTrace(options, traced?.trace)))
     } catch (error) {

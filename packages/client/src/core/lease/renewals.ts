@@ -104,9 +104,9 @@ export class Renewals implements Renewer {
   async #run(): Promise<void> {
     const { signal } = this.#stop
     for (;;) {
-      const { error, final } = await this.#serve()
+      const { error, final, token } = await this.#serve()
       if (signal.aborted) return
-      if (error !== undefined && (final || !this.#caller.retries || (await this.#isFinal(error)))) {
+      if (error !== undefined && (final || !this.#caller.retries || (await this.#isFinal(error, token)))) {
         for (const lease of this.#leases) lease.lose(error)
         return
       }
@@ -120,7 +120,11 @@ export class Renewals implements Renewer {
   }
 
   /** Opens one stream and resolves with its error when it closes, or with none when it is overdue. */
-  async #serve(): Promise<{ readonly error: Error | undefined; readonly final: boolean }> {
+  async #serve(): Promise<{
+    readonly error: Error | undefined
+    readonly final: boolean
+    readonly token?: string | undefined
+  }> {
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const inFlight = this.#sent
     const onResponse = (response: Response): void => this.#onResponse(response, inFlight)
@@ -133,17 +137,18 @@ export class Renewals implements Renewer {
     }
     for (const lease of this.#due) this.#send(lease, this.#stream)
     this.#due.clear()
+    const { token } = this.#stream
     const error = await ended
     this.#stream = undefined
     for (const { lease } of this.#sent) if (!lease.over) this.#due.add(lease)
     this.#sent = []
-    return { error, final: false }
+    return { error, final: false, token }
   }
 
-  async #isFinal(error: Error): Promise<boolean> {
-    if (isAuthProblem(error)) {
+  async #isFinal(error: Error, token: string | undefined): Promise<boolean> {
+    if (isAuthProblem(error, token)) {
       try {
-        return !(await this.#caller.authRetry().allows(error, { signal: this.#stop.signal }))
+        return !(await this.#caller.authRetry().allows(error, { signal: this.#stop.signal }, { token }))
       } catch (failure) {
         return !mayAuthenticateLater(failure) // if final, the original rejection is reported
       }

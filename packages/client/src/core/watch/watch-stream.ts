@@ -255,7 +255,7 @@ export class WatchStream implements WatcherOwner {
     const watcher = this.#creating
     if (response.canceled || response.watchId === NO_WATCHER) {
       const rejection = cancelError(response)
-      if (watcher !== undefined && isAuthProblem(rejection)) {
+      if (watcher !== undefined && isAuthProblem(rejection, this.#stream?.token)) {
         void this.#retryRejected(watcher, rejection)
         return
       }
@@ -289,9 +289,8 @@ export class WatchStream implements WatcherOwner {
     const stream = this.#stream
     let failure = rejection
     try {
-      if (
-        await watcher.authRetry.allows(rejection, { signal: this.#stop.signal, persists: caller.retries })
-      ) {
+      const options = { signal: this.#stop.signal, persists: caller.retries }
+      if (await watcher.authRetry.allows(rejection, options, stream)) {
         stream?.cancel()
         return
       }
