@@ -410,6 +410,12 @@ export function validSetUp(): SetUp {
   return build(['valid', [same, same]])
 }
 
+/** Without a common name, as the gRPC proxy requires. Each has a new CA and a new key. */
+export function namelessSetUp(): SetUp {
+  const subject = sequence(der(0x31, sequence(oid('2.5.4.10'), der(0x0c, 'nameless'))))
+  return build(['nameless', [set({ subject, key: keyOf('P-256', `nameless ${built}`) }), same]])
+}
+
 export function outOfOrderSetUp(): SetUp {
   return build(outOfOrder)
 }

@@ -145,26 +145,13 @@ async function readTls(flags: FlagSet, { prefix = '', skipVerify = false }): Pro
   }
   const plain = cert === '' && cacert === '' && flags.bool(`${prefix}insecure-transport`)
   if (plain && !skipVerify) return undefined
-  return {
-    ...((cert !== '' || cacert !== '') && (await readFiles(cert, key, cacert))),
-    skipVerify,
-    // Without a certificate, TLS is only used for endpoints that start with https.
-    onlyOnRequest: plain,
-  }
-}
-
-/** Imports the TLS code lazily, because most commands do not need it. @throws ExitError */
-async function readFiles(
-  cert: string,
-  key: string,
-  cacert: string,
-): Promise<Pick<TlsOptions, 'certificate' | 'key' | 'ca'>> {
-  const { readCaBundle, readKeyPair } = await import('./tls-files.ts')
+  // Without a certificate, TLS is only used for endpoints that start with https.
+  const options = { skipVerify, onlyOnRequest: plain }
+  if (cert === '' && cacert === '') return options
+  // Imported lazily, because most commands do not need it.
+  const { followTlsFiles } = await import('./tls-files.ts')
   try {
-    return {
-      ...(cert !== '' && readKeyPair(cert, key)),
-      ...(cacert !== '' && { ca: readCaBundle(cacert, { mayHoldKeys: true }) }),
-    }
+    return Object.assign(followTlsFiles(cert, key, cacert), options)
   } catch (error) {
     throw badArguments(messageOf(error))
   }

@@ -1,6 +1,7 @@
 /** Reads a client's certificates and keys in any encoding. The errors for invalid files are those of etcd. */
 import type { KeyObject, X509Certificate } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
+import type { TlsOptions } from '@etcd-ts/client'
 import { certificatesIn, chainOf, decodeText, encodingOf, messageOf, privateKeyIn } from '@etcd-ts/platform'
 
 const READ_ERRORS: Readonly<Record<string, (path: string) => string>> = {
@@ -46,6 +47,61 @@ export function readKeyPair(certificatePath: string, keyPath: string): KeyPair {
   return {
     certificate: pemOf(chain),
     key: Buffer.from(key.export({ type: 'pkcs8', format: 'pem' })),
+  }
+}
+
+/**
+ * TLS options that follow their files, so that a command that reconnects, such as `watch`, survives a rotation.
+ *
+ * @throws Error if a file is invalid now. Empty paths are skipped
+ */
+export function followTlsFiles(certificatePath: string, keyPath: string, caPath: string): TlsOptions {
+  const currentPair =
+    certificatePath === ''
+      ? undefined
+      : follow([certificatePath, keyPath], () => readKeyPair(certificatePath, keyPath))
+  const currentCa =
+    caPath === '' ? undefined : follow([caPath], () => readCaBundle(caPath, { mayHoldKeys: true }))
+  let pair = currentPair?.()
+  return {
+    get ca() {
+      return currentCa?.()
+    },
+    get certificate() {
+      pair = currentPair?.()
+      return pair?.certificate
+    },
+    // Not reloaded: it must belong to the certificate, which `dialerOf` reads first.
+    get key() {
+      return pair?.key
+    },
+  }
+}
+
+/** Returns a function that repeats `read` if the files have changed, and returns its last valid result. */
+function follow<Content>(paths: readonly string[], read: () => Content): () => Content {
+  let seen = paths.map(versionOf).join()
+  let content = read()
+  return () => {
+    const version = paths.map(versionOf).join()
+    if (version === seen) return content
+    seen = version
+    try {
+      content = read()
+    } catch {
+      // The rotation may be half done, so the old files stay in use.
+    }
+    return content
+  }
+}
+
+/** Constant for a pipe, which can be read only once. */
+function versionOf(path: string): string {
+  try {
+    const stats = statSync(path)
+    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.ctimeMs}` : ''
+  } catch {
+    return '' // reading the file reports the error
   }
 }
 

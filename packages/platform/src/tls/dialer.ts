@@ -120,7 +120,7 @@ const DEFAULTS: ClientTlsOptions = {}
 
 /**
  * Returns a dialer that is cached per options object until its values change, because loading a CA bundle takes
- * longer than a handshake.
+ * longer than a handshake. The options may be getters that reload files: `certificate` is read before `key`.
  *
  * @throws Error if a certificate or key cannot be used
  */

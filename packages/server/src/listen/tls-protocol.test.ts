@@ -115,7 +115,10 @@ void test('settings that cannot work fail at once, in every program', (context) 
   ] as const) {
     const { flags } = parseProxyArguments(['grpc-proxy', 'start', ...args])!
     assert.throws(
-      () => [memberTls(flags), proxyListenerTls(flags, parseUrl('http://127.0.0.1:0'), silentLogger)],
+      () => [
+        memberTls(flags, silentLogger),
+        proxyListenerTls(flags, parseUrl('http://127.0.0.1:0'), silentLogger),
+      ],
       message,
     )
   }

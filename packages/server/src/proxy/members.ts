@@ -29,7 +29,7 @@ export class Members {
 
   /** @throws Error that names the flag, if a TLS file cannot be used */
   constructor(flags: ProxyValues, endpoints: readonly ProxyEndpoint[], logger: Logger) {
-    this.tls = memberTls(flags)
+    this.tls = memberTls(flags, logger)
     this.#endpoints = endpoints
     this.#logger = logger
     const urls = endpoints.map(({ url }) => url)

@@ -11,23 +11,38 @@ import {
 } from '../config/index.ts'
 import { selfSigned } from '../listen/self-signed.ts'
 import { type ListenerTls, clientListenerTls } from '../listen/tls.ts'
-import { TlsFiles } from '../listen/tls-files.ts'
 import { type LiveSettings, TlsSource } from '../listen/tls-source.ts'
 import type { Logger } from '../log/index.ts'
 
-/** TLS for connections to members. @throws Error that names the flag and the file, if a file cannot be used */
-export function memberTls(flags: ProxyValues): TlsOptions {
-  const files = new TlsFiles(systemDisk)
+/**
+ * TLS for connections to members. Each new connection uses the current files.
+ *
+ * @throws Error that names the flag and the file, if a file cannot be used
+ */
+export function memberTls(flags: ProxyValues, logger: Logger): TlsOptions {
   const file = (flag: string): { flag: string; path: string } => ({ flag, path: flags.text(flag) })
   const [ca, certificate, key] = [file('cacert'), file('cert'), file('key')] as const
   requireWith(flags, 'cert', 'key')
   requireWith(flags, 'key', 'cert')
   const hasPair = certificate.path !== ''
-  const pair = hasPair ? files.keyPair(certificate, key) : undefined
-  if (pair !== undefined) rejectCommonName(pair.certificate, certificate.path)
+  const settings = new TlsSource(systemDisk, logger).settings((files) => {
+    const pair = hasPair ? files.keyPair(certificate, key) : undefined
+    if (pair !== undefined) rejectCommonName(pair.certificate, certificate.path)
+    return { ca: files.ca(ca), ...pair }
+  })
+  let loaded = settings.current
   return {
-    ca: files.ca(ca),
-    ...pair,
+    get ca() {
+      return settings.current.ca
+    },
+    get certificate() {
+      loaded = settings.current
+      return loaded.certificate
+    },
+    // Not reloaded: it must belong to the certificate, which `dialerOf` reads first.
+    get key() {
+      return loaded.key
+    },
     skipVerify: flags.isOn('insecure-skip-tls-verify'),
     onlyOnRequest: !hasPair && ca.path === '',
   }
