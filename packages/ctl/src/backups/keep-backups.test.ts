@@ -241,6 +241,28 @@ void test('a backup stays restorable after its clock has been set back', async (
   assert.equal((await stateOf((await restore(t, folder)).client)).revision, 5)
 })
 
+void test('a restore to a time does not stop at a record from a clock that was ahead', async (t) => {
+  const folder = copyOfOlder(t)
+  const backups = await Backups.open(directoryStore(folder))
+  const { clusterId } = (await backups.lastChange())!
+  const startMs = Date.UTC(2030, 0)
+  let nowMs = startMs
+  t.mock.method(Date, 'now', () => nowMs)
+  const writer = await BackupWriter.begin(backups, { clusterId, revision: 9 }, true)
+  for (const offsetMs of [10_000, 3_600_000, 20_000, 30_000]) {
+    nowMs = startMs + offsetMs
+    writer.writeProgress(nowMs)
+    const kv = { key: Buffer.from('key'), modRevision: writer.revision + 1 }
+    writer.write([mvccpb.Event.create({ kv })], [])
+  }
+  await writer.close()
+  assert.equal((await backups.find({ timeMs: startMs + 15_000 })).revision, 10)
+  await assert.rejects(
+    backups.find({ timeMs: startMs + 25_000 }),
+    /do not show when they were made.*--rev=10 /,
+  )
+})
+
 void test('a late progress record does not move the recovery point back', async (t) => {
   const backups = await Backups.open(directoryStore(copyOfOlder(t)))
   const writer = await BackupWriter.begin(backups, { clusterId: 1n, revision: 9 }, true)

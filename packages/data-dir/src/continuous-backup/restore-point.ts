@@ -64,6 +64,7 @@ export function rollForward(snapshot: BackupFile, chain: ChangeChain, target: Re
     revision = Math.min(record.revision, wanted)
     hasChanges ||= revision > snapshot.revision || record.rows.some(({ bucket }) => bucket !== 'key')
   }
+  const { faults } = chain
   let isTarget = !chain.isBroken
   if (target.revision !== undefined) isTarget = revision === wanted
   if (target.timeMs !== undefined) {
@@ -72,8 +73,18 @@ export function rollForward(snapshot: BackupFile, chain: ChangeChain, target: Re
       const pauseMs = next.olderFileMs - Math.max(completeMs, snapshot.timeMs)
       isTarget ||= next.olderFileMs <= untilMs || pauseMs < PAUSE_MS_MAX
     } else if (next !== undefined) isTarget ||= next.timeMs - completeMs <= TIME_ERROR_MS_MAX
+    isTarget &&= !hasChangeBefore(chain, { revision, timeMs: untilMs - TIME_ERROR_MS_MAX })
   }
   const timeMs = isTarget && target.timeMs !== undefined ? untilMs : completeMs || snapshot.timeMs
   const isTimeAssumed = next?.olderFileMs !== undefined
-  return { revision, timeMs, snapshot, hasChanges, untilMs, isTarget, isTimeAssumed, faults: chain.faults }
+  return { revision, timeMs, snapshot, hasChanges, untilMs, isTarget, isTimeAssumed, faults }
+}
+
+/** Whether a change after `revision` is dated before `timeMs`. If the clock was set back, it can follow later times. */
+function hasChangeBefore(chain: ChangeChain, { revision, timeMs }: Omit<BackupFile, 'name'>): boolean {
+  for (const record of chain.records()) {
+    const hasKeys = record.rows.some(({ bucket }) => bucket === 'key')
+    if (hasKeys && record.revision > revision && record.timeMs < timeMs) return true
+  }
+  return false
 }
