@@ -331,6 +331,29 @@ void test('moving the earlier history continues after a full disk', async (t) =>
   assert.deepEqual(readdirSync(await backups.setAside()), readdirSync(older))
 })
 
+void test('an unfinished snapshot gives up its disk space to the changes', async (t) => {
+  const bench = new Workbench(t)
+  const { client } = await bench.start({ dataDir: bench.path('data') })
+  const folder = bench.path('backups')
+  const disk = new FillingDisk(t, folder)
+  const hashKv = client.maintenance.hashKv.bind(client.maintenance)
+  // The hash is requested after the download.
+  t.mock.method(client.maintenance, 'hashKv').mock.mockImplementationOnce(async (...args) => {
+    disk.limit({ paths: /\.changes$/, code: 'ENOSPC', roomBytes: 0 })
+    await client.kv.put({ key: Buffer.from('key') })
+    return hashKv(...args)
+  })
+  const { io } = keep(t, client, folder)
+  await eventually('the removal of the snapshot', WAIT_MS, () =>
+    Promise.resolve((disk.rejections > 0 && !existsSync(join(folder, 'unfinished'))) || undefined),
+  )
+  disk.free()
+  await eventually('the end of the attempt', WAIT_MS, () =>
+    Promise.resolve(io.stderr.includes('the backup failed and does not count') || undefined),
+  )
+  assert.equal((await (await Backups.open(directoryStore(folder))).lastChange())?.revision, 2)
+})
+
 void test('a corrupt snapshot does not make the one before it expire', async (t) => {
   const folder = copyOfOlder(t)
   const corrupt = join(folder, '20261226T042010.000Z-2.db')

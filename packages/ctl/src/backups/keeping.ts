@@ -1,7 +1,8 @@
 /** The state and helpers that the tasks of a continuous backup share. */
+import { rm } from 'node:fs/promises'
 import { ApiError } from '@etcd-ts/api'
 import type { CallOptions, Client, Watcher } from '@etcd-ts/client'
-import type { BackupWriter, Backups, Position } from '@etcd-ts/data-dir'
+import { type BackupWriter, type Backups, type Position, directoryStore } from '@etcd-ts/data-dir'
 import { isDiskFull, systemClock } from '@etcd-ts/platform'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
@@ -81,7 +82,7 @@ export function isFileError(error: unknown): boolean {
  * @throws a file system error; the signal's reason
  */
 export async function retryWhileFull<Result>(
-  { io, signal }: KeepOptions,
+  { dir, io, signal }: KeepOptions,
   write: () => Result | Promise<Result>,
 ): Promise<Result> {
   for (;;) {
@@ -91,6 +92,8 @@ export async function retryWhileFull<Result>(
       if (!isDiskFull(error)) throw error
       logLine(io, 'error', 'no disk space for the changes; retrying', { error: fileErrorText(error) })
     }
+    // An unfinished snapshot waits for the changes, so it would hold the space that they need forever.
+    await rm(directoryStore(dir).drafts, { recursive: true, force: true }).catch(() => undefined) // it may be in use
     await systemClock.sleep(RETRY_MS, signal)
     signal.throwIfAborted()
   }
