@@ -1,8 +1,10 @@
-/** Writes continue during repeated leadership transfers in a simulated cluster without other faults. */
+/** Writes continue across leader changes in a simulated cluster. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
+import { MessageType } from '@etcd-ts/raft'
 import { type ServiceAnswer } from '@etcd-ts/testkit'
+import { OperatedCluster } from './operated-cluster.ts'
 import { SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
 import { ask } from './checked-member.ts'
@@ -42,6 +44,24 @@ void test(`a leader that hands over ${MOVES} times under load refuses no write`,
   await simulation.settle('the last answers', Promise.all(writing))
   t.diagnostic(JSON.stringify(Object.fromEntries(answers)))
   assert.deepEqual([...answers.keys()], ['put'])
+})
+
+void test('a write that has waited for an election succeeds, although it is slow to reach the new leader', async () => {
+  const cluster = await OperatedCluster.start({ flags: ['--election-timeout=1000', '--pre-vote=true'] })
+  cluster.network.setLinks({ delayMinMs: 50, delayMaxMs: 50 })
+  cluster.end(cluster.leader!, 'kill')
+  const writes = cluster.serving.map(async (node) => {
+    const { transport, clock, loop } = node.parts
+    const send = transport.send.bind(transport)
+    transport.send = (messages) => {
+      for (const message of messages)
+        if (message.type === MessageType.MsgProp) clock.setTimer(1500, () => send([message]))
+        else send([message])
+    }
+    while (loop.leader !== 0n) await clock.sleep(1)
+    return textOf(await ask(node.running!, { kind: 'put', key: node.name, value: '' }))
+  })
+  assert.deepEqual(await cluster.settle('the writes', Promise.all(writes)), ['put', 'put'])
 })
 
 function textOf(answer: ServiceAnswer | undefined): string {

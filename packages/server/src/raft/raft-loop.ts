@@ -426,6 +426,9 @@ export class RaftLoop {
     this.#isScheduled = false
     if (this.#isStopped) return
     try {
+      // This comes first, or the proposals for a new leader would count as sent to the old one.
+      const { lead, raftState } = this.#node.raft
+      this.#setLeader(lead, raftState === 'leader')
       this.#queue.propose(this.#driven.transport)
       if (this.#hasSeenLeader) this.#startReadRound()
       this.#handleReady()
