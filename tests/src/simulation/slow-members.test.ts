@@ -122,6 +122,24 @@ void test('a defragmenting follower takes only a bounded number of entries that 
   assert.deepEqual([slow.loop.term, cluster.network.transfers.whole], [term, 0])
 })
 
+void test('a leader sends a snapshot while apply waits for its backend', async () => {
+  const cluster = await OperatedCluster.start({ pendingBytesMax: PENDING_BYTES_MAX })
+  const [leader, behind] = [cluster.leader!, cluster.follower]
+  cluster.end(behind, 'kill')
+  assert.equal(await cluster.ask(Put, { key, value: new Uint8Array(VALUE_BYTES) }), '')
+  await cluster.settle('a snapshot', leader.parts.snapshots.takeNow())
+  leader.parts.log.compact(leader.appliedIndex)
+  leader.diskFault = ({ operation }) => (operation === 'commit' ? { latencyMs: 400 } : undefined)
+  const request = Put.request.encode({ key, ignoreValue: true })
+  for (let i = 0; i < 80; i++) void leader.running!.call(Put.path, request)
+  await cluster.until('a wait', () => leader.loop.isApplying)
+  cluster.start(behind)
+  await cluster.until('the snapshot', () => behind.snapshotSteps > 0)
+  assert.ok(leader.loop.isApplying, 'the snapshot has waited for the end of the load')
+  await cluster.rejoin()
+  assert.equal(behind.parts.store.revision, leader.parts.store.revision)
+})
+
 void test('a connected follower that lags across snapshots catches up from the log', async () => {
   const cluster = await OperatedCluster.start({
     flags: ['--snapshot-count=5', '--snapshot-catchup-entries=1'],

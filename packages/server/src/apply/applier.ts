@@ -92,6 +92,8 @@ export class Applier implements EntryApplier {
   /** Index and term of the last entry applied to the backend, including writes that it has not committed yet. */
   consistentIndex: number
   consistentTerm: number
+  /** The backend was opened or resynced at this index. Until that entry is replayed, it is ahead of the in-memory state. */
+  replayIndex: number
   confState: ConfState
 
   constructor(parts: ApplierParts) {
@@ -102,6 +104,7 @@ export class Applier implements EntryApplier {
     this.#leases = new LeaseApplier(parts)
     this.consistentIndex = parts.consistent.index
     this.consistentTerm = parts.consistent.term
+    this.replayIndex = parts.consistent.index
     this.confState = parts.confState
   }
 

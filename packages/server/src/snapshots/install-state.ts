@@ -58,6 +58,7 @@ export function installDatabase(
   return replaceRows(parts, path, () => {
     parts.applier.consistentIndex = last.index
     parts.applier.consistentTerm = last.term
+    parts.applier.replayIndex = last.index
   })
 }
 

@@ -183,8 +183,7 @@ export class Snapshots implements SnapshotKeeper {
   async #send(message: Message): Promise<boolean> {
     const { applier, loop, clock, v2Barrier } = this.#parts
     const { to } = message
-    // After a restart, the backend can be ahead of the in-memory membership until the log has been replayed.
-    const isBehind = loop.appliedIndex < applier.consistentIndex
+    const isBehind = loop.appliedIndex < applier.replayIndex
     if (isBehind || this.#sendingTo.has(to) || this.#sendingTo.size >= SENDING_MAX) return false
     if (!v2Barrier.passes(message)) return false
     this.#sendingTo.add(to)
