@@ -197,3 +197,47 @@ void test('consecutive membership changes succeed through any member, although t
   for (const node of [follower, follower, leader])
     assert.equal(await cluster.ask(MemberUpdate, update, node), '')
 })
+
+for (const { name, begin } of [
+  {
+    name: 'whose disk hangs while it installs a snapshot',
+    begin: async (cluster: OperatedCluster, node: Node): Promise<void> => {
+      cluster.network.partition(
+        [node.address],
+        cluster.nodes.filter((other) => other !== node).map(({ address }) => address),
+      )
+      for (let i = 0; i < 3; i++) await cluster.ask(Put, { key })
+      await cluster.settle('a snapshot', cluster.leader!.parts.snapshots.takeNow())
+      cluster.leader!.parts.log.compact(cluster.leader!.appliedIndex)
+      node.diskFault = ({ operation }) =>
+        node.loop.isInstalling && operation === 'datasync' ? { latencyMs: 30_000 } : undefined
+      cluster.network.heal()
+      await cluster.until('the installation', () => node.loop.isInstalling)
+    },
+  },
+  {
+    name: 'whose peer is slow to send the database for a resync',
+    begin: async (cluster: OperatedCluster, node: Node): Promise<void> => {
+      const { transport, clock, memberId } = cluster.leader!.parts
+      const send = transport.sendSnapshot.bind(transport)
+      transport.sendSnapshot = (...args) => clock.sleep(30_000).then(() => send(...args))
+      const { resync, tasks } = node.parts
+      resync
+        .repairFrom(node.parts.cluster.member(memberId)!, tasks.signal)
+        .catch((error: unknown) => cluster.fail(error))
+      await cluster.ask(Put, { key })
+    },
+  },
+]) {
+  void test(`a member ${name} steps aside, and returns`, async () => {
+    const cluster = await OperatedCluster.start()
+    const node = cluster.follower
+    await begin(cluster, node)
+    await cluster.pass(5000)
+    assert.equal(node.parts.progress.isAside, false)
+    await cluster.until('its stepping aside', () => node.parts.progress.isAside, 10_000)
+    assert.match(node.parts.progress.problem!, /database to be replaced/)
+    await cluster.rejoin()
+    assert.equal(await cluster.ask(Put, { key }, node), '')
+  })
+}

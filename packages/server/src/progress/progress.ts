@@ -12,7 +12,7 @@ import { diskFullTimeout } from '../raft/timeouts.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { isAmongTheLast, isDisk, progressOf, substitutesIn } from './substitutes.ts'
-import { type Stage, type Stall, Waits, type WaitsParts } from './waits.ts'
+import { CATCH_UP, type Stage, type Stall, Waits, type WaitsParts } from './waits.ts'
 
 // Durations, in stall timeouts.
 /** A stall of this length fails readiness, even if no other member can take over. */
@@ -25,8 +25,6 @@ const WRITE_TIMEOUT = 2.5
 const RELUCTANCE = 3
 /** After a partition, all connections are back within this time. */
 const RECONNECT = 2
-/** The time for getting a snapshot, before the member steps aside. */
-const CATCH_UP = 10
 /** The longest sync of a leader that excuses the silence of followers that run etcd. */
 const ETCD_SYNC = 5
 /** The pause between transfers for a nearly full disk, in space checks. A leader accepts no proposals during a transfer. */
@@ -35,6 +33,7 @@ const FULL_PAUSE_CHECKS = 10
 const causes: Record<Stage, string> = {
   wal: 'waiting for the disk to sync the WAL',
   database: 'waiting for the disk to commit the database',
+  replacement: 'waiting for the database to be replaced',
   audit: 'waiting for the audit log to be written',
   leader: 'waiting for a response from the leader',
   entries: "waiting for the leader's entries or snapshot",

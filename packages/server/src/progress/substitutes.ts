@@ -24,7 +24,7 @@ export interface Situation {
 }
 
 export function isDisk(stage: Stage): boolean {
-  return stage === 'wal' || stage === 'database' || stage === 'audit'
+  return stage === 'wal' || stage === 'database' || stage === 'replacement' || stage === 'audit'
 }
 
 /** @returns the voters that can take over, or none if the member should stay. */

@@ -6,7 +6,7 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 
 /** A stall of one stage explains those of the later ones. */
-const STAGES = ['wal', 'database', 'leader', 'entries', 'commit', 'audit'] as const
+const STAGES = ['wal', 'database', 'replacement', 'leader', 'entries', 'commit', 'audit'] as const
 export type Stage = (typeof STAGES)[number]
 
 export interface Stall {
@@ -16,6 +16,8 @@ export interface Stall {
 
 /** Entries that wait behind a defragmentation are no stall for this long. */
 const DEFRAGMENT_MS = 30_000
+/** The time for getting a snapshot, and again for installing it, before the member steps aside. In stall timeouts. */
+export const CATCH_UP = 10
 /** Slow work is remembered for this many stall timeouts. */
 const RECENT_TIMEOUTS = 10
 
@@ -50,6 +52,7 @@ export class Waits {
     this.#stages = {
       wal: wait(),
       database: wait(),
+      replacement: wait(),
       audit: wait(),
       leader: wait(),
       entries: wait(),
@@ -65,7 +68,7 @@ export class Waits {
   /** Call it once per heartbeat interval. */
   sample(): void {
     const { loop, backend, walWrites, auditFile, metrics, clock, stallMs } = this.#parts
-    const { wal, database, audit, leader, entries, commit } = this.#stages
+    const { wal, database, replacement, audit, leader, entries, commit } = this.#stages
     const { appliedIndex, lastIndex, isApplying, probe } = loop
     const { largeReads } = metrics.network
     const commitSeconds = metrics.disk.backendCommitSeconds.sum
@@ -76,6 +79,7 @@ export class Waits {
 
     wal.sample(loop.syncStalledMs > 0 || walWrites.error !== undefined, syncs)
     database.sample(isApplying && backend.isBacklogged(), appliedIndex + commitSeconds)
+    replacement.sample(loop.isSuspended, appliedIndex)
     audit.sample(auditFile?.waitingAt !== undefined, auditFile?.waitingAt ?? 0)
     // Heartbeats that come and go do not end the wait for a response.
     leader.sample(!loop.hearsLeader || (probe.isPending && !loop.isLeader), probe.responses + largeReads)
@@ -122,10 +126,14 @@ export class Waits {
   stall(limitMs: number): Stall | undefined {
     for (const stage of STAGES) {
       const { ms } = this.#stages[stage]
-      const isExcused = stage === 'database' && this.#isBehindDefragment && ms < DEFRAGMENT_MS
-      if (ms >= limitMs && !isExcused) return { stage, ms }
+      if (ms >= Math.max(limitMs, this.#excusedMs(stage))) return { stage, ms }
     }
     return undefined
+  }
+
+  #excusedMs(stage: Stage): number {
+    if (stage === 'replacement') return CATCH_UP * this.#parts.stallMs
+    return stage === 'database' && this.#isBehindDefragment ? DEFRAGMENT_MS : 0
   }
 
   /** The longest recent step of this member's own work: a sync, a commit, an entry, or a pause of the process. */

@@ -100,6 +100,7 @@ export class RaftLoop {
   #heldAppends: Message[] = []
   /** The latest `MsgSnap` that arrived while entries were being applied. */
   #heldSnapshot: Message | undefined
+  #isBetweenEntries = false
 
   constructor(options: RaftLoopOptions) {
     const { node, log, wal, clock, requestIds, proposals, metrics } = options
@@ -142,6 +143,11 @@ export class RaftLoop {
 
   get isInstalling(): boolean {
     return this.#installing !== undefined
+  }
+
+  /** Whether apply is held up by an installation, or by the work of `betweenEntries`. */
+  get isSuspended(): boolean {
+    return this.isInstalling || (this.#isBetweenEntries && this.appliedIndex < this.committedIndex)
   }
 
   get isLeader(): boolean {
@@ -259,7 +265,8 @@ export class RaftLoop {
       // An installation that was interrupted leaves `#installing` set, and this loop would spin.
       if (this.#isStopped) return
     }
-    await this.#applyQueue.pauseFor(work())
+    this.#isBetweenEntries = true
+    await this.#applyQueue.pauseFor(work().finally(() => (this.#isBetweenEntries = false)))
   }
 
   /** Writes a deferred commit index, unless a snapshot is being installed. */
