@@ -16,6 +16,7 @@ import { LogLines } from './testing/log-lines.ts'
 /** Runs ten times faster: timeouts expire quickly, but not merely because the machine is busy. */
 const hurriedClock: Clock = {
   ...systemClock,
+  monotonicMs: () => systemClock.monotonicMs() * 10,
   setTimer: (delayMs, run) => systemClock.setTimer(delayMs / 10, run),
 }
 

@@ -18,7 +18,7 @@ export interface PeerRequest {
   readonly body?: Uint8Array
   /** Use a pooled keep-alive connection. For frequent requests to the same peer. */
   readonly keepsConnection?: boolean
-  /** Timeout for the whole exchange, including connecting and reading the body. */
+  /** Timeout for each step: connecting, the TLS handshake, the response headers, and every chunk of the body. */
   readonly timeoutMs: number
   /** Cancels the exchange. */
   readonly signal?: AbortSignal | undefined

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
-import { getEventListeners } from 'node:events'
-import { type RequestListener, createServer } from 'node:http'
-import { type Server, connect, createServer as createTcpServer } from 'node:net'
+import { getEventListeners, once } from 'node:events'
+import { type RequestListener, type ServerResponse, createServer } from 'node:http'
+import { type Server, Socket, connect, createServer as createTcpServer } from 'node:net'
 import { join } from 'node:path'
 import test from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { SimClock, systemNetwork } from '@etcd-ts/platform'
 import { type Scope, freeAfter, makeTempDir } from '@etcd-ts/testkit'
 import { cancelledBy } from '../membership/peer-http.ts'
@@ -156,6 +157,49 @@ void test('a dial that hangs fails in seconds, although the response may take mi
   for (let second = 0; second < 610; second++) await clock.advance(1000)
   assert.ok(Number(await failedAtMs) < 15_000)
 })
+
+for (const keepsConnection of [false, true])
+  for (const isComplete of [true, false])
+    void test(`a slow ${keepsConnection ? 'pooled' : 'one-off'} request ${isComplete ? 'outlasts its timeout' : 'fails when it stalls'}`, async (context) => {
+      let response: ServerResponse | undefined
+      const url = await serve(context, (_, served) => (response = served))
+      const clock = new SimClock()
+      const socket = new Socket()
+      let resolveName = (): void => undefined
+      const distant = {
+        ...systemNetwork,
+        connect: () =>
+          socket.connect({
+            host: 'peer',
+            port: Number(new URL(url).port),
+            family: 4,
+            autoSelectFamily: false,
+            lookup: (_name, _options, found) => (resolveName = () => found(null, '127.0.0.1', 4)),
+          }),
+      }
+      const outcome = systemPeerHttp(undefined, clock, undefined, distant)
+        .request({ url, timeoutMs: 1000, keepsConnection })
+        .then(({ body }) => body.toString(), String)
+      for (const [event, step] of [
+        ['connect', () => resolveName()],
+        ['secureConnect', () => socket.emit('secureConnect')],
+        ['data', () => response!.flushHeaders()],
+        ['data', () => response!.write('slow')],
+        ['data', () => response!.write('ly')],
+      ] as const) {
+        await nextTurn()
+        await clock.advance(900)
+        assert.ok(!socket.destroyed, `timed out before ${event}`)
+        const happened = once(socket, event)
+        step()
+        await happened
+        while (response === undefined) await nextTurn()
+      }
+      await nextTurn()
+      if (isComplete) response!.end()
+      else await clock.advance(2000)
+      assert.match(await outcome, isComplete ? /^slowly$/ : /no response within 1000 ms/)
+    })
 
 for (const status of [400, 404, 412, 500])
   void test(`a pooled connection that keeps getting ${status} is dialled again`, async (context) => {

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import { type Clock, systemClock } from '@etcd-ts/platform'
 import { readBody } from '../http/whole-body.ts'
 import { Backoff } from './backoff.ts'
+import { Deadline } from './deadline.ts'
 import { saysBadCertificate } from './dial-error.ts'
 import {
   type DialLimits,
@@ -19,9 +20,7 @@ const RESPONSE_BYTES_MAX = 16 * 1024 * 1024
 /** Pool size per URL. Further concurrent requests queue, so it has to allow for slow responses. */
 const POOLED_CONNECTIONS_MAX = 512
 const POOLED_URLS_MAX = 64
-/**
- * Dial timeout of a pooled connection. It is independent of the request that opens the connection, which it outlives.
- */
+/** Dial timeout of a pooled connection. The request that opens it may time out sooner. */
 const DIAL_TIMEOUT_MS = 5000
 /** How long a pooled connection outlives error responses, so that a burst of them does not cost a TLS handshake each. */
 const REDIAL_AFTER_MS = 2000
@@ -116,23 +115,30 @@ function exchange(
       headers: { Host: address.authority, ...headers },
       ...(agent === undefined ? { createConnection: () => dial(address, timeoutMs) } : { agent }),
     })
-    const timer = clock.setTimer(timeoutMs, () => {
+    const deadline = new Deadline(clock, timeoutMs, () => {
       outgoing.destroy(new Error(`${method} ${url}: no response within ${timeoutMs} ms`))
     })
+    // A retry starts from nothing, so an exchange that is merely slow would never complete.
+    const onProgress = (): void => deadline.renew()
+    outgoing.once('socket', (socket) => {
+      if (socket.connecting) socket.once('connect', onProgress).once('secureConnect', onProgress)
+    })
     const fail = (error: Error): void => {
-      timer.cancel()
+      deadline.cancel()
       outgoing.destroy()
       backoff?.failed(error)
       reject(error)
     }
     outgoing.once('error', fail)
     outgoing.once('response', (response) => {
+      onProgress()
+      response.on('data', onProgress)
       // The name may have led to another member. Only a new connection looks it up again, and retries never let this one idle.
       if (response.statusCode !== 200 && pool.isDueForRedial(response.socket))
         outgoing.shouldKeepAlive = false
       readBody(response, responseBytesMax)
         .then((responseBody) => {
-          timer.cancel()
+          deadline.cancel()
           if (!keepsConnection) outgoing.destroy()
           // Check the status first, so that the headers of ordinary responses are never parsed.
           if (response.statusCode === 401 && saysBadCertificate(response.headers)) backoff?.failed()
