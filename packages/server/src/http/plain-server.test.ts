@@ -238,6 +238,15 @@ void test('a client that ends its side still gets its answer, and no endless one
   assert.match(await answered.ended(), /answer\n$/)
 })
 
+void test('a response that is not flushed yet survives the half-close of its client', async (t) => {
+  const world = await openWorld(t, ({ socket }, response) => {
+    socket.prependOnceListener('end', () => response.end('answer\n'))
+  })
+  const client = await world.open()
+  client.socket.end(request('/plain/a'))
+  assert.match(await client.ended(), /answer\n$/)
+})
+
 void test('a connection that is quiet between two requests is closed', async (t) => {
   const client = await (await openWorld(t, echo, 50)).open()
   client.send(request('/plain/a'))

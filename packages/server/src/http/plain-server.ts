@@ -94,6 +94,7 @@ class PlainConnection {
   /** After a half-close the client still gets its pending response, but a watch that is already streaming is closed. */
   readonly #onEnd = (): void => {
     this.#isLast = true
+    this.#output.flush()
     if (this.#response === undefined) this.#socket.end()
     else if (this.#response.headersSent) this.close()
   }
