@@ -51,11 +51,17 @@ export class KeepAliveStream {
       const { ID } = etcdserverpb.LeaseKeepAliveRequest.decode(message)
       const { access, requesters, activity } = this.#parts
       activity.countRequest(this.call)
-      access.renewLease(requesters.of(this.call), ID)
-      activity.leaseHolders.set(ID, this.#client)
       // Take the header before renewing, so that a later revocation never has a lower revision than this response.
       const renewal = new KeepAlive(this, ID, fullHeader(this.#parts), this.#parts.loop.deadlineMs())
       this.#renewals.push(renewal)
+      try {
+        access.renewLease(requesters.of(this.call), ID)
+      } catch (error) {
+        // As in etcd, the renewals before this one get their responses first, or their leases would seem to expire.
+        renewal.failed(error)
+        return
+      }
+      activity.leaseHolders.set(ID, this.#client)
       this.#parts.leaseRouter.renew(ID, renewal)
       this.#pauseOrResume()
     } catch (error) {
