@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { etcdserverpb } from '@etcd-ts/api'
+import { type ApiError, etcdserverpb } from '@etcd-ts/api'
+import { Client } from '@etcd-ts/client'
 import {
   GrpcClient,
   GrpcError,
@@ -52,6 +53,24 @@ void describe('a user who may read and write the key `m`, and write `w`', () => 
   async function refused(call: Promise<unknown>, text = DENIED): Promise<void> {
     await assert.rejects(call, (error) => error instanceof GrpcError && error.text === text)
   }
+
+  void test('a denied renewal does not affect the leases before and after it on the stream', async (t) => {
+    const ids = [901n, 902n, 903n]
+    for (const ID of ids) {
+      await root!.call(LeaseService.LeaseGrant, { ID, TTL: 60n })
+      freeAfter(t, async () => void (await root!.call(LeaseService.LeaseRevoke, { ID })))
+    }
+    await root!.call(KVService.Put, { key: toBytes('leased-secret'), lease: 902n })
+    const client = Client.create({ endpoints: [server.endpoint], credentials: { token: user!.token! } })
+    freeAfter(t, () => client.close())
+    const outcomes = ids.map((id) =>
+      client.lease.keepAliveOnce(id).then(
+        ({ TTL }) => TTL,
+        ({ reason }: ApiError) => reason,
+      ),
+    )
+    assert.deepEqual(await Promise.all(outcomes), [60n, 'permissionDenied', 60n])
+  })
 
   void test('a txn is refused as a whole, wherever in it the forbidden operation is', async () => {
     const compare = { key: toBytes('secret'), targetUnion: { case: 'value', value: toBytes('top') } } as const

@@ -104,9 +104,14 @@ export class Renewals implements Renewer {
   async #run(): Promise<void> {
     const { signal } = this.#stop
     for (;;) {
-      const { error, final, token } = await this.#serve()
+      const { error, final, token, oldest } = await this.#serve()
       if (signal.aborted) return
       if (error !== undefined && (final || !this.#caller.retries || (await this.#isFinal(error, token)))) {
+        // Permission depends on the keys of a lease. Responses are in order, so the oldest renewal was denied.
+        if (oldest !== undefined && error instanceof ApiError && error.reason === 'permissionDenied') {
+          oldest.lose(error)
+          continue
+        }
         for (const lease of this.#leases) lease.lose(error)
         return
       }
@@ -124,6 +129,8 @@ export class Renewals implements Renewer {
     readonly error: Error | undefined
     readonly final: boolean
     readonly token?: string | undefined
+    /** The lease of the oldest renewal without a response. */
+    readonly oldest?: RenewedLease | undefined
   }> {
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const inFlight = this.#sent
@@ -142,7 +149,7 @@ export class Renewals implements Renewer {
     this.#stream = undefined
     for (const { lease } of this.#sent) if (!lease.over) this.#due.add(lease)
     this.#sent = []
-    return { error, final: false, token }
+    return { error, final: false, token, oldest: inFlight[0]?.lease }
   }
 
   async #isFinal(error: Error, token: string | undefined): Promise<boolean> {
