@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ApiError } from '@etcd-ts/api'
+import { type ApiError, textOf } from '@etcd-ts/api'
 import { hashSync } from 'bcrypt'
 import { Passwords } from './passwords.ts'
 
@@ -38,6 +38,24 @@ void test('a long password that an earlier build hashed uncut is still accepted'
   const hash = hashSync(password, '$2a$04$N9qo8uLOickgx2ZMRZoMye')
   assert.equal(await new Passwords().check(password, hash), true)
   assert.equal(await new Passwords().check(`L${password.slice(1)}`, hash), false)
+})
+
+const latin1 = (text: string): string => textOf(Buffer.from(text, 'latin1'))
+
+void test('a password that is not valid UTF-8 is hashed and verified byte for byte, as in etcd', async () => {
+  const passwords = new Passwords(4)
+  const [password, other] = [latin1('päss'), latin1('pöss')]
+  const ofEtcd = hashSync(Buffer.from('päss', 'latin1'), '$2a$04$N9qo8uLOickgx2ZMRZoMye')
+  for (const hash of [ofEtcd, await passwords.hash(password), passwords.hashNow(password)]) {
+    assert.equal(hashSync(Buffer.from('päss', 'latin1'), hash), hash)
+    assert.equal(await passwords.check(password, hash), true)
+    assert.equal(await passwords.check(other, hash), false)
+  }
+})
+
+void test('a password that an earlier build hashed with replacement characters is still accepted', async () => {
+  const hash = hashSync('p\ufffdss', '$2a$04$N9qo8uLOickgx2ZMRZoMye')
+  assert.equal(await new Passwords().check(latin1('päss'), hash), true)
 })
 
 void test('a hash with a cost that bcrypt does not have matches nothing', async () => {

@@ -1,5 +1,5 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { type ApiError } from '@etcd-ts/api'
+import { type ApiError, bytesOf } from '@etcd-ts/api'
 import { genSalt, genSaltSync, hash, hashSync } from 'bcrypt'
 import { type Client, FairQueue } from './fair-queue.ts'
 
@@ -22,9 +22,13 @@ const HASH_PARTS = /^\$2[a-z]?\$(\d\d\$[./\w]{22})([./\w]{31})/
 /** From this length on, the library's `$2a$` takes the password length modulo 256. Go's does not. */
 const WRAPPING_BYTES = 255
 
-const significant = (password: string): Buffer => Buffer.from(password).subarray(0, PASSWORD_BYTES_MAX)
+const significant = (password: string): Buffer =>
+  Buffer.from(bytesOf(password)).subarray(0, PASSWORD_BYTES_MAX)
 
-/** Whether the password matches as in Go's bcrypt, or untruncated, as earlier builds hashed it. */
+/**
+ * Whether the password matches as in Go's bcrypt, or as earlier builds hashed it: with U+FFFD in place of invalid
+ * UTF-8, or untruncated.
+ */
 async function compare(password: string, passwordHash: string): Promise<boolean> {
   const [, salt, digest = ''] = HASH_PARTS.exec(passwordHash) ?? []
   if (salt === undefined) return false
@@ -38,6 +42,7 @@ async function compare(password: string, passwordHash: string): Promise<boolean>
   }
   return (
     (await matches(significant(password))) ||
+    (!password.isWellFormed() && (await matches(significant(password.toWellFormed())))) ||
     (Buffer.byteLength(password) >= WRAPPING_BYTES && matches(password))
   )
 }
@@ -109,7 +114,11 @@ export class Passwords {
   ): boolean | Promise<boolean> {
     if (passwordHash === undefined)
       return this.#queue.run(client, () => compare(password, DUMMY_HASH)).then(() => false)
-    const digest = createHmac('sha256', this.#key).update(passwordHash).update('\0').update(password).digest()
+    const digest = createHmac('sha256', this.#key)
+      .update(passwordHash)
+      .update('\0')
+      .update(bytesOf(password))
+      .digest()
     if (this.#isCached(passwordHash, digest)) return true
     const name = `${client.address} ${digest.toString('latin1')}`
     let check = this.#checks.get(name)

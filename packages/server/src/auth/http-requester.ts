@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { ApiError } from '@etcd-ts/api'
+import { ApiError, textOf } from '@etcd-ts/api'
 import type { AuthStore, Passwords, Requester } from '@etcd-ts/auth'
 import { MetadataList } from '@etcd-ts/grpc'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -50,7 +50,8 @@ export function parseBasic(header: string): { name: string; password: string } |
   const [, encoded] =
     /^basic ((?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?)$/i.exec(header) ?? []
   if (encoded === undefined) return undefined
-  const text = Buffer.from(encoded, 'base64').toString('utf8')
-  const colon = text.indexOf(':')
-  return colon < 0 ? undefined : { name: text.slice(0, colon), password: text.slice(colon + 1) }
+  const bytes = Buffer.from(encoded, 'base64')
+  const colon = bytes.indexOf(':')
+  if (colon < 0) return undefined
+  return { name: bytes.toString('utf8', 0, colon), password: textOf(bytes.subarray(colon + 1)) }
 }

@@ -1,4 +1,4 @@
-import { ApiError, authpb, etcdserverpb } from '@etcd-ts/api'
+import { ApiError, authpb, bytesOf, etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, PASSWORD_BYTES_MAX, type Passwords, ROOT, checkPermission } from '@etcd-ts/auth'
 import { KEY_BYTES_MAX } from '@etcd-ts/backend'
 import { type CallContext, Code, GrpcError, type Method, type UnaryCall } from '@etcd-ts/grpc'
@@ -169,7 +169,7 @@ export async function hashFor(
   { passwords, cluster }: AuthParts,
   password: string,
 ): Promise<{ password: string; hashedPassword: string }> {
-  if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX)
+  if (bytesOf(password).length > PASSWORD_BYTES_MAX)
     throw new GrpcError(Code.Unknown, `bcrypt: password length exceeds ${PASSWORD_BYTES_MAX} bytes`)
   const hash = await passwords.hash(password)
   return {
