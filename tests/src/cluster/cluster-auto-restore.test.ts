@@ -93,6 +93,37 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     await startWaiting(server, /no member has data of the cluster/)
   })
 
+  void test('log the ID of the cluster to replace, even if their data is corrupt', async (t) => {
+    const servers = await createServers(t, 1)
+    const server = servers[0]!
+    const file = join(makeTempDir(t, 'restore'), 'backup.db')
+    list(servers)
+    await stopAndSet(servers)
+    await assemble(servers)
+    await put(server, 'saved')
+    await etcdctl(server, ...AS_ROOT, 'snapshot', 'save', file)
+    for (const corrupt of ['member/snap/db', 'member/wal/0000000000000000-0000000000000000.wal']) {
+      await put(server, 'intact')
+      await put(server, 'later')
+      await server.stop()
+      await stopAndSet(servers)
+      const path = join(server.dataDir, corrupt)
+      const bytes = readFileSync(path)
+      if (corrupt.endsWith('.wal')) bytes.write('broken', bytes.indexOf('intact'))
+      else bytes.fill(0)
+      writeFileSync(path, bytes)
+      const from = server.log.lines.length
+      server.spawn()
+      server.expectExit()
+      await server.exit(SOON_MS)
+      const id = /"cluster-id":"(\w+)"/.exec(server.log.lines.slice(from).join())?.[1]
+      assert.ok(id, `no cluster ID in the log with a corrupt ${corrupt}`)
+      await stopAndSet(servers, `--restore-from=${file}`, `--replace-cluster=${id}`)
+      await assemble(servers)
+      assert.equal((await read(server)).value, 'saved')
+    }
+  })
+
   void test('skip the same number of revisions in each restore', async (t) => {
     const servers = await createServers(t, 1)
     const server = servers[0]!

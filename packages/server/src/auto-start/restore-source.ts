@@ -40,16 +40,30 @@ export interface RestoreSource {
 /** Whether the WAL is of the cluster that `--replace-cluster` names. Nothing else is ever replaced. */
 export function isReplaced(config: ServerConfig, paths: DataPaths, { disk, logger }: AutoPorts): boolean {
   if (config.restoreFrom === '') return false
-  try {
-    const { clusterId } = salvageLog(disk, paths, Infinity, () => undefined)
-    if (clusterId === config.replaceCluster) return true
-    logger.info('nothing to restore: --replace-cluster does not name the cluster of this member', {
-      'cluster-id': hexId(clusterId),
-    })
-  } catch {
-    // The start deals with a WAL that is missing or unreadable.
-  }
+  const clusterId = storedClusterId(paths, disk)
+  // The start deals with a WAL that is missing or unreadable.
+  if (clusterId === undefined) return false
+  if (clusterId === config.replaceCluster) return true
+  logger.info('nothing to restore: --replace-cluster does not name the cluster of this member', {
+    'cluster-id': hexId(clusterId),
+  })
   return false
+}
+
+/** A member that cannot open its data is the one most in need of a restore, and `--replace-cluster` takes the ID from its log. */
+export function logClusterId(paths: DataPaths, { disk, logger }: AutoPorts): void {
+  const clusterId = storedClusterId(paths, disk)
+  if (clusterId !== undefined)
+    logger.info('found the cluster ID of the data that failed to open', { 'cluster-id': hexId(clusterId) })
+}
+
+/** @returns undefined if the WAL is missing or unreadable */
+function storedClusterId(paths: DataPaths, disk: Disk): bigint | undefined {
+  try {
+    return salvageLog(disk, paths, Infinity, () => undefined).clusterId
+  } catch {
+    return undefined
+  }
 }
 
 export async function openSource(

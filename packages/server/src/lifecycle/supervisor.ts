@@ -4,6 +4,7 @@ import { type DataPaths, type MemberLock, corruptionIn, dataPaths, isBboltFile }
 import { Wal } from '@etcd-ts/wal'
 import type { AutoPorts } from '../auto-start/auto-ports.ts'
 import { isChangingIdentity, isWantedAgain, promote, provideLog, retire } from '../auto-start/auto-start.ts'
+import { logClusterId } from '../auto-start/restore-source.ts'
 import { giveUpIdentity } from '../auto-start/volume.ts'
 import { decideStart } from '../bootstrap/decide-start.ts'
 import { lockStorage } from '../bootstrap/open-storage.ts'
@@ -187,6 +188,8 @@ export class Supervisor {
     if ('member' in phase)
       return { is: 'draining', member: phase.member, failure: this.#corruption ?? failure }
     if (this.#stopping.signal.aborted) return { is: 'stopped', failure: undefined }
+    if (phase.is === 'opening' && this.#config.initialClusterState === 'auto')
+      logClusterId(this.#paths, this.#ports)
     return this.#lock === undefined ? { is: 'stopped', failure } : this.#plan(failure)
   }
 
