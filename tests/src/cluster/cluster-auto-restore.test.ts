@@ -14,6 +14,8 @@ import {
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
+import { dataPaths, readLog } from '@etcd-ts/data-dir'
+import { systemDisk } from '@etcd-ts/platform'
 import { ServerProcess, eventually, makeTempDir, tier } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
 import { spoil } from '../common/spoil.ts'
@@ -122,6 +124,26 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
       await assemble(servers)
       assert.equal((await read(server)).value, 'saved')
     }
+  })
+
+  void test('restore a snapshot although a member has lost its .snap files', async (t) => {
+    const servers = await createServers(t, 2)
+    const [m1, m2] = servers as [ServerProcess, ServerProcess]
+    const file = join(makeTempDir(t, 'restore'), 'backup.db')
+    list([m1])
+    await stopAndSet(servers, '--snapshot-count=2', '--snapshot-catchup-entries=1')
+    await assemble([m1])
+    for (let i = 0; i < 3; i++) await put(m1, 'saved')
+    await etcdctl(m1, ...AS_ROOT, 'snapshot', 'save', file)
+    list(servers)
+    await assemble(servers)
+    await put(m2, 'later')
+    await stopAndSet(servers, `--restore-from=${file}`, `--replace-cluster=${(await read(m1)).cluster}`)
+    const directory = join(m2.dataDir, 'member/snap')
+    for (const name of readdirSync(directory)) if (name.endsWith('.snap')) rmSync(join(directory, name))
+    assert.throws(() => readLog(systemDisk, dataPaths(m2.dataDir)), /snap is missing/)
+    await assemble(servers)
+    assert.equal((await read(m2)).value, 'saved')
   })
 
   void test('skip the same number of revisions in each restore', async (t) => {

@@ -1,6 +1,6 @@
 /** What one member can contribute to `--restore-from`. */
 import { createHash } from 'node:crypto'
-import { hexId } from '@etcd-ts/api'
+import { etcdserverpb, hexId } from '@etcd-ts/api'
 import {
   type DataPaths,
   type LogPosition,
@@ -14,6 +14,7 @@ import {
   surveyDirectory,
 } from '@etcd-ts/data-dir'
 import { type Disk, messageOf } from '@etcd-ts/platform'
+import { Wal } from '@etcd-ts/wal'
 import { FROM_MEMBERS, type ServerConfig } from '../config/index.ts'
 import { applyLog } from '../member/apply-log.ts'
 import type { AutoPorts } from './auto-ports.ts'
@@ -40,7 +41,8 @@ export interface RestoreSource {
 /** Whether the WAL is of the cluster that `--replace-cluster` names. Nothing else is ever replaced. */
 export function isReplaced(config: ServerConfig, paths: DataPaths, { disk, logger }: AutoPorts): boolean {
   if (config.restoreFrom === '') return false
-  const clusterId = storedClusterId(paths, disk)
+  // A recovery would pass over a member without its `.snap` file, although that may have the latest writes.
+  const clusterId = storedClusterId(paths, disk, { needsSnap: config.restoreFrom === FROM_MEMBERS })
   // The start deals with a WAL that is missing or unreadable.
   if (clusterId === undefined) return false
   if (clusterId === config.replaceCluster) return true
@@ -52,15 +54,25 @@ export function isReplaced(config: ServerConfig, paths: DataPaths, { disk, logge
 
 /** A member that cannot open its data is the one most in need of a restore, and `--replace-cluster` takes the ID from its log. */
 export function logClusterId(paths: DataPaths, { disk, logger }: AutoPorts): void {
-  const clusterId = storedClusterId(paths, disk)
+  const clusterId = storedClusterId(paths, disk, { needsSnap: false })
   if (clusterId !== undefined)
     logger.info('found the cluster ID of the data that failed to open', { 'cluster-id': hexId(clusterId) })
 }
 
 /** @returns undefined if the WAL is missing or unreadable */
-function storedClusterId(paths: DataPaths, disk: Disk): bigint | undefined {
+function storedClusterId(
+  paths: DataPaths,
+  disk: Disk,
+  { needsSnap }: { readonly needsSnap: boolean },
+): bigint | undefined {
   try {
     return salvageLog(disk, paths, Infinity, () => undefined).clusterId
+  } catch {
+    if (needsSnap) return undefined
+  }
+  try {
+    const point = Wal.snapshotsIn(disk, paths.wal).at(-1)
+    return point && etcdserverpb.Metadata.decode(Wal.read(disk, paths.wal, point).metadata).ClusterID
   } catch {
     return undefined
   }
