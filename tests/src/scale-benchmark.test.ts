@@ -1,3 +1,4 @@
+// @tier long
 // Runs the scale benchmark's cases with little data, so that a change of a flag or a tool does not break them unnoticed.
 import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'

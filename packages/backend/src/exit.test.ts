@@ -1,4 +1,4 @@
-// @tier ci
+// @tier long
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'

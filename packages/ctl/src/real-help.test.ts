@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { parseProxyArguments, parseServerArguments } from '@etcd-ts/server'
-import { findEtcd, skipWithout } from '@etcd-ts/testkit'
+import { findEtcd, skipWithout, tier } from '@etcd-ts/testkit'
 import type { Command } from './cli/command.ts'
 import { find, flagsOf } from './cli/execute.ts'
 import { root as etcdctl } from './commands/root.ts'
@@ -107,7 +107,11 @@ const serverCheck: Check = (words, flag) => {
 
 for (const version of ['3.5', '3.6', '3.7'] as const) {
   const release = findEtcd(version)
-  void suite(`the help of ${version}`, { skip: skipWithout(release, `etcd ${version}`) ?? false }, () => {
+  const options = {
+    skip: skipWithout(release, `etcd ${version}`) ?? false,
+    ...tier('long', version !== '3.7'),
+  }
+  void suite(`the help of ${version}`, options, () => {
     void test('etcdctl', async () => {
       const commands = await readCommands(release!.etcdctl)
       await assertAccepted(commands, ctlCheck, 'check perf --load xLarge')

@@ -182,8 +182,10 @@ void suite('the output of 3.7', { skip: skipWithout(release, 'etcd 3.7') ?? fals
   })
 
   for (const format of FORMATS) {
-    void test(`etcdctl -w ${format}`, (t) => compareCtl(t, ctlCases, ['-w', format]))
-    void test(`etcdctl -w ${format} --hex`, tier('long', format === 'simple' || format === 'table'), (t) =>
+    void test(`etcdctl -w ${format}`, tier('long', format === 'fields' || format === 'table'), (t) =>
+      compareCtl(t, ctlCases, ['-w', format]),
+    )
+    void test(`etcdctl -w ${format} --hex`, tier('long'), (t) =>
       compareCtl(t, ctlCases, ['-w', format, '--hex']),
     )
   }
@@ -194,7 +196,7 @@ void suite('the output of 3.7', { skip: skipWithout(release, 'etcd 3.7') ?? fals
     const program = findEtcd(version)?.server
     void test(
       `etcdutl on the files of ${version}`,
-      { skip: skipWithout(program, `etcd ${version}`) ?? false },
+      { skip: skipWithout(program, `etcd ${version}`) ?? false, ...tier('long', version === '3.5') },
       async (t) => {
         const server = await ServerProcess.start(t, { program: program! })
         const original = makeTempDir(t, 'original')

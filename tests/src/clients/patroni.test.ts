@@ -255,10 +255,10 @@ void test('Patroni uses a member that wants a certificate and a password', { ski
 // Side by side, because both mostly wait.
 void describe(
   'Patroni with PostgreSQL goes on when its primary and a member of etcd are killed',
-  { concurrency: true, skip },
+  { concurrency: true, skip, ...tier('long') },
   () => {
     void test('with etcd3 and a password', (t) => failOver(t, 'etcd3'))
     const withoutV2 = skipWithout(pythonOfV2, 'a Python with python-etcd')
-    void test('with etcd', { skip: withoutV2, ...tier('long') }, (t) => failOver(t, 'etcd'))
+    void test('with etcd', { skip: withoutV2 }, (t) => failOver(t, 'etcd'))
   },
 )

@@ -146,7 +146,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.equal((await read(m2)).value, 'saved')
   })
 
-  void test('skip the same number of revisions in each restore', async (t) => {
+  void test('skip the same number of revisions in each restore', tier('long'), async (t) => {
     const servers = await createServers(t, 1)
     const server = servers[0]!
     const file = join(makeTempDir(t, 'restore'), 'backup.db')
@@ -340,7 +340,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.equal((await read(server)).value, 'intact value')
   })
 
-  void test('wait while they have different files under one name', async (t) => {
+  void test('wait while they have different files under one name', tier('long'), async (t) => {
     const servers = await createServers(t, 2)
     const [m1, m2] = servers as [ServerProcess, ServerProcess]
     const fileOf = ({ dataDir }: ServerProcess): string => join(dataDir, 'backup.db')

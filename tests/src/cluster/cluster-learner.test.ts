@@ -1,3 +1,4 @@
+// @tier long
 // A learner serves stale reads only, and becomes a voter when it has caught up with the leader.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

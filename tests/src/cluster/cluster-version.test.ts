@@ -124,7 +124,7 @@ const leaderOrders = [
 for (const [first, second] of leaderOrders) {
   void test(
     `a downgrade to 3.6 that ${first} leads, and to 3.5 that ${second} leads`,
-    { skip, ...tier('long', first === 'etcd') },
+    { skip, ...tier('long') },
     async (t) => {
       const programs = [ours, etcd('3.7'), etcd('3.7')]
       const cluster = await ClusterProcess.start(t, { programs, flags: flagsOf })

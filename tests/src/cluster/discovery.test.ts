@@ -10,6 +10,7 @@ import {
   type ServerProgram,
   eventually,
   freeAfter,
+  tier,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
@@ -150,7 +151,8 @@ void describe('members that find each other through a v2 service', { skip: skipW
 
 for (const program of [ours, real]) {
   const skip = program === real ? skipWithoutReal : false
-  void describe(`members that find each other through a v3 service of ${program.title}`, { skip }, () => {
+  const options = { skip, ...tier('long', program === real) }
+  void describe(`members that find each other through a v3 service of ${program.title}`, options, () => {
     void test('three members start; a fourth finds the cluster full', async (t) => {
       const service = await v3Service(t, program)
       await service.setSize('three', '3')

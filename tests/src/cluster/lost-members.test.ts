@@ -81,39 +81,43 @@ for (const program of [ours, real]) {
   )
 }
 
-void test('one of three voters and a learner becomes a new cluster with all data, however short the log is', async (t) => {
-  const flags = ['--enable-v2', '--snapshot-count=2', '--strict-reconfig-check=false']
-  const cluster = await ClusterProcess.start(t, { flags })
-  await fill(t, cluster, 50)
-  await cluster.join({ learner: true })
-  for (let i = 0; i < 5; i++) await cluster.call(Put, { key: Buffer.from('more'), value: Buffer.from([i]) })
-  const { hash, revision } = await cluster.assertEqualHashes()
-  await cluster.kill()
+void test(
+  'one of three voters and a learner becomes a new cluster with all data, however short the log is',
+  tier('long'),
+  async (t) => {
+    const flags = ['--enable-v2', '--snapshot-count=2', '--strict-reconfig-check=false']
+    const cluster = await ClusterProcess.start(t, { flags })
+    await fill(t, cluster, 50)
+    await cluster.join({ learner: true })
+    for (let i = 0; i < 5; i++) await cluster.call(Put, { key: Buffer.from('more'), value: Buffer.from([i]) })
+    const { hash, revision } = await cluster.assertEqualHashes()
+    await cluster.kill()
 
-  const [survivor, ...lost] = cluster.members as [ClusterMember, ...ClusterMember[]]
-  const { server, name } = survivor
-  for (const flag of ['--force-new-cluster', undefined]) {
-    if (server.running) await survivor.stop()
-    server.flags = flag === undefined ? flags : [...flags, flag]
-    await survivor.start()
-    assert.deepEqual(await names(survivor), [name])
-    for (const url of [`${server.clientUrl}/v2/members`, `${server.peerUrl}/members`]) {
-      const answer = (await (await fetch(url)).json()) as { members: unknown[] } | unknown[]
-      const members = Array.isArray(answer) ? answer : answer.members
-      assert.deepEqual(
-        members.map((member) => (member as { name: string }).name),
-        [name],
-        url,
-      )
+    const [survivor, ...lost] = cluster.members as [ClusterMember, ...ClusterMember[]]
+    const { server, name } = survivor
+    for (const flag of ['--force-new-cluster', undefined]) {
+      if (server.running) await survivor.stop()
+      server.flags = flag === undefined ? flags : [...flags, flag]
+      await survivor.start()
+      assert.deepEqual(await names(survivor), [name])
+      for (const url of [`${server.clientUrl}/v2/members`, `${server.peerUrl}/members`]) {
+        const answer = (await (await fetch(url)).json()) as { members: unknown[] } | unknown[]
+        const members = Array.isArray(answer) ? answer : answer.members
+        assert.deepEqual(
+          members.map((member) => (member as { name: string }).name),
+          [name],
+          url,
+        )
+      }
     }
-  }
-  for (const member of lost) await cluster.remove(member)
-  assert.equal((await cluster.assertEqualHashes(revision)).hash, hash)
-  await cluster.join()
-  await cluster.join()
-  await fill(t, cluster, 50)
-  await cluster.assertEqualHashes()
-})
+    for (const member of lost) await cluster.remove(member)
+    assert.equal((await cluster.assertEqualHashes(revision)).hash, hash)
+    await cluster.join()
+    await cluster.join()
+    await fill(t, cluster, 50)
+    await cluster.assertEqualHashes()
+  },
+)
 
 async function names(member: ClusterMember): Promise<string[]> {
   const { members } = await member.grpc.call(etcdserverpb.ClusterService.MemberList, {})

@@ -21,6 +21,7 @@ import {
   makeTempDir,
   repositoryRoot,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 
 const lacking = ['bash', 'curl', 'jq'].find((name) => findProgram(name) === undefined)
@@ -86,7 +87,8 @@ for (const program of ['etcdctl', 'curl'] as const) {
     }
   })
 
-  void test(`${program} takes keys and long values from files, as a user`, { skip }, async (t) => {
+  const long = { skip, ...tier('long') }
+  void test(`${program} takes keys and long values from files, as a user`, long, async (t) => {
     const world = await startWorld(t, program)
     const { client, cwd, shell, put } = world
     const pairs = { ...Object.fromEntries(TEXTS.map((text) => [text, text])), empty: '' }
@@ -128,7 +130,7 @@ for (const program of ['etcdctl', 'curl'] as const) {
     assert.deepEqual(await world.stored(root), { ...pairs, [QUOTES]: long, 'a\0b': long })
   })
 
-  void test(`${program} changes exactly the users and roles that are named`, { skip }, async (t) => {
+  void test(`${program} changes exactly the users and roles that are named`, long, async (t) => {
     const { target, client, run } = await startWorld(t, program)
     await client.auth.roleAdd({ name: 'a' })
     for (const name of ['--prefix', QUOTES, 'a\0b']) {
@@ -156,7 +158,7 @@ for (const program of ['etcdctl', 'curl'] as const) {
     }
   })
 
-  void test(`${program} changes exactly the v2 keys that are named`, { skip }, async (t) => {
+  void test(`${program} changes exactly the v2 keys that are named`, long, async (t) => {
     const { target, run } = await startWorld(t, program)
     const stored = async (): Promise<Record<string, string | undefined>> => {
       const response = await fetch(`${target.member}/v2/keys/`)

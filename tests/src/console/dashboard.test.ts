@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'
-import { ClusterProcess, eventually, freeAfter, ServerProcess } from '@etcd-ts/testkit'
+import { ClusterProcess, eventually, freeAfter, ServerProcess, tier } from '@etcd-ts/testkit'
 import { assertFits, assertReadable } from './accessibility.ts'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
@@ -34,45 +34,49 @@ const COLORED_PIXELS = `(() => {
   return data.filter((red, at) => at % 4 === 0 && data[at + 3] > 200 && data[at + 1] - red > 60).length
 })()`
 
-test('the pages show real figures in both languages and themes, at 360 and 1,600 px', { skip }, async (t) => {
-  const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--quota-backend-bytes=4000000'] })
-  const others = cluster.members.map(({ server }) => server.clientUrl)
-  const etcd = new Etcd(others[0])
-  freeAfter(t, () => etcd.close())
-  await etcd.put(`/images/${'a-long-name-'.repeat(10)}`, 'x'.repeat(1_000_000))
-  for (const [index, { language, ...texts }] of languages.entries()) {
-    const { page } = await openConsole(t, { url: others[0]!, others, language })
-    const checkLooks = async (): Promise<void> => {
-      for (const [look, width] of [360, 1600].entries()) {
-        await page.setViewportSize({ width, height: 900 })
-        await page.emulateMedia({ colorScheme: look === index ? 'light' : 'dark' })
-        // The full check takes seconds, so each language gets it in one theme.
-        await (width === 1600 ? assertReadable(page) : assertFits(page))
+test(
+  'the pages show real figures in both languages and themes, at 360 and 1,600 px',
+  { skip, ...tier('long') },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--quota-backend-bytes=4000000'] })
+    const others = cluster.members.map(({ server }) => server.clientUrl)
+    const etcd = new Etcd(others[0])
+    freeAfter(t, () => etcd.close())
+    await etcd.put(`/images/${'a-long-name-'.repeat(10)}`, 'x'.repeat(1_000_000))
+    for (const [index, { language, ...texts }] of languages.entries()) {
+      const { page } = await openConsole(t, { url: others[0]!, others, language })
+      const checkLooks = async (): Promise<void> => {
+        for (const [look, width] of [360, 1600].entries()) {
+          await page.setViewportSize({ width, height: 900 })
+          await page.emulateMedia({ colorScheme: look === index ? 'light' : 'dark' })
+          // The full check takes seconds, so each language gets it in one theme.
+          await (width === 1600 ? assertReadable(page) : assertFits(page))
+        }
       }
+      await page.getByRole('heading', { name: texts.finding }).waitFor()
+      for (let i = 0; i < 5; i++) await etcd.put(`/jobs/${i}`, '')
+      await page.getByRole('img', { name: texts.requests }).waitFor()
+      await eventually(
+        'a line in the chart',
+        90_000,
+        async () => (await page.evaluate(COLORED_PIXELS)) !== 0 || undefined,
+      )
+      await page
+        .getByRole('table', { name: texts.prefixes })
+        .getByRole('link', { name: '/jobs/' })
+        .first()
+        .waitFor()
+      await checkLooks()
+      await page.getByRole('link', { name: 'm1' }).click()
+      await page.getByRole('img', { name: texts.size }).waitFor()
+      await checkLooks()
+      await page.goBack()
+      await page.getByRole('link', { name: texts.details }).click()
+      await page.getByRole('row', { name: '/images/ 1 1 MB' }).waitFor()
+      await checkLooks()
     }
-    await page.getByRole('heading', { name: texts.finding }).waitFor()
-    for (let i = 0; i < 5; i++) await etcd.put(`/jobs/${i}`, '')
-    await page.getByRole('img', { name: texts.requests }).waitFor()
-    await eventually(
-      'a line in the chart',
-      90_000,
-      async () => (await page.evaluate(COLORED_PIXELS)) !== 0 || undefined,
-    )
-    await page
-      .getByRole('table', { name: texts.prefixes })
-      .getByRole('link', { name: '/jobs/' })
-      .first()
-      .waitFor()
-    await checkLooks()
-    await page.getByRole('link', { name: 'm1' }).click()
-    await page.getByRole('img', { name: texts.size }).waitFor()
-    await checkLooks()
-    await page.goBack()
-    await page.getByRole('link', { name: texts.details }).click()
-    await page.getByRole('row', { name: '/images/ 1 1 MB' }).waitFor()
-    await checkLooks()
-  }
-})
+  },
+)
 
 test(
   'a finding has a command to copy, and other users than root see charts but no clients',

@@ -1,7 +1,7 @@
 // Seeded faults in the database of a real member. CI=true ETCD_TS_SCALE=20 makes a thousand of each kind of run.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { count, firstSeed, ourServer, underSeed } from '@etcd-ts/testkit'
+import { count, firstSeed, ourServer, tier, underSeed } from '@etcd-ts/testkit'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { faultsAlone, faultsInCluster } from './campaign.ts'
 
@@ -10,7 +10,7 @@ const skip = skipUnlessOurs
 
 void test(
   `one of three members outlives ${faults} faults in its database (seed ${firstSeed})`,
-  { skip },
+  { skip, ...tier('long') },
   (t) =>
     underSeed(firstSeed, async () => {
       const tally = await faultsInCluster(t, { program: ourServer(), seed: firstSeed, faults })

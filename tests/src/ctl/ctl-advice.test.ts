@@ -97,7 +97,7 @@ void suite('advice', { concurrency: 4 }, () => {
     ])
       void test(
         `${title}: undo finds the revision and makes room for ${keys}% of the quota`,
-        { ...options, ...tier('long', !isOurs) },
+        { ...options, ...tier('long', !isOurs || compactions > 1) },
         async (t) => {
           const { ctl, shell, ...store } = await stage(t, program, size)
           await store.fillAndDelete(keys)
@@ -111,43 +111,39 @@ void suite('advice', { concurrency: 4 }, () => {
         },
       )
 
-    void test(
-      `${title}: leaked leases are named and revoked`,
-      { ...options, ...tier('long', !isOurs) },
-      async (t) => {
-        const { ctl, shell, client, acceptsWrites } = await stage(t, program, 1, isOurs ? 650_000 : 1_500_000)
-        const grant = () => client.lease.grant({ TTL: 3600n })
-        const used = await grant()
-        await client.kv.put({ key: APP.key, lease: used.ID })
-        const renewed = await client.lease.grant({ TTL: 30n })
-        client.lease.keepAlive(renewed.ID)
-        await assert.rejects(async () => {
-          for (;;) await Promise.all(Array.from({ length: 200 }, grant))
-        }, /space exceeded/)
-        const advice = await ctl('doctor', 7)
-        assert.match(advice, /Leases take more[^]*\d{5} leases have no keys/)
-        if (isOurs) assert.match(advice, /127\.0\.0\.1 holds \d{5} leases/)
+    void test(`${title}: leaked leases are named and revoked`, { ...options, ...tier('long') }, async (t) => {
+      const { ctl, shell, client, acceptsWrites } = await stage(t, program, 1, isOurs ? 650_000 : 1_500_000)
+      const grant = () => client.lease.grant({ TTL: 3600n })
+      const used = await grant()
+      await client.kv.put({ key: APP.key, lease: used.ID })
+      const renewed = await client.lease.grant({ TTL: 30n })
+      client.lease.keepAlive(renewed.ID)
+      await assert.rejects(async () => {
+        for (;;) await Promise.all(Array.from({ length: 200 }, grant))
+      }, /space exceeded/)
+      const advice = await ctl('doctor', 7)
+      assert.match(advice, /Leases take more[^]*\d{5} leases have no keys/)
+      if (isOurs) assert.match(advice, /127\.0\.0\.1 holds \d{5} leases/)
 
-        await client.lease.keepAliveOnce(used.ID)
-        await eventually(
-          'idle leases',
-          WAIT_MS,
-          async () => (await client.lease.timeToLive(used)).TTL < 3600 - 32 || undefined,
-        )
-        const [preview, ...commands] = new Set(commandsIn(advice))
-        assert.match(
-          await shell(preview!),
-          /\d{5} leases without keys would be revoked[^]*live session.*--idle=1800s/,
-        )
-        assert.ok((await client.lease.list()).leases.length > 10_000)
-        for (const command of commands) await shell(command)
-        assert.deepEqual(
-          new Set((await client.lease.list()).leases.map(({ ID }) => ID)),
-          new Set([used.ID, renewed.ID]),
-        )
-        await acceptsWrites()
-      },
-    )
+      await client.lease.keepAliveOnce(used.ID)
+      await eventually(
+        'idle leases',
+        WAIT_MS,
+        async () => (await client.lease.timeToLive(used)).TTL < 3600 - 32 || undefined,
+      )
+      const [preview, ...commands] = new Set(commandsIn(advice))
+      assert.match(
+        await shell(preview!),
+        /\d{5} leases without keys would be revoked[^]*live session.*--idle=1800s/,
+      )
+      assert.ok((await client.lease.list()).leases.length > 10_000)
+      for (const command of commands) await shell(command)
+      assert.deepEqual(
+        new Set((await client.lease.list()).leases.map(({ ID }) => ID)),
+        new Set([used.ID, renewed.ID]),
+      )
+      await acceptsWrites()
+    })
 
     void test(`${title}: leaked watchers are named`, { ...options, ...tier('long', !isOurs) }, async (t) => {
       const { ctl, client } = await stage(t, program, 1)

@@ -288,7 +288,7 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
     assert.doesNotMatch(gaps, /Logging in/)
   })
 
-  void test('restarts, a slow disk and elections', async (t) => {
+  void test('restarts, a slow disk and elections', tier('long'), async (t) => {
     const cluster = await startCluster({ heartbeatInterval: 100, electionTimeout: 3000 })
     freeAfter(t, () => cluster.close())
     const operator = new Operator([`--endpoints=${cluster.endpoints.join(',')}`])
@@ -404,7 +404,7 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
     assert.doesNotMatch(stdout, /secret/)
   })
 
-  void test('many small revisions under the default quota', async (t) => {
+  void test('many small revisions under the default quota', tier('long'), async (t) => {
     const { endpoint } = await ServerProcess.start(t, { flags: CALM })
     const { kv } = connect(t, [endpoint])
     for (let round = 0; round < 101; round++)
@@ -446,7 +446,7 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
     })
   }
 
-  void test('a mixed cluster with TLS', { skip: skipWithoutOracle }, async (t) => {
+  void test('a mixed cluster with TLS', { skip: skipWithoutOracle, ...tier('long') }, async (t) => {
     const tls = certificates(t, { leaf: 20, ca: 100 })
     const cluster = await ClusterProcess.start(t, {
       programs: [oracle, ourServer()],

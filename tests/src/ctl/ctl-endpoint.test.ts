@@ -16,6 +16,7 @@ import {
   ourCtlCommand,
   ourServer,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { type ToolRun, runTool, runWell } from './run-tool.ts'
 
@@ -40,7 +41,8 @@ function cellsOf(text: string): string[][] {
 /** @param version the cluster version to ask for and to wait for, so that the member reports the newer fields */
 function describeServer(program: ServerProgram | undefined, title: string, version?: string): void {
   const skip = skipWithout(realCtl, 'etcdctl 3.7') ?? skipWithout(program, title) ?? false
-  void suite(`etcdctl prints what 3.7 prints about ${title}`, { skip }, () => {
+  const options = { skip, ...tier('long', title !== 'etcd-ts') }
+  void suite(`etcdctl prints what 3.7 prints about ${title}`, options, () => {
     const scope = new ManualScope()
     let endpoint: string
     let theirs: string[]

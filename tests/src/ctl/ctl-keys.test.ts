@@ -58,7 +58,7 @@ for (const release of [undefined, ...etcdReleases]) {
   const program = release ? findEtcd(release)?.server : ourServer()
   const options = {
     skip: skipWithout(program, `etcd ${release}`) ?? false,
-    ...tier('long', release !== undefined && release !== '3.7'),
+    ...tier('long', release !== undefined),
   }
   void test(
     `the key commands on ${release ?? 'etcd-ts'}, with low limits (seed ${firstSeed})`,

@@ -138,7 +138,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
     }
 
     for (const [i, format] of FORMATS.entries()) {
-      void test(`reading commands, ${format}`, tier('long', i > 1), async () => {
+      void test(`reading commands, ${format}`, tier('long', i > 0), async () => {
         const { endpoint } = i % 2 === 0 ? leader : follower
         await same([endpoint], ['member', 'list', '-w', format])
         await same([endpoint], ['endpoint', 'status', '--cluster', '-w', format])
@@ -232,7 +232,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
     }
 
     for (const [i, format] of FORMATS.entries()) {
-      void test(`members are added and removed, ${format}`, tier('long', i > 1), async () => {
+      void test(`members are added and removed, ${format}`, tier('long', i > 0), async () => {
         const member = i % 2 === 0 ? leader : follower
         await compareAround(
           member.endpoint,

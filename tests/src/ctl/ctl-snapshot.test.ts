@@ -128,7 +128,8 @@ for (const { title, source, saves, restores, target } of [
 ]) {
   const skip =
     [source, target].includes(real) || [saves, restores].includes(realCtl) ? skipWithoutReal : false
-  void test(`a snapshot ${title} starts a cluster with the same keys`, { skip }, async (t) => {
+  const options = { skip, ...tier('long', (restores === realCtl) !== (target === real)) }
+  void test(`a snapshot ${title} starts a cluster with the same keys`, options, async (t) => {
     const server = await ServerProcess.start(t, { program: source })
     const client = clientOf(t, server)
     for (let i = 0; i < 300; i++) {

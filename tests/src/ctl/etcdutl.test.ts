@@ -12,6 +12,7 @@ import {
   freeAfter,
   makeTempDir,
   ourUtlCommand,
+  tier,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { runTool, runWell } from './run-tool.ts'
@@ -53,7 +54,7 @@ for (const { program, skip } of [
 ]) {
   void test(
     `a stopped member of ${program.title}: its hash, and its database without unused space`,
-    { skip },
+    { skip, ...tier('long', program === real) },
     async (t) => {
       // Each put is committed at once, because rows that are compacted before their commit leave no free pages.
       const server = await ServerProcess.start(t, { program, flags: ['--backend-batch-limit=1'] })

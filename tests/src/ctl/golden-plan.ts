@@ -1,5 +1,5 @@
 // Assigns the recorded cases to combinations of client and server.
-import { inCi, isScaled } from '@etcd-ts/testkit'
+import { inCi } from '@etcd-ts/testkit'
 import {
   type Pair,
   expectedDifferences,
@@ -24,20 +24,15 @@ const MIXED: readonly Pair[] = ['our etcdctl, real etcd', 'real etcdctl, our etc
 
 const asked = process.env['ETCD_TS_GOLDEN']
 const isQuick = asked === undefined && !inCi
-/** CI has time for every 24th case. The long run replays them all. */
-const isSampled = asked === undefined && inCi && !isScaled
 
 /** The families that this run replays. */
 export const chosenFamilies = isQuick
   ? usualFamilies
   : families.filter((family) => asked === undefined || asked === 'all' || asked.split(',').includes(family))
 
-/** The families that a sampled run also replays with authentication. */
-const sampledWithUser = ['kv', 'lease', 'v2-get']
-
 /** The user that replays a family a second time in this run, if any. */
 function userOf(family: string): SignedIn | undefined {
-  return isQuick || (isSampled && !sampledWithUser.includes(family)) ? undefined : signedInFamilies[family]
+  return isQuick ? undefined : signedInFamilies[family]
 }
 
 /** Whether some step of a case is compared for one pair and not for another. */
@@ -51,22 +46,20 @@ function dependsOnPair({ id }: Case): boolean {
  * The combinations that replay a case without authentication.
  *
  * With `CI=true`, each case covers both our etcdctl and our server in as few runs as possible. The two could share a bug,
- * so each also runs against etcd's counterpart: over TLS, in every case that runs twice anyway, and, unless the cases are
- * sampled, once per family.
+ * so each also runs against etcd's counterpart: over TLS, in every case that runs twice anyway, and once per family.
  *
  * @param index the case's position in its family
  */
 function pairsOf(family: string, recorded: Case, index: number): readonly Pair[] {
   if (isQuick || familiesWithoutCtl.includes(family)) return [OURS]
   if (!inCi) return [OURS, ...MIXED]
-  if ((index === 0 && !isSampled) || recorded.server?.tls === true || dependsOnPair(recorded)) return MIXED
+  if (index === 0 || recorded.server?.tls === true || dependsOnPair(recorded)) return MIXED
   const runsWithUser = userOf(family) !== undefined && canHaveUsers(recorded)
   return runsWithUser ? [MIXED[index % MIXED.length]!] : [OURS]
 }
 
-/** @param all all cases of the family */
-export function repetitionsOf(family: string, all: readonly Case[]): Repetition[] {
-  const cases = isSampled ? all.filter((_, index) => index % 24 === 0) : all
+/** @param cases all cases of the family */
+export function repetitionsOf(family: string, cases: readonly Case[]): Repetition[] {
   const repetitions: Repetition[] = [OURS, ...MIXED].map((pair) => ({
     family,
     pair,

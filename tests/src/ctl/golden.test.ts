@@ -1,3 +1,4 @@
+// @tier long
 // @schedule first
 // Replays recorded sessions of etcdctl and etcd with our programs in place of one or both. `golden-plan.ts` assigns
 // the cases to the combinations.
@@ -8,7 +9,6 @@ import { join } from 'node:path'
 import { type TestContext, suite, test } from 'node:test'
 import {
   findProgram,
-  isScaled,
   makeTempDir,
   ourCtlCommand,
   ourServer,
@@ -17,7 +17,6 @@ import {
   sharedFolder,
   skipWithout,
   skipWithoutShared,
-  tier,
 } from '@etcd-ts/testkit'
 import { withoutAdditions } from './golden-additions.ts'
 import { type Pair, adapted, expectedDifferences, recordedIn } from './golden-differences.ts'
@@ -226,8 +225,8 @@ async function compareFamily(t: TestContext, repetition: Repetition): Promise<vo
 
 const skip = skipWithoutShared || (skipWithout(python, 'python3') ?? false)
 
-// The recorder often waits for servers, so several run side by side. The long run replays more cases than CI.
-void suite('recorded answers', { concurrency: 4, skip, ...tier('long', isScaled) }, () => {
+// The recorder often waits for servers, so several run side by side.
+void suite('recorded answers', { concurrency: 4, skip }, () => {
   for (const family of chosenFamilies) {
     const cases = linesOf(join(golden, 'cases', `${family}.jsonl`)).map((text) => JSON.parse(text) as Case)
     for (const repetition of repetitionsOf(family, cases)) {

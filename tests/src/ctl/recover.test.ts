@@ -27,6 +27,7 @@ import {
   makeTempDir,
   ourUtlCommand,
   reservePort,
+  tier,
 } from '@etcd-ts/testkit'
 import { spoil } from '../common/spoil.ts'
 import { real, skipWithoutReal } from '../common/mixed-programs.ts'
@@ -142,19 +143,23 @@ void test('what is left of a cluster becomes a new one, in which the others are 
   assert.equal(members.length, cluster.members.length)
 })
 
-void test('a log with an early snapshot is used from its first entry on, if the database is damaged', async (t) => {
-  const cluster = await ClusterProcess.start(t, { flags: ['--snapshot-count=2'] })
-  await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('value') })
-  await cluster.settled()
-  await cluster.kill()
-  const { dataDir } = cluster.members[0]!.server
-  writeFileSync(join(dataDir, 'member', 'snap', 'db'), '')
-  const recovered = join(makeTempDir(t, 'recovered'), 'data')
-  await recover(dataDir, `--data-dir=${recovered}`, '--yes')
-  const database = openDataFile(join(recovered, 'member', 'snap', 'db'))
-  freeAfter(t, () => database.close())
-  assert.equal(database.range('key').length, 2)
-})
+void test(
+  'a log with an early snapshot is used from its first entry on, if the database is damaged',
+  tier('long'),
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { flags: ['--snapshot-count=2'] })
+    await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('value') })
+    await cluster.settled()
+    await cluster.kill()
+    const { dataDir } = cluster.members[0]!.server
+    writeFileSync(join(dataDir, 'member', 'snap', 'db'), '')
+    const recovered = join(makeTempDir(t, 'recovered'), 'data')
+    await recover(dataDir, `--data-dir=${recovered}`, '--yes')
+    const database = openDataFile(join(recovered, 'member', 'snap', 'db'))
+    freeAfter(t, () => database.close())
+    assert.equal(database.range('key').length, 2)
+  },
+)
 
 void test('a directory of etcd becomes another one of etcd', { skip: skipWithoutReal }, async (t) => {
   const server = await ServerProcess.start(t, { program: real })
@@ -323,21 +328,25 @@ for (const { name, staleAfter, isCompacted } of [
   })
 }
 
-void test('the directory of a removed member is recovered as one of the remaining members', async (t) => {
-  const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
-  await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('kept') })
-  const { server: removed } = await cluster.leader()
-  const client = clientOf(t, removed)
-  const { header } = await client.call(MaintenanceService.Status, {})
-  const exited = removed.exit()
-  await client.call(ClusterService.MemberRemove, { ID: header!.memberId })
-  await exited
-  await cluster.kill()
-  const dataDir = join(makeTempDir(t, 'recovered'), 'data')
-  const { newCluster } = await recover(removed.dataDir, `--data-dir=${dataDir}`, '--yes')
-  assert.equal(newCluster.name, cluster.members.find(({ server }) => server !== removed)!.server.name)
-  assert.equal(await valueOf(clientOf(t, await ServerProcess.start(t, { dataDir })), 'key'), 'kept')
-})
+void test(
+  'the directory of a removed member is recovered as one of the remaining members',
+  tier('long'),
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
+    await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('kept') })
+    const { server: removed } = await cluster.leader()
+    const client = clientOf(t, removed)
+    const { header } = await client.call(MaintenanceService.Status, {})
+    const exited = removed.exit()
+    await client.call(ClusterService.MemberRemove, { ID: header!.memberId })
+    await exited
+    await cluster.kill()
+    const dataDir = join(makeTempDir(t, 'recovered'), 'data')
+    const { newCluster } = await recover(removed.dataDir, `--data-dir=${dataDir}`, '--yes')
+    assert.equal(newCluster.name, cluster.members.find(({ server }) => server !== removed)!.server.name)
+    assert.equal(await valueOf(clientOf(t, await ServerProcess.start(t, { dataDir })), 'key'), 'kept')
+  },
+)
 
 void test('a disk that fills while the log is applied fails the recovery, and is left empty', async (t) => {
   // It has room for the log, but not for the database too.

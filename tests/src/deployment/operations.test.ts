@@ -126,6 +126,7 @@ procedure(
     )
     assert.equal(await paste('etcdctl ls /config/'), '/config/a/\n')
   },
+  tier('long'),
 )
 
 procedure(
@@ -157,6 +158,7 @@ procedure(
     await restored.start()
     assert.equal(await valueOf(clientOf(t, restored)), 'value')
   },
+  tier('long'),
 )
 
 /** Runs commands, the last of which starts a server that runs until the test ends. */
@@ -259,6 +261,7 @@ procedure(
     assert.match(await paste(corrupt), /alarm:CORRUPT/)
     await cluster.call(KVService.Put, pair)
   },
+  tier('long'),
 )
 
 /** Runs the command that starts m1 for each member. */
@@ -351,7 +354,7 @@ procedure(
     const { version } = await client.call(MaintenanceService.Status, {})
     assert.match(version, /^3\./)
   },
-  { skip: skip || skipWithoutReal },
+  { skip: skip || skipWithoutReal, ...tier('long') },
 )
 
 void test('every block of commands is run here, or excluded with a reason in operations-blocks.ts', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { Etcd, EtcdError, everything } from '@etcd-ts/client'
-import { ClusterProcess, eventually, ourServer } from '@etcd-ts/testkit'
+import { ClusterProcess, eventually, ourServer, tier } from '@etcd-ts/testkit'
 import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 
 /** Longer than any test, so that neither a timeout nor a ping can be what frees a call. */
@@ -12,7 +12,8 @@ void describe('a paused member', { concurrency: true }, () => {
     { name: 'etcd 3.7', program: oracle, skip: skipWithoutOracle },
     { name: 'etcd-ts', program: ourServer(), skip: false },
   ]) {
-    void test(`calls leave a paused leader of ${name}, and report a lost quorum`, { skip }, async (t) => {
+    const options = { skip, ...tier('long', program === oracle) }
+    void test(`calls leave a paused leader of ${name}, and report a lost quorum`, options, async (t) => {
       const flags = ['--heartbeat-interval=50', '--election-timeout=500']
       const cluster = await ClusterProcess.start(t, { program, flags })
       const connect = (): Etcd => {

@@ -11,6 +11,7 @@ import {
   freeAfter,
   hexOfId,
   reservePort,
+  tier,
 } from '@etcd-ts/testkit'
 import { type Impostor, ImpostorServer, bodyChunk, httpAnswer, streamHead } from './impostor.ts'
 import { assertEqualPairs, fill, ours, quickFlags, real, skipWithoutReal } from '../common/mixed-programs.ts'
@@ -40,7 +41,7 @@ for (const { host, guest, title } of [
   { host: real, guest: ours, title: 'real etcd visited by ours' },
   { host: ours, guest: real, title: 'ours visited by real etcd' },
 ]) {
-  void describe(title, { skip: skipWithoutReal }, () => {
+  void describe(title, { skip: skipWithoutReal, ...tier('long', host === real) }, () => {
     void test('a member with another token is ignored, and joins with the right one', async (t) => {
       const cluster = await ClusterProcess.create(t, { programs: [host, host, guest], flags: quickFlags })
       const [first, second, stranger] = cluster.members
@@ -85,7 +86,8 @@ for (const { host, guest, title } of [
 }
 
 for (const host of [real, ours]) {
-  void describe(`${host.title} and servers that are no members`, { skip: skipWithoutReal }, () => {
+  const options = { skip: skipWithoutReal, ...tier('long', host === real) }
+  void describe(`${host.title} and servers that are no members`, options, () => {
     void test('a peer URL with a server that is no member', async (t) => {
       const cluster = await ClusterProcess.start(t, { program: host, size: 1, flags: quickFlags })
       const [member] = cluster.members

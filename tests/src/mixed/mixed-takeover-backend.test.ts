@@ -18,6 +18,7 @@ import {
   makeTempDir,
   ourUtlCommand,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { SnapshotStore } from '@etcd-ts/wal'
 import { assertEqualPairs, ours } from '../common/mixed-programs.ts'
@@ -64,7 +65,9 @@ async function assertAgree(cluster: ClusterProcess): Promise<void> {
   for (const list of others) assert.deepEqual(list, first)
 }
 
-void test('members of etcd 3.7 are taken over without a usable .snap file', { skip }, async (t) => {
+const long = { skip, ...tier('long') }
+
+void test('members of etcd 3.7 are taken over without a usable .snap file', long, async (t) => {
   const flags = ['--strict-reconfig-check=false', '--snapshot-count=20', '--snapshot-catchup-entries=5']
   const cluster = await ClusterProcess.start(t, { program: serverOf('3.7'), flags })
   const [member, other] = (await cluster.followers()) as [ClusterMember, ClusterMember]

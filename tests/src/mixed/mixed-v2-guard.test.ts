@@ -158,7 +158,7 @@ void test('a v2 write that etcd 3.5 forwards does not reach etcd 3.7', needs('3.
 
 void test(
   'members that replace etcd 3.7 agree on v2 indexes, and spare one that goes back',
-  needs('3.7'),
+  { ...needs('3.7'), ...tier('long') },
   async (t) => {
     // Snapshots at different times give each member's v2 store a different index.
     const cluster = await ClusterProcess.create(t, { program: etcd('3.7'), flags: FLAGS })

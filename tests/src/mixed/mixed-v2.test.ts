@@ -99,7 +99,7 @@ for (const { host, guest, title } of [
   { host: ours, guest: real, title: 'a member of real etcd in a cluster of ours' },
 ]) {
   for (const catchUp of ['log', 'snapshot'] as const) {
-    const options = { ...SETTLED, ...tier('long', catchUp === 'log') }
+    const options = { ...SETTLED, ...tier('long', catchUp === 'log' || host === ours) }
     void test(`${title} has the v2 tree after it caught up by ${catchUp}`, options, async (t) => {
       const cluster = await ClusterProcess.start(t, { size: 2, program: host, flags })
       await write(clientsOf(t, cluster), 5, 300)

@@ -1,3 +1,4 @@
+// @tier long
 // Leases and alarms live on the heap, so their number has a limit of its own.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -14,6 +14,7 @@ import {
   freeAfter,
   ourServer,
   skipWithout,
+  tier,
   toBytes,
 } from '@etcd-ts/testkit'
 
@@ -112,29 +113,33 @@ void describe('space', { concurrency: true }, () => {
       assert.ok(await member.client().exists('big'))
     })
 
-  void test('a load like that of Kubernetes writes fifty times the quota into a bounded file', async (t) => {
-    const server = await ServerProcess.start(t, { flags: [FLAG, '--unsafe-no-fsync'] })
-    const etcd = new Etcd(server.endpoint)
-    freeAfter(t, () => etcd.close())
-    const directory = join(server.dataDir, 'member', 'snap')
-    let written = 0
-    let previous = 1
-    for (let round = 0; written < 50 * QUOTA; round++) {
-      // Objects are updated and replaced, and each compaction keeps the history since the one before.
-      const objects = Array.from({ length: 30 }, (_, i) => ({
-        key: `/registry/pods/${i % 2 === 0 ? 'kept' : round}/${i}`,
-        bytes: 500 + ((i * 7919 + round * 31) % 12_000),
-      }))
-      await Promise.all(objects.map(({ key, bytes }) => etcd.put(key, value.subarray(0, bytes))))
-      for (const { bytes } of objects) written += bytes
-      await etcd.deleteAll(prefix(`/registry/pods/${round - 1}/`))
-      await etcd.compact(previous)
-      previous = (await etcd.maintenance.status()).revision
-    }
-    const sizes = readdirSync(directory).map((name) => statSync(join(directory, name)).size)
-    assert.ok(Math.max(...sizes) < 5 * QUOTA, sizes.join())
-    assert.equal(server.log.find(/alarm raised|automatic defragmentation/), undefined)
-  })
+  void test(
+    'a load like that of Kubernetes writes fifty times the quota into a bounded file',
+    tier('long'),
+    async (t) => {
+      const server = await ServerProcess.start(t, { flags: [FLAG, '--unsafe-no-fsync'] })
+      const etcd = new Etcd(server.endpoint)
+      freeAfter(t, () => etcd.close())
+      const directory = join(server.dataDir, 'member', 'snap')
+      let written = 0
+      let previous = 1
+      for (let round = 0; written < 50 * QUOTA; round++) {
+        // Objects are updated and replaced, and each compaction keeps the history since the one before.
+        const objects = Array.from({ length: 30 }, (_, i) => ({
+          key: `/registry/pods/${i % 2 === 0 ? 'kept' : round}/${i}`,
+          bytes: 500 + ((i * 7919 + round * 31) % 12_000),
+        }))
+        await Promise.all(objects.map(({ key, bytes }) => etcd.put(key, value.subarray(0, bytes))))
+        for (const { bytes } of objects) written += bytes
+        await etcd.deleteAll(prefix(`/registry/pods/${round - 1}/`))
+        await etcd.compact(previous)
+        previous = (await etcd.maintenance.status()).revision
+      }
+      const sizes = readdirSync(directory).map((name) => statSync(join(directory, name)).size)
+      assert.ok(Math.max(...sizes) < 5 * QUOTA, sizes.join())
+      assert.equal(server.log.find(/alarm raised|automatic defragmentation/), undefined)
+    },
+  )
 
   void test(
     'beside etcd 3.7 the alarm stays, and the log says why',

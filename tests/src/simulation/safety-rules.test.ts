@@ -1,9 +1,9 @@
+// @tier long
 // Each rule that keeps a member behind its disk, or available, is taken out of the compiled code, and a general test must then fail.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { tier } from '@etcd-ts/testkit'
 
 type Edit = readonly [file: string, text: string, replacement: string]
 
@@ -135,8 +135,7 @@ function preloadOf(edits: readonly Edit[]): string {
 
 for (const { rule, edits, run, finds } of cases) {
   const [file, name] = run
-  const options = tier('long', file !== RAFT_SIMULATION)
-  void test(`${file.split('/').at(-1)} fails unless ${rule}`, options, (t) => {
+  void test(`${file.split('/').at(-1)} fails unless ${rule}`, (t) => {
     const { NODE_TEST_CONTEXT: _, ETCD_TS_SEED: __, ...env } = process.env
     // It stops at the first seed that fails.
     if (file === WHOLE) env['ETCD_TS_SCALE'] = '30'

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type Socket, connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { ServerProcess, count, eventually } from '@etcd-ts/testkit'
+import { ServerProcess, count, eventually, tier } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
 import { V2Client, type V2NodeJson } from './v2-client.ts'
@@ -80,7 +80,7 @@ void test('a large answer that nobody reads does not hold up others', async (t) 
   assert.ok(await client.event('PUT', '/v2/keys/other', 'value=1'))
 })
 
-void test('deep paths and large directories can be created, read and removed', async (t) => {
+void test('deep paths and large directories can be created, read and removed', tier('long'), async (t) => {
   const server = await start(t)
   const clients = Array.from({ length: 16 }, () => new V2Client(t, server.clientUrl))
   const fill = async (client: V2Client, from: number): Promise<void> => {

@@ -24,7 +24,7 @@ import {
   watchEverything,
 } from './watch-run.ts'
 
-const rounds = count({ ci: 2, local: 1 })
+const rounds = count({ ci: 1, local: 1, long: 2 })
 const WRITERS = 50
 const STREAMS = 40
 const WATCHERS_PER_STREAM = 5

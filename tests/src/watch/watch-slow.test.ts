@@ -20,6 +20,7 @@ import {
   mixedSteps,
   ourServer,
   seenRevisions,
+  tier,
   watchCreate,
 } from '@etcd-ts/testkit'
 import { CATCH_UP_MS, SOON_MS, faultFlags } from '../common/cluster-faults.ts'
@@ -194,7 +195,7 @@ void test(`${streams} idle streams cost little, and leave nothing behind`, async
 })
 
 // The Go client puts all of its watchers on one stream.
-void test('one stream serves 15,000 watchers', async (t) => {
+void test('one stream serves 15,000 watchers', tier('long'), async (t) => {
   const server = await ServerProcess.start(t)
   const stream = new RawWatchStream(t, server.endpoint)
   const kv = new GrpcKvClient(server.endpoint)
