@@ -74,28 +74,6 @@ const TYPICAL_METHOD =
   'together, or a share of one core when idle. Memory is anonymous resident memory at the end of a round. A round takes\n' +
   'at least 10 s at 200 requests per second, and 15 s at 10.'
 
-/** The warm loads without TLS that fit on a screen, with a row for each server. */
-function typicalSummary({ typical }) {
-  if (typical === undefined) return []
-  const isShown = ({ name, setup }) =>
-    setup === 'three members' ? !name.startsWith('idle') : setup === 'one member' && /^(get|list)/.test(name)
-  const rows = typical.warm.filter(isShown).flatMap(({ name, setup, members, results }) =>
-    ['etcd', 'etcd-ts']
-      .filter((server) => results[server] !== undefined)
-      .map((server, i) => {
-        const { rate, cpuUsPerCall, p50Us, p99Us, anonymousBytes } = results[server]
-        const figures = [
-          count(rate),
-          ...[cpuUsPerCall, p50Us, p99Us].map(time),
-          mebibytes(anonymousBytes / members),
-        ]
-        return [i === 0 ? `${setup}: ${name}` : '', server, ...figures]
-      }),
-  )
-  const head = ['load', 'server', 'per second', 'CPU time', 'p50', 'p99', 'memory per member']
-  return ['## Typical loads', circumstances(typical), TYPICAL_METHOD, 'In warm processes:', table(head, rows)]
-}
-
 function typicalLoads({ typical }) {
   if (typical === undefined) return []
   const { fresh, warm } = typical
@@ -287,11 +265,8 @@ export function setupOf({ date, machine, etcd }) {
   return `${date}: ${machine}; ${etcd === undefined ? 'etcd is not installed' : `compared with ${nameOf(etcd)}`}`
 }
 
-function circumstances(run) {
-  return `Measured on ${setupOf(run)}.\nRounds per load: ${run.rounds}, of about ${run.seconds} s each.`
-}
-
-const conditions = (run) => `${circumstances(run)} A cell with two values is **etcd / etcd-ts**.`
+const conditions = (run) =>
+  `Measured on ${setupOf(run)}.\nRounds per load: ${run.rounds}, of about ${run.seconds} s each. A cell with two values is **etcd / etcd-ts**.`
 
 const SECTIONS = [
   requests,
@@ -304,7 +279,7 @@ const SECTIONS = [
   authentication,
   nodeClients,
 ]
-/** The sections of the performance page, beside the typical loads. */
+/** The sections of the performance page. */
 const SUMMARY_SECTIONS = [failover, largeStore]
 
 function markdownOf(report, sections) {
@@ -321,7 +296,7 @@ export const tableOf = (report) =>
 export function summaryOf(report) {
   const others = SUMMARY_SECTIONS.flatMap((section) => section(report))
   if (others.length > 0) others.push(`Failover and a million keys were measured on ${setupOf(report)}.`)
-  return [...typicalSummary(report), ...others].join('\n\n')
+  return others.join('\n\n')
 }
 
 /** Returns the tables of the page with all other measurements. */

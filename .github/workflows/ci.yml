@@ -27,6 +27,8 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
+      # The container runs as root, and another user owns the checkout. Go and some tests call git.
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-go@v6
         with:
           go-version-file: tests/etcd-3.7/go.mod

@@ -4,7 +4,7 @@ name: release
 
 on:
   push:
-    tags: ['v[0-9]+.[0-9]+.[0-9]+']
+    tags: ['v[0-9]+.[0-9]+.[0-9]+', 'v[0-9]+.[0-9]+.[0-9]+-rc.[0-9]+']
 
 permissions: {}
 
@@ -113,8 +113,9 @@ jobs:
         with:
           node-version: 24
           registry-url: https://registry.npmjs.org
-      - run: npm publish "./$TARBALL"
+      - run: npm publish "./$TARBALL" --tag "$DIST_TAG"
         env:
+          DIST_TAG: ${{ contains(github.ref_name, '-rc.') && 'next' || 'latest' }}
           TARBALL: ${{ matrix.package }}-${{ needs.build.outputs.version }}.tgz
           NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
 
@@ -128,7 +129,8 @@ jobs:
       - uses: actions/download-artifact@v5
         with:
           name: release
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file RELEASE-NOTES.md ./*
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$IS_CANDIDATE" --notes-file RELEASE-NOTES.md ./*
         env:
+          IS_CANDIDATE: ${{ contains(github.ref_name, '-rc.') }}
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

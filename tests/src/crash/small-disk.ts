@@ -5,7 +5,7 @@ import { appendFileSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileS
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { isDiskFull } from '@etcd-ts/platform'
-import { freeAfter, makeTempDir } from '@etcd-ts/testkit'
+import { freeAfter, inCi, makeTempDir } from '@etcd-ts/testkit'
 
 export const MIB = 1024 * 1024
 
@@ -33,7 +33,8 @@ export class SmallDisk {
         run(`mkfs.${type}`, '-q', ...(type === 'ext4' ? ['-b', '4096'] : []), image)
         run('mount', '-o', type === 'ext4' ? 'loop,noinit_itable' : 'loop', image, path)
       }
-    } catch {
+    } catch (error) {
+      if (inCi && (error as NodeJS.ErrnoException).code === 'ENOENT') throw error
       t.skip(`${type} cannot be mounted here`)
       return undefined
     }

@@ -96,7 +96,8 @@ function readable(answer: Answer, codec: AnyCodec | undefined, format: Format): 
 
 function describeCommands(program: ServerProgram | undefined, title: string): void {
   const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd')
-  void describe(`etcdctl with members of ${title}`, { skip, ...tier('long', title === 'real etcd') }, () => {
+  const isLong = title === 'real etcd'
+  void describe(`etcdctl with members of ${title}`, { skip, ...tier('long', isLong) }, () => {
     const scope = new ManualScope()
     const programs = [[realCtl ?? ''], ourCtlCommand()]
     let cluster: ClusterProcess
@@ -138,7 +139,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
     }
 
     for (const [i, format] of FORMATS.entries()) {
-      void test(`reading commands, ${format}`, tier('long', i > 0), async () => {
+      void test(`reading commands, ${format}`, tier('long', !isLong && i > 0), async () => {
         const { endpoint } = i % 2 === 0 ? leader : follower
         await same([endpoint], ['member', 'list', '-w', format])
         await same([endpoint], ['endpoint', 'status', '--cluster', '-w', format])
@@ -232,7 +233,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
     }
 
     for (const [i, format] of FORMATS.entries()) {
-      void test(`members are added and removed, ${format}`, tier('long', i > 0), async () => {
+      void test(`members are added and removed, ${format}`, tier('long', !isLong && i > 0), async () => {
         const member = i % 2 === 0 ? leader : follower
         await compareAround(
           member.endpoint,
@@ -246,7 +247,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
         )
       })
 
-      void test(`learners are added and removed, ${format}`, tier('long', i > 0), async () => {
+      void test(`learners are added and removed, ${format}`, tier('long', !isLong && i > 0), async () => {
         await compareAround(
           follower.endpoint,
           format,

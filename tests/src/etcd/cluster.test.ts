@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import { Etcd, type EtcdError } from '@etcd-ts/client'
 import { Code } from '@etcd-ts/grpc'
-import { ClusterProcess, eventually, realServer, ServerProcess, skipWithout, tier } from '@etcd-ts/testkit'
+import { ClusterProcess, eventually, realServer, ServerProcess, skipWithout } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
 onServers('members and maintenance', ({ connect, server, program }) => {
@@ -31,35 +31,31 @@ onServers('members and maintenance', ({ connect, server, program }) => {
   })
 
   for (const role of ['leader', 'follower'])
-    void test(
-      `a ${role} that is cut off from the others holds no call up`,
-      tier('long', role === 'follower'),
-      async (t) => {
-        const flags = ['--heartbeat-interval=50', '--election-timeout=2000']
-        const cluster = await ClusterProcess.start(t, { program, flags, links: true })
-        // Shorter than a member waits for a leader.
-        const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs: 8_000 })
-        for (let i = 0; i < 6; i++) await etcd.put('a', '1')
-        cluster.isolate(role === 'leader' ? await cluster.leader() : (await cluster.followers())[0]!)
-        // One call of each kind goes to each member, before any of them has noticed the cut.
-        const keys = ['x', 'y', 'z']
-        const [writes] = await Promise.all([
-          Promise.allSettled(keys.map((key) => etcd.put(key, '1'))),
-          ...keys.map((key) => etcd.get(key)),
-          ...keys.map((key) => etcd.lock(`lock-${key}`, { timeoutMs: 8_000 })),
-        ])
-        for (const [index, write] of writes.entries()) {
-          if (write.status === 'fulfilled') continue
-          const { code, outcome } = write.reason as EtcdError
-          assert.deepEqual([code, outcome], [Code.Unavailable, 'unknown'])
-          assert.equal((await etcd.get(keys[index]!)).value, undefined, 'the write is not repeated')
-        }
-        for (let i = 0; i < 9; i++) {
-          await etcd.put('a', String(i))
-          assert.equal((await etcd.get('a')).value, String(i))
-        }
-      },
-    )
+    void test(`a ${role} that is cut off from the others holds no call up`, async (t) => {
+      const flags = ['--heartbeat-interval=50', '--election-timeout=2000']
+      const cluster = await ClusterProcess.start(t, { program, flags, links: true })
+      // Shorter than a member waits for a leader.
+      const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs: 8_000 })
+      for (let i = 0; i < 6; i++) await etcd.put('a', '1')
+      cluster.isolate(role === 'leader' ? await cluster.leader() : (await cluster.followers())[0]!)
+      // One call of each kind goes to each member, before any of them has noticed the cut.
+      const keys = ['x', 'y', 'z']
+      const [writes] = await Promise.all([
+        Promise.allSettled(keys.map((key) => etcd.put(key, '1'))),
+        ...keys.map((key) => etcd.get(key)),
+        ...keys.map((key) => etcd.lock(`lock-${key}`, { timeoutMs: 8_000 })),
+      ])
+      for (const [index, write] of writes.entries()) {
+        if (write.status === 'fulfilled') continue
+        const { code, outcome } = write.reason as EtcdError
+        assert.deepEqual([code, outcome], [Code.Unavailable, 'unknown'])
+        assert.equal((await etcd.get(keys[index]!)).value, undefined, 'the write is not repeated')
+      }
+      for (let i = 0; i < 9; i++) {
+        await etcd.put('a', String(i))
+        assert.equal((await etcd.get('a')).value, String(i))
+      }
+    })
 
   void test('members come and go, and one hands over to another', async (t) => {
     const cluster = await ClusterProcess.start(t, { program })

@@ -14,7 +14,7 @@ const skip = skipWithout(findProgram('tar'), 'tar') ?? false
 
 void suite('releases of etcd', { skip, concurrency: 2 }, () => {
   for (const release of ['3.3', '3.4', '3.5', '3.6', '3.7']) {
-    const options = tier('long', !['3.4', '3.7'].includes(release))
+    const options = tier('long', release === '3.5' || release === '3.6')
 
     void test(`a stopped member of ${release} goes on`, options, async (t) => {
       const { facts, dataDir } = unpack(t, release)

@@ -25,7 +25,7 @@ void test(`leases of ${tried.length} clusters in trouble end in time, whole and 
   t.diagnostic(JSON.stringify(total))
 })
 
-void test('under a stable leader, a lease expires within 600 ms after its TTL', async () => {
+void test(`under a stable leader, a lease expires within 600 ms after its TTL (seed ${firstSeed})`, async () => {
   const simulation = new LeaseSimulation(firstSeed, { time: {} })
   await simulation.start()
   // They expire at every phase of the leader's timer.
@@ -66,7 +66,7 @@ for (const { name, gates, afterLeaders, afterRestart } of [
     afterRestart: TTL_S,
   },
 ]) {
-  void test(`the time of a long lease ${name}`, async () => {
+  void test(`the time of a long lease ${name} (seed ${firstSeed})`, async () => {
     const flags = [...slow, `--feature-gates=${gates.join()}`]
     const simulation = new LeaseSimulation(firstSeed, { time: {}, flags })
     const { cluster } = simulation
@@ -105,7 +105,7 @@ for (const { name, gates, afterLeaders, afterRestart } of [
   })
 }
 
-void test('a renewed lease has its whole time again, under the next leader too', async () => {
+void test(`a renewed lease has its whole time again, under the next leader too (seed ${firstSeed})`, async () => {
   const gates = '--feature-gates=LeaseCheckpoint=true,LeaseCheckpointPersist=true'
   const simulation = new LeaseSimulation(firstSeed, { time: {}, flags: [...slow, gates] })
   const { cluster } = simulation
@@ -119,7 +119,7 @@ void test('a renewed lease has its whole time again, under the next leader too',
   assert.ok(left > TTL_S - CHANGE_S_MAX, `${left} s are left`)
 })
 
-void test('a renewal clears a checkpoint that the leader has lost in a restart, and the others still have', async () => {
+void test(`a renewal clears a checkpoint that the leader has lost in a restart, and the others still have (seed ${firstSeed})`, async () => {
   const flags = [...slow, '--feature-gates=LeaseCheckpoint=true']
   const simulation = new LeaseSimulation(firstSeed, { time: {}, flags })
   const { cluster } = simulation
@@ -143,7 +143,7 @@ void test('a renewal clears a checkpoint that the leader has lost in a restart, 
   assert.ok(left > TTL_S - CHANGE_S_MAX, `${left} s are left`)
 })
 
-void test('a membership change that Raft drops does not revive a lease that is being revoked', async () => {
+void test(`a membership change that Raft drops does not revive a lease that is being revoked (seed ${firstSeed})`, async () => {
   const simulation = new LeaseSimulation(firstSeed, { time: {}, flags: slow })
   const { cluster } = simulation
   await simulation.start()
@@ -162,7 +162,7 @@ void test('a membership change that Raft drops does not revive a lease that is b
   assert.equal(await simulation.withLeader((node) => simulation.renew(node, leaseId)), 0)
 })
 
-void test('a follower with a lease that the leader lacks reports that there is none', async () => {
+void test(`a follower with a lease that the leader lacks reports that there is none (seed ${firstSeed})`, async () => {
   const simulation = new LeaseSimulation(firstSeed, {})
   const { cluster } = simulation
   await simulation.start()
