@@ -102,6 +102,14 @@ function withLongerAnswer(answer: string): string {
   return life === undefined ? answer : answer.replace(/(?<=TTL\()\d/, String(life))
 }
 
+/** The recording sleeps while a member starts that logs only errors. Here its log says when it is ready. */
+function withReadyLine(step: Step): Step {
+  const { cmd = [], settle } = step
+  if (cmd[0] !== 'etcd' || settle === undefined || cmd.slice(-2).join(' ') !== '--log-level error')
+    return step
+  return { ...step, cmd: cmd.slice(0, -2), until: 'ready to serve client requests' }
+}
+
 /** The step, with enough time for a busy machine. */
 function patient(step: Step): Step {
   const isBlind = step.settle !== undefined && step.until === undefined
@@ -132,7 +140,7 @@ function adapt(pair: Pair, { id, setup = [], steps, ...rest }: Case): string {
   }))
   const timed = {
     setup: setup.map(patient),
-    steps: changed.map((step) => withCtlOf(pair, patient(step))),
+    steps: changed.map((step) => withCtlOf(pair, patient(withReadyLine(step)))),
   }
   // Commands that also contact a stopped member time out in a fraction of a second, and the other members must
   // respond by then.

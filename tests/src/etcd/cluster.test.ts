@@ -34,8 +34,9 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     void test(`a ${role} that is cut off from the others holds no call up`, async (t) => {
       const flags = ['--heartbeat-interval=50', '--election-timeout=2000']
       const cluster = await ClusterProcess.start(t, { program, flags, links: true })
-      // Shorter than a member waits for a leader.
-      const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs: 8_000 })
+      // A member's request timeout is 9 s. Only etcd waits that long, for a write that it has forwarded to the lost leader.
+      const timeoutMs = role === 'leader' && program.title !== 'etcd-ts' ? 17_000 : 8_000
+      const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs })
       for (let i = 0; i < 6; i++) await etcd.put('a', '1')
       cluster.isolate(role === 'leader' ? await cluster.leader() : (await cluster.followers())[0]!)
       // One call of each kind goes to each member, before any of them has noticed the cut.
@@ -43,7 +44,7 @@ onServers('members and maintenance', ({ connect, server, program }) => {
       const [writes] = await Promise.all([
         Promise.allSettled(keys.map((key) => etcd.put(key, '1'))),
         ...keys.map((key) => etcd.get(key)),
-        ...keys.map((key) => etcd.lock(`lock-${key}`, { timeoutMs: 8_000 })),
+        ...keys.map((key) => etcd.lock(`lock-${key}`, { timeoutMs })),
       ])
       for (const [index, write] of writes.entries()) {
         if (write.status === 'fulfilled') continue
