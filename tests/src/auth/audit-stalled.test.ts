@@ -68,11 +68,23 @@ void test(
     server.flags = [...server.flags, `--audit-file=${path}`]
     list(servers, 'new')
     await assemble(servers)
+    const { ID } = await withClient(servers[1]!, (other) =>
+      other.call(LeaseService.LeaseGrant, { TTL: 600n }),
+    )
     await withClient(server, async (client) => {
-      const put = () => client.call(KVService.Put, { key: Buffer.from('key') })
+      const key = Buffer.from('key')
+      const put = () => client.call(KVService.Put, { key })
       await assert.rejects(put())
       await server.log.waitFor(/sending its clients to other members/, { timeoutMs: SOON_MS })
       await assert.rejects(put(), /waiting for the audit log/)
+      await assert.rejects(client.call(KVService.Range, { key }), /waiting for the audit log/)
+      await client.call(KVService.Range, { key, serializable: true })
+      const ttls: bigint[] = []
+      const renewals = client.open(LeaseService.LeaseKeepAlive, ({ TTL }) => ttls.push(TTL))
+      renewals.send({ ID })
+      renewals.halfClose()
+      await renewals.ended
+      assert.deepEqual(ttls, [600n])
       const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
       freeAfter(t, () => closeSync(reader))
       await eventually('a write', SOON_MS, () => put().catch(() => undefined))

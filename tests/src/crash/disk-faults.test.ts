@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
 import {
   type Fault,
@@ -11,6 +12,7 @@ import {
   GrpcClient,
   ServerProcess,
   count,
+  eventually,
   freeAfter,
   makeTempDir,
   show,
@@ -90,6 +92,12 @@ void test('a slow fdatasync delays answers and loses nothing', { skip: skipUnles
   const faults = new FaultInjector(t)
   const server = await ServerProcess.start(t, { faults })
   const kv = await clientOf(t, server)
+  const resume = faults.inject({ calls: ['fdatasync'], path: '\\.wal', stalls: true })
+  const first = kv.call({ kind: 'put', key: 'first', value: 'v' })
+  await eventually('the sync', 60_000, () => Promise.resolve(faults.journal()[0]))
+  assert.equal(await Promise.race([first, delay(100, 'no response')]), 'no response')
+  resume()
+  assert.equal((await first).answer.kind, 'put')
   faults.inject({ calls: ['fdatasync'], path: '\\.wal', delayMs: 50, times: 5 })
   await putMany(kv, 10)
   await server.kill()

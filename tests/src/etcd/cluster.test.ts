@@ -31,7 +31,7 @@ onServers('members and maintenance', ({ connect, server, program }) => {
   })
 
   for (const role of ['leader', 'follower'])
-    void test(`a ${role} that is cut off from the others holds no call up`, async (t) => {
+    void test(`calls leave a ${role} that has just been cut off from the others`, async (t) => {
       const flags = ['--heartbeat-interval=50', '--election-timeout=2000']
       const cluster = await ClusterProcess.start(t, { program, flags, links: true })
       // A member's request timeout is 9 s. Only etcd waits that long, for a write that it has forwarded to the lost leader.

@@ -117,6 +117,7 @@ onServers('transactions', ({ connect, program, storeFor }) => {
     const store = storeFor(t)
     for (const key of ['a', 'b', 'd']) await store.put(key, key)
     let runs = 0
+    const readsOfB: unknown[] = []
     const seen = await store.transact(async (tx) => {
       await tx.get('a')
       if (runs++ === 0) await store.put('b', 'later')
@@ -126,8 +127,10 @@ onServers('transactions', ({ connect, program, storeFor }) => {
       const values = await Promise.all(['b', 'c', 'd'].map(async (key) => (await tx.get(key)).value))
       const list = (await tx.list()).map(({ key, value }) => `${key}=${value}`)
       const below = (await tx.at('z/').list()).map(({ key }) => key)
+      readsOfB.push([values[0], list[1]])
       return { runs, values, list, below }
     })
+    assert.deepEqual(readsOfB[0], ['b', 'b=b'], 'the run that is discarded sees no later write')
     assert.deepEqual(seen, {
       runs: 2,
       values: ['later', 'new', undefined],

@@ -9,6 +9,7 @@ import {
   type ServerProgram,
   ourServer,
   realServer,
+  eventually,
   skipWithout,
   tier,
 } from '@etcd-ts/testkit'
@@ -33,6 +34,12 @@ class Writer {
   constructor(client: Client) {
     this.#client = client
     this.#done = this.#run()
+  }
+
+  /** Resolves once a write that starts after this call has been acknowledged. */
+  async progress(): Promise<void> {
+    const next = this.#count + 1
+    await eventually('a write', 120_000, () => Promise.resolve(this.#count > next || undefined))
   }
 
   /** @returns the last key */
@@ -103,7 +110,7 @@ function describeWatchers(program: ServerProgram | undefined, title: string): vo
       const writer = new Writer(await connect(t, cluster.endpoints))
       for (const member of cluster.members) {
         await member.kill()
-        await cluster.leader()
+        await writer.progress()
         await member.start()
       }
       for (const member of cluster.members) {

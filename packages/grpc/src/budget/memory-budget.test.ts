@@ -290,6 +290,16 @@ void test('beside another client, the writes of a connection start in order, a w
   )
 })
 
+void test('the window grows only while all commits are slow', () => {
+  const { contention } = new MemoryBudget(Infinity)
+  contention.requested({}, 0)
+  contention.committed(50)
+  contention.requested({}, 1)
+  assert.equal(contention.writesMax, 800)
+  contention.committed(1)
+  assert.equal(contention.writesMax, 64)
+})
+
 void test('a client that is alone has all its writes in flight', async (t) => {
   const { server, writes } = await start(t, Infinity)
   const client = server.client()

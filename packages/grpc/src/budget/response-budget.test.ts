@@ -89,6 +89,16 @@ void describe('the memory for answers', () => {
     assert.ok(budget.allows(beside, 10 * MB) && !budget.isContended && !budget.isOverrunBy(10 * MB))
   })
 
+  void test('responses up to 512 KiB may take a quarter more', async () => {
+    const budget = newBudget()
+    const modestBytes = 512 * 1024
+    for (let i = 0; i < 10; i++) await budget.reserve(new Reader(), 10 * MB)
+    assert.ok(!budget.allows(new Reader(), modestBytes + 1))
+    for (let i = 0; i < 100 && budget.allows(new Reader(), modestBytes); i++)
+      await budget.reserve(new Reader(), modestBytes)
+    assert.equal(Math.ceil(budget.unsent.totalBytes / MB), 125)
+  })
+
   void test('a large response is not starved by smaller ones that keep the room full', async () => {
     const budget = newBudget()
     for (let i = 0; i < 10; i++) await budget.reserve(new Reader(), 10 * MB)
