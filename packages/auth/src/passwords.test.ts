@@ -54,8 +54,17 @@ void test('a password that is not valid UTF-8 is hashed and verified byte for by
 })
 
 void test('a password that an earlier build hashed with replacement characters is still accepted', async () => {
-  const hash = hashSync('p\ufffdss', '$2a$04$N9qo8uLOickgx2ZMRZoMye')
-  assert.equal(await new Passwords().check(latin1('päss'), hash), true)
+  // A stray byte, truncated sequences, GBK, an overlong form, a surrogate, and more than bcrypt reads.
+  const invalid = ['\xe4', '\xe9\xa3', '\xf0\x9f\x98', '\xc4\xe3\xba\xc3', '\xc0\xaf', '\xed\xa0\x80']
+  for (const part of [...invalid, '\xe9\xa3'.repeat(30), '\xe9\xa3'.repeat(90)]) {
+    const bytes = Buffer.from(`p${part}ss`, 'latin1')
+    const decoded = { gRPC: textOf(bytes).toWellFormed(), v2: bytes.toString() }
+    for (const [api, text] of Object.entries(decoded)) {
+      const hash = hashSync(text, '$2a$04$N9qo8uLOickgx2ZMRZoMye')
+      assert.equal(await new Passwords().check(textOf(bytes), hash), true, `${api}: ${bytes.toString('hex')}`)
+      assert.equal(await new Passwords().check(latin1(`P${part}ss`), hash), false)
+    }
+  }
 })
 
 void test('a hash with a cost that bcrypt does not have matches nothing', async () => {

@@ -40,11 +40,16 @@ async function compare(password: string, passwordHash: string): Promise<boolean>
       timingSafeEqual(Buffer.from(computed.slice(-digest.length)), Buffer.from(digest))
     )
   }
-  return (
-    (await matches(significant(password))) ||
-    (!password.isWellFormed() && (await matches(significant(password.toWellFormed())))) ||
-    (Buffer.byteLength(password) >= WRAPPING_BYTES && matches(password))
-  )
+  // gRPC had one U+FFFD per invalid byte, and the v2 API has one per invalid sequence.
+  for (const text of new Set([
+    password,
+    password.toWellFormed(),
+    Buffer.from(bytesOf(password)).toString(),
+  ])) {
+    if (await matches(significant(text))) return true
+    if (text.isWellFormed() && Buffer.byteLength(text) >= WRAPPING_BYTES && (await matches(text))) return true
+  }
+  return false
 }
 
 /** For work that runs to completion whether or not a client is still connected. */
