@@ -61,10 +61,11 @@ function keep(
   t: TestContext,
   client: Client,
   folder: string,
+  keepMs = Infinity,
 ): { io: MemoryIo; saved: (revision: number) => Promise<unknown>; stop: () => Promise<void> } {
   const io = new MemoryIo()
   const stop = new AbortController()
-  const times = { timeoutMs: WAIT_MS, everyMs: Date.now() - 1, keepMs: Infinity }
+  const times = { timeoutMs: WAIT_MS, everyMs: Date.now() - 1, keepMs }
   const done = keepBackups({ ...times, client, dir: folder, metricsFile: '', io, signal: stop.signal })
   const end = (): Promise<void> => {
     stop.abort()
@@ -354,6 +355,27 @@ void test('an unfinished snapshot gives up its disk space to the changes', async
   assert.equal((await (await Backups.open(directoryStore(folder))).lastChange())?.revision, 2)
 })
 
+void test('a backup that resumes on a full disk removes its expired files', async (t) => {
+  const bench = new Workbench(t)
+  const { client } = await bench.start({ dataDir: bench.path('data') })
+  const folder = bench.path('backups')
+  await client.kv.put({ key: Buffer.from('key') })
+  const first = keep(t, client, folder)
+  await first.saved(2)
+  await first.stop()
+  const expired = join(folder, '20200101T000000.000Z-2.db')
+  cpSync(newestIn(folder, '.db'), expired)
+  await client.kv.put({ key: Buffer.from('key') })
+  const disk = new FillingDisk(t, folder)
+  disk.limit({ paths: /\.changes$/, code: 'ENOSPC', roomBytes: 0 })
+  const second = keep(t, client, folder, 0)
+  await eventually('the removal', WAIT_MS, () => Promise.resolve(!existsSync(expired) || undefined))
+  disk.free()
+  await second.saved(3)
+  await second.stop()
+  assert.deepEqual(await stateOf((await restore(t, folder)).client), await stateOf(client))
+})
+
 void test('a corrupt snapshot does not make the one before it expire', async (t) => {
   const folder = copyOfOlder(t)
   const corrupt = join(folder, '20261226T042010.000Z-2.db')
@@ -362,7 +384,7 @@ void test('a corrupt snapshot does not make the one before it expire', async (t)
   const writer = await BackupWriter.begin(backups, { clusterId: 1n, revision: 9 }, true)
   // After the start has verified it.
   flip(corrupt, 100)
-  await writer.thin(-Infinity)
+  await backups.thin(-Infinity)
   await writer.close()
   const { client, stderr } = await restore(t, folder)
   assert.match(stderr, /"warn".*a snapshot is corrupt.*010.000Z-2.db/)
@@ -388,7 +410,7 @@ void test('the snapshot of a lagging member is rejected, and one that was saved 
   const writer = await BackupWriter.begin(backups, { clusterId: 1n, revision: 1 }, false)
   writer.write([mvccpb.Event.create({ kv: (await client.kv.range({ key })).kvs[0]! })], [])
   await writer.add(current.path, current.member, Date.now())
-  await writer.thin(-Infinity)
+  await backups.thin(-Infinity)
   await assert.rejects(writer.add(stale.path, stale.member, Date.now()), /still at revision 1/)
   await writer.close()
   cpSync(stale.path, join(folder, '21000101T000000.000Z-1.db'))

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { CompactedError } from '@etcd-ts/client'
 import { BackupWriter, Backups, type Position, directoryStore } from '@etcd-ts/data-dir'
-import { makeDurableDirectory, systemClock, systemDisk } from '@etcd-ts/platform'
+import { isDiskFull, makeDurableDirectory, systemClock, systemDisk } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { loggerOf } from '../connection/logger.ts'
@@ -129,7 +129,7 @@ async function keepDuringWatch(backups: Backups, start: Start, options: KeepOpti
       return contradicts(await newest(options), start) ? 'different' : 'same'
     })
     if (history !== 'same') return { history, saved: start }
-    const writer = await retryWhileFull(options, () => BackupWriter.begin(backups, start, start.isComplete))
+    const writer = await retryWhileFull(options, () => beginWriter(backups, start, options))
     const saved = (): Start => ({ clusterId, revision: writer.revision, isComplete: writer.isComplete })
     try {
       await followCluster({ ...options, clusterId, backups, writer }, watcher)
@@ -143,6 +143,16 @@ async function keepDuringWatch(backups: Backups, start: Start, options: KeepOpti
     }
   } finally {
     watcher.cancel()
+  }
+}
+
+async function beginWriter(backups: Backups, start: Start, { keepMs }: KeepOptions): Promise<BackupWriter> {
+  try {
+    return await BackupWriter.begin(backups, start, start.isComplete)
+  } catch (error) {
+    // Otherwise only `saveSnapshots` removes expired files, and it needs a writer.
+    if (isDiskFull(error)) await backups.thin(keepMs)
+    throw error
   }
 }
 

@@ -17,7 +17,7 @@ const CHUNK_TIMEOUTS = 12
 
 /** Saves snapshots when they are due, and removes expired ones. After a failure it tries the next member. */
 export async function saveSnapshots(keeping: Keeping): Promise<void> {
-  const { client, writer, everyMs, keepMs, io, signal } = keeping
+  const { client, backups, writer, everyMs, keepMs, io, signal } = keeping
   for (let attempt = 0; !signal.aborted;) {
     const newestMs = writer.isComplete ? writer.snapshotMs : 0
     const waitMs = newestMs + everyMs - Date.now()
@@ -28,10 +28,10 @@ export async function saveSnapshots(keeping: Keeping): Promise<void> {
     const endpoint = client.endpoints[attempt++ % client.endpoints.length]!
     try {
       // Expired files may be what leaves no room for the snapshot.
-      await writer.thin(keepMs)
+      await backups.thin(keepMs)
       const path = await saveSnapshot(keeping, endpoint)
       io.out(`Snapshot saved at ${path}\n`)
-      await writer.thin(keepMs)
+      await backups.thin(keepMs)
     } catch (error) {
       if (signal.aborted) return
       const text = error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)

@@ -216,19 +216,6 @@ export class BackupWriter {
     this.#retired.catch(() => undefined)
   }
 
-  /** Removes the files that are not needed for point-in-time recovery within the last `keepMs`. */
-  async thin(keepMs: number): Promise<void> {
-    const { store, snapshots, changes } = this.#backups
-    const limitMs = Date.now() - keepMs
-    let first = snapshots.findLastIndex(({ timeMs }) => timeMs <= limitMs)
-    // A snapshot replaces the ones before it only if it is still intact.
-    while (first > 0 && !(await this.#backups.verify(snapshots[first]!).catch(() => false))) first--
-    const { revision = 0 } = snapshots[first] ?? {}
-    const firstChanges = changes.findLastIndex((file) => file.revision <= revision)
-    const old = [...snapshots.splice(0, Math.max(first, 0)), ...changes.splice(0, Math.max(firstChanges, 0))]
-    for (const { name } of old) await store.remove(name)
-  }
-
   /** Rejects all pending and future waits in `reached`. */
   stopWaiting(): void {
     for (const { reject } of this.#awaited ?? []) reject(notFollowed())

@@ -204,6 +204,19 @@ export class Backups {
     return `${this.store.place}/${target}`
   }
 
+  /** Removes the files that are not needed for point-in-time recovery within the last `keepMs`. Calls must not overlap. */
+  async thin(keepMs: number): Promise<void> {
+    const { store, snapshots, changes } = this
+    const limitMs = Date.now() - keepMs
+    let first = snapshots.findLastIndex(({ timeMs }) => timeMs <= limitMs)
+    // A snapshot replaces the ones before it only if it is still intact.
+    while (first > 0 && !(await this.verify(snapshots[first]!).catch(() => false))) first--
+    const { revision = 0 } = snapshots[first] ?? {}
+    const firstChanges = changes.findLastIndex((file) => file.revision <= revision)
+    const old = [...snapshots.splice(0, Math.max(first, 0)), ...changes.splice(0, Math.max(firstChanges, 0))]
+    for (const { name } of old) await store.remove(name)
+  }
+
   /** Marks a change file, which must be durable, as the newest. @throws a file system error */
   async mark({ timeMs, revision }: BackupFile): Promise<void> {
     const name = backupName('newest', timeMs, revision)
