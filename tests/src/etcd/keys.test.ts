@@ -141,10 +141,20 @@ onServers('keys and values', ({ connect, storeFor, server }) => {
     await assert.rejects(store.count('a' as never), TypeError)
   })
 
-  void test('a range that ends at the empty key is empty', async (t) => {
+  void test('a range with an empty end selects its first key, as in etcd', async (t) => {
     const etcd = connect(t)
+    const keys = range(t.name, '')
+    const { revision } = await etcd.put(`${t.name}/next`, '')
     await etcd.put(t.name, '')
-    assert.equal((await etcd.deleteAll(range(t.name, ''))).deleted, 0)
+    for await (const { events } of etcd.watch(keys, { from: revision })) {
+      assert.equal(events[0]?.key, t.name)
+      break
+    }
+    await etcd.roles.add(t.name)
+    await etcd.roles.grant(t.name, { keys, access: 'read' })
+    assert.deepEqual(await etcd.roles.permissions(t.name), [{ keys: t.name, access: 'read' }])
+    await etcd.roles.revoke(t.name, keys)
+    assert.equal((await etcd.deleteAll(keys)).deleted, 1)
   })
 
   void test('keys and values may be any bytes', async (t) => {

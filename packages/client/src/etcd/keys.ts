@@ -28,7 +28,10 @@ export function prefix(start: Key): Keys {
   return { from, to: endOfPrefix(from) }
 }
 
-/** Selects the keys in `[from, to)`. Without `to`, the range has no upper bound. */
+/**
+ * Selects the keys in `[from, to)`. Without `to`, the range has no upper bound. On a store without a prefix, two values of
+ * `to` are special, as in etcd: `''` selects only `from`, and `'\0'` sets no upper bound.
+ */
 export function range(from: Key, to?: Key): Keys {
   return { from: bytesOfKey(from), to: to === undefined ? undefined : bytesOfKey(to) }
 }

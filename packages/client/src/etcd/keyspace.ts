@@ -18,7 +18,6 @@ export interface WireRange {
 
 /** As `key`, the smallest possible key. As `rangeEnd`, no upper bound. */
 const ZERO = Uint8Array.of(0)
-const NO_KEYS: WireRange = { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(1) }
 
 /** A misspelt `to` would silently remove the upper bound. */
 const RANGE = new Shape(
@@ -63,8 +62,6 @@ export class Keyspace<Read, Written> {
     const { from, to } = keys
     const key = this.#prefixed(from)
     const rangeEnd = to === undefined ? endOfPrefix(this.prefix) : this.#prefixed(to)
-    // No key is below the empty one. In a request, that end would select `key` itself.
-    if (rangeEnd?.length === 0) return NO_KEYS
     return { key: key.length === 0 ? ZERO : key, rangeEnd: rangeEnd ?? ZERO }
   }
 
