@@ -85,7 +85,8 @@ void test(
     const leader = await cluster.leader()
     const follower = await cluster.join({ learner: true })
     await follower.kill()
-    cluster.isolate(follower)
+    // A stalled link would deliver the entries when it heals, ahead of the snapshot.
+    cluster.isolate(follower, 'reset')
     const kv = await clientOf(t, leader.server)
     await putMany(kv, 50)
     const from = follower.server.log.lines.length
@@ -96,7 +97,7 @@ void test(
     })
     const changes = watchMainThread(faults)
     cluster.heal()
-    await follower.server.log.waitFor(/applied snapshot/, { from, timeoutMs: SOON_MS })
+    await follower.receivedSnapshot()
     await putMany(kv, 30)
     await eventually('a purge', SOON_MS, async () => {
       const names = readdirSync(join(leader.server.dataDir, 'member/snap'))

@@ -33,10 +33,13 @@ export class RunningCtl {
     return this.#child.exitCode === null && this.#child.signalCode === null
   }
 
-  printed(text: string): Promise<true> {
-    return eventually(`"${text}" to be printed`, WAIT_MS, () => {
-      return Promise.resolve(this.stdout.includes(text) || undefined)
+  /** @throws with the error output, if the output ends without `text` */
+  async printed(text: string): Promise<void> {
+    await eventually(`"${text}" to be printed`, WAIT_MS, () => {
+      return Promise.resolve(this.stdout.includes(text) || this.#child.stdout!.readableEnded || undefined)
     })
+    if (!this.stdout.includes(text))
+      throw new Error(`etcdctl exited with ${await this.exit} before it printed "${text}": ${this.stderr}`)
   }
 
   /** Resolves to the exit code. */

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { constants, openSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { type TestContext, type TestOptions, test } from 'node:test'
 import {
   SeededRandom,
   freeAfter,
@@ -12,6 +12,7 @@ import {
   makeTempDir,
   ourServer,
   seeds,
+  tier,
   underSeed,
 } from '@etcd-ts/testkit'
 import { nameless } from '../common/certificates.ts'
@@ -37,9 +38,15 @@ const OVERLAPPING_CALLS = 300
 /** The share of the visits that this run sends. */
 const SHARE = isScaled ? 1 : inCi ? 0.5 : 0.25
 
-function seeded(title: string, run: (t: TestContext, random: SeededRandom) => Promise<void>): void {
+function seeded(
+  title: string,
+  run: (t: TestContext, random: SeededRandom) => Promise<void>,
+  options: TestOptions = {},
+): void {
   for (const seed of seeds({ ci: 1, local: 1 }))
-    void test(`${title} (seed ${seed})`, (t) => underSeed(seed, () => run(t, new SeededRandom(seed))))
+    void test(`${title} (seed ${seed})`, options, (t) =>
+      underSeed(seed, () => run(t, new SeededRandom(seed))),
+    )
 }
 
 /** A random `share` of all kinds of visits to `routes`. */
@@ -100,11 +107,13 @@ seeded('a member with TLS and JWT outlives hostile clients', async (t, random) =
   await visitListeners(await Target.start(t, { hasTls: true, hasAuth: true, flags }), random, 0.1)
 })
 
-if (isScaled) {
-  seeded('a follower outlives hostile clients', async (t, random) => {
+seeded(
+  'a follower outlives hostile clients',
+  async (t, random) => {
     await visitListeners(await Target.start(t, { isFollower: true }), random, 1)
-  })
-}
+  },
+  tier('long'),
+)
 
 seeded('a member outlives many overlapping calls of every method', async (t, random) => {
   // Enough keys that long reads take many time slices.
