@@ -10,7 +10,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { format as prettify } from 'prettier'
+import { format as formatCode } from 'oxfmt'
 import protobuf from 'protobufjs'
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
@@ -703,10 +703,11 @@ function doc(comment) {
   return `/**\n${lines.map((line) => ` * ${line}`.trimEnd()).join('\n')}\n */\n`
 }
 
-let prettierOptions
 async function format(text, name) {
-  prettierOptions ??= JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')).prettier
-  return prettify(text, { ...prettierOptions, parser: 'typescript', filepath: name })
+  const options = JSON.parse(readFileSync(path.join(root, '.oxfmtrc.json'), 'utf8'))
+  const { code, errors } = await formatCode(name, text, options)
+  if (errors.length > 0) throw new Error(`${name}: ${errors[0].message}`)
+  return code
 }
 
 function* packagesOf(namespace) {

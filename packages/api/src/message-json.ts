@@ -23,7 +23,8 @@ export function toJson(codec: AnyCodec, message: unknown): JsonValue {
       if (isZero(value)) continue
     } else {
       const chosen = (message as Properties)[field.oneof.property] as
-        { case: string; value: unknown } | undefined
+        | { case: string; value: unknown }
+        | undefined
       if (chosen?.case !== field.property) continue
       value = chosen.value
     }

@@ -19,7 +19,7 @@ export interface ReadingOptions {
 }
 
 export class LeaseTable {
-  readonly leases = new Map<bigint, Lease>()
+  readonly leases = new Map<bigint, Lease>();
 
   /** Loads the leases from a backend. Keys are not stored with them; the MVCC store attaches those. */
   static *read(rows: RowReader, options: ReadingOptions): Task<LeaseTable> {

@@ -1,5 +1,12 @@
 export type V2Action =
-  'get' | 'create' | 'set' | 'update' | 'delete' | 'compareAndSwap' | 'compareAndDelete' | 'expire'
+  | 'get'
+  | 'create'
+  | 'set'
+  | 'update'
+  | 'delete'
+  | 'compareAndSwap'
+  | 'compareAndDelete'
+  | 'expire'
 
 /** An immutable node, as clients see it. */
 export interface V2Node {

@@ -14,7 +14,13 @@ export const skipWithoutReceiver = skipWithout(program, 'tests/etcd-3.7/bin/rece
 
 type Attributes = { key: string; value: object }[] | undefined
 type Fields =
-  'traceId' | 'spanId' | 'parentSpanId' | 'name' | 'kind' | 'startTimeUnixNano' | 'endTimeUnixNano'
+  | 'traceId'
+  | 'spanId'
+  | 'parentSpanId'
+  | 'name'
+  | 'kind'
+  | 'startTimeUnixNano'
+  | 'endTimeUnixNano'
 interface ExportRequest {
   resourceSpans: {
     resource: { attributes: Attributes }

@@ -16,7 +16,12 @@ import type { Entry, Missing } from './entry.ts'
  * - `closed`: the client was closed.
  */
 export type Reason =
-  ErrorReason | Uncapitalize<keyof typeof Code> | 'conflict' | 'lost' | 'invalidValue' | 'closed'
+  | ErrorReason
+  | Uncapitalize<keyof typeof Code>
+  | 'conflict'
+  | 'lost'
+  | 'invalidValue'
+  | 'closed'
 
 /** `failed`: the request had no effect. `unknown`: the write may have been applied, or may still be. */
 export type Outcome = 'failed' | 'unknown'

@@ -41,7 +41,8 @@ export interface Changes<Value> {
 
 /** A put or delete event. */
 export type Change<Value> = (
-  ({ readonly type: 'put' } & Entry<Value>) | ({ readonly type: 'delete' } & Missing)
+  | ({ readonly type: 'put' } & Entry<Value>)
+  | ({ readonly type: 'delete' } & Missing)
 ) & {
   /** The key's previous entry, if it was requested, has not been compacted, and the codec accepts it. */
   readonly previous?: Entry<Value>

@@ -10,7 +10,9 @@ export interface Quorum {
 }
 
 export type MemberChange =
-  { readonly adds: 'voter' | 'learner' } | { readonly removes: Member } | { readonly promotes: Member }
+  | { readonly adds: 'voter' | 'learner' }
+  | { readonly removes: Member }
+  | { readonly promotes: Member }
 
 /** The quorum after a membership change. A newly added member counts as unavailable, because it has not started yet. */
 export function quorumAfter(

@@ -41,7 +41,8 @@ type CamelCase<Name extends string> = Name extends `${infer Word}-${infer Rest}`
  */
 export type FlagOptions = {
   readonly [Row in (typeof optionTable)[number] as CamelCase<Row['name']>]?:
-    OptionOfKind[Row['kind']] | undefined
+    | OptionOfKind[Row['kind']]
+    | undefined
 }
 
 type OptionRow = FlagRow & { readonly name: FlagName }

@@ -41,7 +41,9 @@ export interface FetchOptions {
 
 /** A snapshot whose database is next to the corrupt one; or the entries that give the WAL's snapshot; or a patched database. */
 export type FetchedState =
-  { readonly kind: 'snapshot'; readonly snapshot: Snapshot } | Replay | { readonly kind: 'patched' }
+  | { readonly kind: 'snapshot'; readonly snapshot: Snapshot }
+  | Replay
+  | { readonly kind: 'patched' }
 
 /**
  * Gets a state that is no older than the snapshot of `log` from the peers, without taking part in Raft. It tries until it has one.

@@ -13,7 +13,8 @@ export interface StoreRevision {
 }
 
 export type StoreEvent =
-  { readonly kind: 'put'; readonly kv: KeyValue } | { readonly kind: 'delete'; readonly key: string }
+  | { readonly kind: 'put'; readonly kv: KeyValue }
+  | { readonly kind: 'delete'; readonly key: string }
 
 /** The changes of a model's newest revision, in order. */
 export function newestRevision(model: KvModel): StoreRevision {

@@ -21,7 +21,8 @@ export interface Snapshot extends ReturnType<typeof mergeActivity> {
 }
 
 type Outcome =
-  { readonly memberId: bigint | undefined; readonly response: etcdts.ActivityResponse } | MissingMember
+  | { readonly memberId: bigint | undefined; readonly response: etcdts.ActivityResponse }
+  | MissingMember
 
 const UNIMPLEMENTED = 12
 /** How long a member's advertised URLs wait for the given endpoints, which may be the only way to reach it. */
