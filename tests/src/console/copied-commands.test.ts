@@ -48,7 +48,7 @@ async function startWorld(t: TestContext, program: keyof Commands) {
   /** @returns the output, whether or not the command succeeds */
   const shell = (command: string, input = ''): Promise<string> =>
     new Promise((resolve) => {
-      const child = execFile('bash', ['-c', command], { cwd, env }, (_, stdout) => resolve(stdout))
+      const child = execFile('bash', ['--norc', '-c', command], { cwd, env }, (_, stdout) => resolve(stdout))
       // The command need not read its input.
       child.stdin?.on('error', () => undefined).end(input)
     })

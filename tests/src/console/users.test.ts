@@ -49,7 +49,7 @@ async function runInstead(dialog: Locator, program: 'etcdctl' | 'curl', input = 
     .nth(program === 'etcdctl' ? 0 : 1)
     .innerText()
   const env = { ...process.env, PATH: `${join(repositoryRoot, 'bin')}:${process.env['PATH']}` }
-  execFileSync('bash', ['-c', command], { env, input })
+  execFileSync('bash', ['--norc', '-c', command], { env, input })
   await dialog.getByRole('button', { name: 'Cancel' }).click()
 }
 
@@ -154,7 +154,7 @@ test('curl does the same as the user of the page, once it has signed in', { skip
   await value.getByText('Equivalent commands').click()
   await value.getByText('authenticate first').waitFor()
   const [, signInCommand, command] = await value.locator('.command pre').allInnerTexts()
-  const answer = execFileSync('bash', ['-c', `${signInCommand}\n${command}`], { input: 'secret\n' })
+  const answer = execFileSync('bash', ['--norc', '-c', `${signInCommand}\n${command}`], { input: 'secret\n' })
   assert.equal(JSON.parse(answer.toString()).kvs[0].value, Buffer.from('1').toString('base64'))
 })
 

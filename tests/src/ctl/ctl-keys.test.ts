@@ -47,7 +47,7 @@ async function start(t: TestContext, options: ServerOptions) {
       writeFileSync(path, `{"prefix": "${prefix}", "keys": [${keys.join(',\n')}]}`)
     },
     shell: (script: string) =>
-      runTool(['bash', '-c'], `ctl() { ${ctl.map(shellWord).join(' ')} "$@"; }; ${script}`),
+      runTool(['bash', '--norc', '-c'], `ctl() { ${ctl.map(shellWord).join(' ')} "$@"; }; ${script}`),
   }
 }
 

@@ -31,10 +31,10 @@ export async function runWell(command: readonly string[], ...args: readonly stri
   return stdout
 }
 
-/** Runs a line in bash, in `directory` and with our programs on the PATH. */
+/** Runs a line in bash, in `directory` and with our programs on the PATH. With a socket as its input, bash would read ~/.bashrc. */
 export function paste(line: string, directory: string): Promise<ToolRun> {
   return runTool(
-    ['bash', '-c'],
+    ['bash', '--norc', '-c'],
     `cd ${shellWord(directory)}; PATH=${shellWord(repositoryRoot)}/bin:$PATH\n${line}`,
   )
 }

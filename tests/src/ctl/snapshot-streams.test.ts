@@ -35,7 +35,13 @@ for (const [program, skip] of [
       const value = randomBytes(500_000).toString('hex')
       await client.kv.put({ key: bytesOf('k'), value: bytesOf(value) })
       const directory = makeTempDir(t)
-      const bash = ['bash', '-c', 'set -eo pipefail; cd "$0"; export TMPDIR=$0; eval "$1"', directory]
+      const bash = [
+        'bash',
+        '--norc',
+        '-c',
+        'set -eo pipefail; cd "$0"; export TMPDIR=$0; eval "$1"',
+        directory,
+      ]
       const save = `${ctl} --endpoints=${server.endpoint} snapshot save`
 
       await t.test('a pipeline restores into the default directory', async () => {

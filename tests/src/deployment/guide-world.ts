@@ -81,7 +81,7 @@ export class GuideWorld {
   /** Starts the members, waits until all are ready, and transfers leadership to the first. */
   async startMembers(commands: readonly string[]): Promise<void> {
     for (const command of commands) {
-      const child = spawn('bash', ['-c', this.command(command)], {
+      const child = spawn('bash', ['--norc', '-c', this.command(command)], {
         cwd: this.#dir,
         env: this.#environment,
         stdio: 'ignore',

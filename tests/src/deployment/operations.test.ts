@@ -59,7 +59,7 @@ async function type(text: string, folder: string, members: readonly ServerProces
   const endpoints = members.slice(0, 3).map(({ clientPort }) => `http://127.0.0.1:${clientPort}`)
   const local = command.includes('--endpoints') ? {} : { ETCDCTL_ENDPOINTS: endpoints.join(',') }
   const env = { ...process.env, ...local }
-  const { stdout } = await run('bash', ['-euo', 'pipefail', '-c', command], { cwd: folder, env })
+  const { stdout } = await run('bash', ['--norc', '-euo', 'pipefail', '-c', command], { cwd: folder, env })
   return stdout
 }
 
@@ -137,7 +137,7 @@ procedure(
     const { server } = (await ClusterProcess.start(t)).member('m1')
     const client = clientOf(t, server)
     await client.call(KVService.Put, pair)
-    const keeper = spawn('bash', ['-c', translate(`exec ${save}`, [server])], {
+    const keeper = spawn('bash', ['--norc', '-c', translate(`exec ${save}`, [server])], {
       cwd: folder,
       stdio: 'ignore',
     })
@@ -164,7 +164,7 @@ procedure(
 /** Runs commands, the last of which starts a server that runs until the test ends. */
 function startAs(t: Scope, text: string, folder: string, members: readonly ServerProcess[]): void {
   const command = translate(text.replace(/^(bin\/)?etcd /m, 'exec $&'), members)
-  const server = spawn('bash', ['-euc', command], { cwd: folder, stdio: 'ignore' })
+  const server = spawn('bash', ['--norc', '-euc', command], { cwd: folder, stdio: 'ignore' })
   freeAfter(t, () => void server.kill('SIGKILL'))
 }
 

@@ -176,7 +176,7 @@ export async function prepareRelease(t: TestContext) {
     const commands = texts.map((text) => blocks.find((block) => block.includes(text)) ?? assert.fail(text))
     writeFileSync(join(env.HOME, 'etcd-0.log'), pods.logs('etcd-0'))
     const VOLUME = await pods.claimDirectory('data-etcd-0')
-    await run(['bash', '-euc', ['cd', WITHOUT_KUBELET, ...commands].join('\n')], {
+    await run(['bash', '--norc', '-euc', ['cd', WITHOUT_KUBELET, ...commands].join('\n')], {
       ...env,
       ...variables,
       VOLUME,

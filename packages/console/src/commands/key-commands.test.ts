@@ -45,7 +45,7 @@ for (const text of [
   "'\u0007'",
 ]) {
   test(`a shell reads ${JSON.stringify(text)} as one word`, { skip }, () => {
-    const read = execFileSync('bash', ['-c', `printf %s ${shellWord(text)}`])
+    const read = execFileSync('bash', ['--norc', '-c', `printf %s ${shellWord(text)}`])
     assert.deepEqual([...read], [...bytesOf(text)])
   })
 }
