@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { cpSync } from 'node:fs'
 import { test } from 'node:test'
-import { makeTempDir } from '@etcd-ts/testkit'
+import { makeTempDir, tier } from '@etcd-ts/testkit'
 import { breaksBetween, readRecord, recordDirectory, surfaceOfBuild, updateRecord } from './record.ts'
 import { typeBreaks } from './type-breaks.ts'
 
@@ -17,7 +17,7 @@ void test('the build keeps the recorded public surface, and the record has all o
     )
 })
 
-void test('an update refuses a removed export, a narrowed type and a removed flag', (t) => {
+void test('an update refuses a removed export, a narrowed type and a removed flag', tier('long'), (t) => {
   const directory = makeTempDir(t)
   cpSync(recordDirectory, directory, { recursive: true })
   const breaks = updateRecord(directory, {

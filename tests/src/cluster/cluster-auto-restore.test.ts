@@ -126,7 +126,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     }
   })
 
-  void test('restore a snapshot although a member has lost its .snap files', async (t) => {
+  void test('restore a snapshot although a member has lost its .snap files', tier('long'), async (t) => {
     const servers = await createServers(t, 2)
     const [m1, m2] = servers as [ServerProcess, ServerProcess]
     const file = join(makeTempDir(t, 'restore'), 'backup.db')
@@ -204,7 +204,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.equal((await read(m2)).value, 'right')
   })
 
-  void test('discard a restore if the old cluster has resumed meanwhile', async (t) => {
+  void test('discard a restore if the old cluster has resumed meanwhile', tier('long'), async (t) => {
     const servers = await createServers(t, 3)
     const [m1, m2, m3] = servers as [ServerProcess, ServerProcess, ServerProcess]
     const file = join(makeTempDir(t, 'restore'), 'backup.db')

@@ -75,7 +75,7 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
 
   void test(
     "replace a cluster of etcd 3.7, but only with root's password",
-    { skip: skipWithout(etcd, 'etcd 3.7') },
+    { skip: skipWithout(etcd, 'etcd 3.7'), ...tier('long') },
     async (t) => {
       const servers = (await createServers(t, 3, [IMPATIENT, ...SNAPSHOTS_OFTEN])) as Three
       for (const server of servers) server.program = etcd!.server
@@ -151,7 +151,7 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
     assert.ok(existsSync(join(m1.dataDir, 'lost-1', 'member', 'snap', 'db')))
   })
 
-  void test('neither join nor become voters while their disk is full', async (t) => {
+  void test('neither join nor become voters while their disk is full', tier('long'), async (t) => {
     const disk = SmallDisk.mount(t, 'tmpfs', 64 * MIB)
     if (disk === undefined) return
     const m1 = await ServerProcess.start(t, { tls, flags: [IMPATIENT] })

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type ClusterMember, GrpcError, findEtcd, inCi, skipWithout } from '@etcd-ts/testkit'
+import { type ClusterMember, GrpcError, findEtcd, inCi, skipWithout, tier } from '@etcd-ts/testkit'
 import { isOurs, others, startPatientCluster } from '../common/cluster-faults.ts'
 
 const { Put } = etcdserverpb.KVService
@@ -51,15 +51,19 @@ void test(
 const etcd = findEtcd('3.5')?.server
 const withEtcd = { skip: skip || skipWithout(etcd, 'etcd 3.5') }
 
-void test('a majority of etcd-ts takes over at once from a leader that runs etcd', withEtcd, async (t) => {
-  const cluster = await startPatientCluster(t, ELECTION_MS)
-  const survivors = [...cluster.members]
-  const leader = await cluster.join({ program: etcd! })
-  await cluster.moveLeader(leader)
-  for (const member of survivors) assert.equal(await put(member), 'written')
-  await leader.kill()
-  assert.equal(await put(await cluster.leader({ among: survivors, timeoutMs: AT_ONCE_MS })), 'written')
-})
+void test(
+  'a majority of etcd-ts takes over at once from a leader that runs etcd',
+  { ...withEtcd, ...tier('long') },
+  async (t) => {
+    const cluster = await startPatientCluster(t, ELECTION_MS)
+    const survivors = [...cluster.members]
+    const leader = await cluster.join({ program: etcd! })
+    await cluster.moveLeader(leader)
+    for (const member of survivors) assert.equal(await put(member), 'written')
+    await leader.kill()
+    assert.equal(await put(await cluster.leader({ among: survivors, timeoutMs: AT_ONCE_MS })), 'written')
+  },
+)
 
 void test('a leader does not flood the members that join with heartbeats', { skip }, async (t) => {
   const { members } = await startPatientCluster(t, ELECTION_MS)

@@ -5,7 +5,7 @@ import { SeededRandom, Workload, checkCluster, count, firstSeed, registerSteps }
 import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const kills = count({ ci: 2, local: 1, long: 4 })
+const kills = count({ ci: 1, local: 1, long: 4 })
 const periodMs = 2500
 const RESTART_AFTER_MS = 1000
 

@@ -1,7 +1,8 @@
+// @tier long
 // Links between members that carry messages in one direction only.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Workload, checkCluster, count, eventually, registerSteps, tier } from '@etcd-ts/testkit'
+import { Workload, checkCluster, count, eventually, registerSteps } from '@etcd-ts/testkit'
 import { CATCH_UP_MS, SOON_MS, others, startCluster, startPatientCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
@@ -11,7 +12,7 @@ const cutMs = count({ ci: 1000, local: 1000 })
 const ELECTION_MS = 4000
 
 // The follower must not disturb the others: leader and term stay, and it catches up once it hears the leader again.
-void test('one follower does not hear the leader', tier('long'), async (t) => {
+void test('one follower does not hear the leader', async (t) => {
   const cluster = await startPatientCluster(t, ELECTION_MS, { links: true })
   const leader = await cluster.leader()
   const [deaf, healthy] = others(cluster.members, leader)

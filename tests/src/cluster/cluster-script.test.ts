@@ -1,3 +1,4 @@
+// @tier long
 // `npm run cluster`, without npm and the build, on free ports.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'

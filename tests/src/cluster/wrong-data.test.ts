@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type ClusterMember, ClusterProcess, eventually, ourCtlCommand } from '@etcd-ts/testkit'
+import { type ClusterMember, ClusterProcess, eventually, ourCtlCommand, tier } from '@etcd-ts/testkit'
 import { assertEqualPairs, openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { spoil } from '../common/spoil.ts'
 import { runWell } from '../ctl/run-tool.ts'
@@ -47,25 +47,29 @@ void test('a member with wrong data gets the alarm although it leads, and fetche
   await cluster.assertEqualHashes()
 })
 
-void test('beside etcd it fetches its state from another etcd-ts', { skip: skipWithoutReal }, async (t) => {
-  const cluster = await ClusterProcess.start(t, { programs: [ours, real, ours], flags: openFlags })
-  await cluster.call(KVService.Put, pair)
-  const [member, etcd] = cluster.members as [ClusterMember, ClusterMember]
-  await cluster.moveLeader(etcd)
-  await member.stop()
-  await spoil(member, 'right', 'wrong')
-  await member.start()
-  const alarm = { memberID: member.id, alarm: AlarmType.CORRUPT }
-  await cluster.call(MaintenanceService.Alarm, { action: AlarmAction.ACTIVATE, ...alarm })
-  assert.deepEqual(await alarmed(cluster), [member.id])
-  await disarm(etcd)
-  await member.server.log.waitFor(/resynced the database/, { from: 0, timeoutMs: WAIT_MS })
-  await assertEqualPairs(cluster)
-})
+void test(
+  'beside etcd it fetches its state from another etcd-ts',
+  { skip: skipWithoutReal, ...tier('long') },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { programs: [ours, real, ours], flags: openFlags })
+    await cluster.call(KVService.Put, pair)
+    const [member, etcd] = cluster.members as [ClusterMember, ClusterMember]
+    await cluster.moveLeader(etcd)
+    await member.stop()
+    await spoil(member, 'right', 'wrong')
+    await member.start()
+    const alarm = { memberID: member.id, alarm: AlarmType.CORRUPT }
+    await cluster.call(MaintenanceService.Alarm, { action: AlarmAction.ACTIVATE, ...alarm })
+    assert.deepEqual(await alarmed(cluster), [member.id])
+    await disarm(etcd)
+    await member.server.log.waitFor(/resynced the database/, { from: 0, timeoutMs: WAIT_MS })
+    await assertEqualPairs(cluster)
+  },
+)
 
 void test(
   'among members of etcd it goes on with what it has, and says so',
-  { skip: skipWithoutReal },
+  { skip: skipWithoutReal, ...tier('long') },
   async (t) => {
     const cluster = await ClusterProcess.start(t, { programs: [ours, real, real], flags: openFlags })
     await cluster.call(KVService.Put, pair)

@@ -68,24 +68,28 @@ for (const program of ['etcdctl', 'curl'] as const) {
   const texts = TEXTS.filter((text) => process.platform === 'linux' || !text.includes('\udcff'))
   const isImpossible = (text: string): boolean => program === 'etcdctl' && text.includes('\0')
 
-  void test(`${program} reads, writes and deletes exactly the keys that are named`, { skip }, async (t) => {
-    const { target, run, put, stored } = await startWorld(t, program)
-    const bystanders = { a: '1', 'a/b': '2', '-': '3' }
-    for (const [key, value] of Object.entries(bystanders)) await put(key, value)
-    for (const text of texts) {
-      await run(keys.putCommands(target, text, text))
-      assert.deepEqual(await stored(), { ...bystanders, [text]: text })
-      await run(keys.changeCommands(target, text, `-${text}`, await put(text, '')))
-      assert.deepEqual(await stored(), { ...bystanders, [text]: `-${text}` })
-      const revision = await put(text, 'found!')
-      assert.match(await run(keys.getCommands(target, text)), /found!|Zm91bmQh/)
-      await put(`${text}/below`, '')
-      await run(keys.deleteCommands(target, text, revision))
-      assert.deepEqual(await stored(), { ...bystanders, [`${text}/below`]: '' })
-      await run(keys.deleteAllCommands(target, text, prefixEnd(bytesOf(text))))
-      assert.deepEqual(await stored(), bystanders)
-    }
-  })
+  void test(
+    `${program} reads, writes and deletes exactly the keys that are named`,
+    { skip, ...tier('long', program === 'curl') },
+    async (t) => {
+      const { target, run, put, stored } = await startWorld(t, program)
+      const bystanders = { a: '1', 'a/b': '2', '-': '3' }
+      for (const [key, value] of Object.entries(bystanders)) await put(key, value)
+      for (const text of texts) {
+        await run(keys.putCommands(target, text, text))
+        assert.deepEqual(await stored(), { ...bystanders, [text]: text })
+        await run(keys.changeCommands(target, text, `-${text}`, await put(text, '')))
+        assert.deepEqual(await stored(), { ...bystanders, [text]: `-${text}` })
+        const revision = await put(text, 'found!')
+        assert.match(await run(keys.getCommands(target, text)), /found!|Zm91bmQh/)
+        await put(`${text}/below`, '')
+        await run(keys.deleteCommands(target, text, revision))
+        assert.deepEqual(await stored(), { ...bystanders, [`${text}/below`]: '' })
+        await run(keys.deleteAllCommands(target, text, prefixEnd(bytesOf(text))))
+        assert.deepEqual(await stored(), bystanders)
+      }
+    },
+  )
 
   const long = { skip, ...tier('long') }
   void test(`${program} takes keys and long values from files, as a user`, long, async (t) => {

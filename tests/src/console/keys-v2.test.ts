@@ -1,3 +1,4 @@
+// @tier long
 /** The v2 keyspace in the web console. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

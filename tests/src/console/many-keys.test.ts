@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Etcd, type Step } from '@etcd-ts/client'
-import { count, freeAfter, type Scope, ServerProcess, isScaled, tier } from '@etcd-ts/testkit'
+import { count, freeAfter, type Scope, ServerProcess, tier } from '@etcd-ts/testkit'
 import type { Page } from 'playwright-core'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
@@ -60,36 +60,30 @@ async function linesOf(page: Page): Promise<{ readonly known: number; readonly d
   return { known: height / 32, drawn }
 }
 
-test(
-  `${keys} keys: a page reads what it shows`,
-  { skip, timeout: 600_000, ...tier('long', isScaled) },
-  async (t) => {
-    const { etcd, url } = await start(t)
-    const half = keys / 2
-    await fill(etcd, half, (i) => `/flat/${String(i).padStart(7, '0')}`)
-    await fill(etcd, half, (i) => `/deep/${i % 500}/${i}`)
-    const { page } = await openConsole(t, { url })
-    const calls = callsOf(page)
-    const tree = page.getByRole('tree')
-    await page.getByRole('link', { name: 'Keys', exact: true }).click()
-    await tree.getByRole('treeitem', { name: `/flat/ ${half.toLocaleString('en')}` }).waitFor()
-    // The session probe, the recent changes and the tree.
-    assert(calls().length <= 12)
-    await tree.getByRole('treeitem', { name: '/flat/' }).click()
-    await tree.getByRole('treeitem', { name: '0000001' }).waitFor()
-    assert(calls().length <= 12)
-    // This folder has many large subfolders, whose contents the page must skip.
-    await tree.getByRole('treeitem', { name: '/deep/' }).click()
-    await tree
-      .getByRole('treeitem', { name: `0/ ${(half / 500).toLocaleString('en')}`, exact: true })
-      .waitFor()
-    assert(calls().length <= 40)
-    const { known, drawn } = await linesOf(page)
-    assert(known <= 300 && drawn <= 60, `${known} lines, ${drawn} of them drawn`)
-    await page.goto(`${url}/ui/#/keys?find=/flat/${String(half - 1).padStart(7, '0')}`)
-    await tree.getByRole('treeitem', { name: String(half - 1) }).waitFor()
-  },
-)
+test(`${keys} keys: a page reads what it shows`, { skip, timeout: 600_000, ...tier('long') }, async (t) => {
+  const { etcd, url } = await start(t)
+  const half = keys / 2
+  await fill(etcd, half, (i) => `/flat/${String(i).padStart(7, '0')}`)
+  await fill(etcd, half, (i) => `/deep/${i % 500}/${i}`)
+  const { page } = await openConsole(t, { url })
+  const calls = callsOf(page)
+  const tree = page.getByRole('tree')
+  await page.getByRole('link', { name: 'Keys', exact: true }).click()
+  await tree.getByRole('treeitem', { name: `/flat/ ${half.toLocaleString('en')}` }).waitFor()
+  // The session probe, the recent changes and the tree.
+  assert(calls().length <= 12)
+  await tree.getByRole('treeitem', { name: '/flat/' }).click()
+  await tree.getByRole('treeitem', { name: '0000001' }).waitFor()
+  assert(calls().length <= 12)
+  // This folder has many large subfolders, whose contents the page must skip.
+  await tree.getByRole('treeitem', { name: '/deep/' }).click()
+  await tree.getByRole('treeitem', { name: `0/ ${(half / 500).toLocaleString('en')}`, exact: true }).waitFor()
+  assert(calls().length <= 40)
+  const { known, drawn } = await linesOf(page)
+  assert(known <= 300 && drawn <= 60, `${known} lines, ${drawn} of them drawn`)
+  await page.goto(`${url}/ui/#/keys?find=/flat/${String(half - 1).padStart(7, '0')}`)
+  await tree.getByRole('treeitem', { name: String(half - 1) }).waitFor()
+})
 
 test(`a burst of ${changes} writes causes few requests`, { skip, timeout: 600_000 }, async (t) => {
   const { etcd, url } = await start(t)

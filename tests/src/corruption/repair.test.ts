@@ -49,7 +49,7 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     assert.equal(member.server.log.find(/restarting local member/), undefined)
   })
 
-  void test('waits for a peer, and passes liveness probes meanwhile', async (t) => {
+  void test('waits for a peer, and passes liveness probes meanwhile', tier('long'), async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--snapshot-count=2'] })
     const revision = await fill(cluster)
     const [member, peer] = [cluster.members[0]!, cluster.members[1]!]
@@ -65,7 +65,7 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     await assertRepaired(cluster, member, revision)
   })
 
-  void test('on every member, in another row, stops no quorum and is repaired', async (t) => {
+  void test('on every member, in another row, stops no quorum and is repaired', tier('long'), async (t) => {
     const cluster = await ClusterProcess.start(t)
     const values = cluster.members.map(({ name }) => Buffer.from(`superseded on ${name}`))
     for (const value of values) await cluster.call(KVService.Put, { key, value })

@@ -8,7 +8,7 @@ import { GrpcError, SeededRandom, ServerProcess, count, firstSeed } from '@etcd-
 import { ModelSession } from './model-session.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const kills = count({ ci: 5, local: 2 })
+const kills = count({ ci: 2, local: 2, long: 5 })
 
 void test(`${kills} SIGKILLs during defragmentation change no pair and leave no file behind (seed ${firstSeed})`, async (t) => {
   const random = new SeededRandom(firstSeed)

@@ -16,6 +16,7 @@ import {
   freeAfter,
   makeTempDir,
   show,
+  tier,
 } from '@etcd-ts/testkit'
 import { checkMany, clientOf, putMany, skipUnlessOurs } from './written-server.ts'
 
@@ -107,7 +108,7 @@ void test('a slow fdatasync delays answers and loses nothing', { skip: skipUnles
 
 void test(
   'a first start that fails at any call to the disk can be made again',
-  { skip: skipUnlessOurs },
+  { skip: skipUnlessOurs, ...tier('long') },
   async (t) => {
     const calls = ['open', 'write', 'fdatasync', 'fsync', 'ftruncate', 'rename', 'mkdir'] as const
     const start = async (

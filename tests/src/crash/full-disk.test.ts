@@ -154,28 +154,32 @@ for (const type of ['tmpfs', 'ext4'] as const) {
     },
   )
 
-  void test(`a takeover without room on ${type} changes nothing, and succeeds later`, options, async (t) => {
-    const disk = SmallDisk.mount(t, type, 64 * MIB)
-    if (disk === undefined) return
-    const { server, client, ctl, put } = await start(t, disk)
-    for (let i = 0; i < 4; i++) await put(`key ${i}`, MIB)
-    const [saved, dataDir] = [join(makeTempDir(t, 'snapshot'), 'saved.db'), join(disk.path, 'data')]
-    await runWell(ctl, 'snapshot', 'save', saved)
-    await server.stop()
-    rmSync(dataDir, { recursive: true })
-    // A restored directory is etcd's.
-    await runWell(ctl, 'snapshot', 'restore', saved, `--data-dir=${dataDir}`)
-    const files = readdirSync(dataDir, { recursive: true })
+  void test(
+    `a takeover without room on ${type} changes nothing, and succeeds later`,
+    { ...options, ...tier('long') },
+    async (t) => {
+      const disk = SmallDisk.mount(t, type, 64 * MIB)
+      if (disk === undefined) return
+      const { server, client, ctl, put } = await start(t, disk)
+      for (let i = 0; i < 4; i++) await put(`key ${i}`, MIB)
+      const [saved, dataDir] = [join(makeTempDir(t, 'snapshot'), 'saved.db'), join(disk.path, 'data')]
+      await runWell(ctl, 'snapshot', 'save', saved)
+      await server.stop()
+      rmSync(dataDir, { recursive: true })
+      // A restored directory is etcd's.
+      await runWell(ctl, 'snapshot', 'restore', saved, `--data-dir=${dataDir}`)
+      const files = readdirSync(dataDir, { recursive: true })
 
-    disk.fill(3 * MIB)
-    server.spawn()
-    assert.equal((await server.exit(WAIT_MS)).code, 1)
-    assert.match(server.log.lines.at(-1)!, /ENOSPC.*free some space/)
-    assert.deepEqual(readdirSync(dataDir, { recursive: true }), files)
-    disk.free()
-    await server.start()
-    assert.equal((await client.kv.range({ ...ALL_KEYS, countOnly: true })).count, 4)
-  })
+      disk.fill(3 * MIB)
+      server.spawn()
+      assert.equal((await server.exit(WAIT_MS)).code, 1)
+      assert.match(server.log.lines.at(-1)!, /ENOSPC.*free some space/)
+      assert.deepEqual(readdirSync(dataDir, { recursive: true }), files)
+      disk.free()
+      await server.start()
+      assert.equal((await client.kv.range({ ...ALL_KEYS, countOnly: true })).count, 4)
+    },
+  )
 }
 
 void test(

@@ -20,6 +20,7 @@ import {
   makeTempDir,
   realServer,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 
 const etcdctl = findProgram('etcdctl')
@@ -156,33 +157,37 @@ void test(
   },
 )
 
-void test('a snapshot saved by etcd can be imported unchanged', { skip }, async (context) => {
-  const folder = makeTempDir(context, 'bbolt')
-  const etcd = await ServerProcess.start(context, { program: server! })
-  const client = new GrpcKvClient(etcd.endpoint)
-  const random = new SeededRandom(2)
-  for (let i = 0; i < 1500; i++) {
-    const key = Buffer.from(`key ${random.below(700)}`)
-    const value = random.bytes(random.below(80) === 0 ? random.below(50_000) : random.below(500))
-    const request = etcdserverpb.PutRequest.encode({ key, value })
-    await client.grpc.bytes('/etcdserverpb.KV/Put', request)
-  }
-  client.close()
-  await tool('--endpoints', etcd.endpoint, 'compact', '700')
-  const source = join(folder, 'saved.db')
-  await tool('--endpoints', etcd.endpoint, 'snapshot', 'save', source)
-  const status = JSON.parse(await tool('snapshot', 'status', source, '-w', 'json')) as Printed
+void test(
+  'a snapshot saved by etcd can be imported unchanged',
+  { skip, ...tier('long') },
+  async (context) => {
+    const folder = makeTempDir(context, 'bbolt')
+    const etcd = await ServerProcess.start(context, { program: server! })
+    const client = new GrpcKvClient(etcd.endpoint)
+    const random = new SeededRandom(2)
+    for (let i = 0; i < 1500; i++) {
+      const key = Buffer.from(`key ${random.below(700)}`)
+      const value = random.bytes(random.below(80) === 0 ? random.below(50_000) : random.below(500))
+      const request = etcdserverpb.PutRequest.encode({ key, value })
+      await client.grpc.bytes('/etcdserverpb.KV/Put', request)
+    }
+    client.close()
+    await tool('--endpoints', etcd.endpoint, 'compact', '700')
+    const source = join(folder, 'saved.db')
+    await tool('--endpoints', etcd.endpoint, 'snapshot', 'save', source)
+    const status = JSON.parse(await tool('snapshot', 'status', source, '-w', 'json')) as Printed
 
-  const target = join(folder, 'db')
-  const imported = await importBbolt({ source, target })
-  assert.equal(imported.rows, status.totalKey)
-  assert.equal(imported.unknownBuckets, 0)
-  assert.ok(imported.consistentIndex > 1500)
-  const backend = openBackend(context, target)
-  assert.deepEqual(expectedStatus(backend, status.totalSize), status)
-  const store = await openStore(context, backend)
-  assert.equal(store.revision, status.revision)
-  const [ours, theirs] = await allPairs(store, etcd.endpoint)
-  assert.deepEqual(ours, theirs)
-  assert.equal((await store.hashKv(0n)).hash, await theirHashKv(etcd.endpoint))
-})
+    const target = join(folder, 'db')
+    const imported = await importBbolt({ source, target })
+    assert.equal(imported.rows, status.totalKey)
+    assert.equal(imported.unknownBuckets, 0)
+    assert.ok(imported.consistentIndex > 1500)
+    const backend = openBackend(context, target)
+    assert.deepEqual(expectedStatus(backend, status.totalSize), status)
+    const store = await openStore(context, backend)
+    assert.equal(store.revision, status.revision)
+    const [ours, theirs] = await allPairs(store, etcd.endpoint)
+    assert.deepEqual(ours, theirs)
+    assert.equal((await store.hashKv(0n)).hash, await theirHashKv(etcd.endpoint))
+  },
+)

@@ -78,7 +78,7 @@ void suite('advice', { concurrency: 4 }, () => {
     const isOurs = program !== etcd
     void test(
       `${title}: a delete can be undone after the compaction that doctor suggests`,
-      options,
+      { ...options, ...tier('long', !isOurs) },
       async (t) => {
         const { ctl, shell, ...store } = await stage(t, program, 1)
         const revision = await store.fillAndDelete(10)
@@ -145,7 +145,7 @@ void suite('advice', { concurrency: 4 }, () => {
       await acceptsWrites()
     })
 
-    void test(`${title}: leaked watchers are named`, { ...options, ...tier('long', !isOurs) }, async (t) => {
+    void test(`${title}: leaked watchers are named`, { ...options, ...tier('long') }, async (t) => {
       const { ctl, client } = await stage(t, program, 1)
       await Promise.all(Array.from({ length: 5000 }, () => client.watch(APP).created))
       const advice = await ctl('doctor', 6)

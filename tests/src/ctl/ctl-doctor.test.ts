@@ -258,7 +258,7 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
     assert.match(String(findings[0]!['advice']), /--peer-trusted-ca-file/)
   })
 
-  void test('a paused member', async (t) => {
+  void test('a paused member', tier('long'), async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 1, flags: CALM })
     const m2 = await cluster.join()
     await cluster.join()

@@ -151,30 +151,38 @@ for (const { title, source, saves, restores, target } of [
   })
 }
 
-void test('three members restored from one file are a cluster, whose revisions tell old watchers of the restore', async (t) => {
-  const source = await ServerProcess.start(t)
-  const old = clientOf(t, source)
-  await old.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('value') })
-  const snapshot = join(makeTempDir(t, 'snapshot'), 'snap.db')
-  await runWell(ctl, `--endpoints=${source.endpoint}`, 'snapshot', 'save', snapshot)
+void test(
+  'three members restored from one file are a cluster, whose revisions tell old watchers of the restore',
+  tier('long'),
+  async (t) => {
+    const source = await ServerProcess.start(t)
+    const old = clientOf(t, source)
+    await old.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('value') })
+    const snapshot = join(makeTempDir(t, 'snapshot'), 'snap.db')
+    await runWell(ctl, `--endpoints=${source.endpoint}`, 'snapshot', 'save', snapshot)
 
-  const cluster = await ClusterProcess.create(t, { token: 'again' })
-  const urls = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()
-  for (const { name, peerUrl, server } of cluster.members) {
-    const own = [`--name=${name}`, `--initial-advertise-peer-urls=${peerUrl}`, `--data-dir=${server.dataDir}`]
-    const common = [`--initial-cluster=${urls}`, '--initial-cluster-token=again']
-    const bump = ['--bump-revision=1000000', '--mark-compacted']
-    await runWell(utl, 'snapshot', 'restore', snapshot, ...own, ...common, ...bump)
-  }
-  await cluster.start()
-  const { kvs, header } = await cluster.call(KVService.Range, { key: Buffer.from('key') })
-  assert.equal(Buffer.from(kvs[0]?.value ?? []).toString(), 'value')
-  assert.equal(header?.revision, 1_000_002)
-  assert.equal((await cluster.memberList()).length, 3)
-  await cluster.assertEqualHashes()
-  const { compactRevision } = await refusedWatch(t, cluster.members[0]!, 3n)
-  assert.equal(compactRevision, 1_000_002)
-})
+    const cluster = await ClusterProcess.create(t, { token: 'again' })
+    const urls = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()
+    for (const { name, peerUrl, server } of cluster.members) {
+      const own = [
+        `--name=${name}`,
+        `--initial-advertise-peer-urls=${peerUrl}`,
+        `--data-dir=${server.dataDir}`,
+      ]
+      const common = [`--initial-cluster=${urls}`, '--initial-cluster-token=again']
+      const bump = ['--bump-revision=1000000', '--mark-compacted']
+      await runWell(utl, 'snapshot', 'restore', snapshot, ...own, ...common, ...bump)
+    }
+    await cluster.start()
+    const { kvs, header } = await cluster.call(KVService.Range, { key: Buffer.from('key') })
+    assert.equal(Buffer.from(kvs[0]?.value ?? []).toString(), 'value')
+    assert.equal(header?.revision, 1_000_002)
+    assert.equal((await cluster.memberList()).length, 3)
+    await cluster.assertEqualHashes()
+    const { compactRevision } = await refusedWatch(t, cluster.members[0]!, 3n)
+    assert.equal(compactRevision, 1_000_002)
+  },
+)
 
 void test('a revision bump must leave room for writes', async (t) => {
   const server = await ServerProcess.start(t)

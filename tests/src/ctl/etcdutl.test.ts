@@ -75,29 +75,33 @@ for (const { program, skip } of [
   )
 }
 
-void test('a member goes back to etcd, and returns', { skip: skipWithoutReal }, async (t) => {
-  const server = await ServerProcess.start(t, { flags: ['--cluster-version-max=3.4'] })
-  const client = clientOf(t, server)
-  await fill(client)
-  const expected = await hashOf(client)
-  const { header } = await client.call(KVService.Range, { key: Buffer.from('key 5') })
-  await server.stop()
-  const { flags } = server
-  server.program = real
-  server.flags = []
-  await runWell(utl, 'migrate', `--data-dir=${server.dataDir}`, '--target-version=3.5')
-  await server.start()
-  const theirs = clientOf(t, server)
-  assert.deepEqual(await hashOf(theirs), expected)
-  const put = await theirs.call(KVService.Put, { key: Buffer.from('key 5'), value: Buffer.from('back') })
-  assert.equal(put.header?.memberId, header?.memberId)
-  await server.stop()
-  server.program = ours
-  server.flags = flags
-  await server.start()
-  const { kvs } = await clientOf(t, server).call(KVService.Range, { key: Buffer.from('key 5') })
-  assert.equal(Buffer.from(kvs[0]?.value ?? []).toString(), 'back')
-})
+void test(
+  'a member goes back to etcd, and returns',
+  { skip: skipWithoutReal, ...tier('long') },
+  async (t) => {
+    const server = await ServerProcess.start(t, { flags: ['--cluster-version-max=3.4'] })
+    const client = clientOf(t, server)
+    await fill(client)
+    const expected = await hashOf(client)
+    const { header } = await client.call(KVService.Range, { key: Buffer.from('key 5') })
+    await server.stop()
+    const { flags } = server
+    server.program = real
+    server.flags = []
+    await runWell(utl, 'migrate', `--data-dir=${server.dataDir}`, '--target-version=3.5')
+    await server.start()
+    const theirs = clientOf(t, server)
+    assert.deepEqual(await hashOf(theirs), expected)
+    const put = await theirs.call(KVService.Put, { key: Buffer.from('key 5'), value: Buffer.from('back') })
+    assert.equal(put.header?.memberId, header?.memberId)
+    await server.stop()
+    server.program = ours
+    server.flags = flags
+    await server.start()
+    const { kvs } = await clientOf(t, server).call(KVService.Range, { key: Buffer.from('key 5') })
+    assert.equal(Buffer.from(kvs[0]?.value ?? []).toString(), 'back')
+  },
+)
 
 void test('keys of API 2 are found wherever they are', async (t) => {
   const server = await ServerProcess.start(t, { flags: ['--enable-v2', '--snapshot-count=20'] })

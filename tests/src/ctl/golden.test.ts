@@ -1,5 +1,5 @@
 // @tier long
-// @schedule first
+// @schedule alone
 // Replays recorded sessions of etcdctl and etcd with our programs in place of one or both. `golden-plan.ts` assigns
 // the cases to the combinations.
 import assert from 'node:assert/strict'

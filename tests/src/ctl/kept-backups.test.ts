@@ -254,7 +254,7 @@ void test('old snapshots go, and the metrics tell how old the newest state is', 
   assert.ok(Math.abs(Number(restorable) - Date.now() / 1000) < 60, stdout)
 })
 
-void test('a full disk costs one snapshot, and no change', async (t) => {
+void test('a full disk costs one snapshot, and no change', tier('long'), async (t) => {
   const world = await World.start(t)
   const faults = new FaultInjector(t)
   faults.inject({ calls: ['write'], path: 'unfinished', error: 'ENOSPC', times: 1 })

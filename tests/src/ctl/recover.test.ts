@@ -302,7 +302,7 @@ for (const { name, staleAfter, isCompacted } of [
   { name: 'ends before the difference', staleAfter: 'before', isCompacted: false },
   { name: 'ends at a compacted revision', staleAfter: 'right', isCompacted: true },
 ]) {
-  void test(`a directory that ${name} does not hide it among the others`, async (t) => {
+  void test(`a directory that ${name} does not hide it among the others`, tier('long'), async (t) => {
     const cluster = await ClusterProcess.start(t)
     const [named, other, stale] = cluster.members
     let revision = 0

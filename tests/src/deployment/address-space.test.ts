@@ -14,6 +14,7 @@ import {
   ourServer,
   ourUtlCommand,
   repositoryRoot,
+  tier,
 } from '@etcd-ts/testkit'
 
 const GIB = 2 ** 30
@@ -31,38 +32,42 @@ async function run([command, ...args]: readonly string[]): Promise<string> {
 const limitedServer = (gib: number) => ({ ...ourServer(), command: limited(gib, ourServer().command) })
 
 void describe('with little address space', { skip: process.platform !== 'linux' }, () => {
-  void test('a member defragments and saves a snapshot, which etcdutl restores and defragments', async (t) => {
-    const server = await ServerProcess.start(t, { program: limitedServer(19) })
-    const etcdctl = (...args: string[]): Promise<string> =>
-      run([...ourCtlCommand(), '--endpoints', server.endpoint, '--command-timeout=60s', ...args])
-    const folder = makeTempDir(t)
-    const snapshot = join(folder, 'snapshot.db')
-    await etcdctl('put', 'key', 'value')
-    await etcdctl('defrag')
-    await etcdctl('snapshot', 'save', snapshot)
-    await server.stop()
-    assert.doesNotMatch(server.log.lines.join('\n'), SHORTAGE)
-    const etcdutl = (...args: string[]): Promise<string> => run(limited(4, [...ourUtlCommand(), ...args]))
-    await etcdutl('defrag', '--data-dir', server.dataDir)
-    await etcdutl('snapshot', 'status', join(server.dataDir, 'member', 'snap', 'db'))
-    const dataDir = join(folder, 'restored')
-    await etcdutl('snapshot', 'restore', snapshot, '--data-dir', dataDir)
+  void test(
+    'a member defragments and saves a snapshot, which etcdutl restores and defragments',
+    tier('long'),
+    async (t) => {
+      const server = await ServerProcess.start(t, { program: limitedServer(19) })
+      const etcdctl = (...args: string[]): Promise<string> =>
+        run([...ourCtlCommand(), '--endpoints', server.endpoint, '--command-timeout=60s', ...args])
+      const folder = makeTempDir(t)
+      const snapshot = join(folder, 'snapshot.db')
+      await etcdctl('put', 'key', 'value')
+      await etcdctl('defrag')
+      await etcdctl('snapshot', 'save', snapshot)
+      await server.stop()
+      assert.doesNotMatch(server.log.lines.join('\n'), SHORTAGE)
+      const etcdutl = (...args: string[]): Promise<string> => run(limited(4, [...ourUtlCommand(), ...args]))
+      await etcdutl('defrag', '--data-dir', server.dataDir)
+      await etcdutl('snapshot', 'status', join(server.dataDir, 'member', 'snap', 'db'))
+      const dataDir = join(folder, 'restored')
+      await etcdutl('snapshot', 'restore', snapshot, '--data-dir', dataDir)
 
-    const restored = await ServerProcess.start(t, { program: limitedServer(4), dataDir })
-    const etcd = new Etcd([restored.endpoint])
-    freeAfter(t, () => etcd.close())
-    assert.equal((await etcd.get('key')).value, 'value')
-    assert.match(restored.log.lines.join('\n'), SHORTAGE)
-    await restored.stop()
+      const restored = await ServerProcess.start(t, { program: limitedServer(4), dataDir })
+      const etcd = new Etcd([restored.endpoint])
+      freeAfter(t, () => etcd.close())
+      assert.equal((await etcd.get('key')).value, 'value')
+      assert.match(restored.log.lines.join('\n'), SHORTAGE)
+      await restored.stop()
 
-    truncateSync(join(dataDir, 'member', 'snap', 'db'), 5 * GIB)
-    restored.spawn()
-    assert.equal((await restored.exit()).code, 1)
-    assert.match(
-      restored.log.tail(1),
-      /not enough address space to map .*db: at least \d+ MiB more.*ulimit -v/,
-    )
-  })
+      truncateSync(join(dataDir, 'member', 'snap', 'db'), 5 * GIB)
+      restored.spawn()
+      assert.equal((await restored.exit()).code, 1)
+      assert.match(
+        restored.log.tail(1),
+        /not enough address space to map .*db: at least \d+ MiB more.*ulimit -v/,
+      )
+    },
+  )
 
   void test('a member at the end of its map raises NOSPACE, also under a burst, and can still delete', async (t) => {
     const server = await ServerProcess.start(t, { program: limitedServer(2.25) })

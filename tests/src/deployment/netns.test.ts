@@ -1,3 +1,4 @@
+// @tier long
 // The deployment from etcd's guides, with the commands of compose.yaml, on three hosts that know each
 // other by name: with real etcd and with ours.
 import assert from 'node:assert/strict'
@@ -12,7 +13,6 @@ import {
   realServer,
   repositoryRoot,
   skipWithout,
-  tier,
 } from '@etcd-ts/testkit'
 import { type Finished, type Host, type HostProgram, makeHosts, missingForHosts } from './three-hosts.ts'
 
@@ -38,7 +38,7 @@ const noHosts = skipWithout(missing === undefined, missing ?? '')
 
 function describeHosts(program: ServerProgram | undefined, title: string, folder: string): void {
   const skip = noHosts ?? skipWithout(program, 'etcd')
-  void describe(`three hosts run ${title}`, { skip, ...tier('long', title === 'real etcd') }, () => {
+  void describe(`three hosts run ${title}`, { skip }, () => {
     const scope = new ManualScope()
     const members: HostProgram[] = []
     let hosts: Host[]

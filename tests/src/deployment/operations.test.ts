@@ -107,7 +107,7 @@ procedure(
     const restored = await ServerProcess.start(t, { dataDir: `${folder}/restored.etcd` })
     assert.equal(await valueOf(clientOf(t, restored)), 'value')
   },
-  { skip: skipWithout(findProgram('zstd'), 'zstd') ?? skip },
+  { skip: skipWithout(findProgram('zstd'), 'zstd') ?? skip, ...tier('long') },
 )
 
 procedure(
@@ -318,6 +318,7 @@ procedure(
     // The members accept a change only once they have been connected for a few seconds.
     await eventually('a fourth member', 120_000, () => type(add, folder, four).catch(() => undefined))
   },
+  tier('long'),
 )
 
 procedure(

@@ -30,7 +30,6 @@ const ON_ETCD_IN_CI = [
   'locks and elections',
   'transactions',
   'users and roles',
-  'watches',
 ]
 
 /** Declares a suite for each server: ours, etcd 3.7, and in the long tier the etcd of this machine and 3.5. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test, type TestContext } from 'node:test'
 import { Etcd, everything, prefix, Queue, type Store, text } from '@etcd-ts/client'
-import { ClientLink, eventually, ServerProcess } from '@etcd-ts/testkit'
+import { ClientLink, eventually, ServerProcess, tier } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
 /** No lease expires on a slow machine. */
@@ -31,7 +31,7 @@ async function metered(t: TestContext): Promise<[Etcd, (name: RegExp) => Promise
   return [etcd, metric]
 }
 
-void test('take does not read 10,000 delayed tasks again', async (t) => {
+void test('take does not read 10,000 delayed tasks again', tier('long'), async (t) => {
   const [etcd, metric] = await metered(t)
   for (let from = 0; from < 10_000; from += 50) {
     const keys = Array.from({ length: 50 }, (_, i) => [`tasks/${from + i}`, `delayed/${from + i}`]).flat()

@@ -115,17 +115,21 @@ seeded(
   tier('long'),
 )
 
-seeded('a member outlives many overlapping calls of every method', async (t, random) => {
-  // Enough keys that long reads take many time slices.
-  const target = await Target.start(t, { keys: 20_000 })
-  await target.recordGauges()
-  const traffic = { address: target.addresses.client, repair: () => target.repair() }
-  const overlapping = grpcRoutes.map((route) => plainVisit(route, OVERLAPPING_CALLS))
-  await target.writeDuring(sendVisits(shuffled(overlapping, random), { ...traffic, width: 2 }))
-  const pipelined = gatewayRoutes.map((route) => plainVisit(route, 10))
-  await sendVisits(shuffled(pipelined, random), { ...traffic, width: WIDTH })
-  await target.checkAndStop()
-})
+seeded(
+  'a member outlives many overlapping calls of every method',
+  async (t, random) => {
+    // Enough keys that long reads take many time slices.
+    const target = await Target.start(t, { keys: 20_000 })
+    await target.recordGauges()
+    const traffic = { address: target.addresses.client, repair: () => target.repair() }
+    const overlapping = grpcRoutes.map((route) => plainVisit(route, OVERLAPPING_CALLS))
+    await target.writeDuring(sendVisits(shuffled(overlapping, random), { ...traffic, width: 2 }))
+    const pipelined = gatewayRoutes.map((route) => plainVisit(route, 10))
+    await sendVisits(shuffled(pipelined, random), { ...traffic, width: WIDTH })
+    await target.checkAndStop()
+  },
+  tier('long'),
+)
 
 seeded(
   'a member whose log and audit log go to an unread pipe outlives hostile clients',

@@ -1,3 +1,4 @@
+// @tier long
 // A lease expires after its TTL without renewal: never early, not much late, and atomically with all its keys, even
 // while the members' wall clocks jump.
 import assert from 'node:assert/strict'

@@ -1,3 +1,4 @@
+// @tier long
 // The leader's disk stalls. The leader must not revoke a lease that its client has renewed through another
 // member, neither during the stall nor after it.
 import assert from 'node:assert/strict'

@@ -1,3 +1,4 @@
+// @tier long
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Client } from '@etcd-ts/client'

@@ -99,35 +99,39 @@ for (const release of ['3.6', '3.7'] as const) {
   )
 }
 
-void test('a member that has never connected prevents only the first write, unless --enable-v2 is set', async (t) => {
-  const cluster = await ClusterProcess.create(t, { flags: FLAGS })
-  const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember]
-  await Promise.all([first.start(), second.start()])
-  await assertWrites(t, first, '/before-all-have-started')
-  await third.start()
-  await eventually('cluster version 3.5', SOON_MS, async () => {
-    const { body } = await v2(t, first).ask({ method: 'GET', path: '/version' })
-    return body.includes('"etcdcluster":"3.5.0"') || undefined
-  })
-  assert.ok(await v2(t, first).event('DELETE', '/v2/keys/before-all-have-started'))
-  await cluster.announce({ learner: true })
-  await third.kill()
-  await first.server.restart()
-  await cluster.moveLeader(first)
-  await assertWrites(t, first, '/remembered')
+void test(
+  'a member that has never connected prevents only the first write, unless --enable-v2 is set',
+  tier('long'),
+  async (t) => {
+    const cluster = await ClusterProcess.create(t, { flags: FLAGS })
+    const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember]
+    await Promise.all([first.start(), second.start()])
+    await assertWrites(t, first, '/before-all-have-started')
+    await third.start()
+    await eventually('cluster version 3.5', SOON_MS, async () => {
+      const { body } = await v2(t, first).ask({ method: 'GET', path: '/version' })
+      return body.includes('"etcdcluster":"3.5.0"') || undefined
+    })
+    assert.ok(await v2(t, first).event('DELETE', '/v2/keys/before-all-have-started'))
+    await cluster.announce({ learner: true })
+    await third.kill()
+    await first.server.restart()
+    await cluster.moveLeader(first)
+    await assertWrites(t, first, '/remembered')
 
-  await first.stop()
-  writeFileSync(join(first.server.dataDir, 'member', 'peer-releases.json'), '{"torn')
-  await first.start()
-  await cluster.moveLeader(first)
-  await assertWrites(t, first, '/remembered')
-  assert.ok(await v2(t, first).event('DELETE', '/v2/keys/remembered'))
-  await assertRefuses(t, first, new RegExp(`member ${third.idHex} \\(m3\\) has not connected yet`))
-  first.server.flags = [...FLAGS, '--enable-v2']
-  await first.server.restart()
-  await cluster.moveLeader(first)
-  await assertWrites(t, first, '/requested')
-})
+    await first.stop()
+    writeFileSync(join(first.server.dataDir, 'member', 'peer-releases.json'), '{"torn')
+    await first.start()
+    await cluster.moveLeader(first)
+    await assertWrites(t, first, '/remembered')
+    assert.ok(await v2(t, first).event('DELETE', '/v2/keys/remembered'))
+    await assertRefuses(t, first, new RegExp(`member ${third.idHex} \\(m3\\) has not connected yet`))
+    first.server.flags = [...FLAGS, '--enable-v2']
+    await first.server.restart()
+    await cluster.moveLeader(first)
+    await assertWrites(t, first, '/requested')
+  },
+)
 
 void test('a v2 write that etcd 3.5 forwards does not reach etcd 3.7', needs('3.5', '3.7'), async (t) => {
   const flags = [...FLAGS, '--enable-v2']

@@ -127,7 +127,7 @@ for (const { host, guest, title } of [
 
 void test(
   'users and roles created through one member count on all, of either program',
-  SETTLED,
+  { ...SETTLED, ...tier('long') },
   async (t) => {
     const cluster = await ClusterProcess.start(t, { programs: [real, ours, real], flags })
     const clients = clientsOf(t, cluster)

@@ -403,7 +403,7 @@ for (const { file, command, skip } of [
   { file: 'vitest.test.mjs', command: ['node_modules/vitest/vitest.mjs', 'run'], skip: skipRunners },
   { file: 'jest.test.js', command: ['node_modules/jest/bin/jest.js'], skip: skipRunners },
 ]) {
-  void test(`the example ${file} passes`, { skip }, () => {
+  void test(`the example ${file} passes`, { skip, ...tier('long', !file.startsWith('node')) }, () => {
     copyFileSync(join(repositoryRoot, 'examples', 'testing', file), join(project, file))
     const runner = file.split('.')[0]!
     if (runner !== 'node') symlinkSync(join(runners, runner), join(project, 'node_modules', runner))
@@ -426,8 +426,11 @@ for (const [module, moduleResolution, file, skip, compiler] of [
   ['preserve', 'bundler', 'types.ts', false, tsc],
   ['commonjs', 'node10', 'types.ts', skipTsc5, tsc5],
 ] as const) {
-  void test(`the types hold with ${moduleResolution} resolution in a ${file.slice(5)} file`, { skip }, () => {
-    const source = `
+  void test(
+    `the types hold with ${moduleResolution} resolution in a ${file.slice(5)} file`,
+    { skip, ...tier('long', compiler === tsc5) },
+    () => {
+      const source = `
       import { Client, type ClientOptions, type Etcd } from 'etcd-ts'
       import { type EmbeddedMember, startMember } from 'etcd-ts/server'
       import { startCluster } from 'etcd-ts/testing'
@@ -439,10 +442,11 @@ for (const [module, moduleResolution, file, skip, compiler] of [
       const read = async (etcd: Etcd): Promise<string | undefined> => (await etcd.get('color')).value
       export const ofMember = startMember({ dataDir: 'data' }).then((member: EmbeddedMember) => read(member.client()))
       export const ofCluster = startCluster({ members: 1, time: 'simulated' }).then((cluster) => read(cluster.client()))`
-    writeFileSync(join(project, file), source)
-    const flags = ['--noEmit', '--strict', '--target', 'es2023', '--skipLibCheck', 'false']
-    const options = { cwd: project, encoding: 'utf8' } as const
-    const resolution = ['--module', module, '--moduleResolution', moduleResolution]
-    execFileSync(process.execPath, [compiler, ...flags, ...resolution, file], options)
-  })
+      writeFileSync(join(project, file), source)
+      const flags = ['--noEmit', '--strict', '--target', 'es2023', '--skipLibCheck', 'false']
+      const options = { cwd: project, encoding: 'utf8' } as const
+      const resolution = ['--module', module, '--moduleResolution', moduleResolution]
+      execFileSync(process.execPath, [compiler, ...flags, ...resolution, file], options)
+    },
+  )
 }

@@ -1,3 +1,4 @@
+// @tier long
 // Clients of the JSON gateway that do not read.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

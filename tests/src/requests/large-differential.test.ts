@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Client } from '@etcd-ts/client'
-import { ServerProcess, type ServerProgram, freeAfter } from '@etcd-ts/testkit'
+import { ServerProcess, type ServerProgram, freeAfter, tier } from '@etcd-ts/testkit'
 import { ours } from '../common/mixed-programs.ts'
 import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 
@@ -120,10 +120,10 @@ async function outcomeOf(
   return linesOf({ answer, told, leased, left: await client.kv.range(ALL) })
 }
 
-for (const [name, change] of Object.entries(changes)) {
-  void test(`like etcd: ${name}`, { skip: skipWithoutOracle }, async (t) => {
+for (const [i, [name, change]] of Object.entries(changes).entries()) {
+  void test(`like etcd: ${name}`, { skip: skipWithoutOracle, ...tier('long', i % 2 === 1) }, async (t) => {
     const [actual, expected] = await Promise.all([outcomeOf(t, ours, change), outcomeOf(t, oracle, change)])
-    for (const [i, line] of expected.entries()) assert.equal(actual[i], line)
+    for (const [at, line] of expected.entries()) assert.equal(actual[at], line)
     assert.equal(actual.length, expected.length)
   })
 }

@@ -5,13 +5,13 @@ import { firstSeed, seeds, underSeed } from '@etcd-ts/testkit'
 import { simulateAutoStart } from './auto-simulation-run.ts'
 import { simulateCrossedClusters } from './crossed-clusters-run.ts'
 
-for (const seed of seeds({ ci: 20, local: 5 })) {
+for (const seed of seeds({ ci: 10, local: 5, long: 20 })) {
   void test(`members form one cluster, keep its writes and return to full strength, seed ${seed}`, async () => {
     await underSeed(seed, () => simulateAutoStart(seed))
   })
 }
 
-for (const seed of seeds({ ci: 10, local: 2 })) {
+for (const seed of seeds({ ci: 5, local: 2, long: 10 })) {
   void test(`two clusters stay apart with crossed names, copied volumes and reversed scaling, seed ${seed}`, async () => {
     await underSeed(seed, () => simulateCrossedClusters(seed))
   })

@@ -209,90 +209,102 @@ void test('one of many concurrent creations succeeds; in-order keys are unique a
     assert.equal(key, `/queue/${String(createdIndex).padStart(20, '0')}`)
 })
 
-void test('a member that was away for long gets the tree and its history by snapshot, and keeps them', async (t) => {
-  const cluster = await startCluster(t)
-  const clients = cluster.members.map((member) => clientOf(t, member))
-  const away = (await cluster.followers())[0]!
-  const isAway = cluster.members.indexOf(away)
-  const there = clients.filter((_, i) => i !== isAway)
-  await there[0]!.event('PUT', '/v2/keys/deep/er/file', 'value=kept&ttl=5000')
-  await away.kill()
-  for (let i = 0; i < 400; i++)
-    await there[i % 2]!.event('PUT', `/v2/keys/many/${i % 40}`, `value=${i}${i % 5 === 0 ? '&ttl=4000' : ''}`)
-  await there[0]!.event('DELETE', '/v2/keys/many/7')
-  await away.start()
-  await away.receivedSnapshot()
-  const tree = await assertEqualTrees(cluster, clients)
-  assert.match(tree, /"key":"\/deep\/er\/file","value":"kept","expiration"/)
-  const { headers } = await clients[0]!.ask({ method: 'GET', path: '/v2/keys/' })
-  const past = Number(headers['x-etcd-index']) - 300
-  const fromPast = async (): Promise<string[]> => {
-    const path = `/v2/keys/many?wait=true&recursive=true&waitIndex=${past}`
-    return Promise.all(clients.map(async (client) => (await client.ask({ method: 'GET', path })).body))
-  }
-  const [told, ...others] = await fromPast()
-  assert.match(told!, new RegExp(`"modifiedIndex":${past},`))
-  for (const other of others) assert.equal(other, told)
+void test(
+  'a member that was away for long gets the tree and its history by snapshot, and keeps them',
+  tier('long'),
+  async (t) => {
+    const cluster = await startCluster(t)
+    const clients = cluster.members.map((member) => clientOf(t, member))
+    const away = (await cluster.followers())[0]!
+    const isAway = cluster.members.indexOf(away)
+    const there = clients.filter((_, i) => i !== isAway)
+    await there[0]!.event('PUT', '/v2/keys/deep/er/file', 'value=kept&ttl=5000')
+    await away.kill()
+    for (let i = 0; i < 400; i++)
+      await there[i % 2]!.event(
+        'PUT',
+        `/v2/keys/many/${i % 40}`,
+        `value=${i}${i % 5 === 0 ? '&ttl=4000' : ''}`,
+      )
+    await there[0]!.event('DELETE', '/v2/keys/many/7')
+    await away.start()
+    await away.receivedSnapshot()
+    const tree = await assertEqualTrees(cluster, clients)
+    assert.match(tree, /"key":"\/deep\/er\/file","value":"kept","expiration"/)
+    const { headers } = await clients[0]!.ask({ method: 'GET', path: '/v2/keys/' })
+    const past = Number(headers['x-etcd-index']) - 300
+    const fromPast = async (): Promise<string[]> => {
+      const path = `/v2/keys/many?wait=true&recursive=true&waitIndex=${past}`
+      return Promise.all(clients.map(async (client) => (await client.ask({ method: 'GET', path })).body))
+    }
+    const [told, ...others] = await fromPast()
+    assert.match(told!, new RegExp(`"modifiedIndex":${past},`))
+    for (const other of others) assert.equal(other, told)
 
-  // The member that was away reports the next change like the others.
-  const waits = await Promise.all(
-    clients.map((client) => client.wait('/v2/keys/many?wait=true&recursive=true')),
-  )
-  const change = await there[0]!.event('PUT', '/v2/keys/many/7', 'value=again')
-  await eventually('the change', SOON_MS, () =>
-    Promise.resolve(waits.every(({ isEnded }) => isEnded) || undefined),
-  )
-  for (const { lines } of waits)
-    assert.deepEqual(
-      lines.map((line) => JSON.parse(line) as unknown),
-      [change],
+    // The member that was away reports the next change like the others.
+    const waits = await Promise.all(
+      clients.map((client) => client.wait('/v2/keys/many?wait=true&recursive=true')),
     )
+    const change = await there[0]!.event('PUT', '/v2/keys/many/7', 'value=again')
+    await eventually('the change', SOON_MS, () =>
+      Promise.resolve(waits.every(({ isEnded }) => isEnded) || undefined),
+    )
+    for (const { lines } of waits)
+      assert.deepEqual(
+        lines.map((line) => JSON.parse(line) as unknown),
+        [change],
+      )
 
-  await cluster.kill()
-  await cluster.start()
-  const after = await assertEqualTrees(cluster, clients)
-  assert.ok(after.includes('"key":"/many/7","value":"again"'))
-  assert.deepEqual(await fromPast(), [told, ...others])
-})
+    await cluster.kill()
+    await cluster.start()
+    const after = await assertEqualTrees(cluster, clients)
+    assert.ok(after.includes('"key":"/many/7","value":"again"'))
+    assert.deepEqual(await fromPast(), [told, ...others])
+  },
+)
 
-void test('concurrent changes of users and roles through all members all take effect', async (t) => {
-  const cluster = await startCluster(t)
-  const clients = cluster.members.flatMap((member) => [0, 1, 2, 3].map(() => clientOf(t, member)))
-  const put = async (client: V2Client, path: string, json: object): Promise<string> => {
-    const body = [JSON.stringify(json), 'application/json'] as const
-    const answer = await client.ask({ method: 'PUT', path: `/v2/auth/${path}`, body })
-    assert.ok(answer.status < 300, answer.body)
-    return answer.body
-  }
-  await put(clients[0]!, 'roles/shared', { role: 'shared' })
-  await put(clients[0]!, 'users/alice', { user: 'alice', password: 'pw' })
-  await cluster.settled()
-  await Promise.all(
-    clients.flatMap((client, i) => [
-      put(client, 'roles/shared', {
-        role: 'shared',
-        grant: { kv: { read: [`/read/${i}`], write: [`/write/${i}`] } },
+void test(
+  'concurrent changes of users and roles through all members all take effect',
+  tier('long'),
+  async (t) => {
+    const cluster = await startCluster(t)
+    const clients = cluster.members.flatMap((member) => [0, 1, 2, 3].map(() => clientOf(t, member)))
+    const put = async (client: V2Client, path: string, json: object): Promise<string> => {
+      const body = [JSON.stringify(json), 'application/json'] as const
+      const answer = await client.ask({ method: 'PUT', path: `/v2/auth/${path}`, body })
+      assert.ok(answer.status < 300, answer.body)
+      return answer.body
+    }
+    await put(clients[0]!, 'roles/shared', { role: 'shared' })
+    await put(clients[0]!, 'users/alice', { user: 'alice', password: 'pw' })
+    await cluster.settled()
+    await Promise.all(
+      clients.flatMap((client, i) => [
+        put(client, 'roles/shared', {
+          role: 'shared',
+          grant: { kv: { read: [`/read/${i}`], write: [`/write/${i}`] } },
+        }),
+        put(client, 'users/alice', { user: 'alice', grant: [`role ${i}`] }),
+        put(client, `roles/own${i}`, { role: `own${i}` }),
+      ]),
+    )
+    await cluster.settled()
+    const expected = (kind: string): string[] => clients.map((_, i) => `/${kind}/${i}`).toSorted()
+    for (const client of clients) {
+      const { body } = await client.ask({ method: 'GET', path: '/v2/auth/roles/shared' })
+      const { permissions } = JSON.parse(body) as { permissions: { kv: { read: string[]; write: string[] } } }
+      assert.deepEqual(permissions.kv, { read: expected('read'), write: expected('write') })
+      const roles = await client.ask({ method: 'GET', path: '/v2/auth/roles' })
+      assert.equal((JSON.parse(roles.body) as { roles: unknown[] }).roles.length, clients.length + 2)
+    }
+    // Exactly one request creates the key, whichever members receive them.
+    const made = await Promise.all(
+      clients.map(async (client) => {
+        const body = ['{"role":"once"}', 'application/json'] as const
+        return (await client.ask({ method: 'PUT', path: '/v2/auth/roles/once', body })).status
       }),
-      put(client, 'users/alice', { user: 'alice', grant: [`role ${i}`] }),
-      put(client, `roles/own${i}`, { role: `own${i}` }),
-    ]),
-  )
-  await cluster.settled()
-  const expected = (kind: string): string[] => clients.map((_, i) => `/${kind}/${i}`).toSorted()
-  for (const client of clients) {
-    const { body } = await client.ask({ method: 'GET', path: '/v2/auth/roles/shared' })
-    const { permissions } = JSON.parse(body) as { permissions: { kv: { read: string[]; write: string[] } } }
-    assert.deepEqual(permissions.kv, { read: expected('read'), write: expected('write') })
-    const roles = await client.ask({ method: 'GET', path: '/v2/auth/roles' })
-    assert.equal((JSON.parse(roles.body) as { roles: unknown[] }).roles.length, clients.length + 2)
-  }
-  // Exactly one request creates the key, whichever members receive them.
-  const made = await Promise.all(
-    clients.map(async (client) => {
-      const body = ['{"role":"once"}', 'application/json'] as const
-      return (await client.ask({ method: 'PUT', path: '/v2/auth/roles/once', body })).status
-    }),
-  )
-  assert.equal(made.filter((status) => status === 201).length, 1)
-  assert.equal(made.filter((status) => status === 409).length, clients.length - 1)
-})
+    )
+    assert.equal(made.filter((status) => status === 201).length, 1)
+    assert.equal(made.filter((status) => status === 409).length, clients.length - 1)
+  },
+)

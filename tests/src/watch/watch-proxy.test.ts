@@ -24,6 +24,7 @@ import {
   ourServer,
   seenRevisions,
   skipWithout,
+  tier,
   underSeed,
   watchCreate,
 } from '@etcd-ts/testkit'
@@ -245,71 +246,79 @@ void test('a limit on streams, a compaction and a member without a leader', asyn
   await assertEvents(streams, 80, revisions)
 })
 
-void test(`random watchers keep their guarantees while members are killed and compact (seed ${firstSeed})`, async (t) => {
-  await underSeed(firstSeed, async () => {
-    const random = new SeededRandom(firstSeed)
-    const programs = [ourServer(), ourServer(), findEtcd('3.7')?.server ?? ourServer()]
-    const flags = ['--watch-progress-notify-interval=300ms']
-    const cluster = await ClusterProcess.start(t, { programs, flags })
-    const address = await startGrpcProxy(t, cluster.members)
-    const full = await watchEverything(t, cluster.members)
-    const workload = Workload.start(t, {
-      endpoints: () => cluster.members.filter(({ isUp }) => isUp).map(({ endpoint }) => endpoint),
-      step: mixedSteps({ valueBytes: 200 }),
-      clients: 4,
-      seed: firstSeed,
+void test(
+  `random watchers keep their guarantees while members are killed and compact (seed ${firstSeed})`,
+  tier('long'),
+  async (t) => {
+    await underSeed(firstSeed, async () => {
+      const random = new SeededRandom(firstSeed)
+      const programs = [ourServer(), ourServer(), findEtcd('3.7')?.server ?? ourServer()]
+      const flags = ['--watch-progress-notify-interval=300ms']
+      const cluster = await ClusterProcess.start(t, { programs, flags })
+      const address = await startGrpcProxy(t, cluster.members)
+      const full = await watchEverything(t, cluster.members)
+      const workload = Workload.start(t, {
+        endpoints: () => cluster.members.filter(({ isUp }) => isUp).map(({ endpoint }) => endpoint),
+        step: mixedSteps({ valueBytes: 200 }),
+        clients: 4,
+        seed: firstSeed,
+      })
+      await workload.acknowledged(20, SOON_MS)
+      const compactions = new Compactions(t, full, { random: random.fork(), periodMs: 300, behindMax: 50 })
+
+      // Few topics, so that most watchers have one to share.
+      const topics = Array.from({ length: 4 }, () => randomAsk(random, 1, MIXED_KEYS))
+      const recorders = Array.from({ length: 8 }, () => new WatchRecorder(t, { endpoints: () => [address] }))
+      let begun = 0
+      const begin = (recorder: WatchRecorder): void => {
+        const now = full[0]!.watch.nextRevision
+        const startRevision = random.chance(0.4) ? 0 : Math.max(1, now + random.between(-40, 10))
+        const own = { startRevision, fragment: random.chance(0.5), progressNotify: random.chance(0.5) }
+        recorder.watch(`watch ${begun++}`, { ...random.pick(topics), ...own })
+      }
+      for (const recorder of recorders) for (let i = 0; i < 4; i++) begin(recorder)
+      const disturbing = setInterval(() => {
+        const recorder = random.pick(recorders)
+        if (random.chance(0.6)) return recorder.askForProgress()
+        recorder.cancel(random.pick(recorder.watches.filter(({ isOver }) => !isOver)))
+        begin(recorder)
+      }, 10)
+      t.after(() => clearInterval(disturbing))
+
+      for (let round = 0; round < count({ ci: 1, local: 1 }); round++) {
+        await workload.acknowledged(30, SOON_MS)
+        const victim = random.pick(cluster.members)
+        await victim.kill()
+        await workload.acknowledged(30, SOON_MS)
+        await victim.start()
+      }
+      await compactions.stop()
+      await workload.stop()
+      clearInterval(disturbing)
+
+      const { revision: last } = await cluster.assertEqualHashes()
+      const { recorder, watch } = full[0]!
+      await recorder.until(`revision ${last}`, () => watch.nextRevision > last)
+      const report = await checkTold(
+        recorders,
+        new WatchTruth(seenRevisions(watch.answers)),
+        compactions.asked,
+      )
+      t.diagnostic(`${last} revisions; ${JSON.stringify(report)}`)
+      assert.ok(report.events > 0 && report.progress > 0)
+      assert.deepEqual(new Set(recorders.map(({ breaks }) => breaks)), new Set([0]))
+      const atMembers = async (): Promise<number> =>
+        (await Promise.all(cluster.members.map(({ server }) => watchersAt(server)))).reduce((a, b) => a + b)
+      await until('one watcher per topic', async () => (await atMembers()) <= full.length + topics.length)
+
+      // A stream that requires a leader ends without one, and the others stay open.
+      const client = clientOf(t, address)
+      const strict = new Stream(client, [{ ...topics[0]!, startRevision: 0 }], { hasleader: 'true' })
+      await until('the watcher', () => strict.revisions.size === 1)
+      await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
+      await until('the end of the stream', () => strict.end !== undefined)
+      assert.equal(strict.end, '14 etcdserver: no leader')
+      assert.deepEqual(new Set(recorders.map(({ breaks }) => breaks)), new Set([0]))
     })
-    await workload.acknowledged(20, SOON_MS)
-    const compactions = new Compactions(t, full, { random: random.fork(), periodMs: 300, behindMax: 50 })
-
-    // Few topics, so that most watchers have one to share.
-    const topics = Array.from({ length: 4 }, () => randomAsk(random, 1, MIXED_KEYS))
-    const recorders = Array.from({ length: 8 }, () => new WatchRecorder(t, { endpoints: () => [address] }))
-    let begun = 0
-    const begin = (recorder: WatchRecorder): void => {
-      const now = full[0]!.watch.nextRevision
-      const startRevision = random.chance(0.4) ? 0 : Math.max(1, now + random.between(-40, 10))
-      const own = { startRevision, fragment: random.chance(0.5), progressNotify: random.chance(0.5) }
-      recorder.watch(`watch ${begun++}`, { ...random.pick(topics), ...own })
-    }
-    for (const recorder of recorders) for (let i = 0; i < 4; i++) begin(recorder)
-    const disturbing = setInterval(() => {
-      const recorder = random.pick(recorders)
-      if (random.chance(0.6)) return recorder.askForProgress()
-      recorder.cancel(random.pick(recorder.watches.filter(({ isOver }) => !isOver)))
-      begin(recorder)
-    }, 10)
-    t.after(() => clearInterval(disturbing))
-
-    for (let round = 0; round < count({ ci: 1, local: 1 }); round++) {
-      await workload.acknowledged(30, SOON_MS)
-      const victim = random.pick(cluster.members)
-      await victim.kill()
-      await workload.acknowledged(30, SOON_MS)
-      await victim.start()
-    }
-    await compactions.stop()
-    await workload.stop()
-    clearInterval(disturbing)
-
-    const { revision: last } = await cluster.assertEqualHashes()
-    const { recorder, watch } = full[0]!
-    await recorder.until(`revision ${last}`, () => watch.nextRevision > last)
-    const report = await checkTold(recorders, new WatchTruth(seenRevisions(watch.answers)), compactions.asked)
-    t.diagnostic(`${last} revisions; ${JSON.stringify(report)}`)
-    assert.ok(report.events > 0 && report.progress > 0)
-    assert.deepEqual(new Set(recorders.map(({ breaks }) => breaks)), new Set([0]))
-    const atMembers = async (): Promise<number> =>
-      (await Promise.all(cluster.members.map(({ server }) => watchersAt(server)))).reduce((a, b) => a + b)
-    await until('one watcher per topic', async () => (await atMembers()) <= full.length + topics.length)
-
-    // A stream that requires a leader ends without one, and the others stay open.
-    const client = clientOf(t, address)
-    const strict = new Stream(client, [{ ...topics[0]!, startRevision: 0 }], { hasleader: 'true' })
-    await until('the watcher', () => strict.revisions.size === 1)
-    await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
-    await until('the end of the stream', () => strict.end !== undefined)
-    assert.equal(strict.end, '14 etcdserver: no leader')
-    assert.deepEqual(new Set(recorders.map(({ breaks }) => breaks)), new Set([0]))
-  })
-})
+  },
+)

@@ -47,7 +47,6 @@ const diskCopies = {
 /** The searches of CI. */
 export const shortBounds: Record<string, Bounds> = {
   elections: { ...elections, faulty: 3, budget: { ...elections.budget, partition: 1 } },
-  snapshots: { ...snapshots, faulty: 1 },
   diskCopies: { ...diskCopies, faulty: 1 },
 }
 
@@ -59,6 +58,7 @@ export const longBounds: Record<string, Bounds> = {
   growth: { ...growth, faulty: 3 },
   leaderInGrowth: { ...growth, faulty: 1 },
   shrinkage: { ...shrinkage, faulty: 3 },
+  snapshots: { ...snapshots, faulty: 1 },
   followerInSnapshots: { ...snapshots, faulty: 3 },
   allDiskCopies: diskCopies,
 }
