@@ -12,6 +12,8 @@ import { findTestFiles } from './testing/test-files.mjs'
 import { runTestProcess, timeoutSecondsOf } from './testing/test-process.mjs'
 
 const GROUP_FILES_MAX = 6
+/** Most files of a package take less time to run than to load. */
+const PACKAGE_GROUP_FILES_MAX = 18
 
 const flag = { type: 'boolean' }
 const { values: options, positionals: patterns } = parseArgs({
@@ -73,7 +75,8 @@ function groupsOf(files) {
   const isSingle = (file) => file.schedule !== undefined || file.tier === 'long' || options.seeded
   const groups = files.filter(isSingle).map((file) => [file])
   const rest = files.filter((file) => !isSingle(file))
-  while (rest.length > 0) groups.push(rest.splice(0, Math.min(GROUP_FILES_MAX, Math.ceil(rest.length / 4))))
+  const filesMax = files[0]?.kind === 'packages' ? PACKAGE_GROUP_FILES_MAX : GROUP_FILES_MAX
+  while (rest.length > 0) groups.push(rest.splice(0, Math.min(filesMax, Math.ceil(rest.length / 4))))
   return groups
 }
 

@@ -6,7 +6,7 @@ import { count, freeAfter, type Scope, ServerProcess, tier } from '@etcd-ts/test
 import type { Page } from 'playwright-core'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
-const keys = count({ ci: 20_000, local: 20_000, long: 200_000 })
+const keys = count({ ci: 200_000, local: 20_000 })
 const changes = count({ ci: 5000, local: 2000 })
 
 const KEYS_PER_TXN = 1000

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc'
-import { SeededRandom, isScaled, makeTempDir, seeds, tier, underSeed } from '@etcd-ts/testkit'
+import { SeededRandom, makeTempDir, seeds, tier, underSeed } from '@etcd-ts/testkit'
 import { addUser } from '../auth/users.ts'
 import { GROWTH_MAX, MeteredMember } from './metered-member.ts'
 import { type Shape, allShapes, hardShapes } from './shapes.ts'
@@ -53,7 +53,6 @@ for (const seed of seeds({ ci: 1, local: 1 }))
   void test(`the steps for generated shapes grow with their size (seed ${seed})`, tier('long'), async (t) => {
     const member = await startMember(t)
     await underSeed(seed, async () => {
-      for (const shape of allShapes(new SeededRandom(seed)).slice(0, isScaled ? 200 : 20))
-        await checkGrowth(member, shape)
+      for (const shape of allShapes(new SeededRandom(seed)).slice(0, 200)) await checkGrowth(member, shape)
     })
   })

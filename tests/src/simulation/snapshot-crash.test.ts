@@ -9,7 +9,7 @@ import { ClusterSimulation } from './cluster-simulation-run.ts'
 import type { Node } from './sim-node.ts'
 
 const SNAP_DIR = '/data/member/snap'
-const pointCount = count({ ci: 3, local: 2, long: 25 })
+const pointCount = count({ ci: 6, local: 2, long: 25 })
 
 type Role = 'sender' | 'receiver'
 

@@ -19,7 +19,7 @@ import { CATCH_UP_MS, SOON_MS, faultFlags, others, startCluster } from '../commo
 import { arbitraryMoment } from '../common/moments.ts'
 import { EVERYTHING, MIXED_KEYS, checkTold, randomAsk, recorderOf, watchEverything } from './watch-run.ts'
 
-const rounds = count({ ci: 1, local: 1, long: 2 })
+const rounds = count({ ci: 2, local: 2 })
 const missed = count({ ci: 200, local: 200 })
 const WATCHERS = 100
 /** How far in the future some watchers start: beyond everything that the follower misses while it is cut off. */
