@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { everything, json, prefix } from '@etcd-ts/client'
+import { everything, json, prefix, range } from '@etcd-ts/client'
 import { ServerProcess } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
@@ -140,6 +140,21 @@ onServers('transactions', ({ connect, program, storeFor }) => {
     const entries = await store.list().all()
     assert.equal(entries.map(({ key }) => key).join(' '), 'a b c z/1')
     assert.equal(new Set(entries.slice(2).map(({ revision }) => revision)).size, 1)
+  })
+
+  void test('a function lists the same keys as the server, whatever the bounds of the range', async (t) => {
+    const etcd = connect(t)
+    const [a, b, c] = [`/${t.name}/a`, `/${t.name}/b`, `/${t.name}/c`]
+    for (const key of [a, b]) await etcd.put(key, '')
+    for (const from of [a, b, c]) {
+      for (const to of ['', a, b, c]) {
+        const listed = await etcd.transact(async (tx) => {
+          for (const key of [a, b]) await tx.get(key)
+          return tx.list(range(from, to))
+        })
+        assert.deepEqual(listed, await etcd.list(range(from, to)).all(), `[${from}, ${to})`)
+      }
+    }
   })
 
   void test('a function runs again whatever has happened to what it read', async (t) => {

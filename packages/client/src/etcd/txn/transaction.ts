@@ -241,5 +241,6 @@ function keyValueOf({ key, read, written }: Known): mvccpb.KeyValue | undefined 
 }
 
 function isIn({ key: from, rangeEnd: to }: WireRange, key: Uint8Array): boolean {
+  if (to.length === 0) return compareBytes(from, key) === 0
   return compareBytes(from, key) <= 0 && (isOpenEnd(to) || compareBytes(key, to) < 0)
 }
