@@ -24,7 +24,8 @@ export interface UserRequest {
 export function parseUserRequest(fields: Fields): UserRequest {
   return {
     name: textOf(fields.get('user')),
-    password: textOf(fields.get('password')),
+    // Go decodes a lone surrogate as U+FFFD. `Passwords` would take it for a byte that is not UTF-8.
+    password: textOf(fields.get('password')).toWellFormed(),
     roles: textsOf(fields.get('roles')) ?? [],
     grant: textsOf(fields.get('grant')) ?? [],
     revoke: textsOf(fields.get('revoke')) ?? [],
