@@ -172,16 +172,22 @@ test(
     freeAfter(t, () => grpc.close())
     await enableAuth(grpc)
     const { page, expect } = await openConsole(t, { url: server.clientUrl, path: '#/keys?api=2' })
-    expect(/status of 40[01]|ERR_|WebSocket/) // before the user is known, and during the restart
-    const dialog = page.getByRole('dialog', { name: 'Sign in' })
-    await dialog.getByLabel('Username').fill('root')
-    await dialog.getByLabel('Password').fill('root')
-    await dialog.getByRole('button', { name: 'Sign in' }).click()
+    expect(/status of 40[01]|ERR_|WebSocket/) // before the user is known, and when the page is left
+    const signIn = async () => {
+      const dialog = page.getByRole('dialog', { name: 'Sign in' })
+      await dialog.getByLabel('Username').fill('root')
+      await dialog.getByLabel('Password').fill('root')
+      await dialog.getByRole('button', { name: 'Sign in' }).click()
+    }
+    await signIn()
     await page.getByText('The v2 API is disabled').waitFor()
 
+    // An open page would poll the member, which responds with 503 while it stops and starts.
+    await page.goto('about:blank')
     server.flags = [...server.flags, '--enable-v2']
     await server.restart()
     await page.goto(`${server.clientUrl}/ui/#/`)
+    await signIn()
     await page.getByRole('heading', { name: 'The v2 API is open to anonymous clients' }).waitFor()
     await assertReadable(page)
   },
