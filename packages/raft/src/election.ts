@@ -12,6 +12,7 @@ import type { RaftCore } from './raft-core.ts'
 import type { Refusal } from './refusal.ts'
 import { broadcastAppend } from './replication.ts'
 import type { Candidate, PreCandidate } from './role.ts'
+import { compareTimeout, stateTimeout } from './stated-timeout.ts'
 
 type VoteRequest = typeof MessageType.MsgVote | typeof MessageType.MsgPreVote
 
@@ -47,6 +48,7 @@ function requestVote(
   message.index = raft.log.lastIndex
   message.logTerm = raft.log.lastTerm
   message.context = context
+  if (context === leaderIsGone) stateTimeout(raft, message)
   raft.send(message)
 }
 
@@ -89,13 +91,15 @@ export function handleVoteRequest(raft: RaftCore, message: Message): void {
 
 /**
  * Breaks the tie between pre-candidates that saw the leader exit. All followers notice that at the same time and
- * would split the vote, so the one with the most recent log wins, and between equal logs the higher id.
+ * would split the vote, so the one with the most recent log wins, then the shorter election timeout, then the higher id.
  */
-function hasPrecedence({ id, role, log }: RaftCore, message: Message): boolean {
+function hasPrecedence(raft: RaftCore, message: Message): boolean {
+  const { id, role, log } = raft
   if (role.kind !== 'preCandidate' || !hasContext(message, leaderIsGone)) return false
   const { from, index, logTerm } = message
-  const isEqual = index === log.lastIndex && logTerm === log.lastTerm
-  return isEqual ? id > from : !log.isUpToDate(index, logTerm)
+  if (index !== log.lastIndex || logTerm !== log.lastTerm) return !log.isUpToDate(index, logTerm)
+  const order = compareTimeout(raft, message)
+  return order === 0 ? id > from : order < 0
 }
 
 export function stepCandidate(

@@ -6,6 +6,7 @@ import { type Message, MessageType, NONE, type Snapshot, newMessage } from './me
 import type { RaftCore } from './raft-core.ts'
 import type { Refusal } from './refusal.ts'
 import type { Follower } from './role.ts'
+import { compareTimeout } from './stated-timeout.ts'
 
 export function stepFollower(raft: RaftCore, role: Follower, message: Message): Refusal | undefined {
   switch (message.type) {
@@ -45,6 +46,11 @@ export function stepFollower(raft: RaftCore, role: Follower, message: Message): 
       forgetLeader(raft, role)
       return undefined
     case MessageType.MsgTimeoutNow:
+      if (compareTimeout(raft, message) > 0) {
+        // The leader has stepped down, and the member that times out first may need this vote.
+        forgetLeader(raft, role)
+        return undefined
+      }
       raft.logger.info?.(
         `${raft.name} [term ${raft.term}] received MsgTimeoutNow from ${hex(message.from)} and starts an election to get leadership.`,
       )

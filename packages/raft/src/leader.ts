@@ -15,6 +15,7 @@ import {
   broadcastAppend,
   broadcastHeartbeat,
   maybeSendAppend,
+  offerLeadership,
   sendTimeoutNow,
 } from './replication.ts'
 import { handleAppendResponse, handleSnapshotStatus, handleUnreachable } from './responses.ts'
@@ -85,7 +86,7 @@ function checkActiveQuorum(raft: RaftCore): void {
 function nameSuccessor(raft: RaftCore): void {
   const voters = [...raft.tracker.progress].filter(([id, { isLearner }]) => id !== raft.id && !isLearner)
   const [best] = voters.sort(([, a], [, b]) => b.match - a.match)
-  if (best !== undefined) sendTimeoutNow(raft, best[0])
+  if (best !== undefined) offerLeadership(raft, best[0])
 }
 
 /** Appends `entries` to the log and replicates them. Takes ownership of the array. */

@@ -94,3 +94,53 @@ for (const options of [
     for (const id of [2n, 3n]) assert.equal(group.node(id).basicStatus().lead, 1n)
   })
 }
+
+/** Member 1 leads. All count ten ticks, as they do if the heartbeat interval is scaled with the timeout. */
+function groupWithTimeouts(timeoutsMs: readonly number[]): CalmGroup {
+  const group = new CalmGroup(0)
+  const peers = timeoutsMs.map((_, at) => ({ id: BigInt(at + 1) }))
+  const options = { checkQuorum: true, preVote: true, namesSuccessor: true }
+  for (const [at, { id }] of peers.entries())
+    group.add(id, { ...options, electionTimeoutMs: timeoutsMs[at] }).node.bootstrap(peers)
+  group.elect(1n)
+  return group
+}
+
+for (const { timeoutsMs, winners } of [
+  { timeoutsMs: [1000, 1000, 8000], winners: [2n] },
+  { timeoutsMs: [1000, 8000, 1000], winners: [3n] },
+  { timeoutsMs: [1000, 8000, 8000], winners: [3n] },
+  { timeoutsMs: [1000, 0, 8000], winners: [3n] },
+  { timeoutsMs: [1000, 1000, 0], winners: [3n] },
+  { timeoutsMs: [1000, 1000, 1000, 8000, 8000], winners: [2n, 3n] },
+]) {
+  void test(`with election timeouts of ${timeoutsMs.join(', ')} ms, member ${winners.join(' or ')} takes over without a tick`, () => {
+    const ids = timeoutsMs.slice(1).map((_, at) => BigInt(at + 2))
+    for (const order of [ids, ids.toReversed()]) {
+      const group = groupWithTimeouts(timeoutsMs)
+      endLeader(group)
+      for (const id of order) {
+        group.node(id).reportGone(1n)
+        group.settle()
+      }
+      assert.deepEqual(leaders(group).map(([id]) => winners.includes(id)), [true])
+    }
+  })
+}
+
+void test('a member with a longer election timeout does not succeed a leader that steps down, but votes', () => {
+  const group = groupWithTimeouts([1000, 8000, 1000])
+  group.isLost = ({ to }) => to === 1n
+  while (group.node(1n).raft.raftState === 'leader') group.node(1n).tick()
+  group.settle()
+  assert.deepEqual(leaders(group), [])
+  group.elect(3n)
+  assert.deepEqual(leaders(group), [[3n, TERM + 1]])
+})
+
+void test('leadership can be transferred to a member with a longer election timeout', () => {
+  const group = groupWithTimeouts([1000, 8000, 1000])
+  group.node(1n).transferLeader(2n)
+  group.settle()
+  assert.deepEqual(leaders(group), [[2n, TERM + 1]])
+})

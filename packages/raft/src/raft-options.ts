@@ -12,6 +12,11 @@ export interface RaftOptions {
    * without a message from a leader.
    */
   readonly electionTicks: number
+  /**
+   * The same timeout in a unit that all members share, which ticks are not. An election that does not wait for the
+   * timeout prefers the members whose timeout would have elapsed first. Default: 0, for unknown
+   */
+  readonly electionTimeoutMs?: number | undefined
   /** The heartbeat interval. It must be less than `electionTicks`. */
   readonly heartbeatTicks: number
   readonly storage: Storage
@@ -90,6 +95,7 @@ export function completeOptions(given: RaftOptions): CompleteOptions {
   const options: CompleteOptions = {
     id: given.id,
     electionTicks: given.electionTicks,
+    electionTimeoutMs: given.electionTimeoutMs ?? 0,
     heartbeatTicks: given.heartbeatTicks,
     storage: given.storage,
     random: given.random,

@@ -29,6 +29,7 @@ import type { RaftCore } from './raft-core.ts'
 import { RaftLog } from './raft-log.ts'
 import type { ReadState } from './read-only.ts'
 import type { Refusal } from './refusal.ts'
+import { offerLeadership } from './replication.ts'
 import { type Leader, type RaftState, type Role, candidate, follower, leader, preCandidate } from './role.ts'
 import { Tracker } from './tracker.ts'
 
@@ -227,7 +228,7 @@ export class Raft implements RaftCore {
   /** Gives up leadership at once, and asks `successor` to campaign with the log that it has. Uncommitted entries may be lost. */
   stepDown(successor: bigint): void {
     if (this.role.kind !== 'leader') return
-    this.send(newMessage(MessageType.MsgTimeoutNow, successor))
+    offerLeadership(this, successor)
     this.becomeFollower(this.term, NONE)
   }
 

@@ -8,6 +8,7 @@ import type { Progress } from './progress.ts'
 import type { RaftCore } from './raft-core.ts'
 import { TERM_UNKNOWN } from './raft-log.ts'
 import type { Leader } from './role.ts'
+import { stateTimeout } from './stated-timeout.ts'
 
 /** Sends each follower its missing entries, or an empty append that carries the commit index. */
 export function broadcastAppend(raft: RaftCore): void {
@@ -90,6 +91,13 @@ export function broadcastHeartbeat(raft: RaftCore, context: Uint8Array | undefin
 
 export function sendTimeoutNow(raft: RaftCore, to: bigint): void {
   raft.send(newMessage(MessageType.MsgTimeoutNow, to))
+}
+
+/** For a leader that steps down. Unlike the target of a transfer, a member with a longer election timeout declines. */
+export function offerLeadership(raft: RaftCore, to: bigint): void {
+  const message = newMessage(MessageType.MsgTimeoutNow, to)
+  stateTimeout(raft, message)
+  raft.send(message)
 }
 
 export function abortTransfer(role: Leader): void {

@@ -18,7 +18,7 @@ export interface RawNodeOptions {
   /** Index of the latest snapshot. Later entries are replayed. */
   readonly snapshotIndex: number
   readonly electionTicks: number
-  readonly config: Pick<ServerConfig, 'preVote'>
+  readonly config: Pick<ServerConfig, 'preVote' | 'electionTimeoutMs'>
   readonly random: Random
   readonly logger: Logger
 }
@@ -29,6 +29,7 @@ export function newRawNode(options: RawNodeOptions): RawNode {
   return new RawNode({
     id: memberId,
     electionTicks,
+    electionTimeoutMs: config.electionTimeoutMs,
     heartbeatTicks: 1,
     storage: log,
     applied: snapshotIndex,
