@@ -40,6 +40,10 @@ const USAGE = `npm run bench [-- OPTIONS]
   --containers    only members with a CPU quota and mutual TLS, which takes about five minutes
   --cgroup DIR    with --containers: a cpu cgroup in which this user may create others (default: that of this process)
   --faults        only what a fault of one member costs the clients; needs root, see docs/reference/faults.md
+  --mild-only, --severe-only
+                  with --faults: only that table
+  --runs N        runs of each mild fault with each server (default 3)
+  --pairs N       clusters of each server that run mild faults side by side (default 4, which suits two cores)
   --saturation    with --faults: count the false alarms of a saturated cluster instead
   --minutes N     length of --saturation (default 10)
   --docs          write the results to docs/reference, README.md and benchmarks/results
@@ -77,6 +81,10 @@ const { values: options } = parseOptions({
     containers: { type: 'boolean', default: false },
     cgroup: { type: 'string' },
     faults: { type: 'boolean', default: false },
+    'mild-only': { type: 'boolean', default: false },
+    'severe-only': { type: 'boolean', default: false },
+    runs: { type: 'string', default: '3' },
+    pairs: { type: 'string', default: '4' },
     saturation: { type: 'boolean', default: false },
     minutes: { type: 'string', default: '10' },
     large: { type: 'boolean', default: false },
@@ -92,7 +100,13 @@ const seconds = Number(options.seconds)
 const keys = Number(options.keys)
 const minutes = Number(options.minutes)
 if (!(minutes > 0 && minutes < Infinity)) fail('--minutes: a number above 0')
-if (options.saturation && !options.faults) fail('--saturation needs --faults')
+const runs = Number(options.runs)
+const pairs = Number(options.pairs)
+if (![runs, pairs].every((count) => Number.isInteger(count) && count >= 1))
+  fail('--runs and --pairs: whole numbers from 1 on')
+const faultModes = ['mild-only', 'severe-only', 'saturation'].filter((mode) => options[mode])
+if (faultModes.length > 0 && !options.faults) fail(`--${faultModes[0]} needs --faults`)
+if (faultModes.length > 1) fail(`--${faultModes[0]} and --${faultModes[1]} exclude each other`)
 if (options.until !== undefined && !options.scale) fail('--until needs --scale')
 if (options.cgroup !== undefined && !options.containers) fail('--cgroup needs --containers')
 if (options.containers && options.docs && options.only !== '')
@@ -242,10 +256,14 @@ if (options.faults) {
   const page = join(root, 'docs', 'reference', 'faults.md')
   const settings = {
     only: options.only,
+    mild: !options['severe-only'],
+    severe: !options['mild-only'],
+    runs,
+    pairs,
     setting: `${report.date}: ${report.machine}${options.saturation ? '' : `, ${report.etcd?.replace(' Version:', '')}`}`,
     publish: options.docs ? (lines, name) => replaceTable(page, lines, name) : undefined,
   }
-  if (!options.saturation && options.etcd === undefined) fail('--faults needs --etcd, such as --etcd 3.7.4')
+  if (!options.saturation && options.etcd === undefined) fail('--faults needs --etcd, such as --etcd 3.7.5')
   const measured = options.saturation
     ? measureSaturation(ours, minutes, settings)
     : measureFaults(servers, buildGoClient('faults') ?? fail('--faults needs Go'), settings)

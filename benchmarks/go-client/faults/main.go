@@ -23,6 +23,8 @@ var settings struct {
 	ValueBytes, LeasesPerMember int
 	TTL                         int64
 	PauseMs, TimeoutMs          time.Duration
+	// If present, the load is that of mild.go.
+	Mild *mildSettings
 }
 
 func must[T any](value T, err error) T {
@@ -65,9 +67,9 @@ func watch(client *clientv3.Client, watcher int) {
 	}()
 }
 
-func lease(client *clientv3.Client, key string) {
+func lease(client *clientv3.Client, key string, ttl int64) {
 	ctx := context.Background()
-	id := must(client.Grant(ctx, settings.TTL)).ID
+	id := must(client.Grant(ctx, ttl)).ID
 	renewals := must(client.KeepAlive(ctx, id))
 	must(client.Put(ctx, key, "", clientv3.WithLease(id)))
 	fmt.Println("leased", key)
@@ -83,6 +85,10 @@ func main() {
 		log.Fatal(err)
 	}
 	endpoints := os.Args[2:]
+	if settings.Mild != nil {
+		runMild(endpoints)
+		return
+	}
 	var clients []*clientv3.Client
 	for i, endpoint := range endpoints {
 		// The keepalive settings are those of etcdctl.
@@ -92,7 +98,7 @@ func main() {
 			DialKeepAliveTimeout: 6 * time.Second,
 		}))
 		for j := range settings.LeasesPerMember {
-			lease(client, fmt.Sprintf("go/lease/%d/%d", i, j))
+			lease(client, fmt.Sprintf("go/lease/%d/%d", i, j), settings.TTL)
 		}
 		watch(client, i)
 		// The streams stay where they are, so every member has some.

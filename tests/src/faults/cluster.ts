@@ -53,6 +53,13 @@ export class Member {
     this.#process = launch(command, ['ignore', log, log])
   }
 
+  async ready(): Promise<void> {
+    await eventually(`${this.name} to be ready`, START_TIMEOUT_MS, async () => {
+      if (this.hasExited) throw new Error(`${this.name} has exited; see ${this.logFile}`)
+      return (await this.unreadiness(START_TIMEOUT_MS)) === undefined || undefined
+    })
+  }
+
   status(): Promise<etcdserverpb.StatusResponse> {
     return this.grpc.call(etcdserverpb.MaintenanceService.Status, {})
   }
@@ -100,13 +107,12 @@ export async function createMembers(directories: Directories): Promise<Member[]>
   return members
 }
 
-/** Resolves once all members are ready. @param peerHost how they know each other */
+/** Resolves once all members are ready. @param peerUrlOf how they know each other */
 export async function startMembers(
   members: readonly Member[],
   commandOf: (member: Member) => Command,
-  peerHost: 'address' | 'hostname' = 'address',
+  peerUrlOf = ({ address }: Member): string => `http://${address}:2380`,
 ): Promise<void> {
-  const peerUrlOf = (member: Member): string => `http://${member[peerHost]}:2380`
   for (const member of members) {
     member.start([
       ...member.inside,
@@ -121,12 +127,11 @@ export async function startMembers(
       `--initial-cluster=${members.map((each) => `${each.name}=${peerUrlOf(each)}`).join()}`,
     ])
   }
-  for (const member of members) {
-    await eventually(`${member.name} to be ready`, START_TIMEOUT_MS, async () => {
-      if (member.hasExited) throw new Error(`${member.name} has exited; see ${member.logFile}`)
-      return (await member.unreadiness(START_TIMEOUT_MS)) === undefined || undefined
-    })
-  }
+  for (const member of members) await member.ready()
+}
+
+export async function termOf(members: readonly Member[]): Promise<number> {
+  return Math.max(...(await Promise.all(members.map(async (member) => (await member.status()).raftTerm))))
 }
 
 export function leaderOf(members: readonly Member[]): Promise<Member> {

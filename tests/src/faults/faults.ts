@@ -1,4 +1,4 @@
-/** The faults. All are injected in the kernel, because Go makes its system calls without the C library. */
+/** The severe faults. All are injected in the kernel, because Go makes its system calls without the C library. */
 import { spawnSync } from 'node:child_process'
 import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { open, rm } from 'node:fs/promises'
@@ -12,18 +12,21 @@ export const SYNCS = 'fsync,fdatasync'
 const WRITES = 'write,writev,pwrite64,pwritev'
 const META_PAGES_BYTES = 8192
 
-interface Target {
+interface Sides {
   readonly victim: Member
   readonly others: readonly Member[]
+}
+
+interface Target extends Sides {
   readonly silentNames: Set<string>
 }
 
 type Volume = keyof Member['directories']
-type Heal = () => unknown
+export type Heal = () => unknown
 
 interface Fault {
   readonly name: string
-  readonly peerHost?: 'hostname'
+  readonly peerUrlOf?: (member: Member) => string
   readonly inject: (target: Target) => Heal | Promise<Heal | undefined> | undefined
 }
 
@@ -40,12 +43,15 @@ async function drop(rules: readonly (readonly [receiver: Member, match: string])
 const from = (members: readonly Member[]): string =>
   `ip saddr { ${members.map(({ address }) => address).join()} }`
 
-function dropBetweenPeers({ victim, others }: Target, match = ''): Promise<Heal> {
+function dropBetweenPeers({ victim, others }: Sides, match = ''): Promise<Heal> {
   return drop([
     [victim, `${from(others)} ${match}`],
     ...others.map((other) => [other, `${from([victim])} ${match}`] as const),
   ])
 }
+
+export const losePackets = (sides: Sides, percent: number): Promise<Heal> =>
+  dropBetweenPeers(sides, `numgen random mod 100 < ${percent}`)
 
 function filesOf({ directories }: Member, volume: Volume): string[] {
   if (volume === 'database') return [join(directories.database, 'data/member/snap/db')]
@@ -68,7 +74,7 @@ function intercept(victim: Member, volume: Volume, command: Command): Heal {
   }
 }
 
-async function freeze(directory: string): Promise<Heal> {
+export async function freeze(directory: string): Promise<Heal> {
   const thaw = (): unknown => spawnSync('fsfreeze', ['--unfreeze', directory])
   // A process that waits for a frozen file system cannot be killed.
   atExit(thaw)
@@ -112,17 +118,17 @@ async function silenceName({ victim, others, silentNames }: Target): Promise<Hea
   return () => silentNames.clear()
 }
 
-function pause({ victim }: Target): Heal {
+export function pause(victim: Member): Heal {
   victim.process.kill('SIGSTOP')
   return () => victim.process.kill('SIGCONT')
 }
 
 export const faults: readonly Fault[] = [
   { name: 'killed', inject: ({ victim }) => void victim.process.kill('SIGKILL') },
-  { name: 'paused', inject: pause },
+  { name: 'paused', inject: ({ victim }) => pause(victim) },
   { name: 'partitioned', inject: dropBetweenPeers },
   { name: 'partitioned one way', inject: ({ victim, others }) => drop([[victim, from(others)]]) },
-  { name: '60% packet loss', inject: (target) => dropBetweenPeers(target, 'numgen random mod 100 < 60') },
+  { name: '60% packet loss', inject: (target) => losePackets(target, 60) },
   { name: 'large packets lost', inject: (target) => dropBetweenPeers(target, 'meta length > 1400') },
   ...(['WAL', 'database'] as const).flatMap((volume): Fault[] => [
     {
@@ -137,5 +143,5 @@ export const faults: readonly Fault[] = [
     { name: `${volume} full`, inject: ({ victim }) => fill(victim, volume) },
   ]),
   { name: 'database corrupt', inject: corrupt },
-  { name: 'slow DNS', peerHost: 'hostname', inject: silenceName },
+  { name: 'slow DNS', peerUrlOf: ({ hostname }) => `http://${hostname}:2380`, inject: silenceName },
 ]

@@ -1,7 +1,16 @@
 /** What the clients of one library experience. */
-import { type Tally, tally } from './tally.ts'
+import { type Tally, tally, totalOf } from './tally.ts'
 
-export type Observation = 'wrote' | 'failed' | 'event' | 'leased' | 'lost'
+export type Observation =
+  | 'wrote'
+  | 'failed'
+  | 'event'
+  | 'leased'
+  | 'lost'
+  | 'served'
+  | 'watching'
+  | 'locked'
+  | 'ended'
 
 export interface ClientResult {
   readonly writeGapMs: number
@@ -35,6 +44,22 @@ export class Observations {
     return [...new Set(this.#all.filter((each) => each.kind === kind).map(({ detail }) => detail))]
   }
 
+  tallyOf(kind: Observation, afterMs = -Infinity): Tally {
+    const counts: Tally = {}
+    for (const each of this.#all) if (each.kind === kind && each.atMs > afterMs) tally(counts, each.detail)
+    return counts
+  }
+
+  countOf(kind: Observation): number {
+    return totalOf(this.tallyOf(kind))
+  }
+
+  /** @param keys those that the cluster has at the end */
+  lostLeases(keys: readonly string[]): number {
+    const lost = this.detailsOf('lost')
+    return this.detailsOf('leased').filter((key) => lost.includes(key) || !keys.includes(key)).length
+  }
+
   /** @param keys those that the cluster has at the end */
   result(period: Period, keys: readonly string[]): ClientResult {
     const gapMs = (kind: Observation, detail = ''): number =>
@@ -42,15 +67,11 @@ export class Observations {
         this.#all.filter((each) => each.kind === kind && each.detail === detail).map(({ atMs }) => atMs),
         period,
       )
-    const failures: Tally = {}
-    for (const { kind, detail, atMs } of this.#all)
-      if (kind === 'failed' && atMs > period.fromMs) tally(failures, detail)
-    const lost = this.detailsOf('lost')
     return {
       writeGapMs: gapMs('wrote'),
       watchGapMs: Math.max(...this.detailsOf('event').map((watcher) => gapMs('event', watcher))),
-      failures,
-      lostLeases: this.detailsOf('leased').filter((key) => lost.includes(key) || !keys.includes(key)).length,
+      failures: this.tallyOf('failed', period.fromMs),
+      lostLeases: this.lostLeases(keys),
     }
   }
 }

@@ -1,11 +1,11 @@
-/** One fault of one member, under the load of both client libraries. */
+/** One severe fault of one member, under the load of both client libraries. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
 import { eventually, ourCtlCommand } from '@etcd-ts/testkit'
-import { LOAD, startGoClients, startOurClients, value } from './clients.ts'
+import { LOAD, launchGoClients, startOurClients, value } from './clients.ts'
 import { type Member, createMembers, leaderOf, startMembers } from './cluster.ts'
 import { FAULT_MS, faults } from './faults.ts'
 import { serveNames } from './name-server.ts'
@@ -40,7 +40,7 @@ interface DoctorOutput {
 }
 
 /** The images are in memory, so that clusters that run side by side share no disk. */
-function mountVolume(directory: string): Promise<string> {
+export function mountVolume(directory: string): Promise<string> {
   return shell(
     `mkfs.ext4 -q -m 0 ${directory}.img 2G`,
     `mkdir ${directory}`,
@@ -72,7 +72,7 @@ async function runDoctor(
   }
 }
 
-async function keysOf({ grpc }: Member): Promise<string[]> {
+export async function keysOf({ grpc }: Member): Promise<string[]> {
   const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), keysOnly: true, serializable: true }
   const { kvs } = await eventually('the keys', PATIENCE_MS, () =>
     grpc.call(etcdserverpb.KVService.Range, all),
@@ -86,7 +86,7 @@ export async function prepareRow(plan: RowPlan, logs: string): Promise<() => Pro
   const members = await createMembers({ data: '/run', logs })
   const silentNames = await serveNames(members)
   for (const { directories } of members) await Promise.all(Object.values(directories).map(mountVolume))
-  await startMembers(members, () => plan.command, fault.peerHost)
+  await startMembers(members, () => plan.command, fault.peerUrlOf)
   const leader = await leaderOf(members)
   const followers = members.filter((member) => member !== leader)
   const victim = plan.role === 'leader' ? leader : followers[0]!
@@ -96,7 +96,7 @@ export async function prepareRow(plan: RowPlan, logs: string): Promise<() => Pro
 
   // These puts do not wait for each other, so that a gap in the events is not just that of a writer.
   setInterval(() => void witness.put(LOAD.watchedKey, value, LOAD.timeoutMs), LOAD.pauseMs)
-  const go = startGoClients(plan.goClient, endpoints, join(logs, 'go-client.log'))
+  const { seen: go } = launchGoClients(plan.goClient, LOAD, endpoints, join(logs, 'go-client.log'))
   const ours = await startOurClients(members)
   await eventually('an event at every watcher', PATIENCE_MS, () =>
     Promise.resolve(

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type Member, createMembers, startMembers } from './cluster.ts'
+import { type Member, createMembers, startMembers, termOf } from './cluster.ts'
 import { conditions } from './conditions.ts'
 import { type Command, atExit } from './sandbox.ts'
 import { type Tally, tally } from './tally.ts'
@@ -36,10 +36,6 @@ export interface TrialResult {
   readonly failedProbes: Tally
   readonly stalls: Tally
   readonly failedRequests: Tally
-}
-
-async function termOf(members: readonly Member[]): Promise<number> {
-  return Math.max(...(await Promise.all(members.map(async (member) => (await member.status()).raftTerm))))
 }
 
 function stallsOf({ logFile }: Member): string[] {

@@ -1,10 +1,11 @@
 /** Runs several clusters at the same time, each in its own namespaces. */
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import type { MildPlan } from './mild/row.ts'
 import type { RowPlan } from './row.ts'
 import type { TrialPlan } from './saturation.ts'
 
@@ -13,7 +14,7 @@ const PROGRAM = fileURLToPath(new URL('run.js', import.meta.url))
 
 export interface Run {
   readonly label: string
-  readonly plan: RowPlan | TrialPlan
+  readonly plan: MildPlan | RowPlan | TrialPlan
 }
 
 /**
@@ -43,9 +44,19 @@ export async function runSideBySide<Result>(
     )
     return { label, child, closed: once(child, 'close') }
   })
-  await Promise.all(started.map(({ child, closed }) => Promise.race([once(child, 'message'), closed])))
-  for (const { label, child } of started)
-    if (child.connected) child.once('message', (result) => onResult(label, result as Result)).send('measure')
+  const waiting = new Set<ChildProcess>()
+  function releaseIfAllWait(): void {
+    if (started.some(({ child }) => child.connected && !waiting.has(child))) return
+    for (const child of waiting) if (child.connected) child.send('continue')
+    waiting.clear()
+  }
+  for (const { label, child } of started) {
+    child.on('disconnect', releaseIfAllWait).on('message', (message) => {
+      if (message !== 'ready') return onResult(label, message as Result)
+      waiting.add(child)
+      releaseIfAllWait()
+    })
+  }
   await Promise.all(started.map(({ closed }) => closed))
   return started.filter(({ child }) => child.exitCode !== 0).map(({ label }) => label)
 }

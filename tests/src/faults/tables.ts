@@ -12,6 +12,8 @@ export type Results<Result> = Record<string, Result & { readonly setting: string
 export interface Table<Result> {
   readonly headings: readonly string[]
   readonly cellsOf: (result: Result) => readonly (string | number)[]
+  /** Printed after the rows that a run has measured. */
+  readonly summaryOf?: (results: Readonly<Record<string, Result>>) => string
 }
 
 function gapText(ms: number): string {
