@@ -139,6 +139,51 @@ void describe('clients that read', () => {
     await Promise.all(all.map((session) => read(call(session, Range.path, Range.request.encode({ key })))))
   })
 
+  for (const isProxied of [false, true])
+    void test(
+      `get small values and events ${isProxied ? 'through the proxy' : 'by gRPC and JSON'} while slow readers queue for lists`,
+      tier('long'),
+      async (t) => {
+        const address = isProxied ? await smallProxy(t) : server.endpoint
+        // Each list takes nearly half of the room.
+        const keys = isProxied ? 10 : 4
+        const lists: ClientHttp2Stream[] = []
+        let isSlow = true
+        const finished = sessions(t, address, 8).map((session, i) => {
+          const request = { ...LIST, key: Buffer.from(`list/1${i}`), limit: BigInt(keys) }
+          const list = call(session, Range.path, Range.request.encode(request))
+          lists.push(list.on('data', () => isSlow && list.pause()))
+          return read(list, keys * value.length)
+        })
+        const reading = setInterval(() => lists.forEach((list) => list.resume()), 500)
+        freeAfter(t, () => clearInterval(reading))
+        let hasFinished = false
+        void Promise.race(finished).then(() => (hasFinished = true))
+        const small = { key: Buffer.from('config'), value: value.subarray(0, 6000) }
+        const json = { key: small.key.toString('base64') }
+        const session = newSession(t, address)
+        const post = (path: string, body: object): ClientHttp2Stream =>
+          session.request({ ':method': 'POST', ':path': path }).end(JSON.stringify(body))
+        const watches = [
+          watch(session, small),
+          ...(isProxied ? [] : [post('/v3/watch', { create_request: json })]),
+        ]
+        await Promise.all(watches.map((stream) => once(stream, 'data')))
+        // The rounds are paced by a slow reader, and span several seconds of its list.
+        const paced = await Promise.race(lists.map((list) => once(list, 'data').then(() => list)))
+        for (let round = 0; round < 16; round++) {
+          await once(paced, 'data')
+          await Promise.all([...watches.map((stream) => once(stream, 'data')), client.call(Put, small)])
+          await read(call(session, Range.path, Range.request.encode(small)), small.value.length)
+          if (!isProxied) await read(post('/v3/kv/range', json), small.value.length)
+          assert.ok(!hasFinished)
+          assert.ok((await metric('bytes')) < BUDGET_BYTES * (3 / 5))
+        }
+        isSlow = false
+        await Promise.all(finished)
+      },
+    )
+
   void test('are served while a list that is larger than the budget waits on their connection', async (t) => {
     const session = newSession(t, server.endpoint)
     const list = call(session, Range.path, Range.request.encode(LIST))

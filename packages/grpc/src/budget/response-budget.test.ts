@@ -99,11 +99,50 @@ void describe('the memory for answers', () => {
     assert.equal(Math.ceil(budget.unsent.totalBytes / MB), 125)
   })
 
-  void test('a large response is not starved by smaller ones that keep the room full', async () => {
+  void test('small responses have their quarter, however far large ones exceed the room', async () => {
     const budget = newBudget()
-    for (let i = 0; i < 10; i++) await budget.reserve(new Reader(), 10 * MB)
-    assert.equal(await budget.reserve(new Reader(), 1000 * MB), true)
+    for (let i = 0; i < 15; i++) budget.unsent.count({ heldBytes: 0 }, 10 * MB)
+    for (let i = 0; i < 1000 && budget.allows(new Reader(), MB / 10); i++)
+      await budget.reserve(new Reader(), MB / 10)
+    assert.equal(budget.unsent.totalBytes, 175 * MB)
   })
+
+  void test('slow readers of large responses all finish within the room, and delay no small response', async () => {
+    const clock = new SimClock()
+    const budget = new MemoryBudget(200 * MB, Infinity, clock).responses
+    const readers = Array.from({ length: 20 }, () => new Reader())
+    const log: string[] = []
+    readers.forEach((reader, i) => ask(budget, reader, 15, `list ${i}`, log))
+    for (const reader of readers) {
+      await clock.advance(10_000)
+      assert.ok(budget.allows(new Reader(), 6000))
+      assert.ok(budget.unsent.totalBytes <= 100 * MB)
+      assert.equal(budget.release(reader), 15 * MB)
+    }
+  })
+
+  for (const megabytes of [40, 1000])
+    void test(`responses of ${megabytes} MB are not starved by smaller ones that keep refilling the room`, async () => {
+      const clock = new SimClock()
+      const budget = new MemoryBudget(200 * MB, Infinity, clock).responses
+      const admitted: Reader[] = []
+      const request = (bytes: number): Reader => {
+        const reader = new Reader()
+        void budget.reserve(reader, bytes).then(() => admitted.push(reader))
+        return reader
+      }
+      for (let i = 0; i < 10; i++) request(10 * MB)
+      const large = new Set([1, 2, 3].map(() => request(megabytes * MB)))
+      for (let round = 0; round < 60; round++) {
+        await clock.advance(100)
+        assert.ok(budget.allows(new Reader(), 6000))
+        assert.ok(budget.unsent.totalBytes <= (125 + megabytes) * MB)
+        const finished = admitted.shift()!
+        budget.release(finished)
+        if (!large.delete(finished)) request(10 * MB)
+      }
+      assert.equal(large.size, 0)
+    })
 
   void test('a producer that is told to try again finds its memory kept', async () => {
     const budget = newBudget()

@@ -26,7 +26,8 @@ interface Waiter {
   readonly reader: ResponseReader
   readonly bytes: number
   readonly resolve: (isReserved: boolean) => void
-  readonly sinceMs: number
+  /** The memory that other responses have released while this one was first in the queue. */
+  missedBytes: number
   /** When its connection was last seen to read, and the `waitingBytes` at the last look. */
   readAtMs: number
   waitingBytes: number
@@ -34,26 +35,23 @@ interface Waiter {
 
 /** A response up to this size never waits, because a waiting call takes as much memory. */
 export const SMALL_RESPONSE_BYTES = 4096
-/** What the calls of a connection may share of the overdraft, so that they need not wait for the large responses of others. */
+/** What the calls of a connection may take of the headroom together. */
 const MODEST_BYTES = 512 * 1024
-const OVERDRAFT = 5 / 4
+/** The headroom is for modest responses, so that they never wait for the large ones of others. It adds this share to the room. */
+const HEADROOM_SHARE = 1 / 4
 /** Responses get this share of the whole budget, however much the connections hold. */
 const SHARE_MIN = 1 / 8
 /** The budget is not notified when a window opens or a caller disconnects, so it polls while responses are waiting. */
 const POLL_INTERVAL_MS = 20
 /** How long a reservation waits for a client that is not reading. */
 const NOT_READING_MS_MAX = 60_000
-/** After this time a waiter may exceed the room, and so may the next one after as long again. */
-const OVERDUE_MS = 2000
-/** How long `admits` keeps memory for a stream that has been told to try again, unless it is still producing. */
-const RETRY_MS_MAX = 2000
 
 /**
  * Bounds the memory of unsent responses across all connections, by making their producers wait. A response that has been
  * admitted is dropped only if its client stops reading.
  *
  * Clients that are not reading are admitted to half of the room, so they cannot starve those that are. Waiters are
- * admitted in ascending order of the bytes that their connection already holds, except for one that is overdue.
+ * admitted in ascending order of the bytes that their connection already holds, except for one that is starving.
  */
 export class ResponseBudget {
   /** Includes the reservations of responses that are being built. */
@@ -64,8 +62,9 @@ export class ResponseBudget {
   /** By connection. */
   readonly #reservedBytes = new Map<object, number>()
   readonly #waiters = new Map<ResponseReader, Waiter>()
+  /** The readers that `admits` has told to try again, and whether each still needs its reservation. */
+  readonly #retrying = new Map<ResponseReader, () => boolean>()
   #hasReadingWaiter = false
-  #overdueAtMs = -Infinity
   /** Since the waiters were last scanned. */
   #releasedBytes = 0
   #isAdmitScheduled = false
@@ -119,39 +118,31 @@ export class ResponseBudget {
   allows(reader: ResponseReader, bytes: number): boolean {
     if (bytes <= SMALL_RESPONSE_BYTES) return true
     const room = this.#roomBytes
-    const { totalBytes } = this.unsent
+    const { totalBytes, smallHoldersBytes } = this.unsent
     if (totalBytes + bytes <= room / 2) return true
     if (bytes > room / 2) return reader.isReading && totalBytes <= room / 2
     const isModest = bytes * (reader.waitingCalls + 1) <= MODEST_BYTES
-    return this.countedBytes + bytes <= (isModest ? room * OVERDRAFT : reader.isReading ? room : room / 2)
+    if (!isModest) return this.countedBytes + bytes <= (reader.isReading ? room : room / 2)
+    // Large responses exceed the room if they were starving, underestimated or unable to wait. That takes no headroom.
+    return Math.min(this.countedBytes - room, smallHoldersBytes) + bytes <= room * HEADROOM_SHARE
   }
 
   /**
    * Like `allows`, for a producer that can make its response again, and keeps nothing of it meanwhile.
    *
    * @param retry called once after a result of false, when it is the reader's turn. It must not throw
-   * @param isProducing whether the response is being made again. Slow producers would otherwise lose every turn to each other
+   * @param isProducing whether the response is still being made after `retry` has returned. Its memory is kept for that long
    */
-  admits(reader: ResponseReader, bytes: number, retry: () => void, isProducing?: () => boolean): boolean {
+  admits(reader: ResponseReader, bytes: number, retry: () => void, isProducing = () => false): boolean {
     if (this.release(reader) >= bytes || this.allows(reader, bytes)) return true
     if (this.#waiters.has(reader)) return false
     void this.reserve(reader, bytes).then(() => {
       if (reader.ended) return void this.release(reader)
-      this.#releaseIfUnused(reader, isProducing)
+      if (this.#reservations.has(reader)) this.#retrying.set(reader, isProducing)
+      this.#schedulePoll()
       retry()
     })
     return false
-  }
-
-  /** The producer may find that it has nothing to send any more. */
-  #releaseIfUnused(reader: ResponseReader, isProducing: (() => boolean) | undefined): void {
-    const reservation = this.#reservations.get(reader)
-    if (reservation === undefined) return
-    this.#whole.clock.setTimer(RETRY_MS_MAX, () => {
-      if (this.#reservations.get(reader) !== reservation) return
-      if (!reader.ended && isProducing?.() === true) this.#releaseIfUnused(reader, isProducing)
-      else this.release(reader)
-    })
   }
 
   /**
@@ -166,7 +157,7 @@ export class ResponseBudget {
         reader,
         bytes,
         resolve,
-        sinceMs: readAtMs,
+        missedBytes: 0,
         readAtMs,
         waitingBytes: reader.waitingBytes,
       }
@@ -183,6 +174,7 @@ export class ResponseBudget {
     if (reservation === undefined) return 0
     const { heldBytes } = reservation
     this.#reservations.delete(reader)
+    this.#retrying.delete(reader)
     this.#count(reader, reservation, -heldBytes)
     return heldBytes
   }
@@ -210,9 +202,8 @@ export class ResponseBudget {
   }
 
   #admit(): void {
-    const { clock } = this.#whole
-    const nowMs = clock.monotonicMs()
-    this.#admitOverdue(nowMs)
+    const nowMs = this.#whole.clock.monotonicMs()
+    this.#admitStarving()
     const waiting = [...this.#waiters.values()]
     // Hundreds may wait for a minute, so sort only when at least one can be admitted.
     if (waiting.some(({ reader, bytes }) => this.allows(reader, bytes)))
@@ -220,28 +211,36 @@ export class ResponseBudget {
     this.#releasedBytes = 0
     this.#hasReadingWaiter = false
     for (const waiter of waiting) this.#decide(waiter, nowMs)
-    if (this.#waiters.size === 0 || this.#isPollScheduled) return
+    this.#schedulePoll()
+  }
+
+  #schedulePoll(): void {
+    if (this.#isPollScheduled || this.#waiters.size + this.#retrying.size === 0) return
     this.#isPollScheduled = true
-    clock.setTimer(POLL_INTERVAL_MS, () => {
+    this.#whole.clock.setTimer(POLL_INTERVAL_MS, () => {
       this.#isPollScheduled = false
+      // A producer may have found that it has nothing to send any more.
+      for (const [reader, isProducing] of this.#retrying)
+        if (reader.ended || !isProducing()) this.release(reader)
       this.#admit()
     })
   }
 
   /**
-   * Smaller responses can refill the room for ever, so the oldest waiter that reads is admitted on top of them. Holding
-   * them back instead would make all clients wait for the slowest.
+   * If a whole room has been released and the first waiter that reads still does not fit, smaller responses keep refilling
+   * it. The waiter is then admitted on top of them. Holding them back instead would make all clients wait for the slowest.
    */
-  #admitOverdue(nowMs: number): void {
+  #admitStarving(): void {
     const room = this.#roomBytes
-    if (nowMs - this.#overdueAtMs < OVERDUE_MS || this.countedBytes > room * OVERDRAFT) return
     for (const waiter of this.#waiters.values()) {
-      const { reader, bytes, sinceMs } = waiter
-      if (nowMs - sinceMs < OVERDUE_MS) return
+      const { reader, bytes } = waiter
+      if (!reader.isReading || reader.ended) continue
+      waiter.missedBytes += this.#releasedBytes
       // Only one response at a time may have any size.
-      if (!reader.isReading || reader.ended || Math.min(bytes, this.unsent.largestBytes) > room / 2) continue
-      this.#overdueAtMs = nowMs
-      return this.#settle(waiter, true)
+      if (Math.min(bytes, this.unsent.largestBytes) > room / 2) continue
+      if (waiter.missedBytes >= room && this.countedBytes - room <= room * HEADROOM_SHARE)
+        this.#settle(waiter, true)
+      return
     }
   }
 

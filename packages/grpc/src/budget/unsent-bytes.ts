@@ -4,7 +4,7 @@ import { Fifo } from '@etcd-ts/platform/fifo'
 const SHARED_BYTES_MIN = 1024
 /** The memory of a small chunk beyond its bytes. */
 const CHUNK_BYTES = 128
-/** Smaller holders are not candidates for `largestBytes`. */
+/** Smaller holders count in `smallHoldersBytes`, and are not candidates for `largestBytes`. */
 const LARGE_BYTES_MIN = 1024 * 1024
 
 /** A stream's queue, a socket's backlog or a reservation. */
@@ -16,6 +16,8 @@ export interface Holder {
 /** Measures the memory of a server's unsent responses. A buffer that many streams wait to send counts once. */
 export class UnsentBytes {
   totalBytes = 0
+  /** What all holders that are not large keep alive. Here a shared buffer counts for each of them. */
+  smallHoldersBytes = 0
   readonly #references = new Map<ArrayBufferLike, number>()
   readonly #large = new Set<Holder>()
   /** Undefined after a large holder has changed. */
@@ -72,8 +74,11 @@ export class UnsentBytes {
 
   #resize(holder: Holder, bytes: number): void {
     const wasLarge = holder.heldBytes >= LARGE_BYTES_MIN
+    if (!wasLarge) this.smallHoldersBytes -= holder.heldBytes
     holder.heldBytes += bytes
-    if (holder.heldBytes >= LARGE_BYTES_MIN) this.#large.add(holder)
+    const isLarge = holder.heldBytes >= LARGE_BYTES_MIN
+    if (!isLarge) this.smallHoldersBytes += holder.heldBytes
+    if (isLarge) this.#large.add(holder)
     else if (wasLarge) this.#large.delete(holder)
     else return
     this.#largestBytes = undefined

@@ -86,10 +86,12 @@ export class KeyWatches {
     const { watcher, response, reader } = watch
     if (response.writableNeedDrain) return
     const resume = (): void => this.#schedule(watch)
+    const isDue = (): boolean => watcher.unread.length > 0 && !response.writableNeedDrain
     while (watcher.unread.length > 0) {
       const line = lineOf(watcher.unread[0]!, lines)
       // Events cannot be read again, so waiting any longer for memory would end the watch.
-      if (!this.#parts.responseBudget.admits(reader, line.length, resume) && !watcher.isFillingUp) return
+      if (!this.#parts.responseBudget.admits(reader, line.length, resume, isDue) && !watcher.isFillingUp)
+        return
       watcher.take()
       if (response.write(line)) continue
       response.once('drain', resume)
