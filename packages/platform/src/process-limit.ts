@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 
 /** Returns a soft resource limit of this process, in files or bytes. Infinity if there is none, or outside Linux. */
@@ -13,7 +13,22 @@ export function processLimit(name: 'open files' | 'address space'): number {
 
 /** The memory that this process may use, in bytes: the limit of its cgroup, or else all of the machine's. */
 export function memoryLimitBytes(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Infinity)
+  // libuv reports the lower of two limits. That suits cgroup v2, which throttles a process above `memory.high`. The soft
+  // limit of v1 only says whose memory is reclaimed first. bin/etcd makes the same correction for the heap.
+  const reported = process.constrainedMemory() || 0
+  const limit = reported === cgroupV1Bytes('soft_limit') ? cgroupV1Bytes('limit') : reported
+  return Math.min(totalmem(), limit || Infinity)
+}
+
+function cgroupV1Bytes(name: 'limit' | 'soft_limit'): number | undefined {
+  try {
+    const [, own = ''] = /^\d+:memory:(.*)/m.exec(readFileSync('/proc/self/cgroup', 'utf8')) ?? []
+    const fileIn = (cgroup: string): string => `/sys/fs/cgroup/memory${cgroup}/memory.${name}_in_bytes`
+    // A container has its own cgroup mounted as the root.
+    return Number(readFileSync(fileIn(existsSync(fileIn(own)) ? own : ''), 'latin1'))
+  } catch {
+    return undefined // cgroup v2, or not Linux
+  }
 }
 
 /** The memory of this process that the kernel cannot reclaim, in bytes. 0 outside Linux. */

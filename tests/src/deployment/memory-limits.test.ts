@@ -1,0 +1,46 @@
+// The memory limit that a member derives from its cgroup. The files are copies in a private namespace, so that both
+// versions of cgroups are tested on any host.
+import assert from 'node:assert/strict'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { test } from 'node:test'
+import { ServerProcess, makeTempDir, ourServer, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
+import { MEBIBYTE } from '../common/process-memory.ts'
+import { scrape } from '../hostile/gauges.ts'
+import { missingForPrivateHost } from './private-host.ts'
+
+const missing = missingForPrivateHost()
+const skip = skipWithout(missing === undefined, missing ?? '')
+const MOUNT = 'mount --bind "$0" /sys/fs/cgroup && mount --bind "$0/own" /proc/$$/cgroup && exec "$@"'
+
+const v1 = (directory: string): Record<string, number> => ({
+  [`${directory}/memory.soft_limit_in_bytes`]: 128,
+  [`${directory}/memory.limit_in_bytes`]: 1024,
+})
+
+for (const [i, { name, own, mebibytes }] of [
+  { name: 'the hard limit of cgroup v1', own: '4:memory:/etcd', mebibytes: v1('memory/etcd') },
+  {
+    name: 'the hard limit of a container with cgroup v1',
+    own: '4:memory:/docker/1',
+    mebibytes: v1('memory'),
+  },
+  {
+    name: 'memory.high of cgroup v2',
+    own: '0::/etcd',
+    mebibytes: { 'etcd/memory.high': 1024, 'etcd/memory.max': 2048 },
+  },
+].entries())
+  void test(`the budget and the heap follow ${name}`, { skip, ...tier('long', i > 0) }, async (t) => {
+    const root = makeTempDir(t, 'cgroup')
+    writeFileSync(join(root, 'own'), `${own}\n`)
+    for (const [file, size] of Object.entries(mebibytes)) {
+      mkdirSync(dirname(join(root, file)), { recursive: true })
+      writeFileSync(join(root, file), `${size * MEBIBYTE}\n`)
+    }
+    const command = ['unshare', '--mount', 'sh', '-c', MOUNT, root, join(repositoryRoot, 'bin/etcd')]
+    const server = await ServerProcess.start(t, { program: { ...ourServer(), command } })
+    const metrics = await scrape({ port: server.clientPort, path: '/metrics' })
+    // A quarter of the limit. A smaller heap would lower it too.
+    assert.equal(metrics.sum('etcd_ts_client_memory_limit_bytes'), 256 * MEBIBYTE)
+  })
