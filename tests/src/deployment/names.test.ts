@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { makeTempDir, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
+import { makeTempDir, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
 import { PrivateHost, missingForPrivateHost } from './private-host.ts'
 
 const missing = missingForPrivateHost()
@@ -12,6 +12,7 @@ const skip = skipWithout(missing === undefined, missing ?? '')
 
 const RECORDS = [
   'up.test=127.0.0.1',
+  'slow.test=127.0.0.1',
   'a.b=10.0.0.1',
   'a.b.svc.test=10.0.0.2',
   'short=10.0.0.3',
@@ -20,6 +21,8 @@ const RECORDS = [
 ]
 /** A silent name outlasts the time limit of `PrivateHost.run`. */
 const PATIENT = 'nameserver 127.0.0.1\nsearch a b c d e f\noptions timeout:30 attempts:5\n'
+const BEHIND_SILENT = 'nameserver 127.0.0.2\nnameserver 127.0.0.1\noptions timeout:1 attempts:5\n'
+const WITH_FALLBACK = 'nameserver 127.0.0.1\nnameserver 127.0.0.4\noptions timeout:30\n'
 
 async function makeHost(t: TestContext, resolvConf: string, sources = 'files dns'): Promise<PrivateHost> {
   const directory = makeTempDir(t, 'names')
@@ -85,11 +88,57 @@ void test('silent names delay neither another name nor the exit', { skip }, asyn
 
 void test('an address has all its names, behind a closed and a silent name server', { skip }, async (t) =>
   check(
-    await makeHost(t, `nameserver 127.0.0.3\nnameserver 127.0.0.2\n${PATIENT}`),
+    await makeHost(t, `nameserver 127.0.0.3\n${BEHIND_SILENT}`),
     `const names = await Promise.all(['10.0.0.9', '10.0.0.1', 'fd00::12'].map((ip) => ours.lookupNames(ip)))
     assert.deepEqual(names, [['Full.peers.test', 'short'], ['four.test'], ['six.test']])`,
   ),
 )
+
+void test('a second name server does not overrule a slow first one', { skip }, async (t) =>
+  check(
+    await makeHost(t, WITH_FALLBACK),
+    `const found = await Promise.all(['slow.test.', 'slow.unknown.'].map((name) => ours.lookupHost(name).catch(({ code }) => code)))
+    assert.deepEqual(found, [['127.0.0.1'], 'ENOTFOUND'])`,
+  ),
+)
+
+void test('name servers take turns with the option "rotate"', { skip }, async (t) =>
+  check(
+    await makeHost(t, `${WITH_FALLBACK}options rotate\n`),
+    `for (const address of ['127.0.0.1', '127.0.0.4', '127.0.0.1'])
+      assert.deepEqual(await ours.lookupHost('up.test', { family: 4 }), [address])`,
+  ),
+)
+
+void test('a client connects although a silent name server outlasts each of its dials', { skip }, async (t) =>
+  check(
+    await makeHost(t, BEHIND_SILENT),
+    `const { Etcd } = await import(${JSON.stringify(join(repositoryRoot, 'packages/client/dist/index.js'))})
+    net.createServer(() => process.exit()).listen(2379, '127.0.0.1')
+    await new Etcd({ endpoints: ['up.test:2379'], dialTimeoutMs: 300 }).get('key')`,
+  ),
+)
+
+void test('members with certificates for a name connect behind a silent name server', { skip, ...tier('long') }, async (t) => {
+  const host = await makeHost(t, 'nameserver 127.0.0.2\nnameserver 127.0.0.1\n')
+  const issue = 'openssl req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=peer -addext subjectAltName=DNS:up.test'
+  assert.equal((await host.run(...issue.split(' '))).code, 0)
+  const members = [1, 2].map((n) =>
+    host.start(
+      'etcd',
+      `--name=m${n}`,
+      `--listen-client-urls=http://127.0.0.1:237${n}`,
+      `--advertise-client-urls=http://127.0.0.1:237${n}`,
+      `--listen-peer-urls=https://127.0.0.1:238${n}`,
+      `--initial-advertise-peer-urls=https://up.test:238${n}`,
+      '--initial-cluster=m1=https://up.test:2381,m2=https://up.test:2382',
+      '--peer-cert-file=cert',
+      '--peer-key-file=key',
+      '--peer-trusted-ca-file=cert',
+    ),
+  )
+  for (const { log } of members) await log.waitFor(/ready to serve client requests/, { timeoutMs: 120_000 })
+})
 
 for (const scheme of ['http', 'https'])
   void test(

@@ -234,7 +234,8 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     if (state === 'ping') writePing(this.output, KEEPALIVE_PING, 0)
     else if (state !== 'ok') {
       this.lost(closeReasons[state])
-      this.socket.destroy()
+      // After an error, a name look-up that is still running continues for the next dial.
+      this.socket.destroy(this.socket.connecting ? new Error(closeReasons[state]) : undefined)
     }
   }
 }

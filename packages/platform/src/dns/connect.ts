@@ -1,7 +1,7 @@
 import { type LookupFunction, type NetConnectOpts, type Socket, connect, isIP } from 'node:net'
-import { lookupHost } from './lookup-host.ts'
+import { WILL_RETRY, lookupHost } from './lookup-host.ts'
 
-/** Calls `open` with the options that make its socket use `lookupHost`. Closing the socket cancels the look-up. */
+/** Calls `open` with the options that make its socket use `lookupHost`. Closing the socket without an error cancels the look-up. */
 export function withLookup<S extends Socket>(open: (options: { lookup?: LookupFunction }) => S): S {
   // They do not resolve names in libuv's pool, and Deno would need more permissions.
   if ('bun' in process.versions || 'deno' in process.versions) return open({})
@@ -20,7 +20,7 @@ export function withLookup<S extends Socket>(open: (options: { lookup?: LookupFu
     )
   }
   const socket = open({ lookup })
-  if (closed !== undefined) socket.once('close', () => closed?.abort())
+  if (closed !== undefined) socket.once('close', () => closed?.abort(socket.errored ? WILL_RETRY : undefined))
   return socket
 }
 

@@ -6,6 +6,7 @@
 import dns from 'node:dns'
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
+import { type Timer, systemClock } from '../clock.ts'
 import { byPreference, configuredFamilies } from './families.ts'
 import { codeOf, query } from './queries.ts'
 import { type DnsSettings, dnsSettings, hostLines, hostSources } from './system-files.ts'
@@ -23,15 +24,25 @@ type Addresses = readonly string[]
 /** Loopback names, numbers such as `127.1`, and names that need IDNA. */
 const NOT_FOR_DNS = /(?:^|\.)(?:localhost|\d+|0x[\da-f]+)\.?$|[^\w.-]|^$/
 
-const running = new Map<
-  string,
-  { readonly result: Promise<Addresses>; readonly unwanted: AbortController; callers: number }
->()
+/** The reason with which a caller aborts if it has timed out, and will probably try again. */
+export const WILL_RETRY = Symbol('will retry')
+/** Longer than the backoff between two dials of a peer or a client. */
+const RETRY_WITHIN_MS = 5000
+
+interface SharedLookup {
+  readonly result: Promise<Addresses>
+  readonly unwanted: AbortController
+  callers: number
+  expiry?: Timer
+}
+
+const running = new Map<string, SharedLookup>()
 const runningInLibc = new Map<string, Promise<Addresses>>()
 
 /**
  * The addresses of a host, the preferred one first. Concurrent callers share a look-up, which is cancelled once the
- * signals of all have aborted. Nothing is cached.
+ * signals of all have aborted. A dead name server takes longer than a dial may, so after `WILL_RETRY` the look-up or its
+ * result is kept for the next caller, who would otherwise never get past that server. Nothing else is cached.
  *
  * @throws Error like that of `dns.lookup`
  */
@@ -43,21 +54,34 @@ export async function lookupHost(
   const question = { name, family, hints }
   const key = JSON.stringify(question)
   const unwanted = new AbortController()
-  const shared = running.get(key) ?? { result: find(question, unwanted.signal), unwanted, callers: 0 }
+  const shared: SharedLookup = running.get(key) ?? {
+    result: find(question, unwanted.signal),
+    unwanted,
+    callers: 0,
+  }
   running.set(key, shared)
   shared.callers++
+  shared.expiry?.cancel()
   const forget = (): void => void (running.get(key) === shared && running.delete(key))
-  const leave = (): void => {
-    if (--shared.callers > 0) return
+  const cancel = (): void => {
     forget()
     shared.unwanted.abort()
   }
+  const leave = (): void => {
+    if (--shared.callers > 0) return
+    if (signal?.reason === WILL_RETRY) shared.expiry = systemClock.setTimer(RETRY_WITHIN_MS, cancel)
+    else cancel()
+  }
   signal?.addEventListener('abort', leave)
   try {
-    return await shared.result
+    const found = await shared.result
+    if (shared.callers > 0) forget()
+    return found
+  } catch (error) {
+    forget()
+    throw error
   } finally {
     signal?.removeEventListener('abort', leave)
-    forget()
   }
 }
 

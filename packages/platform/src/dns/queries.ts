@@ -2,10 +2,15 @@
 import { type SrvRecord, promises as dns } from 'node:dns'
 import { isIP } from 'node:net'
 import { systemClock } from '../clock.ts'
-import { dnsSettings, hostLines, normalAddress } from './system-files.ts'
+import { messageOf } from '../error-texts.ts'
+import { QUERY_DEFAULTS, dnsSettings, hostLines, normalAddress } from './system-files.ts'
 
-/** A name server's head start on the next. Its full timeout would outlast a dial. */
-const NEXT_SERVER_MS = 500
+/** MAXNS of resolv.conf(5). */
+const SERVERS_MAX = 3
+/** c-ares ends a try after this time, whatever timeout it is given. */
+const TRY_MS_MAX = 5000
+
+let rotation = 0
 
 interface QueryOptions {
   readonly signal?: AbortSignal | undefined
@@ -18,43 +23,37 @@ export function codeOf(error: unknown): string | undefined {
 }
 
 /**
- * Returns the first records that any name server sends. "No such name" counts only once the servers before have failed,
- * because a public fallback does not know private names.
+ * Queries the name servers one after the other, as resolv.conf(5) says and Go does (`tryOneName`). The next one is queried
+ * only after a failure or the timeout, because it may have other records for the name. "No such name" is final.
  */
 export async function query<T>(
   send: (resolver: dns.Resolver) => Promise<T>,
   { signal, servers }: QueryOptions,
 ): Promise<T> {
-  signal?.throwIfAborted()
-  const settings = dnsSettings()
-  const resolver = new dns.Resolver(settings && { timeout: settings.timeoutMs, tries: settings.attempts })
-  const [server, ...others] = servers ?? resolver.getServers()
-  if (servers !== undefined || others.length > 0) resolver.setServers([server!])
-  const ended = new AbortController()
-  const end = (): void => {
-    ended.abort()
-    resolver.cancel()
-  }
-  signal?.addEventListener('abort', end)
-  try {
-    const first = send(resolver)
-    if (others.length === 0) return await first
-    return await new Promise<T>((resolve, reject) => {
-      let next: Promise<T> | undefined
-      const queryNext = (): Promise<T> => (next ??= query(send, { signal: ended.signal, servers: others }))
-      systemClock.setTimer(NEXT_SERVER_MS, () => void queryNext().then(resolve, () => undefined))
-      // c-ares would first use up its retries on this server.
-      if (settings !== undefined)
-        systemClock.setTimer(settings.timeoutMs, () => void queryNext().catch(reject))
-      first
-        .catch((error: unknown) =>
-          codeOf(error) === 'ENOTFOUND' || codeOf(error) === 'ENODATA' ? first : queryNext(),
-        )
-        .then(resolve, reject)
-    })
-  } finally {
-    signal?.removeEventListener('abort', end)
-    end()
+  const { timeoutMs, attempts, rotates } = dnsSettings() ?? QUERY_DEFAULTS
+  servers ??= new dns.Resolver().getServers().slice(0, SERVERS_MAX)
+  const first = rotates ? rotation++ : 0
+  for (let i = 0; ; i++) {
+    signal?.throwIfAborted()
+    const resolver = new dns.Resolver({ timeout: timeoutMs, tries: Math.ceil(timeoutMs / TRY_MS_MAX) })
+    resolver.setServers([servers[(first + i) % servers.length]!])
+    const cancel = (): void => resolver.cancel()
+    // Node checks the timeouts of c-ares only once a second. A response that has arrived during a pause still counts.
+    const timer = systemClock.setTimer(timeoutMs, () => systemClock.soon(cancel))
+    signal?.addEventListener('abort', cancel)
+    try {
+      return await send(resolver)
+    } catch (error) {
+      signal?.throwIfAborted()
+      const code = codeOf(error)
+      if (code === 'ENOTFOUND' || code === 'ENODATA') throw error
+      if (i + 1 < attempts * servers.length) continue
+      if (code !== 'ECANCELLED') throw error
+      throw Object.assign(new Error(messageOf(error).replace(code, 'ETIMEOUT')), error, { code: 'ETIMEOUT' })
+    } finally {
+      timer.cancel()
+      signal?.removeEventListener('abort', cancel)
+    }
   }
 }
 

@@ -8,11 +8,16 @@ export interface DnsSettings {
   readonly ndots: number
   readonly timeoutMs: number
   readonly attempts: number
+  /** Whether successive queries start with successive name servers. */
+  readonly rotates: boolean
   /** Whether the name server is systemd-resolved, which is also behind the NSS source `resolve`. */
   readonly isSystemdStub: boolean
   /** False if there is a setting that only the C library implements. */
   readonly isUnderstood: boolean
 }
+
+/** The defaults of resolv.conf(5). */
+export const QUERY_DEFAULTS = { timeoutMs: 5000, attempts: 2, rotates: false }
 
 const KNOWN_OPTION = /^(?:(?:ndots|timeout|attempts):\d+|rotate|edns0|trust-ad|single-request(?:-reopen)?)$/
 const LIBC_VARIABLES = ['LOCALDOMAIN', 'RES_OPTIONS', 'HOSTALIASES']
@@ -68,8 +73,9 @@ export const dnsSettings = parsed('/etc/resolv.conf', (lines): DnsSettings => {
     search: search.slice(1).filter((domain) => domain !== '.'),
     // The defaults and the limits are glibc's.
     ndots: Math.min(option('ndots', 1), 15),
-    timeoutMs: Math.min(option('timeout', 5) || 1, 30) * 1000,
-    attempts: Math.min(option('attempts', 2) || 1, 5),
+    timeoutMs: Math.min(option('timeout', QUERY_DEFAULTS.timeoutMs / 1000) || 1, 30) * 1000,
+    attempts: Math.min(option('attempts', QUERY_DEFAULTS.attempts) || 1, 5),
+    rotates: options.includes('rotate'),
     isSystemdStub: lines.find(([key]) => key === 'nameserver')?.[1] === '127.0.0.53',
     isUnderstood:
       options.every((text) => KNOWN_OPTION.test(text)) && !LIBC_VARIABLES.some((name) => name in process.env),

@@ -140,7 +140,7 @@ export class StreamReader {
 
   /** Handles one connection attempt until it fails or its stream closes, then schedules the next. */
   #follow(socket: Socket, request: string, address: PeerAddress): void {
-    const { clock, picker, metrics } = this.#options
+    const { clock, picker, metrics, limits } = this.#options
     const attempt: Attempt = { isOver: false, establishedMs: undefined }
     let deadline: Deadline | undefined
     const fail = (error: unknown): void => {
@@ -165,15 +165,17 @@ export class StreamReader {
       this.isRefused = isConnectionRefused(error)
       if (this.isRefused) this.#options.onRefused()
     }
-    const alive = (): void => {
-      if (deadline !== undefined) deadline.renew()
-      else if (!attempt.isOver)
-        deadline = new Deadline(clock, IDLE_TIMEOUT_MS, () => fail(new Error('i/o timeout')))
+    const expireAfter = (idleMs: number): void => {
+      deadline?.cancel()
+      if (!attempt.isOver) deadline = new Deadline(clock, idleMs, () => fail(new Error('i/o timeout')))
     }
+    let hasRead = false
     const parser = this.#newParser(attempt, fail)
     readBorrowed(socket, (bytes) => {
       if (attempt.isOver || this.#isStopped) return
-      alive()
+      if (hasRead) deadline?.renew()
+      else expireAfter(IDLE_TIMEOUT_MS)
+      hasRead = true
       try {
         parser.push(bytes)
       } catch (error) {
@@ -188,7 +190,10 @@ export class StreamReader {
     })
     socket.once('close', () => fail(new Error('the connection was closed')))
     // The callback runs once the connection and its TLS handshake are complete, which have their own timeouts.
-    socket.write(request, 'latin1', alive)
+    socket.write(request, 'latin1', () => {
+      // The peer has yet to verify our certificate, for which it may wait for a dead name server.
+      if (!hasRead) expireAfter(address.secure ? limits.handshakeTimeoutMs : IDLE_TIMEOUT_MS)
+    })
   }
 
   /** Passes the body of an accepted stream to a new decoder, and reports any other response to `fail`. */
