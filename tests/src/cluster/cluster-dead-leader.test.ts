@@ -66,7 +66,7 @@ void test(
 )
 
 void test('a leader does not flood the members that join with heartbeats', { skip }, async (t) => {
-  const { members } = await startPatientCluster(t, ELECTION_MS)
+  const { members } = await startPatientCluster(t, ELECTION_MS, { env: { ETCD_LOG_LEVEL: 'debug' } })
   for (const { server } of members) assert.equal(server.log.find(/dropped internal Raft message/), undefined)
 })
 
@@ -89,4 +89,17 @@ void test('a member that stops without a quorum says so to those who wait for on
     assert.equal(outcome.reason.text, 'etcdserver: server stopped')
   }
   await cluster.kill()
+})
+
+void test('a leader does not flood a busy follower with appends', { skip, ...tier('long') }, async (t) => {
+  const cluster = await startPatientCluster(t, ELECTION_MS)
+  const leader = await cluster.leader()
+  const busy = others(cluster.members, leader)[0]!
+  assert.equal(await put(busy), 'written')
+  busy.server.signal('SIGSTOP')
+  const large = { key: Buffer.from('a'), value: Buffer.alloc(1_000_000) }
+  for (let i = 0; i < 60; i++) await leader.grpc.call(Put, large)
+  busy.server.signal('SIGCONT')
+  assert.equal(await put(busy), 'written')
+  assert.equal(leader.server.log.find(/overloaded network/), undefined)
 })

@@ -119,26 +119,31 @@ void test('a client connects although a silent name server outlasts each of its 
   ),
 )
 
-void test('members with certificates for a name connect behind a silent name server', { skip, ...tier('long') }, async (t) => {
-  const host = await makeHost(t, 'nameserver 127.0.0.2\nnameserver 127.0.0.1\n')
-  const issue = 'openssl req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=peer -addext subjectAltName=DNS:up.test'
-  assert.equal((await host.run(...issue.split(' '))).code, 0)
-  const members = [1, 2].map((n) =>
-    host.start(
-      'etcd',
-      `--name=m${n}`,
-      `--listen-client-urls=http://127.0.0.1:237${n}`,
-      `--advertise-client-urls=http://127.0.0.1:237${n}`,
-      `--listen-peer-urls=https://127.0.0.1:238${n}`,
-      `--initial-advertise-peer-urls=https://up.test:238${n}`,
-      '--initial-cluster=m1=https://up.test:2381,m2=https://up.test:2382',
-      '--peer-cert-file=cert',
-      '--peer-key-file=key',
-      '--peer-trusted-ca-file=cert',
-    ),
-  )
-  for (const { log } of members) await log.waitFor(/ready to serve client requests/, { timeoutMs: 120_000 })
-})
+void test(
+  'members with certificates for a name connect behind a silent name server',
+  { skip, ...tier('long') },
+  async (t) => {
+    const host = await makeHost(t, 'nameserver 127.0.0.2\nnameserver 127.0.0.1\n')
+    const issue =
+      'openssl req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=peer -addext subjectAltName=DNS:up.test'
+    assert.equal((await host.run(...issue.split(' '))).code, 0)
+    const members = [1, 2].map((n) =>
+      host.start(
+        'etcd',
+        `--name=m${n}`,
+        `--listen-client-urls=http://127.0.0.1:237${n}`,
+        `--advertise-client-urls=http://127.0.0.1:237${n}`,
+        `--listen-peer-urls=https://127.0.0.1:238${n}`,
+        `--initial-advertise-peer-urls=https://up.test:238${n}`,
+        '--initial-cluster=m1=https://up.test:2381,m2=https://up.test:2382',
+        '--peer-cert-file=cert',
+        '--peer-key-file=key',
+        '--peer-trusted-ca-file=cert',
+      ),
+    )
+    for (const { log } of members) await log.waitFor(/ready to serve client requests/, { timeoutMs: 120_000 })
+  },
+)
 
 for (const scheme of ['http', 'https'])
   void test(

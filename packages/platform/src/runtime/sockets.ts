@@ -50,6 +50,12 @@ export function isCongested(socket: Socket): boolean {
   return ((underlyingSocket(socket) as Internals)._handle?.writeQueueSize ?? 0) > 0
 }
 
+/** Whether the peer has reset a socket that is still open. Node does not notice a reset after the end of the input. */
+export function isReset(socket: Socket): boolean {
+  // `remoteAddress` is cached.
+  return ((underlyingSocket(socket) as Internals)._handle?.getpeername?.({}) ?? 0) !== 0
+}
+
 /**
  * Destroys a TLS socket whose peer has reset the connection without Node noticing. Node ignores the failure of a write
  * that TLS itself makes, such as that of a session ticket. No later write completes then, and the socket never closes.
@@ -57,8 +63,7 @@ export function isCongested(socket: Socket): boolean {
  */
 export function destroyWhenReset(socket: Socket): void {
   const check = (): void => {
-    // `remoteAddress` is cached.
-    if (((underlyingSocket(socket) as Internals)._handle?.getpeername?.({}) ?? 0) !== 0) socket.destroy()
+    if (isReset(socket)) socket.destroy()
   }
   // TLS writes after it has emitted its events.
   setImmediate(check)

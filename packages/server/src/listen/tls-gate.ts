@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net'
 import { type Server, type TLSSocket, createServer } from 'node:tls'
 import { messageOf, systemClock } from '@etcd-ts/platform'
-import { destroyWhenReset, underlyingSocket } from '@etcd-ts/platform/sockets'
+import { destroyWhenReset, isReset, underlyingSocket } from '@etcd-ts/platform/sockets'
 import { CertificateError, TrustedCas } from '@etcd-ts/platform/tls'
 import { setVerifiedNames } from '../auth/common-name.ts'
 import { BAD_CERTIFICATE_HEADER, peerErrorText } from '../peer/dial-error.ts'
 import { verifyClient } from './client-certificate.ts'
 import type { ListenerTls } from './tls.ts'
 
-/** How long a rejected client gets to read the rejection before its connection is destroyed. */
+/** How long a rejected client gets to read the rejection, and one that has disconnected to reset the connection. */
 const REJECTION_TIMEOUT_MS = 1000
 const HANDSHAKE_TIMEOUT_MS = 10_000
 
@@ -57,13 +57,18 @@ export class TlsGate {
   /** The CAs of `#used`, parsed on first use. */
   #cas: TrustedCas | undefined
   #nextUnusedReportMs = 0
+  /** The connections that have been sent the certificate, until their handshake ends. */
+  readonly #verifying = new WeakSet<TLSSocket>()
 
   constructor(tls: CurrentTls, outcome: TlsOutcome) {
     this.#tls = tls
     this.#outcome = outcome
     this.#used = tls.current
     const server = createServer({ handshakeTimeout: HANDSHAKE_TIMEOUT_MS, ...this.#used.options })
+    // No other event passes a socket during its handshake. In TLS 1.3, the first keys are those that encrypt the certificate.
+    server.on('keylog', (_, socket) => this.#reportIfAbandoned(socket))
     server.on('secureConnection', (socket) => {
+      this.#verifying.delete(socket)
       // An HTTP/1.1 client may half-close before it has read the response.
       socket.allowHalfOpen = true
       destroyWhenReset(socket)
@@ -72,9 +77,7 @@ export class TlsGate {
     })
     server.on('tlsClientError', (error, socket) => {
       // The client may have disconnected. Only the TCP socket then still has its address.
-      const raw = underlyingSocket(socket)
-      const text = peerErrorText(error)
-      outcome.rejected(text === 'EOF' && raw.bytesWritten > 0 ? ABANDONED : text, raw)
+      outcome.rejected(peerErrorText(error), underlyingSocket(socket))
       socket.destroy() // node:tls leaves it open after a handshake timeout
     })
     this.#server = server
@@ -96,13 +99,30 @@ export class TlsGate {
   }
 
   /**
+   * A client also disconnects if it exits, or times out while this server is busy. It has not read the certificate then,
+   * so its kernel resets the connection, up to a round trip later.
+   */
+  #reportIfAbandoned(socket: TLSSocket): void {
+    if (socket.allowHalfOpen) return // these are later keys
+    socket.allowHalfOpen = true
+    this.#verifying.add(socket)
+    socket.once('end', () => {
+      if (!this.#verifying.has(socket)) return
+      systemClock.setTimer(REJECTION_TIMEOUT_MS, () =>
+        socket.destroy(isReset(socket) ? undefined : new Error(ABANDONED)),
+      )
+    })
+  }
+
+  /**
    * In TLS 1.2, Node's clients complete the handshake before they verify the certificate. A load balancer's health check
    * looks the same, so the reports are limited.
    */
   #reportIfUnused(socket: TLSSocket): void {
     socket.once('end', () => {
       const nowMs = systemClock.monotonicMs()
-      if (socket.bytesRead > 0 || socket.writableEnded || nowMs < this.#nextUnusedReportMs) return
+      if (socket.bytesRead > 0 || socket.writableEnded || isReset(socket) || nowMs < this.#nextUnusedReportMs)
+        return
       this.#nextUnusedReportMs = nowMs + UNUSED_REPORT_EVERY_MS
       this.#outcome.rejected(ABANDONED, underlyingSocket(socket))
     })

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { connect as connectPlain } from 'node:net'
 import { join } from 'node:path'
+import { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import test from 'node:test'
 import { type ConnectionOptions, type TLSSocket, connect } from 'node:tls'
@@ -513,4 +514,17 @@ void test('silent look-ups do not delay the name that matches the address', asyn
     lookup: async (name: string) => (name === 'b' ? ['10.0.0.1'] : silence),
   }
   assert.equal(await addressMismatch({ dns: ['a', 'b'], ips: [] }, '10.0.0.1', resolver), undefined)
+})
+
+void test('a client that leaves before the certificate arrives is not said to have rejected it', async (context) => {
+  const authority = new Authority(context, 'ca')
+  const { url, rejected } = await serve(context, configWith(authority.issue('a', ['127.0.0.1'])))
+  const raw = connectPlain(Number(new URL(url).port), '127.0.0.1')
+  const leavesAfterHello = new Duplex({
+    read: () => undefined,
+    write: (hello: Buffer) => void raw.write(hello, () => raw.destroy()),
+  })
+  const client = connect({ socket: leavesAfterHello })
+  freeAfter(context, () => void client.destroy())
+  assert.equal(await eventually('the report', 10_000, () => Promise.resolve(rejected[0])), 'EOF')
 })

@@ -265,7 +265,18 @@ void test('a slow member costs bounded memory, is reported, and does not hold up
   a.transport.send([messageFrom(1n, 3n, MessageType.MsgHeartbeat, 1)])
   await c.changed.until(() => c.received.some((message) => message.type === MessageType.MsgHeartbeat))
   assert.ok(process.memoryUsage().rss - before < 400 << 20)
-  await a.untilLogged('dropped internal Raft message')
+  await a.untilLogged('dropped internal Raft message since sending buffer is full (overloaded network)')
+})
+
+void test('a peer that listens but does not serve yet is not reported as an overloaded network', async (context) => {
+  const a = await TestMember.start(context, 1n)
+  a.transport.addPeer(2n, [await serveRaw(context, (socket) => socket.pause())])
+  for (let i = 0; i < 100; i++)
+    a.transport.send([messageFrom(1n, 2n, MessageType.MsgHeartbeat), append(1n, 2n, i, Buffer.of(1))])
+  await a.changed.until(() => a.unreachable.includes(2n))
+  assert.doesNotMatch(a.logged.join(), /overloaded/)
+  a.transport.send([messageFrom(1n, 2n, MessageType.MsgProp)])
+  await a.untilLogged(`sending buffer is full {"message-type":${MessageType.MsgProp},`)
 })
 
 function asMember(id: string, headers: Readonly<Record<string, string>> = {}): Record<string, string> {

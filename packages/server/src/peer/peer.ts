@@ -18,6 +18,7 @@ import type { PeerRelease } from '../membership/peer-releases.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 import { holdsV2Call } from '../raft/v2-entries.ts'
 
+const DROPPED = 'dropped internal Raft message since sending buffer is full'
 /** Minimum interval between warnings about dropped messages. */
 const DROP_REPORT_INTERVAL_MS = 10_000
 
@@ -101,22 +102,26 @@ export class Peer {
   }
 
   send(message: Message): void {
-    if (this.#trySend(message)) return
+    const stream = (message.type === MessageType.MsgApp ? this.#appends : undefined) ?? this.#messages
+    if (this.#trySend(message, stream)) return
     this.metrics.sentFailures++
     this.#context.reportUnreachable(this.id)
     const { clock, logger } = this.#context
-    if (clock.monotonicMs() - this.#dropReportedMs < DROP_REPORT_INTERVAL_MS) return
-    this.#dropReportedMs = clock.monotonicMs()
-    logger.warn('dropped internal Raft message since sending buffer is full (overloaded network)', {
+    const fields = {
       'message-type': message.type,
       'remote-peer-id': hexId(this.id),
       'remote-peer-active': this.status.sinceMs !== undefined,
-    })
+    }
+    // The short queue of POSTs fills whenever a peer listens but is still starting, which says nothing about the network.
+    // Only a proposal is not sent again.
+    if (stream === undefined && message.type !== MessageType.MsgProp) return logger.debug(DROPPED, fields)
+    if (clock.monotonicMs() - this.#dropReportedMs < DROP_REPORT_INTERVAL_MS) return
+    this.#dropReportedMs = clock.monotonicMs()
+    logger.warn(stream === undefined ? DROPPED : `${DROPPED} (overloaded network)`, fields)
   }
 
-  #trySend(message: Message): boolean {
+  #trySend(message: Message, stream: StreamWriter | undefined): boolean {
     const isAppend = message.type === MessageType.MsgApp
-    const stream = (isAppend ? this.#appends : undefined) ?? this.#messages
     // A POST reaches whatever listens at the peer's URL by now, which could be an etcd that a v2 call would crash.
     if (stream === undefined && !this.status.isIdentified && message.entries.some(holdsV2Call)) return true
     const sizeBound = messageSizeBound(message)

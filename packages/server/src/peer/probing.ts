@@ -72,7 +72,8 @@ export class Prober {
       if (theirMs === undefined) throw new Error('invalid probe response')
       metrics.roundTripSeconds.observe(roundTripMs / 1000)
       const differenceMs = clock.wallMs() - roundTripMs / 2 - theirMs
-      if (Math.abs(differenceMs) > CLOCK_DIFFERENCE_MS_MAX) {
+      // The peer may have read its clock at any time of the round trip, which is long if it is starting or busy.
+      if (Math.abs(differenceMs) - roundTripMs / 2 > CLOCK_DIFFERENCE_MS_MAX) {
         this.#report('prober found high clock drift', {
           'clock-drift': `${(differenceMs / 1000).toFixed(3)}s`,
           rtt: `${roundTripMs.toFixed(3)}ms`,

@@ -6,6 +6,8 @@ import type { Logger } from "../log/index.ts";
 /** One eighth of etcd's limit. A larger message of small entries would block the event loop for too long. */
 const MESSAGE_BYTES_MAX = 128 * 1024;
 const INFLIGHT_MESSAGES_MAX = 512;
+/** Less than a peer's stream can queue, so that appends to a busy follower wait instead of being dropped. */
+const INFLIGHT_BYTES_MAX = 24 * 1024 * 1024
 /** Twice what Linux lets a TCP connection have in flight, so that a long link stays full while the follower syncs. */
 const CATCH_UP_BYTES_MAX = 8 * 1024 * 1024;
 /** Same as etcd. A leader with this many unapplied bytes stops accepting proposals, which then wait and time out. */
@@ -23,7 +25,7 @@ export interface RawNodeOptions {
   readonly logger: Logger;
 }
 
-/** Creates the Raft node. All settings match etcd's except two limits on size, the omitted messages and the successor. */
+/** Creates the Raft node. All settings match etcd's except three limits on size, the omitted messages and the successor. */
 export function newRawNode(options: RawNodeOptions): RawNode {
   const {
     memberId,
@@ -44,6 +46,7 @@ export function newRawNode(options: RawNodeOptions): RawNode {
     asyncStorageWrites: true,
     maxSizePerMessage: MESSAGE_BYTES_MAX,
     maxInflightMessages: INFLIGHT_MESSAGES_MAX,
+    maxInflightBytes: INFLIGHT_BYTES_MAX,
     maxCatchUpBytes: CATCH_UP_BYTES_MAX,
     maxUncommittedSize: UNAPPLIED_BYTES_MAX,
     checkQuorum: true,
