@@ -1257,6 +1257,7 @@ interface CallOptions$1 {
   readonly signal?: AbortSignal;
   readonly movable?: boolean;
   readonly onSilent?: (() => void) | undefined;
+  readonly onNotServing?: ((leave: () => void) => void) | undefined;
   readonly onEndpoint?: ((endpoint: string) => void) | undefined;
 }
 interface Transport {

@@ -25,6 +25,7 @@ import {
 } from './clock.ts'
 import { clientError, statusText, withSizeChecked } from './errors.ts'
 import { Log, type Logger } from './log.ts'
+import { isRead, leaveNow, MOVED } from './moving.ts'
 import { checkMessage } from '../options/messages.ts'
 import { LIMITS, settingsShape } from '../options/shape.ts'
 import { FAILOVER_ONLY, type RetryPolicy } from './retry-policy.ts'
@@ -174,6 +175,7 @@ export class Caller {
     const bytes = method.request.encode(request)
     const { clock } = this
     const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : deadlineOf(clock, timeoutMs)
+    const movable = idempotence !== 'once' || retryPolicy.isRepeatable
     const call: Call = {
       idempotence,
       retryPolicy,
@@ -183,8 +185,8 @@ export class Caller {
       deadlineAtMs,
       failures: 0,
       authRetry: undefined,
+      onNotServing: movable && isRead(method.path, request) ? leaveNow : undefined,
     }
-    const movable = idempotence !== 'once' || retryPolicy.isRepeatable
     for (;;) {
       let token: string | undefined
       try {
@@ -199,6 +201,7 @@ export class Caller {
         timeline.observe(method.path, request, response, seen, this.log)
         return response
       } catch (error) {
+        if (error instanceof GrpcError && error.unprocessed && error.message === MOVED.message) continue
         await this.#prepareRetry(call, withSizeChecked(error, bytes.length), token).catch(
           (failure: unknown) => {
             call.authRetry = undefined
@@ -254,7 +257,8 @@ export class Caller {
       requireLeader = false,
       movable = false,
       onSilent,
-    }: StreamOptions & Pick<TransportOptions, 'movable' | 'onSilent'> = {},
+      onNotServing,
+    }: StreamOptions & Pick<TransportOptions, 'movable' | 'onSilent' | 'onNotServing'> = {},
   ): Promise<CallStream<Init, Response>> {
     const channel = this.#channels?.stream
     const traced = channel?.isSubscribed() === true ? traceStream(channel, method.path) : undefined
@@ -262,7 +266,10 @@ export class Caller {
     try {
       if (this.#tokens.isFirstMissing) await this.#tokens.renew({ signal, persists: movable && this.retries })
       stream.token = this.#tokens.token
-      const options = { ...this.#transportOptions({ signal, requireLeader }, movable), onSilent }
+      const options = {
+        ...this.#transportOptions({ signal, requireLeader, onNotServing }, movable),
+        onSilent,
+      }
       stream.onOpen(await this.#transport.stream(method.path, stream, withTrace(options, traced?.trace)))
     } catch (error) {
       traced?.end(clientError(error))
@@ -290,12 +297,13 @@ export class Caller {
 
   /** Hot path: assigns properties one by one, which is cheaper than conditional spreads. */
   #transportOptions(
-    { signal, requireLeader }: Pick<Call, 'signal' | 'requireLeader'>,
+    { signal, requireLeader, onNotServing }: Pick<Call, 'onNotServing' | 'signal' | 'requireLeader'>,
     movable: boolean,
     deadlineMs = Infinity,
   ): TransportOptions {
     const options: { -readonly [Name in keyof TransportOptions]: TransportOptions[Name] } = {}
     options.movable = movable && this.retries
+    if (options.movable && onNotServing !== undefined) options.onNotServing = onNotServing
     const metadata = this.#metadataFor(requireLeader)
     if (metadata !== undefined) options.metadata = metadata
     if (signal !== undefined) options.signal = signal
@@ -343,6 +351,7 @@ interface Call {
   readonly requireLeader: boolean
   readonly attemptsMax: number
   readonly deadlineAtMs: number
+  readonly onNotServing: TransportOptions['onNotServing']
   failures: number
   authRetry: AuthRetry | undefined
 }

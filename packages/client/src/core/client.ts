@@ -33,9 +33,9 @@ export interface ClientOptions {
    */
   readonly keepalive?: { readonly intervalMs: number; readonly timeoutMs: number } | undefined
   /**
-   * Sends gRPC health checks while calls are open. Reads, watches and lease renewals then leave a member that is silent
-   * or cut off from the leader, writes to it fail early, and errors tell why an endpoint is unavailable. Default: false
-   * for `Client`; true for `Etcd`.
+   * Sends gRPC health checks while calls are open. Reads, watches and lease renewals then leave a member that is silent,
+   * cut off from the leader or `NOT_SERVING`. In the first two cases, writes to it fail early. Errors tell why an endpoint is
+   * unavailable. Default: false for `Client`; true for `Etcd`.
    */
   readonly healthChecks?: boolean | undefined
   /** The largest request in bytes. Default: 2 MiB. */

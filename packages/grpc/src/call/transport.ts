@@ -18,6 +18,11 @@ export interface CallOptions {
   readonly movable?: boolean
   /** Called if the transport finds that the server has been silent for seconds. The call stays open. */
   readonly onSilent?: (() => void) | undefined
+  /**
+   * Called repeatedly for a `movable` call while its server reports NOT_SERVING and another one serves. `leave`
+   * gives the call up, unless that is no longer so.
+   */
+  readonly onNotServing?: ((leave: () => void) => void) | undefined
   /** Called with the `host:port` that a transport with several endpoints has chosen. */
   readonly onEndpoint?: ((endpoint: string) => void) | undefined
 }

@@ -4,6 +4,7 @@ import { isAuthProblem } from '../auth-retry.ts'
 import type { CallStream } from '../call-stream.ts'
 import type { Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
+import { leaveNow } from '../moving.ts'
 import { mayAuthenticateLater } from '../tokens.ts'
 import { withResolver } from '../async.ts'
 import { type KeepAliveOptions, type KeptLease, RenewedLease, type Renewer } from './kept-lease.ts'
@@ -137,7 +138,12 @@ export class Renewals implements Renewer {
     const onResponse = (response: Response): void => this.#onResponse(response, inFlight)
     this.#replace = () => onEnd(undefined)
     try {
-      const options = { requireLeader: true, movable: true, signal: this.#stop.signal }
+      const options = {
+        requireLeader: true,
+        movable: true,
+        onNotServing: leaveNow,
+        signal: this.#stop.signal,
+      }
       this.#stream = await this.#caller.stream(LeaseKeepAlive, { onResponse, onEnd }, options)
     } catch (error) {
       return { error: clientError(error), final: true } // the client is closed

@@ -11,12 +11,15 @@ import { Client } from '../client.ts'
 const { KVService, LeaseService, WatchService, AuthService } = etcdserverpb
 const { Check } = healthpb.HealthService
 const header = { revision: 7 }
+const progress = { header: { revision: 20 }, watchId: -1n }
 
 /** Stub members and a client in simulated time. Emits the name of each request that a member receives. */
 class Scene extends EventEmitter {
   readonly clock = new SimClock()
   readonly requests: { readonly name: string; readonly member: number }[] = []
   readonly endpoints: string[] = []
+  /** Of each request to create a watcher. */
+  readonly startRevisions: bigint[] = []
   etcd!: Etcd
   /** Which responses are held back until `release`. */
   holds: (member: number, name: string) => boolean = () => false
@@ -47,6 +50,14 @@ class Scene extends EventEmitter {
     this.holds = (member, received) => member === (silent ??= received === name ? member : undefined)
     await once(this, name)
     return silent!
+  }
+
+  /** Makes the member that receives the next request of this name hold it, and report NOT_SERVING. */
+  async stallAt(name: string): Promise<void> {
+    this.holds = (_, received) => received === name
+    await once(this, name)
+    this.holds = () => false
+    this.troubles.set(this.membersOf(name)[0]!, 'notServing')
   }
 
   release(): void {
@@ -94,8 +105,13 @@ class Scene extends EventEmitter {
       },
       {
         [Watch.path]: (call) => {
-          call.onMessage = () =>
+          call.onMessage = (bytes) => {
+            const { requestUnion: request } = Watch.request.decode(bytes)
+            if (request?.case === 'progressRequest')
+              return receive('progress', () => call.write(Watch.response.encode(progress)))
+            if (request?.case === 'createRequest') this.startRevisions.push(request.value.startRevision)
             receive('watch', () => call.write(Watch.response.encode({ header, created: true })))
+          }
         },
         [LeaseKeepAlive.path]: (call) => {
           call.onMessage = () =>
@@ -142,7 +158,66 @@ for (const { name, request, read } of [
     await result
     assert.equal(scene.membersOf(request).length, 2)
   })
+
+  void test(`${name} leaves a member that is not serving`, async (t) => {
+    const scene = await Scene.start(t, 3)
+    const result = read(scene.etcd)
+    await scene.stallAt(request)
+    await scene.pass(1_000)
+    assert.equal(new Set(scene.membersOf(request)).size, 2)
+    await result
+  })
 }
+
+for (const { name, request, write } of [
+  { name: 'a put', request: 'put', write: (etcd: Etcd) => etcd.put('a', '1') },
+  { name: 'a lease grant', request: 'grant', write: (etcd: Etcd) => etcd.lease(60) },
+])
+  void test(`${name} stays with a member that is not serving`, async (t) => {
+    const scene = await Scene.start(t, 3)
+    const result = write(scene.etcd)
+    await scene.stallAt(request)
+    await scene.pass(1_500)
+    assert.equal(scene.membersOf(request).length, 1)
+    scene.release()
+    await result
+  })
+
+void test('a read that moves has no failed attempt', async (t) => {
+  const scene = await Scene.start(t, 2)
+  const { endpoints, clock } = scene
+  const client = Client.create({
+    endpoints,
+    clock,
+    healthChecks: true,
+    onRetry: ({ text }) => assert.fail(text),
+  })
+  t.after(() => client.close())
+  const read = client.kv.range({ key: Uint8Array.of(1) })
+  await scene.stallAt('range')
+  await scene.pass(2_000)
+  assert.equal(scene.membersOf('range').length, 2)
+  await read
+})
+
+for (const recovers of [false, true])
+  void test(`a watch awaits the revision of a member that is not serving, and ${recovers ? 'stays if it has recovered' : 'resumes there'}`, async (t) => {
+    const scene = await Scene.start(t, 2)
+    const watch = scene.etcd.watch('a', { progress: true })
+    await watch.ready
+    const next = watch.next()
+    scene.holds = (_, name) => name === 'progress'
+    scene.troubles.set(scene.membersOf('watch')[0]!, 'notServing')
+    await scene.pass(2_000)
+    assert.notDeepEqual(scene.membersOf('progress'), [])
+    if (recovers) scene.troubles.clear()
+    await scene.pass(1_000)
+    scene.release()
+    await scene.pass(1_000)
+    assert.deepEqual(scene.startRevisions, recovers ? [0n] : [0n, 20n])
+    watch.close()
+    assert.equal((await next).value, undefined)
+  })
 
 void test('a write outlasts a short silence, and later calls avoid the member until it responds in time', async (t) => {
   const scene = await Scene.start(t, 2)
@@ -211,6 +286,7 @@ for (const trouble of [undefined, 'noLeader', 'notServing'] as const)
       scene.release()
       await put
       assert.equal(scene.membersOf('watch').length, 1)
+      assert.deepEqual(scene.membersOf('progress'), [])
     })
 
 for (const trouble of ['steppedAside', 'diskFull'] as const)

@@ -9,11 +9,12 @@
  *   are a sign of life, so a slow request never counts against it;
  * - cut off if it has no leader both before and after another one has reported that it serves.
  *
- * A member that reports NOT_SERVING is only avoided. It knows best which of its calls to end.
+ * A member that reports NOT_SERVING is avoided. If another one serves after that, each call decides whether to leave.
  */
 import { Code, MetadataList } from '@etcd-ts/grpc/call'
 import type { Clock, Timer } from '../clock.ts'
 import type { Log } from '../log.ts'
+import { MOVED } from '../moving.ts'
 import type { CheckedCall, Health } from './health.ts'
 
 /** Time is counted in ticks of one timer, so that a stall of this process counts as one tick at most. */
@@ -89,10 +90,12 @@ export class HealthChecks {
   async #check(member: Health, suspects: readonly Health[]): Promise<void> {
     if (member.isChecking || !member.connection.connected) return
     const before = member.report
+    const notServing = this.#options.members().filter(isNotServing)
     await member.check()
     const { report } = member
     if (report === undefined) return
     for (const suspect of suspects) if (suspect.isOverdue) this.#leaveSilent(suspect, report === 'serving')
+    for (const other of notServing) this.#offerMove(other, member)
     const others = this.#options.members().filter((other) => other !== member)
     if (report === 'serving') for (const other of others) other.isOvertaken = other.report === 'noLeader'
     if (report !== 'noLeader') return
@@ -111,6 +114,16 @@ export class HealthChecks {
         ? call.awaitsResponse || member.isLongSilentFor(call)
         : call.awaitsResponse && member.isLongSilentFor(call) && isOtherServing,
     )
+  }
+
+  #offerMove(from: Health, to: Health): void {
+    const isUseful = (): boolean => isNotServing(from) && isServing(to)
+    if (!isUseful()) return
+    for (const call of callsOf(from)) {
+      call.options.onNotServing?.(() => {
+        if (isUseful()) call.giveUp(MOVED)
+      })
+    }
   }
 
   #leaveCutOff(member: Health): void {
@@ -141,6 +154,10 @@ function isServing({ report, isOverdue, connection }: Health): boolean {
   return report === 'serving' && !isOverdue && connection.connected
 }
 
+function isNotServing({ report }: Health): boolean {
+  return report === 'notServing'
+}
+
 function isQuiet({ quietTicks, waits }: Health): boolean {
   return quietTicks >= (waits.size > 0 ? 1 : IDLE_TICKS)
 }
@@ -155,5 +172,6 @@ function isRoutineDue(
 }
 
 function isHoldingUp({ report, waits }: Health, calls: readonly CheckedCall[]): boolean {
+  if (report === 'notServing' && calls.some(({ options }) => options.onNotServing !== undefined)) return true
   return calls.some((call) => report === 'noLeader' || (waits.get(call) ?? 0) >= SLOW_TICKS)
 }

@@ -30,13 +30,13 @@ export interface CheckedConnection {
   openCalls(): readonly CheckedCall[]
 }
 
-/** A member's response to a check. */
-export type Report = 'serving' | 'notServing' | 'noLeader'
+/** A member's response to a check. Only the status NOT_SERVING is `notServing`. */
+export type Report = 'serving' | 'notServing' | 'rejecting' | 'noLeader'
 
 /** An error is a response too. One about the check itself, such as Unimplemented, says nothing against the member. */
 export function reportOf({ code, message }: Status): Report {
   if (errorReason(message) === 'noLeader') return 'noLeader'
-  return code === Code.Unavailable || code === Code.FailedPrecondition ? 'notServing' : 'serving'
+  return code === Code.Unavailable || code === Code.FailedPrecondition ? 'rejecting' : 'serving'
 }
 
 export class Health {
@@ -74,7 +74,7 @@ export class Health {
   /** New calls go to the members with the lowest penalty, so some member is always used. */
   get penalty(): number {
     if (this.isSilent) return 3
-    if (this.report === 'noLeader' || this.report === 'notServing') return 2
+    if (this.report !== undefined && this.report !== 'serving') return 2
     return this.#probationChecks > 0 ? 1 : 0
   }
 

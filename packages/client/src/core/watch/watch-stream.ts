@@ -4,6 +4,7 @@ import { isAuthProblem } from '../auth-retry.ts'
 import type { CallStream } from '../call-stream.ts'
 import type { Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
+import { MOVED } from '../moving.ts'
 import { withResolver } from '../async.ts'
 import { isTransient } from '../retry-policy.ts'
 import { probeOf } from '../timeline.ts'
@@ -41,6 +42,13 @@ interface Probe {
   readonly held: [response: WatchResponse, sizeBytes: number][]
 }
 
+/** A move off a member that is not serving, which waits for the response to a progress request. */
+interface Move {
+  /** Those that existed at the first request. etcd may confirm a later watcher ahead of a response that does not cover it. */
+  readonly watchers: ReadonlySet<BufferedWatcher>
+  readonly leave: () => void
+}
+
 /**
  * Watchers that share one stream. At most one create request is in flight, because its response does not identify the
  * request. A broken stream is replaced, and each watcher resumes from its own next revision.
@@ -66,6 +74,9 @@ export class WatchStream implements WatcherOwner {
   /** The timeline's revision when the stream was opened; undefined once the member has been compared with it. */
   #seen: number | undefined
   #probe: Probe | undefined
+  #move: Move | undefined
+  /** Who has requested progress on the current stream. Consumers do not see responses that only a move has asked for. */
+  #progressRequester: 'consumer' | 'move' | undefined
 
   constructor(options: WatchStreamOptions) {
     this.#options = options
@@ -129,15 +140,16 @@ export class WatchStream implements WatcherOwner {
    * again.
    */
   async #serve(): Promise<Error | undefined> {
-    const { caller, requireLeader = false } = this.#options
+    const { caller, requireLeader = false, resume = true } = this.#options
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const onResponse = (response: WatchResponse, sizeBytes: number): void =>
       this.#onResponse(response, sizeBytes)
     const onSilent = (): void => {
       for (const watcher of this.#watchers.values()) watcher.onSilent()
     }
+    const onNotServing = resume ? (leave: () => void): void => this.#prepareMove(leave) : undefined
     try {
-      const options = { requireLeader, movable: true, onSilent, signal: this.#stop.signal }
+      const options = { requireLeader, movable: true, onSilent, onNotServing, signal: this.#stop.signal }
       this.#stream = await caller.stream(Watch, { onResponse, onEnd }, options)
     } catch (error) {
       return clientError(error)
@@ -146,12 +158,15 @@ export class WatchStream implements WatcherOwner {
     this.#updatePause()
     this.#advance()
     const error = await ended
+    const isMoved = error instanceof RpcError && error.detail === MOVED.message
     this.#stream = undefined
     this.#probe?.abort.abort()
     this.#probe = undefined
+    this.#move = undefined
+    this.#progressRequester = undefined
     for (const watcher of this.#watchers.values()) {
-      watcher.onStreamLost(error)
-      if (this.#options.resume === false) watcher.end()
+      watcher.onStreamLost(isMoved ? undefined : error)
+      if (!resume) watcher.end()
     }
     const creating = this.#owns(this.#creating) ? [this.#creating] : []
     this.#queue = new Set([...this.#watchers.values(), ...creating, ...this.#queue])
@@ -183,8 +198,29 @@ export class WatchStream implements WatcherOwner {
       this.#stream.send({ requestUnion: { case: 'createRequest', value: next.createRequest } })
     } else if (this.#progressWanted) {
       this.#progressWanted = false
+      this.#progressRequester = 'consumer'
       this.#stream.send({ requestUnion: { case: 'progressRequest', value: {} } })
     }
+  }
+
+  /**
+   * A quiet watcher would resume at its last event, which may have been compacted, so the stream stays until the member
+   * has given its revision. The request is repeated, because a member ignores it while a watcher is behind or ahead.
+   */
+  #prepareMove(leave: () => void): void {
+    if (this.#watchers.size === 0) return leave()
+    this.#move = { watchers: this.#move?.watchers ?? new Set(this.#watchers.values()), leave }
+    this.#progressRequester ??= 'move'
+    this.#stream?.send({ requestUnion: { case: 'progressRequest', value: {} } })
+  }
+
+  /** The response is reliable here: the releases of etcd that send it ahead of pending events never report NOT_SERVING. */
+  #finishMove({ watchers, leave }: Move, progress: WatchResponse): void {
+    this.#move = undefined
+    const current = [...this.#watchers.values()]
+    if (!current.every((watcher) => watchers.has(watcher))) return
+    for (const watcher of current) watcher.advanceTo(progress)
+    leave()
   }
 
   #updatePause(): void {
@@ -211,7 +247,9 @@ export class WatchStream implements WatcherOwner {
     } else if (watcher !== undefined) {
       watcher.onResponse(response, sizeBytes)
     } else if (response.watchId === NO_WATCHER) {
-      for (const each of this.#watchers.values()) each.onStreamProgress(response, sizeBytes)
+      if (this.#progressRequester !== 'move')
+        for (const each of this.#watchers.values()) each.onStreamProgress(response, sizeBytes)
+      if (this.#move !== undefined) this.#finishMove(this.#move, response)
     } else {
       this.#cancelId(response.watchId)
     }

@@ -115,10 +115,15 @@ export class BufferedWatcher implements Watcher {
     if (response.fragment) return
     whole.fragment = false
     if (whole.events.length > 0 && !this.#dropKnown(whole.events)) return
-    const revision = BigInt(whole.events.at(-1)?.kv?.modRevision ?? whole.header?.revision ?? 0)
-    if (revision >= this.#nextRevision) this.#nextRevision = revision + 1n
-    this.#advanceTimeline(whole.header)
+    this.advanceTo(whole)
     this.#deliver(whole, before + sizeBytes)
+  }
+
+  /** Makes the watcher resume after a response: after its last event, or else its revision. */
+  advanceTo({ events, header }: WatchResponse): void {
+    const revision = BigInt(events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0)
+    if (revision >= this.#nextRevision) this.#nextRevision = revision + 1n
+    this.#advanceTimeline(header)
   }
 
   /** Records the revision that the watcher relies on. A start revision alone may be in the future. */
