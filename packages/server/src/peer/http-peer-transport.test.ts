@@ -268,6 +268,19 @@ void test('a slow member costs bounded memory, is reported, and does not hold up
   await a.untilLogged('dropped internal Raft message since sending buffer is full (overloaded network)')
 })
 
+void test('appends that Raft sends again replace those that are still queued', async (context) => {
+  const [a, b] = await startPair(context)
+  const data = Buffer.alloc(1 << 20)
+  const rounds = Array.from({ length: 20 }, () => [1, 2, 3])
+  a.transport.send([0, ...rounds.flat(), 4].map((index) => append(1n, 2n, index, data)))
+  assert.doesNotMatch(a.logged.join(), /overloaded/)
+  await b.changed.until(() => b.received.at(-1)?.index === 4)
+  assert.deepEqual(
+    b.received.map(({ index }) => index),
+    [0, 1, 2, 3, 4],
+  )
+})
+
 void test('a peer that listens but does not serve yet is not reported as an overloaded network', async (context) => {
   const a = await TestMember.start(context, 1n)
   a.transport.addPeer(2n, [await serveRaw(context, (socket) => socket.pause())])

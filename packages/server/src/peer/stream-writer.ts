@@ -1,8 +1,9 @@
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
-import type { Message } from '@etcd-ts/raft'
+import { type Message, MessageType } from '@etcd-ts/raft'
 import type { PeerMetrics } from '../metrics/index.ts'
+import { messageSizeBound } from './append-stream.ts'
 import { FrameBuffer } from './frame-buffer.ts'
 
 /** A connection is closed after this long without progress in either direction. */
@@ -75,6 +76,7 @@ export class StreamWriter {
   /** @returns false if the message was dropped because the queue is full or the stream is closed */
   send(message: Message, sizeBound: number): boolean {
     if (this.#isClosed) return false
+    if (message.type === MessageType.MsgApp) this.#dropAppendsAfter(message.index)
     const queuedBytes = this.#queuedBytes
     if (
       this.#queue.length >= QUEUED_MESSAGES_MAX ||
@@ -86,6 +88,19 @@ export class StreamWriter {
     this.#queuedBytes += sizeBound
     this.#schedule(queueMicrotask)
     return true
+  }
+
+  /**
+   * After a rejection or a lost message, Raft goes back and sends all later entries again. The duplicates would fill the
+   * queue, and each message that is then dropped would make Raft go back once more.
+   */
+  #dropAppendsAfter(index: number): void {
+    const queue = this.#queue
+    for (let last = queue.at(-1); last?.type === MessageType.MsgApp; last = queue.at(-1)) {
+      if (last.index + last.entries.length <= index) return
+      this.#queuedBytes -= messageSizeBound(last)
+      queue.pop()
+    }
   }
 
   /** Closes the stream, cleanly unless a write is in flight. Queued messages are dropped. */
