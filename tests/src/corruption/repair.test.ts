@@ -49,6 +49,24 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     assert.equal(member.server.log.find(/restarting local member/), undefined)
   })
 
+  void test('is only reported with --auto-repair=false, and repaired after a restart without it', async (t) => {
+    const cluster = await ClusterProcess.start(t, { flags: ['--auto-repair=false'] })
+    const revision = await fill(cluster)
+    const member = await cluster.leader()
+    const { server } = member
+    await corrupt(databaseOf(member))
+    assert.equal((await refusal(member, KVService.Range, { key, revision })).code, 14)
+    await server.log.waitFor(/not repairing the database/, { timeoutMs: SOON_MS })
+    await member.grpc.call(KVService.Range, { key: other })
+    await member.stop()
+    server.spawn()
+    assert.equal((await server.exit()).code, 1)
+    assert.match(server.log.tail(3), /not repairing the database/)
+    server.flags = server.flags.filter((flag) => flag !== '--auto-repair=false')
+    await member.start()
+    await assertRepaired(cluster, member, revision)
+  })
+
   void test('waits for a peer, and passes liveness probes meanwhile', tier('long'), async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--snapshot-count=2'] })
     const revision = await fill(cluster)

@@ -22,6 +22,7 @@ export const alone: Pick<
     sendSnapshot: nobody,
     activeSinceMs: () => undefined,
     isCongested: () => false,
+    largeReads: 0,
     handle: () => false,
     stop: () => Promise.resolve(),
   }),

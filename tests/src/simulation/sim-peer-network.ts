@@ -157,6 +157,7 @@ interface Peer {
 }
 
 class SimPeerTransport implements PeerTransport {
+  readonly largeReads = 0
   readonly #network: SimPeerNetwork
   readonly #station: Station
   readonly #options: TransportOptions

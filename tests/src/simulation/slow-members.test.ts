@@ -234,9 +234,9 @@ for (const { name, begin } of [
     const node = cluster.follower
     await begin(cluster, node)
     await cluster.pass(5000)
-    assert.equal(node.parts.progress.isAside, false)
-    await cluster.until('its stepping aside', () => node.parts.progress.isAside, 10_000)
-    assert.match(node.parts.progress.problem!, /database to be replaced/)
+    assert.match(node.parts.progress.condition.is, /serving|stalled/)
+    await cluster.until('its stepping aside', () => node.parts.progress.condition.is === 'refusing', 10_000)
+    assert.match(node.parts.progress.condition.stall!, /database to be replaced/)
     await cluster.rejoin()
     assert.equal(await cluster.ask(Put, { key }, node), '')
   })

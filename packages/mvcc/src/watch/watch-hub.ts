@@ -58,6 +58,7 @@ export class WatchHub {
   #nextRecipient: Watcher | undefined
   /** The latest revision that the hub has been notified of. */
   #seen = 0
+  #hasFailed = false
   /** Set while the catch-up task runs, and aborts it. */
   #history: AbortController | undefined
   /** The sequence number of the span of history being read. */
@@ -150,6 +151,12 @@ export class WatchHub {
     return this.#store.revision
   }
 
+  /** The revision up to which every synced watcher has all its events, even after `stop`. Undefined if a delivery has failed. */
+  get deliveredRevision(): number | undefined {
+    if (this.#hasFailed) return undefined
+    return this.#changes.length > 0 ? this.#changes[0]!.revision - 1 : this.#seen
+  }
+
   /** Delivers the pending changes now, so that every synced watcher has all events up to `revision`. */
   deliverPending(): void {
     this.#guarded(() => this.#deliverPending())
@@ -223,6 +230,7 @@ export class WatchHub {
   }
 
   #fail(error: unknown): void {
+    this.#hasFailed = true
     this.stop()
     this.#onFailed(error)
   }

@@ -13,8 +13,6 @@ const rotation: LogRotation = {
   compress: false,
 }
 
-/** The file counts as stalled once it has accepted nothing for this long, and until it has accepted everything. */
-const STALL_MS = 2000
 const RETRY_MS = 20
 /** With this much unwritten, the records of denied requests are dropped. They alone can then never block writes. */
 const DENIALS_BYTES_MAX = 4 * 1024 * 1024
@@ -29,6 +27,7 @@ export class AuditFile {
   readonly #output: Output
   readonly #clock: Clock
   readonly #logger: Logger
+  readonly #timeoutMs: number
   /** The lines that have not been passed to the output. As a small buffer, each could keep a whole slab of Node's pool alive. */
   #lines: string[] = []
   #addedBytes = 0
@@ -41,12 +40,20 @@ export class AuditFile {
   #isStalled = false
   #isClosed = false
 
-  /** @throws ConfigError if the file cannot be opened */
-  constructor(path: string, { clock, logger }: { readonly clock: Clock; readonly logger: Logger }) {
+  /**
+   * @param timeoutMs the file counts as stalled once it has accepted nothing for this long, and until it has accepted everything
+   * @throws ConfigError if the file cannot be opened
+   */
+  constructor(
+    path: string,
+    timeoutMs: number,
+    { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  ) {
     const special = SpecialFile.at(path)
     this.#output = special === undefined ? new RotatingFile(path, rotation, clock) : lineByLine(special)
     this.#clock = clock
     this.#logger = logger
+    this.#timeoutMs = timeoutMs
   }
 
   /** Whether a new write must be rejected, because its record might never be written. */
@@ -118,7 +125,7 @@ export class AuditFile {
 
   /** Retries until the output accepts some of `bytes`, or the file is closed. @returns how many it has accepted */
   async #append(bytes: Uint8Array): Promise<number> {
-    const timer = this.#clock.setTimer(STALL_MS, () => this.#stalled())
+    const timer = this.#clock.setTimer(this.#timeoutMs, () => this.#stalled())
     this.#lastError = undefined
     let count = 0
     while (count === 0 && !this.#isClosed) {

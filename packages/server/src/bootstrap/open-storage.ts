@@ -41,6 +41,7 @@ import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 import { Cluster, type ClusterOptions } from '../membership/cluster.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
+import type { DiskWork } from '../progress/waits.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../v2/wall-time.ts'
@@ -63,6 +64,7 @@ export interface OpenStorage {
   /** Its parent, the `member` directory. */
   readonly memberDirectory: string
   readonly backend: Backend
+  readonly diskWork: DiskWork
   /** The in-memory Raft log, rebuilt from the latest snapshot and the WAL. */
   readonly log: MemoryStorage
   /** The index of the snapshot that `log` continues from, or 0. */
@@ -179,12 +181,14 @@ async function openFiles(
     lock.releaseDatabase()
   }
   let absent = hasLog ? absentDatabase(paths, disk) : undefined
-  const backend = openDatabase(config, ports, takeover?.database ?? paths.db)
+  const diskWork = { walSyncs: 0, commitMs: 0 }
+  const backend = openDatabase(config, ports, takeover?.database ?? paths.db, diskWork)
   const log = new MemoryStorage()
   let wal: Wal | undefined
   try {
     const { walFsyncSeconds, recentWalFsyncMs } = ports.metrics.disk
     const observe = (durationMs: number): void => {
+      diskWork.walSyncs++
       walFsyncSeconds.observe(durationMs / 1000)
       recentWalFsyncMs.add(clock.monotonicMs(), durationMs)
     }
@@ -246,6 +250,7 @@ async function openFiles(
       snapshotDirectory: paths.snap,
       memberDirectory: paths.member,
       backend,
+      diskWork,
       log,
       confState: log.initialState().confState,
       consistent,
@@ -275,7 +280,7 @@ function withoutSnapshot<Log extends StoredLog>(log: Log, { entries }: Replay): 
   return { ...log, snapshot: undefined, snapshotIndex: 0, entries: [...entries, ...log.entries] }
 }
 
-function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): Backend {
+function openDatabase(config: ServerConfig, ports: StoragePorts, path: string, diskWork: DiskWork): Backend {
   return ports.openBackend({
     path,
     isSynced: !config.unsafeNoFsync,
@@ -286,7 +291,10 @@ function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): 
     batchLimit: config.backendBatchLimit,
     pendingBytesMax: BACKEND_PENDING_BYTES_MAX,
     retryWhileFull: ports.dataWrites.retry,
-    onCommitted: (durationMs) => ports.metrics.disk.backendCommitSeconds.observe(durationMs / 1000),
+    onCommitted: (durationMs) => {
+      diskWork.commitMs += durationMs
+      ports.metrics.disk.backendCommitSeconds.observe(durationMs / 1000)
+    },
     // The store builds its index from all keys next.
     defersKeys: true,
     onCorrupt: ports.foundCorrupt,

@@ -69,6 +69,8 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     quotaWarnings: values.get('quota-warnings'),
     autoDisarmNospace: values.get('auto-disarm-nospace'),
     autoDefrag: values.get('auto-defrag'),
+    autoStepAside: values.get('auto-step-aside'),
+    autoRepair: values.get('auto-repair'),
     backendBatchIntervalMs: Math.max(values.get('backend-batch-interval') || 100, 0),
     backendCommitIntervalMs: Math.max(values.get('backend-batch-interval') || 500, 0),
     backendBatchLimit: values.get('backend-batch-limit') || 10_000,

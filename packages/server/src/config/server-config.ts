@@ -124,6 +124,8 @@ export interface ServerConfig {
   readonly quotaWarnings: boolean
   readonly autoDisarmNospace: boolean
   readonly autoDefrag: boolean
+  readonly autoStepAside: boolean
+  readonly autoRepair: boolean
   /** etcd's interval between commits, by which the quota limits a burst. */
   readonly backendBatchIntervalMs: number
   /** The same if the flag is set. The default is longer, because the WAL is what makes a write durable. */

@@ -1,6 +1,7 @@
 import { hexId } from '@etcd-ts/api'
 import type { Member } from '@etcd-ts/data-dir'
 import { type Clock, type Random, messageOf } from '@etcd-ts/platform'
+import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { type PeerHttp, addressedTo } from '../membership/peer-http.ts'
@@ -14,7 +15,16 @@ const ROUNDS_PER_WARNING = 60
 /** Most failures are brief, but a fetch suspends apply. So the pause after each one doubles, up to this. */
 const ROUNDS_PER_FETCH_MAX = 60
 
+/** The report of a member that would repair its database, if its flags allowed that. */
+export function logSkippedRepair(logger: Logger): void {
+  logger.error('not repairing the database, because of --auto-repair=false', {
+    advice:
+      'restart this member without that flag while the others are running, or replace it (docs/operations/recovery.md)',
+  })
+}
+
 export interface RepairTurnParts {
+  readonly config: Pick<ServerConfig, 'autoRepair'>
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'id' | 'voters' | 'othersThan' | 'isLearner'>
   readonly resync: { repairFrom(peer: Member, signal: AbortSignal): Promise<boolean> }
@@ -41,7 +51,11 @@ export class RepairTurn {
 
   /** Stops the member with `error` once it can be spared, unless a peer's database has replaced its own by then. */
   async wait(error: Error): Promise<void> {
-    const { memberId, cluster, tasks, clock, random, logger } = this.#parts
+    const { config, memberId, cluster, tasks, clock, random, logger } = this.#parts
+    if (!config.autoRepair) {
+      this.state = 'corrupt'
+      return logSkippedRepair(logger)
+    }
     // By peer, so that one that fails does not delay the fetch from one that has just come back.
     const retries = new Map<bigint, { dueRound: number; pauseRounds: number }>()
     for (let round = 0; !tasks.signal.aborted; round++) {

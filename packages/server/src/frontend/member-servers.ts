@@ -93,10 +93,7 @@ export class MemberServers {
     const render = (): ReturnType<ServerMetrics['render']> => this.#metrics.render(scheduler)
     const v2 = config.enableV2 ? V2Http.of(member.parts, config.clientTls.clientCertAuth) : undefined
     if (v2 !== undefined) this.#watchV2(v2.gate)
-    const probed = {
-      ...member.parts,
-      unready: () => (member.parts.readiness.isReady ? member.parts.progress.problem : this.#describePhase()),
-    }
+    const probed = { ...member.parts, describePhase: this.#describePhase }
     const parts: ClientHttpParts = {
       member: probed,
       metrics: render,

@@ -5,9 +5,9 @@ import { type Clock, messageOf } from '@etcd-ts/platform'
 import { type Alarms, alarmName } from '../apply/alarms.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
+import { NOT_READY, passesHealthChecks } from '../progress/condition.ts'
 import type { Progress } from '../progress/progress.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { NOT_READY } from '../rpc/readiness.ts'
 import { sendOk, sendError, sendNotFound, rejectsMethod, targetOf } from './responses.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
@@ -19,9 +19,13 @@ export interface HealthParts {
   readonly alarms: Pick<Alarms, 'list'>
   readonly clock: Clock
   readonly metrics: Counters
-  readonly progress?: Pick<Progress, 'problem'>
-  /** Describes the phase or the stall of a member that is not ready. */
-  readonly unready?: () => string | undefined
+  readonly progress: Pick<Progress, 'condition'>
+  readonly describePhase: () => string
+}
+
+/** Describes the phase of a member that has not joined its cluster, or else its stall, if it has one. */
+function problemOf({ progress: { condition }, describePhase }: HealthParts): string | undefined {
+  return condition.is === 'joining' ? describePhase() : condition.stall
 }
 
 /** The line of a failed `/readyz` that names the member's phase. */
@@ -43,13 +47,13 @@ function activeAlarms({ alarms }: HealthParts): string[] {
 
 /** Reads one key. As in etcd, the read counts as a Range request in the metrics. @throws ApiError */
 async function read(
-  { cluster, loop, store, clock, metrics, progress, unready }: HealthParts,
+  { cluster, loop, store, clock, metrics, progress: { condition } }: HealthParts,
   { serializable }: { readonly serializable: boolean },
 ): Promise<void> {
   const arrivedMs = clock.monotonicMs()
   let success = false
   try {
-    if (!serializable && unready?.() !== undefined) throw new Error(progress?.problem ?? NOT_READY)
+    if (!serializable && !passesHealthChecks(condition)) throw new Error(condition.stall ?? NOT_READY)
     if (!serializable) await loop.catchUp()
     const startMs = clock.monotonicMs()
     store.range(firstKey)
@@ -140,7 +144,7 @@ async function serveProbe(
     }
   }
   if (failed) {
-    const phase = parts.unready?.()
+    const phase = problemOf(parts)
     if (phase !== undefined) lines.push(phaseLine(phase))
     sendError(response, 503, lines.join(''))
     return
@@ -161,7 +165,7 @@ export async function handleHealth(
     return true
   }
   if (pathname === '/readyz/phase') {
-    const phase = parts.unready?.()
+    const phase = problemOf(parts)
     if (phase === undefined) sendOk(response, TEXT, 'ok\n')
     else sendError(response, 503, phaseLine(phase))
     return true

@@ -30,6 +30,7 @@ import { type ServerMetrics, createMetrics } from '../metrics/index.ts'
 import { HttpPeerTransport } from '../peer/http-peer-transport.ts'
 import { localAddressOf } from '../peer/local-address.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
+import { timingOf } from '../raft/timeouts.ts'
 import { Supervisor, type SupervisorPorts } from './supervisor.ts'
 
 /** Hooks for a cluster whose members all run in one process. */
@@ -133,7 +134,11 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   let onReady = (): void => undefined
   const ready = new Promise<void>((resolve) => (onReady = resolve))
   try {
-    if (config.auditFile !== '') auditFile = during('audit', () => new AuditFile(config.auditFile, system))
+    if (config.auditFile !== '')
+      auditFile = during(
+        'audit',
+        () => new AuditFile(config.auditFile, timingOf(config).requestTimeoutMs, system),
+      )
     const bound = withBoundPorts(config, listeners)
     const complete = (await host.network?.complete(bound)) ?? bound
     const bundles = await loadOptionalBundles(config, system)

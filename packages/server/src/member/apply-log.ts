@@ -19,6 +19,7 @@ const noNetwork: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
     sendSnapshot: () => Promise.resolve(false),
     activeSinceMs: () => undefined,
     isCongested: () => false,
+    largeReads: 0,
     handle: () => false,
     stop: () => Promise.resolve(),
   }),

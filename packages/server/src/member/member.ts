@@ -192,7 +192,7 @@ export class Member {
     tasks.track(parts.autoDisarm.run(signal))
     tasks.track(parts.autoDefrag.run(signal))
     if (config.quotaWarnings) tasks.every(parts.spaceCheckMs, () => parts.spaceWarnings.check())
-    parts.readiness.set()
+    parts.progress.joined()
   }
 
   /** Serves a request to a peer URL: Raft traffic or another peer endpoint. @returns false for an unknown path */

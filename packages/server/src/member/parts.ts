@@ -32,6 +32,7 @@ import { Reconfiguration } from '../membership/reconfiguration.ts'
 import { Removal } from '../membership/removal.ts'
 import { StorageVersion } from '../membership/storage-version.ts'
 import { announcedVersionOf } from '../compat/version.ts'
+import { rejectsRequests, stallError } from '../progress/condition.ts'
 import { Progress } from '../progress/progress.ts'
 import { AlarmOrigins } from '../quota/alarm-origins.ts'
 import { AutoDefrag } from '../quota/auto-defrag.ts'
@@ -52,7 +53,6 @@ import { timingOf } from '../raft/timeouts.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import { OpenStreams } from '../rpc/open-streams.ts'
-import { Readiness } from '../rpc/readiness.ts'
 import { responseSize } from '../rpc/response-sizes.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
 import { Snapshots } from '../snapshots/snapshots.ts'
@@ -190,9 +190,11 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const activity = new Activity(member)
   const history = new History({ ...state, activity, quota })
   const streams = new OpenStreams(clock, config.electionTimeoutMs, loop)
-  const readiness = new Readiness()
-  const progress = new Progress({ auditFile: ports.auditFile, ...member, readiness })
-  progress.onChange(() => progress.isAside && streams.endWatches(progress.rejection()))
+  const progress = new Progress({ auditFile: ports.auditFile, ...member, defragmenter })
+  progress.onChange(() => {
+    if (rejectsRequests(progress.condition))
+      streams.endWatches(stallError(storage.memberId, progress.condition))
+  })
   return {
     ...member,
     ...duties,
@@ -223,7 +225,6 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     budget,
     responseBudget: budget.responses,
     streams,
-    readiness,
     progress,
     activity,
     history,

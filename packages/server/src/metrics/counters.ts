@@ -167,20 +167,12 @@ class NetworkMetrics {
     return peer
   }
 
-  get largeReads(): number {
-    let sum = 0
-    for (const peer of this.#peers.values()) sum += peer.largeReads
-    return sum
-  }
-
   peers(): readonly PeerMetrics[] {
     return [...this.#peers.values()]
   }
 }
 
 export class PeerMetrics {
-  /** Reads from its streams that were too large for heartbeats alone. Not exposed. */
-  largeReads = 0
   readonly id: string
   /** Whether the peer is currently a cluster member. */
   known = false

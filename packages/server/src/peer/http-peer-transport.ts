@@ -37,6 +37,7 @@ export interface HttpPeerTransportOptions extends TransportOptions, Omit<LocalId
  * streams that this member dials (`Peer`), or as POSTs to `handle`.
  */
 export class HttpPeerTransport implements PeerTransport {
+  largeReads = 0
   readonly #options: HttpPeerTransportOptions
   readonly #context: PeerContext
   readonly #requests: PeerRequests
@@ -75,6 +76,7 @@ export class HttpPeerTransport implements PeerTransport {
       receive: (message, remoteId) => this.#receive(message, remoteId),
       reportUnreachable: (id) => this.#reportUnreachable(id),
       reportGone: (id) => options.loop.reportGone(id),
+      countLargeRead: () => this.largeReads++,
       removedFromCluster: (byId) => this.#removedFromCluster(byId),
     }
     const known: KnownMembers = {

@@ -47,6 +47,8 @@ export interface PeerContext {
   reportUnreachable(id: bigint): void
   /** Reports to Raft that a peer's process has exited. */
   reportGone(id: bigint): void
+  /** @see PeerTransport.largeReads */
+  countLargeRead(): void
   /** @param byId the peer that reported the removal */
   removedFromCluster(byId: bigint): void
 }

@@ -70,6 +70,7 @@ export class Peer {
       onConnected: (release: PeerRelease) => context.peerReleases.connected(id, release),
       onRemoved,
       onRefused: () => this.#reportIfExited(),
+      onLargeRead: () => context.countLargeRead(),
     }
     const receive = (message: Message): void => context.receive(message, id)
     const newDecoders = {

@@ -65,6 +65,7 @@ export interface StreamReaderOptions {
   readonly onConnected: (release: PeerRelease) => void
   readonly onRemoved: () => void
   readonly onRefused: () => void
+  readonly onLargeRead: () => void
 }
 
 /** The receiving end of a stream. Dials the peer, decodes messages, and redials with backoff. */
@@ -219,7 +220,7 @@ export class StreamReader {
         }
         status.isIdentified = true
         metrics.receivedBytes += bytes.length
-        if (bytes.length >= LARGE_READ_BYTES) metrics.largeReads++
+        if (bytes.length >= LARGE_READ_BYTES) this.#options.onLargeRead()
         decoder.push(bytes)
       },
       onEnd: () => (decoder === undefined ? refused() : fail(new Error('EOF'))),

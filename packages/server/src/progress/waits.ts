@@ -1,8 +1,9 @@
 /** The one measure of a member's progress: for each stage of an entry's path, how long work has waited without any being done. */
 import type { Backend } from '@etcd-ts/backend'
 import type { Clock } from '@etcd-ts/platform'
-import type { Counters } from '../metrics/index.ts'
+import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { PeerTransport } from '../raft/transport.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
 
 /** A stall of one stage explains those of the later ones. */
@@ -14,10 +15,42 @@ export interface Stall {
   readonly ms: number
 }
 
+export function isDisk(stage: Stage): boolean {
+  return stage === 'wal' || stage === 'database' || stage === 'replacement' || stage === 'audit'
+}
+
+/** What a member knows about itself at one moment. */
+export interface Sample {
+  readonly nowMs: number
+  /** The stages that have made no progress since the previous sample, in the order of `STAGES`. */
+  readonly waits: readonly Stall[]
+  /** Whether an entry that is known to be committed has stayed unapplied for the request timeout. */
+  readonly isLagging: boolean
+  /** Whether the member has yet to catch up after a pause, a time without a leader, or a snapshot. */
+  readonly isCatchingUp: boolean
+  /** `reserve`: a disk is down to its reserve. `full`: a write waits for space. */
+  readonly space: 'free' | 'reserve' | 'full'
+  readonly isLeader: boolean
+  readonly hearsLeader: boolean
+  readonly term: number
+  readonly appliedIndex: number
+  /** The highest index that the cluster is known to have committed. */
+  readonly clusterIndex: number
+  /** @see Waits.slowestWorkMs */
+  readonly slowestWorkMs: number
+  /** The longest recent wait for a quorum to sync an entry. */
+  readonly slowestCommitMs: number
+}
+
+/** What the storage has completed since it was opened. */
+export interface DiskWork {
+  walSyncs: number
+  /** The total duration of the database's commits. */
+  commitMs: number
+}
+
 /** Entries that wait behind a defragmentation are no stall for this long. */
 const DEFRAGMENT_MS = 30_000
-/** The time for getting a snapshot, and again for installing it, before the member steps aside. In stall timeouts. */
-export const CATCH_UP = 10
 /** Slow work is remembered for this many stall timeouts. */
 const RECENT_TIMEOUTS = 10
 
@@ -26,10 +59,16 @@ export interface WaitsParts {
   readonly backend: Pick<Backend, 'isBacklogged'>
   readonly walWrites: Pick<WaitingWrites, 'error'>
   readonly auditFile: { readonly waitingAt: number | undefined } | undefined
-  readonly metrics: Counters
+  readonly dataWrites: Pick<WaitingWrites, 'error'>
+  readonly diskGuard: Pick<DiskGuard, 'problem'>
+  readonly diskWork: Readonly<DiskWork>
+  readonly transport: Pick<PeerTransport, 'largeReads'>
+  readonly defragmenter: { readonly isRunning: boolean }
+  readonly snapshotInbox: { readonly isReceiving: boolean }
   readonly clock: Clock
   readonly heartbeatMs: number
   readonly stallMs: number
+  readonly requestTimeoutMs: number
 }
 
 /** Time is counted in samples, so that a pause of the process is not blamed on a stage. */
@@ -40,9 +79,11 @@ export class Waits {
   readonly #receiving: Wait
   readonly #slowestWork: RecentMax
   readonly #slowestCommit: RecentMax
+  /** The cluster's index at each sample of the last request timeout, oldest first. */
+  readonly #clusterIndexes: number[] = []
   #sampledMs: number
   #interruptedMs: number | undefined
-  #commitSeconds = 0
+  #commitMs = 0
   #largeReads = 0
   #isBehindDefragment = false
 
@@ -66,19 +107,45 @@ export class Waits {
   }
 
   /** Call it once per heartbeat interval. */
-  sample(): void {
-    const { loop, backend, walWrites, auditFile, metrics, clock, stallMs } = this.#parts
+  sample(): Sample {
+    const { loop, walWrites, dataWrites, diskGuard, heartbeatMs, requestTimeoutMs } = this.#parts
+    const { isLeader, hearsLeader, term, appliedIndex } = loop
+    const clusterIndex = Math.max(loop.committedIndex, loop.probe.index)
+    this.#measure(clusterIndex)
+    const dueIndex =
+      this.#clusterIndexes.length * heartbeatMs < requestTimeoutMs ? 0 : this.#clusterIndexes.shift()!
+    this.#clusterIndexes.push(clusterIndex)
+    const isFull = (walWrites.error ?? dataWrites.error) !== undefined
+    return {
+      nowMs: this.#sampledMs,
+      waits: STAGES.map((stage) => ({ stage, ms: this.#stages[stage].ms })).filter(
+        ({ stage, ms }) => ms > this.#excusedMs(stage),
+      ),
+      isLagging: appliedIndex < dueIndex && !this.#isBehindDefragment,
+      isCatchingUp: this.#interruptedMs !== undefined,
+      space: isFull ? 'full' : diskGuard.problem === undefined ? 'free' : 'reserve',
+      isLeader,
+      hearsLeader,
+      term,
+      appliedIndex,
+      clusterIndex,
+      slowestWorkMs: this.slowestWorkMs,
+      slowestCommitMs: this.#slowestCommit.value,
+    }
+  }
+
+  #measure(clusterIndex: number): void {
+    const { loop, backend, walWrites, auditFile, defragmenter, snapshotInbox, clock, stallMs } = this.#parts
     const { wal, database, replacement, audit, leader, entries, commit } = this.#stages
     const { appliedIndex, lastIndex, isApplying, probe } = loop
-    const { largeReads } = metrics.network
-    const commitSeconds = metrics.disk.backendCommitSeconds.sum
+    const { largeReads } = this.#parts.transport
+    const { walSyncs, commitMs } = this.#parts.diskWork
     // A new segment takes several syncs for one batch.
-    const syncs = loop.syncsDone + metrics.disk.walFsyncSeconds.sum
-    const { clusterIndex } = this
-    this.#isBehindDefragment = metrics.disk.defragmentations > 0 || (this.#isBehindDefragment && isApplying)
+    const syncs = loop.syncsDone + walSyncs
+    this.#isBehindDefragment = defragmenter.isRunning || (this.#isBehindDefragment && isApplying)
 
     wal.sample(loop.syncStalledMs > 0 || walWrites.error !== undefined, syncs)
-    database.sample(isApplying && backend.isBacklogged(), appliedIndex + commitSeconds)
+    database.sample(isApplying && backend.isBacklogged(), appliedIndex + commitMs)
     replacement.sample(loop.isSuspended, appliedIndex)
     audit.sample(auditFile?.waitingAt !== undefined, auditFile?.waitingAt ?? 0)
     // Heartbeats that come and go do not end the wait for a response.
@@ -92,8 +159,7 @@ export class Waits {
     const isReceiving = largeReads !== this.#largeReads
     if (isReceiving) this.#receiving.sample(true, lastIndex)
     const nowMs = clock.monotonicMs()
-    const hasSnapshot =
-      loop.isInstalling || metrics.network.peers().some((peer) => peer.snapshotsReceived.inFlight > 0)
+    const hasSnapshot = loop.isInstalling || snapshotInbox.isReceiving
     if (hasSnapshot || !loop.hearsLeader || 2 * this.#pausedMs() > stallMs) this.#interruptedMs = nowMs
     else if (!isBehind && probe.isAnsweredSince(this.#interruptedMs ?? 0)) this.#interruptedMs = undefined
     const workMs = Math.max(
@@ -101,38 +167,18 @@ export class Waits {
       audit.ms,
       this.#applying.ms,
       isReceiving ? this.#receiving.ms : 0,
-      1000 * (commitSeconds - this.#commitSeconds),
+      commitMs - this.#commitMs,
       this.#pausedMs(),
     )
     this.#slowestWork.add(workMs, nowMs)
     this.#slowestCommit.add(commit.ms, nowMs)
     this.#sampledMs = nowMs
-    this.#commitSeconds = commitSeconds
+    this.#commitMs = commitMs
     this.#largeReads = largeReads
   }
 
-  /** Whether the member has yet to catch up after a pause, a time without a leader, or a snapshot. */
-  get isCatchingUp(): boolean {
-    return this.#interruptedMs !== undefined
-  }
-
-  /** The highest index that the cluster is known to have committed. */
-  get clusterIndex(): number {
-    const { loop } = this.#parts
-    return Math.max(loop.committedIndex, loop.probe.index)
-  }
-
-  /** The first stage that has waited for at least `limitMs`. */
-  stall(limitMs: number): Stall | undefined {
-    for (const stage of STAGES) {
-      const { ms } = this.#stages[stage]
-      if (ms >= Math.max(limitMs, this.#excusedMs(stage))) return { stage, ms }
-    }
-    return undefined
-  }
-
   #excusedMs(stage: Stage): number {
-    if (stage === 'replacement') return CATCH_UP * this.#parts.stallMs
+    if (stage === 'replacement') return this.#parts.requestTimeoutMs
     return stage === 'database' && this.#isBehindDefragment ? DEFRAGMENT_MS : 0
   }
 
@@ -143,11 +189,6 @@ export class Waits {
 
   #pausedMs(): number {
     return this.#parts.clock.monotonicMs() - this.#sampledMs - this.#parts.heartbeatMs
-  }
-
-  /** The longest recent wait for a quorum to sync an entry. */
-  get slowestCommitMs(): number {
-    return this.#slowestCommit.value
   }
 }
 

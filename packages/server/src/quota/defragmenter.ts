@@ -27,9 +27,13 @@ export class Defragmenter {
     this.#parts = parts
   }
 
+  get isRunning(): boolean {
+    return this.#running > 0
+  }
+
   /** Whether other members must not start an automatic defragmentation. */
   get isBusy(): boolean {
-    return this.#hasClaim || this.#running > 0 || this.#parts.clock.monotonicMs() < this.#busyUntilMs
+    return this.#hasClaim || this.isRunning || this.#parts.clock.monotonicMs() < this.#busyUntilMs
   }
 
   /** Starts at once, whatever the other members do. @throws as `Backend.defragment` */

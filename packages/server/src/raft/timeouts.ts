@@ -14,7 +14,7 @@ export interface Timing {
   readonly electionTicks: number
   /** Timeout of a request that has no deadline of its own. */
   readonly requestTimeoutMs: number
-  /** Work that has waited this long without progress has stalled. */
+  /** The stall timeout: the unit of the durations in `progress/`. */
   readonly stallMs: number
 }
 

@@ -7,6 +7,8 @@ import type { Message } from '@etcd-ts/raft'
  * message that does not fit is dropped and the peer is reported unreachable, which is safe because Raft retransmits.
  */
 export interface PeerTransport {
+  /** Counts the reads from peers that were too large for heartbeats alone. It shows that a large entry is arriving. */
+  readonly largeReads: number
   /** Starts the streams, pipeline and probes for a member. No-op if the id is known. */
   addPeer(id: bigint, peerUrls: readonly string[]): void
   /** Adds a member that is not in the applied membership yet. Messages to it use only the pipeline. */

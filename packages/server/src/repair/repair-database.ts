@@ -25,6 +25,7 @@ import type { Replay } from '../bootstrap/open-storage.ts'
 import { clusterAt } from '../bootstrap/replay-cluster.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { reportCorruption } from '../corruption/corruption-reports.ts'
+import { logSkippedRepair } from '../corruption/repair-turn.ts'
 import { mayHaveState } from '../corruption/state-request.ts'
 import { WaitingWrites } from '../raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
@@ -34,7 +35,8 @@ import { OwnRows } from './own-rows.ts'
 /**
  * @param cause an error in which `corruptionIn` finds something
  * @param mayRebuild whether to try a copy of the member's own rows first
- * @throws BackendError `corruptFile` that names the corrupt rows, if no other member has a copy; as `fetchState`
+ * @throws BackendError `corruptFile` that names the corrupt rows, if no other member has a copy; as `fetchState`;
+ *   `cause` with `--auto-repair=false`
  */
 export async function repairDatabase(
   config: ServerConfig,
@@ -47,6 +49,10 @@ export async function repairDatabase(
   const paths = dataPaths(config.dataDir, config.walDir)
   const corruption = corruptionIn(cause)!
   reportCorruption(corruption, ports)
+  if (!config.autoRepair) {
+    logSkippedRepair(logger)
+    throw cause
+  }
   lock.releaseDatabase()
   const log = readLog(disk, paths)
   await checkIdentity(config, log, ports.peerHttp)

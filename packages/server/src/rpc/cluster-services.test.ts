@@ -80,8 +80,7 @@ function services(cluster: Cluster): Map<string, Method> {
     store: { revision: 7 } as MvccStore,
     backend: notAsked as Backend,
     quota: { sizeBytes: 0, inUseBytes: 0 },
-    readiness: { isReady: true },
-    progress: { problem: undefined, rejection: () => assert.fail() },
+    progress: { condition: { is: 'serving' as const } },
     diskGuard: {
       problem: undefined,
       checkWritable: () => undefined,

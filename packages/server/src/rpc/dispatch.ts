@@ -25,6 +25,7 @@ import { errorForGoClient } from '../compat/aside-error.ts'
 import { learnerErrorFor } from '../compat/learner-error.ts'
 import type { LimitLog } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import { rejectsRequests, stallError } from '../progress/condition.ts'
 import type { Progress } from '../progress/progress.ts'
 import { txnCost } from '../quota/quota.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -42,7 +43,7 @@ export interface DispatchParts {
   readonly cluster: Pick<Cluster, 'version' | 'isLearner'>
   readonly loop: Pick<RaftLoop, 'leader'>
   readonly streams: OpenStreams
-  readonly progress: Pick<Progress, 'isAside' | 'hasRoomElsewhere' | 'lacksSpace' | 'rejection'>
+  readonly progress: Pick<Progress, 'condition'>
   readonly tasks: Pick<Tasks, 'isStopped'>
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
   readonly requesters: Pick<Requesters, 'learn' | 'of'>
@@ -123,12 +124,12 @@ function dispatchUnary(
         return
       }
       // Clients do not fail over on the audit log's own rejection.
-      if (audit?.isBlocked === true && instrument !== undefined) checkProgress(call, row, parts, request)
+      if (audit?.isBlocked === true && instrument !== undefined) checkCondition(call, row, parts, request)
       if (audit !== undefined && row.audit !== 'none')
         call = auditedCall(call, request, row.method, row.audit === 'writes', audit)
       checkMember(call, row, parts, request)
       // The member's own calls finish what it has begun, such as deleting the key of a failed Lock call.
-      if (instrument !== undefined) checkProgress(call, row, parts, request)
+      if (instrument !== undefined) checkCondition(call, row, parts, request)
       const learning = requesters.learn(call)
       if (learning === undefined) run(call, request, traced)
       else runAfter(learning, call, Uint8Array.from(request), traced)
@@ -153,7 +154,7 @@ function complexTxns(
     const request = await scheduler.run(decodeInSteps(TxnRequest, bytes), options)
     const cost = await scheduler.run(txnCost(request), options)
     if (audit !== undefined) {
-      if (audit.isBlocked) checkProgress(call, row, parts, bytes, { request, cost })
+      if (audit.isBlocked) checkCondition(call, row, parts, bytes, { request, cost })
       const shown = await scheduler.run(auditedRequestInSteps(TxnRequest, request), options)
       call.hold(shown.text.length)
       call = auditedAs(call, shown, !isReadOnlyTxn(request), audit)
@@ -161,7 +162,7 @@ function complexTxns(
     }
     try {
       checkMember(call, row, parts, bytes)
-      checkProgress(call, row, parts, bytes, { request, cost })
+      checkCondition(call, row, parts, bytes, { request, cost })
       authorize(call, row, parts)
       traced?.run(row.method, request, () => undefined)
       await method.handleComplex(call, request)
@@ -211,7 +212,7 @@ function dispatchStream(
       checkMember(call, row, parts)
       // Lock and Campaign wait on the member's own watches. If they failed now, their key could stay, or be deleted after a retry.
       const isWatch = row.servedBy === 'current' && instrument !== undefined
-      if (isWatch) checkProgress(call, row, parts)
+      if (isWatch) checkCondition(call, row, parts)
       streams.add(call, { wantsLeader: wantsLeader(call), isWatch })
       const learning = requesters.learn(call)
       if (learning === undefined) run(call)
@@ -242,23 +243,23 @@ interface DecodedTxn {
 }
 
 /** @param request of a unary call @param txn required if the request is a complex txn @throws GrpcError if another member should serve the call */
-function checkProgress(
+function checkCondition(
   call: CallContext,
   row: MethodRow,
-  { progress }: DispatchParts,
+  { memberId, progress: { condition } }: DispatchParts,
   request?: Uint8Array,
   txn?: DecodedTxn,
 ): void {
-  if (!progress.hasRoomElsewhere && !progress.isAside) return
+  if (!condition.hasRoomElsewhere && !rejectsRequests(condition)) return
   if (row.method === KVService.Txn) txn ??= decodeSimpleTxn(request!)
-  const redirection = progress.hasRoomElsewhere && addsData(row, txn) && errorForGoClient(call)
+  const redirection = condition.hasRoomElsewhere && addsData(row, txn) && errorForGoClient(call)
   if (redirection) throw redirection
-  if (!progress.isAside || row.servedBy !== 'current' || isServedByLearner(row, request)) return
+  if (!rejectsRequests(condition) || row.servedBy !== 'current' || isServedByLearner(row, request)) return
   if (txn !== undefined && isSerializable(txn.request)) return
   const error = errorForGoClient(call)
   // The services have their own errors for a full disk, which clients know.
-  if (error === undefined && request !== undefined && progress.lacksSpace) return
-  throw error ?? progress.rejection()
+  if (error === undefined && request !== undefined && condition.is === 'outOfSpace') return
+  throw error ?? stallError(memberId, condition)
 }
 
 function decodeSimpleTxn(bytes: Uint8Array): DecodedTxn {

@@ -1,29 +1,27 @@
 import { healthpb } from '@etcd-ts/api'
 import { Code, type Method, type StreamCall } from '@etcd-ts/grpc'
+import { passesHealthChecks } from '../progress/condition.ts'
 import type { Progress } from '../progress/progress.ts'
-import type { Readiness } from './readiness.ts'
 import { statusOf, unary, unaryAsync } from './respond.ts'
 
 const { HealthCheckRequest, HealthCheckResponse, HealthService, ServingStatus } = healthpb
 
 export interface HealthServiceParts {
-  readonly readiness: Readiness
-  readonly progress: Pick<Progress, 'problem' | 'onChange'>
+  readonly progress: Pick<Progress, 'condition' | 'onChange'>
 }
 
-/** The standard gRPC health service. It knows only the whole server (service ""), which serves if it is ready and not stalled. */
-export function healthService({ readiness, progress }: HealthServiceParts): [path: string, method: Method][] {
+/** The standard gRPC health service. It knows only the whole server (service ""). */
+export function healthService({ progress }: HealthServiceParts): [path: string, method: Method][] {
   const current = (): healthpb.ServingStatus =>
-    readiness.isReady && progress.problem === undefined ? ServingStatus.SERVING : ServingStatus.NOT_SERVING
+    passesHealthChecks(progress.condition) ? ServingStatus.SERVING : ServingStatus.NOT_SERVING
   const watching = new Set<StreamCall>()
   let announced = current()
-  readiness.onReady = () => {
+  progress.onChange(() => {
     if (announced === current()) return
     announced = current()
     for (const call of watching)
       if (!call.ended) call.write(HealthCheckResponse.encode({ status: announced }))
-  }
-  progress.onChange(readiness.onReady)
+  })
   const check = unary((call, bytes) => {
     if (HealthCheckRequest.decode(bytes).service === '') {
       call.respond(HealthCheckResponse.encode({ status: current() }))

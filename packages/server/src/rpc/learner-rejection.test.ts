@@ -30,12 +30,7 @@ function callLearner(path: string, version: string | undefined): Promise<Status>
       limitLog: silentLimitLog,
       scheduler: new Scheduler(systemClock),
       tasks: { isStopped: false },
-      progress: {
-        isAside: false,
-        hasRoomElsewhere: false,
-        lacksSpace: false,
-        rejection: () => assert.fail(),
-      },
+      progress: { condition: { is: 'serving' } },
       authStore: { isEnabled: false, checkRoot() {} },
       requesters: { learn: () => undefined, of: () => undefined },
       activity: { countRequest() {} },

@@ -15,13 +15,13 @@ import type { StorageVersion } from '../membership/storage-version.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Quota } from '../quota/quota.ts'
 import type { Defragmenter } from '../quota/defragmenter.ts'
+import { NOT_READY, stallError } from '../progress/condition.ts'
 import type { Progress } from '../progress/progress.ts'
 import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
-import { NOT_READY, type Readiness } from './readiness.ts'
 import { callerGone, unaryAsync } from './respond.ts'
 import { Slots } from './slots.ts'
 import { snapshotMethod } from './snapshot-stream.ts'
@@ -35,8 +35,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly backend: Backend
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
   readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable' | 'unlessWaiting'>
-  readonly progress: Pick<Progress, 'problem' | 'rejection'>
-  readonly readiness: Pick<Readiness, 'isReady'>
+  readonly progress: Pick<Progress, 'condition'>
   readonly tasks: Pick<Tasks, 'signal'>
   readonly clock: Clock
   readonly scheduler: Scheduler
@@ -75,10 +74,11 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     unaryAsync(service.Status, () => {
       const errors = alarms.list().map(alarmText)
       if (loop.leader === 0n) errors.unshift('etcdserver: no leader')
-      if (!parts.readiness.isReady) errors.push(NOT_READY)
+      const { condition } = parts.progress
+      if (condition.is === 'joining') errors.push(NOT_READY)
       const { problem } = parts.diskGuard
       if (problem !== undefined) errors.push(problem)
-      else if (parts.progress.problem !== undefined) errors.push(parts.progress.rejection().message)
+      else if (condition.stall !== undefined) errors.push(stallError(memberId, condition).message)
       return {
         header: fullHeader(parts),
         version: COMPAT_VERSION,

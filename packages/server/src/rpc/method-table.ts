@@ -20,8 +20,8 @@ export interface MethodRow {
   /** What the audit log records. `writes` includes denials. */
   readonly audit: 'writes' | 'denials' | 'none'
   /**
-   * `current`: the voters that have not stepped aside. Those that have still serve serializable reads, and learners a
-   * serializable Range.
+   * `current`: the voters whose condition serves requests (`progress/condition.ts`). The others still serve serializable
+   * reads, and learners a serializable Range.
    */
   readonly servedBy: 'current' | 'voters' | 'learners'
   /**

@@ -10,6 +10,7 @@ const CHECKS_WITHOUT_LEADER = 3
 interface Needs {
   readonly wantsLeader: boolean
   readonly isWatch: boolean
+  beforeEnd?: () => void
 }
 
 /** Tracks client streams, to close them when the member stops, steps aside, or has had no leader for too long. */
@@ -35,6 +36,12 @@ export class OpenStreams {
     if (this.#isOver) throw new ApiError('stopped')
     this.#streams.set(call, needs)
     this.#checkLater()
+  }
+
+  /** Lets the handler of `call` send its last messages if this member ends the call. `send` must not throw. */
+  beforeEnd(call: StreamCall, send: () => void): void {
+    const needs = this.#streams.get(call)
+    if (needs !== undefined) needs.beforeEnd = send
   }
 
   end(): void {
@@ -68,6 +75,7 @@ export class OpenStreams {
     for (const [call, needs] of this.#streams) {
       if (!matches(needs)) continue
       this.#streams.delete(call)
+      if (!call.ended) needs.beforeEnd?.()
       if (call.ended) continue
       const { onCancel } = call
       call.end(statusOf(error))

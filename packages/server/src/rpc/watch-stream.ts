@@ -308,6 +308,22 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     }
   }
 
+  /**
+   * Tells the watchers where to resume, because the stream is about to end. A watcher of a quiet key would otherwise resume
+   * at its last event, which a routine compaction has removed, and fail although it has missed nothing.
+   */
+  sendLastProgress(): void {
+    const { watches } = this.#parts
+    this.#guard(() => {
+      watches.deliverPending()
+      const revision = watches.deliveredRevision
+      if (revision === undefined) return
+      // Clients resume after the revision, which must not take a watcher back before its start.
+      for (const { id, state, start } of this.#watchers.values())
+        if (state === 'synced' && start <= revision + 1) this.#write({ watchId: BigInt(id) }, revision)
+    })
+  }
+
   // ---- callbacks from the hub
 
   override send(watcher: StreamWatcher, batch: WatchBatch): boolean {

@@ -3,12 +3,14 @@ import type { Method, StreamCall } from '@etcd-ts/grpc'
 import type { ServerConfig } from '../config/index.ts'
 import type { HeaderSource } from './header.ts'
 import { messageBytesMax } from './message-size.ts'
+import type { OpenStreams } from './open-streams.ts'
 import { WatchStream, type WatchStreamParts } from './watch-stream.ts'
 import { WatchWriter } from './watch-writer.ts'
 
 export interface WatchParts
   extends HeaderSource, Omit<WatchStreamParts, 'writer' | 'progressIntervalMs' | 'fragmentBytes'> {
   readonly config: Pick<ServerConfig, 'watchProgressNotifyIntervalMs' | 'maxRequestBytes'>
+  readonly streams: Pick<OpenStreams, 'beforeEnd'>
 }
 
 export function watchService(parts: WatchParts): [path: string, method: Method][] {
@@ -19,6 +21,9 @@ export function watchService(parts: WatchParts): [path: string, method: Method][
     progressIntervalMs: config.watchProgressNotifyIntervalMs,
     fragmentBytes: messageBytesMax(config),
   }
-  const handle = (call: StreamCall): void => void new WatchStream(call, streamParts)
+  const handle = (call: StreamCall): void => {
+    const stream = new WatchStream(call, streamParts)
+    parts.streams.beforeEnd(call, () => stream.sendLastProgress())
+  }
   return [[etcdserverpb.WatchService.Watch.path, { kind: 'stream', handle }]]
 }

@@ -44,6 +44,10 @@ export class ReceivedSnapshots implements SnapshotInbox {
     this.#parts = parts
   }
 
+  get isReceiving(): boolean {
+    return this.#isReceiving
+  }
+
   /**
    * Runs `ask`, which makes member `id` send its database, and intercepts that transfer so that Raft does not see it.
    *

@@ -1,5 +1,6 @@
 import { type V2Event, type V2Watcher, eventText } from '@etcd-ts/v2store'
 import type { HttpResponse } from '../http/messages.ts'
+import { rejectsRequests } from '../progress/condition.ts'
 import { setStoreHeaders } from './responses.ts'
 import { KEYS_ROOT, type KeysRequest } from './keys-request.ts'
 import type { V2Parts } from './v2-parts.ts'
@@ -40,7 +41,7 @@ export class KeyWatches {
     const { cluster, loop, progress } = this.#parts
     const watcher = cluster.v2.watch(path, { recursive, stream, sinceIndex: waitIndex })
     const watch: KeyWatch = { watcher, response, reader: new V2Reader(response) }
-    const unsubscribe = progress.onChange(() => progress.isAside && response.destroy())
+    const unsubscribe = progress.onChange(() => rejectsRequests(progress.condition) && response.destroy())
     response.on('close', () => {
       unsubscribe()
       this.#ready.delete(watch)

@@ -2,6 +2,7 @@ import { ApiError, type etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Scheduler } from '@etcd-ts/platform'
 import { V2Code, type V2Event, eventText } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
+import { rejectsRequests } from '../progress/condition.ts'
 import { rejectsMethod } from '../http/responses.ts'
 import { collectBody } from '../http/whole-body.ts'
 import { onBehalfOf } from '../rpc/respond.ts'
@@ -60,7 +61,7 @@ export class Keys {
   #execute(request: HttpRequest, response: HttpResponse, parsed: KeysRequest): void {
     const { loop, proposer, progress } = this.#parts
     const fail = failing(this.#parts.barrier, response, sendKeyError)
-    if (progress.isAside && (isWrite(request) || parsed.quorum || parsed.wait)) {
+    if (rejectsRequests(progress.condition) && (isWrite(request) || parsed.quorum || parsed.wait)) {
       // Clients try the next member after a status of 500.
       fail(new ApiError('unhealthy'))
     } else if (isWrite(request)) {

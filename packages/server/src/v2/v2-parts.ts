@@ -13,7 +13,7 @@ export interface V2Parts {
   readonly cluster: Pick<Cluster, 'id' | 'v2'>
   readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
-  readonly progress: Pick<Progress, 'isAside' | 'onChange'>
+  readonly progress: Pick<Progress, 'condition' | 'onChange'>
   readonly activity: Pick<Activity, 'countV2'>
   readonly responseBudget: ResponseBudget
   readonly barrier: Barrier

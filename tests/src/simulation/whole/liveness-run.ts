@@ -11,7 +11,8 @@ const { Watch } = etcdserverpb.WatchService
 
 /** Connections from the time of the faults take 5 s to time out, and several members may have to step aside in turn. */
 const BOUND_MS = 30_000
-const REQUEST_MS = 3000
+/** The request timeout. A member that is slow, but responds within it, serves. */
+const REQUEST_MS = 7000
 /** The quorum has to serve in this many rounds in a row. */
 const ROUNDS = 3
 const FOR_EVER_MS = 3_600_000

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { etcdserverpb, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
+import { BackendError } from '@etcd-ts/backend'
 import { Code, MetadataList, type Status } from '@etcd-ts/grpc'
 import { type Route, toBytes, watchCreate } from '@etcd-ts/testkit'
 import { OperatedCluster } from '../operated-cluster.ts'
@@ -17,23 +18,29 @@ const { Campaign } = v3electionpb.ElectionService
 
 const key = toBytes('key')
 const put = { key, value: new Uint8Array(4000) }
-const HUNG_MS = 12_000
+const HUNG_MS = 20_000
 
-async function start(t: TestContext, members = 3, electionMs = 1000) {
+async function start(t: TestContext, members = 3, electionMs = 1000, flags: string[] = []) {
   const cluster = await OperatedCluster.start({
     members,
     network: (cluster) => new WireNetwork(cluster),
-    flags: ['--heartbeat-interval=100', `--election-timeout=${electionMs}`, '--pre-vote=true'],
+    flags: ['--heartbeat-interval=100', `--election-timeout=${electionMs}`, '--pre-vote=true', ...flags],
     pendingBytesMax: 10_000,
     ports: () => ({ walSegmentBytes: 64_000_000 }),
   })
   t.after(() => cluster.close())
   const network = cluster.network as WireNetwork
   const ended = new Map<Node, Status>()
+  /** By member, the revision of the last progress notification for a key that never changes. */
+  const notified = new Map<Node, number>()
   for (const node of cluster.nodes) {
     const watch = network.transportTo(node, 'root').grpc.stream(Watch.path)
     watch.write(Watch.request.encode(watchCreate({ key: 'key' })))
-    watch.onMessage = () => undefined
+    watch.write(Watch.request.encode(watchCreate({ key: 'quiet' })))
+    watch.onMessage = (bytes) => {
+      const { watchId, created, header } = Watch.response.decode(bytes)
+      if (watchId === 1n && !created) notified.set(node, header!.revision)
+    }
     watch.onEnd = (status) => ended.set(node, status)
   }
   await cluster.pass(1000)
@@ -41,12 +48,29 @@ async function start(t: TestContext, members = 3, electionMs = 1000) {
     cluster,
     network,
     ended,
+    notified,
     /** Puts through `node` ten times a second, without waiting for the responses. */
     async load(node: Node, ms: number) {
       for (let passed = 0; passed < ms; passed += 100) {
         void node.running!.call(Put.path, Put.request.encode(put))
         await cluster.pass(100)
       }
+    },
+    /** Like `load`, with a put and a read through every member. @returns a function that waits for their errors */
+    async request(ms: number) {
+      const replies: ReturnType<NonNullable<Node['running']>['call']>[] = []
+      for (let passed = 0; passed < ms; passed += 200) {
+        for (const { running } of cluster.nodes)
+          replies.push(
+            running!.call(Put.path, Put.request.encode(put)),
+            running!.call(Range.path, Range.request.encode({ key })),
+          )
+        await cluster.pass(200)
+      }
+      return async () =>
+        (await cluster.settle('the requests', Promise.all(replies))).flatMap(
+          (reply) => reply!.status.message || [],
+        )
     },
     async isHealthy(node: Node) {
       const reply = await cluster.settle('a check', node.running!.call(Check.path, new Uint8Array()))
@@ -60,6 +84,15 @@ function delay(node: Node, slow: string, latencyMs: number): () => void {
   return () => (node.diskFault = undefined)
 }
 
+/** Holds every sync and commit that begins in the next `ms` until their end. */
+function pauseDisk({ clock }: OperatedCluster, node: Node, ms: number): void {
+  const endMs = clock.monotonicMs() + ms
+  node.diskFault = ({ operation }) => {
+    const latencyMs = endMs - clock.monotonicMs()
+    return latencyMs > 0 && /sync|commit/.test(operation) ? { latencyMs } : undefined
+  }
+}
+
 function route(network: WireNetwork, node: Node, others: Node[], fault: Route): () => void {
   const undos = others.flatMap(({ name }) => [
     network.setRoute(node.name, name, fault),
@@ -70,7 +103,7 @@ function route(network: WireNetwork, node: Node, others: Node[], fault: Route): 
 
 const faults: [string, RegExp, (node: Node, network: WireNetwork, others: Node[]) => () => void][] = [
   ['WAL hangs', /sync the WAL/, (node) => delay(node, 'datasync', HUNG_MS)],
-  ['WAL is slow', /sync the WAL/, (node) => delay(node, 'datasync', 2000)],
+  ['WAL is slow', /sync the WAL/, (node) => delay(node, 'datasync', 5000)],
   ['database hangs', /commit the database/, (node) => delay(node, 'commit', HUNG_MS)],
   [
     'large packets are lost',
@@ -81,14 +114,21 @@ const faults: [string, RegExp, (node: Node, network: WireNetwork, others: Node[]
 
 for (const [name, cause, inject] of faults)
   for (const role of ['leader', 'follower'] as const)
-    void test(`a ${role} whose ${name} steps aside within three seconds, and returns`, async (t) => {
+    void test(`a ${role} whose ${name} advises, refuses after the request timeout, and returns`, async (t) => {
       const world = await start(t)
       const { cluster, network, ended } = world
       const node = cluster[role]!
       const others = cluster.nodes.filter((other) => other !== node)
       const { term } = node.loop
       const heal = inject(node, network, others)
-      await world.load(cluster.leader!, 3000)
+      await world.load(cluster.leader!, 4000)
+      assert.ok(others.includes(cluster.leader!))
+      assert.equal(await world.isHealthy(node), false)
+      await world.load(cluster.leader!, 2800)
+      assert.deepEqual([node.parts.progress.condition.is, ended.size], ['advising', 0])
+      // A lost packet blocks the stream from the new leader, so the old one learns what is committed only after reconnecting.
+      await world.load(cluster.leader!, role === 'leader' && name === 'large packets are lost' ? 8000 : 1500)
+      assert.ok(world.notified.has(node))
       assert.deepEqual(
         [...ended.keys()].map((each) => each.name),
         [node.name],
@@ -110,11 +150,85 @@ for (const [name, cause, inject] of faults)
         assert.rejects(fromGo, { message: 'there is no connection available' }),
       )
       heal()
-      await cluster.until('its return', () => node.parts.progress.problem === undefined)
+      await cluster.until('its return', () => node.parts.progress.condition.stall === undefined)
       assert.equal(await cluster.ask(Put, put, node), '')
       assert.equal(node.loop.term, term + Number(role === 'leader'))
       assert.equal(ended.size, 1)
     })
+
+for (const role of ['leader', 'follower'] as const)
+  for (const pauseMs of [500, 1900, 4000, 6800])
+    void test(`recurring pauses of ${pauseMs} ms of a ${role}'s disk fail no request and end no stream`, async (t) => {
+      const world = await start(t)
+      const { cluster } = world
+      const node = cluster[role]!
+      const { term } = node.loop
+      const rounds = []
+      for (let round = 0; round < 2; round++) {
+        pauseDisk(cluster, node, pauseMs)
+        rounds.push(await world.request(pauseMs + 600))
+      }
+      for (const errors of rounds) assert.deepEqual(await errors(), [])
+      assert.deepEqual([world.ended.size, await world.isHealthy(node)], [0, true])
+      assert.equal(node.loop.term, term + Number(role === 'leader' && pauseMs > 2000))
+    })
+
+void test('a disk that is slow, but within the request timeout, fails only the health checks', async (t) => {
+  const world = await start(t)
+  const node = world.cluster.follower
+  delay(node, 'datasync', 3000)
+  const errors = await world.request(12_000)
+  assert.equal(await world.isHealthy(node), false)
+  assert.deepEqual([await errors(), world.ended.size], [[], 0])
+})
+
+void test('a database that falls behind by the request timeout refuses, although no commit takes long', async (t) => {
+  const world = await start(t)
+  const { leader, follower } = world.cluster
+  delay(follower, 'commit', 900)
+  for (let second = 0; second < 30 && world.ended.size === 0; second++) await world.request(1000)
+  assert.match(world.ended.get(follower)!.message, /commit the database/)
+  assert.deepEqual([world.ended.size, leader!.loop.isLeader], [1, true])
+})
+
+void test('with --auto-step-aside=false, a leader whose WAL hangs only reports it', async (t) => {
+  const world = await start(t, 3, 1000, ['--auto-step-aside=false'])
+  const { cluster } = world
+  const { leader, follower } = cluster
+  delay(leader!, 'datasync', HUNG_MS)
+  await world.load(follower, 9000)
+  const { Status } = etcdserverpb.MaintenanceService
+  const reply = await cluster.settle('the status', leader!.running!.call(Status.path, new Uint8Array()))
+  assert.match(Status.response.decode(reply!.bytes).errors.join(), /stalled for \ds: .* sync the WAL/)
+  assert.deepEqual([leader!.loop.isLeader, await world.isHealthy(leader!), world.ended.size], [true, true, 0])
+  assert.equal(await cluster.ask(Put, put, follower), '')
+  assert.match(await cluster.ask(Put, put, leader), /request timed out/)
+})
+
+void test('with --auto-repair=false, a leader with a corrupt row only reports it', async (t) => {
+  const { cluster, ended } = await start(t, 3, 1000, ['--auto-repair=false'])
+  const { parts } = cluster.leader!
+  await parts.repairTurn.wait(new BackendError('corruptFile', 'a row'))
+  await cluster.pass(5000)
+  assert.deepEqual([parts.repairTurn.state, parts.loop.isLeader, ended.size], ['corrupt', true, 0])
+  assert.equal(await cluster.ask(Put, put), '')
+})
+
+for (const [reason, end] of Object.entries<(node: Node) => unknown>({
+  'a hung disk': (node) => delay(node, 'datasync', HUNG_MS),
+  'a shutdown': (node) => node.running!.member.endStreams(),
+  'a repair': ({ parts }) => parts.corruptionReports.found(new BackendError('corruptFile', 'a page')),
+}))
+  void test(`a quiet watch is told the current revision before ${reason} ends it`, async (t) => {
+    const { cluster, ended, notified } = await start(t)
+    const node = cluster.follower
+    await cluster.ask(Put, put, node)
+    const { revision } = node.parts.store
+    end(node)
+    await cluster.ask(Put, put)
+    await cluster.until('the end of the watch', () => ended.has(node))
+    assert.equal(notified.get(node), revision)
+  })
 
 for (const operation of ['datasync', 'commit'])
   void test(`disks that all take two seconds for a ${operation} cause no alarm`, async (t) => {
@@ -124,7 +238,8 @@ for (const operation of ['datasync', 'commit'])
     for (const [at, node] of cluster.nodes.entries()) delay(node, operation, 1700 + 300 * at)
     for (let second = 0; second < 15; second++) {
       await world.load(cluster.follower, 1000)
-      for (const node of cluster.nodes) assert.ok(await world.isHealthy(node), node.parts.progress.problem)
+      for (const node of cluster.nodes)
+        assert.ok(await world.isHealthy(node), node.parts.progress.condition.stall)
     }
     assert.deepEqual([cluster.leader!.loop.term, world.ended.size], [term, 0])
   })
@@ -151,7 +266,7 @@ void test('the only member fails readiness while its WAL hangs', async (t) => {
   const heal = delay(node, 'datasync', 5000)
   await world.load(node, 4000)
   heal()
-  assert.match(node.parts.progress.problem!, /^stalled for 3s: waiting for the disk to sync the WAL$/)
+  assert.match(node.parts.progress.condition.stall!, /^stalled for 3s: waiting for the disk to sync the WAL$/)
   await world.cluster.pass(1500)
   assert.deepEqual([await world.isHealthy(node), world.ended.size], [true, 0])
 })

@@ -170,7 +170,9 @@ for (const { name, startRevision = 0n, sent, resumed } of brokenCases) {
     const next = await streams.next()
     assert.equal((await next.create(4n, 30)).startRevision, resumed)
     assert.equal((await next.create(2n, 30)).startRevision, 7n)
-    for (const { fragment } of sent) if (fragment !== true) await take(watcher)
+    // The watcher has not asked for progress notifications of its own.
+    for (const { watchId, events, fragment } of sent)
+      if (watchId === -1n || (events !== undefined && fragment !== true)) await take(watcher)
     next.send({ watchId: 2n, events: [put(98)] })
     next.send({ watchId: 4n, events: [put(Number(resumed))] })
     next.send({ watchId: 4n, events: [put(Number(resumed)), put(99)] })

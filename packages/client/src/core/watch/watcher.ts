@@ -116,7 +116,8 @@ export class BufferedWatcher implements Watcher {
     whole.fragment = false
     if (whole.events.length > 0 && !this.#dropKnown(whole.events)) return
     this.advanceTo(whole)
-    this.#deliver(whole, before + sizeBytes)
+    // A member also sends a progress notification before it ends the stream. A consumer that asked for none expects events.
+    if (whole.events.length > 0 || this.#request.progressNotify) this.#deliver(whole, before + sizeBytes)
   }
 
   /** Makes the watcher resume after a response: after its last event, or else its revision. */

@@ -88,7 +88,7 @@ export class V2World {
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
       activity: { countV2: () => undefined },
-      progress: { isAside: false, onChange: () => () => undefined },
+      progress: { condition: { is: 'serving' }, onChange: () => () => undefined },
       barrier,
       limitLog: silentLimitLog,
       clock,
