@@ -46,16 +46,11 @@
  * The transport reports failed sends (`reportUnreachable`) and the outcome of each snapshot (`reportSnapshot`). The
  * other fields of a Ready carry the current leader and the confirmed reads.
  */
-import { applyConfChange } from "./configuration.ts";
-import {
-  type AnyConfChange,
-  type ConfChange,
-  ConfChangeType,
-  confChangeEntryType,
-} from "./conf-change.ts";
-import { encodeConfChange } from "./conf-change-codec.ts";
-import { entriesSize } from "./entry-size.ts";
-import { broken } from "./invariant.ts";
+import { applyConfChange } from './configuration.ts'
+import { type AnyConfChange, type ConfChange, ConfChangeType, confChangeEntryType } from './conf-change.ts'
+import { encodeConfChange } from './conf-change-codec.ts'
+import { entriesSize } from './entry-size.ts'
+import { broken } from './invariant.ts'
 import {
   type ConfState,
   type Entry,
@@ -75,19 +70,19 @@ import {
   isResponseType,
   newEntry,
   newMessage,
-} from "./messages.ts";
-import { Raft } from "./raft.ts";
-import { isConfirmedBy } from "./reads.ts";
-import { type RaftOptions, completeOptions } from "./raft-options.ts";
-import type { Ready } from "./ready.ts";
-import type { Refusal } from "./refusal.ts";
-import type { RaftState } from "./role.ts";
-import type { BasicStatus, Status } from "./status.ts";
+} from './messages.ts'
+import { Raft } from './raft.ts'
+import { isConfirmedBy } from './reads.ts'
+import { type RaftOptions, completeOptions } from './raft-options.ts'
+import type { Ready } from './ready.ts'
+import type { Refusal } from './refusal.ts'
+import type { RaftState } from './role.ts'
+import type { BasicStatus, Status } from './status.ts'
 
 /** A founding member of a group. `context` goes into the member's entry in the log. */
 export interface Peer {
-  readonly id: bigint;
-  readonly context?: Uint8Array | undefined;
+  readonly id: bigint
+  readonly context?: Uint8Array | undefined
 }
 
 /**
@@ -102,44 +97,44 @@ export interface Peer {
  */
 export class RawNode {
   /** The state machine itself, for tests and tools. */
-  readonly raft: Raft;
-  readonly #isAsync: boolean;
+  readonly raft: Raft
+  readonly #isAsync: boolean
   /** The messages that `advance` delivers: this member's responses to itself, and those of its storage. */
-  #stepsOnAdvance: Message[] = [];
+  #stepsOnAdvance: Message[] = []
   // The values in the last Ready.
-  #lead: bigint;
-  #raftState: RaftState;
-  #term: number;
-  #vote: bigint;
-  #commit: number;
+  #lead: bigint
+  #raftState: RaftState
+  #term: number
+  #vote: bigint
+  #commit: number
 
   /** @throws RaftOptionsError @throws InvariantError if the storage is inconsistent */
   constructor(options: RaftOptions) {
-    const raft = new Raft(completeOptions(options));
-    this.raft = raft;
-    this.#isAsync = raft.options.asyncStorageWrites;
-    this.#lead = raft.lead;
-    this.#raftState = raft.raftState;
-    this.#term = raft.term;
-    this.#vote = raft.vote;
-    this.#commit = raft.log.committed;
+    const raft = new Raft(completeOptions(options))
+    this.raft = raft
+    this.#isAsync = raft.options.asyncStorageWrites
+    this.#lead = raft.lead
+    this.#raftState = raft.raftState
+    this.#term = raft.term
+    this.#vote = raft.vote
+    this.#commit = raft.log.committed
     // This comes last, so that the first Ready reports the new commit index.
-    raft.commitImpliedChanges();
+    raft.commitImpliedChanges()
   }
 
   /** Advances the logical clock by one tick. */
   tick(): void {
-    this.raft.tick();
+    this.raft.tick()
   }
 
   /** Starts an election now, without waiting for a timeout. */
   campaign(): void {
-    this.raft.campaign();
+    this.raft.campaign()
   }
 
   /** Proposes an entry, taking ownership of `data`. A follower forwards it to the leader. */
   propose(data: Uint8Array): Refusal | undefined {
-    return this.proposeEntries([newEntry(EntryType.EntryNormal, data)]);
+    return this.proposeEntries([newEntry(EntryType.EntryNormal, data)])
   }
 
   /**
@@ -147,10 +142,10 @@ export class RawNode {
    * the entries: it assigns terms and indexes, and replaces a rejected configuration change with an empty entry.
    */
   proposeEntries(entries: Entry[]): Refusal | undefined {
-    const message = newMessage(MessageType.MsgProp, NONE);
-    message.from = this.raft.id;
-    message.entries = entries;
-    return this.raft.step(message);
+    const message = newMessage(MessageType.MsgProp, NONE)
+    message.from = this.raft.id
+    message.entries = entries
+    return this.raft.step(message)
   }
 
   /**
@@ -158,9 +153,7 @@ export class RawNode {
    * pending at a time. A change that is not allowed now is replaced with an empty entry, and no error is returned.
    */
   proposeConfChange(change: AnyConfChange): Refusal | undefined {
-    return this.proposeEntries([
-      newEntry(confChangeEntryType(change), encodeConfChange(change)),
-    ]);
+    return this.proposeEntries([newEntry(confChangeEntryType(change), encodeConfChange(change))])
   }
 
   /**
@@ -175,7 +168,7 @@ export class RawNode {
    * @throws ConfChangeError
    */
   applyConfChange(change: AnyConfChange): ConfState {
-    return applyConfChange(this.raft, change);
+    return applyConfChange(this.raft, change)
   }
 
   /**
@@ -183,18 +176,16 @@ export class RawNode {
    * reject peer messages whose `from` is a local target.
    */
   step(message: Message): Refusal | undefined {
-    const { from, term, type } = message;
+    const { from, term, type } = message
     if (!isLocalTarget(from)) {
-      if (isLocalType(type)) return "localMessage";
-      if (isResponseType(type) && !this.raft.tracker.progress.has(from))
-        return "peerNotFound";
-      if (term === 0 && !mayLackTerm(type)) return "localMessage";
+      if (isLocalType(type)) return 'localMessage'
+      if (isResponseType(type) && !this.raft.tracker.progress.has(from)) return 'peerNotFound'
+      if (term === 0 && !mayLackTerm(type)) return 'localMessage'
       // A member never sends appends, heartbeats or vote requests to itself.
-      const isRequest = isLeaderType(type) || isElectionType(type);
-      if (isRequest && (from === NONE || from === this.raft.id))
-        return "localMessage";
+      const isRequest = isLeaderType(type) || isElectionType(type)
+      if (isRequest && (from === NONE || from === this.raft.id)) return 'localMessage'
     }
-    return this.raft.step(message);
+    return this.raft.step(message)
   }
 
   /**
@@ -202,9 +193,9 @@ export class RawNode {
    * request can be lost, for example when there is no leader, so the caller must retry.
    */
   readIndex(context: Uint8Array): void {
-    const message = newMessage(MessageType.MsgReadIndex, NONE);
-    message.entries = [newEntry(EntryType.EntryNormal, context)];
-    this.raft.step(message);
+    const message = newMessage(MessageType.MsgReadIndex, NONE)
+    message.entries = [newEntry(EntryType.EntryNormal, context)]
+    this.raft.step(message)
   }
 
   /**
@@ -212,27 +203,27 @@ export class RawNode {
    * `from` was in `term` after the read started.
    */
   isConfirmedBy(from: bigint, term: number): boolean {
-    return isConfirmedBy(this.raft, from, term);
+    return isConfirmedBy(this.raft, from, term)
   }
 
   /** Asks the leader to transfer its leadership to `transferee`. */
   transferLeader(transferee: bigint): void {
-    this.#stepFrom(MessageType.MsgTransferLeader, transferee, false);
+    this.#stepFrom(MessageType.MsgTransferLeader, transferee, false)
   }
 
   /** Allows this follower to vote for another member, even if it has just heard from its leader. */
   forgetLeader(): void {
-    this.#stepFrom(MessageType.MsgForgetLeader, NONE, false);
+    this.#stepFrom(MessageType.MsgForgetLeader, NONE, false)
   }
 
   /** Reports that messages to `id` could not be delivered. */
   reportUnreachable(id: bigint): void {
-    this.#stepFrom(MessageType.MsgUnreachable, id, false);
+    this.#stepFrom(MessageType.MsgUnreachable, id, false)
   }
 
   /** Reports that the process of `id` has exited. If it was the leader, an election starts immediately. */
   reportGone(id: bigint): void {
-    this.raft.replaceLeader(id);
+    this.raft.replaceLeader(id)
   }
 
   /**
@@ -240,14 +231,14 @@ export class RawNode {
    * stays paused.
    */
   reportSnapshot(id: bigint, isDelivered: boolean): void {
-    this.#stepFrom(MessageType.MsgSnapStatus, id, !isDelivered);
+    this.#stepFrom(MessageType.MsgSnapStatus, id, !isDelivered)
   }
 
   #stepFrom(type: MessageType, from: bigint, reject: boolean): void {
-    const message = newMessage(type, NONE);
-    message.from = from;
-    message.reject = reject;
-    this.raft.step(message);
+    const message = newMessage(type, NONE)
+    message.from = from
+    message.reject = reject
+    this.raft.step(message)
   }
 
   /**
@@ -257,43 +248,31 @@ export class RawNode {
    * @throws Error if storage is not empty or there are no peers
    */
   bootstrap(peers: readonly Peer[]): void {
-    const { raft } = this;
-    if (peers.length === 0)
-      throw new Error("must provide at least one peer to Bootstrap");
-    if (raft.log.storage.lastIndex() !== 0)
-      throw new Error("can't bootstrap a nonempty Storage");
+    const { raft } = this
+    if (peers.length === 0) throw new Error('must provide at least one peer to Bootstrap')
+    if (raft.log.storage.lastIndex() !== 0) throw new Error("can't bootstrap a nonempty Storage")
     // Ensures that the first Ready contains a hard state.
-    this.#term = 0;
-    this.#vote = NONE;
-    this.#commit = 0;
-    raft.becomeFollower(1, NONE);
+    this.#term = 0
+    this.#vote = NONE
+    this.#commit = 0
+    raft.becomeFollower(1, NONE)
     const changes = peers.map(({ id, context }): ConfChange => {
-      return {
-        id: 0n,
-        type: ConfChangeType.ConfChangeAddNode,
-        nodeId: id,
-        context,
-      };
-    });
+      return { id: 0n, type: ConfChangeType.ConfChangeAddNode, nodeId: id, context }
+    })
     raft.log.append(
       changes.map((change, at) => {
-        return {
-          type: EntryType.EntryConfChange,
-          term: 1,
-          index: at + 1,
-          data: encodeConfChange(change),
-        };
+        return { type: EntryType.EntryConfChange, term: 1, index: at + 1, data: encodeConfChange(change) }
       }),
-    );
-    raft.log.committed = peers.length;
+    )
+    raft.log.committed = peers.length
     // Apply the changes now, so that the member can campaign immediately. The driver applies them again, which is
     // idempotent.
-    for (const change of changes) applyConfChange(raft, change);
+    for (const change of changes) applyConfChange(raft, change)
   }
 
   /** Whether `ready` has work for the driver. */
   hasReady(): boolean {
-    const { raft } = this;
+    const { raft } = this
     return (
       raft.messages.length > 0 ||
       raft.messagesAfterAppend.length > 0 ||
@@ -303,131 +282,96 @@ export class RawNode {
       raft.log.unstable.nextSnapshot !== undefined ||
       this.#hasNewHardState ||
       this.#hasNewSoftState
-    );
+    )
   }
 
   /** Returns the pending work and marks it as in progress: no later call returns it again. */
   ready(): Ready {
-    const { raft } = this;
-    const { log } = raft;
-    const isAsync = this.#isAsync;
-    if (this.#stepsOnAdvance.length > 0)
-      broken("two accepted Ready structs without call to Advance");
+    const { raft } = this
+    const { log } = raft
+    const isAsync = this.#isAsync
+    if (this.#stepsOnAdvance.length > 0) broken('two accepted Ready structs without call to Advance')
 
-    const entries = log.unstable.nextEntries();
-    const snapshot = log.unstable.nextSnapshot;
-    const committedEntries = log.nextCommitted(!isAsync);
-    const hardState = this.#hasNewHardState ? raft.hardState : undefined;
-    const softState = this.#hasNewSoftState
-      ? { lead: raft.lead, raftState: raft.raftState }
-      : undefined;
-    const { messages, messagesAfterAppend, readStates } = raft;
-    const mustSync =
-      entries.length > 0 ||
-      raft.term !== this.#term ||
-      raft.vote !== this.#vote;
-    const appended = this.#appendResponse(snapshot);
-    const applied =
-      committedEntries.length > 0
-        ? this.#applyResponse(committedEntries)
-        : undefined;
+    const entries = log.unstable.nextEntries()
+    const snapshot = log.unstable.nextSnapshot
+    const committedEntries = log.nextCommitted(!isAsync)
+    const hardState = this.#hasNewHardState ? raft.hardState : undefined
+    const softState = this.#hasNewSoftState ? { lead: raft.lead, raftState: raft.raftState } : undefined
+    const { messages, messagesAfterAppend, readStates } = raft
+    const mustSync = entries.length > 0 || raft.term !== this.#term || raft.vote !== this.#vote
+    const appended = this.#appendResponse(snapshot)
+    const applied = committedEntries.length > 0 ? this.#applyResponse(committedEntries) : undefined
 
     if (isAsync) {
-      const hasWrites =
-        entries.length > 0 || hardState !== undefined || snapshot !== undefined;
+      const hasWrites = entries.length > 0 || hardState !== undefined || snapshot !== undefined
       if (hasWrites || messagesAfterAppend.length > 0) {
         // Self-addressed responses go before the storage's, while the terms that they look up are still in the
         // unstable log.
-        if (appended !== undefined) messagesAfterAppend.push(appended);
-        messages.push(
-          this.#appendRequest(
-            entries,
-            snapshot,
-            hardState,
-            messagesAfterAppend,
-          ),
-        );
+        if (appended !== undefined) messagesAfterAppend.push(appended)
+        messages.push(this.#appendRequest(entries, snapshot, hardState, messagesAfterAppend))
       }
-      if (applied !== undefined)
-        messages.push(this.#applyRequest(committedEntries, applied));
+      if (applied !== undefined) messages.push(this.#applyRequest(committedEntries, applied))
     } else {
       for (const message of messagesAfterAppend) {
-        if (message.to === raft.id) this.#stepsOnAdvance.push(message);
-        else messages.push(message);
+        if (message.to === raft.id) this.#stepsOnAdvance.push(message)
+        else messages.push(message)
       }
-      if (appended !== undefined) this.#stepsOnAdvance.push(appended);
-      if (applied !== undefined) this.#stepsOnAdvance.push(applied);
+      if (appended !== undefined) this.#stepsOnAdvance.push(appended)
+      if (applied !== undefined) this.#stepsOnAdvance.push(applied)
     }
 
-    this.#lead = raft.lead;
-    this.#raftState = raft.raftState;
-    this.#term = raft.term;
-    this.#vote = raft.vote;
-    this.#commit = log.committed;
-    raft.messages = [];
-    raft.messagesAfterAppend = [];
-    raft.readStates = [];
-    log.unstable.acceptInProgress();
-    const last = committedEntries.at(-1);
-    if (last !== undefined)
-      log.acceptApplying(last.index, entriesSize(committedEntries), !isAsync);
-    return {
-      softState,
-      hardState,
-      readStates,
-      entries,
-      snapshot,
-      committedEntries,
-      messages,
-      mustSync,
-    };
+    this.#lead = raft.lead
+    this.#raftState = raft.raftState
+    this.#term = raft.term
+    this.#vote = raft.vote
+    this.#commit = log.committed
+    raft.messages = []
+    raft.messagesAfterAppend = []
+    raft.readStates = []
+    log.unstable.acceptInProgress()
+    const last = committedEntries.at(-1)
+    if (last !== undefined) log.acceptApplying(last.index, entriesSize(committedEntries), !isAsync)
+    return { softState, hardState, readStates, entries, snapshot, committedEntries, messages, mustSync }
   }
 
   /** Reports that all work of the last Ready is done. Do not call this with asynchronous storage writes. */
   advance(): void {
-    if (this.#isAsync)
-      broken("Advance must not be called when using AsyncStorageWrites");
-    const steps = this.#stepsOnAdvance;
-    this.#stepsOnAdvance = [];
-    for (const message of steps) this.raft.step(message);
+    if (this.#isAsync) broken('Advance must not be called when using AsyncStorageWrites')
+    const steps = this.#stepsOnAdvance
+    this.#stepsOnAdvance = []
+    for (const message of steps) this.raft.step(message)
   }
 
   basicStatus(): BasicStatus {
-    const { raft } = this;
+    const { raft } = this
     return {
       id: raft.id,
       hardState: raft.hardState,
       lead: raft.lead,
       raftState: raft.raftState,
       applied: raft.log.applied,
-      leadTransferee: raft.role.kind === "leader" ? raft.role.transferee : NONE,
-    };
+      leadTransferee: raft.role.kind === 'leader' ? raft.role.transferee : NONE,
+    }
   }
 
   status(): Status {
-    const { tracker, role } = this.raft;
-    const ids = role.kind === "leader" ? tracker.ids : [];
+    const { tracker, role } = this.raft
+    const ids = role.kind === 'leader' ? tracker.ids : []
     return {
       ...this.basicStatus(),
       config: tracker.config,
-      progress: new Map(
-        ids.map((id) => [id, tracker.progress.get(id)!.copy()]),
-      ),
-    };
+      progress: new Map(ids.map((id) => [id, tracker.progress.get(id)!.copy()])),
+    }
   }
 
   get #hasNewSoftState(): boolean {
-    const { raft } = this;
-    return raft.raftState !== this.#raftState || raft.lead !== this.#lead;
+    const { raft } = this
+    return raft.raftState !== this.#raftState || raft.lead !== this.#lead
   }
 
   get #hasNewHardState(): boolean {
-    const { raft } = this;
-    return (
-      raft.log.committed !== this.#commit ||
-      raft.term !== this.#term ||
-      raft.vote !== this.#vote
-    );
+    const { raft } = this
+    return raft.log.committed !== this.#commit || raft.term !== this.#term || raft.vote !== this.#vote
   }
 
   /** Builds the message that asks storage to persist, and then to deliver `responses`. */
@@ -437,28 +381,25 @@ export class RawNode {
     hardState: HardState | undefined,
     responses: Message[],
   ): Message {
-    const message = newMessage(
-      MessageType.MsgStorageAppend,
-      LOCAL_APPEND_THREAD,
-    );
-    message.from = this.raft.id;
-    message.entries = entries;
-    message.snapshot = snapshot;
+    const message = newMessage(MessageType.MsgStorageAppend, LOCAL_APPEND_THREAD)
+    message.from = this.raft.id
+    message.entries = entries
+    message.snapshot = snapshot
     if (hardState !== undefined) {
-      message.term = hardState.term;
-      message.vote = hardState.vote;
-      message.commit = hardState.commit;
+      message.term = hardState.term
+      message.vote = hardState.vote
+      message.commit = hardState.commit
     }
-    message.responses = responses;
-    return message;
+    message.responses = responses
+    return message
   }
 
   #applyRequest(entries: Entry[], response: Message): Message {
-    const message = newMessage(MessageType.MsgStorageApply, LOCAL_APPLY_THREAD);
-    message.from = this.raft.id;
-    message.entries = entries;
-    message.responses = [response];
-    return message;
+    const message = newMessage(MessageType.MsgStorageApply, LOCAL_APPLY_THREAD)
+    message.from = this.raft.id
+    message.entries = entries
+    message.responses = [response]
+    return message
   }
 
   /**
@@ -469,25 +410,25 @@ export class RawNode {
    * acknowledgement of the last write, in the current term, proves what is on disk.
    */
   #appendResponse(snapshot: Snapshot | undefined): Message | undefined {
-    const { raft } = this;
-    const { entries } = raft.log.unstable;
-    if (entries.length === 0 && snapshot === undefined) return undefined;
-    const message = newMessage(MessageType.MsgStorageAppendResp, raft.id);
-    message.from = LOCAL_APPEND_THREAD;
+    const { raft } = this
+    const { entries } = raft.log.unstable
+    if (entries.length === 0 && snapshot === undefined) return undefined
+    const message = newMessage(MessageType.MsgStorageAppendResp, raft.id)
+    message.from = LOCAL_APPEND_THREAD
     // The response is ignored if the term has changed by then.
-    message.term = raft.term;
+    message.term = raft.term
     if (entries.length > 0) {
-      message.index = raft.log.lastIndex;
-      message.logTerm = raft.log.lastTerm;
+      message.index = raft.log.lastIndex
+      message.logTerm = raft.log.lastTerm
     }
-    message.snapshot = snapshot;
-    return message;
+    message.snapshot = snapshot
+    return message
   }
 
   #applyResponse(entries: Entry[]): Message {
-    const message = newMessage(MessageType.MsgStorageApplyResp, this.raft.id);
-    message.from = LOCAL_APPLY_THREAD;
-    message.entries = entries;
-    return message;
+    const message = newMessage(MessageType.MsgStorageApplyResp, this.raft.id)
+    message.from = LOCAL_APPLY_THREAD
+    message.entries = entries
+    return message
   }
 }
