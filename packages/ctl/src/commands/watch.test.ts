@@ -80,7 +80,10 @@ for (const { format, stdout } of [
   void test(`watch shows changes, progress and its end as ${format}`, async (t) => {
     const { endpoint, creations, leaders } = await startMember(t, [changed, progress, compacted])
     const io = new MemoryIo({ ETCDCTL_ENDPOINTS: endpoint })
-    assert.equal(await run(['watch', 'a', 'c', '--rev=2', '--prev-kv', '-w', format], io), 5)
+    assert.equal(
+      await run(['watch', 'a', 'c', '--rev=2', '--prev-kv', '--progress-notify', '-w', format], io),
+      5,
+    )
     assert.equal(io.stdout, stdout)
     assert.equal(
       io.stderr,

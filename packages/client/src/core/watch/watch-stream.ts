@@ -245,7 +245,11 @@ export class WatchStream implements WatcherOwner {
     } else if (response.canceled) {
       this.#onCanceled(response, watcher)
     } else if (watcher !== undefined) {
-      watcher.onResponse(response, sizeBytes)
+      // A member sends a progress notification before it ends the stream. A consumer that has asked for none expects events.
+      const isExpected =
+        response.events.length > 0 || watcher.wantsProgress || this.#progressRequester === 'consumer'
+      if (isExpected) watcher.onResponse(response, sizeBytes)
+      else watcher.advanceTo(response)
     } else if (response.watchId === NO_WATCHER) {
       if (this.#progressRequester !== 'move')
         for (const each of this.#watchers.values()) each.onStreamProgress(response, sizeBytes)

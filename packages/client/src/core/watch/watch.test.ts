@@ -181,6 +181,18 @@ for (const { name, startRevision = 0n, sent, resumed } of brokenCases) {
   })
 }
 
+void test('a progress request may be answered for each watcher, as a proxy does', async (t) => {
+  const { client, streams } = await setUp(t)
+  const watcher = client.watch({ key })
+  const stream = await streams.next()
+  await stream.create(0n, 7)
+  await watcher.created
+  watcher.requestProgress()
+  stream.send({ watchId: 0n, header: NOW })
+  stream.send({ watchId: 0n, events: [put(21)] })
+  assert.deepEqual(await revisions(watcher), [])
+})
+
 void test('a watcher fails over when its member loses the leader', async (t) => {
   const { client, streams } = await setUp(t, { members: 2 })
   const watcher = client.watch({ key }, { requireLeader: true })

@@ -96,6 +96,10 @@ export class BufferedWatcher implements Watcher {
     return { ...this.#request, startRevision: this.#nextRevision - (isEarlier ? 1n : 0n) }
   }
 
+  get wantsProgress(): boolean {
+    return this.#request.progressNotify === true
+  }
+
   onCreated({ watchId, header }: WatchResponse): void {
     this.id = watchId
     this.authRetry = undefined
@@ -116,8 +120,7 @@ export class BufferedWatcher implements Watcher {
     whole.fragment = false
     if (whole.events.length > 0 && !this.#dropKnown(whole.events)) return
     this.advanceTo(whole)
-    // A member also sends a progress notification before it ends the stream. A consumer that asked for none expects events.
-    if (whole.events.length > 0 || this.#request.progressNotify) this.#deliver(whole, before + sizeBytes)
+    this.#deliver(whole, before + sizeBytes)
   }
 
   /** Makes the watcher resume after a response: after its last event, or else its revision. */
