@@ -57,6 +57,9 @@ const cases: { name: string; steps: [Input, expected: string][]; autoStepAside?:
     [wait('wal', 3000, leads), 'advising'],
     [wait('wal', 4000, leads), 'advising, stepDown to 3'],
   ] },
+  { name: 'a leader prefers a successor with a shorter election timeout', steps: [
+    [wait('wal', 2000, { ...leads, peers: [peer(2n), peer(3n, { electionTimeoutMs: 8000 })] }), 'advising, transfer to 2'],
+  ] },
   { name: 'a leader whose entries do not arrive steps down without a transfer', steps: [
     [wait('commit', 2000, leads), 'advising, stepDown to 3'],
   ] },
@@ -110,7 +113,13 @@ const cases: { name: string; steps: [Input, expected: string][]; autoStepAside?:
 
 for (const { name, steps, autoStepAside = true, hasJoined = true } of cases)
   void test(name, () => {
-    const settings = { stallMs: 1000, requestTimeoutMs: 7000, spaceCheckMs: 1000, config: { autoStepAside } }
+    const settings = {
+      stallMs: 1000,
+      electionTimeoutMs: 1000,
+      requestTimeoutMs: 7000,
+      spaceCheckMs: 1000,
+      config: { autoStepAside },
+    }
     let before = { ...INITIAL_STATE, hasJoined }
     const outcomes = steps.map(([{ peers, ...input }]) => {
       const sample = { ...idle, ...input }

@@ -9,7 +9,7 @@
  */
 import type { Timing } from '../raft/timeouts.ts'
 import type { Condition } from './condition.ts'
-import { type Peer, type Survey, isAmongTheLast, substitutesIn } from './substitutes.ts'
+import { type Peer, type Survey, isAmongTheLast, progressOf, substitutesIn } from './substitutes.ts'
 import { type Sample, type Stage, type Stall, isDisk } from './waits.ts'
 
 // Durations, in stall timeouts.
@@ -34,7 +34,7 @@ const causes: Record<Stage, string> = {
   commit: 'waiting for a quorum to acknowledge entries',
 }
 
-export interface Settings extends Pick<Timing, 'stallMs' | 'requestTimeoutMs'> {
+export interface Settings extends Pick<Timing, 'stallMs' | 'electionTimeoutMs' | 'requestTimeoutMs'> {
   readonly spaceCheckMs: number
   readonly config: { readonly autoStepAside: boolean }
 }
@@ -102,12 +102,13 @@ export function decide(settings: Settings, before: State, sample: Sample, survey
   const state = { ...before, trouble, hadSubstitutes, hasRoomElsewhere }
   if (!sample.isLeader || !settings.config.autoStepAside || sample.nowMs < state.nextHandOverMs)
     return { state }
-  if (substitutes.length > 0) return handOverStalled(settings, state, sample, successorAmong(substitutes))
+  if (substitutes.length > 0)
+    return handOverStalled(settings, state, sample, successorAmong(substitutes, settings))
   if (survey === undefined || !hasRoomElsewhere) return { state }
   // A leader has to append what the others forward, and would stall once its reserve is used up.
   return {
     state: { ...state, nextHandOverMs: sample.nowMs + FULL_PAUSE_CHECKS * settings.spaceCheckMs },
-    handOver: { how: 'transfer', successor: successorAmong(peers) },
+    handOver: { how: 'transfer', successor: successorAmong(peers, settings) },
   }
 }
 
@@ -220,8 +221,12 @@ function handOverStalled(
   }
 }
 
-function successorAmong(peers: readonly Peer[]): bigint {
-  return peers.toSorted((a, b) => Number(hasRoom(b)) - Number(hasRoom(a)) || b.match - a.match)[0]!.id
+/** Operators keep leadership away from a member by giving it a longer election timeout. */
+function successorAmong(peers: readonly Peer[], { electionTimeoutMs }: Settings): bigint {
+  const timeoutOf = (peer: Peer): number => progressOf(peer)?.electionTimeoutMs ?? electionTimeoutMs
+  return peers.toSorted(
+    (a, b) => Number(hasRoom(b)) - Number(hasRoom(a)) || timeoutOf(a) - timeoutOf(b) || b.match - a.match,
+  )[0]!.id
 }
 
 /** A member that does not report on itself is assumed to have room. */

@@ -92,6 +92,7 @@ export class Progress {
       isServing: this.#condition.is === 'serving' && this.#keepsUp(),
       slowestWorkMs: Math.round(this.#waits.slowestWorkMs),
       connected: this.#connected().length,
+      electionTimeoutMs: this.#parts.electionTimeoutMs,
     }
   }
 

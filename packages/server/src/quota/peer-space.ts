@@ -33,6 +33,8 @@ export interface PeerProgress {
   readonly slowestWorkMs: number
   /** The number of other voters to which it is connected. */
   readonly connected: number
+  /** Undefined for an earlier build. */
+  readonly electionTimeoutMs?: number | undefined
 }
 
 export interface PeerSpace {
@@ -94,11 +96,12 @@ async function spaceOf(
 
 function progressOf(json: Parameters<typeof jsonFields>[0] | undefined): PeerProgress | undefined {
   if (json === undefined) return undefined
-  const { isServing, slowestWorkMs, connected } = jsonFields(json)
+  const { isServing, slowestWorkMs, connected, electionTimeoutMs } = jsonFields(json)
   if (!(slowestWorkMs instanceof JsonNumber && connected instanceof JsonNumber)) return undefined
   return {
     isServing: isServing === true,
     slowestWorkMs: Number(slowestWorkMs.text),
     connected: Number(connected.text),
+    electionTimeoutMs: electionTimeoutMs instanceof JsonNumber ? Number(electionTimeoutMs.text) : undefined,
   }
 }
