@@ -58,7 +58,10 @@ export class WatchEvent implements Change {
 
 /** The events of one response, shared by all watchers of the same keys. */
 export interface WatchBatch {
+  /** For the header. */
   readonly revision: number
+  /** That of the last event, if there is one. */
+  readonly lastRevision: number
   readonly count: number
   /** The events start at BATCH_HEAD_BYTES. The receiver may keep them, and write to the bytes before them. */
   readonly bytes: Uint8Array
@@ -100,6 +103,7 @@ export function* encodeBatchInSteps(
   const prevKvOf = (event: WatchEvent): Uint8Array | undefined =>
     (wants & Wants.prevKv) === 0 ? undefined : event.prevKv(readPrevKv)
   let count = 0
+  let lastRevision = 0
   let size = BATCH_HEAD_BYTES
   let to = from
   for (; to < events.length; to++) {
@@ -108,6 +112,7 @@ export function* encodeBatchInSteps(
     if ((to - from + 1) % EVENTS_PER_STEP === 0) yield
     if (!isWanted(event)) continue
     count++
+    lastRevision = event.revision
     size += 1 + sizeOfPayload(eventSize(event, prevKvOf(event)))
   }
   if (size > MESSAGE_BYTES_MAX) return undefined
@@ -118,7 +123,7 @@ export function* encodeBatchInSteps(
     if ((i - from + 1) % EVENTS_PER_STEP === 0) yield
     if (isWanted(event)) at = writeEvent(bytes, at, event, prevKvOf(event))
   }
-  return { revision: revision ?? events[to - 1]!.revision, count, bytes, to }
+  return { revision: revision ?? events[to - 1]!.revision, lastRevision, count, bytes, to }
 }
 
 function eventSize({ deleted, kv }: WatchEvent, prevKv: Uint8Array | undefined): number {

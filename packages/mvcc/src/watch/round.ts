@@ -47,6 +47,7 @@ export class LargeBatch implements WatchBatch {
   readonly wants: number
   readonly chunks: Uint8Array[] = []
   readonly to = Infinity
+  lastRevision = 0
   count = 0
   sizeBytes = 0
   /** Set if the events exceed the maximum message size. The chunks are then discarded. */
@@ -69,6 +70,7 @@ export class LargeBatch implements WatchBatch {
       this.sizeBytes = 0
     } else if (part.count > 0) {
       this.chunks.push(part.bytes.subarray(BATCH_HEAD_BYTES))
+      this.lastRevision = part.lastRevision
       this.count += part.count
       this.sizeBytes += part.bytes.length - BATCH_HEAD_BYTES
     }

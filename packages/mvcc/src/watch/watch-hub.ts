@@ -151,6 +151,10 @@ export class WatchHub {
     return this.#store.revision
   }
 
+  get compactedRevision(): number {
+    return this.#store.compactedRevision
+  }
+
   /** The revision up to which every synced watcher has all its events, even after `stop`. Undefined if a delivery has failed. */
   get deliveredRevision(): number | undefined {
     if (this.#hasFailed) return undefined

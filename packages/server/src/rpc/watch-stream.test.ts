@@ -157,6 +157,31 @@ void test('headers, and ids of any size, are those of the watcher', async () => 
   assert.deepEqual(new Set(call.take().map(({ watchId }) => watchId)), new Set(ids))
 })
 
+// The keys `old`, `recent` and `latest` change at the revisions 2, 4 and 5, and the store is compacted at 3.
+// prettier-ignore
+for (const { name, key, options = {}, isBehind = false, accepts = true, revisions } of [
+  { name: 'whose start is compacted', key: 'quiet', revisions: [5] },
+  { name: 'whose last event is compacted', key: 'old', revisions: [5] },
+  { name: 'that can resume', key: 'recent', revisions: [] },
+  { name: 'that has asked for notifications', key: 'recent', options: { progressNotify: true }, revisions: [5] },
+  { name: 'on a member that is behind', key: 'recent', isBehind: true, revisions: [5] },
+  { name: 'that has an event of the current revision', key: 'latest', isBehind: true, revisions: [] },
+  { name: 'that starts in the future', key: 'quiet', options: { startRevision: 9n }, isBehind: true, revisions: [] },
+  { name: 'that lacks an event', key: 'recent', isBehind: true, accepts: false, revisions: [] },
+])
+  void test(`a watcher ${name} gets ${revisions.length > 0 ? 'a' : 'no'} last progress notification`, async () => {
+    const fixture = await Fixture.open()
+    const call = Object.assign(new TestCall(), { accepts })
+    const stream = new WatchStream(call, fixture.parts)
+    call.create({ key: bytes(key), ...options })
+    for (const each of ['old', 'other', 'recent', 'latest']) fixture.put(each)
+    await fixture.turn()
+    await fixture.store.compact(3n)
+    call.take()
+    stream.sendLastProgress(isBehind)
+    assert.deepEqual(call.received.map(({ header }) => header!.revision), revisions)
+  })
+
 void describe('what is too much', () => {
   void test('a watcher and its keys are charged to the call until it is cancelled', async () => {
     const call = (await Fixture.open()).stream()

@@ -46,6 +46,8 @@ class StreamWatcher extends Watcher {
   readonly fragment: boolean
   readonly progressNotify: boolean
   readonly heldBytes: number
+  /** Its client would resume after this revision: that of the last event, or the one before the start. */
+  knownRevision = 0
 
   constructor(stream: WatchStream, id: WatchId, request: etcdserverpb.WatchCreateRequest) {
     super(stream, toStart(request.startRevision), wantsOf(request))
@@ -185,6 +187,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     const watcher = new StreamWatcher(this, this.#takeId(request.watchId), request)
     this.#written(this.#parts.writer.created(this.#call, watcher.id))
     if (this.#isClosed) return
+    watcher.knownRevision = watcher.start > 0 ? watcher.start - 1 : this.#parts.watches.revision
     this.#watchers.set(watcher.id, watcher)
     if (watcher.start > this.#parts.watches.revision) this.#unstarted.add(watcher)
     this.#call.hold(watcher.heldBytes)
@@ -311,16 +314,22 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   /**
    * Tells the watchers where to resume, because the stream is about to end. A watcher of a quiet key would otherwise resume
    * at its last event, which a routine compaction has removed, and fail although it has missed nothing.
+   *
+   * @param isBehind whether the cluster may have compacted more than this member knows
    */
-  sendLastProgress(): void {
+  sendLastProgress(isBehind: boolean): void {
     const { watches } = this.#parts
     this.#guard(() => {
       watches.deliverPending()
       const revision = watches.deliveredRevision
       if (revision === undefined) return
-      // Clients resume after the revision, which must not take a watcher back before its start.
-      for (const { id, state, start } of this.#watchers.values())
-        if (state === 'synced' && start <= revision + 1) this.#write({ watchId: BigInt(id) }, revision)
+      for (const { id, state, knownRevision, progressNotify } of this.#watchers.values()) {
+        // The Go client 3.5.7 resumes at the revision itself, and would get its events twice.
+        if (state !== 'synced' || knownRevision >= revision) continue
+        // A program that has not asked for notifications may expect an event in every response.
+        if (progressNotify || isBehind || knownRevision < watches.compactedRevision)
+          this.#write({ watchId: BigInt(id) }, revision)
+      }
     })
   }
 
@@ -329,6 +338,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   override send(watcher: StreamWatcher, batch: WatchBatch): boolean {
     const { writer, fragmentBytes } = this.#parts
     const { id, fragment } = watcher
+    watcher.knownRevision = batch.lastRevision
     try {
       const accepts =
         fragment && batch.count > 1

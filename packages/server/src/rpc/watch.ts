@@ -1,6 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Method, StreamCall } from '@etcd-ts/grpc'
 import type { ServerConfig } from '../config/index.ts'
+import type { Progress } from '../progress/progress.ts'
 import type { HeaderSource } from './header.ts'
 import { messageBytesMax } from './message-size.ts'
 import type { OpenStreams } from './open-streams.ts'
@@ -11,6 +12,7 @@ export interface WatchParts
   extends HeaderSource, Omit<WatchStreamParts, 'writer' | 'progressIntervalMs' | 'fragmentBytes'> {
   readonly config: Pick<ServerConfig, 'watchProgressNotifyIntervalMs' | 'maxRequestBytes'>
   readonly streams: Pick<OpenStreams, 'beforeEnd'>
+  readonly progress: Pick<Progress, 'condition'>
 }
 
 export function watchService(parts: WatchParts): [path: string, method: Method][] {
@@ -23,7 +25,7 @@ export function watchService(parts: WatchParts): [path: string, method: Method][
   }
   const handle = (call: StreamCall): void => {
     const stream = new WatchStream(call, streamParts)
-    parts.streams.beforeEnd(call, () => stream.sendLastProgress())
+    parts.streams.beforeEnd(call, () => stream.sendLastProgress(parts.progress.condition.stall !== undefined))
   }
   return [[etcdserverpb.WatchService.Watch.path, { kind: 'stream', handle }]]
 }
