@@ -21,6 +21,7 @@ class Scene extends EventEmitter {
   /** Of each request to create a watcher. */
   readonly startRevisions: bigint[] = []
   etcd!: Etcd
+  isCompacted = false
   /** Which responses are held back until `release`. */
   holds: (member: number, name: string) => boolean = () => false
   /** How members respond to checks, unless they serve. One that has stepped aside also rejects writes. */
@@ -90,7 +91,10 @@ class Scene extends EventEmitter {
             if (trouble === 'noLeader') failWith(call, trouble)
             else call.respond(Check.response.encode({ status: trouble ? NOT_SERVING : SERVING }))
           }),
-        [Range.path]: unary('range', Range.response.encode({ header })),
+        [Range.path]: (call) =>
+          receive('range', () =>
+            this.isCompacted ? failWith(call, 'compacted') : call.respond(Range.response.encode({ header })),
+          ),
         [Put.path]: (call) =>
           receive('put', () => {
             const trouble = this.troubles.get(member)
@@ -218,6 +222,16 @@ for (const recovers of [false, true])
     watch.close()
     assert.equal((await next).value, undefined)
   })
+
+void test('a watch stays with a member that is not serving if the others have compacted its revision', async (t) => {
+  const scene = await Scene.start(t, 2)
+  await scene.etcd.watch('a').ready
+  scene.isCompacted = true
+  scene.troubles.set(scene.membersOf('watch')[0]!, 'notServing')
+  await scene.pass(3_000)
+  assert.notDeepEqual(scene.membersOf('range'), [])
+  assert.deepEqual(scene.startRevisions, [0n])
+})
 
 void test('a write outlasts a short silence, and later calls avoid the member until it responds in time', async (t) => {
   const scene = await Scene.start(t, 2)

@@ -220,7 +220,17 @@ export class WatchStream implements WatcherOwner {
     const current = [...this.#watchers.values()]
     if (!current.every((watcher) => watchers.has(watcher))) return
     for (const watcher of current) watcher.advanceTo(progress)
-    leave()
+    if (current.length === 0) return leave()
+    // If the others have compacted that revision, only this member can still deliver the events that follow it.
+    const request = {
+      ...probeOf(current[0]!.createRequest.key),
+      revision: BigInt(progress.header?.revision ?? 0),
+    }
+    this.#options.caller
+      .call(Range, request, 'repeatable', { signal: this.#stop.signal })
+      .then(leave, (error: unknown) => {
+        if (!(error instanceof ApiError && error.reason === 'compacted')) leave()
+      })
   }
 
   #updatePause(): void {
