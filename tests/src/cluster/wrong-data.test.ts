@@ -48,30 +48,6 @@ void test('a member with wrong data gets the alarm although it leads, and fetche
 })
 
 void test(
-  'with --auto-repair=false it keeps its data until it restarts without that flag',
-  tier('long'),
-  async (t) => {
-    const cluster = await ClusterProcess.start(t, { flags: ['--auto-repair=false'] })
-    await cluster.call(KVService.Put, pair)
-    const member = cluster.members[0]!
-    const { server } = member
-    await member.stop()
-    await spoil(member, 'right', 'wrong')
-    await member.start()
-    const alarm = { memberID: member.id, alarm: AlarmType.CORRUPT }
-    await cluster.call(MaintenanceService.Alarm, { action: AlarmAction.ACTIVATE, ...alarm })
-    await disarm(cluster.members[1]!)
-    await server.log.waitFor(/not repairing the database/, { from: 0, timeoutMs: WAIT_MS })
-    const { kvs } = await member.grpc.call(KVService.Range, { key: pair.key })
-    assert.equal(Buffer.from(kvs[0]!.value).toString(), 'wrong')
-    server.flags = server.flags.filter((flag) => flag !== '--auto-repair=false')
-    await server.restart()
-    await server.log.waitFor(/resynced the database/, { from: 0, timeoutMs: WAIT_MS })
-    await cluster.assertEqualHashes()
-  },
-)
-
-void test(
   'beside etcd it fetches its state from another etcd-ts',
   { skip: skipWithoutReal, ...tier('long') },
   async (t) => {

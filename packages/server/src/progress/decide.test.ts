@@ -104,10 +104,11 @@ const cases: { name: string; steps: [Input, expected: string][]; autoStepAside?:
   { name: 'a member that has not joined hands over, and its phase says the rest', hasJoined: false, steps: [
     [wait('wal', 7000, leads), 'joining, transfer to 3'],
   ] },
-  { name: 'with --auto-step-aside=false, a member only reports', autoStepAside: false, steps: [
+  { name: 'with --auto-step-aside=false, a member only reports, unless its disk is full', autoStepAside: false, steps: [
     [wait('wal', 2000, leads), 'reporting'],
-    [wait('wal', 7000, { ...leads, space: 'full' }), 'reporting'],
-    [{ nowMs: 7100, ...caughtUp }, 'serving'],
+    [wait('wal', 7000, leads), 'reporting'],
+    [wait('wal', 8000, { ...leads, space: 'full' }), 'outOfSpace, transfer to 3'],
+    [{ nowMs: 8100, ...caughtUp }, 'serving'],
   ] },
 ]
 

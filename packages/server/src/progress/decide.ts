@@ -100,8 +100,7 @@ export function decide(settings: Settings, before: State, sample: Sample, survey
 
   const hasRoomElsewhere = sample.space !== 'free' && (survey?.peers.some(hasRoom) ?? before.hasRoomElsewhere)
   const state = { ...before, trouble, hadSubstitutes, hasRoomElsewhere }
-  if (!sample.isLeader || !settings.config.autoStepAside || sample.nowMs < state.nextHandOverMs)
-    return { state }
+  if (!sample.isLeader || !mayAct(settings, sample) || sample.nowMs < state.nextHandOverMs) return { state }
   if (substitutes.length > 0)
     return handOverStalled(settings, state, sample, successorAmong(substitutes, settings))
   if (survey === undefined || !hasRoomElsewhere) return { state }
@@ -129,13 +128,13 @@ export function surveyIntervalMs(settings: Settings, state: State, sample: Sampl
   return !isAside(state.trouble) && stall.ms < UNREADY * stallMs ? stallMs / 4 : stallMs
 }
 
-export function conditionOf({ config }: Settings, state: State, sample: Sample): Condition {
+export function conditionOf(settings: Settings, state: State, sample: Sample): Condition {
   const { hasJoined, trouble, hasRoomElsewhere } = state
   if (!hasJoined || trouble === undefined) return { is: hasJoined ? 'serving' : 'joining', hasRoomElsewhere }
   const seconds = Math.floor((sample.nowMs - trouble.sinceMs) / 1000)
   const stall = `stalled for ${seconds}s: ${causeOf(trouble.stage, sample)}`
   const step = trouble.step === 'refusing' && sample.space === 'full' ? 'outOfSpace' : trouble.step
-  return { is: config.autoStepAside ? step : 'reporting', stall, hasRoomElsewhere }
+  return { is: mayAct(settings, sample) ? step : 'reporting', stall, hasRoomElsewhere }
 }
 
 export function causeOf(stage: Stage, { space }: Sample): string {
@@ -143,9 +142,9 @@ export function causeOf(stage: Stage, { space }: Sample): string {
 }
 
 /** Whether the member should let the others campaign first. */
-export function isReluctant({ config, stallMs }: Settings, state: State, { nowMs }: Sample): boolean {
-  const hasBadDisk = config.autoStepAside && isAside(state.trouble) && isDisk(state.trouble!.stage)
-  return hasBadDisk || nowMs - state.steppedDownMs < RELUCTANCE * stallMs
+export function isReluctant(settings: Settings, state: State, sample: Sample): boolean {
+  const hasBadDisk = mayAct(settings, sample) && isAside(state.trouble) && isDisk(state.trouble!.stage)
+  return hasBadDisk || sample.nowMs - state.steppedDownMs < RELUCTANCE * settings.stallMs
 }
 
 /** Whether other members are known to serve in this member's place. */
@@ -153,7 +152,12 @@ export function isAside(trouble: Trouble | undefined): boolean {
   return trouble !== undefined && trouble.step !== 'stalled'
 }
 
-/** The steps that need no word from the peers. */
+/** The flag does not cover a full disk, on which etcd exits. A full leader that stayed would stop all writes. */
+function mayAct({ config }: Settings, { space }: Sample): boolean {
+  return config.autoStepAside || space !== 'free'
+}
+
+/** The steps that need no response from the peers. */
 function advance(
   { stallMs, requestTimeoutMs }: Settings,
   trouble: Trouble | undefined,

@@ -4,9 +4,7 @@ import { type Member } from '@etcd-ts/data-dir'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { MemoryStorage } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
-import type { ServerConfig } from '../config/index.ts'
 import type { CorruptionChecks } from '../corruption/corruption-checks.ts'
-import { logSkippedRepair } from '../corruption/repair-turn.ts'
 import { clearSuspect, isSuspect, markSuspect } from '../corruption/suspect.ts'
 import { type StateRequestParts, requestState } from '../corruption/state-request.ts'
 import type { LeaseExpiry } from '../lease/lease-expiry.ts'
@@ -24,7 +22,6 @@ const { CORRUPT } = etcdserverpb.AlarmType
 const POLL_INTERVAL_MS = 1000
 
 export interface ResyncParts extends StateParts, StateRequestParts {
-  readonly config: Pick<ServerConfig, 'autoRepair'>
   readonly cluster: Cluster
   readonly backend: Backend
   readonly wal: Wal
@@ -48,7 +45,6 @@ export interface ResyncParts extends StateParts, StateRequestParts {
  */
 export class Resync {
   readonly #parts: ResyncParts
-  #hasSkippedRepair = false
 
   constructor(parts: ResyncParts) {
     this.#parts = parts
@@ -56,7 +52,7 @@ export class Resync {
 
   async run(signal: AbortSignal): Promise<void> {
     const { clock, backend, logger } = this.#parts
-    while (!this.#hasSkippedRepair && (await clock.sleep(POLL_INTERVAL_MS, signal))) {
+    while (await clock.sleep(POLL_INTERVAL_MS, signal)) {
       try {
         if (isSuspect(backend)) await this.#renew(signal)
       } catch (error) {
@@ -82,11 +78,6 @@ export class Resync {
       const alarm = alarms.list(CORRUPT).find(({ memberID }) => memberID === memberId)
       if (alarm !== undefined) await proposer.alarm({ action: DEACTIVATE, ...alarm })
       return
-    }
-    if (!this.#parts.config.autoRepair) {
-      // The database stays marked, so that no peer copies it, and a restart without the flag replaces it.
-      this.#hasSkippedRepair = true
-      return logSkippedRepair(logger)
     }
     const others = cluster.members().filter(({ id }) => majority.includes(id))
     const successor = others.find(({ isLearner }) => !isLearner)
