@@ -4,8 +4,6 @@ import { type Entry, type Message, NONE, type RawNode } from '@etcd-ts/raft'
 import type { Proposals } from './proposals.ts'
 import type { PeerTransport } from './transport.ts'
 
-/** The time that a former leader has to pass on proposals, in calls of `failLost` per second of the election timeout. */
-const ORPHAN_SWEEPS = 6
 /** A follower cuts its batch once it has this size, so that it fits into a stream that is not congested. */
 const FORWARDED_BYTES = 8 * 1024 * 1024
 
@@ -14,28 +12,24 @@ const FORWARDED_BYTES = 8 * 1024 * 1024
  *
  * An entry that Raft drops locally has had no effect and is retried. An entry that was sent to a leader is never sent
  * again, because it may have been committed. Its request stays pending until it is applied, its deadline passes or
- * that leader is replaced.
+ * that leader has exited and is replaced. A leader that is only silent may be paused, and then passes the entry on.
  */
 export class ProposalQueue {
   readonly #node: RawNode
   readonly #proposals: Proposals
   readonly #forwarded: ForwardedProposals
   readonly #lost: LostProposals
-  readonly #orphanSweeps: number
   #entries: Entry[] = []
   /** Parallel to `#entries`. */
   #requestIds: number[] = []
   /** Set when the batch had to wait for a leader, so some of its requests may have been cancelled. */
   #isWaiting = false
-  /** Those sent to an earlier leader. They are taken for lost once `index` is applied. */
-  #orphans: { readonly requestIds: number[]; sweeps: number; index: number } | undefined
 
   constructor(node: RawNode, proposals: Proposals, clock: Clock, electionTimeoutMs: number) {
     this.#node = node
     this.#proposals = proposals
     this.#forwarded = new ForwardedProposals(clock, electionTimeoutMs)
     this.#lost = new LostProposals(proposals)
-    this.#orphanSweeps = Math.ceil(ORPHAN_SWEEPS * Math.max(1, electionTimeoutMs / 1000))
   }
 
   get isEmpty(): boolean {
@@ -54,22 +48,6 @@ export class ProposalQueue {
   /** Reports that the leader of `term` has exited. Proposals already sent to it may be lost. */
   leaderGone(term: number): void {
     this.#lost.replace(this.#sentIds(), term)
-  }
-
-  /** Reports a new leader. The old one may still pass on what it was sent, as it does after a transfer. */
-  leaderReplaced(): void {
-    this.#orphans = { requestIds: this.#sentIds(), sweeps: 0, index: Infinity }
-  }
-
-  /** Call it every 100 ms. Fails the proposals that have not reached the new leader's log in time. */
-  failLost(): void {
-    const orphans = this.#orphans
-    const { log, term } = this.#node.raft
-    if (orphans === undefined || log.lastTerm !== term) return
-    if (++orphans.sweeps === this.#orphanSweeps) orphans.index = log.lastIndex
-    if (log.applied < orphans.index) return
-    this.#orphans = undefined
-    for (const id of orphans.requestIds) this.#proposals.fail(id, new ApiError('timeoutDueToLeaderFail'))
   }
 
   #sentIds(): number[] {

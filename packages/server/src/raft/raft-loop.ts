@@ -23,6 +23,7 @@ import { assertDurable } from './assert-durable.ts'
 import { CommitProbe } from './commit-probe.ts'
 import type { DrivenParts } from './driven-parts.ts'
 import { LogWriter } from './log-writer.ts'
+import { PauseGuard } from './pause-guard.ts'
 import { ProposalQueue } from './proposal-queue.ts'
 import type { Proposals } from './proposals.ts'
 import type { RaftTracer } from './raft-tracer.ts'
@@ -76,6 +77,7 @@ export class RaftLoop {
   readonly #writer: LogWriter
   readonly #reads: ReadIndex
   readonly #queue: ProposalQueue
+  readonly #pauseGuard: PauseGuard
   readonly #backlog: ApplyBacklog
   /** The members whose removal is committed. Raft's configuration has them until that is applied. */
   readonly #removedIds = new Set<bigint>()
@@ -110,6 +112,7 @@ export class RaftLoop {
     this.#writer = new LogWriter(log, wal, clock)
     this.#reads = new ReadIndex(requestIds, options.barrier, metrics.server.readIndexes)
     this.#queue = new ProposalQueue(node, proposals, clock, options.electionTimeoutMs)
+    this.#pauseGuard = new PauseGuard(this, clock, options.stallMs)
     this.#backlog = new ApplyBacklog(node)
     this.#appliedIndex = options.snapshotIndex
   }
@@ -366,7 +369,8 @@ export class RaftLoop {
 
   readonly #step = (message: Message): void => {
     this.#input(() => {
-      if (this.#node.step(message) === 'proposalDropped') this.#queue.hold(message)
+      const mustWait = message.type === MessageType.MsgProp && this.#pauseGuard.isHolding
+      if (mustWait || this.#node.step(message) === 'proposalDropped') this.#queue.hold(message)
     })
   }
 
@@ -439,7 +443,7 @@ export class RaftLoop {
       // This comes first, or the proposals for a new leader would count as sent to the old one.
       const { lead, raftState } = this.#node.raft
       this.#setLeader(lead, raftState === 'leader')
-      this.#queue.propose(this.#driven.transport)
+      if (!this.#pauseGuard.isHolding) this.#queue.propose(this.#driven.transport)
       if (this.#hasSeenLeader) this.#startReadRound()
       this.#handleReady()
       this.#leadIfAlone()
@@ -460,6 +464,7 @@ export class RaftLoop {
     if (this.#isLeader && nowMs - this.#lastTickMs > 2 * heartbeatMs)
       metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
     this.#lastTickMs = nowMs
+    if (!this.#isStopped) this.#pauseGuard.tick()
     // An election waits for the syncs of its candidate and voters. Another would discard them, for ever on a slow disk.
     if (this.#node.raft.lead !== 0n || this.syncStalledMs === 0) this.#node.tick()
     // Without this, the WAL of an idle member would not record that its last entries are committed.
@@ -483,7 +488,6 @@ export class RaftLoop {
     this.#options.proposals.expire(nowMs, errorOf)
     this.#queue.dropAbandoned()
     this.#reads.expire(nowMs, errorOf)
-    this.#queue.failLost()
     if (this.#leader === 0n || this.#reads.hasUnconfirmed || !this.#queue.isEmpty) this.wake()
   }
 
@@ -546,10 +550,8 @@ export class RaftLoop {
     if (!isLeader) this.#driven.leaseExpiry.leadershipLost()
     if (leader !== 0n) {
       // Finding the same leader again after a partition is no change.
-      if (this.#hasSeenLeader && this.term !== this.#leaderTerm) {
+      if (this.#hasSeenLeader && this.term !== this.#leaderTerm)
         metrics.server.recentLeaderTerms.add(clock.monotonicMs(), this.term)
-        this.#queue.leaderReplaced()
-      }
       this.#leaderTerm = this.term
       this.#hasSeenLeader = true
       metrics.server.leaderChangesSeen++

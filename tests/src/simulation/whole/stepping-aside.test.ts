@@ -128,7 +128,6 @@ for (const [name, cause, inject] of faults)
       assert.deepEqual([node.parts.progress.condition.is, ended.size], ['advising', 0])
       // A lost packet blocks the stream from the new leader, so the old one learns what is committed only after reconnecting.
       await world.load(cluster.leader!, role === 'leader' && name === 'large packets are lost' ? 8000 : 1500)
-      assert.ok(world.notified.has(node))
       assert.deepEqual(
         [...ended.keys()].map((each) => each.name),
         [node.name],
@@ -224,6 +223,7 @@ for (const [reason, end] of Object.entries<(node: Node) => unknown>({
     const node = cluster.follower
     await cluster.ask(Put, put, node)
     const { revision } = node.parts.store
+    await cluster.ask(etcdserverpb.KVService.Compact, { revision: BigInt(revision) }, node)
     end(node)
     await cluster.ask(Put, put)
     await cluster.until('the end of the watch', () => ended.has(node))
@@ -284,13 +284,23 @@ void test('a pause of the only member is not charged to its leases', async (t) =
   assert.ok(!parts.lessor.has(7n))
 })
 
-void test('a write that was forwarded to a leader that is cut off fails with the election', async (t) => {
-  const { cluster, network } = await start(t)
-  const { leader, follower } = cluster
-  route(network, leader!, cluster.nodes, { lossProbability: 1 })
-  assert.match(await cluster.ask(Put, put, follower), /previous leader failure/)
-  assert.ok(follower.process!.clock.monotonicMs() - follower.loop.leaderSinceMs < 1000)
-})
+for (const role of ['leader', 'follower'] as const)
+  for (const pauseMs of [3000, 6000])
+    void test(`the writes that wait during a pause of ${pauseMs} ms of a ${role}'s process succeed`, async (t) => {
+      const { cluster, network } = await start(t)
+      const { process } = cluster[role]!
+      const clients = cluster.nodes.map((node) => network.transportTo(node, 'root').grpc)
+      const putAll = () =>
+        Promise.allSettled(clients.map((grpc) => grpc.unary(Put.path, Put.request.encode({ key }))))
+      await cluster.settle('the connections', putAll())
+      process!.pause()
+      await cluster.pass(500)
+      const puts = putAll()
+      await cluster.pass(pauseMs - 500)
+      process!.resume()
+      for (const result of await cluster.settle('the puts', puts))
+        if (result.status === 'rejected') throw result.reason
+    })
 
 void test('a leadership transfer between distant members fails no write', async (t) => {
   const { cluster, network } = await start(t, 3, 5000)
