@@ -67,7 +67,7 @@ void describe('the memory for answers', () => {
     assert.deepEqual(log, ['greedy 0', 'greedy 1', 'greedy 2', 'greedy 3', 'modest'])
   })
 
-  void test('a response that is larger than the budget is admitted when half is free, for a client that reads', async () => {
+  void test('a response that is larger than the budget waits for another above half of the room, and for its client to read', async () => {
     const budget = newBudget()
     const [first, second] = [new Reader(), new Reader()]
     const deaf = Object.assign(new Reader(), { isReading: false })
@@ -80,6 +80,12 @@ void describe('the memory for answers', () => {
     budget.release(first)
     await turn()
     assert.deepEqual(log, ['second'])
+  })
+
+  void test('a very large response does not wait for slow readers that fit into the room', async () => {
+    const budget = newBudget()
+    for (let i = 0; i < 2; i++) await budget.reserve(new Reader(), 40 * MB)
+    assert.ok(budget.allows(new Reader(), 70 * MB))
   })
 
   void test('smaller responses do not wait for one that is larger than the budget', async () => {
