@@ -16,16 +16,18 @@ export function memoryLimitBytes(): number {
   // libuv reports the lower of two limits. That suits cgroup v2, which throttles a process above `memory.high`. The soft
   // limit of v1 only says whose memory is reclaimed first. bin/etcd makes the same correction for the heap.
   const reported = process.constrainedMemory() || 0
-  const limit = reported === cgroupV1Bytes('soft_limit') ? cgroupV1Bytes('limit') : reported
-  return Math.min(totalmem(), limit || Infinity)
+  if (reported !== Number(readCgroupV1('soft_limit_in_bytes')))
+    return Math.min(totalmem(), reported || Infinity)
+  const inherited = /^hierarchical_memory_limit (\d+)/m.exec(readCgroupV1('stat') ?? '')?.[1]
+  return Math.min(totalmem(), Number(inherited ?? readCgroupV1('limit_in_bytes') ?? Infinity))
 }
 
-function cgroupV1Bytes(name: 'limit' | 'soft_limit'): number | undefined {
+function readCgroupV1(name: string): string | undefined {
   try {
     const [, own = ''] = /^\d+:memory:(.*)/m.exec(readFileSync('/proc/self/cgroup', 'utf8')) ?? []
-    const fileIn = (cgroup: string): string => `/sys/fs/cgroup/memory${cgroup}/memory.${name}_in_bytes`
+    const fileIn = (cgroup: string): string => `/sys/fs/cgroup/memory${cgroup}/memory.${name}`
     // A container has its own cgroup mounted as the root.
-    return Number(readFileSync(fileIn(existsSync(fileIn(own)) ? own : ''), 'latin1'))
+    return readFileSync(fileIn(existsSync(fileIn(own)) ? own : ''), 'latin1')
   } catch {
     return undefined // cgroup v2, or not Linux
   }

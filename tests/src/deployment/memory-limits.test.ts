@@ -26,6 +26,15 @@ for (const [i, { name, own, mebibytes }] of [
     mebibytes: v1('memory'),
   },
   {
+    name: 'the hard limit of a parent in cgroup v1',
+    own: '4:memory:/etcd',
+    mebibytes: {
+      ...v1('memory/etcd'),
+      'memory/etcd/memory.limit_in_bytes': 8192,
+      'memory/etcd/memory.stat': 1024,
+    },
+  },
+  {
     name: 'memory.high of cgroup v2',
     own: '0::/etcd',
     mebibytes: { 'etcd/memory.high': 1024, 'etcd/memory.max': 2048 },
@@ -36,7 +45,8 @@ for (const [i, { name, own, mebibytes }] of [
     writeFileSync(join(root, 'own'), `${own}\n`)
     for (const [file, size] of Object.entries(mebibytes)) {
       mkdirSync(dirname(join(root, file)), { recursive: true })
-      writeFileSync(join(root, file), `${size * MEBIBYTE}\n`)
+      const label = file.endsWith('.stat') ? 'hierarchical_memory_limit ' : ''
+      writeFileSync(join(root, file), `${label}${size * MEBIBYTE}\n`)
     }
     const command = ['unshare', '--mount', 'sh', '-c', MOUNT, root, join(repositoryRoot, 'bin/etcd')]
     const server = await ServerProcess.start(t, { program: { ...ourServer(), command } })
