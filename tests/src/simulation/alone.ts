@@ -23,6 +23,7 @@ export const alone: Pick<
     activeSinceMs: () => undefined,
     isCongested: () => false,
     largeReads: 0,
+    postedProposal: () => undefined,
     handle: () => false,
     stop: () => Promise.resolve(),
   }),

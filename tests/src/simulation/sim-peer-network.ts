@@ -199,6 +199,10 @@ class SimPeerTransport implements PeerTransport {
     return this.#peers.get(id)?.activeSinceMs
   }
 
+  postedProposal(): undefined {
+    return undefined
+  }
+
   isCongested(): boolean {
     return false
   }

@@ -20,6 +20,7 @@ const noNetwork: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
     activeSinceMs: () => undefined,
     isCongested: () => false,
     largeReads: 0,
+    postedProposal: () => undefined,
     handle: () => false,
     stop: () => Promise.resolve(),
   }),

@@ -168,6 +168,10 @@ export class HttpPeerTransport implements PeerTransport {
     return this.#peers.get(id)?.status.sinceMs
   }
 
+  postedProposal(id: bigint): Message | undefined {
+    return this.#peers.get(id)?.postedProposal
+  }
+
   isCongested(id: bigint): boolean {
     return this.#peers.get(id)?.isCongested === true
   }

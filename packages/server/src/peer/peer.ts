@@ -98,6 +98,10 @@ export class Peer {
     this.#snapshotBackoff.reset()
   }
 
+  get postedProposal(): Message | undefined {
+    return this.#messages === undefined ? this.#pipeline.postedProposal : undefined
+  }
+
   get isCongested(): boolean {
     return this.#messages?.isCongested === true
   }

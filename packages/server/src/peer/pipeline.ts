@@ -54,12 +54,17 @@ export class Pipeline {
   readonly #backoff: Backoff
   #queue: Post[] = []
   #queuedBytes = 0
-  readonly #posting = new Set<ClientRequest>()
+  readonly #posting = new Map<ClientRequest, Message>()
   #isStopped = false
 
   constructor(options: PipelineOptions) {
     this.#options = options
     this.#backoff = new Backoff(options.clock)
+  }
+
+  /** The oldest proposal whose POST has not ended. */
+  get postedProposal(): Message | undefined {
+    return [...this.#posting.values()].find(({ type }) => type === MessageType.MsgProp)
   }
 
   /** Lets the next message be sent immediately, because the peer is probably reachable again. */
@@ -81,7 +86,7 @@ export class Pipeline {
   stop(): void {
     this.#isStopped = true
     this.#queue = []
-    for (const request of this.#posting) request.destroy()
+    for (const request of this.#posting.keys()) request.destroy()
     for (const agent of this.#agents.values()) agent.destroy()
   }
 
@@ -125,7 +130,7 @@ export class Pipeline {
       },
       agent: this.#agentOf(address),
     })
-    this.#posting.add(request)
+    this.#posting.set(request, message)
     const deadline = new Deadline(clock, IDLE_TIMEOUT_MS + this.#options.limits.connectTimeoutMs, () => {
       request.destroy(new Error('i/o timeout'))
     })

@@ -39,7 +39,7 @@ const actions: Record<Exclude<Condition['is'], 'joining' | 'serving'>, string> =
 
 export interface ProgressParts extends WaitsParts, PeerSpaceParts, Settings {
   readonly cluster: Pick<Cluster, 'id' | 'othersThan' | 'voters'>
-  readonly transport: Pick<PeerTransport, 'activeSinceMs' | 'largeReads'>
+  readonly transport: Pick<PeerTransport, 'activeSinceMs' | 'largeReads' | 'postedProposal'>
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
   readonly leaseClock: LeaseClock
   readonly tasks: Tasks

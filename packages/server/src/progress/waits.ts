@@ -62,7 +62,7 @@ export interface WaitsParts {
   readonly dataWrites: Pick<WaitingWrites, 'error'>
   readonly diskGuard: Pick<DiskGuard, 'problem'>
   readonly diskWork: Readonly<DiskWork>
-  readonly transport: Pick<PeerTransport, 'largeReads'>
+  readonly transport: Pick<PeerTransport, 'largeReads' | 'postedProposal'>
   readonly defragmenter: { readonly isRunning: boolean }
   readonly snapshotInbox: { readonly isReceiving: boolean }
   readonly clock: Clock
@@ -148,8 +148,11 @@ export class Waits {
     database.sample(isApplying && backend.isBacklogged(), appliedIndex + commitMs)
     replacement.sample(loop.isSuspended, appliedIndex)
     audit.sample(auditFile?.waitingAt !== undefined, auditFile?.waitingAt ?? 0)
+    // In a stream, the probe waits behind a proposal that does not arrive. It overtakes one in a POST.
+    const posted = this.#parts.transport.postedProposal(loop.leader)
     // Heartbeats that come and go do not end the wait for a response.
-    leader.sample(!loop.hearsLeader || (probe.isPending && !loop.isLeader), probe.responses + largeReads)
+    const awaitsLeader = !loop.hearsLeader || (probe.isPending && !loop.isLeader) || posted !== undefined
+    leader.sample(awaitsLeader, posted ?? probe.responses + largeReads)
     const isBehind = clusterIndex > appliedIndex && !isApplying
     entries.sample(isBehind, appliedIndex + largeReads + syncs)
     commit.sample(lastIndex > clusterIndex && loop.leader !== 0n, clusterIndex + loop.term)
@@ -195,14 +198,14 @@ export class Waits {
 class Wait {
   ms = 0
   readonly #intervalMs: number
-  #position: number | undefined
+  #position: number | object | undefined
 
   constructor(intervalMs: number) {
     this.#intervalMs = intervalMs
   }
 
   /** @param position changes whenever some of the work is done */
-  sample(isWaiting: boolean, position: number): void {
+  sample(isWaiting: boolean, position: number | object): void {
     this.ms = isWaiting && position === this.#position ? this.ms + this.#intervalMs : 0
     this.#position = isWaiting ? position : undefined
   }

@@ -24,6 +24,8 @@ export interface PeerTransport {
   activeSinceMs(id: bigint): number | undefined
   /** Whether the stream that carries proposals to the peer has a backlog, so that more should wait. */
   isCongested(id: bigint): boolean
+  /** While there is no stream to the peer, the oldest proposal that is on its way there. */
+  postedProposal(id: bigint): Message | undefined
   /** Serves a peer's request. @returns false if the path does not belong to the transport */
   handle(request: IncomingMessage, response: ServerResponse): boolean
   stop(): Promise<void>

@@ -11,8 +11,9 @@ const { Watch } = etcdserverpb.WatchService
 
 /** Connections from the time of the faults take 5 s to time out, and several members may have to step aside in turn. */
 const BOUND_MS = 30_000
-/** The request timeout. A member that is slow, but responds within it, serves. */
-const REQUEST_MS = 7000
+const REQUEST_MS = 3000
+/** The request timeout. Syncs of less than two election timeouts are no stall, and a request can wait for several. */
+const SLOW_DISK_REQUEST_MS = 7000
 /** The quorum has to serve in this many rounds in a row. */
 const ROUNDS = 3
 const FOR_EVER_MS = 3_600_000
@@ -157,7 +158,7 @@ export class LivenessSimulation {
   /** Tries a write, a read and a watch. */
   async #serves(node: Node): Promise<boolean> {
     const { grpc } = this.#network.transportTo(node, 'root')
-    const options = { deadlineMs: REQUEST_MS }
+    const options = { deadlineMs: node.diskFault === undefined ? REQUEST_MS : SLOW_DISK_REQUEST_MS }
     try {
       const { header } = Put.response.decode(await grpc.unary(Put.path, PUT, options))
       const { kvs } = Range.response.decode(

@@ -23,3 +23,7 @@ void test('a leader with a stalled disk steps down if its transfer fails', async
 void test('a silent peer does not keep a follower with slow syncs from stepping aside', async () => {
   await new LivenessSimulation(2987).survive()
 })
+
+void test('a follower without a stream, whose large proposals are lost, is not ready', async () => {
+  await new LivenessSimulation(10_015).survive()
+})
