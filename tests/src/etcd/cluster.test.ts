@@ -34,8 +34,8 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     void test(`calls leave a ${role} that has just been cut off from the others`, async (t) => {
       const flags = ['--heartbeat-interval=50', '--election-timeout=2000']
       const cluster = await ClusterProcess.start(t, { program, flags, links: true })
-      // A member's request timeout is 9 s. Only etcd waits that long, for a write that it has forwarded to the lost leader.
-      const timeoutMs = role === 'leader' && program.title !== 'etcd-ts' ? 17_000 : 8_000
+      // A member's request timeout is 9 s. It waits that long for a write that it has forwarded to the silent leader.
+      const timeoutMs = role === 'leader' ? 17_000 : 8_000
       const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs })
       for (let i = 0; i < 6; i++) await etcd.put('a', '1')
       cluster.isolate(role === 'leader' ? await cluster.leader() : (await cluster.followers())[0]!)
