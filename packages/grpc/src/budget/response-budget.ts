@@ -120,8 +120,7 @@ export class ResponseBudget {
     const room = this.#roomBytes
     const { totalBytes, smallHoldersBytes } = this.unsent
     if (totalBytes + bytes <= room / 2) return true
-    if (bytes > room / 2)
-      return reader.isReading && totalBytes <= room && this.unsent.largestBytes <= room / 2
+    if (bytes > room / 2) return reader.isReading && totalBytes < room && this.unsent.largestBytes <= room / 2
     const isModest = bytes * (reader.waitingCalls + 1) <= MODEST_BYTES
     if (!isModest) return this.countedBytes + bytes <= (reader.isReading ? room : room / 2)
     // Large responses exceed the room if they were starving, underestimated or unable to wait. That takes no headroom.
