@@ -22,9 +22,9 @@ function proposal(bytes: number): Message {
   return message
 }
 
-void test('proposals of other members wait for the next leader, but not for longer than an election', async () => {
+void test('proposals of other members wait for the next leader, but not for longer than the request timeout', async () => {
   const clock = new SimClock()
-  const forwarded = new ForwardedProposals(clock, 1000)
+  const forwarded = new ForwardedProposals(clock, 2000)
   const [first, second] = [proposal(1), proposal(2)]
   forwarded.hold(first)
   await clock.advance(2000)

@@ -25,10 +25,10 @@ export class ProposalQueue {
   /** Set when the batch had to wait for a leader, so some of its requests may have been cancelled. */
   #isWaiting = false
 
-  constructor(node: RawNode, proposals: Proposals, clock: Clock, electionTimeoutMs: number) {
+  constructor(node: RawNode, proposals: Proposals, clock: Clock, requestTimeoutMs: number) {
     this.#node = node
     this.#proposals = proposals
-    this.#forwarded = new ForwardedProposals(clock, electionTimeoutMs)
+    this.#forwarded = new ForwardedProposals(clock, requestTimeoutMs)
     this.#lost = new LostProposals(proposals)
   }
 
@@ -117,9 +117,9 @@ export class ProposalQueue {
 const HELD_BYTES_MAX = 64 * 1024 * 1024
 
 /**
- * Buffers proposals that peers forwarded to this member while it was transferring leadership or had just lost it,
- * until there is a new leader. The sender cannot tell that they were dropped, so its clients would otherwise wait for
- * the full request timeout.
+ * Buffers proposals that peers forwarded to this member while it was paused, was transferring leadership or had just
+ * lost it, until the leader is known. The sender cannot tell that they were dropped, so its clients would otherwise wait
+ * for the full request timeout.
  */
 export class ForwardedProposals {
   readonly #clock: Clock
@@ -128,10 +128,10 @@ export class ForwardedProposals {
   #bytes = 0
   #sinceMs = 0
 
-  constructor(clock: Clock, electionTimeoutMs: number) {
+  constructor(clock: Clock, requestTimeoutMs: number) {
     this.#clock = clock
-    // Elections rarely take longer. After that, a write could take effect long after its client has timed out.
-    this.#waitMs = 2 * electionTimeoutMs
+    // By then the sender has failed the request, and the write should not take effect much later.
+    this.#waitMs = requestTimeoutMs
   }
 
   get isEmpty(): boolean {

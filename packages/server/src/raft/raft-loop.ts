@@ -111,7 +111,7 @@ export class RaftLoop {
     this.probe = new CommitProbe(requestIds)
     this.#writer = new LogWriter(log, wal, clock)
     this.#reads = new ReadIndex(requestIds, options.barrier, metrics.server.readIndexes)
-    this.#queue = new ProposalQueue(node, proposals, clock, options.electionTimeoutMs)
+    this.#queue = new ProposalQueue(node, proposals, clock, options.requestTimeoutMs)
     this.#pauseGuard = new PauseGuard(this, clock, options.stallMs)
     this.#backlog = new ApplyBacklog(node)
     this.#appliedIndex = options.snapshotIndex

@@ -302,6 +302,20 @@ for (const role of ['leader', 'follower'] as const)
         if (result.status === 'rejected') throw result.reason
     })
 
+void test('a forwarded write survives when its leader pauses again before it has found its successor', async (t) => {
+  const { cluster, network } = await start(t)
+  for (const node of cluster.nodes) route(network, node, cluster.nodes, { delayMinMs: 50, delayMaxMs: 50 })
+  const { process } = cluster.leader!
+  const reply = cluster.follower.running!.call(Put.path, Put.request.encode({ key }))
+  for (let pauses = 0; pauses < 2; pauses++) {
+    process!.pause()
+    await cluster.pass(2500)
+    process!.resume()
+    await cluster.pass(20)
+  }
+  assert.equal((await cluster.settle('the put', reply))!.status.message, '')
+})
+
 void test('a leadership transfer between distant members fails no write', async (t) => {
   const { cluster, network } = await start(t, 3, 5000)
   for (const node of cluster.nodes) route(network, node, cluster.nodes, { delayMinMs: 350, delayMaxMs: 350 })
