@@ -18,7 +18,8 @@ export class PauseGuard {
   readonly #clock: Clock
   readonly #pauseMs: number
   #tickedMs = Infinity
-  #isConfirming = false
+  /** The last tick before a pause, until the leader is confirmed. */
+  #unconfirmedSinceMs: number | undefined
 
   /** @param pauseMs the shortest time between two ticks that is a pause */
   constructor(loop: Loop, clock: Clock, pauseMs: number) {
@@ -27,18 +28,22 @@ export class PauseGuard {
     this.#pauseMs = pauseMs
   }
 
-  /** Requests may arrive before the tick that is overdue. */
-  get isHolding(): boolean {
-    return this.#isConfirming || this.#clock.monotonicMs() - this.#tickedMs >= this.#pauseMs
+  /** The time since the pause began, or 0 if proposals need not wait. */
+  get heldMs(): number {
+    // Requests may arrive before the tick that is overdue.
+    const ms = this.#clock.monotonicMs() - (this.#unconfirmedSinceMs ?? this.#tickedMs)
+    return ms >= this.#pauseMs ? ms : 0
   }
 
   tick(): void {
-    const wasPaused = this.isHolding && !this.#isConfirming
+    if (this.heldMs > 0 && this.#unconfirmedSinceMs === undefined) this.#confirmLeader()
     this.#tickedMs = this.#clock.monotonicMs()
-    if (!wasPaused) return
-    this.#isConfirming = true
+  }
+
+  #confirmLeader(): void {
+    this.#unconfirmedSinceMs = this.#tickedMs
     const release = (): boolean => {
-      this.#isConfirming = false
+      this.#unconfirmedSinceMs = undefined
       this.#loop.wake()
       return true
     }

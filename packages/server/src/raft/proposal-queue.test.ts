@@ -26,24 +26,33 @@ void test('proposals of other members wait for the next leader, but not for long
   const clock = new SimClock()
   const forwarded = new ForwardedProposals(clock, 2000)
   const [first, second] = [proposal(1), proposal(2)]
-  forwarded.hold(first)
+  forwarded.hold(first, 0)
   await clock.advance(2000)
-  forwarded.hold(second)
-  assert.deepEqual(forwarded.take(), [first, second])
+  forwarded.hold(second, 0)
+  assert.deepEqual(forwarded.take(false), [first, second])
   assert.ok(forwarded.isEmpty)
-  forwarded.hold(first)
+  forwarded.hold(first, 0)
   await clock.advance(2001)
-  assert.deepEqual(forwarded.take(), [])
+  forwarded.hold(second, 0)
+  assert.deepEqual(forwarded.take(false), [second])
   assert.ok(forwarded.isEmpty)
+})
+
+void test('a pause counts towards the age of a proposal, unless the member still leads', () => {
+  const forwarded = new ForwardedProposals(new SimClock(), 2000)
+  for (const isLeader of [false, true]) {
+    for (const pausedMs of [2000, 2001]) forwarded.hold(proposal(1), pausedMs)
+    assert.equal(forwarded.take(isLeader).length, isLeader ? 2 : 1)
+  }
 })
 
 void test('the proposals that wait are bounded in bytes, and room comes back', () => {
   const forwarded = new ForwardedProposals(new SimClock(), 1000)
   const half = proposal(32 * 1024 * 1024)
-  for (const message of [half, half, proposal(1)]) forwarded.hold(message)
-  assert.equal(forwarded.take().length, 2)
-  forwarded.hold(half)
-  assert.equal(forwarded.take().length, 1)
+  for (const message of [half, half, proposal(1)]) forwarded.hold(message, 0)
+  assert.equal(forwarded.take(false).length, 2)
+  forwarded.hold(half, 0)
+  assert.equal(forwarded.take(false).length, 1)
 })
 
 void test('a proposal that waits for a leader stays queued when an earlier one is cancelled', () => {

@@ -41,8 +41,8 @@ export class ProposalQueue {
     this.#requestIds.push(requestId)
   }
 
-  hold(message: Message): void {
-    this.#forwarded.hold(message)
+  hold(message: Message, pausedMs: number): void {
+    this.#forwarded.hold(message, pausedMs)
   }
 
   /** Reports that the leader of `term` has exited. Proposals already sent to it may be lost. */
@@ -60,13 +60,14 @@ export class ProposalQueue {
   }
 
   /** Hands the batch to Raft if a leader currently accepts proposals. */
-  propose(transport: PeerTransport): void {
+  propose(transport: PeerTransport, isLeaderInDoubt: boolean): void {
     if (this.isEmpty) return
-    if (!this.#canPropose(transport)) {
+    if (isLeaderInDoubt || !this.#canPropose(transport)) {
       this.#isWaiting = true
       return
     }
-    for (const message of this.#forwarded.take()) this.#node.step(message)
+    const isLeader = this.#node.raft.role.kind === 'leader'
+    for (const message of this.#forwarded.take(isLeader)) this.#node.step(message)
     if (this.#isWaiting) {
       this.#isWaiting = false
       this.dropAbandoned()
@@ -123,36 +124,41 @@ const HELD_BYTES_MAX = 64 * 1024 * 1024
  */
 export class ForwardedProposals {
   readonly #clock: Clock
-  readonly #waitMs: number
-  #messages: Message[] = []
+  readonly #requestTimeoutMs: number
+  readonly #held: { message: Message; readAtMs: number; pausedMs: number }[] = []
   #bytes = 0
-  #sinceMs = 0
 
   constructor(clock: Clock, requestTimeoutMs: number) {
     this.#clock = clock
-    // By then the sender has failed the request, and the write should not take effect much later.
-    this.#waitMs = requestTimeoutMs
+    this.#requestTimeoutMs = requestTimeoutMs
   }
 
   get isEmpty(): boolean {
-    return this.#messages.length === 0
+    return this.#held.length === 0
   }
 
-  hold(message: Message): void {
+  /** @param pausedMs how long the message may have waited in its socket, while this process was paused */
+  hold(message: Message, pausedMs: number): void {
     const bytes = message.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0)
     if (this.#bytes + bytes > HELD_BYTES_MAX) return
-    if (this.isEmpty) this.#sinceMs = this.#clock.monotonicMs()
-    this.#messages.push(message)
+    this.#held.push({ message, readAtMs: this.#clock.monotonicMs(), pausedMs })
     this.#bytes += bytes
   }
 
-  /** Empties the buffer. Returns its messages, or none if they are too old. Ownership passes to Raft. */
-  take(): readonly Message[] {
-    const messages = this.#messages
-    if (messages.length === 0) return messages
-    this.#messages = []
+  /**
+   * Empties the buffer, and returns the messages whose senders still wait. Ownership passes to Raft. A write that has
+   * timed out could overwrite the one that its client has sent to the next leader.
+   *
+   * @param isLeader if so, no write has overtaken them during a pause, and they may well have been sent after it
+   */
+  take(isLeader: boolean): readonly Message[] {
+    if (this.isEmpty) return []
+    const oldestMs = this.#clock.monotonicMs() - this.#requestTimeoutMs
     this.#bytes = 0
-    return this.#clock.monotonicMs() - this.#sinceMs <= this.#waitMs ? messages : []
+    return this.#held
+      .splice(0)
+      .filter(({ readAtMs, pausedMs }) => readAtMs - (isLeader ? 0 : pausedMs) >= oldestMs)
+      .map(({ message }) => message)
   }
 }
 

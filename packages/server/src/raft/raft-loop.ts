@@ -369,8 +369,8 @@ export class RaftLoop {
 
   readonly #step = (message: Message): void => {
     this.#input(() => {
-      const mustWait = message.type === MessageType.MsgProp && this.#pauseGuard.isHolding
-      if (mustWait || this.#node.step(message) === 'proposalDropped') this.#queue.hold(message)
+      const pausedMs = message.type === MessageType.MsgProp ? this.#pauseGuard.heldMs : 0
+      if (pausedMs > 0 || this.#node.step(message) === 'proposalDropped') this.#queue.hold(message, pausedMs)
     })
   }
 
@@ -443,7 +443,7 @@ export class RaftLoop {
       // This comes first, or the proposals for a new leader would count as sent to the old one.
       const { lead, raftState } = this.#node.raft
       this.#setLeader(lead, raftState === 'leader')
-      if (!this.#pauseGuard.isHolding) this.#queue.propose(this.#driven.transport)
+      this.#queue.propose(this.#driven.transport, this.#pauseGuard.heldMs > 0)
       if (this.#hasSeenLeader) this.#startReadRound()
       this.#handleReady()
       this.#leadIfAlone()

@@ -316,6 +316,32 @@ void test('a forwarded write survives when its leader pauses again before it has
   assert.equal((await cluster.settle('the put', reply))!.status.message, '')
 })
 
+for (const [paused, through] of [
+  ['leader', 'follower'],
+  ['leader', 'leader'],
+  ['follower', 'follower'],
+] as const)
+  void test(`a write through a ${through} that failed during a long pause of a ${paused} does not overwrite a later one`, async (t) => {
+    const { cluster, network } = await start(t)
+    const node = cluster[paused]!
+    const other = cluster.nodes.find((each) => each !== node)!
+    const { grpc } = network.transportTo(cluster[through]!, 'root')
+    const putOf = (value: string) => Put.request.encode({ key, value: toBytes(value) })
+    await cluster.settle('the connection', grpc.unary(Put.path, putOf('first')))
+    node.process!.pause()
+    const abort = new AbortController()
+    const failure = assert.rejects(grpc.unary(Put.path, putOf('old'), { signal: abort.signal }))
+    await cluster.pass(8000)
+    abort.abort()
+    await cluster.settle('the failure', failure)
+    await cluster.settle('the later put', other.running!.call(Put.path, putOf('new')))
+    node.process!.resume()
+    await cluster.pass(3000)
+    const response = await cluster.settle('the read', grpc.unary(Range.path, Range.request.encode({ key })))
+    const { kvs } = Range.response.decode(response)
+    assert.equal(Buffer.from(kvs[0]!.value).toString(), 'new')
+  })
+
 void test('a leadership transfer between distant members fails no write', async (t) => {
   const { cluster, network } = await start(t, 3, 5000)
   for (const node of cluster.nodes) route(network, node, cluster.nodes, { delayMinMs: 350, delayMaxMs: 350 })
