@@ -22,6 +22,8 @@ class Scene extends EventEmitter {
   readonly startRevisions: bigint[] = []
   etcd!: Etcd
   isCompacted = false
+  /** Like etcd's grpc-proxy. */
+  ignoresWatchIds = false
   /** Which responses are held back until `release`. */
   holds: (member: number, name: string) => boolean = () => false
   /** How members respond to checks, unless they serve. One that has stepped aside also rejects writes. */
@@ -109,12 +111,15 @@ class Scene extends EventEmitter {
       },
       {
         [Watch.path]: (call) => {
+          let nextId = 0n
           call.onMessage = (bytes) => {
             const { requestUnion: request } = Watch.request.decode(bytes)
             if (request?.case === 'progressRequest')
               return receive('progress', () => call.write(Watch.response.encode(progress)))
-            if (request?.case === 'createRequest') this.startRevisions.push(request.value.startRevision)
-            receive('watch', () => call.write(Watch.response.encode({ header, created: true })))
+            if (request?.case !== 'createRequest') return
+            this.startRevisions.push(request.value.startRevision)
+            const watchId = (!this.ignoresWatchIds && request.value.watchId) || nextId++
+            receive('watch', () => call.write(Watch.response.encode({ header, watchId, created: true })))
           }
         },
         [LeaseKeepAlive.path]: (call) => {
@@ -222,6 +227,21 @@ for (const recovers of [false, true])
     watch.close()
     assert.equal((await next).value, undefined)
   })
+
+for (const trouble of ['silent', 'notServing', 'noLeader'] as const)
+  for (const isProxy of [false, true])
+    void test(`watchers that leave a member (${trouble}) resume ${isProxy ? "one at a time at etcd's proxy" : 'in two round trips'}`, async (t) => {
+      const scene = await Scene.start(t, 2)
+      scene.ignoresWatchIds = isProxy
+      for (const key of ['a', 'b', 'c', 'd']) await scene.etcd.watch(key).ready
+      const left = scene.membersOf('watch')[0]!
+      const resumed = () => scene.membersOf('watch').filter((member) => member !== left).length
+      if (trouble !== 'silent') scene.troubles.set(left, trouble)
+      scene.holds = (member, name) =>
+        member === left ? trouble === 'silent' : name === 'watch' && resumed() > 1
+      await scene.pass(4_000)
+      assert.equal(resumed(), isProxy ? 2 : 4)
+    })
 
 void test('a watch stays with a member that is not serving if the others have compacted its revision', async (t) => {
   const scene = await Scene.start(t, 2)

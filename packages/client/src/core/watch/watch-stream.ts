@@ -1,5 +1,5 @@
 import { ApiError, errorReason, etcdserverpb } from '@etcd-ts/api'
-import { Code } from '@etcd-ts/grpc/call'
+import { Code, GrpcError } from '@etcd-ts/grpc/call'
 import { isAuthProblem } from '../auth-retry.ts'
 import type { CallStream } from '../call-stream.ts'
 import type { Caller } from '../caller.ts'
@@ -18,6 +18,8 @@ const { Range } = etcdserverpb.KVService
 
 /** The watch ID of responses that belong to no single watcher. */
 const NO_WATCHER = -1n
+/** A watch ID that no server would choose by itself. */
+const CHOSEN_ID = 2n ** 40n
 const PAUSE_MAX_MS = 1_000
 /** The backoff of this many attempts outlasts an election. */
 const ELECTION_ATTEMPTS = 8
@@ -50,8 +52,11 @@ interface Move {
 }
 
 /**
- * Watchers that share one stream. At most one create request is in flight, because its response does not identify the
- * request. A broken stream is replaced, and each watcher resumes from its own next revision.
+ * Watchers that share one stream. A broken stream is replaced, and each watcher resumes from its own next revision.
+ *
+ * Normally one create request is in flight at a time: its response does not identify it, and etcd's grpc-proxy responds
+ * out of order. But if the client leaves a member by choice, a round trip per watcher could take longer than the fault. The
+ * first request then chooses its watch ID, which that proxy ignores. A server that uses it gets the others at once.
  */
 export class WatchStream implements WatcherOwner {
   readonly #options: WatchStreamOptions
@@ -61,8 +66,14 @@ export class WatchStream implements WatcherOwner {
   #count = 0
   /** Watchers that have yet to be created on the current stream. */
   #queue = new Set<BufferedWatcher>()
-  /** The watcher whose create request is in flight. */
-  #creating: BufferedWatcher | undefined
+  /** The watchers whose create requests are in flight, in order. */
+  #creating: BufferedWatcher[] = []
+  /** Watchers that wait for a new token. They hold back other requests. */
+  readonly #rejected = new Set<BufferedWatcher>()
+  /** Whether the health checks have ever moved the watchers off a member. */
+  #hasLeftMember = false
+  /** Whether the server of the current stream is known to respond to create requests in order. */
+  #isOrdered = false
   /** Created watchers by their ID on the current stream. */
   readonly #watchers = new Map<bigint, BufferedWatcher>()
   /** IDs whose cancel request is in flight. */
@@ -159,6 +170,9 @@ export class WatchStream implements WatcherOwner {
     this.#advance()
     const error = await ended
     const isMoved = error instanceof RpcError && error.detail === MOVED.message
+    // Only the health checks mark a stream as unprocessed after it has had responses.
+    const isUnprocessed = error?.cause instanceof GrpcError && error.cause.unprocessed
+    if (isUnprocessed && this.#watchers.size > 0) this.#hasLeftMember = true
     this.#stream = undefined
     this.#probe?.abort.abort()
     this.#probe = undefined
@@ -168,9 +182,11 @@ export class WatchStream implements WatcherOwner {
       watcher.onStreamLost(isMoved ? undefined : error)
       if (!resume) watcher.end()
     }
-    const creating = this.#owns(this.#creating) ? [this.#creating] : []
+    const creating = [...this.#rejected, ...this.#creating].filter((watcher) => this.#owns(watcher))
     this.#queue = new Set([...this.#watchers.values(), ...creating, ...this.#queue])
-    this.#creating = undefined
+    this.#creating = []
+    this.#rejected.clear()
+    this.#isOrdered = false
     this.#watchers.clear()
     this.#cancelled.clear()
     return error
@@ -188,15 +204,18 @@ export class WatchStream implements WatcherOwner {
     return !(error instanceof RpcError) || (error.code !== Code.Unavailable && error.code !== Code.Internal)
   }
 
-  /** Sends the next create request, or else a pending progress request. */
+  /** Sends the next create requests, or else a pending progress request. */
   #advance(): void {
-    if (this.#stream === undefined || this.#creating !== undefined) return
-    const [next] = this.#queue
-    if (next !== undefined) {
-      this.#queue.delete(next)
-      this.#creating = next
-      this.#stream.send({ requestUnion: { case: 'createRequest', value: next.createRequest } })
-    } else if (this.#progressWanted) {
+    if (this.#stream === undefined || this.#rejected.size > 0) return
+    for (const watcher of this.#queue) {
+      if (this.#creating.length > 0 && !this.#isOrdered) return
+      this.#queue.delete(watcher)
+      this.#creating.push(watcher)
+      const choosesId = this.#hasLeftMember && !this.#isOrdered && this.#queue.size > 0
+      const value = choosesId ? { ...watcher.createRequest, watchId: CHOSEN_ID } : watcher.createRequest
+      this.#stream.send({ requestUnion: { case: 'createRequest', value } })
+    }
+    if (this.#progressWanted && this.#creating.length === 0) {
       this.#progressWanted = false
       this.#progressRequester = 'consumer'
       this.#stream.send({ requestUnion: { case: 'progressRequest', value: {} } })
@@ -271,7 +290,7 @@ export class WatchStream implements WatcherOwner {
 
   /** A restore breaks every stream, so one check for each stream is enough. */
   #checkTimeline({ header }: WatchResponse): void {
-    const [watcher, seen] = [this.#creating, this.#seen]
+    const [watcher, seen] = [this.#creating[0], this.#seen]
     if (watcher?.timeline === undefined || seen === undefined || header === undefined) return
     this.#seen = undefined
     if (this.#options.caller.timeline.contradiction(header, seen) !== undefined) void this.#runProbe(watcher)
@@ -304,7 +323,8 @@ export class WatchStream implements WatcherOwner {
   }
 
   #onCreated(response: WatchResponse): void {
-    const watcher = this.#creating
+    const watcher = this.#creating.shift()
+    if (response.watchId === CHOSEN_ID) this.#isOrdered = true
     if (response.canceled || response.watchId === NO_WATCHER) {
       const rejection = cancelError(response)
       if (watcher !== undefined && isAuthProblem(rejection, this.#stream?.token)) {
@@ -318,7 +338,6 @@ export class WatchStream implements WatcherOwner {
     } else {
       this.#cancelId(response.watchId)
     }
-    this.#creating = undefined
     this.#advance()
   }
 
@@ -331,12 +350,10 @@ export class WatchStream implements WatcherOwner {
     watcher?.end(cancelError(response))
   }
 
-  /**
-   * Renews the token and replaces the stream, because a stream keeps the token that it was opened with. The rejected
-   * watcher stays in `#creating`, which holds back other requests. Never rejects.
-   */
+  /** Renews the token and replaces the stream, because a stream keeps the token that it was opened with. Never rejects. */
   async #retryRejected(watcher: BufferedWatcher, rejection: Error): Promise<void> {
     const { caller } = this.#options
+    this.#rejected.add(watcher)
     watcher.authRetry ??= caller.authRetry()
     const stream = this.#stream
     let failure = rejection
@@ -350,8 +367,7 @@ export class WatchStream implements WatcherOwner {
       failure = clientError(error)
     }
     watcher.end(failure)
-    if (this.#creating !== watcher) return
-    this.#creating = undefined
+    this.#rejected.delete(watcher)
     this.#advance()
   }
 
