@@ -24,6 +24,10 @@ interface SizedRange extends KeyRange {
   readonly revision?: bigint
   readonly limit?: bigint
   readonly keysOnly?: boolean
+  readonly minModRevision?: bigint
+  readonly maxModRevision?: bigint
+  readonly minCreateRevision?: bigint
+  readonly maxCreateRevision?: bigint
 }
 
 const NO_END = new Uint8Array(0)
@@ -85,12 +89,12 @@ export function hasChanged(index: KeyIndex, { key, rangeEnd }: KeyRange, since: 
 
 /** Estimates the bytes in the pairs of a range, from a sample. @param current the revision of a range that names none */
 export function estimateBytes(index: KeyIndex, range: SizedRange, current = Infinity): number {
-  const { key, rangeEnd, revision = 0n, limit = 0n, keysOnly = false } = range
+  const { key, rangeEnd, revision = 0n, limit = 0n } = range
   const { order } = index
   const atMain = revision > 0n ? Number(revision) : current
   if (rangeEnd.length === 0) {
     const id = index.find(key)
-    return id === 0 ? 0 : pairLength(index, id, atMain, keysOnly)
+    return id === 0 ? 0 : pairLength(index, id, atMain, range)
   }
   let left = limit > 0n ? Number(limit) : Infinity
   let bytes = 0
@@ -108,7 +112,7 @@ export function estimateBytes(index: KeyIndex, range: SizedRange, current = Infi
         const stride = leaves < LEAVES_SEEN_WHOLE ? 1 : SLOTS_PER_KEY_SEEN
         seen = seenPairs = seenBytes = 0
         for (let at = slot; at < end && seenPairs < left; at += stride, seen++) {
-          const length = pairLength(index, order.id(leaf, at), atMain, keysOnly)
+          const length = pairLength(index, order.id(leaf, at), atMain, range)
           if (length > 0) seenPairs++
           seenBytes += length
         }
@@ -123,9 +127,18 @@ export function estimateBytes(index: KeyIndex, range: SizedRange, current = Infi
   return Math.ceil(bytes)
 }
 
-function pairLength(index: KeyIndex, id: number, atMain: number, keysOnly: boolean): number {
+function pairLength(index: KeyIndex, id: number, atMain: number, range: SizedRange): number {
   const length = index.rowLengthAt(id, atMain)
-  return keysOnly && length > 0 ? index.keyOf(id).length : length
+  if (length === 0 || !isWithin(index.main, range.minModRevision, range.maxModRevision)) return 0
+  // The index has the create revision only of a key's latest row.
+  const isLatest = index.mainOf(id) <= atMain
+  if (isLatest && !isWithin(index.createdOf(id), range.minCreateRevision, range.maxCreateRevision)) return 0
+  return range.keysOnly === true ? index.keyOf(id).length : length
+}
+
+/** A bound of 0 is no bound. */
+function isWithin(revision: number, min = 0n, max = 0n): boolean {
+  return (min === 0n || revision >= min) && (max === 0n || revision <= max)
 }
 
 export interface DeletedLeaves {

@@ -192,3 +192,16 @@ void test('the size of a response is that of the pairs at its revision', async (
       assert.equal(store.rangeBytes(request), bytes)
     }
 })
+
+void test('the size of a response leaves out the pairs that its filters exclude', async (t) => {
+  const { store } = await TestStore.open(t)
+  for (let i = 0; i < 150; i++) store.put(putRequest(`k${i % 100}`, 'v'.repeat(i)))
+  for (const filter of ['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'])
+    for (const bound of [-1n, 1n, 70n, 120n, 1000n])
+      for (const revision of [0n, 101n]) {
+        const request = rangeRequest('k', 'l', { revision, [filter]: bound })
+        const bytes = store.range(request).kvs.reduce((sum, { length }) => sum + length, 0)
+        if (revision > 0n && filter.includes('Create')) assert.ok(store.rangeBytes(request) >= bytes)
+        else assert.equal(store.rangeBytes(request), bytes)
+      }
+})
