@@ -85,3 +85,6 @@ export const gatewayMethods: ReadonlyMap<string, ServiceMethod> = new Map<string
   ['/v3/diagnostics/history', DiagnosticsService.History],
   ['/v3/diagnostics/report', DiagnosticsService.Report],
 ])
+
+/** With this WebSocket subprotocol, the gateway of etcd-ts serves one unary call after the other on the same socket. */
+export const UNARY_SUBPROTOCOL = 'etcd-ts.unary'

@@ -48,17 +48,18 @@ export class Client extends TransportClient {
     SETTINGS.check(options)
     const { clock = defaultClock, credentials, logger, onRetry } = options
     const { endpoints = [new URL('..', location.href).href] } = options
+    const log = new Log(logger)
     const onEndpoint = (endpoint: string): void => {
-      new Log(logger).event('warn', `failing over to ${endpoint}`)
+      log.event('warn', `failing over to ${endpoint}`)
       options.onEndpoint?.(endpoint)
     }
-    const transport = new WebTransport(endpoints, { clock, onEndpoint })
+    const transport = new WebTransport(endpoints, { clock, log, onEndpoint })
     const transports = [transport]
     return new Client(transport, {
       endpoints: transport.endpoints,
       clock,
       transportAt: (endpoint) => {
-        const one = new WebTransport([endpoint], { clock })
+        const one = new WebTransport([endpoint], { clock, log })
         transports.push(one)
         return one
       },

@@ -38,7 +38,9 @@ export class GatewayMethod {
 
   /** Encodes the body of a unary response; undefined if it is not a valid response. */
   responseIn(text: string): Uint8Array | undefined {
-    return this.#encodeResponse(parsed(text))
+    const json = parsed(text)
+    // A WebSocket has no HTTP status that tells an error from a response.
+    return isObject(json) && 'code' in json ? undefined : this.#encodeResponse(json)
   }
 
   /** Encodes the `result` of a stream message; undefined if the message is an error or does not come from a gateway. */

@@ -1,5 +1,5 @@
 /**
- * The browser transport. It uses the JSON gateway: `fetch` for unary calls and one WebSocket per stream. Requests
+ * The browser transport. It uses the JSON gateway: `fetch` for reads, and WebSockets for writes and streams. Requests
  * stay with one member until it fails or the health checks leave it, then fail over to the next.
  */
 import { errorReason, etcdserverpb } from '@etcd-ts/api'
@@ -15,15 +15,19 @@ import {
 } from '@etcd-ts/grpc/call'
 import { type Clock, TIMER_MS_MAX } from '../core/clock.ts'
 import { withAnySignal } from '../core/async.ts'
+import type { Log } from '../core/log.ts'
 import type { EndpointProblem, UnavailableEndpoint } from '../core/sockets/endpoint-problem.ts'
 import { HealthChecks } from '../core/sockets/health-checks.ts'
 import { type CheckedCall, Health, type Report, reportOf } from '../core/sockets/health.ts'
 import { errorIn, GatewayMethod } from './gateway-method.ts'
+import { newSocket, opens } from './open-socket.ts'
 import { WebConnection } from './web-connection.ts'
 import { WebStream } from './web-stream.ts'
+import { WriteSockets } from './write-sockets.ts'
 
 export interface WebTransportOptions {
   readonly clock: Clock
+  readonly log: Log
   /** Called with the new endpoint after a failover. */
   readonly onEndpoint?: ((endpoint: string) => void) | undefined
 }
@@ -31,9 +35,9 @@ export interface WebTransportOptions {
 interface Member {
   readonly connection: WebConnection
   readonly health: Health
+  /** Undefined once the endpoint has turned out to serve only `fetch`. */
+  writes: WriteSockets | undefined
 }
-
-const OPEN_TIMEOUT_MS = 5_000
 
 /** Returned when no member accepted the WebSocket. The listener receives the error. */
 const NO_STREAM: TransportStream = {
@@ -121,12 +125,19 @@ export class WebTransport implements Transport {
           }),
         ),
     }
-    connection.fetches.add(call)
+    const member = this.#members.get(endpoint)!
+    const writes = options.movable === true ? undefined : member.writes
+    const calls = writes === undefined ? connection.fetches : connection.streams
+    calls.add(call)
     try {
       const response = await withAnySignal(
         [signal, late.signal, givenUp.signal, this.#closing.signal],
-        (signal) => post(endpoint, method, method.requestText(request), metadata, signal),
+        async (signal) => {
+          const sent = { endpoint, method, body: method.requestText(request), metadata, signal }
+          return (writes && (await write(writes, sent))) ?? post(sent)
+        },
       )
+      if (writes?.hasOpened === false) this.#stayWithFetch(member)
       connection.bytesRead++
       this.#problems.delete(endpoint)
       return response
@@ -143,7 +154,7 @@ export class WebTransport implements Transport {
       throw failure
     } finally {
       timer?.cancel()
-      connection.fetches.delete(call)
+      calls.delete(call)
     }
   }
 
@@ -153,9 +164,7 @@ export class WebTransport implements Transport {
     const token = metadata?.get('token')
     for (let left = this.#endpoints.length; left > 0; left--) {
       const endpoint = this.#endpoint
-      const url = urlOf(endpoint, method, metadata).replace(/^http/, 'ws')
-      // Browsers cannot set headers on a WebSocket, so the gateway accepts the token as a subprotocol.
-      const socket = new WebSocket(url, token === undefined ? [] : ['Bearer', token])
+      const socket = newSocket(urlOf(endpoint, method, metadata), token)
       const signals = [signal, this.#closing.signal, this.#leaving.signal]
       const connection = this.#use(options)
       const onLost = (): void => this.#leave(endpoint)
@@ -179,11 +188,25 @@ export class WebTransport implements Transport {
   close(): void {
     this.#closing.abort()
     this.#healthChecks.stop()
+    for (const { writes } of this.#members.values()) writes?.closeIdle()
+  }
+
+  /** The endpoint has responded to a write that no WebSocket could carry. */
+  #stayWithFetch(member: Member): void {
+    if (member.writes === undefined) return
+    member.writes = undefined
+    this.#options.log.warn(
+      `${member.connection.authority} accepts no writes over WebSockets, so a browser may repeat a write when a connection breaks`,
+    )
   }
 
   #newMember(endpoint: string): Member {
     const connection = new WebConnection(authorityOf(endpoint))
-    return { connection, health: new Health(connection, () => this.#check(endpoint)) }
+    return {
+      connection,
+      health: new Health(connection, () => this.#check(endpoint)),
+      writes: new WriteSockets(this.#options.clock),
+    }
   }
 
   /** Returns the current member's connection for a new call. */
@@ -199,7 +222,9 @@ export class WebTransport implements Transport {
     const token = this.#token
     const metadata = MetadataList.from({ hasleader: 'true', ...(token !== undefined && { token }) })
     try {
-      await withAnySignal([this.#closing.signal], (signal) => post(endpoint, method, '{}', metadata, signal))
+      await withAnySignal([this.#closing.signal], (signal) =>
+        post({ endpoint, method, body: '{}', metadata, signal }),
+      )
       return 'serving'
     } catch (error) {
       return error instanceof GrpcError && error.cause === undefined ? reportOf(error) : undefined
@@ -232,13 +257,28 @@ export class WebTransport implements Transport {
   }
 }
 
-async function post(
-  endpoint: string,
-  method: GatewayMethod,
-  body: string,
-  metadata: Metadata | undefined,
-  signal: AbortSignal,
-): Promise<Uint8Array> {
+interface UnaryRequest {
+  readonly endpoint: string
+  readonly method: GatewayMethod
+  readonly body: string
+  readonly metadata: Metadata | undefined
+  readonly signal: AbortSignal
+}
+
+/** @returns undefined if the member has not received the request */
+async function write(
+  sockets: WriteSockets,
+  { endpoint, method, body, metadata, signal }: UnaryRequest,
+): Promise<Uint8Array | undefined> {
+  const authority = authorityOf(endpoint)
+  const text = await sockets
+    .send(urlOf(endpoint, method, metadata), metadata?.get('token'), body, signal)
+    .catch((cause: unknown) => Promise.reject(unreachable(authority, cause)))
+  if (text === undefined) return undefined
+  return method.responseIn(text) ?? Promise.reject(errorIn(text, authority))
+}
+
+async function post({ endpoint, method, body, metadata, signal }: UnaryRequest): Promise<Uint8Array> {
   const authority = authorityOf(endpoint)
   const token = metadata?.get('token')
   const headers = { 'Content-Type': 'application/json', ...(token !== undefined && { Authorization: token }) }
@@ -248,28 +288,16 @@ async function post(
     response = await fetch(urlOf(endpoint, method, metadata), { method: 'POST', headers, body, signal })
     text = await response.text()
   } catch (cause) {
-    // Browsers hide the cause of a network error from scripts.
-    throw new GrpcError(Code.Unavailable, `${authority} cannot be reached`, { authority, cause })
+    throw unreachable(authority, cause)
   }
   const message = response.ok ? method.responseIn(text) : undefined
   if (message === undefined) throw errorIn(text, authority, response.status)
   return message
 }
 
-/** Resolves to true once the WebSocket is open, or to false if it closes first. */
-function opens(socket: WebSocket, signal: AbortSignal, clock: Clock): Promise<boolean> {
-  const timer = clock.setTimer(OPEN_TIMEOUT_MS, () => socket.close())
-  return new Promise((resolve) => {
-    const settle = (isOpen: boolean): void => {
-      timer.cancel()
-      resolve(isOpen)
-    }
-    socket.addEventListener('open', () => settle(true))
-    socket.addEventListener('close', () => settle(false))
-    socket.addEventListener('error', () => undefined) // a close event follows
-    signal.addEventListener('abort', () => socket.close())
-    if (signal.aborted) socket.close()
-  })
+/** Browsers hide the cause of a network error from scripts. */
+function unreachable(authority: string, cause: unknown): GrpcError {
+  return new GrpcError(Code.Unavailable, `${authority} cannot be reached`, { authority, cause })
 }
 
 /** `hasleader` travels in the query instead of a header, because browsers cannot set headers on a WebSocket. */

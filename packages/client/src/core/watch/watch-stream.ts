@@ -18,7 +18,7 @@ const { Range } = etcdserverpb.KVService
 
 /** The watch ID of responses that belong to no single watcher. */
 const NO_WATCHER = -1n
-/** A watch ID that no server would choose by itself. */
+/** A watch ID that no server would assign automatically. */
 const CHOSEN_ID = 2n ** 40n
 const PAUSE_MAX_MS = 1_000
 /** The backoff of this many attempts outlasts an election. */
