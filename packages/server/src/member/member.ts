@@ -123,12 +123,14 @@ export class Member {
       await during('storage', () => addChecksums({ ...ports, ...storage }))
       // `stop` waits for the tasks, which must not be left waiting for a silent peer.
       const peerHttp = cancelledBy(tasks.signal, ports.peerHttp)
-      member = new Member(
+      const opened = new Member(
         assembleParts(
           { ...ports, peerHttp },
           { config, storage, store, lessor, leaseClock, tasks, ...waits },
         ),
       )
+      await during('storage', () => opened.parts.bootstrapRecord.load())
+      member = opened
       return member
     } catch (error) {
       await storage.close()
@@ -154,6 +156,7 @@ export class Member {
       await takeover?.discard()
       throw error
     }
+    if (!tasks.isStopped) await during('storage', () => parts.bootstrapRecord.save())
     if (tasks.isStopped) return
     for (const { id, peerUrls } of storage.remotes) transport.addRemote(id, peerUrls)
     for (const { id, peerUrls } of cluster.othersThan(this.id)) transport.addPeer(id, peerUrls)

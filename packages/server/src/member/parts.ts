@@ -11,6 +11,7 @@ import { Audit } from '../audit/audit.ts'
 import { Access } from '../auth/access.ts'
 import { openTokens } from '../auth/open-tokens.ts'
 import { Requesters } from '../auth/requesters.ts'
+import { BootstrapRecord } from '../bootstrap/bootstrap-record.ts'
 import type { OpenStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import type { ServerConfig } from '../config/index.ts'
@@ -121,14 +122,23 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const loop = new RaftLoop({ ...base, node, requestIds, proposals })
   const proposer = new Proposer({ ...base, diskGuard, loop, requestIds, proposals })
 
+  const authStore = new AuthStore(storage.backend)
+  const bootstrapRecord = new BootstrapRecord({ ...base, node, authStore })
+
   // Peer transport.
   const removal = new Removal(base)
   const snapshotInbox = new ReceivedSnapshots({ ...base, loop })
   const peerReleases = new PeerReleases(base)
-  const transport = ports.openTransport({ ...base, loop, snapshotInbox, removal, peerReleases })
+  const transport = ports.openTransport({
+    ...base,
+    loop,
+    snapshotInbox,
+    removal,
+    peerReleases,
+    bootstrapRecord,
+  })
 
   // Authentication and authorization.
-  const authStore = new AuthStore(storage.backend)
   const passwords = new Passwords(config.bcryptCost, () => limitLog.exceeded('pending password checks'))
   const access = new Access({ ...base, authStore })
   const tokens = during('tokens', () => openTokens({ ...base, authStore, loop }))
@@ -148,6 +158,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     transport,
     snapshotInbox,
     peerReleases,
+    bootstrapRecord,
   }
 
   // Cluster-wide background tasks. Most are active only on the leader.

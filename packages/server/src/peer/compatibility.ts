@@ -12,6 +12,7 @@ export interface LocalIdentity {
   readonly serverVersion: string
   readonly minClusterVersion: string
   readonly advertisePeerUrls: readonly string[]
+  readonly bootstrapRecord?: { readonly text: string | undefined } | undefined
 }
 
 /** Assumed for a peer that sends no version header. */
@@ -48,6 +49,17 @@ export function releaseOf(headers: IncomingHttpHeaders): PeerRelease {
     // A peer that lists only `rows` cannot read their checksums.
     acceptsRows: headerOf(headers, 'x-etcd-ts-accept').split(',').includes('checked-rows'),
   }
+}
+
+const BOOTSTRAP_HEADER = 'x-etcd-ts-bootstrap'
+
+/** Announces the member's bootstrap record ahead of the messages of a stream or POST. */
+export function bootstrapHeaders({ bootstrapRecord }: LocalIdentity): Record<string, string> {
+  return bootstrapRecord?.text === undefined ? {} : { [BOOTSTRAP_HEADER]: bootstrapRecord.text }
+}
+
+export function bootstrapRecordOf(headers: IncomingHttpHeaders): string | undefined {
+  return headerOf(headers, BOOTSTRAP_HEADER) || undefined
 }
 
 /** The headers of every stream, pipeline and snapshot request. */

@@ -20,7 +20,8 @@ const DIAL_TIMEOUT_MS = 1000
 /** Any process that knows the cluster id can claim to be a new member, so the number of remotes must be bounded. */
 const REMOTES_MAX = 64
 
-export interface HttpPeerTransportOptions extends TransportOptions, Omit<LocalIdentity, 'clusterId'> {
+export interface HttpPeerTransportOptions
+  extends TransportOptions, Omit<LocalIdentity, 'clusterId' | 'bootstrapRecord'> {
   readonly electionTimeoutMs: number
   readonly clock: Clock
   readonly logger: Logger
@@ -49,8 +50,16 @@ export class HttpPeerTransport implements PeerTransport {
 
   constructor(options: HttpPeerTransportOptions) {
     this.#options = options
-    const { memberId, cluster, serverVersion, minClusterVersion, advertisePeerUrls } = options
-    const local = { memberId, clusterId: cluster.id, serverVersion, minClusterVersion, advertisePeerUrls }
+    const { memberId, cluster, serverVersion, minClusterVersion, advertisePeerUrls, bootstrapRecord } =
+      options
+    const local = {
+      memberId,
+      clusterId: cluster.id,
+      serverVersion,
+      minClusterVersion,
+      advertisePeerUrls,
+      bootstrapRecord,
+    }
     const { tls, logger, barrier, network } = options
     const clock = guardedClock(options.clock, barrier)
     const dialled: DialLimits['dialled'] = (socket, url) => {
@@ -73,7 +82,7 @@ export class HttpPeerTransport implements PeerTransport {
       peerReleases: options.peerReleases,
       appendsSent: options.metrics.network.appendsSent,
       metricsOf: (id) => options.metrics.network.peer(hexId(id)),
-      receive: (message, remoteId) => this.#receive(message, remoteId),
+      receive: (message, remoteId, theirRecord) => this.#receive(message, remoteId, theirRecord),
       reportUnreachable: (id) => this.#reportUnreachable(id),
       reportGone: (id) => options.loop.reportGone(id),
       countLargeRead: () => this.largeReads++,
@@ -201,7 +210,7 @@ export class HttpPeerTransport implements PeerTransport {
     return id !== NONE && id !== this.#options.memberId && !isLocalTarget(id)
   }
 
-  #receive(message: Message, remoteId: bigint): void {
+  #receive(message: Message, remoteId: bigint, theirRecord: string | undefined): void {
     if (this.#isStopped) return
     const { from, to } = message
     const { memberId } = this.#options
@@ -213,7 +222,8 @@ export class HttpPeerTransport implements PeerTransport {
       const { clock, metrics } = this.#options
       metrics.network.appendsReceived.record(messageSizeBound(message), clock.monotonicMs())
     }
-    this.#options.loop.receive(message)
+    if (this.#options.bootstrapRecord?.admits(message, theirRecord) !== false)
+      this.#options.loop.receive(message)
   }
 
   #reportUnreachable(id: bigint): void {

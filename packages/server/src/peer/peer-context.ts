@@ -21,6 +21,11 @@ export interface TransportOptions {
   readonly snapshotInbox: SnapshotInbox
   readonly removal: Pick<Removal, 'reportedBy'>
   readonly peerReleases: Pick<PeerReleases, 'connected'>
+  /** Omitted during a repair, which applies no entries. */
+  readonly bootstrapRecord?: {
+    readonly text: string | undefined
+    admits(message: Message, theirs: string | undefined): boolean
+  }
 }
 
 export interface SnapshotInbox {
@@ -42,7 +47,7 @@ export interface PeerContext {
   readonly appendsSent: RequestRate
   metricsOf(id: bigint): PeerMetrics
   /** @throws ProtocolError if the message is addressed to another member or its sender is unknown */
-  receive(message: Message, remoteId: bigint): void
+  receive(message: Message, remoteId: bigint, bootstrapRecord: string | undefined): void
   /** Reports to Raft in a later event-loop iteration, because the caller may be handling a Ready. */
   reportUnreachable(id: bigint): void
   /** Reports to Raft that a peer's process has exited. */

@@ -3,7 +3,15 @@ import { posix } from 'node:path'
 import { hexId, parseHexId } from '@etcd-ts/api'
 import type { Message } from '@etcd-ts/raft'
 import { sendError, rejectsMethod, targetOf } from '../http/responses.ts'
-import { OWN_HEADERS, SNAPSHOT_PATHS, headerOf, incompatibilityOf, releaseOf } from './compatibility.ts'
+import {
+  OWN_HEADERS,
+  SNAPSHOT_PATHS,
+  bootstrapHeaders,
+  bootstrapRecordOf,
+  headerOf,
+  incompatibilityOf,
+  releaseOf,
+} from './compatibility.ts'
 import { rejectForbidden, ProtocolError, checkMessage, decodeMessage } from './message-check.ts'
 import type { StreamType } from './stream-reader.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
@@ -133,7 +141,8 @@ export class PeerRequests {
       sendError(response, 412, 'to field mismatch')
       return
     }
-    for (const [name, value] of Object.entries(OWN_HEADERS)) response.setHeader(name, value)
+    for (const [name, value] of Object.entries({ ...OWN_HEADERS, ...bootstrapHeaders(this.#context.local) }))
+      response.setHeader(name, value)
     if (request.httpVersion !== '1.1' || response.socket === null) request.socket.destroy()
     else peer.attach(type, releaseOf(request.headers), response, response.socket)
   }
@@ -164,7 +173,7 @@ export class PeerRequests {
     if (this.#known.peer(message.from) !== undefined)
       this.#context.metricsOf(message.from).receivedBytes += body.length
     try {
-      this.#context.receive(message, senderId ?? message.from)
+      this.#context.receive(message, senderId ?? message.from, bootstrapRecordOf(request.headers))
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error
       this.#context.logger.warn('failed to process Raft message', { error })

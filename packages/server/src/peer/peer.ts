@@ -72,10 +72,10 @@ export class Peer {
       onRefused: () => this.#reportIfExited(),
       onLargeRead: () => context.countLargeRead(),
     }
-    const receive = (message: Message): void => context.receive(message, id)
+    const receiver = (record?: string) => (message: Message) => context.receive(message, id, record)
     const newDecoders = {
-      msgappv2: () => new AppendDecoder(context.local.memberId, id, receive),
-      message: () => new MessageDecoder(receive),
+      msgappv2: (record?: string) => new AppendDecoder(context.local.memberId, id, receiver(record)),
+      message: (record?: string) => new MessageDecoder(receiver(record)),
     }
     this.#pipeline = new Pipeline({ ...common, onUnreachable: () => context.reportUnreachable(id) })
     this.#readers = (['msgappv2', 'message'] as const).map(

@@ -5,7 +5,7 @@ import { raftpb } from '@etcd-ts/api'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import type { PeerMetrics } from '../metrics/index.ts'
 import { Backoff } from './backoff.ts'
-import { isFromCluster, type LocalIdentity, requestHeaders } from './compatibility.ts'
+import { isFromCluster, type LocalIdentity, bootstrapHeaders, requestHeaders } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, peerErrorText, saysBadCertificate } from './dial-error.ts'
 import { FROM_REMOVED } from './message-check.ts'
@@ -125,6 +125,7 @@ export class Pipeline {
       headers: {
         Host: address.authority,
         ...requestHeaders(local),
+        ...bootstrapHeaders(local),
         'Content-Type': 'application/protobuf',
         'Content-Length': body.length,
       },

@@ -7,6 +7,7 @@ import type { PeerRelease } from '../membership/peer-releases.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 import { Backoff, PAUSE_MAX_MS } from './backoff.ts'
 import {
+  bootstrapRecordOf,
   isFromCluster,
   type LocalIdentity,
   releaseOf,
@@ -61,7 +62,7 @@ export interface StreamReaderOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: PeerMetrics
-  readonly newDecoder: () => FrameDecoder
+  readonly newDecoder: (bootstrapRecord: string | undefined) => FrameDecoder
   readonly onConnected: (release: PeerRelease) => void
   readonly onRemoved: () => void
   readonly onRefused: () => void
@@ -207,7 +208,7 @@ export class StreamReader {
       onHead: (head) => {
         const reason = this.#errorOf(head)
         if (reason === undefined) {
-          decoder = newDecoder()
+          decoder = newDecoder(bootstrapRecordOf(head.headers))
           this.#established(head, attempt)
         } else if (head.status !== 412) fail(new Error(reason))
       },

@@ -25,6 +25,7 @@ export interface StateParts {
   readonly applier: Applier
   readonly watches: WatchHub
   readonly versionGate: VersionGate
+  readonly bootstrapRecord: { forget(): void; discard(): Promise<void> }
   readonly transport: PeerTransport
   readonly scheduler: Scheduler
 }
@@ -34,13 +35,19 @@ export interface StateParts {
  * `snapshot`.
  */
 export async function installState(parts: StateParts, path: string, snapshot: Snapshot): Promise<void> {
-  const { memberId, cluster, applier, versionGate, transport, scheduler } = parts
+  const { cluster, applier, versionGate, scheduler } = parts
   const v2 = await scheduler.run(parseSnapshot(snapshot.data ?? new Uint8Array()), { priority: 'raft' })
   await replaceRows(parts, path, () => {
     cluster.restoreV2(v2)
     applier.restored(snapshot.metadata)
   })
   if (cluster.version !== undefined) versionGate.set(cluster.version)
+  parts.bootstrapRecord.forget()
+  reconnectPeers(parts)
+}
+
+/** Connects to the current members. The old streams have announced a bootstrap record that no longer applies. */
+export function reconnectPeers({ memberId, cluster, transport }: StateParts): void {
   transport.removeAllPeers()
   for (const { id, peerUrls } of cluster.othersThan(memberId)) transport.addPeer(id, peerUrls)
 }

@@ -14,7 +14,7 @@ import type { LeaderTransfer } from '../membership/leader-transfer.ts'
 import type { PeerReleases } from '../membership/peer-releases.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { type StateParts, installDatabase } from './install-state.ts'
+import { type StateParts, installDatabase, reconnectPeers } from './install-state.ts'
 import type { ReceivedSnapshots } from './received-snapshots.ts'
 
 const { DEACTIVATE } = etcdserverpb.AlarmAction
@@ -141,6 +141,10 @@ export class Resync {
       signal.throwIfAborted()
     }
     await wal.sync()
+    if (isSuspect(parts.backend)) {
+      await parts.bootstrapRecord.discard()
+      reconnectPeers(parts)
+    }
     await installDatabase(parts, path, last)
     // That has demoted the lessor, also on a leader.
     parts.leaseExpiry.termStarted(last.term)

@@ -1,0 +1,93 @@
+/** Restores with the real tools. `simulation/whole/offline-restores.test.ts` has more mistakes, and crashes. */
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { promisify } from 'node:util'
+import { Etcd } from '@etcd-ts/client'
+import {
+  type ClusterMember,
+  ClusterProcess,
+  findEtcd,
+  makeTempDir,
+  ourUtlCommand,
+  skipWithout,
+} from '@etcd-ts/testkit'
+
+async function startCluster(t: TestContext) {
+  const cluster = await ClusterProcess.start(t)
+  const etcd = new Etcd({ endpoints: cluster.endpoints, timeoutMs: 60_000 })
+  t.after(() => etcd.close())
+  const file = join(makeTempDir(t), 'snapshot.db')
+  const save = async (): Promise<void> => {
+    await cluster.settled()
+    await writeFile(file, etcd.maintenance.snapshot())
+  }
+  const restore = async (
+    { server }: ClusterMember,
+    [utl, ...words] = ourUtlCommand(),
+    ...flags: string[]
+  ) => {
+    if (server.running) await server.stop()
+    await rm(server.dataDir, { recursive: true })
+    await promisify(execFile)(utl!, [
+      ...words,
+      'snapshot',
+      'restore',
+      file,
+      `--data-dir=${server.dataDir}`,
+      `--name=${server.name}`,
+      `--initial-cluster=${cluster.members.map(({ server }) => `${server.name}=${server.peerUrl}`).join()}`,
+      `--initial-advertise-peer-urls=${server.peerUrl}`,
+      `--initial-cluster-token=${cluster.token}`,
+      ...flags,
+    ])
+  }
+  return { cluster, etcd, save, restore }
+}
+
+void test('a member that is restored alone exits at every start, unless its snapshot was empty', async (t) => {
+  const { cluster, etcd, save, restore } = await startCluster(t)
+  const [lost, other] = await cluster.followers()
+  const { server } = lost!
+  await save()
+  await etcd.put('owner', 'alice')
+  await restore(lost!)
+  await server.start()
+  await cluster.assertEqualHashes()
+
+  await save()
+  await restore(lost!)
+  for (const before of [async () => {}, () => cluster.moveLeader(other!)]) {
+    await before()
+    server.spawn()
+    assert.equal((await server.exit()).code, 1)
+    assert.match(
+      server.linesOfThisRun().join(),
+      /this member from \[revision=2 .*the leader from \[revision=1 /,
+    )
+  }
+})
+
+const real = findEtcd('3.7')
+
+void test(
+  "members agree that were restored by our tool and by etcd's",
+  { skip: skipWithout(real?.etcdutl, 'etcd 3.7') ?? false },
+  async (t) => {
+    const { cluster, etcd, save, restore } = await startCluster(t)
+    await etcd.put('a', '1')
+    await etcd.put('b', '1', { lease: await etcd.lease(600) })
+    await etcd.delete('a')
+    await save()
+    await cluster.kill()
+    await Promise.all(
+      cluster.members.map((member, i) =>
+        restore(member, i === 0 ? [real!.etcdutl] : undefined, '--bump-revision=1000', '--mark-compacted'),
+      ),
+    )
+    await cluster.start()
+    await cluster.assertEqualHashes()
+  },
+)
