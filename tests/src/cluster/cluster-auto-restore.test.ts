@@ -146,7 +146,7 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
     assert.equal((await read(m2)).value, 'saved')
   })
 
-  void test('skip the same number of revisions in each restore', tier('long'), async (t) => {
+  void test('skip revisions in each restore, but not ever more', tier('long'), async (t) => {
     const servers = await createServers(t, 1)
     const server = servers[0]!
     const file = join(makeTempDir(t, 'restore'), 'backup.db')
@@ -158,7 +158,8 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
       await etcdctl(server, ...AS_ROOT, 'snapshot', 'save', file)
       await stopAndSet(servers, `--restore-from=${file}`, `--replace-cluster=${hexId(clusterId)}`)
       await assemble(servers)
-      assert.equal((await put(server, 'later')).header!.revision, revision + 1_000_000_001)
+      const skipped = (await put(server, 'later')).header!.revision - revision
+      assert.ok(skipped > 1e9 && skipped <= (round === 0 ? 9e13 : 2e9), String(skipped))
     }
   })
 

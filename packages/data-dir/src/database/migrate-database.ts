@@ -9,7 +9,7 @@ import {
   readAppliedState,
   takeSnapshot,
 } from '../log/applied-state.ts'
-import { unsupportedBy } from '../log/entry-support.ts'
+import { isLeaveRecord, unsupportedBy } from '../log/entry-support.ts'
 import { pointOf } from '../log/start-snapshot.ts'
 import { holdsV2Data } from '../log/v2-content.ts'
 import { type Rows, writeClusterState } from '../members/cluster-state.ts'
@@ -140,11 +140,12 @@ function planMigration(
   let needsSnapshot = state.needsSnapshot || lowersVersion || startsAbove || endsWithSnapshot
   for (const entry of log.entries) {
     const what = unsupportedBy(minor, entry)
-    if (what === undefined) continue
+    // A record would stop the next upgrade, of a cluster that has never used the v2 API.
+    if (what === undefined && !isLeaveRecord(entry)) continue
     if (entry.index <= applied.index) needsSnapshot = true
     else {
       refuse(
-        `entry ${entry.index} of the WAL holds ${what}, which ${release} cannot apply, and the database does not include it yet: ` +
+        `entry ${entry.index} of the WAL holds ${what ?? 'a record of "member leave"'}, which ${what ? release : 'etcd 3.6'} cannot apply, and the database does not include it yet: ` +
           'start etcd-ts on the directory, wait until it is healthy, and stop it with SIGTERM',
       )
       break

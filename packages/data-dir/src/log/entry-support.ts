@@ -18,6 +18,12 @@ export function isV2Call(proposal: Proposal | undefined): boolean {
   )
 }
 
+/** Whether an entry is a record of `etcdctl member leave`. */
+export function isLeaveRecord(entry: raftpb.Entry): boolean {
+  const proposal = proposalOf(entry)
+  return proposal?.kind === 'v2' && proposal.request.Path.startsWith('/0/wanted/')
+}
+
 /** The cluster version that a request sets, if any. */
 export function versionSetBy(proposal: Proposal | undefined): string | undefined {
   if (proposal?.kind !== 'v2') return proposal?.request.clusterVersionSet?.ver

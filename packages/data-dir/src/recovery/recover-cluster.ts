@@ -13,13 +13,13 @@ import type { Member } from '../members/member.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 import { RECOVERY_DRAFT, fillNewDirectory } from '../snapshot/new-directory.ts'
-import { restoreMember } from '../snapshot/restore-snapshot.ts'
+import { type RestoreOptions, restoreMember } from '../snapshot/restore-snapshot.ts'
 import type { RecoveryPlan } from './plan.ts'
 
 /** The revision bump. It must exceed the number of revisions that the recovery can have lost. */
 export const SKIPPED_REVISIONS = 1_000_000_000
 
-export interface RecoveryOptions {
+export interface RecoveryOptions extends Pick<RestoreOptions, 'firstRevision' | 'replacedIds'> {
   readonly plan: RecoveryPlan
   /** Must be missing or empty. */
   readonly dataDir: string
@@ -87,6 +87,8 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
       members: [{ id, name, peerUrls, isLearner: false, clientUrls: [] }, ...learners],
       skipHashCheck: true,
       bumpRevision: SKIPPED_REVISIONS,
+      firstRevision: options.firstRevision,
+      replacedIds: options.replacedIds ?? (log?.log === undefined ? [] : [log.log.clusterId]),
       logger,
     })
   })

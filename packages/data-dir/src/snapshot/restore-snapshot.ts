@@ -12,6 +12,7 @@ import { createLog } from '../log/create-log.ts'
 import { confStateJson, confStateOf } from '../members/conf-state.ts'
 import { clusterIdOf } from '../members/ids.ts'
 import { type Member, memberJson, raftAttributesJson } from '../members/member.ts'
+import { addReplacedIds } from '../members/replaced-clusters.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 import { checkDigest, requireDigest } from './check-digest.ts'
@@ -38,8 +39,10 @@ export interface RestoreOptions {
    * for no bump.
    */
   readonly bumpRevision: number
-  /** The revision that the replaced cluster has reached. The bump starts there if the snapshot is older. Default: 0 */
-  readonly oldRevision?: number
+  /** Chooses the new revision from that of the snapshot, in place of `bumpRevision`. */
+  readonly firstRevision?: ((revision: number) => number) | undefined
+  /** The clusters that the new one replaces. Default: none */
+  readonly replacedIds?: readonly bigint[]
   /** Edits the snapshot's rows, for example to replay later changes. */
   readonly prepare?: CopyOptions['prepare']
   /** The v2 store as JSON, which snapshot files do not include. Default: empty */
@@ -108,7 +111,7 @@ export async function restoreMember(options: RestoreOptions): Promise<void> {
 
 /** Copies the database, replacing the old cluster's members with the new ones. */
 async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
-  const { snapshot, members, oldRevision = 0, format = 'etcd', isCompact = false, logger } = options
+  const { snapshot, members, firstRevision, format = 'etcd', isCompact = false, logger } = options
   let reportedMs = Date.now()
   await copyDatabase({
     source: snapshot,
@@ -121,7 +124,9 @@ async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
       replaceMembers(copy, members)
       // CORRUPT stays, because it may be about this very data.
       removeAlarms(copy, etcdserverpb.AlarmType.NOSPACE)
-      const bumpRevision = options.bumpRevision + Math.max(0, oldRevision - copy.revision())
+      const bumpRevision = firstRevision
+        ? firstRevision(copy.revision()) - copy.revision()
+        : options.bumpRevision
       checkFirstRevision(copy.revision() + bumpRevision)
       if (bumpRevision === 0) return
       const revision = copy.skipRevisions(bumpRevision)
@@ -159,11 +164,12 @@ async function createMemberLog({ wal, snap }: DataPaths, options: RestoreOptions
     store.restore(v2Store)
     // Drop the old cluster's membership and version. Members that were told to leave still stay out.
     for (const name of store.namesIn('/0'))
-      if (name !== 'wanted') store.delete(`/0/${name}`, { dir: true, recursive: true })
+      if (name !== 'wanted' && name !== 'replaced') store.delete(`/0/${name}`, { dir: true, recursive: true })
   }
   for (const member of members) {
     store.create(`/0/members/${hexId(member.id)}/raftAttributes`, { value: raftAttributesJson(member) })
   }
+  addReplacedIds(store, options.replacedIds ?? [])
   const data = store.format()
   await new SnapshotStore(systemDisk, snap).save({ data, metadata: point })
   const clusterId = clusterIdOf(members.map(({ id }) => id))

@@ -8,7 +8,6 @@ import {
   type DataPaths,
   type MemberLock,
   type NewLog,
-  SKIPPED_REVISIONS,
   createLog,
   dataPaths,
   missingLog,
@@ -18,25 +17,32 @@ import {
 } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import { Wal } from '@etcd-ts/wal'
-import { hasListed, listedIn } from '../bootstrap/identity.ts'
 import { checkNoSnapshots } from '../bootstrap/missing-files.ts'
 import { during } from '../bootstrap/start-failure.ts'
-import { type Running, isRunning, isWantedBy, look } from '../bootstrap/survey.ts'
 import { ConfigError, type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
 import type { Member } from '../member/member.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import { digestOf, wantedOf } from '../membership/wanted.ts'
-import { WANTED_HEADER, tokenDigestOf } from '../peer/endpoints.ts'
 import { checkRoomToJoin } from '../quota/disk-guard.ts'
 import type { AutoPorts } from './auto-ports.ts'
 import { asFounder, found } from './found.ts'
 import { join, removeOldIdentity, runningIn } from './join.ts'
 import { MembershipClient } from './membership-client.ts'
 import { Newcomer, type Survey } from './newcomer.ts'
-import { isReplaced, openSource } from './restore-source.ts'
-import { draftRestore, hasRestoredFiles, installRestored } from './restored-files.ts'
+import { isReplaced, openSource, pastOf } from './restore-source.ts'
+import { draftRestore, hasCompleteRestore, hasRestoredFiles, installRestored } from './restored-files.ts'
 import { Restorer } from './restorer.ts'
-import { forgetFoundingId, foundingIdOf, giveUpIdentity, isGivenUp, isUnsettled, setAside } from './volume.ts'
+import { checkSuccessor } from './successor.ts'
+import {
+  forgetFoundingId,
+  foundingIdOf,
+  giveUpCluster,
+  giveUpIdentity,
+  isGivenUp,
+  isUnsettled,
+  replacementOf,
+  setAside,
+} from './volume.ts'
 
 /** Has the cluster remove the identity whose WAL is lost. Waits for as long as that cannot be done. */
 export async function retire(
@@ -67,7 +73,7 @@ export async function provideLog(
 ): Promise<void> {
   const { disk, logger } = ports
   const settle = async (): Promise<void> => {
-    if (!isGivenUp(paths, disk)) return
+    if (!isGivenUp(paths, disk) || replacementOf(paths, disk) !== undefined) return
     logger.warn('kept the files of the earlier identity; delete them when they are no longer needed', {
       path: await setAside(paths, disk),
     })
@@ -75,27 +81,30 @@ export async function provideLog(
   }
   await installRestored(paths, disk, settle)
   await settle()
-  const hasOldData = isReplaced(config, paths, ports)
-  if (hasOldData || !Wal.exists(disk, paths.wal)) {
-    if (!hasOldData) checkEmpty(paths, ports)
-    const newcomer = await newcomerOf(config, paths, ports, hasOldData)
-    const log = await newcomer.until<NewLog | void>((survey) => {
+  const oldId =
+    replacementOf(paths, disk)?.clusterId ??
+    (isReplaced(config, paths, ports) ? config.replaceCluster : undefined)
+  if (oldId !== undefined || !Wal.exists(disk, paths.wal)) {
+    if (oldId === undefined) checkEmpty(paths, ports)
+    const { hasLeft, replacedIds } = pastOf(config.name, paths, disk)
+    const newcomer = await newcomerOf(config, paths, ports, oldId, replacedIds)
+    const log = await newcomer.until<NewLog | void>(async (survey) => {
       const running = runningIn(survey)
-      if (newcomer instanceof Restorer) {
-        if (running.length === 0)
-          return draftRestore(paths, disk, (dataDir) => newcomer.restore(survey, dataDir))
-        newcomer.checkRestored(running)
+      if (newcomer instanceof Restorer && running.length === 0)
+        return draftRestore(paths, disk, (dataDir) => newcomer.restore(survey, dataDir))
+      if (oldId !== undefined) {
+        const stored = replacementOf(paths, disk)
+        const asked = oldId === config.replaceCluster && { source: config.restoreFrom }
+        const replacement = { clusterId: oldId, ...stored, ...asked }
+        checkSuccessor(config, replacement, running, hasLeft)
+        // It was absent from the restore. Its cluster must not return, even if it cannot join and loses the flags.
+        if (stored === undefined) await giveUpCluster(paths, disk, replacement)
       }
-      // The restored member serves clients, so the old cluster must not return, even if this one cannot join and loses the flags.
-      const isRestored = running.some(
-        ({ members }) => members.filter(({ isLearner }) => !isLearner).length === 1,
-      )
-      if (hasOldData && isRestored) giveUpIdentity(paths, disk)
       return enter(config, newcomer, survey)
     })
     if (log === undefined) await installRestored(paths, disk, settle)
     else {
-      if (hasOldData) giveUpIdentity(paths, disk)
+      if (oldId !== undefined) giveUpIdentity(paths, disk)
       await settle()
       await createLog(disk, paths.wal, log, { lock: lock.log, segmentBytes: ports.walSegmentBytes })
       logger.info(
@@ -117,6 +126,14 @@ export function isChangingIdentity(config: ServerConfig, paths: DataPaths, ports
   )
 }
 
+/** @throws ConfigError if a start without `auto` would run a cluster that was given up, or found one beside the restored one */
+export function checkNotRestoring(config: ServerConfig, paths: DataPaths, { disk }: AutoPorts): void {
+  if (config.initialClusterState !== 'auto' && (isGivenUp(paths, disk) || hasCompleteRestore(paths, disk)))
+    throw new ConfigError(
+      'this member has given up its data for a restore or a new identity; to finish that, start it with --initial-cluster-state=auto',
+    )
+}
+
 function checkEmpty(paths: DataPaths, { disk }: AutoPorts): void {
   const usual = dataPaths(paths.dataDir).wal
   if (Wal.exists(disk, usual))
@@ -130,14 +147,25 @@ async function newcomerOf(
   config: ServerConfig,
   paths: DataPaths,
   ports: AutoPorts,
-  hasOldData: boolean,
+  clusterId: bigint | undefined,
+  replacedIds: readonly bigint[],
 ): Promise<Newcomer> {
   const listed = await listedMembers(config, ports)
   const peerUrls = config.advertisePeerUrls.map(({ text }) => text)
-  const foundingId = hasOldData ? undefined : await foundingIdOf(paths, peerUrls, ports)
+  const foundingId = clusterId !== undefined ? undefined : await foundingIdOf(paths, peerUrls, ports)
   if (config.restoreFrom === '') return new Newcomer(config, listed, ports, foundingId)
-  const source = await openSource(config, paths, ports, hasOldData)
-  return new Restorer(config, listed, ports, { foundingId, hasOldData, source })
+  const hasOldData = clusterId !== undefined && clusterId === config.replaceCluster
+  const source = ports.openSource
+    ? ports.openSource(hasOldData)
+    : await openSource(config, paths, ports, hasOldData)
+  return new Restorer(config, listed, ports, {
+    paths,
+    clusterId,
+    replacedIds,
+    foundingId,
+    hasOldData,
+    source,
+  })
 }
 
 /** One attempt to get an identity. @throws Error that says why the member has to wait */
@@ -157,37 +185,6 @@ function listedMembers(config: ServerConfig, ports: AutoPorts): Promise<InitialC
     await verifyNew(config, listed, { ...ports, resolver: systemResolver })
     return listed
   })
-}
-
-/** Asks the listed members whether a member has been wanted again since they removed it. */
-export async function isWantedAgain(
-  { id, cluster, parts }: Member,
-  { peerHttp, logger }: AutoPorts,
-): Promise<boolean> {
-  const { config } = parts
-  const listed = listedIn(config)
-  const ask = async (about: string): Promise<Running[]> => {
-    const asked = [...listed.values()].map((urls) => look(peerHttp, urls, { [WANTED_HEADER]: about }))
-    return (await Promise.all(asked)).filter(isRunning)
-  }
-  const running = await ask(`${digestOf(config.name)} ${hexId(id)}`)
-  const own = running.filter(({ clusterId }) => clusterId === cluster.id)
-  if (isWantedBy(own) === true) return true
-  if (own.length === running.length) return false
-  // The cluster may have been restored since, under another id. It then knows nothing of this identity.
-  const restored: Running[] = []
-  for (const each of await ask(digestOf(config.name))) {
-    const isSuccessor =
-      each.clusterId !== cluster.id &&
-      each.revision >= SKIPPED_REVISIONS &&
-      each.tokenDigest === tokenDigestOf(config)
-    if (isSuccessor && (await hasListed(each.members, listed))) restored.push(each)
-  }
-  if (restored.length === 0)
-    logger.warn('listed members run another cluster; to join it, move the data directory away', {
-      'remote-cluster-id': hexId(running.find((each) => !own.includes(each))!.clusterId),
-    })
-  return isWantedBy(restored) === true
 }
 
 /** Makes a learner a voter. With authentication enabled, a leader that runs etcd accepts that only from a client. */

@@ -3,40 +3,24 @@ import { createHash } from 'node:crypto'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import {
   type DataPaths,
-  type LogPosition,
-  SKIPPED_REVISIONS,
   bootstrapMemberId,
   formatOf,
   planRecovery,
   recoverCluster,
+  replacedIdsIn,
   restoreSnapshot,
   salvageLog,
   surveyDirectory,
 } from '@etcd-ts/data-dir'
 import { type Disk, messageOf } from '@etcd-ts/platform'
 import { Wal } from '@etcd-ts/wal'
+import { replayCluster } from '../bootstrap/replay-cluster.ts'
 import { FROM_MEMBERS, type ServerConfig } from '../config/index.ts'
 import { applyLog } from '../member/apply-log.ts'
-import type { AutoPorts } from './auto-ports.ts'
+import { wasToldToLeave } from '../membership/wanted.ts'
+import type { AutoPorts, RestoreSource } from './auto-ports.ts'
 
 const FINGERPRINT_BYTES = 128 * 1024
-
-export interface RestoreSource {
-  /** That of its data of the replaced cluster, or 0. */
-  readonly oldRevision: number
-  /** Whether the CORRUPT alarm names this member. Undefined if its data has no such alarm. */
-  readonly isCorrupt?: boolean | undefined
-  /** How far its state reaches. Undefined while it has none. */
-  position(): LogPosition | undefined
-  /** Tells its file from those of other members. Undefined while it has none. */
-  fingerprint?(): string | undefined
-  /**
-   * Creates the data directory of a cluster with a new id, and with this member as its only one.
-   *
-   * @param oldRevision the highest of all members. An earlier restore may have put it far above that of the snapshot
-   */
-  restore(dataDir: string, oldRevision: number): Promise<void>
-}
 
 /** Whether the WAL is of the cluster that `--replace-cluster` names. Nothing else is ever replaced. */
 export function isReplaced(config: ServerConfig, paths: DataPaths, { disk, logger }: AutoPorts): boolean {
@@ -78,6 +62,24 @@ function storedClusterId(
   }
 }
 
+/** What the log says about the past of this member and its cluster. */
+export function pastOf(
+  name: string,
+  paths: DataPaths,
+  disk: Disk,
+): { hasLeft: boolean; replacedIds: bigint[] } {
+  try {
+    const log = salvageLog(disk, paths, Infinity, () => undefined)
+    const { v2, cluster } = replayCluster(log, { members: [], removed: [], version: undefined })
+    return {
+      hasLeft: wasToldToLeave(v2, name) || cluster.removed.includes(log.memberId),
+      replacedIds: replacedIdsIn(v2),
+    }
+  } catch {
+    return { hasLeft: false, replacedIds: [] } // a restore must work without a log
+  }
+}
+
 export async function openSource(
   config: ServerConfig,
   paths: DataPaths,
@@ -99,19 +101,18 @@ export async function openSource(
       oldRevision,
       position: () => (hasFile() ? { term: 0, index: 0 } : undefined),
       fingerprint: () => (hasFile() ? fingerprintOf(disk, snapshot) : undefined),
-      restore(dataDir, highest) {
+      restore(target) {
         const format = formatOf(snapshot)
         return restoreSnapshot({
           snapshot,
           format,
-          dataDir,
+          ...target,
           walDir: '',
           memberId: id,
           members: [{ id, name, peerUrls, isLearner: false, clientUrls: [] }],
           // A copy of a member's database has checksums instead.
           skipHashCheck: format === 'etcd-ts',
-          bumpRevision: SKIPPED_REVISIONS,
-          oldRevision: highest,
+          bumpRevision: 0,
           logger,
         })
       },
@@ -126,8 +127,8 @@ export async function openSource(
       oldRevision,
       isCorrupt: corruptIds.length === 0 ? undefined : corruptIds.some((id) => id === survey.log?.memberId),
       position: () => plan.last,
-      restore: (dataDir) =>
-        recoverCluster({ plan, dataDir, name, peerUrls, others: [], applyLog, logger, isLocked: true }),
+      restore: (target) =>
+        recoverCluster({ ...target, plan, name, peerUrls, others: [], applyLog, logger, isLocked: true }),
     }
   } catch (error) {
     logger.error("this member's data cannot be recovered", { error: messageOf(error) })

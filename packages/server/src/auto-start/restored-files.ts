@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { type DataPaths, dataPaths } from '@etcd-ts/data-dir'
 import { type Disk, makeDurableDirectory } from '@etcd-ts/platform'
 import { Wal } from '@etcd-ts/wal'
-import { giveUpIdentity, move } from './volume.ts'
+import { giveUpIdentity, isGivenUp, move } from './volume.ts'
 
 function draftOf({ member }: DataPaths): DataPaths {
   return dataPaths(join(member, 'restoring'))
@@ -38,6 +38,10 @@ export function hasRestoredFiles(paths: DataPaths, disk: Disk): boolean {
   return [draftOf(paths), stagedOf(paths)].some(({ dataDir }) => disk.exists(dataDir))
 }
 
+export function hasCompleteRestore(paths: DataPaths, disk: Disk): boolean {
+  return [draftOf(paths), stagedOf(paths)].some(({ member }) => disk.exists(member))
+}
+
 /** Installs a complete restore, and deletes an incomplete one. @param setAside moves the files that were given up */
 export async function installRestored(
   paths: DataPaths,
@@ -47,7 +51,7 @@ export async function installRestored(
   if (!hasRestoredFiles(paths, disk)) return
   const [draft, staged] = [draftOf(paths), stagedOf(paths)]
   if (disk.exists(draft.member)) {
-    if (Wal.exists(disk, paths.wal)) giveUpIdentity(paths, disk)
+    if (Wal.exists(disk, paths.wal) || isGivenUp(paths, disk)) giveUpIdentity(paths, disk)
     await setAside()
     await move(disk, draft.dataDir, staged.dataDir)
   }

@@ -5,18 +5,20 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId, parseHexId } from '@etcd-ts/api'
-import { type LogPosition, SKIPPED_REVISIONS } from '@etcd-ts/data-dir'
+import type { DataPaths, LogPosition } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
-import { RESTORE_HEADER, type Running } from '../bootstrap/survey.ts'
+import { RESTORE_HEADER } from '../bootstrap/survey.ts'
 import { FROM_MEMBERS, type InitialCluster, type ServerConfig } from '../config/index.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
-import type { AutoPorts } from './auto-ports.ts'
+import type { AutoPorts, RestoreSource } from './auto-ports.ts'
+import { firstRevisionAfter } from './first-revision.ts'
 import { foundersIn } from './found.ts'
 import { Newcomer, type Survey } from './newcomer.ts'
-import type { RestoreSource } from './restore-source.ts'
+import { giveUpCluster, replacementOf, restoreRevisionOf, saveRestoreRevision } from './volume.ts'
 
 /** A file that is still being copied fails its check, and reading it is expensive. */
 const RETRY_MS = 3000
+const POLL_MS = 100
 
 /** What a member tells the others, as JSON. */
 interface Claim {
@@ -28,9 +30,17 @@ interface Claim {
   readonly isRestoring: boolean
   /** Its failed attempts. Of members with equal positions, one with fewer goes first. */
   readonly failures: number
+  /** The clusters that its data is of, or has replaced. */
+  readonly replacedIds?: readonly string[]
+  /** The first revision of the latest complete restore for which it has given up its cluster, or 0. Earlier releases omit it. */
+  readonly agreedRevision?: number
 }
 
 interface Holdings {
+  readonly paths: DataPaths
+  /** The cluster of its files. It is not the one to replace if the member never finished an earlier restore. */
+  readonly clusterId: bigint | undefined
+  readonly replacedIds: readonly bigint[]
   readonly foundingId: bigint | undefined
   readonly hasOldData: boolean
   readonly source: RestoreSource | undefined
@@ -41,6 +51,9 @@ export class Restorer extends Newcomer {
   readonly #holdings: Holdings
   #isRestoring = false
   #failures = 0
+  #agreedRevision = 0
+  /** A cluster may have served clients from there, even if none of its data is left. */
+  #savedRevision: number
 
   constructor(config: ServerConfig, listed: InitialCluster, ports: AutoPorts, holdings: Holdings) {
     // A volume that has had data makes an offer too. That one only tells its processes apart, and never becomes an id.
@@ -48,18 +61,21 @@ export class Restorer extends Newcomer {
     super(config, listed, { ...ports, peerHttp: ignoring(config.replaceCluster, ports.peerHttp) }, offer)
     this.#config = config
     this.#holdings = holdings
+    this.#savedRevision = restoreRevisionOf(holdings.paths, ports.disk)
   }
 
   override handlePeerRequest(request: IncomingMessage, response: ServerResponse): true {
-    const { hasOldData, source } = this.#holdings
+    const { hasOldData, source, clusterId, replacedIds } = this.#holdings
     const claim: Claim = {
       hasOldData,
-      oldRevision: source?.oldRevision ?? 0,
+      oldRevision: Math.max(source?.oldRevision ?? 0, this.#savedRevision),
       position: source?.position(),
       fingerprint: source?.fingerprint?.(),
       isCorrupt: source?.isCorrupt,
       isRestoring: this.#isRestoring,
       failures: this.#failures,
+      replacedIds: replacedIds.concat(clusterId ?? []).map(hexId),
+      agreedRevision: this.#agreedRevision,
     }
     response.setHeader(RESTORE_HEADER, JSON.stringify(claim))
     return super.handlePeerRequest(request, response)
@@ -68,47 +84,81 @@ export class Restorer extends Newcomer {
   /** Creates the first member of the new cluster in `dataDir`. @throws Error that says why this member does not do so now */
   async restore(survey: Survey, dataDir: string): Promise<void> {
     const { clock, stopSignal } = this.ports
+    await this.#follow(survey)
     const offers = this.#checkTurn(survey)
-    const confirm = async (): Promise<void> => {
-      if (this.#checkTurn(await this.survey(true)) !== offers)
-        throw new Error('a member has restarted during the restore')
+    const confirm = async (): Promise<Claim[]> => {
+      stopSignal.throwIfAborted()
+      const latest = await this.survey(true)
+      if (this.#checkTurn(latest) !== offers) throw new Error('a member has restarted during the restore')
+      return claimsIn(latest)
     }
     // Set before the second survey, so that of two members that both think it is their turn, at least one sees the other.
     this.#isRestoring = true
     try {
-      await confirm()
-      this.ports.reportWait(`restoring from ${this.#config.restoreFrom}`)
-      try {
-        await this.#holdings.source!.restore(
-          dataDir,
-          Math.max(...claimsIn(survey).map(({ oldRevision }) => oldRevision)),
-        )
-      } catch (cause) {
-        this.#failures++
-        await clock.sleep(RETRY_MS, stopSignal)
-        throw new Error(`cannot restore from ${this.#config.restoreFrom}: ${messageOf(cause)}`, { cause })
-      }
+      const revision = await this.#create(dataDir, await confirm())
       // That may have taken minutes, in which the others may have lost the flags and resumed the old cluster.
       await confirm()
+      await this.#agree(revision)
+      this.ports.reportWait('waiting for all members to give up the old cluster')
+      while ((await confirm()).some(({ agreedRevision = revision }) => agreedRevision < revision))
+        await clock.sleep(POLL_MS, stopSignal)
     } catch (error) {
       this.#isRestoring = false
       throw error
     }
   }
 
-  /**
-   * A cluster with another id need not be the restored one: a member that has lost its volume may have founded it.
-   *
-   * @throws Error if this member has old data, and the running members have not skipped the revisions that a restore does
-   */
-  checkRestored(running: readonly Running[]): void {
-    const { hasOldData, source } = this.#holdings
-    const revisionMin = Math.max(source?.oldRevision ?? 0, SKIPPED_REVISIONS)
-    if (!hasOldData || running.some(({ revision }) => revision >= revisionMin)) return
-    throw new Error(
-      `other listed members run the cluster ${hexId(running[0]!.clusterId)}, which is not a restore of ` +
-        `${hexId(this.#config.replaceCluster!)}; to restore, move their data directories away, or else move this member's`,
+  /** @returns the first revision of the new cluster */
+  async #create(dataDir: string, claims: readonly Claim[]): Promise<number> {
+    const { clock, stopSignal } = this.ports
+    const known = claims.map(({ oldRevision }) => oldRevision)
+    const earlierIds = claims.flatMap(({ replacedIds = [] }) =>
+      replacedIds.flatMap((id) => parseHexId(id) ?? []),
     )
+    let revision = 0
+    this.ports.reportWait(`restoring from ${this.#config.restoreFrom}`)
+    try {
+      await this.#holdings.source!.restore({
+        dataDir,
+        replacedIds: earlierIds.concat(this.#config.replaceCluster ?? []),
+        firstRevision: (own) => (revision = firstRevisionAfter(Math.max(own, ...known), clock.wallMs())),
+      })
+      return revision
+    } catch (cause) {
+      this.#failures++
+      await clock.sleep(RETRY_MS, stopSignal)
+      throw new Error(`cannot restore from ${this.#config.restoreFrom}: ${messageOf(cause)}`, { cause })
+    }
+  }
+
+  /** Agrees to the restore that another member has prepared. */
+  async #follow(survey: Survey): Promise<void> {
+    if (![...survey.values()].every((each) => each.state === 'waiting' && each.settings === this.settings))
+      return
+    const claims = claimsIn(survey)
+    // An earlier release waits for no agreement.
+    if (claims.some(({ agreedRevision, position }) => agreedRevision === undefined && position !== undefined))
+      await this.#giveUp({ mayBeUnrecorded: true })
+    const revision = Math.max(...claims.map(({ agreedRevision = 0 }) => agreedRevision))
+    if (revision > this.#agreedRevision) await this.#agree(revision)
+  }
+
+  async #agree(revision: number): Promise<void> {
+    await this.#giveUp()
+    this.#savedRevision = Math.max(this.#savedRevision, revision)
+    await saveRestoreRevision(this.#holdings.paths, this.ports.disk, this.#savedRevision)
+    this.#agreedRevision = revision
+  }
+
+  async #giveUp(how?: { mayBeUnrecorded: true }): Promise<void> {
+    const [{ paths, clusterId }, { disk, logger }] = [this.#holdings, this.ports]
+    if (clusterId === undefined) return
+    const earlier = replacementOf(paths, disk)
+    await giveUpCluster(paths, disk, { ...earlier, ...how, clusterId, source: this.#config.restoreFrom })
+    if (earlier === undefined)
+      logger.warn('gave up the old cluster; keep the restore flags until all members are ready', {
+        'cluster-id': hexId(clusterId),
+      })
   }
 
   /** @returns the offers of all members @throws Error unless this member is the one to restore */

@@ -1,19 +1,24 @@
 /**
  * What a data directory holds besides a member's data:
  *
- *     member/founding-id   16 random bytes, from which the id derives that an empty member offers to a founder
- *     member/given-up/     exists while the files of a removed identity are being moved into it
- *     lost-N/              that directory afterwards, laid out as a data directory
+ *     member/founding-id         16 random bytes, from which the id derives that an empty member offers to a founder
+ *     member/given-up/           exists while the files of a removed identity are being moved into it
+ *     member/given-up/replaced   a `Replacement` as JSON. While it exists, the files stay in place, but are never run
+ *     member/restore-revision    in decimal, the highest first revision of a restore to which this member has agreed
+ *     lost-N/                    `given-up/` afterwards, laid out as a data directory
  *
  * A separate `--wal-dir` may be another file system, and gets a `given-up/` and a `lost-N/` of its own.
  */
 import { dirname, join, resolve } from 'node:path'
+import { hexId } from '@etcd-ts/api'
 import { type DataPaths, bootstrapMemberId } from '@etcd-ts/data-dir'
 import { type Disk, type Random, makeDurableDirectory } from '@etcd-ts/platform'
 
 const FOUNDING_ID = 'founding-id'
 const NONCE_BYTES = 16
 const GIVEN_UP = 'given-up'
+const REPLACED = 'replaced'
+const RESTORE_REVISION = 'restore-revision'
 const LOST = /^lost-(\d+)$/
 
 /**
@@ -28,14 +33,8 @@ export async function foundingIdOf(
 ): Promise<bigint | undefined> {
   if (disk.list(paths.dataDir).some((name) => LOST.test(name))) return undefined
   const path = join(paths.member, FOUNDING_ID)
-  if (!disk.exists(path)) {
-    const temporary = `${path}.tmp`
-    disk.writeFile(temporary, random.bytes(NONCE_BYTES))
-    const file = disk.open(temporary, 'write')
-    await file.datasync().finally(() => file.close())
-    disk.rename(temporary, path)
-  }
-  await disk.syncDirectory(paths.member)
+  if (disk.exists(path)) await disk.syncDirectory(paths.member)
+  else await writeDurably(disk, path, random.bytes(NONCE_BYTES))
   return bootstrapMemberId(peerUrls, Buffer.from(disk.readFile(path)).toString('hex'))
 }
 
@@ -49,6 +48,49 @@ export async function forgetFoundingId({ member }: DataPaths, disk: Disk): Promi
 /** Records that the cluster has removed this identity. From then on its files are never opened, whatever a crash leaves. */
 export function giveUpIdentity({ member }: DataPaths, disk: Disk): void {
   makeDurableDirectory(disk, join(member, GIVEN_UP))
+  if (!disk.exists(join(member, GIVEN_UP, REPLACED))) return
+  disk.unlink(join(member, GIVEN_UP, REPLACED))
+  disk.syncDirectoryNow(join(member, GIVEN_UP))
+}
+
+/** The restore for which a member gives up its cluster. */
+export interface Replacement {
+  /** The cluster that is replaced. */
+  readonly clusterId: bigint
+  /** `--restore-from`. Undefined if the member has only learned of the restore afterwards. */
+  readonly source?: string
+  /** Whether an earlier release may do the restore, which does not record the cluster that it replaces. */
+  readonly mayBeUnrecorded?: boolean
+}
+
+/** Like `giveUpIdentity`, and earlier releases take it for that, but the files remain as a source for a recovery. */
+export async function giveUpCluster(
+  { member }: DataPaths,
+  disk: Disk,
+  replacement: Replacement,
+): Promise<void> {
+  const target = join(member, GIVEN_UP)
+  const directory = disk.exists(target) ? target : `${target}.tmp`
+  const json = JSON.stringify({ ...replacement, clusterId: hexId(replacement.clusterId) })
+  makeDurableDirectory(disk, directory)
+  await writeDurably(disk, join(directory, REPLACED), Buffer.from(json))
+  if (directory !== target) disk.rename(directory, target)
+  await disk.syncDirectory(member)
+}
+
+export function replacementOf({ member }: DataPaths, disk: Disk): Replacement | undefined {
+  const json = readText(disk, join(member, GIVEN_UP, REPLACED))
+  if (json === undefined) return undefined
+  const stored = JSON.parse(json) as Omit<Replacement, 'clusterId'> & { clusterId: string }
+  return { ...stored, clusterId: BigInt(`0x${stored.clusterId}`) }
+}
+
+export function restoreRevisionOf({ member }: DataPaths, disk: Disk): number {
+  return Number(readText(disk, join(member, RESTORE_REVISION))) || 0
+}
+
+export function saveRestoreRevision({ member }: DataPaths, disk: Disk, revision: number): Promise<void> {
+  return writeDurably(disk, join(member, RESTORE_REVISION), Buffer.from(String(revision)))
 }
 
 export function isGivenUp({ member }: DataPaths, disk: Disk): boolean {
@@ -77,6 +119,19 @@ export async function setAside(paths: DataPaths, disk: Disk): Promise<string> {
   for (const name of disk.list(paths.snap))
     await move(disk, join(paths.snap, name), join(staged, 'member', 'snap', name))
   return keep(staged, paths.dataDir)
+}
+
+function readText(disk: Disk, path: string): string | undefined {
+  return disk.exists(path) ? Buffer.from(disk.readFile(path)).toString() : undefined
+}
+
+async function writeDurably(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
+  const temporary = `${path}.tmp`
+  disk.writeFile(temporary, bytes)
+  const file = disk.open(temporary, 'write')
+  await file.datasync().finally(() => file.close())
+  disk.rename(temporary, path)
+  await disk.syncDirectory(dirname(path))
 }
 
 export async function move(disk: Disk, from: string, to: string): Promise<void> {

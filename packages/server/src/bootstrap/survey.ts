@@ -6,7 +6,13 @@ import { parseHexId } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
 import type { Wanted } from '../membership/wanted.ts'
-import { CONNECTED_HEADER, REVISION_HEADER, TOKEN_HEADER, WANTED_HEADER } from '../peer/endpoints.ts'
+import {
+  CONNECTED_HEADER,
+  REPLACED_HEADER,
+  REVISION_HEADER,
+  TOKEN_HEADER,
+  WANTED_HEADER,
+} from '../peer/endpoints.ts'
 import { type RemoteCluster, membersIn } from './remote-cluster.ts'
 
 /** A random name of the process, by which it recognizes its own response. */
@@ -31,6 +37,8 @@ export interface Running extends RemoteCluster {
   readonly tokenDigest: string | undefined
   /** 0 if it does not report one. */
   readonly revision: number
+  /** The clusters that its own has replaced. etcd and earlier releases do not report them. */
+  readonly replacedIds: readonly bigint[]
   readonly wanted: Wanted | undefined
 }
 
@@ -88,7 +96,8 @@ function sightingOf(response: PeerResponse): Sighting {
   const members = membersIn(response)
   const clusterId = parseHexId(headers['x-etcd-cluster-id'] ?? '')
   if (clusterId === undefined) throw new Error('the response has no cluster ID')
-  const connected = (headers[CONNECTED_HEADER] ?? '').split(',').flatMap((id) => parseHexId(id) ?? [])
+  const idsIn = (name: string): bigint[] =>
+    (headers[name] ?? '').split(',').flatMap((id) => parseHexId(id) ?? [])
   const [isWanted, index] = headers[WANTED_HEADER]?.split(' ') ?? []
   const wanted = index === undefined ? undefined : { isWanted: isWanted === 'true', index: Number(index) }
   const revision = Number(headers[REVISION_HEADER] ?? 0)
@@ -96,7 +105,8 @@ function sightingOf(response: PeerResponse): Sighting {
     state: 'running',
     clusterId,
     members,
-    connected,
+    connected: idsIn(CONNECTED_HEADER),
+    replacedIds: idsIn(REPLACED_HEADER),
     tokenDigest: headers[TOKEN_HEADER],
     revision,
     wanted,

@@ -3,9 +3,16 @@ import { hexId } from '@etcd-ts/api'
 import { type DataPaths, type MemberLock, corruptionIn, dataPaths, isBboltFile } from '@etcd-ts/data-dir'
 import { Wal } from '@etcd-ts/wal'
 import type { AutoPorts } from '../auto-start/auto-ports.ts'
-import { isChangingIdentity, isWantedAgain, promote, provideLog, retire } from '../auto-start/auto-start.ts'
+import {
+  checkNotRestoring,
+  isChangingIdentity,
+  promote,
+  provideLog,
+  retire,
+} from '../auto-start/auto-start.ts'
 import { logClusterId } from '../auto-start/restore-source.ts'
-import { giveUpIdentity } from '../auto-start/volume.ts'
+import { type Departure, afterRemoval, untilReplaced } from '../auto-start/successor.ts'
+import { giveUpCluster, giveUpIdentity } from '../auto-start/volume.ts'
 import { decideStart } from '../bootstrap/decide-start.ts'
 import { lockStorage } from '../bootstrap/open-storage.ts'
 import { watchForRemoval } from '../bootstrap/removed-member.ts'
@@ -40,7 +47,7 @@ export class Supervisor {
   readonly #ports: SupervisorPorts & AutoPorts
   /** Its reason says how to stop. */
   readonly #stopping = new AbortController()
-  /** Aborts when the open member has been removed, and is to join again. */
+  /** Aborts when the open member is to give up its identity. Its reason is a `Departure`. */
   #rejoining = new AbortController()
   #phase: Phase = { is: 'locking' }
   #reportedWait: string | undefined
@@ -108,6 +115,7 @@ export class Supervisor {
     switch (phase.is) {
       case 'locking':
         this.#lock = await during('storage', () => lockStorage(paths, ports))
+        during('storage', () => checkNotRestoring(config, paths, ports))
         return this.#plan()
       case 'bootstrapping':
         return { is: 'opening', from: await decideStart(config, ports) }
@@ -133,6 +141,7 @@ export class Supervisor {
         return { is: 'joining', member }
       }
       case 'joining':
+        if (config.initialClusterState === 'auto') void this.#departs(untilReplaced)
         return this.#whileOpen(phase.member, (signal) => join(phase.member, signal))
       case 'stranded':
       case 'behind':
@@ -152,17 +161,27 @@ export class Supervisor {
       case 'draining':
         // After a failure, the backend may no longer be writable.
         await this.#drain(phase).catch((error: unknown) => phase.failure ?? Promise.reject(error))
-        if (this.#rejoining.signal.aborted) during('storage', () => giveUpIdentity(paths, ports.disk))
+        if (this.#rejoining.signal.reason === 'replaced')
+          await during('storage', () =>
+            giveUpCluster(paths, ports.disk, { clusterId: phase.member.cluster.id }),
+          )
+        else if (this.#rejoining.signal.aborted) during('storage', () => giveUpIdentity(paths, ports.disk))
         return ports.stopSignal.aborted ? { is: 'stopped', failure: undefined } : this.#plan(phase.failure)
     }
   }
 
-  async #removed(tellHost: () => void): Promise<void> {
+  /** @returns whether the open member gives up its identity */
+  async #departs(decide: (member: Member) => Promise<Departure | undefined>): Promise<boolean> {
     const [phase, rejoining] = [this.#phase, this.#rejoining]
-    const mayRejoin = this.#config.initialClusterState === 'auto' && 'member' in phase
+    if (!('member' in phase)) return false
     // A restart does not need a valid list.
-    if (mayRejoin && (await isWantedAgain(phase.member, this.#ports).catch(() => false)))
-      return rejoining.abort()
+    const departure = await decide(phase.member).catch(() => undefined)
+    if (departure !== undefined) rejoining.abort(departure)
+    return rejoining.signal.aborted
+  }
+
+  async #removed(tellHost: () => void): Promise<void> {
+    if (this.#config.initialClusterState === 'auto' && (await this.#departs(afterRemoval))) return
     tellHost()
     this.stop('gracefully')
   }

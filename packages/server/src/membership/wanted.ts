@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto'
 import { type etcdserverpb, hexId } from '@etcd-ts/api'
 import { SKIPPED_REVISIONS } from '@etcd-ts/data-dir'
 import type { MvccStore } from '@etcd-ts/mvcc'
-import { V2Error } from '@etcd-ts/v2store'
+import { V2Error, type V2Store } from '@etcd-ts/v2store'
 import type { ServerConfig } from '../config/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -36,6 +36,10 @@ export function digestOf(text: string): string {
   return createHash('sha256').update(text).digest('hex')
 }
 
+export function wasToldToLeave(v2: V2Store, name: string): boolean {
+  return v2.hasEntries(WANTED) && v2.fileAt(`${WANTED}/${digestOf(name)}`)?.value === 'false'
+}
+
 /** @param id a later removal of this identity overrules the record @returns undefined if the name has none */
 export function wantedOf(
   { cluster, peerReleases }: WantedParts,
@@ -60,7 +64,7 @@ export async function setWanted(parts: WantedParts, name: string, isWanted: bool
   const { cluster, config, loop, v2Admission } = parts
   await loop.catchUp()
   if (config.initialClusterState !== 'auto' && !cluster.v2.hasEntries(WANTED)) return false
-  // A restored cluster does not know whom its predecessor has removed.
+  // A restored cluster does not know whom its predecessor has removed. A wrong guess only writes a needless record.
   const hasRemovals = cluster.removedIds().length > 0 || parts.store.revision >= SKIPPED_REVISIONS
   const mayBeRemoved = hasRemovals && cluster.members().every((each) => each.name !== name)
   if (isWanted && !mayBeRemoved && wantedOf(parts, digestOf(name))?.isWanted !== false) return true

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError, JsonNumber, hexId, parseHexId, parseJson } from '@etcd-ts/api'
-import { jsonFields, membersJson } from '@etcd-ts/data-dir'
+import { jsonFields, membersJson, replacedIdsIn } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import type { Barrier } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
@@ -50,6 +50,8 @@ export const CONNECTED_HEADER = 'x-etcd-ts-connected'
 export const TOKEN_HEADER = 'x-etcd-ts-token'
 /** In that response: the revision of its store. */
 export const REVISION_HEADER = 'x-etcd-ts-revision'
+/** In that response: the ids of the clusters that its own has replaced. */
+export const REPLACED_HEADER = 'x-etcd-ts-replaced'
 /** In the request, the digest of a name and perhaps an id; in the response, the fields of their `Wanted`. */
 export const WANTED_HEADER = 'x-etcd-ts-wanted'
 
@@ -113,6 +115,8 @@ function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, respo
   if (parts.repairTurn?.state !== undefined) response.setHeader(REPAIR_HEADER, parts.repairTurn.state)
   if (connected.length > 0) response.setHeader(CONNECTED_HEADER, connected.map(({ id }) => hexId(id)).join())
   response.setHeader(REVISION_HEADER, parts.store.revision)
+  const replacedIds = replacedIdsIn(parts.cluster.v2)
+  if (replacedIds.length > 0) response.setHeader(REPLACED_HEADER, replacedIds.map(hexId).join())
   if (parts.tokenDigest !== undefined) response.setHeader(TOKEN_HEADER, parts.tokenDigest)
   const [, name, id = ''] = /^(\w+) ?(\w*)$/.exec(headerOf(request.headers, WANTED_HEADER)) ?? []
   const wanted = name === undefined ? undefined : parts.wantedOf?.(name, parseHexId(id))

@@ -1,0 +1,20 @@
+import { SKIPPED_REVISIONS } from '@etcd-ts/data-dir'
+
+const EPOCH_MS = Date.UTC(2025, 0)
+/** Must exceed a cluster's average rate of writes between two restores. */
+const REVISIONS_PER_MS = 50
+/** Reached in 2082. Some clients keep only 14 digits of a number. */
+const CLOCK_REVISION_MAX = 9e13
+
+/**
+ * The revision at which a restored cluster starts. If every volume is lost, only the time tells two restores of one backup apart.
+ *
+ * @param highest the highest revision that the backup or any member knows of
+ */
+export function firstRevisionAfter(highest: number, wallMs: number): number {
+  const least = highest + SKIPPED_REVISIONS
+  const ofClock = Math.floor(wallMs - EPOCH_MS) * REVISIONS_PER_MS
+  if (ofClock >= least && ofClock <= CLOCK_REVISION_MAX) return ofClock
+  // The clock is wrong, or the data is from a recent restore. The result must still advance with the time.
+  return least + ((((ofClock - least) % SKIPPED_REVISIONS) + SKIPPED_REVISIONS) % SKIPPED_REVISIONS)
+}
