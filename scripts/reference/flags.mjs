@@ -21,7 +21,7 @@ const GATE_EFFECTS = {
   InitialCorruptCheck:
     "On restart, compare the member's hash with those of its peers before serving clients.",
   CompactHashCheck:
-    'The leader compares the compaction hashes of all members every `--compact-hash-check-time`.',
+    'The leader raises the CORRUPT alarm if the compaction hashes of the members differ, instead of only reporting that.',
   LeaseCheckpoint: 'Replicate the remaining TTL of long leases, so that a leader change does not reset it.',
   LeaseCheckpointPersist:
     'Also store those checkpoints in the database, which is always done from cluster version 3.6. Requires `LeaseCheckpoint`.',

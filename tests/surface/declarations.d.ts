@@ -1064,6 +1064,11 @@ interface ReportResponseInit {
   clientWatchersMax?: number | undefined;
   configuredPeerUrls?: readonly string[] | undefined;
   hasWeakerPeerPort?: boolean | undefined;
+  configuredMembers?: number | undefined;
+  isCorrupt?: boolean | undefined;
+  isStalled?: boolean | undefined;
+  mismatchRevision?: number | undefined;
+  mismatchedMembers?: readonly bigint[] | undefined;
 }
 interface ReportResponse {
   header: ResponseHeader | undefined;
@@ -1091,6 +1096,11 @@ interface ReportResponse {
   clientWatchersMax: number;
   configuredPeerUrls: string[];
   hasWeakerPeerPort: boolean;
+  configuredMembers: number;
+  isCorrupt: boolean;
+  isStalled: boolean;
+  mismatchRevision: number;
+  mismatchedMembers: bigint[];
 }
 declare const ReportResponse: Codec$1<ReportResponse, ReportResponseInit>;
 interface ReportedDiskInit {
@@ -1980,6 +1990,8 @@ type Problem = {
 } | {
   readonly kind: "loopbackPeerUrl";
 } | {
+  readonly kind: "peerUrlMismatch";
+} | {
   readonly kind: "frequentElections";
   readonly leaderChanges: number;
 } | {
@@ -2015,6 +2027,15 @@ type Problem = {
 } | {
   readonly kind: "corrupt";
 } | {
+  readonly kind: "corruptDatabase";
+} | {
+  readonly kind: "diverged";
+  readonly evidence: "revision" | "hash" | "compaction";
+} | {
+  readonly kind: "missingVoters";
+  readonly voters: number;
+  readonly configured: number;
+} | {
   readonly kind: "certificateExpiry";
   readonly certificates: readonly ExpiringCertificate[];
 } | {
@@ -2033,6 +2054,7 @@ type Finding = Problem & {
 interface SkippedCheck {
   readonly kind: Problem["kind"];
   readonly members: readonly ExaminedMember[];
+  readonly error?: Error;
 }
 interface DiagnoseOptions {
   readonly timeoutMs?: number;
@@ -2040,6 +2062,7 @@ interface DiagnoseOptions {
   readonly fetchPage?: FetchPage;
   readonly probesDisks?: boolean;
   readonly fetchesDetails?: boolean;
+  readonly comparesHashes?: boolean;
   readonly clientCertificates?: readonly CertificateFacts[];
 }
 interface Diagnosis extends ClusterFacts {

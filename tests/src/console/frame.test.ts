@@ -1,7 +1,9 @@
 /** The home page of the web console, navigation and signing in. */
 import { test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
 import { Etcd } from '@etcd-ts/client'
-import { ClusterProcess, inCi, ServerProcess } from '@etcd-ts/testkit'
+import { ClusterProcess, inCi, ServerProcess, tier } from '@etcd-ts/testkit'
+import { spoil } from '../common/spoil.ts'
 import { assertReadable } from './accessibility.ts'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
@@ -22,6 +24,19 @@ test('the home page shows the health at each screen size and in each language', 
     await page.locator('.figures').waitFor()
     await assertReadable(page)
   }
+})
+
+test('the page names a member with different data', { skip, ...tier('long') }, async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  await cluster.call(etcdserverpb.KVService.Put, { key: Buffer.from('k'), value: Buffer.from('right') })
+  await cluster.settled()
+  const member = cluster.member('m3')
+  await member.stop()
+  await spoil(member, 'right', 'wrong')
+  await member.start()
+  const others = cluster.members.map(({ server }) => server.clientUrl)
+  const { page } = await openConsole(t, { url: others[0]!, others, path: '#/keys' })
+  await page.getByText('The data of m3 differs from that of the other members.').waitFor()
 })
 
 test('the page reports the failure of its member and fails over', { skip }, async (t) => {

@@ -15,6 +15,7 @@ import {
   ourUtlCommand,
   skipWithout,
   tier,
+  ourCtlCommand,
 } from '@etcd-ts/testkit'
 import { SOON_MS, refusal } from '../common/cluster-faults.ts'
 import { skipUnlessOurs } from '../crash/written-server.ts'
@@ -58,6 +59,14 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     assert.equal((await refusal(member, KVService.Range, { key, revision })).code, 14)
     await server.log.waitFor(/not repairing the database/, { timeoutMs: SOON_MS })
     await member.grpc.call(KVService.Range, { key: other })
+    assert.match((await member.status()).errors.join(), /database of this member is corrupt/)
+    const { stdout } = await runTool(
+      ourCtlCommand(),
+      `--endpoints=${member.endpoint}`,
+      '--command-timeout=60s',
+      'doctor',
+    )
+    assert.match(stdout, new RegExp(`CRITICAL: ${member.name} has a corrupt row`))
     await member.stop()
     server.spawn()
     assert.equal((await server.exit()).code, 1)

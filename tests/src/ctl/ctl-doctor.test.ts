@@ -22,11 +22,14 @@ import {
   makeTempDir,
   ourCtlCommand,
   ourServer,
+  ourUtlCommand,
   skipWithout,
   tier,
 } from '@etcd-ts/testkit'
 import { TRUE, commonNames, der, issue, keyOf, sequence } from '../certificates/issue.ts'
 import { oracle, skipWithoutOracle } from '../common/oracle.ts'
+import { spoil } from '../common/spoil.ts'
+import { metricOf } from '../corruption/campaign.ts'
 import { runTool, runWell } from './run-tool.ts'
 
 const WAIT_MS = 120_000
@@ -230,6 +233,108 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
     await cluster.join({ program: withClockAnHourBehind(ourServer()) })
     const { findings } = await operator.finds(['clockSkew m4', 'evenVoters'])
     assert.equal(Math.round(Number(findings[0]?.['aheadMs']) / 600_000), -6)
+  })
+
+  void test('members with different values, and comparisons that cannot be made', async (t) => {
+    const cluster = await ClusterProcess.start(t, {
+      size: 1,
+      flags: [...CALM, '--compact-hash-check-time=100ms'],
+    })
+    const [m1, m2, m3] = [cluster.member('m1'), await cluster.join(), await cluster.join()]
+    const client = connect(t, [m1.endpoint])
+    const operator = new Operator([`--endpoints=${m1.endpoint}`])
+    const compact = async (): Promise<void> => {
+      const { header } = await client.kv.put({ key: Buffer.from('other') })
+      await client.kv.compact({ revision: BigInt(header!.revision), physical: true })
+    }
+    const change = async (from: string, to: string): Promise<void> => {
+      await cluster.settled()
+      await m3.stop()
+      await spoil(m3, from, to)
+      await m3.start()
+    }
+    await client.kv.put({ key: Buffer.from('k'), value: Buffer.from('right') })
+    await compact()
+    await m1.server.log.waitFor(/successfully checked hash on whole cluster/, { from: 0 })
+    await change('right', 'wrong')
+    await compact()
+    await m1.server.log.waitFor(/Detected compaction hash mismatch/, { from: 0 })
+    assert.ok(await metricOf(m1, 'etcd_ts_hash_checks_total{check="compaction",result="mismatch"}'))
+    for (const peer of [m2, m3])
+      assert.equal(await metricOf(peer, 'etcd_mvcc_hash_rev_duration_seconds_count'), 0)
+    const [reported] = (await diagnose(client, { comparesHashes: false, timeoutMs: WAIT_MS })).findings
+    assert.equal(reported?.kind === 'diverged' && reported.evidence, 'compaction')
+    const output = await operator.doctor(...PATIENT)
+    assert.deepEqual(
+      output.findings.map(({ kind, evidence, members }) => [kind, evidence, members.map(({ name }) => name)]),
+      [['diverged', 'hash', ['m3']]],
+    )
+
+    // The leader's report is now outdated, and m3 has lost the hash of the compaction at its current revision.
+    await change('wrong', 'right')
+    await operator.isHealthy()
+
+    const from = m1.server.log.lines.length
+    await compact()
+    await m1.server.log.waitFor(/successfully checked hash on whole cluster/, { from })
+    await client.auth.userAdd({ name: 'app', password: 'secret' })
+    await enableAuth(client)
+    assert.equal((await operator.doctor('--user=root:secret', ...PATIENT)).verdict, 'healthy')
+    const { code, stdout } = await operator.run('doctor', '--user=app:secret', ...PATIENT)
+    assert.equal(code, 2)
+    assert.match(stdout, /not compared: hashes require the root role/)
+    assert.doesNotMatch(stdout, /no problems/)
+  })
+
+  void test(
+    'members of etcd, of which only one was restored',
+    { skip: skipWithoutOracle, ...tier('long') },
+    async (t) => {
+      const snapshot = join(makeTempDir(t, 'restore'), 'backup.db')
+      const { endpoint } = await ServerProcess.start(t, { flags: CALM })
+      await connect(t, [endpoint]).kv.put({ key: Buffer.from('k') })
+      await runWell(ourCtlCommand(), `--endpoints=${endpoint}`, ...PATIENT, 'snapshot', 'save', snapshot)
+      const cluster = await ClusterProcess.create(t, { program: oracle, flags: ['--unsafe-no-fsync'] })
+      const { server, peerUrl } = cluster.member('m1')
+      const dataDir = `--data-dir=${server.dataDir}`
+      await runWell(
+        ourUtlCommand(),
+        'snapshot',
+        'restore',
+        snapshot,
+        dataDir,
+        '--name=m1',
+        `--initial-advertise-peer-urls=${peerUrl}`,
+        `--initial-cluster=${server.cluster!.initialCluster}`,
+        `--initial-cluster-token=${cluster.token}`,
+      )
+      await runWell(ourUtlCommand(), 'migrate', dataDir, '--target-version=3.7')
+      await cluster.start()
+      const { findings } = await new Operator([`--endpoints=${server.endpoint}`]).finds(['diverged m1'])
+      assert.equal(findings[0]!['evidence'], 'revision')
+    },
+  )
+
+  void test('separate clusters with the same IDs, and flags that differ from the membership', async (t) => {
+    // A single member never connects to a peer URL.
+    const [stored, moved] = ['http://m1.invalid:2380', 'http://moved.invalid:2380']
+    const options = { flags: CALM, cluster: { initialCluster: `m1=${stored}`, advertisePeerUrl: stored } }
+    const [one, twin] = await Promise.all([ServerProcess.start(t, options), ServerProcess.start(t, options)])
+    await connect(t, [twin.endpoint]).kv.put({ key: Buffer.from('twin') })
+    await connect(t, [one.endpoint]).kv.put({ key: Buffer.from('one') })
+    const both = await diagnose(connect(t, [one.endpoint, twin.endpoint]), { timeoutMs: WAIT_MS })
+    assert.equal(both.findings[0]?.kind, 'diverged')
+
+    one.cluster = {
+      initialCluster: `m1=${moved},m2=${twin.peerUrl},m3=${one.peerUrl}`,
+      advertisePeerUrl: moved,
+    }
+    await one.restart()
+    const operator = new Operator([`--endpoints=${one.endpoint}`])
+    await operator.pastes(await operator.finds(['peerUrlMismatch m1', 'missingVoters m1']), [
+      'updatePeerUrls',
+    ])
+    await operator.finds(['missingVoters m1'])
   })
 
   void test('a restore with only --data-dir', async (t) => {

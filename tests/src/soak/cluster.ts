@@ -16,6 +16,7 @@ const credentials = { username: 'app', password: 'soak' }
 /** Short retention, so that everything that is bounded reaches its bound in the first minutes. */
 const FLAGS = [
   '--auto-compaction-retention=1m',
+  '--compact-hash-check-time=10s',
   '--snapshot-count=2000',
   '--snapshot-catchup-entries=500',
   '--max-snapshots=2',

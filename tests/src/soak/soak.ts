@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import type { Client } from '@etcd-ts/client'
 import { FaultInjector, type Scope, SeededRandom, freeAfter } from '@etcd-ts/testkit'
+import { Agreement } from '../common/agreement.ts'
 import { Backup } from './backup.ts'
 import { connect, startSecureCluster } from './cluster.ts'
 import { JUDGED_MINUTES_MIN, describeTrend, trendsOf } from './curves.ts'
@@ -25,6 +26,7 @@ export interface SoakOptions {
 }
 
 const SAMPLE_MS_MAX = 10_000
+const DOCTOR_INTERVAL_MS = 10_000
 
 /**
  * Runs the load, without faults in the first half and with them in the second.
@@ -63,6 +65,7 @@ export async function soak(scope: Scope, { minutes, seed, directory, print }: So
   const durationMs = minutes * 60_000
   const faults = new Faults(cluster, disks, run, print)
   const hashes = new Hashes(cluster)
+  const agreement = new Agreement(cluster)
   const lock = new LockWitness()
   const sampler = new Sampler({ cluster, backup, faults, run, minutes, directory, print })
   // The objects keep changing until the other clients have left, because a watcher leaves after its next event.
@@ -73,6 +76,7 @@ export async function soak(scope: Scope, { minutes, seed, directory, print }: So
     times(2, (i) => holdLeases(run, run.connect(), `/leases/${i}/`)),
     times(3, () => contend(run, run.connect(), lock)),
     hashes.compareOften(run),
+    agreement.checkEvery(DOCTOR_INTERVAL_MS, run.stop),
     sampler.sampleEvery(Math.min(SAMPLE_MS_MAX, durationMs / 20)),
   ])
 
@@ -87,6 +91,7 @@ export async function soak(scope: Scope, { minutes, seed, directory, print }: So
     await within('the last writes', objects)
     const revision = await within('the final state', checkFinalState(run.history, run.connect()))
     await hashes.compareAll(revision)
+    await agreement.checkAll()
     await backup.checkRestore(run.history, revision)
   }
   await Promise.race([recording, Promise.all([clients, objects, schedule()])])
@@ -95,6 +100,7 @@ export async function soak(scope: Scope, { minutes, seed, directory, print }: So
   print(
     `${run.history.summary()}; ${lock.acquisitions} lock acquisitions; ${hashes.compared} hash comparisons`,
   )
+  print(agreement.summary())
   print(`${faults.summary()}; the backup restores the same data`)
   const trends = trendsOf(sampler.samples, minutes)
   for (const trend of trends) print(describeTrend(trend))

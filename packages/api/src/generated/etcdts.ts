@@ -2868,10 +2868,23 @@ export interface ReportResponse {
   leasesWithoutKeys: number
   /** The most watchers that one user on one host has on this member. */
   clientWatchersMax: number
-  /** Its --initial-advertise-peer-urls, which may differ from the stored ones in `members`. Empty for an earlier release. */
+  /**
+   * Its --initial-advertise-peer-urls, which may differ from the stored ones in `members`. Empty for an earlier release,
+   * and if the system chooses the port.
+   */
   configuredPeerUrls: string[]
   /** Whether a peer listener, which also serves the client gRPC API, is less protected than every client listener. */
   hasWeakerPeerPort: boolean
+  /** The number of names in its --initial-cluster, without those that `member leave` has told to leave. 0 if unknown. */
+  configuredMembers: number
+  /** Whether it has found a corrupt row, and has not been repaired yet. */
+  isCorrupt: boolean
+  /** Whether it makes no progress, whether or not it has stepped aside. */
+  isStalled: boolean
+  /** The last compaction at which it found different hashes, if they have not matched since; otherwise 0. */
+  mismatchRevision: number
+  /** The members outside the majority at that compaction or, without a majority, all that were compared. */
+  mismatchedMembers: bigint[]
 }
 /** `ReportResponse` with every field optional. */
 export interface ReportResponseInit {
@@ -2900,6 +2913,11 @@ export interface ReportResponseInit {
   clientWatchersMax?: number | undefined
   configuredPeerUrls?: readonly string[] | undefined
   hasWeakerPeerPort?: boolean | undefined
+  configuredMembers?: number | undefined
+  isCorrupt?: boolean | undefined
+  isStalled?: boolean | undefined
+  mismatchRevision?: number | undefined
+  mismatchedMembers?: readonly bigint[] | undefined
 }
 
 function newReportResponse(): ReportResponse {
@@ -2929,6 +2947,11 @@ function newReportResponse(): ReportResponse {
     clientWatchersMax: 0,
     configuredPeerUrls: [],
     hasWeakerPeerPort: false,
+    configuredMembers: 0,
+    isCorrupt: false,
+    isStalled: false,
+    mismatchRevision: 0,
+    mismatchedMembers: [],
   }
 }
 
@@ -3076,10 +3099,43 @@ function mergeReportResponse(
         message.hasWeakerPeerPort = readBool(bytes, at, end)
         at = next
         break
+      case 208:
+        message.configuredMembers = readUint32(bytes, at, end)
+        at = next
+        break
+      case 216:
+        message.isCorrupt = readBool(bytes, at, end)
+        at = next
+        break
+      case 224:
+        message.isStalled = readBool(bytes, at, end)
+        at = next
+        break
+      case 232:
+        message.mismatchRevision = readInt(bytes, at, end)
+        at = next
+        break
+      case 240:
+        message.mismatchedMembers.push(readUint64(bytes, at, end))
+        at = next
+        break
+      case 242: {
+        const stop = readLength(bytes, at, end)
+        at = next
+        while (at < stop) {
+          message.mismatchedMembers.push(readUint64(bytes, at, stop))
+          at = next
+        }
+        if (at !== stop) throw truncated('etcdts.ReportResponse')
+        break
+      }
       default:
         at = skipField(
           'etcdts.ReportResponse',
-          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25],
+          [
+            1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27,
+            28, 29, 30,
+          ],
           tag,
           bytes,
           at,
@@ -3204,6 +3260,28 @@ function sizeOfReportResponse(message: ReportResponseInit): number {
   const hasWeakerPeerPort = message.hasWeakerPeerPort
   if (hasWeakerPeerPort !== undefined && hasWeakerPeerPort) {
     size += 2 + 1
+  }
+  const configuredMembers = message.configuredMembers
+  if (configuredMembers !== undefined && configuredMembers !== 0) {
+    size += 2 + sizeOfVarint(configuredMembers)
+  }
+  const isCorrupt = message.isCorrupt
+  if (isCorrupt !== undefined && isCorrupt) {
+    size += 2 + 1
+  }
+  const isStalled = message.isStalled
+  if (isStalled !== undefined && isStalled) {
+    size += 2 + 1
+  }
+  const mismatchRevision = message.mismatchRevision
+  if (mismatchRevision !== undefined && mismatchRevision !== 0) {
+    size += 2 + sizeOfVarint(mismatchRevision)
+  }
+  const mismatchedMembers = message.mismatchedMembers
+  if (mismatchedMembers !== undefined) {
+    for (let i = 0; i < mismatchedMembers.length; i++) {
+      size += 2 + sizeOfVarint64(mismatchedMembers[i]!)
+    }
   }
   return size
 }
@@ -3365,6 +3443,38 @@ function writeReportResponse(message: ReportResponseInit, out: Uint8Array, at: n
     out[at++] = 200
     out[at++] = 1
     out[at++] = 1
+  }
+  const configuredMembers = message.configuredMembers
+  if (configuredMembers !== undefined && configuredMembers !== 0) {
+    out[at++] = 208
+    out[at++] = 1
+    at = writeVarint(out, at, configuredMembers)
+  }
+  const isCorrupt = message.isCorrupt
+  if (isCorrupt !== undefined && isCorrupt) {
+    out[at++] = 216
+    out[at++] = 1
+    out[at++] = 1
+  }
+  const isStalled = message.isStalled
+  if (isStalled !== undefined && isStalled) {
+    out[at++] = 224
+    out[at++] = 1
+    out[at++] = 1
+  }
+  const mismatchRevision = message.mismatchRevision
+  if (mismatchRevision !== undefined && mismatchRevision !== 0) {
+    out[at++] = 232
+    out[at++] = 1
+    at = writeVarint(out, at, mismatchRevision)
+  }
+  const mismatchedMembers = message.mismatchedMembers
+  if (mismatchedMembers !== undefined) {
+    for (let i = 0; i < mismatchedMembers.length; i++) {
+      out[at++] = 240
+      out[at++] = 1
+      at = writeVarint64(out, at, mismatchedMembers[i]!)
+    }
   }
   return at
 }
@@ -3568,6 +3678,47 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
         kind: 'bool',
         label: 'singular',
       },
+      {
+        number: 26,
+        name: 'configured_members',
+        property: 'configuredMembers',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
+      {
+        number: 27,
+        name: 'is_corrupt',
+        property: 'isCorrupt',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
+      {
+        number: 28,
+        name: 'is_stalled',
+        property: 'isStalled',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
+      {
+        number: 29,
+        name: 'mismatch_revision',
+        property: 'mismatchRevision',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 30,
+        name: 'mismatched_members',
+        property: 'mismatchedMembers',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'repeated',
+      },
     ])
   },
   create(init) {
@@ -3598,6 +3749,11 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
       clientWatchersMax: init.clientWatchersMax ?? 0,
       configuredPeerUrls: init.configuredPeerUrls?.slice() ?? [],
       hasWeakerPeerPort: init.hasWeakerPeerPort ?? false,
+      configuredMembers: init.configuredMembers ?? 0,
+      isCorrupt: init.isCorrupt ?? false,
+      isStalled: init.isStalled ?? false,
+      mismatchRevision: init.mismatchRevision ?? 0,
+      mismatchedMembers: init.mismatchedMembers?.slice() ?? [],
     }
   },
   decode(bytes, start = 0, end = bytes.length) {

@@ -9,8 +9,24 @@ export interface RespondingMember extends ExaminedMember {
 
 export type LeaseCounts = Pick<etcdts.ReportResponse, 'leases' | 'leasesWithoutKeys'>
 
+export interface Difference {
+  readonly members: readonly [ExaminedMember, ExaminedMember]
+  readonly evidence: 'revision' | 'hash'
+}
+
+export interface Comparison {
+  /** Whether there was more than one store to compare. */
+  readonly hasPairs: boolean
+  readonly differences: readonly Difference[]
+  /** The largest group of members with equal hashes; empty if no two have. */
+  readonly matching: readonly ExaminedMember[]
+  /** The requests that failed, by member ID. */
+  readonly errors: ReadonlyMap<bigint, Error>
+}
+
 /** What takes further requests to find out. Without it, findings rest on estimates and name no clients. */
 export interface Details {
+  readonly comparison?: Comparison
   /** Stands in for the figures of a report. */
   readonly leases?: LeaseCounts | undefined
   /** How many revisions a compaction can keep and still free enough. */

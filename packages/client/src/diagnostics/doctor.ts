@@ -2,7 +2,8 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import { sleep } from '../core/clock.ts'
 import type { TransportClient } from '../core/transport-client.ts'
-import { type Details, highest } from './cluster-view.ts'
+import { ClusterView, type Details, highest, type RespondingMember } from './cluster-view.ts'
+import { compareMembers } from './doctor-comparison.ts'
 import { detailsOf } from './doctor-details.ts'
 import { isTimeout, isV2Open, listMembers, visit, wallMs } from './doctor-visit.ts'
 import type { FetchPage, Visit, Visitor } from './doctor-visit.ts'
@@ -28,6 +29,11 @@ export interface DiagnoseOptions {
    * On a full store, that scans the key index up to ten times. Default: false.
    */
   readonly fetchesDetails?: boolean
+  /**
+   * Compares the members' hashes, which makes each scan its store and requires the root role. Without that, the verdict
+   * on several members is at best `unknown`. Default: true.
+   */
+  readonly comparesHashes?: boolean
   /** The client's own certificates, to be checked too. Default: none. */
   readonly clientCertificates?: readonly CertificateFacts[]
 }
@@ -36,7 +42,7 @@ export interface DiagnoseOptions {
 export interface Diagnosis extends ClusterFacts {
   /**
    * The highest severity. `unknown`: no member responded; or nothing was found, but the member list could not be read,
-   * a member did not respond, or one of the client's own endpoints led to no member.
+   * a member did not respond, was not ready or could not be compared, or one of the client's own endpoints led to no member.
    */
   readonly verdict: 'healthy' | 'warning' | 'critical' | 'unknown'
   /** What is wrong, critical findings first. */
@@ -70,7 +76,7 @@ const PASSING: ReadonlySet<Finding['kind']> = new Set([
 
 /**
  * Checks all members of a cluster, starting from the client's endpoints. Needs no quorum, changes no data and never
- * rejects. A healthy cluster takes two round trips; confirming a fault takes about two seconds.
+ * rejects. A healthy cluster takes six round trips and a hash; confirming a fault takes about two seconds.
  */
 export async function diagnose(client: TransportClient, options: DiagnoseOptions = {}): Promise<Diagnosis> {
   const { clock } = client
@@ -88,7 +94,7 @@ export async function diagnose(client: TransportClient, options: DiagnoseOptions
     isLast = clock.monotonicMs() >= untilMs
     diagnosis = await examination.look()
   }
-  return options.fetchesDetails === true ? examination.withDetails(diagnosis) : diagnosis
+  return examination.conclude(diagnosis)
 }
 
 interface Visits {
@@ -135,8 +141,32 @@ class Examination {
     return this.#diagnosis()
   }
 
-  async withDetails(diagnosis: Diagnosis): Promise<Diagnosis> {
-    return this.#diagnosis(await detailsOf(this.#visitor, diagnosis, diagnosis.findings))
+  async conclude(diagnosis: Diagnosis): Promise<Diagnosis> {
+    const { fetchesDetails = false, comparesHashes = true } = this.#options
+    const [comparison, details] = await Promise.all([
+      compareMembers(this.#visitor, this.#comparable(diagnosis), comparesHashes),
+      fetchesDetails ? detailsOf(this.#visitor, diagnosis, diagnosis.findings) : {},
+    ])
+    return this.#diagnosis({ ...details, comparison })
+  }
+
+  /** A member that is cut off would hold the comparison at a revision that the others may have compacted. */
+  #comparable(diagnosis: Diagnosis): RespondingMember[] {
+    const { working } = new ClusterView(diagnosis)
+    const copies = working.flatMap((member) => {
+      // Clusters that were started or restored with the same flags have the same IDs.
+      const own = this.#visitor.client.endpoints.filter(
+        (endpoint) => this.#visits.get(endpoint)?.last.facts?.id === member.id,
+      )
+      return own.length > 1
+        ? [...new Set([member.endpoint, ...own])].map((endpoint) => ({
+            ...member,
+            name: `${member.name} at ${endpoint}`,
+            endpoint,
+          }))
+        : member
+    })
+    return copies.filter(({ endpoint }) => this.#visits.get(endpoint)?.last.error === undefined)
   }
 
   /** @returns the members that the endpoint knows */
@@ -196,16 +226,17 @@ class Examination {
       return error instanceof Error ? [{ endpoint, error, hasResponded: last.facts !== undefined }] : []
     })
     const { endpoints } = this.#visitor.client
+    const skipped = skippedChecksOf(cluster, details)
     const isComplete =
       list !== undefined &&
-      cluster.members.every(({ facts }) => facts) &&
+      cluster.members.every(({ facts, phase }) => facts && phase === undefined) &&
+      skipped.every(({ kind }) => kind !== 'diverged') &&
       visits.every(([endpoint, { last }]) => isMember(last) || !endpoints.includes(endpoint))
     const verdict =
       all.length === 0 ? 'unknown' : (findings[0]?.severity ?? (isComplete ? 'healthy' : 'unknown'))
     const notReady = visits.flatMap(([endpoint, { last }]) =>
       last.phase ? [{ endpoint, phase: last.phase }] : [],
     )
-    const skipped = skippedChecksOf(cluster)
     return { ...cluster, verdict, findings, skipped, failures, ...(notReady.length > 0 && { notReady }) }
   }
 

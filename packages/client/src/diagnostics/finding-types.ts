@@ -88,6 +88,8 @@ export type Problem =
   | { readonly kind: 'partitioned' }
   /** Those whose stored peer URLs are all loopback, although their own flags or another member's URLs are not. */
   | { readonly kind: 'loopbackPeerUrl' }
+  /** Those whose stored peer URLs differ from their `--initial-advertise-peer-urls`. */
+  | { readonly kind: 'peerUrlMismatch' }
   /** None. */
   | { readonly kind: 'frequentElections'; readonly leaderChanges: number }
   /** Those with a slow disk; the figure is the worst one's. */
@@ -113,6 +115,15 @@ export type Problem =
   | { readonly kind: 'leakedWatchers'; readonly count: number; readonly clients: readonly ClientCount[] }
   /** Those that the CORRUPT alarm names. */
   | { readonly kind: 'corrupt' }
+  /** Those that have found a corrupt row, and have not been repaired. */
+  | { readonly kind: 'corruptDatabase' }
+  /**
+   * Those whose data differs from the majority's, or all if there is none. They may be the ones with the right data.
+   * `evidence`: the revisions at one applied index, the hashes at one revision, or a leader's compaction hashes.
+   */
+  | { readonly kind: 'diverged'; readonly evidence: 'revision' | 'hash' | 'compaction' }
+  /** Those whose `--initial-cluster` names more members than there are voters; `configured` is the largest number. */
+  | { readonly kind: 'missingVoters'; readonly voters: number; readonly configured: number }
   /** Those that use the certificates, which are sorted by expiry. */
   | { readonly kind: 'certificateExpiry'; readonly certificates: readonly ExpiringCertificate[] }
   /** None. */
@@ -138,4 +149,6 @@ export interface SkippedCheck {
   readonly kind: Problem['kind']
   /** The members whose facts are missing. */
   readonly members: readonly ExaminedMember[]
+  /** Set if a request for them has failed. */
+  readonly error?: Error
 }

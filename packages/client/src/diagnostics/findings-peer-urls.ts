@@ -6,8 +6,29 @@ const WILDCARD = /^https?:\/\/(0\.0\.0\.0|\[::\]):/
 /** The arguments of a remedy must not need quoting. */
 const SHELL_WORD = /^[\w.:/,-]+$/
 
+/** The flag is needed only for the first start, so its default says nothing. */
+const DEFAULT_URL = 'http://localhost:2380'
+
+export function peerUrlFindings(view: ClusterView): Finding[] {
+  const loopback = loopbackPeerUrl(view)
+  const members = view.responding.filter((member) => {
+    const configured = configuredUrls(member).toSorted().join()
+    const isInOrder = ['', DEFAULT_URL, member.peerUrls.toSorted().join()].includes(configured)
+    return !isInOrder && !loopback[0]?.members.includes(member)
+  })
+  if (members.length === 0) return loopback
+  const remedies = members.flatMap((member) =>
+    update(
+      view,
+      member,
+      configuredUrls(member).filter((url) => !WILDCARD.test(url)),
+    ),
+  )
+  return [...loopback, { kind: 'peerUrlMismatch', severity: 'warning', members, remedies }]
+}
+
 /** `snapshot restore` stores `http://localhost:2380` by default, and the flags of a later start do not replace that. */
-export function loopbackPeerUrl(view: ClusterView): Finding[] {
+function loopbackPeerUrl(view: ClusterView): Finding[] {
   const spansHosts = view.facts.members.some(({ peerUrls }) => peerUrls.some(isRemote))
   const members = view.facts.members.filter(
     (member) =>
@@ -16,12 +37,13 @@ export function loopbackPeerUrl(view: ClusterView): Finding[] {
       (spansHosts || configuredUrls(member).some(isRemote)),
   )
   if (members.length === 0) return []
-  const remedies = members.flatMap((member): Remedy[] => {
-    const urls = configuredUrls(member).filter(isRemote).join()
-    if (!SHELL_WORD.test(urls)) return []
-    return view.remedy('updatePeerUrls', ['member', 'update', member.id.toString(16), `--peer-urls=${urls}`])
-  })
+  const remedies = members.flatMap((member) => update(view, member, configuredUrls(member).filter(isRemote)))
   return [{ kind: 'loopbackPeerUrl', severity: 'warning', members, remedies }]
+}
+
+function update(view: ClusterView, { id }: ExaminedMember, urls: readonly string[]): Remedy[] {
+  if (!SHELL_WORD.test(urls.join())) return []
+  return view.remedy('updatePeerUrls', ['member', 'update', id.toString(16), `--peer-urls=${urls.join()}`])
 }
 
 function configuredUrls({ facts }: ExaminedMember): readonly string[] {

@@ -2,9 +2,10 @@
 import { ClusterView, type Details, highest, type RespondingMember } from './cluster-view.ts'
 import type { ClusterFacts, ExaminedMember, ExpiringCertificate, Finding } from './finding-types.ts'
 import type { Remedy, SkippedCheck } from './finding-types.ts'
+import { corruptDatabase, diverged, uncompared } from './findings-data.ts'
 import { diskSpace } from './findings-disk.ts'
 import { leakedLeases, leakedWatchers } from './findings-leaks.ts'
-import { loopbackPeerUrl } from './findings-peer-urls.ts'
+import { peerUrlFindings } from './findings-peer-urls.ts'
 import { storeFindings } from './findings-space.ts'
 
 const SLOW_SYNC_MS = 100
@@ -22,11 +23,15 @@ export function findingsOf(facts: ClusterFacts, details?: Details): Finding[] {
   const slow = view.responding.filter(
     (member) => (member.facts.syncMs ?? 0) >= SLOW_SYNC_MS && !full.includes(member),
   )
+  const store = storeFindings(view)
+  const divergence = store.some(({ kind }) => kind === 'corrupt') ? [] : diverged(view)
   const findings = [
-    ...loopbackPeerUrl(view),
+    ...divergence,
+    ...corruptDatabase(view),
+    ...peerUrlFindings(view),
     ...absences,
     ...diskSpace(view),
-    ...storeFindings(view),
+    ...store,
     ...leakedLeases(view),
     ...leakedWatchers(view),
     ...slowDisk(view, slow),
@@ -34,7 +39,9 @@ export function findingsOf(facts: ClusterFacts, details?: Details): Finding[] {
     ...lagging(view, [...slow, ...full]),
     ...clockSkew(view),
     ...certificateExpiry(view),
-    ...(absences.length === 0 ? evenVoters(view) : []),
+    // No advice to remove a voter that may be the only one with the right data.
+    ...(absences.length + divergence.length === 0 ? evenVoters(view) : []),
+    ...missingVoters(view),
     ...openV2(view),
     ...weakPeerPort(view),
   ]
@@ -103,8 +110,8 @@ function lagging(view: ClusterView, explained: readonly RespondingMember[]): Fin
   return [{ kind: 'lagging', severity, members, remedies: showLoad(view), entries }]
 }
 
-function isStalled({ phase }: ExaminedMember): boolean {
-  return phase?.startsWith('stalled') === true
+function isStalled({ phase, facts }: ExaminedMember): boolean {
+  return facts?.report?.isStalled === true || phase?.startsWith('stalled') === true
 }
 
 function clockSkew({ responding }: ClusterView): Finding[] {
@@ -152,9 +159,30 @@ function evenVoters(view: ClusterView): Finding[] {
   if (learner !== undefined)
     remedies.push(...view.remedy('promote', ['member', 'promote', learner.id.toString(16)]))
   // Two members at least keep two copies of the data.
-  else if (follower !== undefined && voters > 2)
+  else if (
+    follower !== undefined &&
+    voters > 2 &&
+    view.responding.every((member) => configuredBy(member) <= voters)
+  )
     remedies.push(...view.remedy('removeVoter', ['member', 'remove', follower.id.toString(16)]))
   return [{ kind: 'evenVoters', severity: 'warning', members: [], remedies, voters }]
+}
+
+/** With an even number, `evenVoters` already asks for another. */
+function missingVoters(view: ClusterView): Finding[] {
+  const voters = view.voters.length
+  // A member that was added before its predecessor was removed lists one more, which would tolerate no more failures.
+  const members = view.responding.filter((member) => configuredBy(member) > (voters === 1 ? 1 : voters + 1))
+  if (members.length === 0 || voters % 2 === 0) return []
+  const configured = Math.max(...members.map(configuredBy))
+  const remedies = view.working
+    .filter(({ isLearner }) => isLearner)
+    .flatMap(({ id }) => view.remedy('promote', ['member', 'promote', id.toString(16)]))
+  return [{ kind: 'missingVoters', severity: 'warning', members, remedies, voters, configured }]
+}
+
+function configuredBy({ facts }: RespondingMember): number {
+  return facts.report?.configuredMembers ?? 0
 }
 
 function openV2({ responding }: ClusterView): Finding[] {
@@ -168,8 +196,8 @@ function weakPeerPort({ responding }: ClusterView): Finding[] {
 }
 
 /** The checks that lacked facts about members that responded. */
-export function skippedChecksOf(cluster: ClusterFacts): SkippedCheck[] {
-  const { responding } = new ClusterView(cluster)
+export function skippedChecksOf(cluster: ClusterFacts, details?: Details): SkippedCheck[] {
+  const view = new ClusterView(cluster, details)
   const isMissing: [SkippedCheck['kind'], (member: RespondingMember) => boolean][] = [
     ['frequentElections', ({ facts }) => facts.leaderChanges === undefined],
     ['slowDisk', ({ facts }) => facts.syncMs === undefined],
@@ -180,9 +208,10 @@ export function skippedChecksOf(cluster: ClusterFacts): SkippedCheck[] {
     ['evenVoters', () => !cluster.isListed],
     ['openV2', ({ facts }) => facts.isV2Open === undefined],
   ]
-  return isMissing
-    .map(([kind, test]) => ({ kind, members: responding.filter(test) }))
+  const skipped = isMissing
+    .map(([kind, test]) => ({ kind, members: view.responding.filter(test) }))
     .filter(({ members }) => members.length > 0)
+  return [...skipped, ...uncompared(view)]
 }
 
 /** etcd shows only the certificate of its client port: neither its CAs nor its peer certificate. */

@@ -1,10 +1,11 @@
 /** Polls the state of the cluster while the page is visible, with the checks of `etcdctl doctor`. */
 import { signal } from '@preact/signals'
 import { type CallOptions, type Client, diagnose, type Etcd } from '@etcd-ts/client/web'
-import type { FetchPage, Finding } from '@etcd-ts/client/web'
+import type { Diagnosis, FetchPage, Finding } from '@etcd-ts/client/web'
 import { route } from '../route/location.ts'
 import { type Connection, ownMember } from '../session/connection.ts'
 import { needsUser, request, session } from '../session/session.ts'
+import { withHashes } from './hashes.ts'
 import { type MemberView, memberViewsOf } from './member-views.ts'
 import { isWorthAsking, noteReach } from './reach.ts'
 
@@ -12,6 +13,8 @@ export interface Cluster {
   readonly members: readonly MemberView[]
   /** What is wrong, the most severe first. */
   readonly findings: readonly Finding[]
+  /** Whether all members serve, and their hashes matched when they were last compared. */
+  readonly isComplete: boolean
   /** How v3 authentication affects the v2 API. Empty if it does not, or if that is unknown. */
   readonly v2: string
 }
@@ -58,11 +61,14 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
     ({ memberId }) => memberId,
     () => undefined, // the diagnosis meets the same failure, and may get around it
   )
-  const diagnosis = await diagnose(core, {
-    ...LIMITS,
-    endpointsOf: ({ ID, clientURLs }) => (ID === ownId ? [] : clientURLs.filter(isWorthAsking)),
-    fetchPage: fetchMetrics,
-  })
+  const examine = (comparesHashes: boolean): Promise<Diagnosis> =>
+    diagnose(core, {
+      comparesHashes,
+      ...LIMITS,
+      endpointsOf: ({ ID, clientURLs }) => (ID === ownId ? [] : clientURLs.filter(isWorthAsking)),
+      fetchPage: fetchMetrics,
+    })
+  const diagnosis = await examine(false)
   const members = memberViewsOf(diagnosis)
   const report = members.find(({ facts }) => facts?.report)?.facts?.report
   const errors = diagnosis.failures.map(({ error }) => error)
@@ -75,7 +81,7 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
     return endpoint ?? clientUrls.filter((url) => core.endpoints.includes(url))
   })
   if (diagnosis.isListed) core.setEndpoints([...new Set([ownMember, ...others])])
-  return { members, findings: diagnosis.findings, v2: report?.v2State ?? '' }
+  return { members, ...(await withHashes(diagnosis, () => examine(true))), v2: report?.v2State ?? '' }
 }
 
 /** Members of etcd tell their quota only in their metrics. Their other pages are too costly to probe on each poll. */

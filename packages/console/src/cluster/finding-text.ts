@@ -25,6 +25,9 @@ export function findingText(finding: Finding): FindingText {
     case 'partitioned':
     case 'loopbackPeerUrl':
     case 'corrupt':
+    case 'corruptDatabase':
+    case 'diverged':
+    case 'peerUrlMismatch':
     case 'openV2':
     case 'weakPeerPort':
       return texts[finding.kind](names)
@@ -59,6 +62,8 @@ export function findingText(finding: Finding): FindingText {
       const certificate = { name: file || flag, day: day(expiryMs), hasExpired: expiryMs <= Date.now() }
       return texts.certificateExpiry(names, certificate)
     }
+    case 'missingVoters':
+      return texts.missingVoters(finding.voters, finding.configured)
     case 'evenVoters':
       return texts.evenVoters(finding.voters)
   }

@@ -20,6 +20,7 @@ export function Headline(): VNode {
   if (clusterFailure.value !== undefined) return <Title tone="bad" {...words.health.unreachable} />
   if (now === undefined) return <Title tone="waiting" title={words.health.connecting} advice="" />
   const [first, ...others] = now.findings
+  if (first === undefined && !now.isComplete) return <Title tone="waiting" {...words.health.incomplete} />
   if (first === undefined) return <Title tone="good" {...words.health.healthy(now.members.length)} />
   return (
     <>
@@ -101,7 +102,12 @@ function isAboutSpace({ kind }: Finding): boolean {
 }
 
 /** Advice that is not urgent enough to follow the user to every page. */
-const QUIET: ReadonlySet<Finding['kind']> = new Set(['evenVoters', 'neverCompacted'])
+const QUIET: ReadonlySet<Finding['kind']> = new Set([
+  'evenVoters',
+  'missingVoters',
+  'peerUrlMismatch',
+  'neverCompacted',
+])
 
 /** The most severe finding, on all other pages. Empty while the cluster is healthy. */
 export function HealthBanner(): VNode {

@@ -37,6 +37,12 @@ const PURPOSES: Readonly<Record<Exclude<Remedy['purpose'], 'compact'>, string>> 
   updatePeerUrls: 'Otherwise, store the URL from its --initial-advertise-peer-urls:',
 }
 
+const EVIDENCE = {
+  revision: 'They have different revisions after the same log entries',
+  hash: 'They have different hashes at the same revision',
+  compaction: 'The leader has found different hashes at a compaction',
+}
+
 /** The lines above a command: what it does, and what it destroys. */
 export function purposeText({ purpose, args, keptRevisions = 0 }: Remedy): string[] {
   if (purpose !== 'compact') return [PURPOSES[purpose]]
@@ -113,6 +119,20 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
             )
           : []),
       )
+    case 'peerUrlMismatch':
+      return text(
+        `The stored peer URLs of ${names} differ from --initial-advertise-peer-urls.`,
+        ...members.map(
+          (member) =>
+            `${namesOf([member])}: stored ${member.peerUrls.join()}, configured ${member.facts?.report?.configuredPeerUrls.join()}.`,
+        ),
+        'Members connect to the stored URLs. If those are right, correct the flag.',
+        ...(finding.remedies.length < members.length
+          ? [
+              "Otherwise, run 'etcdctl member update'. That needs a quorum, so most voters must first be reachable at their stored URLs; if they cannot be, see docs/operations/recovery.md.",
+            ]
+          : []),
+      )
     case 'frequentElections':
       return text(
         `The leader has changed ${finding.leaderChanges} times in the last ten minutes.`,
@@ -177,8 +197,26 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
     case 'corrupt':
       return text(
         `The CORRUPT alarm is active, and writes are rejected${names && `: the data of ${names} differs from the others'`}.`,
-        'Once the alarm is cleared, a member of etcd-ts fetches a good copy from another. Replace a member of etcd first.',
+        "The majority may be wrong, as after a restore of one member: first run 'etcdctl snapshot save' on each member.",
+        'Once the alarm is cleared, a member of etcd-ts replaces its data with that of the majority. Replace a member of etcd first.',
         'A single member has no copy to fetch, and would not start again: see its log and docs/operations/recovery.md.',
+      )
+    case 'corruptDatabase':
+      return text(
+        `${names} ${has} a corrupt row in the database, and reads that need it fail.`,
+        'A member repairs itself once the others are running. With --auto-repair=false, restart it without that flag while they are.',
+      )
+    case 'diverged':
+      return text(
+        `The members hold different data: ${names} ${members.length === 1 ? 'differs' : 'differ'} from the others.`,
+        `${EVIDENCE[finding.evidence]}, so a response depends on the member that serves it.`,
+        "The majority may be wrong, as after a restore of one member. Keep all data directories, stop the writers, and run 'etcdctl snapshot save' on each member.",
+        "Then decide which data is right: see 'Data inconsistency' in docs/operations/recovery.md.",
+      )
+    case 'missingVoters':
+      return text(
+        `The cluster has ${counted(finding.voters, 'voter')}, but was configured for ${finding.configured} members.`,
+        `Add or promote the missing members. If the cluster is meant to be smaller, update --initial-cluster on ${names}.`,
       )
     case 'certificateExpiry':
       return text(
@@ -218,7 +256,7 @@ function absenceAdvice(members: readonly ExaminedMember[], problems: Problems): 
     if (problem?.kind === 'silent')
       return `${name} accepts connections, but does not respond. If it is paused, resume it ('kill -CONT PID', 'docker unpause'); otherwise check its load and its log.`
     if (problem?.kind === 'refused' || (member.name === '' && member.peerUrls.length > 0))
-      return `Start ${name}, or check the machine and its network.`
+      return `Start ${name}, or check the machine and its network. If it exits, read its log and keep its data directory.`
     return `Check whether ${name} is stopped, paused or cut off from the network.`
   })
 }

@@ -1,6 +1,13 @@
 import { ApiError, hexId } from '@etcd-ts/api'
 import { diagnose, probeEndpoint } from '@etcd-ts/client'
-import type { CertificateFacts, Diagnosis, ExaminedMember, Finding, Remedy } from '@etcd-ts/client'
+import type {
+  CertificateFacts,
+  Diagnosis,
+  ExaminedMember,
+  Finding,
+  Remedy,
+  SkippedCheck,
+} from '@etcd-ts/client'
 import { printable } from '@etcd-ts/platform/terminal'
 import { certificatesIn } from '@etcd-ts/platform/tls'
 import type { Command, Invocation } from '../cli/command.ts'
@@ -21,6 +28,7 @@ export const doctor: Command = {
   short: 'Checks all members, and says what is wrong and what to run',
   notes: [
     'Works without a quorum, and changes no data. Each request may take 2s, unless --command-timeout is set.',
+    "It compares the members' hashes, which takes longer for a large store and requires the root role.",
     'Exits with 0 if the cluster is healthy, 6 for warnings, 7 for a critical finding, and 2 if it could not check.',
     'The output formats are simple and json.',
   ].join('\n'),
@@ -115,10 +123,12 @@ function gapsOf(
       const rest = problem.kind === 'noLeader' ? `, and ${errorText(error, timeout)}` : `. ${advice}`
       return { endpoint, text: cause + rest }
     })
-  const checks = skipped.map(({ kind, members }) => ({
-    check: CHECKS[kind] ?? kind,
-    names: namesOf(members),
-  }))
+  const checks = skipped
+    .filter(({ kind }) => kind !== 'diverged')
+    .map(({ kind, members }) => ({
+      check: CHECKS[kind] ?? kind,
+      names: namesOf(members),
+    }))
   const unpublished = isListed ? members.filter(({ endpoint }) => endpoint === undefined) : []
   return [
     ...(unpublished.length > 0 ? [`${namesOf(unpublished)}: no client URL has been advertised yet.`] : []),
@@ -126,7 +136,21 @@ function gapsOf(
       text.includes(endpoints) ? text : `${endpoints}: ${text}`,
     ),
     ...grouped(checks.map(({ check, names }) => [names, check])).map(([names, list]) => `${names}: ${list}`),
+    ...skipped
+      .filter(({ kind }) => kind === 'diverged')
+      .map(
+        (check) => `${namesOf(check.members)}: the data was not compared${uncomparedText(check, timeout)}`,
+      ),
   ]
+}
+
+function uncomparedText({ members, error }: SkippedCheck, timeout: string): string {
+  if (error instanceof ApiError && error.reason === 'permissionDenied')
+    return ': hashes require the root role.'
+  if (error !== undefined) return `: ${errorText(error, timeout)}`
+  return members.every(({ isLearner }) => isLearner)
+    ? ': a learner serves no hashes until it is promoted.'
+    : ', for lack of hashes at one revision and one compact revision.'
 }
 
 function errorText(error: Error, timeout: string): string {
@@ -175,7 +199,7 @@ function summary({ verdict, findings, members, notReady }: Diagnosis): string {
   if (checked === 0) return `Could not check the cluster: no member ${notReady ? 'is ready' : 'responded'}.`
   const scope = `Checked ${checked < members.length ? `${checked} of ` : ''}${counted(members.length, 'member')}`
   if (verdict === 'healthy') return `${scope}: no problems found.`
-  if (verdict === 'unknown') return `${scope}: no problems found, but the check is incomplete.`
+  if (verdict === 'unknown') return `${scope}: the check is incomplete.`
   return `${scope}: ${counted(findings.length, 'problem')} found.`
 }
 

@@ -195,6 +195,7 @@ async function* batchesOf(changes: AsyncIterable<KeyChange>): AsyncGenerator<Key
 /** The members that respond. @throws Error if none does */
 async function membersOf({ client, session }: Connected): Promise<(MemberFacts & { endpoint: string })[]> {
   const { members } = await diagnose(client, {
+    comparesHashes: false,
     timeoutMs: session.timeoutMs,
     fetchPage: pageFetcher(session.tls),
   })

@@ -164,7 +164,7 @@ const tuning = group('Tuning', [
   flag('bool', 'enable-console', 'true', 'Serve the web console at /ui/; requires enable-grpc-gateway.'),
   flag('duration', 'corrupt-check-time', '0s', 'Interval between corruption checks, which compare the hashes of all members; 0 disables them.'),
   flag('duration', 'scrub-interval', '1h', 'Pause between two verifications of the checksums of the database and the WAL, which verify 32 MiB of data per second; 0 disables them.'),
-  flag('duration', 'compact-hash-check-time', '1m', 'Interval at which the leader compares compaction hashes, if the CompactHashCheck gate is enabled.'),
+  flag('duration', 'compact-hash-check-time', '1m', 'Interval at which the leader compares compaction hashes. A mismatch raises an alarm only with the CompactHashCheck gate.'),
   flag('int', 'compaction-batch-limit', '0', 'Maximum number of revisions deleted per compaction batch; 0 means 1000.'),
   flag('duration', 'compaction-sleep-interval', '0s', 'Pause between compaction batches; 0 means 5ms.'),
   flag('duration', 'watch-progress-notify-interval', '0s', 'Interval between progress notifications to idle watchers; 0 means 10m.'),

@@ -12,6 +12,7 @@ import { MvccStore } from '@etcd-ts/mvcc'
 import { systemClock, systemRandom } from '@etcd-ts/platform'
 import { unusedParts } from '../peer/testing/unused-parts.ts'
 import { silentLogger } from '../log/index.ts'
+import { Counters } from '../metrics/index.ts'
 import { Cluster } from '../membership/cluster.ts'
 import { sampleMember } from '../membership/testing/sample-cluster.ts'
 import { SteppingClock } from '../membership/testing/stepping-clock.ts'
@@ -135,6 +136,7 @@ async function start(
     logger: { ...silentLogger, info: log, warn: log, error: log },
     requestTimeoutMs: 5000,
     config,
+    metrics: new Counters(false),
     loop,
     proposer: {
       alarm: ({ action, alarm, memberID }) => {
@@ -251,6 +253,9 @@ void test('a member that does not respond is skipped', async (context) => {
   await checks.initialCheck()
   assert.deepEqual(alarms, [])
   assert.ok(lines.includes('failed hash kv request'))
+  assert.ok(lines.includes('peer corruption check is incomplete'))
+  assert.ok(lines.includes('initial corruption check is incomplete'))
+  assert.ok(!lines.includes('initial corruption checking passed; no corruption'))
 })
 
 void test('a member of another cluster at the same address is skipped and logged', async (context) => {
@@ -285,19 +290,42 @@ void test('a compaction hash mismatch without a majority raises the alarm for me
   assert.deepEqual(alarms, [0n])
 })
 
-void test('a compaction that a member lacks is skipped for an older one, and checked again later', async (context) => {
+void test('a compaction that a member has not finished is skipped for an older one, and checked again later', async (context) => {
   const { checks, alarms, nodes, lines } = await start(context, 2)
   const [leader, follower] = nodes as [Node, Node]
   for (const revision of [2, 3]) await leader.compact(revision)
+  await follower.compact(2)
+  const pin = follower.store.pin(2)
+  const compacting = follower.compact(3)
   await checks.compactionCheck()
   assert.ok(lines.includes('skipped revision in compaction hash check; was not able to check all peers'))
   assert.ok(lines.includes('successfully checked hash on whole cluster'))
   lines.length = 0
-  for (const revision of [2, 3]) await follower.compact(revision)
+  pin.release()
+  await compacting
   await checks.compactionCheck()
   await checks.compactionCheck()
   assert.equal(lines.filter((line) => line === 'successfully checked hash on whole cluster').length, 1)
   assert.deepEqual(alarms, [])
+})
+
+void test('a member on which a compaction has failed differs, until a later one matches', async (context) => {
+  const { checks, nodes } = await start(context, 3)
+  for (const node of nodes.slice(0, 2)) await node.compact(3)
+  await checks.compactionCheck()
+  assert.deepEqual(checks.mismatch, { revision: 3, memberIds: [3n] })
+  await nodes[2]?.compact(3)
+  for (const node of nodes) await node.compact(4)
+  await checks.compactionCheck()
+  assert.equal(checks.mismatch, undefined)
+})
+
+void test("peers that lack this member's revision are a majority only if their hashes match", async (context) => {
+  const { checks, nodes } = await start(context, 3)
+  for (const value of ['1', '2']) nodes[0]?.put('c', value)
+  assert.deepEqual(await checks.majority(), [2n, 3n])
+  for (const at of [1, 2]) nodes[at]?.put('c', `on ${at}`)
+  assert.equal(await checks.majority(), undefined)
 })
 
 void test('before WAL replay, the initial check uses the members in the backend', async (context) => {
@@ -317,6 +345,7 @@ void test('before WAL replay, the initial check uses the members in the backend'
     logger: silentLogger,
     requestTimeoutMs: 5000,
     config,
+    metrics: new Counters(false),
     loop: { isLeader: false, catchUp: () => Promise.resolve() },
     proposer: { alarm: () => assert.fail('it has not joined in') },
   })

@@ -5,20 +5,13 @@ import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { LogFields } from '../log/index.ts'
-import type { Cluster } from '../membership/cluster.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import {
-  type NoHash,
-  type PeerHashResponse,
-  type PeerHash,
-  type PeerHashesParts,
-  peerHashes,
-} from './peer-hashes.ts'
+import { CompactionCheck, type CompactionCheckParts, type Mismatch } from './compaction-check.ts'
+import { type NoHash, type PeerHashResponse, type PeerHash, peerHashes } from './peer-hashes.ts'
 
-export interface CorruptionParts extends Omit<PeerHashesParts, 'clusterId'> {
-  readonly cluster: Cluster
-  readonly store: Pick<MvccStore, 'revision' | 'hashKv' | 'compactionHashes'>
+export interface CorruptionParts extends CompactionCheckParts {
+  readonly store: Pick<MvccStore, 'revision' | 'hashKv' | 'compactedRevision' | 'compactionHashes'>
   readonly backend: Pick<Backend, 'range'>
   readonly loop: Pick<RaftLoop, 'isLeader' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'alarm'>
@@ -28,9 +21,6 @@ export interface CorruptionParts extends Omit<PeerHashesParts, 'clusterId'> {
   readonly clock: Clock
 }
 
-/** Member id in an alarm when there is no majority, so the corrupt member cannot be identified. */
-const UNKNOWN_MEMBER = 0n
-
 const missingHashWarnings: Readonly<Record<NoHash, string | undefined>> = {
   futureRevision: 'cannot fetch hash from slow remote peer',
   compacted: 'cannot fetch hash from remote peer; local member is behind',
@@ -39,18 +29,22 @@ const missingHashWarnings: Readonly<Record<NoHash, string | undefined>> = {
 }
 
 /**
- * Detects divergence by comparing the members' KV hashes. A member whose hash differs gets the CORRUPT alarm, which
- * blocks all writes until an operator disarms it.
+ * Detects divergence by comparing the members' KV hashes. With etcd's flags, a member whose hash differs gets the CORRUPT
+ * alarm, which blocks all writes until an operator disarms it.
  *
- * Hashes are comparable only at the same revision and the same compact revision. All other pairs are skipped.
+ * Hashes are comparable only at the same revision and the same compact revision. Any other pair makes a check incomplete.
  */
 export class CorruptionChecks {
   readonly #parts: CorruptionParts
-  /** Highest revision at which the compaction hashes of all members matched. */
-  #checkedRevision = 0
+  readonly #compactions: CompactionCheck
 
   constructor(parts: CorruptionParts) {
     this.#parts = parts
+    this.#compactions = new CompactionCheck(parts)
+  }
+
+  get mismatch(): Mismatch | undefined {
+    return this.#compactions.mismatch
   }
 
   /** Compares a restarting member's data with its peers' before it joins. @throws Error if a peer's hash differs */
@@ -63,7 +57,8 @@ export class CorruptionChecks {
     })
     const own = await store.hashKv(0n)
     let hasDifferent = false
-    for (const response of await this.#requestHashes(own.revision)) {
+    const responses = await this.#requestHashes(own.revision)
+    for (const response of responses) {
       const { result } = response
       if (typeof result === 'string') {
         const text = missingHashWarnings[result]
@@ -78,23 +73,27 @@ export class CorruptionChecks {
         }
       }
     }
+    const skipped = this.#count('initial', own, responses, hasDifferent)
     if (hasDifferent) throw new Error(`${hexId(memberId)} found data inconsistency with peers`)
-    logger.info('initial corruption checking passed; no corruption', local)
+    if (skipped.length === 0) logger.info('initial corruption checking passed; no corruption', local)
+    else logger.warn('initial corruption check is incomplete', { ...local, 'skipped-peer-ids': skipped })
   }
 
-  /** Runs the configured checks until `signal` aborts. They are skipped unless this member is the leader. */
+  /** Runs the configured checks until `signal` aborts. They are the leader's task. */
   async run(signal: AbortSignal): Promise<void> {
-    const { corruptCheckIntervalMs, compactHashCheckIntervalMs, features } = this.#parts.config
+    const { corruptCheckIntervalMs, compactHashCheckIntervalMs } = this.#parts.config
     await Promise.all([
       this.runPeriodic(corruptCheckIntervalMs, signal),
-      this.runAtCompactions(features.CompactHashCheck ? compactHashCheckIntervalMs : 0, signal),
+      this.runAtCompactions(compactHashCheckIntervalMs, signal),
     ])
   }
 
   /** Compares the current hashes of all members every `intervalMs`, until `signal` aborts. */
   runPeriodic(intervalMs: number, signal: AbortSignal): Promise<void> {
     const texts = { enabled: 'enabled corruption checking', failed: 'failed to check hash KV' }
-    return this.#repeat(intervalMs, signal, texts, () => this.periodicCheck())
+    return this.#repeat(intervalMs, signal, texts, async () => {
+      if (this.#parts.loop.isLeader) await this.periodicCheck()
+    })
   }
 
   runAtCompactions(intervalMs: number, signal: AbortSignal): Promise<void> {
@@ -102,7 +101,10 @@ export class CorruptionChecks {
       enabled: 'enabled compaction hash checking',
       failed: 'failed to check compaction hashes',
     }
-    return this.#repeat(intervalMs, signal, texts, () => this.compactionCheck())
+    return this.#repeat(intervalMs, signal, texts, async () => {
+      // A former leader follows up on its report, for which the new one may have no hashes.
+      if (this.#parts.loop.isLeader || this.mismatch !== undefined) await this.compactionCheck()
+    })
   }
 
   /** @param intervalMs 0 disables the check */
@@ -113,10 +115,9 @@ export class CorruptionChecks {
     check: () => Promise<void>,
   ): Promise<void> {
     if (intervalMs <= 0) return
-    const { clock, logger, loop, memberId } = this.#parts
+    const { clock, logger, memberId } = this.#parts
     logger.info(texts.enabled, { 'local-member-id': hexId(memberId), interval: `${intervalMs / 1000}s` })
     while (await clock.sleep(intervalMs, signal)) {
-      if (!loop.isLeader) continue
       try {
         await check()
       } catch (error) {
@@ -151,10 +152,8 @@ export class CorruptionChecks {
       suspects.add(memberId)
     }
     const mismatched = new HashGroups<string>()
-    let checked = 0
     for (const { member, result } of responses) {
       if (typeof result === 'string') continue
-      checked++
       const mismatch = mismatchOf(result, own, { currentRevision, compactRevision: again.compactRevision })
       if (mismatch === undefined) continue
       logger.warn(mismatch, {
@@ -173,114 +172,68 @@ export class CorruptionChecks {
     if (majority !== undefined) suspects.add(memberId)
     for (const [, ids] of mismatched) if (ids !== majority) for (const id of ids) suspects.add(id)
     for (const id of suspects) await this.#raiseAlarm(id)
-    logger.info('finished peer corruption check', { 'number-of-peers-checked': checked })
+    const skipped = this.#count('periodic', own, responses, suspects.size > 0)
+    const fields = { 'number-of-peers-checked': responses.length - skipped.length }
+    if (skipped.length > 0)
+      logger.warn('peer corruption check is incomplete', { ...fields, 'skipped-peer-ids': skipped })
+    logger.info('finished peer corruption check', fields)
   }
 
-  /** One round of `runAtCompactions`. Checks the newest compaction for which every member still has a hash. */
+  /** Counts the result of a check. @returns the ids of the peers that had no comparable hash */
+  #count(
+    check: 'initial' | 'periodic',
+    own: HashKvResult,
+    responses: readonly PeerHashResponse[],
+    hasMismatch: boolean,
+  ): string[] {
+    const skipped = responses
+      .filter(({ result }) => typeof result === 'string' || result.compactRevision !== own.compactRevision)
+      .map(({ member }) => hexId(member.id))
+    this.#parts.metrics.mvcc.hashChecks[check][
+      hasMismatch ? 'mismatch' : skipped.length > 0 ? 'incomplete' : 'match'
+    ]++
+    return skipped
+  }
+
+  /** One round of `runAtCompactions`. */
   async compactionCheck(): Promise<void> {
-    const { memberId, store, logger, requestTimeoutMs } = this.#parts
-    logger.info('starting compact hash check', {
-      'local-member-id': hexId(memberId),
-      timeout: `${requestTimeoutMs / 1000}s`,
-    })
-    const unchecked = store
-      .compactionHashes()
-      .filter((hash) => hash.revision > this.#checkedRevision)
-      .sort((a, b) => b.revision - a.revision)
-    let count = 0
-    for (const own of unchecked) {
-      const responses = await this.#requestHashes(own.revision)
-      if (responses.length === 0) continue
-      count++
-      if (await this.#compareAtCompaction(own, responses)) break
-    }
-    logger.info('finished compaction hash check', { 'number-of-hashes-checked': count })
-  }
-
-  /** @returns whether the round is conclusive: all members were compared, or an alarm was raised */
-  async #compareAtCompaction(own: HashKvResult, responses: readonly PeerHashResponse[]): Promise<boolean> {
-    const { memberId, logger } = this.#parts
-    const holders = new HashGroups<number>()
-    holders.add(own.hash, memberId)
-    let compared = 0
-    for (const { member, result } of responses) {
-      const isComparable = typeof result !== 'string' && result.compactRevision === own.compactRevision
-      if (!isComparable) {
-        logger.warn("Skipped peer's hash", {
-          'number-of-peers': responses.length,
-          'leader-id': hexId(memberId),
-          'peer-id': hexId(member.id),
-          reason:
-            typeof result === 'string' ? 'no response' : "the peer's CompactRevision doesn't match leader's",
-        })
-        continue
-      }
-      compared++
-      holders.add(result.hash, member.id)
-    }
-    if (holders.size === 1) {
-      const fields = {
-        'number-of-peers-checked': compared,
-        'number-of-peers': responses.length,
-        revision: own.revision,
-      }
-      if (compared < responses.length) {
-        logger.warn('skipped revision in compaction hash check; was not able to check all peers', fields)
-        return false
-      }
-      logger.info('successfully checked hash on whole cluster', fields)
-      this.#checkedRevision = Math.max(this.#checkedRevision, own.revision)
-      return true
-    }
-    const majority = holders.majorityOf(responses.length + 1)
-    if (majority === undefined) {
-      logger.error(
-        'Detected compaction hash mismatch but cannot identify the corrupted members, so intentionally set the memberID as 0',
-        { 'leader-id': hexId(memberId), 'leader-revision': own.revision },
-      )
-      await this.#raiseAlarm(UNKNOWN_MEMBER)
-    }
-    for (const [hash, ids] of holders) {
-      if (ids === majority) continue
-      logger.error('Detected compaction hash mismatch', {
-        'leader-id': hexId(memberId),
-        'leader-revision': own.revision,
-        'leader-compact-revision': own.compactRevision,
-        'leader-hash': own.hash,
-        'peer-ids': ids.map(hexId),
-        hash,
-      })
-      if (majority !== undefined) for (const id of ids) await this.#raiseAlarm(id)
-    }
-    return true
+    const { config, loop } = this.#parts
+    const suspects = await this.#compactions.round()
+    if (config.features.CompactHashCheck && loop.isLeader)
+      for (const id of suspects) await this.#raiseAlarm(id)
   }
 
   /**
    * Finds a majority of members with identical data. It need not include this member.
    *
    * @returns their ids, or undefined if there is no such majority
-   * @throws Error if too few members respond to decide
+   * @throws Error if too few members respond to decide, or a compaction intervenes
    */
   async majority(): Promise<readonly bigint[] | undefined> {
     const { memberId, store, loop } = this.#parts
     await loop.catchUp()
     const own = await store.hashKv(0n)
-    const responses = await this.#requestHashes(own.revision)
-    const groups = new HashGroups<string>()
-    const add = (id: bigint, { compactRevision, hash }: { compactRevision: number; hash: number }): void =>
-      groups.add(`${compactRevision} ${hash}`, id)
-    add(memberId, own)
-    const isMissing = ({ result }: PeerHashResponse): boolean =>
-      result === 'noResponse' || result === 'clusterIdMismatch'
-    const missing = responses.filter(isMissing).length
-    for (const { member, result } of responses) {
-      if (typeof result !== 'string') add(member.id, result)
-      // These peers agree that this member's revision does not exist yet, or has been compacted.
-      else if (result === 'futureRevision' || result === 'compacted') groups.add(result, member.id)
+    let responses = await this.#requestHashes(own.revision)
+    let majority = majorityOf(responses, { id: memberId, ...own })
+    // Peers that lack this member's revision need not agree with each other, so they are compared at one of theirs.
+    if (
+      majority === undefined &&
+      responses.some(({ result }) => result === 'futureRevision' || result === 'compacted')
+    ) {
+      responses = await this.#requestHashes(0)
+      const revisions = responses.flatMap(({ result }) =>
+        typeof result === 'string' ? [] : result.currentRevision,
+      )
+      majority = majorityOf(responses)
+      for (const revision of new Set(revisions)) majority ??= majorityOf(await this.#requestHashes(revision))
     }
-    const majority = groups.majorityOf(responses.length + 1)
-    if (majority === undefined && missing > 0) throw new Error('too few members responded with a hash')
-    return majority
+    if (majority !== undefined) return majority
+    if (responses.some(({ result }) => typeof result === 'string'))
+      throw new Error('too few members responded with a hash')
+    await loop.catchUp()
+    if (store.compactedRevision !== own.compactRevision)
+      throw new Error('a compaction interrupted the comparison')
+    return undefined
   }
 
   #requestHashes(revision: number): Promise<PeerHashResponse[]> {
@@ -308,6 +261,18 @@ export class CorruptionChecks {
       logger.warn('failed to raise alarm', { alarm: 'CORRUPT', error: messageOf(error) })
     }
   }
+}
+
+/** The majority of all members that has one hash. This member takes part only with `own`. */
+function majorityOf(
+  responses: readonly PeerHashResponse[],
+  own?: HashKvResult & { readonly id: bigint },
+): readonly bigint[] | undefined {
+  const groups = new HashGroups<string>()
+  if (own !== undefined) groups.add(`${own.compactRevision} ${own.hash}`, own.id)
+  for (const { member, result } of responses)
+    if (typeof result !== 'string') groups.add(`${result.compactRevision} ${result.hash}`, member.id)
+  return groups.majorityOf(responses.length + 1)
 }
 
 /** What is inconsistent about a follower's hash, if anything. `now` is the leader's state after the read barrier. */

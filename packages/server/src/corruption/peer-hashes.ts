@@ -5,6 +5,8 @@ import type { Logger } from '../log/index.ts'
 import { type PeerHttp, type PeerResponse, addressedTo } from '../membership/peer-http.ts'
 
 export const HASH_KV_PATH = '/members/hashkv'
+/** Like `HASH_KV_PATH`, but returns only the stored hash of a compaction: 204 without one, 409 if the compaction failed. */
+export const COMPACTION_HASH_PATH = '/members/compaction-hash'
 
 export interface PeerHash {
   /** The peer's current revision, which may be later than the one hashed. */
@@ -40,28 +42,54 @@ export function peerHashes(
   return Promise.all(members.map((member) => requestHash(member, revision, parts)))
 }
 
+/**
+ * Requests the hash that the compaction at `revision` has stored.
+ *
+ * @param request `fallsBack`: whether to ask for any hash at that revision if the peer runs etcd or an earlier release
+ */
+export async function peerCompactionHash(
+  member: Member,
+  { revision, fallsBack }: { readonly revision: number; readonly fallsBack: boolean },
+  parts: PeerHashesParts,
+): Promise<{ readonly member: Member; readonly result: PeerHash | NoHash | 'notCompacted' }> {
+  for (const peerUrl of member.peerUrls) {
+    // The caller reports the peers that it could not compare.
+    const response = await get(`${peerUrl}${COMPACTION_HASH_PATH}`, member, revision, parts).catch(
+      () => undefined,
+    )
+    if (response?.status === 200) return { member, result: readHash(response) }
+    if (response?.status === 409) return { member, result: 'notCompacted' }
+    if (response?.status === 404 && fallsBack) return requestHash(member, revision, parts)
+  }
+  return { member, result: 'noResponse' }
+}
+
+function get(url: string, { id }: Member, revision: number, parts: PeerHashesParts): Promise<PeerResponse> {
+  return parts.peerHttp.request({
+    url,
+    headers: {
+      'content-type': 'application/json',
+      'x-etcd-cluster-id': hexId(parts.clusterId),
+      ...addressedTo(id),
+    },
+    body: Buffer.from(revision === 0 ? '{}' : `{"revision":${revision}}`),
+    timeoutMs: parts.requestTimeoutMs,
+  })
+}
+
 async function requestHash(
   member: Member,
   revision: number,
   parts: PeerHashesParts,
 ): Promise<PeerHashResponse> {
-  const { memberId, clusterId, peerHttp, logger, requestTimeoutMs: timeoutMs } = parts
+  const { memberId, logger } = parts
   let last: NoHash = 'noResponse'
   let endpoint = ''
   for (const peerUrl of member.peerUrls) {
     endpoint = peerUrl
     let failure: unknown
     try {
-      const response = await peerHttp.request({
-        url: `${peerUrl}${HASH_KV_PATH}`,
-        headers: {
-          'content-type': 'application/json',
-          'x-etcd-cluster-id': hexId(clusterId),
-          ...addressedTo(member.id),
-        },
-        body: Buffer.from(revision === 0 ? '{}' : `{"revision":${revision}}`),
-        timeoutMs,
-      })
+      const response = await get(`${peerUrl}${HASH_KV_PATH}`, member, revision, parts)
       if (response.status === 200) return { member, endpoint, result: readHash(response) }
       last = reasonOf(response)
       failure = response.body.toString('utf8').trim()

@@ -1,4 +1,5 @@
 import { etcdserverpb, etcdts } from '@etcd-ts/api'
+import { parseInitialCluster } from '@etcd-ts/data-dir'
 import type { Method } from '@etcd-ts/grpc'
 import type { Lessor } from '@etcd-ts/lease'
 import type { MvccStore } from '@etcd-ts/mvcc'
@@ -6,8 +7,12 @@ import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
 import type { Alarms } from '../apply/alarms.ts'
 import type { ServerConfig } from '../config/index.ts'
+import type { CorruptionChecks } from '../corruption/corruption-checks.ts'
+import type { RepairTurn } from '../corruption/repair-turn.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import { type WantedParts, digestOf, wantedOf } from '../membership/wanted.ts'
 import type { Counters } from '../metrics/index.ts'
+import type { Progress } from '../progress/progress.ts'
 import type { AutoDisarm } from '../quota/auto-disarm.ts'
 import type { DiskGuard } from '../quota/disk-guard.ts'
 import type { Quota } from '../quota/quota.ts'
@@ -17,7 +22,7 @@ import { type HeaderSource, fullHeader } from '../rpc/header.ts'
 import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
 import { hasWeakerPeerPort } from './peer-port.ts'
 
-export interface ReportParts extends HeaderSource {
+export interface ReportParts extends HeaderSource, Pick<WantedParts, 'peerReleases'> {
   readonly config: ServerConfig
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'term' | 'leader' | 'committedIndex' | 'appliedIndex' | 'syncStalledMs'>
@@ -29,6 +34,9 @@ export interface ReportParts extends HeaderSource {
   readonly diskGuard: Pick<DiskGuard, 'data' | 'wal'>
   readonly alarms: Pick<Alarms, 'list'>
   readonly autoDisarm: Pick<AutoDisarm, 'willDisarm'>
+  readonly corruptionChecks: Pick<CorruptionChecks, 'mismatch'>
+  readonly repairTurn: Pick<RepairTurn, 'state'>
+  readonly progress: Pick<Progress, 'condition'>
   readonly metrics: Counters
   readonly clock: Clock
 }
@@ -51,10 +59,17 @@ function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
   // Only the frontend knows the certificates and the state of the v2 API.
   metrics.beforeRender()
   const { certificates, v2State, recentLeaderTerms } = metrics.server
+  const { mismatch } = parts.corruptionChecks
+  const hasFixedPort = config.listenPeerUrls.every(({ text }) => !text.endsWith(':0'))
   return {
     header: fullHeader(parts),
     members: cluster.members().map(memberMessage),
-    configuredPeerUrls: config.advertisePeerUrls.map(({ text }) => text),
+    configuredPeerUrls: hasFixedPort ? config.advertisePeerUrls.map(({ text }) => text) : [],
+    configuredMembers: configuredMembers(parts),
+    isCorrupt: parts.repairTurn.state !== undefined,
+    isStalled: parts.progress.condition.stall !== undefined,
+    mismatchRevision: mismatch?.revision ?? 0,
+    mismatchedMembers: [...(mismatch?.memberIds ?? [])],
     hasWeakerPeerPort: hasWeakerPeerPort(config),
     peers: metrics.network
       .peers()
@@ -97,6 +112,16 @@ function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
       reserveBytes: Math.min(disk.reserveBytes, Number.MAX_SAFE_INTEGER),
     })),
   }
+}
+
+function configuredMembers(parts: ReportParts): number {
+  let names: string[]
+  try {
+    names = [...parseInitialCluster(parts.config.initialCluster).keys()]
+  } catch {
+    return 0 // a member that has data starts with any value of the flag
+  }
+  return names.filter((name) => wantedOf(parts, digestOf(name))?.isWanted !== false).length
 }
 
 function syncMs({ loop, metrics, clock }: ReportParts): number {

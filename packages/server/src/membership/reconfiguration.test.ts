@@ -386,7 +386,12 @@ async function follower(context: TestContext, refusal?: ApiError, hasAuth = fals
   const handle = peerEndpoints({
     barrier: failingBarrier,
     cluster,
-    store: { revision: 1, hashKv: () => assert.fail('no hash was asked for') },
+    store: {
+      revision: 1,
+      compactedRevision: -1,
+      compactionHashes: () => [],
+      hashKv: () => assert.fail('no hash was asked for'),
+    },
     reconfiguration,
     logger: silentLogger,
     ...unusedParts,

@@ -42,7 +42,7 @@ export function wasToldToLeave(v2: V2Store, name: string): boolean {
 
 /** @param id a later removal of this identity overrules the record @returns undefined if the name has none */
 export function wantedOf(
-  { cluster, peerReleases }: WantedParts,
+  { cluster, peerReleases }: Pick<WantedParts, 'cluster' | 'peerReleases'>,
   nameDigest: string,
   id?: bigint,
 ): Wanted | undefined {

@@ -109,6 +109,11 @@ class MvccMetrics {
   dbBytesInUse = 0
   dbFileBytes = 0
   dbOpenReadTransactions = 0
+  readonly hashChecks = {
+    initial: { match: 0, mismatch: 0, incomplete: 0 },
+    periodic: { match: 0, mismatch: 0, incomplete: 0 },
+    compaction: { match: 0, mismatch: 0, incomplete: 0 },
+  }
   readonly hashSeconds = hashSeconds()
   readonly hashRevSeconds = hashSeconds()
   readonly compactionPauseMs = new Histogram(exponentialBounds(1, 2, 13))

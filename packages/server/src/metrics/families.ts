@@ -356,6 +356,15 @@ const disk: readonly Family[] = [
     'Times that the `database` or the `wal` was found corrupt since the process started.',
     (m) => Object.entries(m.disk.corruptions).map(([file, value]) => ({ labels: { file }, value })),
   ),
+  labelled(
+    'counter',
+    'etcd_ts_hash_checks_total',
+    "Comparisons with the peers' hashes: `initial`, `periodic` or at a `compaction`. The result is `match`, `mismatch` or `incomplete`.",
+    (m) =>
+      Object.entries(m.mvcc.hashChecks).flatMap(([check, results]) =>
+        Object.entries(results).map(([result, value]) => ({ labels: { check, result }, value })),
+      ),
+  ),
   counter(
     'etcd_ts_disk_scrubs_total',
     'Completed verifications of the database and the WAL.',

@@ -15,6 +15,8 @@ import type { Proposer } from '../raft/proposer.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
 import { failingBarrier } from '../log/testing/failing-barrier.ts'
 
+const neverCompacted = { compactedRevision: -1, compactionHashes: () => [] }
+
 type Ask = (
   path: string,
   options?: { method?: string; headers?: Record<string, string>; body?: string },
@@ -61,6 +63,7 @@ async function serve(
     barrier: failingBarrier,
     cluster,
     store: {
+      ...neverCompacted,
       revision: 7,
       hashKv: (revision) =>
         Promise.resolve({ hash: 4286759638, revision: Number(revision), compactRevision: -1 }),
@@ -117,6 +120,7 @@ void test('/version has the announced release, and unknown paths are not handled
 void test("/members/hashkv responds in Go's JSON format, for current and past revisions", async (context) => {
   const asked: bigint[] = []
   const store = {
+    ...neverCompacted,
     revision: 7,
     hashKv: (revision: bigint) => {
       asked.push(revision)
@@ -134,7 +138,11 @@ void test("/members/hashkv responds in Go's JSON format, for current and past re
 })
 
 void test('/members/hashkv omits zero values', async (context) => {
-  const store = { revision: 7, hashKv: () => Promise.resolve({ hash: 0, revision: 7, compactRevision: 0 }) }
+  const store = {
+    ...neverCompacted,
+    revision: 7,
+    hashKv: () => Promise.resolve({ hash: 0, revision: 7, compactRevision: 0 }),
+  }
   const ask = await serve(context, { store })
   assert.equal(
     (await ask('/members/hashkv', { body: '{}' })).body,
@@ -144,7 +152,7 @@ void test('/members/hashkv omits zero values', async (context) => {
 
 void test("/members/hashkv fails with etcd's error texts", async (context) => {
   let reason: 'compacted' | 'futureRevision' = 'compacted'
-  const store = { revision: 7, hashKv: () => Promise.reject(new ApiError(reason)) }
+  const store = { ...neverCompacted, revision: 7, hashKv: () => Promise.reject(new ApiError(reason)) }
   const ask = await serve(context, { store })
   const refusal = async (options: Parameters<Ask>[1]): Promise<unknown[]> => {
     const { status, type, body } = await ask('/members/hashkv', options)

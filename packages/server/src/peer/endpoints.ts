@@ -4,7 +4,7 @@ import { jsonFields, membersJson, replacedIdsIn } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import type { Barrier } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
-import { HASH_KV_PATH } from '../corruption/peer-hashes.ts'
+import { COMPACTION_HASH_PATH, HASH_KV_PATH } from '../corruption/peer-hashes.ts'
 import { REPAIR_HEADER, type RepairTurn } from '../corruption/repair-turn.ts'
 import { STATE_PATH } from '../corruption/state-request.ts'
 import { sendOk, sendError, rejectsMethod, targetOf } from '../http/responses.ts'
@@ -29,7 +29,7 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly cluster: Cluster
   /** @see tokenDigestOf */
   readonly tokenDigest?: string | undefined
-  readonly store: Pick<MvccStore, 'revision' | 'hashKv'>
+  readonly store: Pick<MvccStore, 'revision' | 'hashKv' | 'compactedRevision' | 'compactionHashes'>
   readonly memberId: bigint
   readonly loop: Pick<RaftLoop, 'catchUp' | 'appliedIndex'>
   readonly snapshots: Pick<SnapshotKeeper, 'deliver'>
@@ -85,6 +85,7 @@ export function peerEndpoints(
     if (pathname === '/members') return serveMembers(parts, request, response)
     if (pathname === SPACE_PATH) return serveSpace(parts, request, response)
     if (pathname === HASH_KV_PATH) return run(serveHash(parts, hashes, request, response), response)
+    if (pathname === COMPACTION_HASH_PATH) return run(serveCompactionHash(parts, request, response), response)
     if (pathname.startsWith(STATE_PATH)) {
       const id = pathname.slice(STATE_PATH.length)
       return run(serveStateRequest(parts, id, request, response), response)
@@ -184,27 +185,45 @@ function rejectPromotion(response: ServerResponse, error: ApiError): void {
   }
 }
 
+/** Reads a request for a hash. @returns undefined if it has responded with an error */
+async function requestedRevision(
+  parts: PeerEndpointsParts,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<bigint | undefined> {
+  if (rejectsMethod(request, response, ['GET']) || rejectsOtherCluster(parts, request, response))
+    return undefined
+  const body = await readBody(request, BODY_BYTES_MAX).catch(() => undefined)
+  const revision = body && revisionOf(body.toString())
+  if (revision === undefined)
+    sendError(response, 400, body ? 'error unmarshalling request' : 'error reading body')
+  return revision
+}
+
+async function serveCompactionHash(
+  parts: PeerEndpointsParts,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const { store, loop } = parts
+  const revision = await requestedRevision(parts, request, response)
+  if (revision === undefined) return
+  // The caller has applied the compaction's entry, so after a read barrier this member has too.
+  if (store.compactedRevision < revision) await loop.catchUp()
+  const stored = store.compactionHashes().find((hash) => BigInt(hash.revision) === revision)
+  if (stored !== undefined) sendOk(response, 'application/json', hashJson(store.revision, stored))
+  else response.writeHead(store.compactedRevision < revision ? 409 : 204).end()
+}
+
 async function serveHash(
   parts: PeerEndpointsParts,
   hashes: Slots,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (rejectsMethod(request, response, ['GET'])) return
-  if (rejectsOtherCluster(parts, request, response)) return
   const { store, logger } = parts
-  let body: Buffer
-  try {
-    body = await readBody(request, BODY_BYTES_MAX)
-  } catch {
-    sendError(response, 400, 'error reading body')
-    return
-  }
-  const revision = revisionOf(body.toString())
-  if (revision === undefined) {
-    sendError(response, 400, 'error unmarshalling request')
-    return
-  }
+  const revision = await requestedRevision(parts, request, response)
+  if (revision === undefined) return
   const gone = new AbortController()
   response.once('close', () => gone.abort(CALLER_GONE))
   try {

@@ -94,6 +94,7 @@ function services(cluster: Cluster): Map<string, Method> {
   return new Map([
     ...clusterService({ ...member, reconfiguration: new Reconfiguration(member) }),
     ...maintenanceService({
+      repairTurn: { state: undefined },
       ...member,
       downgrades: new Downgrades(member),
       leaderTransfer: new LeaderTransfer({ ...member, electionTimeoutMs: 1000 }),

@@ -7,6 +7,8 @@ import type { Clock, Scheduler } from '@etcd-ts/platform'
 import { type Alarms, alarmName } from '../apply/alarms.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { ServerConfig } from '../config/index.ts'
+import { CORRUPT_DATABASE } from '../corruption/corruption-reports.ts'
+import type { RepairTurn } from '../corruption/repair-turn.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Downgrades } from '../membership/downgrade.ts'
@@ -36,6 +38,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
   readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable' | 'unlessWaiting'>
   readonly progress: Pick<Progress, 'condition'>
+  readonly repairTurn: Pick<RepairTurn, 'state'>
   readonly tasks: Pick<Tasks, 'signal'>
   readonly clock: Clock
   readonly scheduler: Scheduler
@@ -76,6 +79,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
       if (loop.leader === 0n) errors.unshift('etcdserver: no leader')
       const { condition } = parts.progress
       if (condition.is === 'joining') errors.push(NOT_READY)
+      if (parts.repairTurn.state !== undefined) errors.push(CORRUPT_DATABASE.message)
       const { problem } = parts.diskGuard
       if (problem !== undefined) errors.push(problem)
       else if (condition.stall !== undefined) errors.push(stallError(memberId, condition).message)

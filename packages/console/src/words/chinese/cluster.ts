@@ -17,6 +17,29 @@ export const cluster: typeof english = {
             advice: '这是单成员集群。三个成员的集群可容忍一个成员故障。',
           }
         : { title: `全部 ${count} 个成员运行正常。`, advice: '无需任何操作。' },
+    incomplete: {
+      title: '集群可用，但检查不完整。',
+      advice: '本页面尚未比较所有成员的数据。请以 root 角色运行 etcdctl doctor。',
+    },
+    diverged: (names) => ({
+      title: `${members(names)} 的数据与其他成员不一致。`,
+      advice:
+        '多数成员的数据也可能是错的，例如只恢复了一个成员时。请保留所有数据目录，停止写入，并为每个成员保存快照，然后参阅 docs/operations/recovery.md 中的“Data inconsistency”。',
+    }),
+    corruptDatabase: (names) => ({
+      title: `${members(names)} 的数据库中有损坏的记录。`,
+      advice:
+        '其他成员都在运行时，该成员会自动修复。如果设置了 --auto-repair=false，请在其他成员运行时去掉该参数并重启。',
+    }),
+    missingVoters: (voters, configured) => ({
+      title: `集群配置了 ${configured} 个成员，但只有 ${voters} 个投票成员。`,
+      advice: '请添加或提升缺少的成员。如果是有意缩小集群，请更新 --initial-cluster。',
+    }),
+    peerUrlMismatch: (names) => ({
+      title: `${members(names)} 已存储的 Peer URL 与配置不一致。`,
+      advice:
+        '成员之间使用已存储的 URL 连接。请更正 --initial-advertise-peer-urls，或运行 etcdctl member update（需要法定人数）。',
+    }),
     noLeader: (down, quorum) => ({
       title: '集群没有 Leader，无法写入。',
       advice:
@@ -44,7 +67,7 @@ export const cluster: typeof english = {
     corrupt: (names) => ({
       title: `${members(names)} 的数据与其他成员不一致。`,
       advice:
-        '解除告警后，该成员会自动获取正确的数据。如果它或其余所有成员运行的是 etcd，请改为替换该成员。如果它是唯一的成员，请不要重启，并按其日志中的提示处理。',
+        '多数成员的数据也可能是错的，请先为每个成员保存快照。解除告警后，该成员会自动获取多数成员的数据。如果它或其余所有成员运行的是 etcd，请改为替换该成员。如果它是唯一的成员，请不要重启，并按其日志中的提示处理。',
     }),
     notStarted: (names) => ({
       title: `正在等待 ${members(names)} 加入集群。`,

@@ -25,6 +25,30 @@ export const cluster = {
             advice: 'This is a single-member cluster. Three members would tolerate one failure.',
           }
         : { title: `All ${count} members are healthy.`, advice: 'No action is needed.' },
+    incomplete: {
+      title: 'The cluster is available, but not fully checked.',
+      advice: 'This page has not compared the data of all members. Run etcdctl doctor with the root role.',
+    },
+    diverged: (names: readonly string[]) => ({
+      title: `The data of ${members(names)} differs from that of the other members.`,
+      advice:
+        'The majority may be wrong, as after a restore of one member. Keep all data directories, stop the writers and save a snapshot of each member. Then see “Data inconsistency” in docs/operations/recovery.md.',
+    }),
+    corruptDatabase: (names: readonly string[]) => ({
+      title: `The database has a corrupt row on ${members(names)}.`,
+      advice:
+        'A member repairs itself once the others are running. With --auto-repair=false, restart it without that flag while they are.',
+    }),
+    missingVoters: (voters: number, configured: number) => ({
+      title: `The cluster has only ${voters} of ${configured} configured voting members.`,
+      advice:
+        'Add or promote the missing members. If the cluster is meant to be smaller, update --initial-cluster.',
+    }),
+    peerUrlMismatch: (names: readonly string[]) => ({
+      title: `The stored peer URLs of ${members(names)} differ from the configured ones.`,
+      advice:
+        'Members connect to the stored URLs. Correct --initial-advertise-peer-urls, or run etcdctl member update, which needs a quorum.',
+    }),
     noLeader: (down: readonly string[], quorum: number | undefined) => ({
       title: 'The cluster has no leader and cannot accept writes.',
       advice:
@@ -53,7 +77,7 @@ export const cluster = {
     corrupt: (names: readonly string[]) => ({
       title: `Data corruption detected on ${members(names)}.`,
       advice:
-        'Its data differs from that of the other members. Clear the alarm, and it fetches the correct data. If it or all the others run etcd, replace it instead. If it is the only member, do not restart it; its log says what to do.',
+        'Its data differs from that of the other members. They may be the ones that are wrong, so first save a snapshot of each member. Clear the alarm, and it fetches the data of the majority. If it or all the others run etcd, replace it instead. If it is the only member, do not restart it; its log says what to do.',
     }),
     notStarted: (names: readonly string[]) => ({
       title: `Waiting for ${members(names)} to join.`,
