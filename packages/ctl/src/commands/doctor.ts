@@ -145,9 +145,11 @@ function gapsOf(
 }
 
 function uncomparedText({ members, error }: SkippedCheck, timeout: string): string {
-  if (error instanceof ApiError && error.reason === 'permissionDenied')
+  // Before 3.6, etcd denies this call with another code and prefix.
+  if (error?.message.endsWith('permission denied'))
     return ': hashes require the root role.'
   if (error !== undefined) return `: ${errorText(error, timeout)}`
+  if (members.every(({ facts }) => !facts?.hasLeader)) return ', because that needs a leader.'
   return members.every(({ isLearner }) => isLearner)
     ? ': a learner serves no hashes until it is promoted.'
     : ', for lack of hashes at one revision and one compact revision.'
