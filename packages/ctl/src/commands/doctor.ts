@@ -146,8 +146,7 @@ function gapsOf(
 
 function uncomparedText({ members, error }: SkippedCheck, timeout: string): string {
   // Before 3.6, etcd denies this call with another code and prefix.
-  if (error?.message.endsWith('permission denied'))
-    return ': hashes require the root role.'
+  if (error?.message.endsWith('permission denied')) return ': hashes require the root role.'
   if (error !== undefined) return `: ${errorText(error, timeout)}`
   if (members.every(({ facts }) => !facts?.hasLeader)) return ', because that needs a leader.'
   return members.every(({ isLearner }) => isLearner)
