@@ -104,7 +104,7 @@ export {
   raftAttributesJson,
 } from './members/member.ts'
 export { memberNamed, newMembers } from './members/new-members.ts'
-export { replacedIdsIn } from './members/replaced-clusters.ts'
+export { isRecovered, replacedIdsIn } from './members/replaced-clusters.ts'
 export { type DataPaths, absenceOf, dataPaths, isBboltFile } from './paths.ts'
 export { compareData } from './recovery/compare-data.ts'
 export { type Certainty, type RecoveryPlan, planRecovery } from './recovery/plan.ts'

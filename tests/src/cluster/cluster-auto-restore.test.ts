@@ -1,5 +1,6 @@
 // `--restore-from` and `--require-auth` with real processes.
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import {
   copyFileSync,
   existsSync,
@@ -13,10 +14,11 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
+import { promisify } from 'node:util'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
-import { dataPaths, readLog } from '@etcd-ts/data-dir'
+import { dataPaths, findV2Content, readLog } from '@etcd-ts/data-dir'
 import { systemDisk } from '@etcd-ts/platform'
-import { ServerProcess, eventually, makeTempDir, tier } from '@etcd-ts/testkit'
+import { ServerProcess, eventually, makeTempDir, ourUtlCommand, tier } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
 import { spoil } from '../common/spoil.ts'
 import {
@@ -44,6 +46,11 @@ const getAnonymously = (server: ServerProcess) =>
 async function read(server: ServerProcess): Promise<{ value: string; cluster: string }> {
   const { header, kvs } = await asRoot(server, (client) => client.call(KVService.Range, { key }))
   return { value: Buffer.from(kvs[0]!.value).toString(), cluster: hexId(header!.clusterId) }
+}
+
+async function etcdutl(...words: readonly string[]): Promise<void> {
+  const [program, ...args] = [...ourUtlCommand(), ...words]
+  await promisify(execFile)(program!, args)
 }
 
 async function stopAndSet(servers: readonly ServerProcess[], ...flags: string[]): Promise<void> {
@@ -284,6 +291,69 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
       assert.equal((await read(m1)).value, 'only here')
     },
   )
+
+  for (const [how, reason] of [
+    ['offline', /is not a restore of/],
+    ['in place', /without this member/],
+  ] as const) {
+    void test(
+      `keep newer data from a member that has restored a backup alone, ${how}`,
+      tier('long'),
+      async (t) => {
+        const servers = await createServers(t, 2)
+        const [m1, m2] = servers as [ServerProcess, ServerProcess]
+        const file = join(makeTempDir(t, 'restore'), 'backup.db')
+        list(servers)
+        await stopAndSet(servers)
+        await assemble(servers)
+        await etcdctl(m1, ...AS_ROOT, 'snapshot', 'save', file)
+        await put(m2, 'newer')
+        const replace = `--replace-cluster=${(await read(m2)).cluster}`
+        await stopAndSet([m2], '--restore-from=members', replace)
+        if (how === 'offline') {
+          await wipe(m1)
+          const identity = [
+            '--name=m1',
+            `--initial-cluster=m1=${m1.peerUrl}`,
+            `--initial-advertise-peer-urls=${m1.peerUrl}`,
+          ]
+          const bump = ['--bump-revision=1000000000', '--mark-compacted']
+          await etcdutl('snapshot', 'restore', file, `--data-dir=${m1.dataDir}`, ...identity, ...bump)
+        } else await stopAndSet([m1], `--restore-from=${file}`, replace)
+        list([m1])
+        await assemble([m1])
+        await startWaiting(m2, reason)
+        if (how === 'in place') {
+          // Without the flags it gives up the old cluster, whatever its later starts say.
+          await stopAndSet([m2])
+          await startWaiting(m2, reason)
+          await m2.kill()
+          list(servers, 'new')
+          m2.spawn()
+          m2.expectExit()
+          await m2.exit(SOON_MS)
+          assert.match(m2.log.lines.join(), /start it with --initial-cluster-state=auto/)
+        }
+        await wipe(m1)
+        list(servers)
+        await stopAndSet(servers, '--restore-from=members', replace)
+        await assemble(servers)
+        assert.equal((await read(m1)).value, 'newer')
+      },
+    )
+  }
+
+  void test('leave no record of member leave in a WAL that is migrated for 3.5', async (t) => {
+    const servers = await createServers(t, 1)
+    const server = servers[0]!
+    list(servers)
+    await assemble(servers)
+    await etcdctl(server, 'member', 'leave', 'm9')
+    await server.stop()
+    assert.ok(findV2Content(dataPaths(server.dataDir)).inLog)
+    await etcdutl('migrate', `--data-dir=${server.dataDir}`, '--target-version=3.5')
+    assert.deepEqual(findV2Content(dataPaths(server.dataDir)), { inLog: false, inStore: false })
+  })
 
   void test('let a member that left before the restore return when it is wanted', tier('long'), async (t) => {
     const servers = await createServers(t, 2)

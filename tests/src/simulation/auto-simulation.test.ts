@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { firstSeed, seeds, underSeed } from '@etcd-ts/testkit'
+import { AutoCluster } from './auto-cluster.ts'
 import { simulateAutoStart } from './auto-simulation-run.ts'
 import { simulateCrossedClusters } from './crossed-clusters-run.ts'
 
@@ -19,6 +20,20 @@ for (const seed of seeds({ ci: 5, local: 2, long: 10 })) {
 
 void test('the same seed gives the same history of automatic starts', async () => {
   assert.deepEqual(await simulateAutoStart(firstSeed), await simulateAutoStart(firstSeed))
+})
+
+void test('a member rejoins on its volume after it has started once without it', async () => {
+  const cluster = new AutoCluster(1, { members: 3 })
+  const node = cluster.founders[2]!
+  await cluster.rejoin()
+  const volume = node.host
+  cluster.loseVolume(node)
+  await cluster.rejoin()
+  cluster.end(node, 'kill')
+  node.host = volume
+  cluster.dismissed.add(node)
+  await cluster.rejoin()
+  await cluster.close()
 })
 
 void test('a member can be wanted again through one that has never seen it', () =>

@@ -15,7 +15,14 @@ export function replacedIdsIn(store: V2Store): bigint[] {
   return (store.fileAt(`${REPLACED}/ids`)?.value ?? '').split(',').flatMap((id) => parseHexId(id) ?? [])
 }
 
-export function addReplacedIds(store: V2Store, ids: readonly bigint[]): void {
+/** Whether the cluster began with the data of its predecessor's members, and not with a backup. */
+export function isRecovered(store: V2Store): boolean {
+  return store.hasEntries(REPLACED) && store.fileAt(`${REPLACED}/recovered`)?.value === 'true'
+}
+
+export function recordReplacement(store: V2Store, ids: readonly bigint[], isRecovery: boolean): void {
   const all = [...new Set([...replacedIdsIn(store), ...ids])].slice(-IDS_MAX)
-  if (all.length > 0) store.set(`${REPLACED}/ids`, { value: all.map(hexId).join() })
+  if (all.length === 0) return
+  store.set(`${REPLACED}/ids`, { value: all.map(hexId).join() })
+  store.set(`${REPLACED}/recovered`, { value: String(isRecovery) })
 }

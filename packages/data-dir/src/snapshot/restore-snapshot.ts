@@ -12,7 +12,7 @@ import { createLog } from '../log/create-log.ts'
 import { confStateJson, confStateOf } from '../members/conf-state.ts'
 import { clusterIdOf } from '../members/ids.ts'
 import { type Member, memberJson, raftAttributesJson } from '../members/member.ts'
-import { addReplacedIds } from '../members/replaced-clusters.ts'
+import { recordReplacement } from '../members/replaced-clusters.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 import { checkDigest, requireDigest } from './check-digest.ts'
@@ -169,7 +169,7 @@ async function createMemberLog({ wal, snap }: DataPaths, options: RestoreOptions
   for (const member of members) {
     store.create(`/0/members/${hexId(member.id)}/raftAttributes`, { value: raftAttributesJson(member) })
   }
-  addReplacedIds(store, options.replacedIds ?? [])
+  recordReplacement(store, options.replacedIds ?? [], v2Store !== undefined)
   const data = store.format()
   await new SnapshotStore(systemDisk, snap).save({ data, metadata: point })
   const clusterId = clusterIdOf(members.map(({ id }) => id))

@@ -19,7 +19,13 @@ import { messageOf } from '@etcd-ts/platform'
 import { Wal } from '@etcd-ts/wal'
 import { checkNoSnapshots } from '../bootstrap/missing-files.ts'
 import { during } from '../bootstrap/start-failure.ts'
-import { ConfigError, type InitialCluster, type ServerConfig, parseInitialCluster } from '../config/index.ts'
+import {
+  ConfigError,
+  FROM_MEMBERS,
+  type InitialCluster,
+  type ServerConfig,
+  parseInitialCluster,
+} from '../config/index.ts'
 import type { Member } from '../member/member.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import { digestOf, wantedOf } from '../membership/wanted.ts'
@@ -94,7 +100,9 @@ export async function provideLog(
         return draftRestore(paths, disk, (dataDir) => newcomer.restore(survey, dataDir))
       if (oldId !== undefined) {
         const stored = replacementOf(paths, disk)
-        const asked = oldId === config.replaceCluster && { source: config.restoreFrom }
+        // To ask for a recovery is not to consent to a backup that was restored in this member's absence.
+        const consents = config.restoreFrom !== FROM_MEMBERS || running.some(({ isRecovered }) => isRecovered)
+        const asked = oldId === config.replaceCluster && consents && { source: config.restoreFrom }
         const replacement = { clusterId: oldId, ...stored, ...asked }
         checkSuccessor(config, replacement, running, hasLeft)
         // It was absent from the restore. Its cluster must not return, even if it cannot join and loses the flags.

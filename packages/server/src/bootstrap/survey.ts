@@ -8,6 +8,7 @@ import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
 import type { Wanted } from '../membership/wanted.ts'
 import {
   CONNECTED_HEADER,
+  RECOVERED_HEADER,
   REPLACED_HEADER,
   REVISION_HEADER,
   TOKEN_HEADER,
@@ -39,6 +40,7 @@ export interface Running extends RemoteCluster {
   readonly revision: number
   /** The clusters that its own has replaced. etcd and earlier releases do not report them. */
   readonly replacedIds: readonly bigint[]
+  readonly isRecovered: boolean
   readonly wanted: Wanted | undefined
 }
 
@@ -107,6 +109,7 @@ function sightingOf(response: PeerResponse): Sighting {
     members,
     connected: idsIn(CONNECTED_HEADER),
     replacedIds: idsIn(REPLACED_HEADER),
+    isRecovered: headers[RECOVERED_HEADER] !== undefined,
     tokenDigest: headers[TOKEN_HEADER],
     revision,
     wanted,

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError, JsonNumber, hexId, parseHexId, parseJson } from '@etcd-ts/api'
-import { jsonFields, membersJson, replacedIdsIn } from '@etcd-ts/data-dir'
+import { isRecovered, jsonFields, membersJson, replacedIdsIn } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import type { Barrier } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
@@ -52,6 +52,8 @@ export const TOKEN_HEADER = 'x-etcd-ts-token'
 export const REVISION_HEADER = 'x-etcd-ts-revision'
 /** In that response: the ids of the clusters that its own has replaced. */
 export const REPLACED_HEADER = 'x-etcd-ts-replaced'
+/** In that response, if its cluster was recovered from the members of the last of those. */
+export const RECOVERED_HEADER = 'x-etcd-ts-recovered'
 /** In the request, the digest of a name and perhaps an id; in the response, the fields of their `Wanted`. */
 export const WANTED_HEADER = 'x-etcd-ts-wanted'
 
@@ -118,6 +120,7 @@ function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, respo
   response.setHeader(REVISION_HEADER, parts.store.revision)
   const replacedIds = replacedIdsIn(parts.cluster.v2)
   if (replacedIds.length > 0) response.setHeader(REPLACED_HEADER, replacedIds.map(hexId).join())
+  if (isRecovered(parts.cluster.v2)) response.setHeader(RECOVERED_HEADER, 'true')
   if (parts.tokenDigest !== undefined) response.setHeader(TOKEN_HEADER, parts.tokenDigest)
   const [, name, id = ''] = /^(\w+) ?(\w*)$/.exec(headerOf(request.headers, WANTED_HEADER)) ?? []
   const wanted = name === undefined ? undefined : parts.wantedOf?.(name, parseHexId(id))
