@@ -238,6 +238,10 @@ export class AuthStore {
     return [...this.#roles.keys()].sort(compareNames)
   }
 
+  findRole(name: string): authpb.Role | undefined {
+    return this.#roles.get(name)
+  }
+
   /** A role's permissions, sorted by key. @throws ApiError `roleNotFound` */
   permissionsOf(role: string): readonly authpb.Permission[] {
     return this.#role(role).keyPermission
@@ -272,6 +276,7 @@ export class AuthStore {
     const role = this.#role(name)
     const keyPermission = [...role.keyPermission]
     // etcd considers only the first permission with this start key. Replacing any other would make replicas diverge.
+    // So would another sort than this stable one, which earlier releases use.
     const place = keyPermission.findIndex(({ key }) => Buffer.compare(key, permission.key) >= 0)
     const found = keyPermission[place]
     if (found !== undefined && isSameRange(found, permission)) {

@@ -1,4 +1,4 @@
 export { AuthStore, ROOT, type Requester } from './auth-store.ts'
-export { checkPermission } from './key-ranges.ts'
+export { checkPermission, hasKeys } from './key-ranges.ts'
 export { PASSWORD_BYTES_MAX, Passwords } from './passwords.ts'
 export type { Client } from './fair-queue.ts'

@@ -27,8 +27,8 @@ export function checkPermission(permission: authpb.Permission | undefined): asse
   if (!hasKeys(permission)) throw new ApiError('invalidAuthManagement')
 }
 
-/** Whether the permission names a single key, a non-empty range or an open-ended range. */
-function hasKeys({ key, rangeEnd }: authpb.Permission): boolean {
+/** Whether a permission or request names a single key, a non-empty range or an open-ended range. */
+export function hasKeys({ key, rangeEnd }: Pick<authpb.Permission, 'key' | 'rangeEnd'>): boolean {
   if (key.length === 0) return false
   return rangeEnd.length === 0 || isOpenEnd(rangeEnd) || compareKeys(key, rangeEnd) < 0
 }

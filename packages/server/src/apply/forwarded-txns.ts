@@ -1,7 +1,16 @@
-import { DecodeError, appendToTxn, decodeOutline, type etcdserverpb } from '@etcd-ts/api'
+import {
+  DecodeError,
+  appendToTxn,
+  decodeOutline,
+  decodeTxnEntry,
+  encodeInSteps,
+  etcdserverpb,
+  isComplexTxn,
+} from '@etcd-ts/api'
 import type { MvccStore } from '@etcd-ts/mvcc'
+import { type Barrier, type Clock, type Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
 import type { Entry, Message } from '@etcd-ts/raft'
-import type { Access } from '../auth/access.ts'
+import { type Access, emptyRangesOf } from '../auth/access.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { PeerReleases } from '../membership/peer-releases.ts'
 import type { ProposalReviewer } from '../raft/driven-parts.ts'
@@ -12,9 +21,15 @@ import { guardRanges, readsAtRevision } from '../compat/txn-revisions.ts'
 export interface ForwardedTxnsParts {
   readonly cluster: Pick<Cluster, 'rules' | 'downgrade'>
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
-  readonly access: Pick<Access, 'guardReads'>
+  readonly access: Pick<Access, 'guardReads' | 'normalizeEmptyRanges'>
   readonly store: Pick<MvccStore, 'revision' | 'compactedRevision'>
-  readonly loop: Pick<RaftLoop, 'isLeader' | 'catchUp' | 'appliedIndex' | 'lastIndex' | 'logEntries'>
+  readonly loop: Pick<
+    RaftLoop,
+    'isLeader' | 'catchUp' | 'appliedIndex' | 'lastIndex' | 'logEntries' | 'deadlineMs'
+  >
+  readonly scheduler: Scheduler
+  readonly clock: Clock
+  readonly barrier: Barrier
 }
 
 /**
@@ -22,35 +37,64 @@ export interface ForwardedTxnsParts {
  *
  * Below cluster version 3.7 the members can disagree on a txn that reads at a bad revision (see `compat/txn-revisions.ts`) or
  * without permission (see `Access.guardReads`). The leader is the last to see it before it enters the log, and rewrites
- * it so that all of them reject it.
+ * it so that all of them reject it. At any version, they can disagree on a user's empty range (see `Access.normalizeEmptyRanges`).
  */
 export class ForwardedTxns implements ProposalReviewer {
   readonly #parts: ForwardedTxnsParts
+  /** Reviews run one at a time, because a decoded txn can take fifty times its size. */
+  #lastReview: Promise<void> = Promise.resolve()
 
   constructor(parts: ForwardedTxnsParts) {
     this.#parts = parts
   }
 
   intercept(message: Message, propose: (message: Message) => void): boolean {
-    const { cluster, peerReleases, loop } = this.#parts
+    const { cluster, peerReleases, loop, scheduler, clock, barrier } = this.#parts
     // etcd-ts has rewritten its txns before proposing them.
     if (peerReleases.releaseOf(message.from)?.isEtcdTs === true) return false
-    if (cluster.rules.checksTopLevelRanges && !cluster.downgrade.enabled) return false
-    if (!message.entries.some(this.#needsReview)) return false
+    const guards = !cluster.rules.checksTopLevelRanges || cluster.downgrade.enabled
+    if (!message.entries.some((entry) => this.#needsReview(entry, guards))) return false
+    const deadlineMs = loop.deadlineMs()
+    const review = async (): Promise<void> => {
+      // Its client has timed out. This bounds the queue.
+      if (clock.monotonicMs() > deadlineMs) return
+      const normalized = await scheduler.run(this.#normalize(message), { priority: 'request', inline: true })
+      propose(guards && loop.isLeader ? this.#guard(normalized) : normalized)
+    }
+    const drop = (error: unknown): void => {
+      if (!(error instanceof DecodeError)) barrier.fail(error, () => {})
+    }
     // The client may know a revision that this member has not applied yet, and during an election this member may still
     // become the leader. If the wait fails, the proposal is lost, as it could be in the network.
     loop.catchUp().then(
-      () => propose(loop.isLeader ? this.#guard(message) : message),
+      () => (this.#lastReview = this.#lastReview.then(review).catch(drop)),
       () => {},
     )
     return true
   }
 
-  readonly #needsReview = (entry: Entry): boolean => {
+  #needsReview(entry: Entry, guards: boolean): boolean {
     const request = requestIn(entry, ProposalField.txn)
     if (request?.txn === undefined) return false
     const { txn, header } = request
-    return readsAtRevision(txn) || this.#parts.access.guardReads(requesterOf(header), txn) !== txn
+    const requester = requesterOf(header)
+    if (guards && (readsAtRevision(txn) || this.#parts.access.guardReads(requester, txn) !== txn)) return true
+    // The outline of a complex txn lacks the nested ranges.
+    return (
+      requester !== undefined && (isComplexTxn(entry.data!) || runToCompletion(emptyRangesOf(txn)).length > 0)
+    )
+  }
+
+  *#normalize(message: Message): Task<Message> {
+    const entries = [...message.entries]
+    for (const [i, entry] of entries.entries()) {
+      const requester = requesterOf(requestIn(entry, ProposalField.txn)?.header)
+      if (requester === undefined) continue
+      const request = yield* decodeTxnEntry(entry.data!)
+      if (yield* this.#parts.access.normalizeEmptyRanges(requester, request.txn!))
+        entries[i] = { ...entry, data: yield* encodeInSteps(etcdserverpb.InternalRaftRequest, request) }
+    }
+    return { ...message, entries }
   }
 
   #guard(message: Message): Message {

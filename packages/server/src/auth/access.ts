@@ -1,5 +1,5 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
-import { type AuthStore, ROOT, type Requester } from '@etcd-ts/auth'
+import { type AuthStore, ROOT, type Requester, hasKeys } from '@etcd-ts/auth'
 import type { Lessor } from '@etcd-ts/lease'
 import { type Recursion, type Task, inSteps } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
@@ -102,6 +102,32 @@ export class Access {
     return guards.length === 0 ? request : { ...request, compare: [...request.compare, ...guards] }
   }
 
+  /**
+   * Rewrites the empty ranges of a txn in place, so that every release decides alike. etcd-ts permits such a range if its start
+   * key is permitted. etcd's interval tree may miss that permission, depending on its shape, if another one that does not
+   * contain the key starts between the range's end and the key.
+   *
+   * A range that ends at its own start leaves room only for an empty permission at that key, which old releases of etcd could
+   * store. In that case the range becomes the empty key, which matches nothing either, and is permitted only to root.
+   *
+   * @returns whether the txn has any such range
+   */
+  *normalizeEmptyRanges(requester: Requester, request: etcdserverpb.TxnRequest): Task<boolean> {
+    const ranges = yield* emptyRangesOf(request)
+    if (ranges.length === 0) return false
+    const { authStore } = this.#parts
+    const emptyPermissions = (authStore.findUser(requester.user)?.roles ?? [])
+      .flatMap((role) => authStore.findRole(role)?.keyPermission ?? [])
+      .filter((permission) => !hasKeys(permission))
+    for (const range of ranges) {
+      if (emptyPermissions.some(({ key }) => Buffer.compare(key, range.key) === 0))
+        range.key = new Uint8Array()
+      range.rangeEnd = range.key
+      yield
+    }
+    return true
+  }
+
   /** Checks a txn during apply, as far as every member does. */
   *appliedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): Task<void> {
     const { authStore, cluster } = this.#parts
@@ -163,6 +189,30 @@ export class Access {
       if (allowsSpan(check, run[0]!, run.at(-1)!)) continue
       for (const key of run) check(Buffer.from(key, 'latin1'))
     }
+  }
+}
+
+type KeyRange = Pick<etcdserverpb.RangeRequest, 'key' | 'rangeEnd'>
+
+/** The compares, ranges and deletions of a txn, at any depth, that do not end after their start. */
+export function* emptyRangesOf(txn: etcdserverpb.TxnRequest): Task<KeyRange[]> {
+  const found: KeyRange[] = []
+  yield* inSteps(findEmptyRanges(txn, found))
+  return found
+}
+
+function* findEmptyRanges(
+  { compare, success, failure }: etcdserverpb.TxnRequest,
+  found: KeyRange[],
+): Recursion {
+  for (const range of compare) {
+    if (!hasKeys(range)) found.push(range)
+    yield
+  }
+  for (const { request } of [...success, ...failure]) {
+    const isRange = request?.case === 'requestRange' || request?.case === 'requestDeleteRange'
+    if (isRange && !hasKeys(request.value)) found.push(request.value)
+    yield request?.case === 'requestTxn' ? findEmptyRanges(request.value, found) : undefined
   }
 }
 

@@ -9,6 +9,7 @@ import { ForwardedTxns } from '../apply/forwarded-txns.ts'
 import { SlowApplies } from '../apply/slow-applies.ts'
 import { Audit } from '../audit/audit.ts'
 import { Access } from '../auth/access.ts'
+import { Grants } from '../auth/grants.ts'
 import { openTokens } from '../auth/open-tokens.ts'
 import { Requesters } from '../auth/requesters.ts'
 import { BootstrapRecord } from '../bootstrap/bootstrap-record.ts'
@@ -144,7 +145,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const tokens = during('tokens', () => openTokens({ ...base, authStore, loop }))
   const requesters = new Requesters({ ...base, authStore, tokens })
   const audit = ports.auditFile && new Audit(ports.auditFile, requesters, budget.responses)
-  const auth = { authStore, passwords, access, tokens, requesters, audit }
+  const grants = new Grants({ ...base, authStore, peerReleases })
+  const auth = { authStore, grants, passwords, access, tokens, requesters, audit }
   const member = {
     ...base,
     ...auth,
@@ -174,7 +176,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const leaseRouter = new LeaseRouter({ ...member, leaderLeases })
   const v2Admission = new V2Admission(member)
   const v2Expiry = new V2Expiry({ ...member, v2Admission })
-  const proposalReviewers = [v2Admission, new ForwardedTxns(member)]
+  const proposalReviewers = [v2Admission, grants, new ForwardedTxns(member)]
 
   // The state machine, which changes only by applying entries, and its watchers.
   const alarms = new Alarms(storage.backend)

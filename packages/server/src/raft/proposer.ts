@@ -93,10 +93,15 @@ export class Proposer {
    * Proposes a request of any type and resolves once it is applied on this member. Slower than `propose`, because it
    * uses the generic codec.
    *
+   * @param preceding enters the log just before the request, and only if that is proposed. Its result is ignored
    * @throws ApiError (as a rejection) if the proposal is rejected, times out or fails in apply
    */
-  proposeAndWait<Result>(request: ProposedRequest, requester?: Requester): Promise<Applied<Result>> {
-    const { requestIds, store, diskGuard } = this.#parts
+  proposeAndWait<Result>(
+    request: ProposedRequest,
+    requester?: Requester,
+    preceding?: ProposedRequest,
+  ): Promise<Applied<Result>> {
+    const { loop, requestIds, store, diskGuard } = this.#parts
     return new Promise((resolve, reject) => {
       diskGuard.checkWritable('wal')
       // Read the revision now: the rest of the batch is applied before the promise settles.
@@ -104,7 +109,10 @@ export class Proposer {
       const requestId = requestIds.next()
       const data = this.#encode(requestId, request, requester)
       this.#checkSize(data)
-      this.#submit(requestId, data, waiter)
+      this.#register(requestId, data, waiter)
+      const entries = preceding === undefined ? [data] : [this.#encode(undefined, preceding, requester), data]
+      for (const entry of entries)
+        loop.propose(requestId, { type: EntryType.EntryNormal, term: 0, index: 0, data: entry })
     })
   }
 
@@ -129,8 +137,12 @@ export class Proposer {
     if (data.length > config.maxRequestBytes) throw limitLog.exceeded('write request', config.maxRequestBytes)
   }
 
-  #encode(requestId: number, request: ProposedRequest, requester: Requester | undefined): Uint8Array {
-    const ID = this.#parts.requestIds.full(requestId)
+  #encode(
+    requestId: number | undefined,
+    request: ProposedRequest,
+    requester: Requester | undefined,
+  ): Uint8Array {
+    const ID = requestId === undefined ? 0n : this.#parts.requestIds.full(requestId)
     const identity = requester && { username: requester.user, authRevision: requester.authRevision }
     return etcdserverpb.InternalRaftRequest.encode({ ...request, header: { ID, ...identity } })
   }

@@ -2,6 +2,7 @@ import { ApiError, authpb, bytesOf, etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, PASSWORD_BYTES_MAX, type Passwords, ROOT, checkPermission } from '@etcd-ts/auth'
 import { KEY_BYTES_MAX } from '@etcd-ts/backend'
 import { type CallContext, Code, GrpcError, type Method, type UnaryCall } from '@etcd-ts/grpc'
+import type { Grants } from '../auth/grants.ts'
 import { type Requesters, addressOf } from '../auth/requesters.ts'
 import type { Authentication, Tokens } from '../auth/tokens.ts'
 import type { LimitLog } from '../log/index.ts'
@@ -15,6 +16,7 @@ import { unaryAsync } from './respond.ts'
 export interface AuthParts extends HeaderSource {
   readonly config: Pick<ServerConfig, 'requireAuth'>
   readonly authStore: AuthStore
+  readonly grants: Pick<Grants, 'revocationFor'>
   readonly passwords: Passwords
   readonly tokens: Tokens
   readonly requesters: Requesters
@@ -40,8 +42,12 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
   const service = etcdserverpb.AuthService
 
   /** Proposes a change. The caller's permission is checked when the entry is applied. */
-  const change = async (call: CallContext, request: ProposedRequest): Promise<HeaderResponse> => {
-    const { revision } = await proposer.proposeAndWait(request, requesters.of(call))
+  const change = async (
+    call: CallContext,
+    request: ProposedRequest,
+    preceding?: ProposedRequest,
+  ): Promise<HeaderResponse> => {
+    const { revision } = await proposer.proposeAndWait(request, requesters.of(call), preceding)
     return { header: fullHeader(parts, revision) }
   }
   /**
@@ -108,7 +114,7 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
     unaryAsync(service.RoleDelete, (authRoleDelete, call) => change(call, { authRoleDelete })),
     unaryAsync(service.RoleGrantPermission, (authRoleGrantPermission, call) => {
       checkPermission(authRoleGrantPermission.perm)
-      return change(call, { authRoleGrantPermission })
+      return change(call, { authRoleGrantPermission }, parts.grants.revocationFor(authRoleGrantPermission))
     }),
     unaryAsync(service.RoleRevokePermission, (authRoleRevokePermission, call) =>
       change(call, { authRoleRevokePermission }),

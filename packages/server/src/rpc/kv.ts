@@ -99,10 +99,11 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
 
   function* proposeTxn(call: UnaryCall, { request, cost, sent }: WritingTxn): Task<void> {
     const requester = requesters.of(call)
+    const isRewritten = requester !== undefined && (yield* access.normalizeEmptyRanges(requester, request))
     yield* access.proposedTxn(requester, request)
     spaceAlarm.checkRoom(cost)
     const guarded = access.guardReads(requester, request)
-    if (sent !== undefined && guarded === request && !readsAtRevision(request)) {
+    if (sent !== undefined && !isRewritten && guarded === request && !readsAtRevision(request)) {
       proposer.propose(sent, new TxnCall(call, callParts, sent.kept), requester)
       return
     }
