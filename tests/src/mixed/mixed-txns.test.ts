@@ -2,7 +2,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { ClusterProcess, type GrpcClient, findEtcd, realServer, skipWithout, toBytes } from '@etcd-ts/testkit'
+import {
+  ClusterProcess,
+  type GrpcClient,
+  findEtcd,
+  realServer,
+  skipWithout,
+  tier,
+  toBytes,
+} from '@etcd-ts/testkit'
 import { QUICK_PASSWORDS, addRole, addUser, enableAuth, signIn, signInAtAll } from '../auth/users.ts'
 import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
@@ -102,5 +110,34 @@ void test(
         assert.equal((await other.grpc.call(Range, { key: toBytes('denied') })).count, 0)
     }
     await cluster.assertEqualHashes()
+  },
+)
+
+// etcd's search for the permission on c stops at the one on a. A txn this deep is decoded in steps.
+void test(
+  'an inverted range deep in a txn is permitted on every member',
+  { skip: skipWithout(etcd36, 'etcd 3.6'), ...tier('long') },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, {
+      programs: [ours, etcd36!],
+      flags: [QUICK_PASSWORDS, '--max-txn-ops=1000'],
+    })
+    const mine = cluster.members[0]!
+    await cluster.moveLeader(mine)
+    await addRole(mine.grpc, 'app', [
+      ['READWRITE', 'a'],
+      ['READWRITE', 'c'],
+    ])
+    await addUser(mine.grpc, 'app', 'app')
+    await enableAuth(mine.grpc)
+    await signInAtAll(cluster.members)
+    let txn: etcdserverpb.TxnRequestInit = {
+      compare: [{ key: toBytes('c'), rangeEnd: toBytes('a') }],
+      success: [putOp('a')],
+    }
+    for (let i = 0; i < 200; i++) txn = { success: [{ request: { case: 'requestTxn', value: txn } }] }
+    for (const { grpc } of cluster.members)
+      await grpc.bytes(Txn.path, Txn.request.encode(txn), { metadata: { token: await signIn(grpc, 'app') } })
+    assert.equal((await cluster.assertEqualHashes()).revision, 3)
   },
 )

@@ -407,7 +407,7 @@ export class WatchHub {
     if (watcher.next > large.revision) return undefined
     const batch = large.batchOf(group, watcher)
     if (batch === undefined || (batch.count > 0 && watcher.receiver.isFull)) return large.revision
-    if (!hasMemoryFor(watcher.receiver, batch)) return large.revision
+    if (!isReadyFor(watcher.receiver, batch)) return large.revision
     this.#sendBatch(watcher, batch.isTooLarge ? undefined : batch)
     return undefined
   }
@@ -516,7 +516,7 @@ export class WatchHub {
       if (receiver.isFull && (batches[i] === undefined || receiver.takesAgain?.(batches[i]!) !== true))
         return events[from]!.revision
       const batch = (batches[i] ??= encodeBatch(events, from, wants, revision, this.#readPrevKv))
-      if (batch !== undefined && !hasMemoryFor(receiver, batch)) return events[from]!.revision
+      if (batch !== undefined && !isReadyFor(receiver, batch)) return events[from]!.revision
       this.#sendBatch(watcher, batch)
       if (batch === undefined) break
       from = batch.to
@@ -614,8 +614,8 @@ function* byReceiver(watchers: readonly Watcher[], to: number): Task<Watcher[]> 
   return [...lists.values()].flat()
 }
 
-function hasMemoryFor(receiver: WatchReceiver, batch: WatchBatch): boolean {
-  if (receiver.hasMemoryFor?.(batch) !== false) return true
+function isReadyFor(receiver: WatchReceiver, batch: WatchBatch): boolean {
+  if (receiver.isReadyFor?.(batch) !== false) return true
   receiver.isFull = true
   return false
 }

@@ -25,9 +25,9 @@ export abstract class WatchReceiver {
   /**
    * Called before the receiver gets a batch.
    *
-   * @returns false if it has no memory for it. It then counts as full, and must call `WatchHub.resume` later
+   * @returns false if it cannot take it yet. It then counts as full, and must call `WatchHub.resume` later
    */
-  hasMemoryFor?(batch: WatchBatch): boolean
+  isReadyFor?(batch: WatchBatch): boolean
   /**
    * Whether a full receiver takes this batch for a further watcher, because it holds it already. The history would
    * otherwise be read once for each of its watchers.

@@ -11,6 +11,7 @@ import { Audit } from '../audit/audit.ts'
 import { Access } from '../auth/access.ts'
 import { Grants } from '../auth/grants.ts'
 import { openTokens } from '../auth/open-tokens.ts'
+import { Rechecks } from '../auth/rechecks.ts'
 import { Requesters } from '../auth/requesters.ts'
 import { BootstrapRecord } from '../bootstrap/bootstrap-record.ts'
 import type { OpenStorage } from '../bootstrap/open-storage.ts'
@@ -146,7 +147,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const requesters = new Requesters({ ...base, authStore, tokens })
   const audit = ports.auditFile && new Audit(ports.auditFile, requesters, budget.responses)
   const grants = new Grants({ ...base, authStore, peerReleases })
-  const auth = { authStore, grants, passwords, access, tokens, requesters, audit }
+  const rechecks = new Rechecks({ loop, barrier })
+  const auth = { authStore, rechecks, grants, passwords, access, tokens, requesters, audit }
   const member = {
     ...base,
     ...auth,

@@ -1,7 +1,7 @@
 import { ApiError, etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Member } from '@etcd-ts/data-dir'
 import type { Method } from '@etcd-ts/grpc'
-import { tokenOf } from '../auth/requesters.ts'
+import { type Requesters, tokenOf } from '../auth/requesters.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Reconfiguration } from '../membership/reconfiguration.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -11,6 +11,7 @@ import { unaryAsync } from './respond.ts'
 export interface ClusterParts extends HeaderSource {
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'term' | 'catchUp'>
+  readonly requesters: Pick<Requesters, 'of' | 'learn'>
   readonly reconfiguration: Reconfiguration
 }
 
@@ -50,8 +51,13 @@ export function clusterService(parts: ClusterParts): [path: string, method: Meth
     unaryAsync(service.MemberPromote, async ({ ID }, call) =>
       response(await reconfiguration.promote(ID, tokenOf(call))),
     ),
-    unaryAsync(service.MemberList, async (request) => {
-      if (request.linearizable) await loop.catchUp()
+    unaryAsync(service.MemberList, async (request, call) => {
+      if (request.linearizable) {
+        await loop.catchUp()
+        // The caller was authenticated against an older state.
+        await parts.requesters.learn(call)
+        parts.requesters.of(call)
+      }
       return response(cluster.members())
     }),
   ]

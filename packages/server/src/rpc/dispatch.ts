@@ -41,7 +41,7 @@ import { Slots } from './slots.ts'
 export interface DispatchParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'version' | 'isLearner'>
-  readonly loop: Pick<RaftLoop, 'leader'>
+  readonly loop: Pick<RaftLoop, 'leader' | 'catchUp'>
   readonly streams: OpenStreams
   readonly progress: Pick<Progress, 'condition'>
   readonly tasks: Pick<Tasks, 'isStopped'>
@@ -115,6 +115,11 @@ function dispatchUnary(
       call,
       learning.then(() => call.ended || run(call, request, traced)),
     )
+  // Apply does not repeat their check, and they wait for a leader. A member that has been down must not check them before that.
+  const isCheckedOnce =
+    (row.needs === 'root' || row.needs === 'user') && row.audit === 'writes' && row.servedBy === 'current'
+  const learnCurrent = (call: UnaryCall): Promise<void> =>
+    parts.loop.catchUp().then(() => requesters.learn(call))
   const runComplex = row.method === KVService.Txn ? complexTxns(row, method as TxnMethod, parts) : undefined
   const handle = (call: UnaryCall, request: Uint8Array): void => {
     const traced = instrument?.(call, request.length)
@@ -130,7 +135,8 @@ function dispatchUnary(
       checkMember(call, row, parts, request)
       // The member's own calls finish what it has begun, such as deleting the key of a failed Lock call.
       if (instrument !== undefined) checkCondition(call, row, parts, request)
-      const learning = requesters.learn(call)
+      const isStale = isCheckedOnce && parts.progress.condition.is === 'joining'
+      const learning = isStale ? learnCurrent(call) : requesters.learn(call)
       if (learning === undefined) run(call, request, traced)
       else runAfter(learning, call, Uint8Array.from(request), traced)
     } catch (error) {

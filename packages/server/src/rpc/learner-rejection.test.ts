@@ -16,7 +16,7 @@ const message = 'etcdserver: rpc not supported for learner'
 
 function callLearner(path: string, version: string | undefined): Promise<Status> {
   const clock = new SimClock()
-  const loop = { leader: 2n }
+  const loop = { leader: 2n, catchUp: () => Promise.resolve() }
   const method = dispatch(
     [
       [Put.path, { kind: 'unary', handle: () => assert.fail('served') }],

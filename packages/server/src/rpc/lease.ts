@@ -73,7 +73,11 @@ async function queryLease(
 ): Promise<TimeToLive> {
   const { leaseRouter, lessor, loop, store } = parts
   const ttl = await leaseRouter.timeToLive(request, call)
-  if (ttl !== undefined && ttl.revision > 0) return ttl
+  if (ttl !== undefined && ttl.revision > 0) {
+    // The permissions that are checked must be as recent as the leader's keys.
+    if (ttl.keys.length > 0 && ttl.revision > store.revision) await loop.catchUp()
+    return ttl
+  }
   // The leader reported no revision, and ours may be older than the state that it described.
   await loop.catchUp()
   // The lease may have been granted since, so ask again. If the leader denies the same lease twice, its response

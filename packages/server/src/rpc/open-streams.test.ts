@@ -15,7 +15,7 @@ const { path } = etcdserverpb.WatchService.Watch
 
 class Fixture {
   readonly clock = new SimClock()
-  readonly loop = { leader: 1n }
+  readonly loop = { leader: 1n, catchUp: () => Promise.resolve() }
   readonly streams = new OpenStreams(this.clock, ELECTION_MS, this.loop)
   parts: DispatchParts = {
     memberId: 1n,

@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto'
 import { etcdserverpb } from '@etcd-ts/api'
+import type { AuthStore } from '@etcd-ts/auth'
 import type { Backend, BboltExport } from '@etcd-ts/backend'
 import { Code, GrpcError, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { type Scheduler, endLoan } from '@etcd-ts/platform'
+import type { Requesters } from '../auth/requesters.ts'
 import type { StorageVersion } from '../membership/storage-version.ts'
 import { rulesAt } from '../compat/rules.ts'
 import { type ExportParts, measuredExport } from '../metrics/index.ts'
@@ -22,6 +24,8 @@ const STALL_MS = 30_000
 
 type Dependencies = ExportParts & {
   readonly backend: Pick<Backend, 'exportBbolt'>
+  readonly authStore: Pick<AuthStore, 'checkRoot'>
+  readonly requesters: Pick<Requesters, 'of'>
   readonly scheduler: Scheduler
   readonly diskGuard: Pick<DiskGuard, 'checkWritable' | 'unlessWaiting'>
   readonly storageVersion: Pick<StorageVersion, 'current'>
@@ -88,6 +92,8 @@ async function send(call: StreamCall, gone: AbortSignal, slots: Slots, parts: De
   }
   const database = await startExport(parts)
   try {
+    // The exported state can be much newer than the one that admitted the stream.
+    parts.authStore.checkRoot(parts.requesters.of(call))
     const digest = createHash('sha256')
     let remainingBytes = database.sizeBytes
     // Reused: a new buffer per chunk would produce as much garbage as the file is large.

@@ -8,6 +8,7 @@ import type { ActiveWatchStream, Activity } from '../activity/activity.ts'
 import { KEY_BYTES_MAX as SHOWN_KEY_BYTES_MAX } from '../activity/prefix-counts.ts'
 import type { Audit } from '../audit/audit.ts'
 import { auditedRequest } from '../audit/audited-request.ts'
+import type { Admitted, Rechecks } from '../auth/rechecks.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { Counters } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
@@ -15,8 +16,9 @@ import { type WatchId, type WatchWriter, sharedEvents, watchIdOf } from './watch
 
 export interface WatchStreamParts {
   readonly watches: WatchHub
-  readonly authStore: Pick<AuthStore, 'checkRead'>
-  readonly requesters: Pick<Requesters, 'of'>
+  readonly authStore: Pick<AuthStore, 'checkRead' | 'revision' | 'isEnabled'>
+  readonly requesters: Pick<Requesters, 'of' | 'learn'>
+  readonly rechecks: Rechecks
   readonly audit?: Audit | undefined
   readonly responseBudget: ResponseBudget
   readonly writer: WatchWriter
@@ -41,7 +43,8 @@ const FROM_ZERO = Uint8Array.of(0)
 
 const { FilterType } = etcdserverpb
 
-class StreamWatcher extends Watcher {
+class StreamWatcher extends Watcher implements Admitted {
+  declare readonly receiver: WatchStream
   readonly id: WatchId
   readonly fragment: boolean
   readonly progressNotify: boolean
@@ -56,6 +59,15 @@ class StreamWatcher extends Watcher {
     this.fragment = request.fragment
     this.progressNotify = request.progressNotify
   }
+
+  recheck(): void {
+    this.receiver.recheck(this)
+  }
+}
+
+/** Changes whenever a permission check may. Enabling authentication does not change the auth revision. */
+function authStateOf({ revision, isEnabled }: WatchStreamParts['authStore']): number {
+  return isEnabled ? revision : -1
 }
 
 function isLagging({ state, graceMs }: Watcher): boolean {
@@ -88,6 +100,13 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   /** The watchers that may hold back a progress response, so that a request need not visit all: see `#isHeldBack`. */
   readonly #unstarted = new Set<StreamWatcher>()
   #lagging: StreamWatcher | undefined
+  /** The watchers that wait for `recheck`, and the `authStateOf` that admitted them all, or undefined if there were several. */
+  readonly #unconfirmed = new Set<StreamWatcher>()
+  #admittedAt: number | undefined
+  /** Those of them whose recheck only waits for the token to be verified. */
+  readonly #due: StreamWatcher[] = []
+  /** Set if a batch was held back for their sake. */
+  #isWithholding = false
   #isClosed = false
   /** The response that filled the stream, until the stream drains. */
   #blocked: { readonly eventCount: number; readonly sinceMs: number } | undefined
@@ -160,6 +179,8 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#progressTimer?.cancel()
     for (const watcher of this.#watchers.values()) this.#parts.watches.remove(watcher)
     this.#watchers.clear()
+    for (const watcher of this.#unconfirmed) this.#parts.rechecks.delete(watcher)
+    this.#unconfirmed.clear()
   }
 
   #receive({ requestUnion: request }: etcdserverpb.WatchRequest): void {
@@ -190,6 +211,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     watcher.knownRevision = watcher.start > 0 ? watcher.start - 1 : this.#parts.watches.revision
     this.#watchers.set(watcher.id, watcher)
     if (watcher.start > this.#parts.watches.revision) this.#unstarted.add(watcher)
+    this.#awaitRecheck(watcher)
     this.#call.hold(watcher.heldBytes)
     const key = request.key.length === 0 ? FROM_ZERO : request.key
     this.#parts.watches.add(watcher, key, request.rangeEnd)
@@ -210,10 +232,13 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   }
 
   /** Returns the error text if the client lacks permission to watch the range. */
-  #denial(key: Uint8Array, rangeEnd: Uint8Array): string | undefined {
+  #denial(key: Uint8Array, rangeEnd: Uint8Array, isRecheck = false): string | undefined {
     const { authStore, requesters, audit } = this.#parts
     try {
-      authStore.checkRead(requesters.of(this.#call), key, rangeEnd)
+      let requester = requesters.of(this.#call)
+      // Any change outdates a JWT, including one that does not concern its user.
+      if (isRecheck && requester !== undefined) requester = { ...requester, authRevision: authStore.revision }
+      authStore.checkRead(requester, key, rangeEnd)
       return undefined
     } catch (error) {
       const status = statusOf(error)
@@ -239,6 +264,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   #forget(watcher: StreamWatcher): void {
     this.#watchers.delete(watcher.id)
     this.#unstarted.delete(watcher)
+    this.#settle(watcher)
     if (this.#lagging === watcher) this.#lagging = undefined
     this.#call.hold(-watcher.heldBytes)
   }
@@ -280,6 +306,69 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     if (this.#lagging === undefined || !isLagging(this.#lagging))
       this.#lagging = [...this.#watchers.values()].find(isLagging)
     return this.#lagging !== undefined
+  }
+
+  // ---- watchers that may have been admitted on stale permissions
+
+  #awaitRecheck(watcher: StreamWatcher): void {
+    const state = authStateOf(this.#parts.authStore)
+    this.#admittedAt = this.#unconfirmed.size === 0 || this.#admittedAt === state ? state : undefined
+    this.#unconfirmed.add(watcher)
+    this.#parts.rechecks.add(watcher)
+  }
+
+  /** No events are sent meanwhile. Checking at once would be wrong, because later entries may restore the permission. */
+  get #isInDoubt(): boolean {
+    return this.#unconfirmed.size > 0 && this.#admittedAt !== authStateOf(this.#parts.authStore)
+  }
+
+  recheck(watcher: StreamWatcher): void {
+    if (!this.#isInDoubt) this.#settle(watcher)
+    else if (this.#due.push(watcher) === 1)
+      this.#recheckDue().catch((error: unknown) => this.#end(statusOf(error)))
+  }
+
+  async #recheckDue(): Promise<void> {
+    await this.#parts.requesters.learn(this.#call)
+    const denials = new Map<StreamWatcher, string>()
+    const due = new Set(this.#due.splice(0))
+    let areOthersPermitted = true
+    for (const watcher of this.#unconfirmed) {
+      const { key, rangeEnd } = watcher.group!.range
+      const denial = this.#denial(key, rangeEnd, true)
+      if (!due.has(watcher)) areOthersPermitted &&= denial === undefined
+      else if (denial === undefined) this.#settle(watcher)
+      else denials.set(watcher, denial)
+    }
+    // Without this, a stream that keeps creating watchers would stay in doubt.
+    if (areOthersPermitted) this.#admittedAt = authStateOf(this.#parts.authStore)
+    this.#deny(denials)
+    this.#release()
+  }
+
+  #deny(denials: ReadonlyMap<StreamWatcher, string>): void {
+    // If no other watcher suffers, end the stream. Clients and proxies then authenticate again, and resume or get the error.
+    const endsStream = denials.size === this.#watchers.size
+    for (const [watcher, cancelReason] of denials) {
+      if (this.#isClosed) return
+      if (endsStream)
+        return this.#end({ code: Code.Unavailable, message: `cannot resume a watcher: ${cancelReason}` })
+      this.#parts.watches.remove(watcher)
+      this.#forget(watcher)
+      this.#write({ watchId: BigInt(watcher.id), canceled: true, cancelReason })
+    }
+  }
+
+  #settle(watcher: StreamWatcher): void {
+    this.#unconfirmed.delete(watcher)
+    this.#parts.rechecks.delete(watcher)
+    this.#release()
+  }
+
+  #release(): void {
+    if (!this.#isWithholding || this.#isInDoubt) return
+    this.#isWithholding = false
+    this.#retry()
   }
 
   // ---- progress notifications
@@ -357,7 +446,11 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     return batch === this.#queued && this.#call.bufferedBytes < REPEATED_BYTES_MAX
   }
 
-  override hasMemoryFor(batch: WatchBatch): boolean {
+  override isReadyFor(batch: WatchBatch): boolean {
+    if (this.#isInDoubt) {
+      this.#isWithholding = true
+      return false
+    }
     const { responseBudget } = this.#parts
     const shared = sharedEvents(batch)
     const bytes = shared === undefined ? batch.bytes.length : responseBudget.unsent.costOf(shared)

@@ -1,9 +1,11 @@
+import { ApiError } from '@etcd-ts/api'
 import { type V2Event, type V2Watcher, eventText } from '@etcd-ts/v2store'
+import type { Admitted } from '../auth/rechecks.ts'
 import type { HttpResponse } from '../http/messages.ts'
 import { rejectsRequests } from '../progress/condition.ts'
 import { setStoreHeaders } from './responses.ts'
 import { KEYS_ROOT, type KeysRequest } from './keys-request.ts'
-import type { V2Parts } from './v2-parts.ts'
+import type { V2Check, V2Parts } from './v2-parts.ts'
 import { V2Reader } from './v2-reader.ts'
 
 /**
@@ -13,10 +15,13 @@ import { V2Reader } from './v2-reader.ts'
 const WRITE_STEPS_MAX = 4
 
 /** A client that waits for events of a key, and the response that carries them. */
-interface KeyWatch {
+interface KeyWatch extends Admitted {
   readonly watcher: V2Watcher
   readonly response: HttpResponse
   readonly reader: V2Reader
+  readonly check: V2Check
+  /** Until the recheck, each write is checked. If that fails, the events wait: later entries may restore the permission. */
+  admission: 'unconfirmed' | 'inDoubt' | 'confirmed' | 'denied'
 }
 
 /**
@@ -35,15 +40,24 @@ export class KeyWatches {
   }
 
   /** @throws V2Error if the history no longer includes the requested index */
-  serve(response: HttpResponse, { path, recursive, stream, waitIndex }: KeysRequest): void {
+  serve(response: HttpResponse, { path, recursive, stream, waitIndex }: KeysRequest, check: V2Check): void {
     // The client may have left during its password check, and `close` would never be emitted again.
     if (response.destroyed) return
-    const { cluster, loop, progress } = this.#parts
+    const { cluster, loop, progress, rechecks } = this.#parts
     const watcher = cluster.v2.watch(path, { recursive, stream, sinceIndex: waitIndex })
-    const watch: KeyWatch = { watcher, response, reader: new V2Reader(response) }
+    const watch: KeyWatch = {
+      watcher,
+      response,
+      reader: new V2Reader(response),
+      check,
+      admission: 'unconfirmed',
+      recheck: () => void this.#recheck(watch),
+    }
+    rechecks.add(watch)
     const unsubscribe = progress.onChange(() => rejectsRequests(progress.condition) && response.destroy())
     response.on('close', () => {
       unsubscribe()
+      rechecks.delete(watch)
       this.#ready.delete(watch)
       watcher.close()
     })
@@ -51,6 +65,22 @@ export class KeyWatches {
     response.flushHeaders()
     watcher.onReady = () => this.#schedule(watch)
     this.#schedule(watch)
+  }
+
+  /** The status has been sent, so a denied watch just ends. Its client gets the error when it watches again. */
+  async #recheck(watch: KeyWatch): Promise<void> {
+    try {
+      if (await watch.check()) {
+        if (watch.admission === 'inDoubt') this.#schedule(watch)
+        watch.admission = 'confirmed'
+      } else {
+        watch.admission = 'denied'
+        watch.response.end()
+      }
+    } catch (error) {
+      if (error instanceof ApiError) watch.response.destroy()
+      else this.#parts.barrier.fail(error, () => watch.response.destroy())
+    }
   }
 
   #schedule(watch: KeyWatch): void {
@@ -86,6 +116,9 @@ export class KeyWatches {
   #write(watch: KeyWatch, lines: Map<V2Event, string>): void {
     const { watcher, response, reader } = watch
     if (response.writableNeedDrain) return
+    if (watch.admission === 'unconfirmed' && watcher.unread.length > 0 && !passesNow(watch.check))
+      watch.admission = 'inDoubt'
+    if (watch.admission === 'inDoubt' || watch.admission === 'denied') return
     const resume = (): void => this.#schedule(watch)
     const isDue = (): boolean => watcher.unread.length > 0 && !response.writableNeedDrain
     while (watcher.unread.length > 0) {
@@ -98,8 +131,17 @@ export class KeyWatches {
       response.once('drain', resume)
       return
     }
-    if (watcher.end !== undefined) response.end()
+    if (watcher.end === undefined) return
+    this.#parts.rechecks.delete(watch)
+    response.end()
   }
+}
+
+function passesNow(check: V2Check): boolean {
+  const result = check()
+  if (typeof result === 'boolean') return result
+  result.catch(() => undefined) // the recheck verifies the password again
+  return false
 }
 
 function lineOf(event: V2Event, lines: Map<V2Event, string>): string {

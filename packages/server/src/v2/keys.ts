@@ -9,7 +9,8 @@ import { onBehalfOf } from '../rpc/respond.ts'
 import { endWith, sendKeyError, setStoreHeaders, whenResolved } from './responses.ts'
 import { failing } from './failures.ts'
 import { FORM_BYTES_MAX, type Form, FormError, isForm, parseForm } from './form.ts'
-import type { V2Guard, V2Parts } from './v2-parts.ts'
+import type { V2Gate } from './v2-gate.ts'
+import type { V2Check, V2Guard, V2Parts } from './v2-parts.ts'
 import { KeyWatches } from './key-watches.ts'
 import { KEYS_ROOT, type KeysRequest, parseKeysRequest, requestError } from './keys-request.ts'
 import { writeListing } from './listing.ts'
@@ -24,13 +25,15 @@ const NS_PER_SECOND = 1_000_000_000n
 
 export class Keys {
   readonly #parts: V2Parts
+  readonly #gate: Pick<V2Gate, 'admitsKeys'>
   readonly #guard: V2Guard
   readonly #clusterId: string
   readonly #watches: KeyWatches
   readonly #times: UniqueTimes
 
-  constructor(parts: V2Parts, guard: V2Guard) {
+  constructor(parts: V2Parts, gate: Pick<V2Gate, 'admitsKeys'>, guard: V2Guard) {
     this.#parts = parts
+    this.#gate = gate
     this.#guard = guard
     this.#clusterId = hexId(parts.cluster.id)
     this.#watches = new KeyWatches(parts)
@@ -46,19 +49,20 @@ export class Keys {
     const onForm = (form: Form): void => {
       const parsed = parseKeysRequest(request.method ?? '', key, form)
       const access = { write: isWrite(request), recursive: parsed.recursive }
-      whenResolved(
-        this.#guard.allowsKeys(request, key, access),
-        (isAllowed) => {
-          if (isAllowed) this.#execute(request, response, parsed)
-          else fail(requestError(V2Code.unauthorized, 'Insufficient credentials'))
-        },
-        fail,
-      )
+      const check: V2Check = () => this.#gate.admitsKeys && this.#guard.allowsKeys(request, key, access)
+      this.#ifAllowed(response, check, () => this.#execute(request, response, parsed, check))
     }
     readForm(request, response, query, this.#parts.scheduler, onForm, fail)
   }
 
-  #execute(request: HttpRequest, response: HttpResponse, parsed: KeysRequest): void {
+  #ifAllowed(response: HttpResponse, check: V2Check, serve: () => void): void {
+    const fail = failing(this.#parts.barrier, response, sendKeyError)
+    const decided = (isAllowed: boolean): void =>
+      isAllowed ? serve() : fail(requestError(V2Code.unauthorized, 'Insufficient credentials'))
+    whenResolved(check(), decided, fail)
+  }
+
+  #execute(request: HttpRequest, response: HttpResponse, parsed: KeysRequest, check: V2Check): void {
     const { loop, proposer, progress } = this.#parts
     const fail = failing(this.#parts.barrier, response, sendKeyError)
     if (rejectsRequests(progress.condition) && (isWrite(request) || parsed.quorum || parsed.wait)) {
@@ -73,22 +77,27 @@ export class Keys {
       // etcd sends a quorum read through the log. ReadIndex gives the same guarantee without an fsync.
       loop
         .catchUp()
-        .then(() => this.#sendNode(response, parsed))
+        .then(() => this.#ifAllowed(response, check, () => this.#sendNode(response, parsed, check)))
         .catch(fail)
     } else if (parsed.wait) {
-      this.#watches.serve(response, parsed)
+      this.#watches.serve(response, parsed, check)
     } else {
-      this.#sendNode(response, parsed)
+      this.#sendNode(response, parsed, check)
     }
   }
 
   /** Responds from local state, which it reads again if the response has to wait for memory. @throws V2Error */
-  #sendNode(response: HttpResponse, parsed: KeysRequest, reader = new V2Reader(response)): void {
+  #sendNode(
+    response: HttpResponse,
+    parsed: KeysRequest,
+    check: V2Check,
+    reader = new V2Reader(response),
+  ): void {
     const { path, recursive, sorted } = parsed
     const { index, text, rest } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
     const retry = (): void => {
       try {
-        this.#sendNode(response, parsed, reader)
+        this.#ifAllowed(response, check, () => this.#sendNode(response, parsed, check, reader))
       } catch (error) {
         failing(this.#parts.barrier, response, sendKeyError)(error)
       }

@@ -73,6 +73,11 @@ export class V2Gate {
     this.#hasWarned = isUnprotected
   }
 
+  /** What `admits` would now decide for `/v2/keys`. */
+  get admitsKeys(): boolean {
+    return !this.#parts.requesters.isRequired || this.#isOpen()
+  }
+
   /** @returns whether the request may proceed; if not, a response has been sent */
   admits(request: HttpRequest, response: HttpResponse, route: V2Route): boolean | Promise<boolean> {
     if (!this.#parts.requesters.isRequired) return true

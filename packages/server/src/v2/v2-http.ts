@@ -11,6 +11,7 @@ import type { V2Guard, V2Parts } from './v2-parts.ts'
 import { failing } from './failures.ts'
 import { Keys } from './keys.ts'
 import { Members, type MembersParts } from './members.ts'
+import { sendKeyError } from './responses.ts'
 import { Stats, type StatsParts } from './stats.ts'
 import type { V2Admission } from './v2-admission.ts'
 import { V2Audit } from './v2-audit.ts'
@@ -26,7 +27,7 @@ export interface V2HttpParts extends V2Parts, MembersParts, StatsParts {
 export const V2_KEYS = '/v2/keys'
 const MEMBERS = '/v2/members'
 
-export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
+export class V2Http<Gate extends Pick<V2Gate, 'admits' | 'admitsKeys'> = V2Gate> {
   readonly gate: Gate
   readonly #keys: Keys
   readonly #members: Members
@@ -48,7 +49,7 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
     audit?: V2Audit,
   ) {
     this.gate = gate
-    this.#keys = new Keys(parts, guard)
+    this.#keys = new Keys(parts, gate, guard)
     this.#members = new Members(parts, guard)
     this.#stats = new Stats(parts)
     this.#auth = auth
@@ -73,6 +74,19 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
   handle(request: HttpRequest, given: HttpResponse, target: RequestTarget, route: V2Route): void {
     if (this.#audit?.rejects(request, given) === true) return
     const response = this.#audit?.follow(request, given, target.path) ?? given
+    const { progress, loop, barrier } = this.#parts
+    if (progress.condition.is !== 'joining' || request.method === 'GET' || request.method === 'HEAD') {
+      this.#admit(request, response, target, route)
+      return
+    }
+    // Apply does not check v2 writes, which wait for a leader. A member that has been down must not check them before that.
+    loop
+      .catchUp()
+      .then(() => this.#admit(request, response, target, route))
+      .catch(failing(barrier, response, route.path === V2_KEYS ? sendKeyError : undefined))
+  }
+
+  #admit(request: HttpRequest, response: HttpResponse, target: RequestTarget, route: V2Route): void {
     const isAdmitted = this.gate.admits(request, response, route)
     if (isAdmitted === true) this.#serve(request, response, target)
     else if (isAdmitted !== false) {

@@ -1,6 +1,7 @@
 import type { ResponseBudget } from '@etcd-ts/grpc'
 import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
+import type { Rechecks } from '../auth/rechecks.ts'
 import type { HttpRequest } from '../http/messages.ts'
 import type { LimitLog } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -13,6 +14,7 @@ export interface V2Parts {
   readonly cluster: Pick<Cluster, 'id' | 'v2'>
   readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
+  readonly rechecks: Rechecks
   readonly progress: Pick<Progress, 'condition' | 'onChange'>
   readonly activity: Pick<Activity, 'countV2'>
   readonly responseBudget: ResponseBudget
@@ -26,6 +28,9 @@ export interface V2Access {
   readonly write: boolean
   readonly recursive: boolean
 }
+
+/** Whether the current permissions allow one request. */
+export type V2Check = () => boolean | Promise<boolean>
 
 /** Authorizes v2 requests. The result is a promise only when a password must be verified on another thread. */
 export interface V2Guard {

@@ -5,7 +5,9 @@ import type { Clock } from '@etcd-ts/platform'
 import { SeededRandom, SimBackendFile, SimClock, SimDisk } from '@etcd-ts/testkit'
 import { type Rules, rulesAt } from '../../compat/rules.ts'
 import { silentLogger } from '../../log/index.ts'
+import { failingBarrier } from '../../log/testing/failing-barrier.ts'
 import { Access } from '../access.ts'
+import { Rechecks } from '../rechecks.ts'
 import { Requesters } from '../requesters.ts'
 import { SimpleTokens } from '../simple-tokens.ts'
 
@@ -40,6 +42,7 @@ export function authParts({
   return {
     authStore,
     tokens,
+    rechecks: new Rechecks({ loop, barrier: failingBarrier }),
     passwords: new Passwords(4),
     access: new Access({ authStore, lessor, cluster }),
     requesters: new Requesters({ authStore, tokens, config: { clientTls: { clientCertAuth: false } } }),

@@ -33,11 +33,12 @@ export interface FeedRegistry {
   attach(subscriber: Subscriber): void
 }
 
-const { WatchRequest, WatchResponse, ResponseHeader, WatchService } = etcdserverpb
+const { WatchRequest, WatchResponse, ResponseHeader, WatchService, KVService, TxnRequest } = etcdserverpb
 
 /** The id in responses that belong to no watcher. */
 export const NO_WATCHER = -1n
 const PROGRESS_REQUEST = { case: 'progressRequest', value: {} } as const
+const DENIALS: readonly number[] = [Code.PermissionDenied, Code.Unauthenticated, Code.InvalidArgument]
 const RETRY_FIRST_MS = 50
 const RETRY_MAX_MS = 1000
 /** A member is replaced if it takes longer to create a watcher, or to reach a revision that another one has reported. */
@@ -83,6 +84,7 @@ export class Feed implements Source {
   #fragments: mvccpb.Event[][] = []
   /** Set for the releases of etcd that respond to a progress request ahead of pending events. */
   #isProgressEarly = false
+  #permission: 'unconfirmed' | 'asked' | 'confirmed' = 'unconfirmed'
   #stall: { readonly timer: Timer; readonly untilRevision: number } | undefined
 
   constructor(parts: FeedParts, registry: FeedRegistry, { topic, request, receiver, next }: Subscriber) {
@@ -134,12 +136,43 @@ export class Feed implements Source {
     // Until it has made progress, the member may yet report that the start revision has been compacted.
     if (revision < Math.min(this.#start, this.#createdAt!) && !this.#isProgressEarly) return
     if (shared !== undefined && shared.revision < Math.max(this.#start, revision + 1)) {
-      this.#moveAll((subscriber) => shared.add(subscriber))
+      if (this.#permission === 'confirmed') {
+        this.#moveAll((subscriber) => shared.add(subscriber))
+      } else if (this.#permission === 'unconfirmed') {
+        this.#confirmPermission().catch(this.#fail)
+      }
       shared.#expect(revision)
     } else if (this.#watchId !== undefined && revision >= this.#createdAt!) {
       if (shared === undefined) this.#registry.shared.set(this.#topic, this)
       else this.#expect(shared.revision)
     }
+  }
+
+  /**
+   * The member may have admitted the watcher on stale permissions, and cannot take that back once the subscribers have left
+   * for another feed. A range in the branch of a linearizable txn that does not run is checked, but not read.
+   */
+  async #confirmPermission(): Promise<void> {
+    const { members, rewriting } = this.#parts
+    this.#permission = 'asked'
+    const create = WatchRequest.encode({ requestUnion: { case: 'createRequest', value: this.#request } })
+    const { key, rangeEnd } = WatchRequest.decode(rewriting.request(create)).requestUnion!
+      .value as etcdserverpb.WatchCreateRequest
+    const range = { key: key.length > 0 ? key : Uint8Array.of(0), rangeEnd }
+    const txn = TxnRequest.encode({ failure: [{ request: { case: 'requestRange', value: range } }] })
+    try {
+      await members.unary(KVService.Txn.path, txn, {
+        deadlineMs: STALL_MS,
+        metadata: this.#metadata,
+        signal: this.#closed.signal,
+      })
+    } catch (error) {
+      // A feed that is denied stays on its own, and its member decides whether it goes on.
+      if (!(error instanceof GrpcError && DENIALS.includes(error.code))) this.#permission = 'unconfirmed'
+      return
+    }
+    this.#permission = 'confirmed'
+    if (this.#stream !== undefined) this.#share()
   }
 
   /** Leaves a partitioned or frozen member, which shows by not reaching a revision that another feed has. */
@@ -168,11 +201,13 @@ export class Feed implements Source {
 
   /** Serves the subscribers until none is left. An unexpected exception ends their streams. */
   start(): void {
-    this.#run().catch((exception: unknown) => {
-      const { code, message } = new InternalStatus(exception)
-      this.#parts.barrier.fail(exception, () => {
-        for (const { receiver } of this.#subscribers) receiver.end({ code, message })
-      })
+    this.#run().catch(this.#fail)
+  }
+
+  readonly #fail = (exception: unknown): void => {
+    const { code, message } = new InternalStatus(exception)
+    this.#parts.barrier.fail(exception, () => {
+      for (const { receiver } of this.#subscribers) receiver.end({ code, message })
     })
   }
 

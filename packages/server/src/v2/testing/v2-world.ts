@@ -9,6 +9,7 @@ import type { V2Store } from '@etcd-ts/v2store'
 import { V2Applier } from '../../apply/v2-applier.ts'
 import { clientHttpHandler } from '../../frontend/client-http.ts'
 import { silentLimitLog } from '../../log/testing/silent-limit-log.ts'
+import { Rechecks } from '../../auth/rechecks.ts'
 import { Cluster } from '../../membership/cluster.ts'
 import { createMetrics } from '../../metrics/index.ts'
 import { Proposals, type Waiter } from '../../raft/proposals.ts'
@@ -85,6 +86,7 @@ export class V2World {
       config: { name: 'm1' },
       cluster,
       loop: this.#loop(),
+      rechecks: new Rechecks({ loop: this.#loop(), barrier }),
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
       activity: { countV2: () => undefined },
@@ -95,7 +97,7 @@ export class V2World {
       scheduler: this.scheduler,
       metrics,
     }
-    const v2 = new V2Http(member, { admits: () => true }, guard, { handle: () => false })
+    const v2 = new V2Http(member, { admits: () => true, admitsKeys: true }, guard, { handle: () => false })
     const parts = {
       member: { cluster } as never,
       metrics: undefined as never,

@@ -1,0 +1,63 @@
+import { ApiError } from '@etcd-ts/api'
+import type { Barrier } from '@etcd-ts/platform'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+
+/** Something that was admitted on this member's own copy of the permissions, and that goes on receiving data. */
+export interface Admitted {
+  /** Called once the member has applied every change that was committed before the admission. */
+  recheck(): void
+}
+
+export interface RechecksParts {
+  readonly loop: Pick<RaftLoop, 'catchUp'>
+  readonly barrier: Barrier
+}
+
+/**
+ * A watch is created without a quorum, as in etcd, and so perhaps on permissions that the cluster has already revoked. No member
+ * can tell that by itself. A read index therefore follows in the background, shared by all watches that wait for one. A watch
+ * that passes then is never checked again, and outlasts its permission as it does in etcd.
+ */
+export class Rechecks {
+  readonly #parts: RechecksParts
+  /** Each with the number of the first read that starts after its admission, in ascending order. */
+  readonly #waiting = new Map<Admitted, number>()
+  #nextRead = 0
+  #isRunning = false
+
+  constructor(parts: RechecksParts) {
+    this.#parts = parts
+  }
+
+  add(admitted: Admitted): void {
+    this.#waiting.set(admitted, this.#nextRead)
+    if (this.#isRunning) return
+    this.#isRunning = true
+    // Deferred, so that the requests that have arrived together share the first read.
+    Promise.resolve()
+      .then(() => this.#run())
+      .catch((error: unknown) => this.#parts.barrier.fail(error, () => (this.#isRunning = false)))
+  }
+
+  delete(admitted: Admitted): void {
+    this.#waiting.delete(admitted)
+  }
+
+  async #run(): Promise<void> {
+    while (this.#waiting.size > 0) {
+      const read = this.#nextRead++
+      try {
+        await this.#parts.loop.catchUp()
+      } catch (error) {
+        if (error instanceof ApiError && error.reason === 'stopped') break
+        continue // it has timed out
+      }
+      for (const [admitted, firstRead] of this.#waiting) {
+        if (firstRead > read) break
+        this.#waiting.delete(admitted)
+        admitted.recheck()
+      }
+    }
+    this.#isRunning = false
+  }
+}
