@@ -61,6 +61,7 @@ export class V2Store {
   #expirations = new Expirations()
   #tree = new Tree()
   #history = new EventHistory()
+  #isCounting = true
   #stats = newStats()
   #index = 0
 
@@ -165,8 +166,19 @@ export class V2Store {
     return (this.#nodeAt(path)?.children?.size ?? 0) > 0
   }
 
+  /** Leaves the calls of `fileAt` and `namesIn` during `read` out of the statistics, for reads that etcd does not make. */
+  uncounted<Result>(read: () => Result): Result {
+    this.#isCounting = false
+    try {
+      return read()
+    } finally {
+      this.#isCounting = true
+    }
+  }
+
   #countedNodeAt(path: string): TreeNode | undefined {
     const node = this.#nodeAt(path)
+    if (!this.#isCounting) return node
     this.#stats[node === undefined ? 'getsFail' : 'getsSuccess']++
     this.activity.actions.get.total++
     if (node === undefined) this.activity.actions.get.failed++

@@ -64,7 +64,7 @@ for (const by of ['log', 'snapshot'])
       const earlier = await watch(stale.grpc, app, 'revoked')
       await stale.grpc.call(AuthService.AuthStatus, {})
 
-      cluster.isolate(stale)
+      cluster.isolate(stale, 'reset')
       for (const key of ['revoked', 'restored'])
         await root.call(AuthService.RoleRevokePermission, { role: 'app', key: toBytes(key) })
       await root.call(AuthService.UserDelete, { name: 'deleted' })
@@ -72,7 +72,7 @@ for (const by of ['log', 'snapshot'])
       for (const key of ['kept', 'revoked', 'restored']) await root.call(KVService.Put, { key: toBytes(key) })
       await root.call(AuthService.RoleGrantPermission, { name: 'app', perm: { key: toBytes('restored') } })
       if (by === 'snapshot')
-        for (let i = 0; i < 100; i++) await root.call(KVService.Put, { key: toBytes('filler') })
+        for (let i = 0; i < 300; i++) await root.call(KVService.Put, { key: toBytes('filler') })
       const cases = [
         [earlier, ['event']],
         [

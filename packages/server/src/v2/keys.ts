@@ -49,8 +49,9 @@ export class Keys {
     const onForm = (form: Form): void => {
       const parsed = parseKeysRequest(request.method ?? '', key, form)
       const access = { write: isWrite(request), recursive: parsed.recursive }
-      const check: V2Check = () => this.#gate.admitsKeys && this.#guard.allowsKeys(request, key, access)
-      this.#ifAllowed(response, check, () => this.#execute(request, response, parsed, check))
+      const check: V2Check = () => this.#guard.allowsKeys(request, key, access)
+      const recheck: V2Check = () => this.#parts.cluster.v2.uncounted(() => this.#gate.admitsKeys && check())
+      this.#ifAllowed(response, check, () => this.#execute(request, response, parsed, recheck))
     }
     readForm(request, response, query, this.#parts.scheduler, onForm, fail)
   }

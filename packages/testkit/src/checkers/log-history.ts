@@ -15,7 +15,7 @@ import {
   type ServiceCall,
   sortedIds,
 } from '../model/service-types.ts'
-import { requestText } from '../model/service-wire.ts'
+import { BEFORE_GRANT, requestText } from '../model/service-wire.ts'
 import { CommittedLog, type LogEntry, type Step } from './committed-log.ts'
 import { HistoryError } from './history-error.ts'
 
@@ -79,7 +79,7 @@ const DISK_FULL = /^etcdserver: the disk of member \w+ is full/
  * - The response to a read equals the model's in a state that was the newest at some time during the call. A
  *   serializable read may use any state that is at least as new as its member's.
  * - A definite error matches the model in one of these two ways, and its call has written nothing.
- * - Every entry with an effect belongs to a distinct call, unless it reports an exceeded quota or revokes a lease
+ * - Every entry with an effect belongs to a distinct call, unless it prepares a grant, reports an exceeded quota or revokes a lease
  *   whose TTL has elapsed since its grant and since every successful renewal.
  *
  * Every method throws `HistoryError` on a violation.
@@ -168,11 +168,20 @@ export class LogHistory {
     }
   }
 
-  #isByMember({ call, index, appliedMs, requester }: Step): boolean {
+  #isByMember({ call, text, index, appliedMs, requester }: Step): boolean {
     const { hasQuota = false, clockSpeedMax = 1 } = this.#options
     if (call.kind === 'alarm') {
       if (!hasQuota || call.type !== AlarmType.noSpace || requester.user !== QUOTA_USER) return false
       return call.action === AlarmAction.activate || !this.#wasRaisedByClient(call.memberId, index)
+    }
+    if (text === BEFORE_GRANT && call.kind === 'roleRevokePermission') {
+      // Its grant is the next entry, unless that was lost with its leader.
+      const next = this.log.steps.filter((step) => step.index === index + 1)
+      return [...next, ...this.#open].some(
+        ({ call: grant }) =>
+          grant.kind === 'roleGrantPermission' &&
+          requestText({ ...grant, kind: call.kind }) === requestText(call),
+      )
     }
     if (call.kind !== 'leaseRevoke') return false
     const grants = this.log.steps.filter(({ answer }) => answer.kind === 'lease' && answer.id === call.id)

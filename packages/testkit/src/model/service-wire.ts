@@ -155,8 +155,22 @@ function codecOf(kind: ServiceCall['kind']): Codec<unknown, unknown> {
 }
 
 function textOf(kind: ServiceCall['kind'], request: unknown): string {
-  const plain = kind === 'txn' ? unnested(request as etcdserverpb.TxnRequest) : request
+  const plain = kind === 'txn' ? unnested(withoutInvertedRanges(request as etcdserverpb.TxnRequest)) : request
   return `${kind} ${fromBytes(codecOf(kind).encode(plain))}`
+}
+
+/** A member may propose a range that ends before its start as one that ends at its start. This does so in place. */
+function withoutInvertedRanges(txn: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
+  const ranges: { key: Uint8Array; rangeEnd: Uint8Array }[] = [...txn.compare]
+  for (const { request } of [...txn.success, ...txn.failure]) {
+    if (request?.case === 'requestTxn') withoutInvertedRanges(request.value)
+    else if (request !== undefined && request.case !== 'requestPut') ranges.push(request.value)
+  }
+  for (const range of ranges) {
+    const end = fromBytes(range.rangeEnd)
+    if (end > '\0' && end < fromBytes(range.key)) range.rangeEnd = range.key
+  }
+  return txn
 }
 
 /**
@@ -187,6 +201,9 @@ function unnested({ compare, success, failure }: etcdserverpb.TxnRequest): etcds
   return { compare: compare.filter((each) => !isGuard(each)), ...branches }
 }
 
+/** The text of a revocation that a member has put before a grant. No client waits for it. */
+export const BEFORE_GRANT = 'revocation before a grant'
+
 /** The request in a log entry. */
 export interface LoggedRequest {
   /** Its `requestText`. */
@@ -205,7 +222,10 @@ export function loggedRequest(data: Uint8Array): LoggedRequest | undefined {
   if (found === undefined) return undefined
   const [kind, field] = found
   return {
-    text: textOf(kind, request[field]),
+    text:
+      request.header?.ID === 0n && kind === 'roleRevokePermission'
+        ? BEFORE_GRANT
+        : textOf(kind, request[field]),
     requester: { user: request.header?.username ?? '', authRevision: request.header?.authRevision ?? 0 },
     call: ownCall(request),
   }
@@ -215,7 +235,13 @@ function ownCall({
   leaseGrant,
   leaseRevoke,
   alarm,
+  header,
+  authRoleRevokePermission,
 }: etcdserverpb.InternalRaftRequest): ServiceCall | undefined {
+  if (authRoleRevokePermission !== undefined && header?.ID === 0n) {
+    const { role, key, rangeEnd } = authRoleRevokePermission
+    return { kind: 'roleRevokePermission', role, key: fromBytes(key), rangeEnd: fromBytes(rangeEnd) }
+  }
   if (leaseGrant !== undefined)
     return { kind: 'leaseGrant', id: leaseGrant.ID, ttlSeconds: Number(leaseGrant.TTL) }
   if (leaseRevoke !== undefined) return { kind: 'leaseRevoke', id: leaseRevoke.ID }
