@@ -1,6 +1,7 @@
 import { SKIPPED_REVISIONS } from '@etcd-ts/data-dir'
 
-const EPOCH_MS = Date.UTC(2025, 0)
+/** 2025-01-01, UTC. */
+const EPOCH_MS = 1_735_689_600_000
 /** Must exceed a cluster's average rate of writes between two restores. */
 const REVISIONS_PER_MS = 50
 /** Reached in 2082. Some clients keep only 14 digits of a number. */

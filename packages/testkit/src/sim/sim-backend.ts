@@ -152,6 +152,11 @@ export class SimBackendFile {
     Object.assign(this.#file, newFile())
   }
 
+  /** Stands in for moving a data file of `simImporter` into place. */
+  load(disk: Disk, path: string): void {
+    this.#file.durable = readTables(disk, path)
+  }
+
   /** An independent file with the same rows. */
   copy(): SimBackendFile {
     return new SimBackendFile(this.#options, { ...this.#file })
