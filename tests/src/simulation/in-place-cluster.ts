@@ -1,23 +1,19 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
-import type { Backend } from '@etcd-ts/backend'
-import { createLog, dataPaths, lastEntryOf, readLog, restoreSnapshot } from '@etcd-ts/data-dir'
+import { dataPaths, lastEntryOf, readLog, restoreSnapshot } from '@etcd-ts/data-dir'
 import { Code } from '@etcd-ts/grpc'
 import { revisionOf } from '@etcd-ts/mvcc'
-import { makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 import { type Logger, type SupervisorPorts, silentLogger } from '@etcd-ts/server'
 import { HistoryError, type SimHost } from '@etcd-ts/testkit'
-import { SnapshotStore } from '@etcd-ts/wal'
 import type { Tamper } from './auto-cluster.ts'
 import { type ClusterOptions, DATA_DIR, SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
+import { ROWS, copyRestored, exported } from './sim-restore.ts'
 import { WireNetwork } from './whole/wire-network.ts'
 
 const { Put } = etcdserverpb.KVService
 const PATHS = dataPaths(DATA_DIR)
-/** Stands for the restored `db`, and is moved like it. */
-const ROWS = 'rows'
 
 type Source = NonNullable<ReturnType<NonNullable<SupervisorPorts['openSource']>>>
 
@@ -141,18 +137,7 @@ export class InPlaceCluster extends SimCluster {
       restoreSnapshot({ ...target, ...options, snapshot: file, dataDir: real.dataDir, memberId, members }),
     )
     await clock.sleep(50 + random.below(500))
-    const { clusterId, snapshot } = readLog(systemDisk, real)
-    const source = join(draft.dataDir, 'db')
-    makeDurableDirectory(disk, draft.snap)
-    disk.writeFile(source, readFileSync(real.db))
-    await importBackend({ source, target: join(draft.snap, ROWS) })
-    await new SnapshotStore(disk, draft.snap).save(snapshot!)
-    await createLog(
-      disk,
-      draft.wal,
-      { memberId, clusterId, members, snapshot: snapshot!.metadata },
-      { segmentBytes: 2000 },
-    )
+    await copyRestored(real, draft, members, { disk, importBackend })
   }
 
   override async pass(ms: number): Promise<void> {
@@ -193,10 +178,4 @@ export class InPlaceCluster extends SimCluster {
       node.isUp && node.isReady && node.appliedIndex === this.leader!.loop.committedIndex
     return this.listed.every((node) => isVoter(node) && isCurrent(node))
   }
-}
-
-async function exported(backend: Backend): Promise<Uint8Array> {
-  const chunks = []
-  for await (const chunk of (await backend.exportBbolt()).chunks()) chunks.push(Buffer.from(chunk))
-  return Buffer.concat(chunks)
 }
