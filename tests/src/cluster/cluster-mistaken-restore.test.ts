@@ -1,4 +1,4 @@
-/** Restores with the real tools. `simulation/whole/offline-restores.test.ts` has more mistakes, and crashes. */
+/** Restores with the real tools. `simulation/offline-restore-simulation.test.ts` has more mistakes, and crashes. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { rm, writeFile } from 'node:fs/promises'
@@ -8,6 +8,7 @@ import { promisify } from 'node:util'
 import { Etcd } from '@etcd-ts/client'
 import {
   type ClusterMember,
+  type ClusterOptions,
   ClusterProcess,
   findEtcd,
   makeTempDir,
@@ -15,8 +16,8 @@ import {
   skipWithout,
 } from '@etcd-ts/testkit'
 
-async function startCluster(t: TestContext) {
-  const cluster = await ClusterProcess.start(t)
+async function startCluster(t: TestContext, options: ClusterOptions = {}) {
+  const cluster = await ClusterProcess.start(t, options)
   const etcd = new Etcd({ endpoints: cluster.endpoints, timeoutMs: 60_000 })
   t.after(() => etcd.close())
   const file = join(makeTempDir(t), 'snapshot.db')
@@ -67,6 +68,27 @@ void test('a member that is restored alone exits at every start, unless its snap
       server.linesOfThisRun().join(),
       /this member from \[revision=2 .*the leader from \[revision=1 /,
     )
+  }
+})
+
+void test('a restored database is not run with the WAL of the old cluster', async (t) => {
+  const wal = join(makeTempDir(t), 'wal')
+  const { cluster, etcd, save, restore } = await startCluster(t, { size: 1, flags: [`--wal-dir=${wal}`] })
+  const member = cluster.members[0]!
+  const { server } = member
+  // The second time, the old WAL is that of a restore too.
+  for (const version of [1, 2]) {
+    await etcd.put('a', '')
+    await save()
+    await restore(member)
+    if (version === 1) await rm(join(server.dataDir, 'member', 'wal'), { recursive: true })
+    server.spawn()
+    assert.equal((await server.exit()).code, 1)
+    assert.match(server.linesOfThisRun().join(), /is from before the restore/)
+    await rm(wal, { recursive: true })
+    await restore(member, undefined, `--wal-dir=${wal}`)
+    await server.start()
+    assert.equal((await etcd.get('a')).version, version)
   }
 })
 

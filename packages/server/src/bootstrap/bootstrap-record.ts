@@ -100,7 +100,7 @@ export class BootstrapRecord {
       new Error(
         `this member and its leader ${hexId(from)} started from different data: this member from [${own}], the leader from [${theirs}]. ` +
           'All members of a cluster must be restored from the same snapshot, or none. Either may have the right data, ' +
-          'so keep both data directories, and see docs/operations/backup.md#members-that-started-from-different-data',
+          'so copy this data directory before the member starts again, and see docs/operations/backup.md#members-that-started-from-different-data',
       ),
     )
     return false

@@ -6,6 +6,7 @@ import type { ServiceTable } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import { isDiskFull, messageOf } from '@etcd-ts/platform'
 import { addChecksums } from '../bootstrap/add-checksums.ts'
+import { checkNoOldLog } from '../bootstrap/old-log.ts'
 import { type StorageSource, openStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { runAutoCompaction } from '../compactor/auto-compaction.ts'
@@ -120,6 +121,7 @@ export class Member {
       const store = await during('storage', () =>
         openStore(config, { ...ports, backend: storage.backend, lessor, tasks }),
       )
+      during('storage', () => checkNoOldLog(config, storage, store.revision, ports.disk))
       await during('storage', () => addChecksums({ ...ports, ...storage }))
       // `stop` waits for the tasks, which must not be left waiting for a silent peer.
       const peerHttp = cancelledBy(tasks.signal, ports.peerHttp)
