@@ -184,6 +184,16 @@ tests:
         eval_time: 7m
         exp_samples: [{ labels: '{alertname="EtcdDiskCorruption"}', value: 1 }]
 
+  - name: EtcdMembersDisagree
+    interval: 1m
+    input_series:
+      - series: etcd_ts_hash_checks_total{job="etcd", instance="m1", check="compaction", result="mismatch"}
+        values: '0x5 1x30'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{ labels: '{alertname="EtcdMembersDisagree"}', value: 1 }]
+
   - name: EtcdDiskFillingUp
     interval: 1m
     input_series:

@@ -104,6 +104,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has found its {{ $labels.file }} corrupt.'
 
+      - alert: EtcdMembersDisagree
+        expr: increase(etcd_ts_hash_checks_total{result="mismatch"}[1h]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has found members with different data.'
+
       - alert: EtcdDiskFillingUp
         expr: |
           predict_linear(etcd_ts_disk_free_bytes[1h], 4 * 3600) < etcd_ts_disk_reserve_bytes

@@ -310,7 +310,13 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
       )
       await runWell(ourUtlCommand(), 'migrate', dataDir, '--target-version=3.7')
       await cluster.start()
-      const { findings } = await new Operator([`--endpoints=${server.endpoint}`]).finds(['diverged m1'])
+      // The log moves, but the revisions do not, and the hashes at the lowest one match.
+      const [client, done] = [connect(t, [server.endpoint]), new AbortController()]
+      const deleteNothing = async (): Promise<void> => {
+        while (!done.signal.aborted) await client.kv.deleteRange({ key: Buffer.from('none') })
+      }
+      const finding = new Operator([`--endpoints=${server.endpoint}`]).finds(['diverged m1'])
+      const [{ findings }] = await Promise.all([finding.finally(() => done.abort()), deleteNothing()])
       assert.equal(findings[0]!['evidence'], 'revision')
     },
   )

@@ -37,7 +37,9 @@ interface Subject {
 interface Pair {
   readonly a: Subject
   readonly b: Subject
-  state: 'unknown' | 'equal' | 'suspected' | 'different'
+  /** `behind`: the hashes match at the lower revision, and that member has yet to reach `awaitedRevision`. */
+  state: 'unknown' | 'behind' | 'equal' | 'suspected' | 'different'
+  awaitedRevision?: number
   evidence?: Difference['evidence']
 }
 
@@ -57,7 +59,7 @@ export async function compareMembers(
     comparesHashes && position !== undefined && !error && !member.isLearner && !member.facts.report?.isCorrupt
   const isOpen = ({ a, b, state }: Pair): boolean => {
     if (!a.position || !b.position) return false
-    if (state !== 'unknown') return state === 'suspected'
+    if (state !== 'unknown') return state === 'suspected' || state === 'behind'
     // Under load, the revisions of one reading are not at one index.
     const areOrdered =
       precedes(a.previous ?? a.position, b.position) && precedes(b.previous ?? b.position, a.position)
@@ -68,7 +70,10 @@ export async function compareMembers(
     if (readings >= READINGS_MIN && clock.monotonicMs() > untilMs) break
     if (readings++ > 0) await sleep(clock, READING_INTERVAL_MS)
     await Promise.all(subjectsOf(open).map((subject) => readPosition(visitor, subject)))
-    await readHashes(visitor, subjectsOf(open.filter(({ a, b }) => isHashed(a) && isHashed(b))))
+    await readHashes(
+      visitor,
+      subjectsOf(open.filter(({ a, b, state }) => state !== 'behind' && isHashed(a) && isHashed(b))),
+    )
     open.forEach(judge)
   }
   return {
@@ -102,7 +107,11 @@ function judge(pair: Pair): void {
   if (revisionsDiffer || hashesMatch === false) {
     pair.state = pair.state === 'suspected' ? 'different' : 'suspected'
     pair.evidence = revisionsDiffer ? 'revision' : 'hash'
-  } else if (hashesMatch) pair.state = 'equal'
+  } else if (hashesMatch || pair.state === 'behind') {
+    const revisions = [a, b].map(({ position }) => position?.revision ?? 0)
+    pair.awaitedRevision ??= Math.max(...revisions)
+    pair.state = Math.min(...revisions) < pair.awaitedRevision ? 'behind' : 'equal'
+  }
 }
 
 /** Whether `a` had a higher revision than `b` has at the same index or a later one. */

@@ -198,7 +198,7 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
       return text(
         `The CORRUPT alarm is active, and writes are rejected${names && `: the data of ${names} differs from the others'`}.`,
         "The majority may be wrong, as after a restore of one member: first run 'etcdctl snapshot save' on each member.",
-        'Once the alarm is cleared, a member of etcd-ts replaces its data with that of the majority. Replace a member of etcd first.',
+        'Once the alarm is cleared, a member of etcd-ts replaces its data with that of the majority. Clear it only if that data is right, and replace a member of etcd first.',
         'A single member has no copy to fetch, and would not start again: see its log and docs/operations/recovery.md.',
       )
     case 'corruptDatabase':

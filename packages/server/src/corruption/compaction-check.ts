@@ -4,10 +4,12 @@ import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import type { ServerConfig } from '../config/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type PeerHashesParts, peerCompactionHash } from './peer-hashes.ts'
 
 export interface CompactionCheckParts extends Omit<PeerHashesParts, 'clusterId'> {
   readonly cluster: Cluster
+  readonly loop: Pick<RaftLoop, 'catchUp'>
   readonly store: Pick<MvccStore, 'compactedRevision' | 'compactionHashes'>
   readonly config: { readonly features: Pick<ServerConfig['features'], 'CompactHashCheck'> }
   readonly metrics: Counters
@@ -83,7 +85,9 @@ export class CompactionCheck {
     // Below its compact revision, a member returns a stored hash or an error. At that revision, it may scan its store.
     const request = { revision, fallsBack: isGated || revision < store.compactedRevision }
     const parts = { ...this.#parts, clusterId: cluster.id }
-    const responses = await Promise.all(peers.map((peer) => peerCompactionHash(peer, request, parts)))
+    const responses = await Promise.all(
+      peers.map((peer) => peerCompactionHash(peer, request, this.#hasCompacted, parts)),
+    )
     const holders: Holders = new HashGroups()
     holders.add(own.hash, memberId)
     const skipped: string[] = []
@@ -123,6 +127,12 @@ export class CompactionCheck {
       logger[isGated ? 'warn' : 'info'](text, { ...fields, 'skipped-peer-ids': skipped })
     }
     return undefined
+  }
+
+  readonly #hasCompacted = async (revision: number): Promise<boolean> => {
+    const { store, loop } = this.#parts
+    if (store.compactedRevision < revision) await loop.catchUp()
+    return store.compactedRevision >= revision
   }
 
   #report(own: HashKvResult, holders: Holders, memberCount: number): readonly bigint[] {

@@ -320,6 +320,13 @@ void test('a member on which a compaction has failed differs, until a later one 
   assert.equal(checks.mismatch, undefined)
 })
 
+void test('a member whose compact revision is ahead of the log differs', async (context) => {
+  const { checks, nodes } = await start(context, 3)
+  for (const [i, node] of nodes.entries()) await node.compact(i === 2 ? 4 : 3)
+  await checks.compactionCheck()
+  assert.deepEqual(checks.mismatch, { revision: 3, memberIds: [3n] })
+})
+
 void test("peers that lack this member's revision are a majority only if their hashes match", async (context) => {
   const { checks, nodes } = await start(context, 3)
   for (const value of ['1', '2']) nodes[0]?.put('c', value)

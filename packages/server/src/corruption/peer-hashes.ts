@@ -7,6 +7,8 @@ import { type PeerHttp, type PeerResponse, addressedTo } from '../membership/pee
 export const HASH_KV_PATH = '/members/hashkv'
 /** Like `HASH_KV_PATH`, but returns only the stored hash of a compaction: 204 without one, 409 if the compaction failed. */
 export const COMPACTION_HASH_PATH = '/members/compaction-hash'
+/** In a response without a hash: the peer's compact revision. */
+export const COMPACTED_HEADER = 'x-etcd-ts-compacted'
 
 export interface PeerHash {
   /** The peer's current revision, which may be later than the one hashed. */
@@ -46,10 +48,12 @@ export function peerHashes(
  * Requests the hash that the compaction at `revision` has stored.
  *
  * @param request `fallsBack`: whether to ask for any hash at that revision if the peer runs etcd or an earlier release
+ * @param hasCompacted whether this member has compacted up to a revision, once it has caught up
  */
 export async function peerCompactionHash(
   member: Member,
   { revision, fallsBack }: { readonly revision: number; readonly fallsBack: boolean },
+  hasCompacted: (revision: number) => Promise<boolean>,
   parts: PeerHashesParts,
 ): Promise<{ readonly member: Member; readonly result: PeerHash | NoHash | 'notCompacted' }> {
   for (const peerUrl of member.peerUrls) {
@@ -58,7 +62,10 @@ export async function peerCompactionHash(
       () => undefined,
     )
     if (response?.status === 200) return { member, result: readHash(response) }
-    if (response?.status === 409) return { member, result: 'notCompacted' }
+    // It also fails on a peer that was restored with --mark-compacted, whose compact revision is in no entry.
+    const isAhead =
+      response?.status === 204 && !(await hasCompacted(Number(response.headers[COMPACTED_HEADER] ?? -1)))
+    if (response?.status === 409 || isAhead) return { member, result: 'notCompacted' }
     if (response?.status === 404 && fallsBack) return requestHash(member, revision, parts)
   }
   return { member, result: 'noResponse' }

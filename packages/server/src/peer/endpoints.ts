@@ -4,7 +4,7 @@ import { isRecovered, jsonFields, membersJson, replacedIdsIn } from '@etcd-ts/da
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import type { Barrier } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
-import { COMPACTION_HASH_PATH, HASH_KV_PATH } from '../corruption/peer-hashes.ts'
+import { COMPACTED_HEADER, COMPACTION_HASH_PATH, HASH_KV_PATH } from '../corruption/peer-hashes.ts'
 import { REPAIR_HEADER, type RepairTurn } from '../corruption/repair-turn.ts'
 import { STATE_PATH } from '../corruption/state-request.ts'
 import { sendOk, sendError, rejectsMethod, targetOf } from '../http/responses.ts'
@@ -215,7 +215,12 @@ async function serveCompactionHash(
   if (store.compactedRevision < revision) await loop.catchUp()
   const stored = store.compactionHashes().find((hash) => BigInt(hash.revision) === revision)
   if (stored !== undefined) sendOk(response, 'application/json', hashJson(store.revision, stored))
-  else response.writeHead(store.compactedRevision < revision ? 409 : 204).end()
+  else
+    response
+      .writeHead(store.compactedRevision < revision ? 409 : 204, {
+        [COMPACTED_HEADER]: store.compactedRevision,
+      })
+      .end()
 }
 
 async function serveHash(
