@@ -45,12 +45,15 @@ export class Grants implements ProposalReviewer {
     const { memberId, authStore, cluster, peerReleases } = this.#parts
     const granted = authStore.findRole(role)?.keyPermission ?? []
     const tied = granted.filter((other) => Buffer.compare(other.key, key) === 0)
-    const isTied = tied.length > 1 && tied.some((other) => Buffer.compare(other.rangeEnd, rangeEnd) === 0)
+    const hasRange = tied.some((other) => Buffer.compare(other.rangeEnd, rangeEnd) === 0)
+    const isTied = tied.length > 1 && hasRange
     const isMixed = cluster
       .othersThan(memberId)
       .some(({ id }) => peerReleases.releaseOf(id)?.isEtcdTs !== true)
     // An etcd member may join later, and replay the log.
     if (!isMixed) return isTied && granted.length > STABLE_LENGTH_MAX
+    // Tools apply unchanged roles again, and their users must not be denied meanwhile.
+    if (tied.length === 1 && hasRange && tied[0]!.permType === permType) return false
     // The role may have been larger, and other grants may be in flight. Only READWRITE permits the same whatever it replaces.
     return isTied || permType !== authpb.PermissionType.READWRITE
   }

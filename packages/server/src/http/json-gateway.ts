@@ -121,10 +121,8 @@ export class JsonGateway {
     if (path === undefined || !isWebSocketUpgrade(request)) return false
     this.#webSockets.accept(request, head, (exchange) => {
       const method = gatewayMethods.get(path)
-      if (method === undefined) return exchange.end({ status: 404, body: 'Not Found' })
-      if (!method.clientStreaming && !method.serverStreaming)
-        exchange.onIdle = () => this.#call(method, exchange)
-      this.#call(method, exchange)
+      if (method === undefined) exchange.end({ status: 404, body: 'Not Found' })
+      else this.#call(method, exchange)
     })
     return true
   }

@@ -1,6 +1,5 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { UNARY_SUBPROTOCOL } from '@etcd-ts/api'
 import type { Barrier } from '@etcd-ts/platform'
 import { type RawData, type WebSocket, WebSocketServer } from 'ws'
 import type { CallHead, Ending, Exchange, ExchangeLimits } from './exchange.ts'
@@ -22,14 +21,10 @@ export class WebSocketExchange implements Exchange {
   readonly head: CallHead
   onDrain: (() => void) | undefined
   onGone: (() => void) | undefined
-  /** With `UNARY_SUBPROTOCOL`, begins the next call after a response. Without it, the socket closes. */
-  onIdle: (() => void) | undefined
 
   readonly #webSocket: WebSocket
   readonly #socket: Socket
   #hasRequest = false
-  #heldBytes = 0
-  #onText: ((text: string) => void) | undefined
   /** The rest of a message with several requests, while the service is paused. */
   readonly #unread: JsonSplitter[] = []
   #sink: ValueSink | undefined
@@ -49,37 +44,30 @@ export class WebSocketExchange implements Exchange {
       if (!this.#hasRequest || socket.writableLength > 0) socket.destroy()
     })
     socket.on('drain', () => this.onDrain?.())
-    webSocket.on('message', (data: RawData) => {
-      const text = (data as Buffer).toString()
-      // Some clients send blank messages as keepalives.
-      if (text.trim() !== '') this.#onText?.(text)
-      else if (this.#unread.length === 0) memory?.consumed()
-    })
     webSocket.on('close', () => this.onGone?.())
     webSocket.on('error', () => undefined) // `close` follows
   }
 
   readOne(onText: (text: string) => void): void {
-    this.#onText = (text) => {
+    this.#onText((text) => {
       const { memory } = this.head
       memory?.consumed()
       if (this.#hasRequest) return
       this.#hasRequest = true
-      this.#heldBytes = text.length
       memory?.hold(text.length)
       onText(text)
-    }
+    })
   }
 
   readAll(sink: ValueSink): void {
     this.#sink = sink
-    this.#onText = (text) => {
+    this.#onText((text) => {
       this.#hasRequest = true
       const values = new JsonSplitter()
       values.push(text)
       this.#unread.push(values)
       this.#pump()
-    }
+    })
   }
 
   /** Passes requests to the sink until it pauses. One message can hold a million of them. */
@@ -94,6 +82,15 @@ export class WebSocketExchange implements Exchange {
     }
     if (sink.paused) this.#webSocket.pause()
     else this.head.memory?.consumed()
+  }
+
+  /** Skips blank messages, which some clients send as keepalives. */
+  #onText(take: (text: string) => void): void {
+    this.#webSocket.on('message', (data: RawData) => {
+      const text = (data as Buffer).toString()
+      if (text.trim() !== '') take(text)
+      else if (this.#unread.length === 0) this.head.memory?.consumed()
+    })
   }
 
   resume(): void {
@@ -121,11 +118,7 @@ export class WebSocketExchange implements Exchange {
 
   end({ body }: Ending): void {
     if (body !== '') this.#webSocket.send(body)
-    if (this.onIdle === undefined || !this.#hasRequest || this.#webSocket.protocol !== UNARY_SUBPROTOCOL)
-      return this.#close(NORMAL_CLOSURE)
-    this.head.memory?.hold(-this.#heldBytes)
-    this.#hasRequest = false
-    this.onIdle()
+    this.#close(NORMAL_CLOSURE)
   }
 
   abort(): void {
@@ -152,20 +145,14 @@ function headOf({ url, headers, socket }: IncomingMessage): CallHead {
 
 /** Browsers cannot set Authorization on a WebSocket, so the token may come in a cookie or in the subprotocol list. */
 function authorizationOf(headers: IncomingMessage['headers']): string | undefined {
-  // Our client never uses the cookie, so one of that name is the application's own.
-  const cookie = subprotocolOf(headers) === UNARY_SUBPROTOCOL ? '' : headers.cookie
   const token =
-    /(?:^|;\s*)token="?([^;"]*)/.exec(cookie ?? '')?.[1] ??
+    /(?:^|;\s*)token="?([^;"]*)/.exec(headers.cookie ?? '')?.[1] ??
     /Bearer,(.*)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1]?.trim()
   return token === undefined || token === '' ? undefined : `Bearer ${token}`
 }
 
 /** A pseudo-subprotocol, which is followed in the list by an auth token. */
 const BEARER = 'Bearer'
-
-function subprotocolOf(headers: IncomingMessage['headers']): string | undefined {
-  return [UNARY_SUBPROTOCOL, BEARER].find((name) => headers['sec-websocket-protocol']?.startsWith(name))
-}
 
 export class GatewayWebSockets {
   readonly #server: WebSocketServer
@@ -180,7 +167,8 @@ export class GatewayWebSockets {
       noServer: true,
       maxPayload: limits.requestBytesMax,
       perMessageDeflate: false,
-      handleProtocols: (_names, request) => subprotocolOf(request.headers) ?? false,
+      handleProtocols: (_names, request) =>
+        request.headers['sec-websocket-protocol']?.startsWith(BEARER) ? BEARER : false,
     })
     this.#server.on('wsClientError', (_error, socket, { method }) =>
       rejectWebSocket(socket, method === 'GET' ? 400 : 405),
