@@ -86,5 +86,9 @@ export const gatewayMethods: ReadonlyMap<string, ServiceMethod> = new Map<string
   ['/v3/diagnostics/report', DiagnosticsService.Report],
 ])
 
-/** With this WebSocket subprotocol, the gateway of etcd-ts serves one unary call after the other on the same socket. */
+/**
+ * With this WebSocket subprotocol, the gateway of etcd-ts serves concurrent calls of a unary method. A request and its response
+ * are each a number, a space and the JSON. The leading parts of a large response have `+` instead of the space.
+ * A GET of a method's path with this query gets 204 from a member that has the subprotocol.
+ */
 export const UNARY_SUBPROTOCOL = 'etcd-ts.unary'

@@ -9,14 +9,17 @@ import { openConsole, withoutBrowser } from './in-browser.ts'
 
 /** A page with the client as `etcd`, behind a proxy that closes the connection instead of passing on `link.loses`. */
 async function openClient(t: TestContext, server: ServerProcess) {
-  const link = { loses: undefined as RegExp | undefined, upgrades: 0 }
+  const link = { loses: undefined as RegExp | undefined, upgrades: 0, refusesUpgrades: false }
   const proxy = createServer((client: Socket) => {
     const member = connect(server.clientPort, '127.0.0.1')
     client.on('error', () => undefined).on('close', () => member.destroy())
     member.on('error', () => undefined).on('close', () => client.end())
     client.pipe(member)
     member.on('data', (chunk: Buffer) => {
-      if (chunk.includes('HTTP/1.1 101')) link.upgrades++
+      if (chunk.includes('HTTP/1.1 101')) {
+        link.upgrades++
+        if (link.refusesUpgrades) return void client.destroy()
+      }
       if (link.loses?.test(chunk.toString()) !== true) return void client.write(chunk)
       link.loses = undefined
       client.destroy()
@@ -27,6 +30,7 @@ async function openClient(t: TestContext, server: ServerProcess) {
   const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
   const { page, expect } = await openConsole(t, { url, path: '../version' })
   await page.evaluate(`${script}; globalThis.warnings = []
+    globalThis.core = client.Client.create({ endpoints: ['${url}'] })
     globalThis.etcd = new client.Etcd({ endpoints: ['${url}'], timeoutMs: 60000, logger: { warn: (text) => warnings.push(text) } }); 0`)
   return { link, page, expect }
 }
@@ -50,28 +54,34 @@ void test(
         version,
       ])
     }
+    link.refusesUpgrades = true
+    await assert.rejects(page.evaluate(`etcd.put('n', '3')`), /cannot/)
+    assert.equal(await page.evaluate(`etcd.get('n').then(({ version }) => version)`), 3)
   },
 )
 
-void test(
-  'writes share a few WebSockets, and each gets its own response',
-  { skip: withoutBrowser },
-  async (t) => {
-    const { link, page, expect } = await openClient(t, await ServerProcess.start(t))
-    await page.evaluate(`document.cookie = 'token=of-the-application'`)
-    const matches = `Promise.all(Array.from({ length: 100 }, async (_, i) =>
+void test('writes share a WebSocket, and each gets its own response', { skip: withoutBrowser }, async (t) => {
+  const { link, page, expect } = await openClient(t, await ServerProcess.start(t))
+  await page.evaluate(`document.cookie = 'token=of-the-application'`)
+  const matches = `Promise.all(Array.from({ length: 100 }, async (_, i) =>
     (await etcd.put('k' + i, '')).revision === (await etcd.get('k' + i)).revision))`
-    assert.deepEqual(await page.evaluate(matches), Array(100).fill(true))
-    assert.equal(link.upgrades, 6)
-    expect(/WebSocket connection|Failed to load resource/)
-    for (const [write, reason] of [
-      [`etcd.put('a', '', { lease: 1n })`, 'leaseNotFound'],
-      [`etcd.put('a', 'x'.repeat(1_800_000))`, 'requestTooLarge'],
-    ])
-      assert.equal(await page.evaluate(`${write}.catch(({ reason }) => reason)`), reason)
-    assert.deepEqual(await page.evaluate('warnings'), [])
-  },
-)
+  assert.deepEqual(await page.evaluate(matches), Array(100).fill(true))
+  assert.equal(link.upgrades, 1)
+  // More than the member reads at once, with responses that it sends in parts.
+  const swaps = `Promise.all([...'abcdefgh'].map(async (key) => {
+      await etcd.put(key, key.repeat(1e6))
+      const { prevKv } = await core.kv.put({ key: new TextEncoder().encode(key), prevKv: true })
+      return new TextDecoder().decode(prevKv.value) === key.repeat(1e6)
+    }))`
+  assert.deepEqual(await page.evaluate(swaps), Array(8).fill(true))
+  expect(/WebSocket connection|Failed to load resource/)
+  for (const [write, reason] of [
+    [`etcd.put('a', '', { lease: 1n })`, 'leaseNotFound'],
+    [`etcd.put('a', 'x'.repeat(1_800_000))`, 'requestTooLarge'],
+  ])
+    assert.equal(await page.evaluate(`${write}.catch(({ reason }) => reason)`), reason)
+  assert.deepEqual(await page.evaluate('warnings'), [])
+})
 
 const real = findEtcd('3.7')
 
@@ -80,7 +90,7 @@ void test(
   { skip: withoutBrowser || (skipWithout(real?.server, 'etcd 3.7') ?? false) },
   async (t) => {
     const { page, expect } = await openClient(t, await ServerProcess.start(t, { program: real!.server }))
-    expect(/WebSocket connection/)
+    expect(/Failed to load resource/)
     for (const revision of [2, 3])
       assert.equal(await page.evaluate(`etcd.put('a', '').then(({ revision }) => revision)`), revision)
     assert.match(await page.evaluate(`warnings.join('\\n')`), /^.* may repeat a write .*$/)

@@ -1,3 +1,5 @@
+import { UNARY_SUBPROTOCOL } from '@etcd-ts/api'
+import { withAnySignal } from '../core/async.ts'
 import type { Clock } from '../core/clock.ts'
 
 export const OPEN_TIMEOUT_MS = 5_000
@@ -22,4 +24,30 @@ export function opens(socket: WebSocket, signal: AbortSignal, clock: Clock): Pro
     signal.addEventListener('abort', () => socket.close())
     if (signal.aborted) socket.close()
   })
+}
+
+/**
+ * Browsers delay every WebSocket of a page by seconds once several handshakes have failed. A `fetch` fails at no such cost.
+ *
+ * @returns whether the endpoint serves `UNARY_SUBPROTOCOL`
+ * @throws if it cannot be reached, or `signal` aborts
+ */
+export async function probe(
+  httpUrl: string,
+  token: string | undefined,
+  signal: AbortSignal,
+  clock: Clock,
+): Promise<boolean> {
+  const late = new AbortController()
+  const timer = clock.setTimer(OPEN_TIMEOUT_MS, () => late.abort())
+  const url = `${httpUrl.split('?')[0]}?${UNARY_SUBPROTOCOL}`
+  const headers = { ...(token !== undefined && { Authorization: token }) }
+  return withAnySignal([signal, late.signal], async (signal) => {
+    const response = await fetch(url, { headers, signal })
+    await response.text()
+    const { status } = response
+    // etcd rejects the method with 405 or 501. These others come from a proxy, and say nothing about the member.
+    if (status === 429 || (status >= 500 && status !== 501)) throw new Error(`status ${status}`)
+    return status === 204
+  }).finally(() => timer.cancel())
 }

@@ -20,7 +20,7 @@ import type { EndpointProblem, UnavailableEndpoint } from '../core/sockets/endpo
 import { HealthChecks } from '../core/sockets/health-checks.ts'
 import { type CheckedCall, Health, type Report, reportOf } from '../core/sockets/health.ts'
 import { errorIn, GatewayMethod } from './gateway-method.ts'
-import { newSocket, opens } from './open-socket.ts'
+import { newSocket, opens, probe } from './open-socket.ts'
 import { WebConnection } from './web-connection.ts'
 import { WebStream } from './web-stream.ts'
 import { WriteSockets } from './write-sockets.ts'
@@ -35,8 +35,9 @@ export interface WebTransportOptions {
 interface Member {
   readonly connection: WebConnection
   readonly health: Health
-  /** Undefined once the endpoint has turned out to serve only `fetch`. */
-  writes: WriteSockets | undefined
+  readonly writes: WriteSockets
+  /** Whether the handshake of its latest stream has failed. */
+  needsProbe: boolean
 }
 
 /** Returned when no member accepted the WebSocket. The listener receives the error. */
@@ -126,7 +127,7 @@ export class WebTransport implements Transport {
         ),
     }
     const member = this.#members.get(endpoint)!
-    const writes = options.movable === true ? undefined : member.writes
+    const writes = options.movable !== true && member.writes.mayBeSupported ? member.writes : undefined
     const calls = writes === undefined ? connection.fetches : connection.streams
     calls.add(call)
     try {
@@ -137,7 +138,6 @@ export class WebTransport implements Transport {
           return (writes && (await write(writes, sent))) ?? post(sent)
         },
       )
-      if (writes?.hasOpened === false) this.#stayWithFetch(member)
       connection.bytesRead++
       this.#problems.delete(endpoint)
       return response
@@ -164,16 +164,16 @@ export class WebTransport implements Transport {
     const token = metadata?.get('token')
     for (let left = this.#endpoints.length; left > 0; left--) {
       const endpoint = this.#endpoint
-      const socket = newSocket(urlOf(endpoint, method, metadata), token)
+      const [url, member] = [urlOf(endpoint, method, metadata), this.#members.get(endpoint)!]
       const signals = [signal, this.#closing.signal, this.#leaving.signal]
       const connection = this.#use(options)
       const onLost = (): void => this.#leave(endpoint)
       const call = { options, awaitsResponse: true, giveUp: onLost }
       connection.streams.add(call)
-      const isOpen = await withAnySignal(signals, (signal) => opens(socket, signal, this.#options.clock))
+      const socket = await withAnySignal(signals, (signal) => this.#openStream(member, url, token, signal))
       connection.streams.delete(call)
       this.#throwIfEnded(signal)
-      if (isOpen)
+      if (socket !== undefined)
         return new WebStream(socket, listener, { method, connection, call: options, signals, onLost })
       onLost()
     }
@@ -188,24 +188,36 @@ export class WebTransport implements Transport {
   close(): void {
     this.#closing.abort()
     this.#healthChecks.stop()
-    for (const { writes } of this.#members.values()) writes?.closeIdle()
   }
 
-  /** The endpoint has responded to a write that no WebSocket could carry. */
-  #stayWithFetch(member: Member): void {
-    if (member.writes === undefined) return
-    member.writes = undefined
-    this.#options.log.warn(
-      `${member.connection.authority} accepts no writes over WebSockets, so a browser may repeat a write when a connection breaks`,
-    )
+  async #openStream(
+    member: Member,
+    url: string,
+    token: string | undefined,
+    signal: AbortSignal,
+  ): Promise<WebSocket | undefined> {
+    const { clock } = this.#options
+    if (member.needsProbe && (await probe(url, token, signal, clock).catch(() => undefined)) === undefined)
+      return undefined
+    const socket = newSocket(url, token)
+    const isOpen = await opens(socket, signal, clock)
+    member.needsProbe = !isOpen && !signal.aborted
+    return isOpen ? socket : undefined
   }
 
   #newMember(endpoint: string): Member {
+    const { clock, log } = this.#options
     const connection = new WebConnection(authorityOf(endpoint))
+    const onUnsupported = (): void =>
+      log.warn(
+        `${connection.authority} accepts no writes over WebSockets, so a browser may repeat a write when a connection breaks`,
+      )
+    const writes = new WriteSockets({ clock, closing: this.#closing.signal, onUnsupported })
     return {
       connection,
       health: new Health(connection, () => this.#check(endpoint)),
-      writes: new WriteSockets(this.#options.clock),
+      writes,
+      needsProbe: false,
     }
   }
 

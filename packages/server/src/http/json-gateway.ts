@@ -14,6 +14,7 @@ import {
   JsonError,
   JsonReader,
   type ServiceMethod,
+  UNARY_SUBPROTOCOL,
   encodeInSteps,
   fromJsonInSteps,
   gatewayMethods,
@@ -30,7 +31,7 @@ import type { Exchange, ExchangeLimits } from './exchange.ts'
 import { GatewayCall } from './gateway-call.ts'
 import { InvalidHeaderError, metadataOf, timeoutOf } from './json-metadata.ts'
 import { errorEnding } from './json-status.ts'
-import { GatewayWebSockets } from './websocket-exchange.ts'
+import { GatewayWebSockets, subprotocolOf } from './websocket-exchange.ts'
 import { HttpExchange } from './http-exchange.ts'
 import type { HttpRequest, StreamedRequest, StreamedResponse } from './messages.ts'
 import { parseTarget, redirect } from './target.ts'
@@ -105,7 +106,10 @@ export class JsonGateway {
     if (path === undefined) return redirectsToPrefix(request, response)
     const method = gatewayMethods.get(path)
     if (method === undefined) sendError(response, 404, 'Not Found')
-    else if (httpMethodOf(request) !== 'POST') sendError(response, 405, 'Method Not Allowed')
+    else if (request.method === 'GET' && request.url?.endsWith(`?${UNARY_SUBPROTOCOL}`) === true) {
+      response.writeHead(204, { 'Cache-Control': 'no-store' })
+      response.end()
+    } else if (httpMethodOf(request) !== 'POST') sendError(response, 405, 'Method Not Allowed')
     else this.#call(method, new HttpExchange(request, response, this.#limits))
     return true
   }
@@ -119,8 +123,10 @@ export class JsonGateway {
   upgrade(request: IncomingMessage, head: Buffer): boolean {
     const path = gatewayPathOf(request)
     if (path === undefined || !isWebSocketUpgrade(request)) return false
+    const method = gatewayMethods.get(path)
+    const isUnary = method?.clientStreaming === false && !method.serverStreaming
+    if (!isUnary && subprotocolOf(request.headers) === UNARY_SUBPROTOCOL) return false
     this.#webSockets.accept(request, head, (exchange) => {
-      const method = gatewayMethods.get(path)
       if (method === undefined) exchange.end({ status: 404, body: 'Not Found' })
       else this.#call(method, exchange)
     })

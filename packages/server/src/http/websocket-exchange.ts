@@ -1,11 +1,13 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
+import { UNARY_SUBPROTOCOL } from '@etcd-ts/api'
 import type { Barrier } from '@etcd-ts/platform'
 import { type RawData, type WebSocket, WebSocketServer } from 'ws'
 import type { CallHead, Ending, Exchange, ExchangeLimits } from './exchange.ts'
 import type { ValueSink } from './json-body.ts'
 import { JsonSplitter } from './json-splitter.ts'
 import { MeteredConnection } from './metered-connection.ts'
+import { serveUnarySocket } from './unary-socket.ts'
 import { rejectWebSocket } from './upgrade.ts'
 
 /** Close code from RFC 6455, 7.4.1. */
@@ -29,23 +31,21 @@ export class WebSocketExchange implements Exchange {
   readonly #unread: JsonSplitter[] = []
   #sink: ValueSink | undefined
 
-  constructor(webSocket: WebSocket, request: IncomingMessage, { stallTimeoutMs }: ExchangeLimits) {
-    const { socket } = request
+  constructor(
+    webSocket: WebSocket,
+    { socket }: IncomingMessage,
+    head: CallHead,
+    { stallTimeoutMs }: ExchangeLimits,
+  ) {
     this.#webSocket = webSocket
     this.#socket = socket
-    const memory = MeteredConnection.of(socket)
-    this.head = { ...headOf(request), memory }
-    memory?.open(request)
-    memory?.consumed()
-    const onControlFrame = ({ length }: Buffer): void => memory?.consumedFrame(CONTROL_FRAME_BYTES + length)
-    webSocket.on('ping', onControlFrame).on('pong', onControlFrame)
+    this.head = head
     // Disconnect a client that stops reading, or that never sends a request.
     socket.setTimeout(stallTimeoutMs, () => {
       if (!this.#hasRequest || socket.writableLength > 0) socket.destroy()
     })
     socket.on('drain', () => this.onDrain?.())
     webSocket.on('close', () => this.onGone?.())
-    webSocket.on('error', () => undefined) // `close` follows
   }
 
   readOne(onText: (text: string) => void): void {
@@ -134,6 +134,15 @@ export class WebSocketExchange implements Exchange {
   }
 }
 
+function meter(webSocket: WebSocket, request: IncomingMessage): MeteredConnection | undefined {
+  const memory = MeteredConnection.of(request.socket)
+  memory?.open(request)
+  memory?.consumed()
+  const onControlFrame = ({ length }: Buffer): void => memory?.consumedFrame(CONTROL_FRAME_BYTES + length)
+  webSocket.on('ping', onControlFrame).on('pong', onControlFrame)
+  return memory
+}
+
 /** Selects the handshake headers that become metadata: the credentials, Origin and Referer. */
 function headOf({ url, headers, socket }: IncomingMessage): CallHead {
   const { origin, referer } = headers
@@ -145,14 +154,23 @@ function headOf({ url, headers, socket }: IncomingMessage): CallHead {
 
 /** Browsers cannot set Authorization on a WebSocket, so the token may come in a cookie or in the subprotocol list. */
 function authorizationOf(headers: IncomingMessage['headers']): string | undefined {
+  // Unary calls have the credentials that a POST would have: a proxy may add the header, and a cookie is the application's own.
+  const isUnary = subprotocolOf(headers) === UNARY_SUBPROTOCOL
+  if (isUnary && headers.authorization !== undefined && !headers.authorization.startsWith('Basic '))
+    return headers.authorization
+  const cookie = isUnary ? '' : headers.cookie
   const token =
-    /(?:^|;\s*)token="?([^;"]*)/.exec(headers.cookie ?? '')?.[1] ??
+    /(?:^|;\s*)token="?([^;"]*)/.exec(cookie ?? '')?.[1] ??
     /Bearer,(.*)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1]?.trim()
   return token === undefined || token === '' ? undefined : `Bearer ${token}`
 }
 
 /** A pseudo-subprotocol, which is followed in the list by an auth token. */
 const BEARER = 'Bearer'
+
+export function subprotocolOf(headers: IncomingMessage['headers']): string | undefined {
+  return [UNARY_SUBPROTOCOL, BEARER].find((name) => headers['sec-websocket-protocol']?.startsWith(name))
+}
 
 export class GatewayWebSockets {
   readonly #server: WebSocketServer
@@ -167,18 +185,21 @@ export class GatewayWebSockets {
       noServer: true,
       maxPayload: limits.requestBytesMax,
       perMessageDeflate: false,
-      handleProtocols: (_names, request) =>
-        request.headers['sec-websocket-protocol']?.startsWith(BEARER) ? BEARER : false,
+      handleProtocols: (_names, request) => subprotocolOf(request.headers) ?? false,
     })
     this.#server.on('wsClientError', (_error, socket, { method }) =>
       rejectWebSocket(socket, method === 'GET' ? 400 : 405),
     )
   }
 
-  accept(request: IncomingMessage, head: Buffer, onOpen: (exchange: WebSocketExchange) => void): void {
+  accept(request: IncomingMessage, head: Buffer, onCall: (exchange: Exchange) => void): void {
     this.#server.handleUpgrade(request, request.socket, head, (webSocket) => {
       this.#barrier.guardEvents(webSocket, () => webSocket.close(INTERNAL_ERROR))
-      onOpen(new WebSocketExchange(webSocket, request, this.#limits))
+      webSocket.on('error', () => undefined) // `close` follows
+      const callHead = { ...headOf(request), memory: meter(webSocket, request) }
+      if (webSocket.protocol === UNARY_SUBPROTOCOL)
+        serveUnarySocket(webSocket, request, callHead, this.#limits, onCall)
+      else onCall(new WebSocketExchange(webSocket, request, callHead, this.#limits))
     })
   }
 

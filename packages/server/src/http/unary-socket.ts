@@ -1,0 +1,78 @@
+import type { IncomingMessage } from 'node:http'
+import type { RawData, WebSocket } from 'ws'
+import type { CallHead, Exchange, ExchangeLimits } from './exchange.ts'
+
+/** Close codes from RFC 6455, 7.4.1. */
+const PROTOCOL_ERROR = 1002
+const INTERNAL_ERROR = 1011
+/** The memory of a call beyond its request. */
+const CALL_BYTES = 2048
+/** The socket is not read while its calls hold more. */
+const HELD_BYTES_MAX = 4 * 1024 * 1024
+
+/** Serves `UNARY_SUBPROTOCOL`: each message of the client begins a call, for which `onCall` gets an exchange. */
+export function serveUnarySocket(
+  webSocket: WebSocket,
+  { socket }: IncomingMessage,
+  head: CallHead,
+  { stallTimeoutMs }: ExchangeLimits,
+  onCall: (exchange: Exchange) => void,
+): void {
+  const open = new Set<Exchange>()
+  let heldBytes = 0
+  const hold = (bytes: number): void => {
+    heldBytes += bytes
+    head.memory?.hold(bytes)
+    if (heldBytes > HELD_BYTES_MAX) webSocket.pause()
+    else if (webSocket.isPaused) webSocket.resume()
+  }
+  const send = (text: string): boolean => {
+    webSocket.send(text)
+    return !socket.writableNeedDrain
+  }
+  const begin = (id: string, request: string): void => {
+    const bytes = request.length + CALL_BYTES
+    const exchange: Exchange = {
+      head,
+      onDrain: undefined,
+      onGone: undefined,
+      get bufferedBytes() {
+        return webSocket.bufferedAmount
+      },
+      get needsDrain() {
+        return socket.writableNeedDrain
+      },
+      readOne: (onText) => onText(request),
+      readAll: notUnary,
+      write: notUnary,
+      resume() {},
+      writePart: (text) => send(`${id}+${text}`),
+      end({ body }) {
+        if (!open.delete(exchange)) return
+        hold(-bytes)
+        send(`${id} ${body}`)
+      },
+      abort: () => webSocket.close(INTERNAL_ERROR),
+    }
+    open.add(exchange)
+    hold(bytes)
+    onCall(exchange)
+  }
+  webSocket.on('message', (data: RawData) => {
+    head.memory?.consumed()
+    const text = (data as Buffer).toString()
+    const id = /^\d{1,16}(?= )/.exec(text)?.[0]
+    if (id === undefined) webSocket.close(PROTOCOL_ERROR)
+    else if (webSocket.readyState === webSocket.OPEN) begin(id, text.slice(id.length + 1))
+  })
+  webSocket.on('close', () => open.forEach((exchange) => exchange.onGone?.()))
+  socket.on('drain', () => open.forEach((exchange) => exchange.onDrain?.()))
+  // A paused socket would not notice that its client has left.
+  socket.setTimeout(stallTimeoutMs).on('timeout', () => {
+    if (open.size === 0 || webSocket.isPaused || socket.writableLength > 0) socket.destroy()
+  })
+}
+
+function notUnary(): never {
+  throw new Error('a unary call has no stream')
+}
