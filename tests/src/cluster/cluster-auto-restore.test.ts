@@ -324,15 +324,9 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
         await assemble([m1])
         await startWaiting(m2, reason)
         if (how === 'in place') {
-          // Without the flags it gives up the old cluster, whatever its later starts say.
+          // Without the flags it waits too, and keeps its data.
           await stopAndSet([m2])
           await startWaiting(m2, reason)
-          await m2.kill()
-          list(servers, 'new')
-          m2.spawn()
-          m2.expectExit()
-          await m2.exit(SOON_MS)
-          assert.match(m2.log.lines.join(), /start it with --initial-cluster-state=auto/)
         }
         await wipe(m1)
         list(servers)
@@ -342,6 +336,61 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
       },
     )
   }
+
+  void test(
+    'keep their cluster beside a rehearsed recovery at the address of one',
+    tier('long'),
+    async (t) => {
+      const servers = await createServers(t, 3)
+      const [m1, m2, m3] = servers as [ServerProcess, ServerProcess, ServerProcess]
+      const copy = join(makeTempDir(t, 'rehearsal'), 'copy')
+      list(servers)
+      await stopAndSet(servers)
+      await assemble(servers)
+      await m3.stop()
+      await put(m1, 'newer')
+      renameSync(m3.dataDir, copy)
+      await etcdutl('recover', copy, `--data-dir=${m3.dataDir}`, '--yes')
+      await m3.start()
+      await m1.log.waitFor(/runs a restore of this cluster/, { from: 0 })
+      await m2.stop()
+      await startWaiting(m2, /stop the new one and restart this member/)
+      await wipe(m3)
+      await m2.restart()
+      assert.equal((await read(m2)).value, 'newer')
+    },
+  )
+
+  void test('restore no leftover backup after a recovery was cancelled late', tier('long'), async (t) => {
+    const servers = await createServers(t, 1)
+    const server = servers[0]!
+    const file = join(makeTempDir(t, 'restore'), 'backup.db')
+    list(servers)
+    await stopAndSet(servers)
+    await assemble(servers)
+    await etcdctl(server, ...AS_ROOT, 'snapshot', 'save', file)
+    await put(server, 'newer')
+    const { cluster } = await read(server)
+    await server.stop()
+    // What a kill leaves once the member has agreed to the recovery.
+    const givenUp = join(server.dataDir, 'member', 'given-up')
+    mkdirSync(givenUp)
+    writeFileSync(join(givenUp, 'replaced'), JSON.stringify({ clusterId: cluster, source: 'members' }))
+    const advised = ['--restore-from=members', `--replace-cluster=${cluster}`]
+    for (const leftover of [[], ['--replace-cluster=1']]) {
+      await stopAndSet(servers, `--restore-from=${file}`, ...leftover)
+      await startWaiting(server, new RegExp(advised.join(' ')))
+    }
+    await stopAndSet(servers)
+    list(servers, 'new')
+    server.spawn()
+    await server.exit(SOON_MS)
+    assert.match(server.log.lines.join(), /start it with --initial-cluster-state=auto/)
+    list(servers)
+    await stopAndSet(servers, ...advised)
+    await assemble(servers)
+    assert.equal((await read(server)).value, 'newer')
+  })
 
   void test('leave no record of member leave in a WAL that is migrated for 3.5', async (t) => {
     const servers = await createServers(t, 1)

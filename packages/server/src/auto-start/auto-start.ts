@@ -100,9 +100,10 @@ export async function provideLog(
         return draftRestore(paths, disk, (dataDir) => newcomer.restore(survey, dataDir))
       if (oldId !== undefined) {
         const stored = replacementOf(paths, disk)
-        // To ask for a recovery is not to consent to a backup that was restored in this member's absence.
+        // To ask for a recovery is not to consent to a backup that the others have restored.
         const consents = config.restoreFrom !== FROM_MEMBERS || running.some(({ isRecovered }) => isRecovered)
-        const asked = oldId === config.replaceCluster && consents && { source: config.restoreFrom }
+        const source = consents || stored?.mayBeUnrecorded ? config.restoreFrom : undefined
+        const asked = oldId === config.replaceCluster && { source }
         const replacement = { clusterId: oldId, ...stored, ...asked }
         checkSuccessor(config, replacement, running, hasLeft)
         // It was absent from the restore. Its cluster must not return, even if it cannot join and loses the flags.
@@ -161,7 +162,9 @@ async function newcomerOf(
   const listed = await listedMembers(config, ports)
   const peerUrls = config.advertisePeerUrls.map(({ text }) => text)
   const foundingId = clusterId !== undefined ? undefined : await foundingIdOf(paths, peerUrls, ports)
-  if (config.restoreFrom === '') return new Newcomer(config, listed, ports, foundingId)
+  // Without --replace-cluster, the flag may be left over from the installation, and must not replace data that was given up.
+  if (config.restoreFrom === '' || (clusterId !== undefined && config.replaceCluster === undefined))
+    return new Newcomer(config, listed, ports, foundingId)
   const hasOldData = clusterId !== undefined && clusterId === config.replaceCluster
   const source = ports.openSource
     ? ports.openSource(hasOldData)

@@ -14,6 +14,7 @@ import type { AutoPorts, RestoreSource } from './auto-ports.ts'
 import { firstRevisionAfter } from './first-revision.ts'
 import { foundersIn } from './found.ts'
 import { Newcomer, type Survey } from './newcomer.ts'
+import { adviceToFinish } from './successor.ts'
 import { giveUpCluster, replacementOf, restoreRevisionOf, saveRestoreRevision } from './volume.ts'
 
 /** A file that is still being copied fails its check, and reading it is expensive. */
@@ -171,10 +172,14 @@ export class Restorer extends Newcomer {
     )
     const claims = claimsIn(survey)
     // The flags may be left over from long ago, so the loss of every volume must not bring that backup back.
-    if (replaceCluster !== undefined && !claims.some(({ hasOldData }) => hasOldData))
-      throw new Error(
-        `no member has data of the cluster ${hexId(replaceCluster)}; to restore a snapshot into empty members, omit --replace-cluster`,
-      )
+    if (replaceCluster !== undefined && !claims.some(({ hasOldData }) => hasOldData)) {
+      const begun = replacementOf(this.#holdings.paths, this.ports.disk)
+      const advice =
+        begun?.source === undefined
+          ? 'to restore a snapshot into empty members, omit --replace-cluster'
+          : adviceToFinish(begun.clusterId, begun.source)
+      throw new Error(`no member has data of the cluster ${hexId(replaceCluster)}; ${advice}`)
+    }
     // One of them may be left over from an earlier restore.
     const holders = claims.filter(({ fingerprint }) => fingerprint !== undefined)
     if (holders.some(({ fingerprint }) => fingerprint !== holders[0]!.fingerprint))

@@ -58,7 +58,7 @@ export interface Replacement {
   /** The cluster that is replaced. */
   readonly clusterId: bigint
   /** `--restore-from`. Undefined if the member has only learned of the restore afterwards. */
-  readonly source?: string
+  readonly source?: string | undefined
   /** Whether an earlier release may do the restore, which does not record the cluster that it replaces. */
   readonly mayBeUnrecorded?: boolean
 }

@@ -26,6 +26,8 @@ export type Phase =
   /** Cannot join for lack of a leader or of disk space. A member that is `behind` has never caught up, or lacks required authentication. */
   | { readonly is: 'stranded' | 'behind'; readonly member: Member; readonly joined: Promise<void> }
   | { readonly is: 'ready'; readonly member: Member }
+  /** Has found that a restore has replaced its cluster in its absence. It still takes part in Raft. */
+  | { readonly is: 'replaced'; readonly member: Member }
   /** Hands over leadership, finishes its requests, and closes its files. */
   | { readonly is: 'draining'; readonly member: Member; readonly failure: Failure | undefined }
   | { readonly is: 'stopped'; readonly failure: Failure | undefined }
@@ -46,6 +48,7 @@ export const clientsIn = {
   // Its state may predate `auth enable`.
   behind: 'rejected',
   ready: 'served',
+  replaced: 'rejected',
   draining: 'unchanged',
   stopped: 'rejected',
 } as const satisfies Record<Phase['is'], Serving['clients']>
@@ -75,6 +78,8 @@ export function waitOf(phase: Phase): string {
         ? 'waiting for a quorum to elect a leader'
         : "waiting for the leader's entries or snapshot"
     }
+    case 'replaced':
+      return 'a restore has replaced the cluster; waiting for "etcdctl member leave --undo"'
     case 'draining':
       return 'waiting for open requests and writes to the disk'
     case 'ready':

@@ -11,8 +11,8 @@ import {
   retire,
 } from '../auto-start/auto-start.ts'
 import { logClusterId } from '../auto-start/restore-source.ts'
-import { type Departure, afterRemoval, untilReplaced } from '../auto-start/successor.ts'
-import { giveUpCluster, giveUpIdentity } from '../auto-start/volume.ts'
+import { isWantedAgain, watchForSuccessor } from '../auto-start/successor.ts'
+import { giveUpIdentity } from '../auto-start/volume.ts'
 import { decideStart } from '../bootstrap/decide-start.ts'
 import { lockStorage } from '../bootstrap/open-storage.ts'
 import { watchForRemoval } from '../bootstrap/removed-member.ts'
@@ -47,8 +47,10 @@ export class Supervisor {
   readonly #ports: SupervisorPorts & AutoPorts
   /** Its reason says how to stop. */
   readonly #stopping = new AbortController()
-  /** Aborts when the open member is to give up its identity. Its reason is a `Departure`. */
+  /** Aborts when the open member is to give up its identity. */
   #rejoining = new AbortController()
+  /** Aborts when the open member has found the successor of its cluster. Its reason says what to do. */
+  #replaced = new AbortController()
   #phase: Phase = { is: 'locking' }
   #reportedWait: string | undefined
   #lock: MemberLock | undefined
@@ -135,13 +137,14 @@ export class Supervisor {
       case 'opening': {
         this.#corruption = undefined
         this.#rejoining = new AbortController()
+        this.#replaced = new AbortController()
         const member = await Member.open(config, ports, this.#lock!, phase.from)
         // Forcing a new cluster again would split off the members that have joined since.
         this.#config = { ...config, forceNewCluster: false }
         return { is: 'joining', member }
       }
       case 'joining':
-        if (config.initialClusterState === 'auto') void this.#departs(untilReplaced)
+        if (config.initialClusterState === 'auto') this.#watchForSuccessor()
         return this.#whileOpen(phase.member, (signal) => join(phase.member, signal))
       case 'stranded':
       case 'behind':
@@ -158,30 +161,41 @@ export class Supervisor {
         this.#recoveries = 0
         if (config.becomeVoter || config.initialClusterState === 'auto') void promote(phase.member, ports)
         return this.#whileOpen(phase.member, () => new Promise(() => undefined))
+      case 'replaced':
+        ports.logger.warn('waiting to join or found the cluster', {
+          reason: String(this.#replaced.signal.reason),
+        })
+        // It may have served clients as a stranded member.
+        await ports.frontend.drain({ graceMs: 0, isFinal: false })
+        return this.#whileOpen(phase.member, () => new Promise(() => undefined))
       case 'draining':
         // After a failure, the backend may no longer be writable.
         await this.#drain(phase).catch((error: unknown) => phase.failure ?? Promise.reject(error))
-        if (this.#rejoining.signal.reason === 'replaced')
-          await during('storage', () =>
-            giveUpCluster(paths, ports.disk, { clusterId: phase.member.cluster.id }),
-          )
-        else if (this.#rejoining.signal.aborted) during('storage', () => giveUpIdentity(paths, ports.disk))
+        if (this.#rejoining.signal.aborted) during('storage', () => giveUpIdentity(paths, ports.disk))
         return ports.stopSignal.aborted ? { is: 'stopped', failure: undefined } : this.#plan(phase.failure)
     }
   }
 
+  #watchForSuccessor(): void {
+    const replaced = this.#replaced
+    const hooks = {
+      isReady: () => this.#phase.is === 'ready',
+      onReplaced: (reason: string) => replaced.abort(reason),
+    }
+    void this.#departs((member) => watchForSuccessor(member, hooks))
+  }
+
   /** @returns whether the open member gives up its identity */
-  async #departs(decide: (member: Member) => Promise<Departure | undefined>): Promise<boolean> {
+  async #departs(decide: (member: Member) => Promise<boolean>): Promise<boolean> {
     const [phase, rejoining] = [this.#phase, this.#rejoining]
     if (!('member' in phase)) return false
     // A restart does not need a valid list.
-    const departure = await decide(phase.member).catch(() => undefined)
-    if (departure !== undefined) rejoining.abort(departure)
+    if (await decide(phase.member).catch(() => false)) rejoining.abort()
     return rejoining.signal.aborted
   }
 
   async #removed(tellHost: () => void): Promise<void> {
-    if (this.#config.initialClusterState === 'auto' && (await this.#departs(afterRemoval))) return
+    if (this.#config.initialClusterState === 'auto' && (await this.#departs(isWantedAgain))) return
     tellHost()
     this.stop('gracefully')
   }
@@ -229,20 +243,21 @@ export class Supervisor {
     stopSignal.throwIfAborted()
   }
 
-  /** Waits for `work`, unless the member fails or is told to stop. Its signal aborts when the phase ends. */
+  /** Waits for `work`, unless the member fails, is replaced or is told to stop. Its signal aborts when the phase ends. */
   async #whileOpen(member: Member, work: (signal: AbortSignal) => Promise<Phase>): Promise<Phase> {
     const ended = new AbortController()
-    const signals = [this.#stopping.signal, this.#rejoining.signal, member.parts.tasks.signal]
-    const isInterrupted = (): boolean => signals.some(({ aborted }) => aborted)
+    const stops = [this.#stopping.signal, this.#rejoining.signal, member.parts.tasks.signal]
+    const signals = this.#phase.is === 'replaced' ? stops : [...stops, this.#replaced.signal]
     let interrupt = (): void => undefined
     try {
       const next = await new Promise<Phase | void>((resolve, reject) => {
         interrupt = () => resolve()
         for (const signal of signals) signal.addEventListener('abort', interrupt)
-        if (isInterrupted()) resolve()
+        if (signals.some(({ aborted }) => aborted)) resolve()
         else work(ended.signal).then(resolve, reject)
       })
-      return isInterrupted() ? this.#after(this.#phase, undefined) : next!
+      if (stops.some(({ aborted }) => aborted)) return this.#after(this.#phase, undefined)
+      return next ?? { is: 'replaced', member }
     } finally {
       for (const signal of signals) signal.removeEventListener('abort', interrupt)
       ended.abort()
