@@ -83,6 +83,18 @@ void test('writes share a WebSocket, and each gets its own response', { skip: wi
   assert.deepEqual(await page.evaluate('warnings'), [])
 })
 
+void test(
+  'writes use fetch if the policy of the page forbids WebSockets',
+  { skip: withoutBrowser },
+  async (t) => {
+    const { page, expect } = await openClient(t, await ServerProcess.start(t))
+    expect(/Content Security Policy/)
+    await page.evaluate(`document.head.append(Object.assign(document.createElement('meta'),
+    { httpEquiv: 'Content-Security-Policy', content: 'connect-src ' + location.origin }))`)
+    assert.equal(await page.evaluate(`etcd.put('a', '').then(() => warnings.length)`), 1)
+  },
+)
+
 const real = findEtcd('3.7')
 
 void test(

@@ -20,7 +20,7 @@ export function opens(socket: WebSocket, signal: AbortSignal, clock: Clock): Pro
     }
     socket.addEventListener('open', () => settle(true))
     socket.addEventListener('close', () => settle(false))
-    socket.addEventListener('error', () => undefined) // a close event follows
+    socket.addEventListener('error', () => settle(false)) // no close event follows if the page's policy forbids it
     signal.addEventListener('abort', () => socket.close())
     if (signal.aborted) socket.close()
   })

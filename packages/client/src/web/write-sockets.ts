@@ -10,6 +10,8 @@ import { UnarySocket } from './unary-socket.ts'
 
 /** How long an endpoint counts as one without the subprotocol. It may be upgraded, or have failed only briefly. */
 const UNSUPPORTED_MS = 300_000
+/** A member may close the socket of a longer request, so those do not share one with the others. */
+const ACCEPTED_LENGTH = 2 * 1024 * 1024
 
 export interface WriteSocketsOptions {
   readonly clock: Clock
@@ -51,13 +53,13 @@ export class WriteSockets {
     signal.throwIfAborted()
     const socket = await new Promise<UnarySocket | undefined>((resolve, reject) => {
       signal.addEventListener('abort', () => reject(signal.reason as Error))
-      this.#socketFor(url, token).then(resolve, reject)
+      this.#socketFor(url, token, request.length > ACCEPTED_LENGTH).then(resolve, reject)
     })
     return socket?.call(request, signal)
   }
 
-  #socketFor(url: string, token: string | undefined): Promise<UnarySocket | undefined> {
-    const key = `${url} ${token}`
+  #socketFor(url: string, token: string | undefined, isLarge: boolean): Promise<UnarySocket | undefined> {
+    const key = `${url} ${token} ${isLarge}`
     const forget = (): void => void this.#sockets.delete(key)
     if (!this.#sockets.has(key)) {
       const opening = withAnySignal([this.#options.closing], async (signal) => {
@@ -79,7 +81,7 @@ export class WriteSockets {
       try {
         socket = newSocket(url, token, UNARY_SUBPROTOCOL)
       } catch {
-        break // the page's policy forbids it, or the token is no valid subprotocol
+        break // the token is no valid subprotocol
       }
       if ((await opens(socket, signal, clock)) && socket.protocol === UNARY_SUBPROTOCOL) {
         this.#hasOpened = true

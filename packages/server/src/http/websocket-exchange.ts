@@ -198,7 +198,7 @@ export class GatewayWebSockets {
       webSocket.on('error', () => undefined) // `close` follows
       const callHead = { ...headOf(request), memory: meter(webSocket, request) }
       if (webSocket.protocol === UNARY_SUBPROTOCOL)
-        serveUnarySocket(webSocket, request, callHead, this.#limits, onCall)
+        serveUnarySocket(webSocket, request, callHead, { ...this.#limits, barrier: this.#barrier }, onCall)
       else onCall(new WebSocketExchange(webSocket, request, callHead, this.#limits))
     })
   }
