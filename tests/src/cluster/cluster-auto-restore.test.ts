@@ -347,6 +347,11 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
       list(servers)
       await stopAndSet(servers)
       await assemble(servers)
+      // The record of this return is no invitation to the recovered cluster.
+      await etcdctl(m1, ...AS_ROOT, 'member', 'leave', 'm2')
+      await m2.exit(SOON_MS)
+      await etcdctl(m1, ...AS_ROOT, 'member', 'leave', '--undo', 'm2')
+      await assemble(servers)
       await m3.stop()
       await put(m1, 'newer')
       renameSync(m3.dataDir, copy)

@@ -81,7 +81,9 @@ class Run {
     const clusters = cluster.clusterIds.size
     if (absent !== undefined) {
       cluster.listed.push(absent)
-      cluster.restoreFlags.set(absent, random.pick([[], this.#flags]))
+      // The flags of a restore that was cancelled would ask for it again.
+      const isCancelled = this.#flags.includes(`--replace-cluster=${hexId(cluster.writes.at(-1)!.clusterId)}`)
+      cluster.restoreFlags.set(absent, random.pick([[], isCancelled ? [] : this.#flags]))
     }
     for (const node of cluster.listed) if (random.chance(0.3)) node.process?.die()
     await this.#finish()

@@ -165,6 +165,10 @@ async function createMemberLog({ wal, snap }: DataPaths, options: RestoreOptions
     // Drop the old cluster's membership and version. Members that were told to leave still stay out.
     for (const name of store.namesIn('/0'))
       if (name !== 'wanted' && name !== 'replaced') store.delete(`/0/${name}`, { dir: true, recursive: true })
+    // An absent member would take its old invitation for a request to give up its data.
+    for (const name of store.hasEntries('/0/wanted') ? store.namesIn('/0/wanted') : [])
+      if (store.fileAt(`/0/wanted/${name}`)?.value === 'true')
+        store.delete(`/0/wanted/${name}`, { dir: false, recursive: false })
   }
   for (const member of members) {
     store.create(`/0/members/${hexId(member.id)}/raftAttributes`, { value: raftAttributesJson(member) })

@@ -25,6 +25,7 @@ export function checkNoOldLog(
   if (hasUnusedWal || (snapshotIndex === 0 && revision > 1))
     throw new Error(
       `${db} has just been restored, but the WAL in ${wal} is from before the restore: ` +
-        "move both directories aside, and restore again with this member's --data-dir and --wal-dir",
+        "move both directories aside, and restore again with this member's --data-dir and --wal-dir" +
+        (hasUnusedWal ? `; if it is only a later copy of ${usual}, move that away` : ''),
     )
 }

@@ -52,7 +52,8 @@ const steps = {
   tokens: { message: 'failed to set up authentication tokens', advice: 'check --auth-token' },
   corruptionCheck: {
     message: 'initial corruption check failed',
-    advice: 'remove this member and add it again with an empty data directory',
+    advice:
+      'keep a copy of the directory, which may have the right data; if the others have, remove this member and add it again with an empty data directory',
   },
 } as const satisfies Record<string, StartFailure>
 export type StartStep = keyof typeof steps
