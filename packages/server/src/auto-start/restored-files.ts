@@ -51,12 +51,15 @@ export async function installRestored(
   if (!hasRestoredFiles(paths, disk)) return
   const [draft, staged] = [draftOf(paths), stagedOf(paths)]
   if (disk.exists(draft.member)) {
+    // An earlier process may have been killed between a rename and its sync, here and below.
+    await disk.syncDirectory(draft.dataDir)
     if (Wal.exists(disk, paths.wal) || isGivenUp(paths, disk)) giveUpIdentity(paths, disk)
     await setAside()
     await move(disk, draft.dataDir, staged.dataDir)
   }
   const namesIn = (path: string): string[] => (disk.exists(path) ? disk.list(path) : [])
   for (const name of namesIn(staged.snap)) await move(disk, join(staged.snap, name), join(paths.snap, name))
+  await disk.syncDirectory(paths.snap)
   // Copied, because `--wal-dir` may be another file system.
   for (const name of namesIn(staged.wal).filter((each) => each.endsWith('.wal'))) {
     makeDurableDirectory(disk, paths.wal)
