@@ -127,7 +127,8 @@ export class WebTransport implements Transport {
         ),
     }
     const member = this.#members.get(endpoint)!
-    const writes = options.movable !== true && member.writes.mayBeSupported ? member.writes : undefined
+    const mayRepeat = options.movable === true || path === etcdserverpb.MaintenanceService.Defragment.path
+    const writes = !mayRepeat && member.writes.mayBeSupported ? member.writes : undefined
     const calls = writes === undefined ? connection.fetches : connection.streams
     calls.add(call)
     try {
