@@ -9,7 +9,7 @@ import type { ProposedRequest } from '../raft/proposer.ts'
 export interface GrantsParts {
   readonly memberId: bigint
   readonly authStore: Pick<AuthStore, 'findRole'>
-  readonly cluster: Pick<Cluster, 'othersThan'>
+  readonly cluster: Pick<Cluster, 'othersThan' | 'rules'>
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
 }
 
@@ -37,7 +37,9 @@ export class Grants implements ProposalReviewer {
 
   /** The request that must precede a grant in the log, if any. */
   revocationFor({ name, perm }: etcdserverpb.AuthRoleGrantPermissionRequest): ProposedRequest | undefined {
-    if (perm === undefined || !hasKeys(perm) || !this.#mayDependOnOrder(name, perm)) return undefined
+    if (perm === undefined || !this.#mayDependOnOrder(name, perm)) return undefined
+    // A grant that fails must revoke nothing. etcd 3.4 accepts an empty range.
+    if (!hasKeys(perm) && this.#parts.cluster.rules.checksPermissionRanges) return undefined
     return { authRoleRevokePermission: { role: name, key: perm.key, rangeEnd: perm.rangeEnd } }
   }
 
