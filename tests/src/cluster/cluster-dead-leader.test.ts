@@ -100,6 +100,8 @@ void test('a leader does not flood a busy follower with appends', { skip, ...tie
   const large = { key: Buffer.from('a'), value: Buffer.alloc(1_000_000) }
   for (let i = 0; i < 60; i++) await leader.grpc.call(Put, large)
   busy.server.signal('SIGCONT')
+  // If that took more than 5 s, its streams have timed out, and a write that it forwards at once is lost.
+  await cluster.settled()
   assert.equal(await put(busy), 'written')
   assert.equal(leader.server.log.find(/overloaded network/), undefined)
 })
