@@ -1,5 +1,4 @@
 import { constants } from 'node:os'
-import { dirname } from 'node:path'
 
 /**
  * The interface to the file system. Simulations inject an in-memory implementation.
@@ -182,26 +181,6 @@ export function withPath(error: unknown, path: string): unknown {
     code === 'EDQUOT' ? error.message.replace(/^unknown[^,]*/i, 'EDQUOT: disk quota exceeded') : error.message
   const named = Object.assign(error, { code, message })
   return 'path' in error ? named : Object.assign(named, { path, message: `${message} '${path}'` })
-}
-
-/**
- * Creates a directory and any missing parents, and makes every entry on the path durable. Blocks.
- *
- * Call this before promising that a file in the directory is durable, because losing any ancestor loses the file.
- * Existing directories are synced too: the process that created them may have crashed before syncing.
- */
-export function makeDurableDirectory(disk: Disk, path: string, permissions?: number): void {
-  const above = dirname(path)
-  if (above === path) return
-  makeDurableDirectory(disk, above, permissions)
-  if (!disk.exists(path)) disk.makeDirectory(path, permissions)
-  try {
-    disk.syncDirectoryNow(above)
-  } catch (error) {
-    const code = errorCode(error)
-    // If the parent is unreadable or read-only, none of our processes can have just created an entry in it.
-    if (code !== 'EACCES' && code !== 'EPERM' && code !== 'EROFS' && code !== 'EINVAL') throw error
-  }
 }
 
 /** Removes a file without blocking, unless it does not exist or a concurrent call removes it first. */

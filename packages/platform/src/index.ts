@@ -18,8 +18,8 @@ export {
   removeFile,
   isSyncFailure,
   withPath,
-  makeDurableDirectory,
 } from './disk.ts'
+export { makeDurableDirectory, renameDurably, writeDurably } from './durable.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { disableCopyOnWrite, isOnBtrfs } from './disk-btrfs.ts'
 export { announceReader, hasForeignLocks, hasReaders, hasRecordLocks } from './disk-kernel-lock.ts'
