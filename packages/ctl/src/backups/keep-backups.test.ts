@@ -9,6 +9,7 @@
 //         7, 8   these two leases are revoked
 //            9   put last        the backup is started again
 import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
 import {
   cpSync,
   existsSync,
@@ -20,7 +21,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -66,7 +67,14 @@ function keep(
   const io = new MemoryIo()
   const stop = new AbortController()
   const times = { timeoutMs: WAIT_MS, everyMs: Date.now() - 1, keepMs }
-  const done = keepBackups({ ...times, client, dir: folder, metricsFile: '', io, signal: stop.signal })
+  const done = keepBackups({
+    ...times,
+    client,
+    dir: folder,
+    metricsFile: `${folder}.prom`,
+    io,
+    signal: stop.signal,
+  })
   const end = (): Promise<void> => {
     stop.abort()
     return done
@@ -189,7 +197,7 @@ async function addRevision(folder: string, clusterId: bigint, revision: number):
   const kv = mvccpb.KeyValue.decode(
     mvccpb.KeyValue.encode({ key: Buffer.from('key'), modRevision: revision }),
   )
-  writer.write([{ type: 0, kv, prevKv: undefined }], [])
+  await writer.write([{ type: 0, kv, prevKv: undefined }], [])
   await writer.close()
   return join(folder, backups.changes.at(-1)!.name)
 }
@@ -254,7 +262,7 @@ void test('a restore to a time does not stop at a record from a clock that was a
     nowMs = startMs + offsetMs
     writer.writeProgress(nowMs)
     const kv = { key: Buffer.from('key'), modRevision: writer.revision + 1 }
-    writer.write([mvccpb.Event.create({ kv })], [])
+    await writer.write([mvccpb.Event.create({ kv })], [])
   }
   await writer.close()
   assert.equal((await backups.find({ timeMs: startMs + 15_000 })).revision, 10)
@@ -408,7 +416,7 @@ void test('the snapshot of a lagging member is rejected, and one that was saved 
   mkdirSync(folder)
   const backups = await Backups.open(directoryStore(folder))
   const writer = await BackupWriter.begin(backups, { clusterId: 1n, revision: 1 }, false)
-  writer.write([mvccpb.Event.create({ kv: (await client.kv.range({ key })).kvs[0]! })], [])
+  await writer.write([mvccpb.Event.create({ kv: (await client.kv.range({ key })).kvs[0]! })], [])
   await writer.add(current.path, current.member, Date.now())
   await backups.thin(-Infinity)
   await assert.rejects(writer.add(stale.path, stale.member, Date.now()), /still at revision 1/)
@@ -529,4 +537,79 @@ void test('while the endpoints lead to two clusters, the backup pauses and keeps
   await saved(2)
   assert.doesNotMatch(io.stderr, /a new history starts/)
   assert.equal(io.stdout.match(/Snapshot saved/g)?.length, 1)
+})
+
+void test('the leases of waiting changes are fetched together, and a slow poll does not hold up the recovery point', async (t) => {
+  const bench = new Workbench(t)
+  const { client } = await bench.start({ dataDir: bench.path('data') })
+  const folder = bench.path('backups')
+  const { saved, stop } = keep(t, client, folder)
+  await saved(1)
+  // The network delays the responses: the listing until the end, and the TTLs until all keys are written.
+  const network = new EventEmitter()
+  const [listing, written] = [once(network, 'listing'), once(network, 'written')]
+  const list = client.lease.list.bind(client.lease)
+  t.mock.method(client.lease, 'list', async (...args: Parameters<typeof list>) => {
+    network.emit('listing')
+    await once(args[0]!.signal!, 'abort')
+    return list(...args)
+  })
+  const timeToLive = client.lease.timeToLive.bind(client.lease)
+  let [inFlight, roundTrips] = [0, 0]
+  t.mock.method(client.lease, 'timeToLive', async (...args: Parameters<typeof timeToLive>) => {
+    if (inFlight++ === 0) roundTrips++
+    await written
+    return timeToLive(...args).finally(() => inFlight--)
+  })
+  await listing
+  for (let id = 1n; id <= 30n; id++) {
+    await client.lease.grant({ ID: id, TTL: 600n + id })
+    await client.kv.put({ key: Buffer.from(`key${id}`), lease: id })
+  }
+  network.emit('written')
+  const writtenMs = Date.now()
+  await eventually('the recovery point', WAIT_MS, async () => {
+    const metrics = await readFile(`${folder}.prom`, 'utf8').catch(() => '')
+    return Number(/^etcd_backup_restorable\S+ (\S+)/m.exec(metrics)?.[1]) * 1000 > writtenMs || undefined
+  })
+  await stop()
+  t.mock.restoreAll()
+  assert.ok(roundTrips < 10, `${roundTrips} round trips`)
+  assert.deepEqual(await stateOf((await restore(t, folder)).client), await stateOf(client))
+})
+
+void test('a change file is created only when the changes before it are durable', async (t) => {
+  const bench = new Workbench(t)
+  const { client } = await bench.start({ dataDir: bench.path('data') })
+  const folder = bench.path('backups')
+  const calls: string[] = []
+  const open = systemDisk.open.bind(systemDisk)
+  t.mock.method(systemDisk, 'open', (...args: Parameters<typeof open>) => {
+    const file = open(...args)
+    if (!file.path.startsWith(folder) || !file.path.endsWith('.changes')) return file
+    if (args[1] === 'replace') calls.push('create')
+    const datasync = file.datasync.bind(file)
+    file.datasync = () => datasync().then(() => void calls.push('sync'))
+    return file
+  })
+  const first = keep(t, client, folder)
+  await first.saved(1)
+  await first.stop()
+  assert.match(calls.splice(0).join(' '), /^create (sync )+create/)
+  await client.kv.put({ key: Buffer.from('key') })
+  await keep(t, client, folder).saved(2)
+  assert.match(calls.join(' '), /^sync create/)
+})
+
+void test('a rotation that a power failure interrupted under an earlier release is not a gap', async (t) => {
+  const folder = copyOfOlder(t)
+  const path = await addRevision(folder, 1n, 10)
+  writeFileSync(join(folder, '21000101T000000.000Z-15.changes'), '')
+  const { stdout, stderr } = await etcdutlWell('snapshot', 'status', folder)
+  assert.match(stdout, / to 10 /)
+  assert.match(stderr, /incomplete write/)
+  truncateSync(path, 100)
+  assert.match(await failedRestore(t, folder), /-9.changes is corrupt.*--rev=9 /)
+  rmSync(path)
+  assert.match(await failedRestore(t, folder), /--rev=9 /)
 })

@@ -21,8 +21,10 @@ export interface KeepOptions {
   readonly everyMs: number
   /** The retention period for point-in-time recovery. */
   readonly keepMs: number
-  /** The interval at which leases and compactions are polled and the changes are synced. Default: 1 s */
+  /** The interval at which leases and compactions are polled and the changes are synced. Default: 500 */
   readonly pollEveryMs?: number
+  /** How long a sync waits for the poll. Default: 500 */
+  readonly pollWaitMs?: number
   /** Empty to write no metrics. */
   readonly metricsFile: string
   readonly io: Io

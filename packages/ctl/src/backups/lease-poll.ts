@@ -3,9 +3,10 @@ import type { PolledLease, PolledState } from '@etcd-ts/data-dir'
 import { type Keeping, callOptions } from './keeping.ts'
 import { checkCluster } from './one-cluster.ts'
 
-const CONCURRENT_REQUESTS = 100
+/** The backup keeps up with this many new leases per round trip. */
+const CONCURRENT_REQUESTS = 256
 /** With more leases than this, some polls skip the listing, to average about this many ids per poll. */
-const LISTED_PER_POLL = 10_000
+const LISTED_PER_POLL = 5_000
 
 /** Tracks a cluster's leases. A watch reports neither grants nor revocations, and only the id of a key's lease. */
 export class LeasePoll {
@@ -73,7 +74,8 @@ export class LeasePoll {
     // A lagging member may omit leases, so confirm each missing one with the leader.
     for (const { id } of await this.#request([...saved])) saved.delete(id)
     // If a snapshot is still to come, it will include the leases.
-    return { granted: writer.isComplete ? granted : [], endedLeases: [...saved] }
+    const unsaved = writer.isComplete ? granted.filter((id) => !writer.leases.has(id)) : []
+    return { granted: unsaved, endedLeases: [...saved] }
   }
 
   /** Fetches the TTLs of those leases that exist. */

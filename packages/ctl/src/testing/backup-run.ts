@@ -347,6 +347,8 @@ class BackupRun {
       everyMs: this.#epochs.length > 1 && this.#random.chance(0.3) ? Date.now() - this.#beganMs : 3_600_000,
       keepMs: Infinity,
       pollEveryMs: 60,
+      // The recovery point then shows that a poll is complete.
+      pollWaitMs: WAIT_MS,
       metricsFile: this.#metricsFile,
       io: this.#io,
       signal: stop.signal,

@@ -14,6 +14,8 @@ export interface BackupStore {
   list(): Promise<readonly string[]>
   /** Creates a file that is visible immediately, replacing any with the same name. */
   create(name: string): GrowingFile
+  /** Makes a file durable, if it exists. */
+  sync(name: string): Promise<void>
   /** Moves a complete local file into the store. It appears under `name` only once it is durable. */
   add(path: string, name: string): Promise<void>
   /** Returns a local path from which the file can be read. */
@@ -45,6 +47,12 @@ export function directoryStore(dir: string): BackupStore {
           await file.datasync()
         },
       }
+    },
+    async sync(name) {
+      if (!systemDisk.exists(join(dir, name))) return
+      const file = systemDisk.open(join(dir, name), 'read')
+      await file.datasync().finally(() => file.close())
+      await systemDisk.syncDirectory(dir)
     },
     async add(path, name) {
       await rename(path, join(dir, name))

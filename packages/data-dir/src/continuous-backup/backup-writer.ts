@@ -1,4 +1,5 @@
 import type { mvccpb } from '@etcd-ts/api'
+import { inSlices } from '../database/in-slices.ts'
 import { type Backups, type Position, backupName } from './backups.ts'
 import { type ChangeRow, ChangeWriter } from './change-file.ts'
 import { type MemberHash, hashRestored } from './hash-backups.ts'
@@ -22,6 +23,8 @@ export class BackupWriter {
   #file!: ChangeWriter
   /** Resolves when the previous change file is durable. */
   #retired: Promise<void> = Promise.resolve()
+  /** Whether writes must wait for `#retired`. */
+  #isRotating = false
   #isSynced = true
   #isComplete = false
   #restorableMs = 0
@@ -50,12 +53,15 @@ export class BackupWriter {
     writer.#restorableMs = point?.timeMs ?? 0
     writer.#snapshotMs = point?.snapshot.timeMs ?? 0
     if (point !== undefined && isComplete) await writer.#continueFrom(point.snapshot)
+    // A process that was killed has left its last changes in the page cache. See `#nextFile`.
+    const previous = backups.changes.at(-1)
+    if (previous !== undefined) await backups.store.sync(previous.name)
     writer.#beginFile()
     return writer
   }
 
   async #continueFrom(snapshot: BackupFile): Promise<void> {
-    for (const id of await restoredLeases(this.#backups, snapshot)) this.#leases.add(id)
+    for await (const id of inSlices(await restoredLeases(this.#backups, snapshot))) this.#leases.add(id)
     this.#isComplete = true
   }
 
@@ -112,7 +118,8 @@ export class BackupWriter {
    * @param leases the leases of the changed keys that the backups may not have yet
    * @throws a file system error, after which the call can be retried
    */
-  write(events: readonly mvccpb.Event[], leases: readonly PolledLease[]): void {
+  async write(events: readonly mvccpb.Event[], leases: readonly PolledLease[]): Promise<void> {
+    if (this.#isRotating) await this.#retired
     const revision = events.at(-1)?.kv?.modRevision ?? 0
     this.#append(revision, [...leases.map(rowOfLease), ...rowsOfEvents(events)])
     for (const { id } of leases) this.#leases.add(id)
@@ -130,7 +137,8 @@ export class BackupWriter {
    *
    * @throws a file system error, after which the call can be retried
    */
-  writePolled(state: PolledState): void {
+  async writePolled(state: PolledState): Promise<void> {
+    if (this.#isRotating) await this.#retired
     const rows = rowsOfPoll(state)
     if (rows.length > 0) this.#append(this.#revision, rows)
     for (const id of state.endedLeases) this.#leases.delete(id)
@@ -162,10 +170,11 @@ export class BackupWriter {
     this.#progressMs = timeMs
   }
 
-  /** Syncs the changes, and advances the recovery point to `timeMs`, which a progress record must have reached. */
+  /** Syncs the changes, and advances the recovery point to `timeMs`, or as far as the progress records reach. */
   async settle(timeMs: number): Promise<void> {
+    const reachedMs = Math.min(timeMs, this.#progressMs)
     await this.#sync()
-    if (this.#isComplete) this.#restorableMs = timeMs
+    if (this.#isComplete && reachedMs > 0) this.#restorableMs = reachedMs
   }
 
   async #sync(): Promise<void> {
@@ -196,7 +205,7 @@ export class BackupWriter {
       const what = `the restored backup has the hash ${hash} at revision ${member.revision}`
       throw new Error(`${what}, but the member has ${member.hash}`)
     }
-    this.#nextFile()
+    await this.#nextFile()
     const namedMs = timeAfter(snapshots, timeMs)
     const file = { name: backupName('db', namedMs, revision), timeMs: namedMs, revision }
     await store.add(snapshot, file.name)
@@ -207,13 +216,19 @@ export class BackupWriter {
     return file
   }
 
-  /** Rotates the change file, so that the previous one can be removed when it expires. */
-  #nextFile(): void {
+  /**
+   * Rotates the change file, so that the previous one can be removed when it expires. The new name claims that the
+   * revisions before it are saved, and may reach the disk at any time, so they are synced first.
+   */
+  async #nextFile(): Promise<void> {
     const old = this.#file
+    this.#isRotating = true
+    // After a failure, all later writes and syncs fail too.
+    this.#retired = this.#retired.then(() => old.sync())
+    await this.#retired
+    this.#isRotating = false
     this.#beginFile()
-    this.#retired = old.sync().finally(() => old.close())
-    // `settle` reports the failure.
-    this.#retired.catch(() => undefined)
+    old.close()
   }
 
   /** Rejects all pending and future waits in `reached`. */

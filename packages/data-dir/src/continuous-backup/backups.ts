@@ -87,7 +87,7 @@ export class Backups {
     let isIntact = false
     try {
       if (!this.#skipHashCheck) await checkDigest(path)
-      isIntact = snapshotRevision(path) === revision
+      isIntact = (await snapshotRevision(path)) === revision
     } catch (error) {
       if (errorCode(error) !== undefined) throw error
     }
@@ -237,7 +237,9 @@ export class Backups {
     const files: LocalFile[] = []
     for (const file of needed) {
       const isMarked = file === needed.at(-1) && file.name === marked?.name
-      files.push({ ...file, path: await this.store.fetch(file.name), isMarked })
+      const followsMark =
+        marked !== undefined && files.length > 0 && needed[files.length - 1]!.name === marked.name
+      files.push({ ...file, path: await this.store.fetch(file.name), isMarked, followsMark })
     }
     return new ChangeChain(files, revision)
   }

@@ -11,6 +11,8 @@ export interface LocalFile {
   readonly revision: number
   /** Whether it is marked as the newest one, and must therefore exist. */
   readonly isMarked: boolean
+  /** Whether the file before it is still marked as the newest one. */
+  readonly followsMark: boolean
 }
 
 export interface ChainRecord extends ChangeRecord {
@@ -51,6 +53,8 @@ export class ChangeChain {
     this.#reached = this.#begin
     this.#clusterId = undefined
     for (const local of this.#files) {
+      if (local.revision > this.#reached && local === this.#files.at(-1) && isInterruptedRotation(local))
+        return this.#note(local, { offset: 0, isCorrupt: false })
       // A file that starts early enough replaces what was corrupt in the one before.
       this.isBroken = local.revision > this.#reached
       if (this.isBroken) return
@@ -100,16 +104,30 @@ export class ChangeChain {
     this.isBroken ||= isCorrupt
   }
 
-  /** Yields the rows of the `key` bucket through revision `to`. @throws Error if the chain ends before it */
-  *keyRows(to: number): Generator<ChangeRow, void> {
+  /** Yields each record's rows of the `key` bucket through revision `to`. @throws Error if the chain ends before it */
+  *keyRows(to: number): Generator<ChangeRow[], void> {
     let reached = this.#begin
     if (reached >= to) return
     for (const { revision, rows } of this.records()) {
-      yield* keyRowsIn(rows, reached, to)
+      yield keyRowsIn(rows, reached, to)
       reached = revision
       if (reached >= to) return
     }
     throw new Error(`the changes after revision ${reached} are missing or corrupt`)
+  }
+}
+
+/**
+ * Earlier releases created a change file before they synced the previous one, so a power failure could keep its name
+ * and lose the changes before it. The recovery point had not reached those: it advances only after the mark has moved.
+ */
+function isInterruptedRotation({ path, followsMark }: LocalFile): boolean {
+  if (!followsMark || !systemDisk.exists(path)) return false
+  const file = systemDisk.open(path, 'read')
+  try {
+    return new ChangeReader(file).isUnused()
+  } finally {
+    file.close()
   }
 }
 

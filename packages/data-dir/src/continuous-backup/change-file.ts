@@ -206,6 +206,15 @@ export class ChangeReader {
     }
   }
 
+  /** Whether the file shows no sign of a sync or of a change. */
+  isUnused(): boolean {
+    if (this.isOlder || this.#durableBytes > 0) return false
+    for (const record of this.records()) {
+      if ('offset' in record ? record.isCorrupt : record.rows.length > 0) return false
+    }
+    return true
+  }
+
   /** Where the record at `at` claims to end. */
   #endOf(at: number): number {
     const head = this.#read(at, HEAD_BYTES)

@@ -6,6 +6,7 @@ import type { Backend, Bucket, RowReader } from '@etcd-ts/backend'
 import { type HashKvResult, hashStoredHistory, storeRevision } from '@etcd-ts/mvcc'
 import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
 import { copyDatabase } from '../database/copy-database.ts'
+import { inSlices } from '../database/in-slices.ts'
 import { type StreamedRow, StreamedRows, snapshotRows } from '../database/streamed-rows.ts'
 import type { Backups } from './backups.ts'
 import { keyRowsIn } from './change-chain.ts'
@@ -34,7 +35,7 @@ export async function hashSaved(
   const rows = new StreamedRows(function* (bucket: Bucket): Generator<StreamedRow, void> {
     yield* snapshotRows(path, bucket)
     if (bucket !== 'key') return
-    yield* chain.keyRows(saved)
+    for (const changed of chain.keyRows(saved)) yield* changed
     yield* keyRowsIn(rowsOfEvents(unsaved), saved, member.revision)
   })
   try {
@@ -62,8 +63,8 @@ export async function hashRestored(
   const prepare = async (copy: Backend): Promise<void> => {
     result.snapshotRevision = storeRevision(copy)
     const chain = await backups.changesAfter(result.snapshotRevision)
-    for (const { key, value } of chain.keyRows(member.revision)) {
-      copy.put('key', key, value)
+    for await (const rows of inSlices(chain.keyRows(member.revision))) {
+      for (const { key, value } of rows) copy.put('key', key, value)
       await copy.drained()
     }
     await copy.commit()

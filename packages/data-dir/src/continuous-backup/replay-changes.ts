@@ -2,6 +2,7 @@ import { leasepb, type mvccpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import { rowOfChange, storeRevision } from '@etcd-ts/mvcc'
 import { compactRows, removeAlarms } from '../database/compact-rows.ts'
+import { inSlices } from '../database/in-slices.ts'
 import { snapshotRows } from '../database/streamed-rows.ts'
 import type { Reporter } from '../reporter.ts'
 import type { Backups } from './backups.ts'
@@ -132,8 +133,8 @@ class Polls {
 export async function restoredLeases(backups: Backups, snapshot: BackupFile): Promise<Set<bigint>> {
   const ids = new Set<bigint>()
   const path = await backups.store.fetch(snapshot.name)
-  for (const { value } of snapshotRows(path, 'lease')) ids.add(leasepb.Lease.decode(value).ID)
-  for (const { rows } of (await backups.changesAfter(snapshot.revision)).records()) {
+  for await (const { value } of inSlices(snapshotRows(path, 'lease'))) ids.add(leasepb.Lease.decode(value).ID)
+  for await (const { rows } of inSlices((await backups.changesAfter(snapshot.revision)).records())) {
     for (const row of rows) {
       const lease = row.bucket === 'lease' ? leaseOfRow(row) : undefined
       if (lease?.ttl === LEASE_ENDED) ids.delete(lease.id)

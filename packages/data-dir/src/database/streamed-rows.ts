@@ -9,6 +9,7 @@ import {
 } from '@etcd-ts/backend'
 import { storeRevision } from '@etcd-ts/mvcc'
 import { systemDisk } from '@etcd-ts/platform'
+import { inSlices } from './in-slices.ts'
 
 /** The key and value are views that are valid until the next row is read. */
 export interface StreamedRow {
@@ -30,9 +31,9 @@ export function* snapshotRows(path: string, name: Bucket): RowStream {
 }
 
 /** Returns the revision of a snapshot file, reading it once. @throws BackendError, a file system error */
-export function snapshotRevision(path: string): number {
+export async function snapshotRevision(path: string): Promise<number> {
   let last: StreamedRow | undefined
-  for (const row of snapshotRows(path, 'key')) last = row
+  for await (const row of inSlices(snapshotRows(path, 'key'))) last = row
   const rows = new StreamedRows(function* (bucket): RowStream {
     if (bucket !== 'key') yield* snapshotRows(path, bucket)
     else if (last !== undefined) yield last
