@@ -23,6 +23,7 @@ import {
   type ManyChangesListener,
   type PartsListener,
 } from './read/changes.ts'
+import { type PastChange, readFewChanges } from './read/few-changes.ts'
 import { type MovingPin, type Pin, RevisionPins, untilAborted } from './read/pins.ts'
 import {
   type PairSink,
@@ -552,6 +553,18 @@ export class MvccStore {
   /** Whether a key of the range has changed at or after `since`, or a compaction hides that. Reads no rows. */
   mayHaveChanged(range: KeyRange, since: number): boolean {
     return since < this.retainedRevision || hasChanged(this.#rows.index, range, since)
+  }
+
+  /** Returns all changes of a range from revision `from` on, or undefined if that takes `readChanges`. */
+  readFewChanges(
+    range: KeyRange,
+    from: number,
+    limits: Omit<ChangeLimits, 'rowsMax'>,
+  ): PastChange[] | undefined {
+    const to = this.#revision
+    // A compaction may remove some rows of its own revision, and updates the index separately.
+    if (from <= this.compactedRevision || this.readableUntil(from) < to) return undefined
+    return readFewChanges(this.#rows, range, { from, to }, limits)
   }
 
   /**

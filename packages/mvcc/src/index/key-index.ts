@@ -5,7 +5,7 @@ import { KeyHasher } from './key-hash.ts'
 import { KeyOrder } from './key-order.ts'
 import { CREATED, HISTORY, KEY, KeyTable, LEAF, MAIN, ROW, ROW_LENGTH, SUB, VERSION } from './key-table.ts'
 import { type LeafDeletion, LeafDeletions } from './leaf-deletions.ts'
-import { RevisionHistory, TOMBSTONE_BIT } from './revision-history.ts'
+import { RevisionHistory, type RevisionTest, TOMBSTONE_BIT } from './revision-history.ts'
 import { pairBytes, tombstoneBytes } from './row-sizes.ts'
 
 /** For scans of the whole index. */
@@ -239,6 +239,16 @@ export class KeyIndex {
     this.main = history.main
     this.sub = history.sub
     return true
+  }
+
+  /** Whether a revision of the key at or after `since` passes `test`. It disregards a pending leaf deletion. */
+  someRevision(id: number, since: number, test: RevisionTest): boolean {
+    const { table } = this
+    if (this.mainOf(id) < since) return false
+    return (
+      test(this.mainOf(id), table.word(id, SUB), this.#latestBytes(id)) ||
+      this.#history.some(table.word(id, HISTORY), since, test)
+    )
   }
 
   /** Like `findAt`, but also returns false for a tombstone. */

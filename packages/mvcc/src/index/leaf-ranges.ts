@@ -67,11 +67,21 @@ export function isWorthDeferring(index: KeyIndex, range: SizedRange, limits: Lim
  * Whether any key of a range has changed at or after revision `since`. No compaction above `since` may have started,
  * because it removes deleted keys from the index.
  */
-export function hasChanged(index: KeyIndex, { key, rangeEnd }: KeyRange, since: number): boolean {
+export function hasChanged(index: KeyIndex, range: KeyRange, since: number): boolean {
+  return someChanged(index, range, since, () => true)
+}
+
+/** Like `hasChanged`, for the keys that pass `test`. It must not move the index's cursor. */
+export function someChanged(
+  index: KeyIndex,
+  { key, rangeEnd }: KeyRange,
+  since: number,
+  test: (id: number) => boolean,
+): boolean {
   const { order, table } = index
   if (rangeEnd.length === 0) {
     const id = table.find(key, 0, key.length)
-    return id !== 0 && index.changedAt(id) >= since
+    return id !== 0 && index.changedAt(id) >= since && test(id)
   }
   for (order.seekRange(key, rangeEnd); order.leaf >= 0; order.next()) {
     const { leaf } = order
@@ -79,8 +89,10 @@ export function hasChanged(index: KeyIndex, { key, rangeEnd }: KeyRange, since: 
     if (order.passPage(since - 1) >= 0) continue
     if (order.newest(leaf) >= since) {
       const end = isLast ? order.endSlot : order.count(leaf)
-      for (let { slot } = order; slot < end; slot++)
-        if (index.changedAt(order.id(leaf, slot)) >= since) return true
+      for (let { slot } = order; slot < end; slot++) {
+        const id = order.id(leaf, slot)
+        if (index.changedAt(id) >= since && test(id)) return true
+      }
     }
     if (isLast) break
   }

@@ -28,6 +28,9 @@ const TOTAL_MAX = 0xffff_ffff
 /** Slot 0 is reserved to mean "no block". */
 const FIRST_SLOT = 1 << CLASS_MIN
 
+/** @param sub includes TOMBSTONE_BIT */
+export type RevisionTest = (main: number, sub: number, rowBytes: number) => boolean
+
 export class RevisionHistory {
   /** Two views of each slab. */
   readonly #floats: Float64Array[] = []
@@ -190,10 +193,15 @@ export class RevisionHistory {
   }
 
   hasTombstoneAt(history: number, main: number): boolean {
+    return this.some(history, main, (at, sub) => at === main && sub >= TOMBSTONE_BIT)
+  }
+
+  /** Whether a revision at or after `since` passes `test`. The newest is tested first. */
+  some(history: number, since: number, test: RevisionTest): boolean {
     for (let block = history; block !== 0; block = this.#older(block)) {
       for (let slot = block + this.#count(block); slot > block; slot--) {
-        if (this.#main(slot) < main) return false
-        if (this.#main(slot) === main && this.#sub(slot) >= TOMBSTONE_BIT) return true
+        if (this.#main(slot) < since) return false
+        if (test(this.#main(slot), this.#sub(slot), this.#total(slot) - this.#total(slot - 1))) return true
       }
     }
     return false

@@ -236,15 +236,32 @@ void describe('watchers that are behind', () => {
     assert.deepEqual(receivers[0]!.got, ['a@2502'])
   })
 
+  void test('by few events of their own do not read the history of other keys', async (context) => {
+    const { store, hub, clock, receiver, watch, put } = await open(context)
+    put('quiet', 'p/b', 'p/a', 'other', 'p/b')
+    store.deleteRange(deleteRequest('p/a'))
+    const reads = context.mock.method(store, 'readChanges').mock
+    watch('quiet', { start: 3 })
+    watch('q', { end: 'r', start: 3 })
+    assert.equal(hub.behind, 0)
+    watch('p/b', { start: 4, wants: Wants.prevKv })
+    watch('p/', { end: 'p0', start: 3 })
+    put('p/c')
+    clock.turn()
+    assert.deepEqual(receiver.got, ['p/b@6<p/b3', 'p/b@3 p/a@4 p/b@6 -p/a@7 p/c@8'])
+    assert.equal(hub.behind, 0)
+    assert.equal(reads.callCount(), 0)
+  })
+
   void test('are served one receiver after the other', async (context) => {
     const { clock, watch, put } = await open(context)
-    put('a', 'b')
+    for (let i = 0; i < 1000; i++) put('a', 'b')
     const order: number[] = []
     const receivers = [new Receiver(), new Receiver()]
     for (const [i, to] of receivers.entries()) context.mock.method(to, 'send', () => order.push(i) > 0)
     for (const key of ['a', 'b']) for (const to of receivers) watch(key, { start: 1, to })
     while (clock.turn());
-    assert.deepEqual(order, [0, 0, 1, 1])
+    assert.deepEqual(order, [0, 0, 1, 1, 0, 0, 1, 1])
   })
 
   void test('at many different revisions share their reads of the history', async (context) => {
@@ -263,7 +280,7 @@ void describe('watchers that are behind', () => {
   void test('near the present do not wait for those that are far behind', async (context) => {
     const { store, hub, clock, receiver, watch, put } = await open(context)
     for (let i = 0; i < 20; i++) store.put(putRequest('a', 'v'.repeat(256 * 1024)))
-    put('b')
+    store.put(putRequest('b', 'v'.repeat(256 * 1024)))
     const far = new Receiver()
     for (let i = 0; i < 10; i++) watch('a', { start: 2, to: far })
     watch('b', { start: store.revision })
@@ -277,9 +294,11 @@ void describe('watchers that are behind', () => {
     const { store, hub, clock, watch, put } = await open(context)
     // A span ends after 3,000 rows.
     put(...Array.from({ length: 7000 }, () => 'z'))
-    for (let i = 0; i < 2100; i++) watch('x', { end: `x${i}`, start: 6500 })
-    for (let i = 0; i < 2100; i++) watch('y', { end: `y${i}`, start: 2 })
+    for (const key of ['x', 'y']) store.put(putRequest(key, 'v'.repeat(256 * 1024)))
+    for (let i = 0; i < 2100; i++) watch('x', { end: `x${i}`, start: 6500, wants: Wants.noPut })
+    for (let i = 0; i < 2100; i++) watch('y', { end: `y${i}`, start: 2, wants: Wants.noPut })
     const reads = context.mock.method(store, 'readChanges')
+    clock.turn()
     clock.lookMs = 1
     while (clock.turn()) assert.ok(reads.mock.callCount() < 30)
     assert.equal(hub.behind, 0)
@@ -539,7 +558,7 @@ void test('the store is not asked for changes when nobody watches', async (conte
 void test('history that cannot be read is the end', async (context) => {
   const { store } = await TestStore.open(context)
   store.put(putRequest('a'))
-  store.put(putRequest('a'))
+  store.put(putRequest('a', 'v'.repeat(256 * 1024)))
   const clock = new TurnClock()
   const errors: unknown[] = []
   const hub = new WatchHub({ store, clock, onFailed: (error) => errors.push(error) })
@@ -549,6 +568,8 @@ void test('history that cannot be read is the end', async (context) => {
   }
   hub.add(new Watcher(new Receiver(), 1, 0), bytes('a'), bytes(''))
   clock.turn()
+  assert.deepEqual(errors, [broken])
+  clock.turn() // it was scheduled before the failure
   assert.deepEqual(errors, [broken])
   assert.equal(clock.turn(), false)
 })

@@ -39,6 +39,9 @@ export const GRACE_MS = 3000
  * time slice, or whose store was replaced by a snapshot. Spans of history are read alternately for the next of them
  * and for the one furthest behind, and each serves all watchers that need it.
  *
+ * A client recreates its watchers one at a time after a reconnection, so they could share few spans, and each creation would
+ * wait for one. A new watcher that has missed few events therefore gets them through the store's index instead.
+ *
  * etcd queues a synced watcher's events as they happen, so a compaction cannot lose them. To match that, compactions
  * here wait for a formerly synced watcher until it has caught up, its receiver has been full for `GRACE_MS`, or
  * `WATCHER_WAIT_MS_MAX` has passed.
@@ -65,6 +68,8 @@ export class WatchHub {
   #span = 0
   /** Unsynced watchers that are not held. They stay here between spans: moving them would keep reallocating the set. */
   readonly #waiting = new Set<Watcher>()
+  /** New unsynced watchers. They join `#waiting` only if they have missed many events. */
+  readonly #added = new Set<Watcher>()
   readonly #held: HeldWatchers
   readonly #pin: MovingPin
   /** Wakes a waiting compaction when a grace period ends. */
@@ -106,25 +111,20 @@ export class WatchHub {
     }
     const group = this.#index.join(key, rangeEnd)
     watcher.group = group
-    if (
-      watcher.start === 0 ||
-      watcher.start > revision ||
-      this.#skipsDeferredTombstones(watcher.start, group)
-    ) {
+    if (watcher.start === 0 || watcher.start > revision || this.#hasMissedNothing(watcher.start, group)) {
       watcher.next = Math.max(watcher.start, revision + 1)
       this.#addSynced(watcher)
     } else {
       watcher.next = watcher.start
+      watcher.state = 'waiting'
       this.#addBehind(watcher)
-      this.#addWaiting(watcher)
+      this.#added.add(watcher)
+      this.#schedule()
     }
   }
 
-  /** Whether a new watcher can skip waiting for the tombstones of a large deletion, because its keys are unchanged. */
-  #skipsDeferredTombstones(start: number, group: WatchGroup): boolean {
-    const store = this.#store
-    if (store.readableUntil(start) === store.revision || start < store.compactedRevision) return false
-    return !store.mayHaveChanged(group.range, start)
+  #hasMissedNothing(start: number, group: WatchGroup): boolean {
+    return start >= this.#store.compactedRevision && !this.#store.mayHaveChanged(group.range, start)
   }
 
   /** Removes a watcher. It is idempotent. */
@@ -219,6 +219,8 @@ export class WatchHub {
       this.#guarded(() => {
         this.#deliverPending()
         this.#resumeReceivers()
+        if (this.#added.size > 0 && this.#scheduler.runSlice(this.#serveAdded()) === undefined)
+          this.#schedule()
         this.#catchUp()
       })
     })
@@ -309,6 +311,37 @@ export class WatchHub {
       for (const watcher of this.#held.release(receiver)) this.#addWaiting(watcher)
       receiver.resumed()
     }
+  }
+
+  /** Nothing else runs between its steps, and it may be abandoned after any of them. */
+  *#serveAdded(): Task<void> {
+    const { revision } = this.#store
+    const reads = new Map<WatchGroup, { readonly from: number; readonly round: Round | undefined }>()
+    let served = 0
+    for (const watcher of this.#added) {
+      const group = watcher.group!
+      let read = reads.get(group)
+      if (served++ > 0 && (read?.from !== watcher.next || served % this.#watchersPerStep === 0)) yield
+      if (read?.from !== watcher.next)
+        reads.set(group, (read = { from: watcher.next, round: this.#readFew(group, watcher.next) }))
+      const { round } = read
+      let left: number | undefined
+      if (round === undefined) left = watcher.next
+      else if (round.events.length > 0) left = this.#send(watcher, group, round, revision)
+      if (!this.#added.delete(watcher)) continue // its receiver has removed it
+      watcher.next = left ?? revision + 1
+      if (left === undefined) this.#sync(watcher)
+      else if (round === undefined) this.#addWaiting(watcher)
+      else this.#hold(watcher)
+    }
+  }
+
+  #readFew(group: WatchGroup, from: number): Round | undefined {
+    const limits = { changesMax: this.#scheduler.limits.largeRows / 4, bytesMax: STEP_LIMITS.bytesMax }
+    const changes = this.#store.readFewChanges(group.range, from, limits)
+    return (
+      changes && { events: changes.map((change) => new WatchEvent(change.revision, change)), batches: [] }
+    )
   }
 
   /** Starts the catch-up task: its first step runs now, and the rest in the scheduler. */
@@ -586,7 +619,7 @@ export class WatchHub {
 
   #removeWaiting(watcher: Watcher): void {
     watcher.state = 'moving'
-    this.#waiting.delete(watcher)
+    if (!this.#waiting.delete(watcher)) this.#added.delete(watcher)
     this.#pin.moved()
   }
 

@@ -354,7 +354,7 @@ void describe('a revision with thousands of events', () => {
     const whole = [['k2999'], names, ['k0001']]
     assert.deepEqual(
       told.map((responses) => responses.map(keysOf)),
-      [whole, whole, [['k2999'], ['k0001']], [['k0001']], [['k0001'], ['k0001']]],
+      [whole, whole, [['k2999'], ['k0001']], [['k0001']], [['k0001', 'k0001']]],
     )
     assert.ok(told[0]![1]!.events.every(({ prevKv }) => prevKv === undefined))
     assert.deepEqual(
@@ -512,6 +512,7 @@ void test('the send metrics show how long a response waited for its client', asy
 void test('a stream ends with its client, or with a message that is none', async () => {
   const fixture = await Fixture.open()
   const { mvcc } = fixture.metrics
+  fixture.put('a')
   const [first, second] = [fixture.stream(), fixture.stream()]
   for (const call of [first, second]) {
     for (let i = 0; i < 3; i++) call.create({ key: bytes('a'), rangeEnd: bytes('b'), startRevision: 1n })
