@@ -1,5 +1,5 @@
 import { ApiError } from '@etcd-ts/api'
-import type { Barrier } from '@etcd-ts/platform'
+import type { Barrier, Clock } from '@etcd-ts/platform'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
 /** Something that was admitted on this member's own copy of the permissions, and that goes on receiving data. */
@@ -11,7 +11,15 @@ export interface Admitted {
 export interface RechecksParts {
   readonly loop: Pick<RaftLoop, 'catchUp'>
   readonly barrier: Barrier
+  readonly clock: Clock
 }
+
+/**
+ * A read costs more than the creation of a watch, so watches that are created in quick succession must share one. The first few
+ * do not wait for that: a watch would not outlast a permission that is revoked in the meantime.
+ */
+const READS_PER_PERIOD_MAX = 8
+const PERIOD_MS = 50
 
 /**
  * A watch is created without a quorum, as in etcd, and so perhaps on permissions that the cluster has already revoked. No member
@@ -23,6 +31,7 @@ export class Rechecks {
   /** Each with the number of the first read that starts after its admission, in ascending order. */
   readonly #waiting = new Map<Admitted, number>()
   #nextRead = 0
+  #periodEndMs = -Infinity
   #isRunning = false
 
   constructor(parts: RechecksParts) {
@@ -44,10 +53,16 @@ export class Rechecks {
   }
 
   async #run(): Promise<void> {
+    const { loop, clock } = this.#parts
     while (this.#waiting.size > 0) {
+      if (this.#nextRead % READS_PER_PERIOD_MAX === 0) {
+        const leftMs = this.#periodEndMs - clock.monotonicMs()
+        if (leftMs > 0) await clock.sleep(leftMs)
+        this.#periodEndMs = clock.monotonicMs() + PERIOD_MS
+      }
       const read = this.#nextRead++
       try {
-        await this.#parts.loop.catchUp()
+        await loop.catchUp()
       } catch (error) {
         if (error instanceof ApiError && error.reason === 'stopped') break
         continue // it has timed out

@@ -147,7 +147,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const requesters = new Requesters({ ...base, authStore, tokens })
   const audit = ports.auditFile && new Audit(ports.auditFile, requesters, budget.responses)
   const grants = new Grants({ ...base, authStore, peerReleases })
-  const rechecks = new Rechecks({ loop, barrier })
+  const rechecks = new Rechecks({ loop, clock, barrier })
   const auth = { authStore, rechecks, grants, passwords, access, tokens, requesters, audit }
   const member = {
     ...base,

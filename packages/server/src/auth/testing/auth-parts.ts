@@ -42,7 +42,7 @@ export function authParts({
   return {
     authStore,
     tokens,
-    rechecks: new Rechecks({ loop, barrier: failingBarrier }),
+    rechecks: new Rechecks({ loop, clock, barrier: failingBarrier }),
     passwords: new Passwords(4),
     access: new Access({ authStore, lessor, cluster }),
     requesters: new Requesters({ authStore, tokens, config: { clientTls: { clientCertAuth: false } } }),

@@ -86,7 +86,7 @@ export class V2World {
       config: { name: 'm1' },
       cluster,
       loop: this.#loop(),
-      rechecks: new Rechecks({ loop: this.#loop(), barrier }),
+      rechecks: new Rechecks({ loop: this.#loop(), clock, barrier }),
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
       activity: { countV2: () => undefined },
