@@ -39,9 +39,9 @@ export interface BufferedBackendOptions {
   readonly clock: Clock
   /** Paces the commits of deferred rows. Default: a scheduler of its own, which never rests. */
   readonly scheduler?: Scheduler
-  /** A batch is closed this long after its first write. Default: 100. */
+  /** A batch is due this long after its first write. Default: 100. */
   readonly batchIntervalMs?: number
-  /** A batch with this many writes is closed at the end of the current event-loop iteration. Default: 10,000. */
+  /** A batch with this many writes is due at the end of the current event-loop iteration. Default: 10,000. */
   readonly batchLimit?: number
   /** `drained` waits while writes that are not durable take more memory than this. Default: 64 MiB. */
   readonly pendingBytesMax?: number
@@ -76,6 +76,9 @@ interface Waiter {
 class OpenBatch extends RowBatch {
   readonly waiters: Waiter[] = []
   readonly chunks: Chunk[] = []
+  /** Set once the interval has passed or the configured limit is reached. */
+  isDue = false
+  isFull = false
   /** Marks an empty placeholder batch, whose rows are produced when it reaches the head of the queue. */
   readonly deferred: DeferredTombstones | undefined
 
@@ -88,9 +91,9 @@ class OpenBatch extends RowBatch {
 /**
  * Buffers writes in memory until a `RowStore` has committed them.
  *
- * Writes go to the current batch. The interval, a size limit or `commit` closes it, after running the hook. Closed
- * batches queue for the store, which commits one at a time, and are dropped once durable. A read checks the current
- * batch, then the closed ones from newest to oldest, then the store.
+ * Writes go to the current batch. Once it is due and the previous one is durable, the hook runs and the batch is closed. So a slow
+ * disk gets fewer and larger commits. Only a full batch, or one that a caller waits for, is closed earlier and queues for the store.
+ * A read checks the current batch, then the closed ones from newest to oldest, then the store.
  */
 export class BufferedBackend implements Backend {
   readonly #store: RowStore
@@ -116,7 +119,6 @@ export class BufferedBackend implements Backend {
   #waitingRows = 0
   #metadataBytes: number
   #timer: Timer | undefined
-  #limitReached = false
   #hookResult: unknown
   #hook: () => unknown = () => undefined
   #drainWaiters: Waiter[] = []
@@ -149,14 +151,20 @@ export class BufferedBackend implements Backend {
     if (this.#closed) throw new BackendError('closed', 'the backend is closed')
     const batch = this.#current
     const row = this.#add(batch, bucket, keyLength, valueLength)
-    if (batch.count === 1) this.#armTimer()
-    else if (!this.#limitReached && this.#isFull(batch)) this.#closeSoon()
+    if (batch.count === 1) this.#armTimer(batch)
+    else if (!batch.isFull && this.#isFull(batch)) {
+      batch.isFull = true
+      this.#closeSoon()
+    } else if (!batch.isDue && batch.count >= this.#batchLimit) {
+      batch.isDue = true
+      this.#closeSoon()
+    }
     return row
   }
 
   /** A batch may grow as large as the backlog, so that a disk with slow syncs catches up. */
   #isFull({ count, bytes, smallBytes }: RowBatch): boolean {
-    if (count >= this.#batchLimit) return true
+    if (count >= BATCH_LIMIT && count >= this.#batchLimit) return true
     return (smallBytes >= BATCH_SMALL_BYTES || bytes >= BATCH_BYTES) && bytes >= this.#waitingBytes
   }
 
@@ -332,7 +340,6 @@ export class BufferedBackend implements Backend {
   #discard(): Waiter[] {
     this.#timer?.cancel()
     this.#current = new OpenBatch()
-    this.#limitReached = false
     const forgotten = this.#waiting.splice(this.#committing === undefined ? 0 : 1)
     this.#waitingBytes = this.#committing?.bytes ?? 0
     this.#waitingRows = this.#committing?.count ?? 0
@@ -425,8 +432,11 @@ export class BufferedBackend implements Backend {
     })
   }
 
-  #armTimer(): void {
-    this.#timer = this.#options.clock.setTimer(this.#batchIntervalMs, () => this.#closeBatch())
+  #armTimer(batch: OpenBatch): void {
+    this.#timer = this.#options.clock.setTimer(this.#batchIntervalMs, () => {
+      batch.isDue = true
+      this.#closeIfReady()
+    })
   }
 
   /**
@@ -434,11 +444,12 @@ export class BufferedBackend implements Backend {
    * applied entry.
    */
   #closeSoon(): void {
-    this.#limitReached = true
-    const batch = this.#current
-    this.#options.clock.soon(() => {
-      if (this.#current === batch) this.#closeBatch()
-    })
+    this.#options.clock.soon(() => this.#closeIfReady())
+  }
+
+  #closeIfReady(): void {
+    const { isFull, isDue } = this.#current
+    if (isFull || (isDue && this.#waiting.length === 0)) this.#closeBatch()
   }
 
   #closeBatch(): void {
@@ -448,7 +459,6 @@ export class BufferedBackend implements Backend {
     const batch = this.#current
     if (batch.count === 0) return
     this.#current = new OpenBatch()
-    this.#limitReached = false
     this.#waiting.push(batch)
     this.#waitingBytes += batch.bytes
     this.#waitingRows += batch.count
@@ -547,6 +557,7 @@ export class BufferedBackend implements Backend {
       this.#drainWaiters = []
       for (const waiter of waiters) waiter.resolve()
     }
+    if (this.#current.isDue) this.#closeSoon()
     this.#finished()
   }
 

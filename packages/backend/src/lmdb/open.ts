@@ -32,6 +32,9 @@ const rootOptions = {
   overlappingSync: false,
   permissionsMode: FILE_MODE,
   pageSize: PAGE_BYTES,
+  // Each commit verifies the loaded part of the free list, in quadratic time. A large row can load much of it, so a longer part than
+  // this is dropped after the commit. See docs/internals/write-path.md.
+  maxFreeSpaceToRetain: 4000,
   encoding: 'binary' as const,
   keyEncoder,
   compression: false,

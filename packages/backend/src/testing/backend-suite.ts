@@ -468,6 +468,28 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
       )
     })
 
+    void test('a batch that is due stays open until the previous one is durable', async () => {
+      const clock = new HeldClock()
+      await withBackend(
+        async (backend) => {
+          let closed = 0
+          backend.setCommitHook(() => closed++)
+          backend.put('key', bytes('first'), bytes(''))
+          const committed = backend.commit()
+          for (let i = 0; i < 10; i++) {
+            backend.put('key', bytes(`k${i}`), bytes(''))
+            for (const { run, cancelled } of clock.timers.splice(0)) if (!cancelled) run()
+            for (const run of clock.soons.splice(0)) run()
+          }
+          assert.equal(closed, 1)
+          await committed
+          for (const run of clock.soons.splice(0)) run()
+          assert.equal(closed, 2)
+        },
+        { ...defaults, clock, batchLimit: 3 },
+      )
+    })
+
     void test('a batch that is full closes when the turn is over', async () => {
       const clock = new HeldClock()
       await withBackend(

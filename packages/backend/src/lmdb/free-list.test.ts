@@ -1,0 +1,42 @@
+// @tier ci
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { systemClock } from '@etcd-ts/platform'
+import { checkPages } from './check.ts'
+import { openLmdbBackend } from './store.ts'
+
+const ROWS = 24_000
+const keyOf = (i: number): Buffer => Buffer.from(String(1e8 + i))
+
+void test('a long free list that is dropped and loaded again loses no page, and hands out none twice', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'etcd-ts-free-list-'))
+  t.after(() => rmSync(directory, { recursive: true }))
+  const path = join(directory, 'db')
+  const backend = openLmdbBackend({ path, clock: systemClock, isSynced: false, onWriteFailed: assert.fail })
+  const page = Buffer.alloc(3000)
+  let next = 0
+  while (next < ROWS) backend.put('key', keyOf(next++), page)
+  await backend.commit()
+  let removed = 0
+  for (let i = 0; i < ROWS; i += 2) {
+    backend.delete('key', keyOf(i))
+    if (++removed % 300 === 0) await backend.commit()
+  }
+  await backend.commit()
+  const sizeBefore = backend.size()
+
+  for (let added = 1; added <= removed; added++) {
+    backend.put('key', keyOf(next++), page)
+    // It fits in no gap, so the whole list is loaded.
+    if (added % 1000 === 1) backend.put('key', keyOf(next++), Buffer.alloc(100_000))
+    if (added % 200 === 0) await backend.commit()
+  }
+  await backend.commit()
+  const grownBytes = backend.size() - sizeBefore
+  await backend.close()
+  checkPages(path)
+  assert.ok(grownBytes < sizeBefore / 40, `the file has grown by ${grownBytes} bytes`)
+})
