@@ -517,6 +517,14 @@ export class MvccStore {
     }
   }
 
+  /**
+   * Returns the work by which the running compaction has fallen behind the puts, if any. A writer runs it between two writes, so
+   * that history is removed faster than it is made. It does not throw, and has no effect on any result.
+   */
+  assistCompaction(): Task<void> | undefined {
+    return this.#compactions.assist()
+  }
+
   /** The hashes of the last ten compactions since start-up, oldest first. Each covers what it compacted. */
   compactionHashes(): readonly HashKvResult[] {
     return this.#compactions.hashes

@@ -11,6 +11,7 @@ import { scanRows } from '../rows/scan.ts'
 import { COMPACTION_BATCH_ROWS, COMPACTION_PAUSE_MS, type MvccStoreOptions } from '../store-options.ts'
 import { HistoryHash, leftBy } from './hash.ts'
 import type { Mutex } from './mutex.ts'
+import { Pacer, type PausingTask } from './pacer.ts'
 import { FINISHED, type Restored, SCHEDULED } from './restore.ts'
 
 const REMEMBERED_HASHES_MAX = 10
@@ -28,6 +29,14 @@ interface KeptTombstones {
   bytes: number
 }
 
+interface Run {
+  readonly revision: number
+  /** The revision of the compaction before it, or -1. */
+  readonly previous: number
+  /** Whether to keep the hash, which is comparable only if the compaction at `previous` had finished. */
+  readonly remember: boolean
+}
+
 export class Compactions {
   readonly #options: MvccStoreOptions
   readonly #scheduler: Scheduler
@@ -41,6 +50,8 @@ export class Compactions {
   #scheduled = -1
   #finished = -1
   #last: Promise<void> = Promise.resolve()
+  /** That of the latest compaction. */
+  #pacer: Pacer | undefined
   /** In revision order. */
   #hashes: HashKvResult[] = []
   /** Revisions below this one cannot be read; -1 before the first compaction. */
@@ -67,11 +78,13 @@ export class Compactions {
     this.#finished = finished
     this.#kept = { revision: finished, bytes: keptBytes }
     this.#hashes = []
+    this.#pacer = undefined
   }
 
   /** Resumes a compaction that was interrupted. */
   resume(): void {
-    if (!this.isDone) void this.#runLater(this.#scheduled, this.#finished, false)
+    if (!this.isDone)
+      void this.#enqueue({ revision: this.#scheduled, previous: this.#finished, remember: false })
   }
 
   get isDone(): boolean {
@@ -97,7 +110,8 @@ export class Compactions {
     this.#scheduled = target
     this.#rows.backend.put('meta', SCHEDULED, revisionKey(target))
     const signal = this.#signal
-    const done = this.#runLater(target, previous, previousIsDone).catch(async (error: unknown) => {
+    const run = { revision: target, previous, remember: previousIsDone }
+    const done = this.#enqueue(run).catch(async (error: unknown) => {
       // A snapshot has replaced the rows. It includes this compaction, so wait for that to finish instead.
       if (error !== signal.reason || this.#isClosing) throw error
       await this.#last
@@ -107,8 +121,12 @@ export class Compactions {
     return done
   }
 
-  /** @param remember whether to keep the hash, which is comparable only if the compaction at `previous` had finished */
-  #runLater(requested: number, previous: number, remember: boolean): Promise<void> {
+  /** @see MvccStore.assistCompaction */
+  assist(): Task<void> | undefined {
+    return this.#pacer?.isBehind === true ? this.#pacer.assist() : undefined
+  }
+
+  #enqueue({ revision: requested, previous, remember }: Run): Promise<void> {
     const { clock } = this.#options
     const signal = this.#signal
     const rows = this.#rows
@@ -119,34 +137,43 @@ export class Compactions {
       // Compactions that have queued up run as one, so that they cannot fall further and further behind.
       const revision = remember || this.#pins.hasAnyBelow(this.#scheduled) ? requested : this.#scheduled
       await this.#waitForReaders(revision, overdueMs, signal)
-      rows.sizes.forgetBefore(revision)
-      const startedMs = clock.monotonicMs()
-      await rows.index.deletions.written(revision, signal)
-      const kept = await this.#run(leftBy(rows.index, revision), signal)
-      const hash = new HistoryHash(rows.index, revision, previous, kept)
-      const removal = new RowRemoval(rows, revision, this.#kept, hash, this.#scheduler.limits)
-      await this.#removeRows(rows, removal, signal)
-      // The hash of an incomplete history would make the leader raise the CORRUPT alarm for the whole cluster.
-      const corruption = rows.checkCount(revision, hash.rows - removal.removedRows)
-      let indexPauseMs = 0
-      await this.#run(compactIndex(rows.index, revision, this.#scheduler.limits), signal, (tookMs) => {
-        indexPauseMs = Math.max(indexPauseMs, tookMs)
-      })
-      signal.throwIfAborted()
-      rows.backend.put('meta', FINISHED, revisionKey(revision))
-      this.#kept = removal.kept
-      await rows.backend.commit()
-      if (rows !== this.#rows) throw signal.reason
-      this.#finished = revision
-      if (remember && corruption === undefined)
-        this.#remember({ hash: hash.value, revision, compactRevision: previous })
-      const tookMs = clock.monotonicMs() - startedMs
-      this.#options.onCompacted?.({ revision, tookMs, removedRows: removal.removedRows, indexPauseMs })
+      await this.#run(rows, { revision, previous, remember }, signal)
     })
     this.#last = done.catch((error: unknown) => {
       if (error !== signal.reason) this.#options.onFailed(error)
     })
     return done
+  }
+
+  async #run(rows: Rows, { revision, previous, remember }: Run, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options
+    rows.sizes.forgetBefore(revision)
+    const startedMs = clock.monotonicMs()
+    await rows.index.deletions.written(revision, signal)
+    const scheduler = this.#scheduler
+    const putSteps = (): number => rows.putWeight / scheduler.limits.rowsPerStep
+    const pacer = new Pacer({ scheduler, mutex: this.#mutex, signal, putSteps })
+    this.#pacer = pacer
+    const kept = await pacer.run(leftBy(rows.index, revision))
+    const hash = new HistoryHash(rows.index, revision, previous, kept)
+    const removal = new RowRemoval(rows, revision, this.#kept, hash, scheduler.limits)
+    await pacer.run(this.#removeRows(rows, removal, signal), (ms) => this.#options.onCompactionStep?.(ms))
+    // The hash of an incomplete history would make the leader raise the CORRUPT alarm for the whole cluster.
+    const corruption = rows.checkCount(revision, hash.rows - removal.removedRows)
+    let indexPauseMs = 0
+    await pacer.run(compactIndex(rows.index, revision, scheduler.limits), (tookMs) => {
+      indexPauseMs = Math.max(indexPauseMs, tookMs)
+    })
+    signal.throwIfAborted()
+    rows.backend.put('meta', FINISHED, revisionKey(revision))
+    this.#kept = removal.kept
+    await rows.backend.commit()
+    if (rows !== this.#rows) throw signal.reason
+    this.#finished = revision
+    if (remember && corruption === undefined)
+      this.#remember({ hash: hash.value, revision, compactRevision: previous })
+    const tookMs = clock.monotonicMs() - startedMs
+    this.#options.onCompacted?.({ revision, tookMs, removedRows: removal.removedRows, indexPauseMs })
   }
 
   /**
@@ -171,30 +198,29 @@ export class Compactions {
   }
 
   /** Removes the unreadable rows, with the configured pause after each batch of them. */
-  async #removeRows(rows: Rows, removal: RowRemoval, signal: AbortSignal): Promise<void> {
+  *#removeRows(rows: Rows, removal: RowRemoval, signal: AbortSignal): PausingTask<void> {
     const options = this.#options
     const { compactionBatchRows = COMPACTION_BATCH_ROWS, compactionPauseMs = COMPACTION_PAUSE_MS } = options
     const batchRows = compactionBatchRows > 0 ? compactionBatchRows : Infinity
     for (let committedRows = 0, pausedRows = 0; ;) {
-      const task = removal.next({
+      const hasMore = yield* removal.next({
         scannedMax: Math.min(batchRows, COMMIT_ROWS),
         removedMax: pausedRows + batchRows - removal.removedRows,
       })
-      if (!(await this.#run(task, signal, (ms) => options.onCompactionStep?.(ms)))) return
+      if (!hasMore) return
       const isCommitDue = removal.removedRows - committedRows >= COMMIT_ROWS
       if (isCommitDue) committedRows = removal.removedRows
       const isPauseDue = removal.removedRows - pausedRows === batchRows
       if (isPauseDue) pausedRows = removal.removedRows
-      await Promise.all([
-        isCommitDue && rows.backend.commit(),
-        // oxlint-disable-next-line no-restricted-properties -- the pause that --compaction-sleep-interval asks for
-        isPauseDue && compactionPauseMs > 0 && options.clock.sleep(compactionPauseMs, signal),
-      ])
+      const pause = (): Promise<unknown> =>
+        Promise.all([
+          isCommitDue && rows.backend.commit(),
+          // oxlint-disable-next-line no-restricted-properties -- the pause that --compaction-sleep-interval asks for
+          isPauseDue && compactionPauseMs > 0 && options.clock.sleep(compactionPauseMs, signal),
+        ])
+      // Even a pause with nothing to wait for lets a hash take the mutex.
+      yield pause
     }
-  }
-
-  #run<Result>(task: Task<Result>, signal: AbortSignal, onSlice?: (tookMs: number) => void): Promise<Result> {
-    return this.#mutex.run(() => this.#scheduler.run(task, { priority: 'background', signal, onSlice }))
   }
 
   #remember(hash: HashKvResult): void {

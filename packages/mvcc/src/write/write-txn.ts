@@ -41,6 +41,9 @@ export class WriteTxn {
   #isLarge = false
   /** Whether some rows are written only after the transaction has ended. */
   #defersTombstones = false
+  /** `Rows.putWeight` at the last large transaction that found no deferred tombstones waiting. */
+  #putWeightWhenComplete = 0
+  #undeferredRows = 0
 
   constructor(
     rows: Rows,
@@ -88,8 +91,20 @@ export class WriteTxn {
   }
 
   #becomeLarge(): void {
+    if (this.#isLarge) return
     this.#isLarge = true
     this.changes = undefined
+    const { index, putWeight } = this.#rows
+    if (index.deletions.completeRevision(this.#base) === this.#base) this.#putWeightWhenComplete = putWeight
+    this.#undeferredRows = putWeight - this.#putWeightWhenComplete
+  }
+
+  /**
+   * Deferred tombstones are written slowly, so a client that keeps putting and deleting keys would outrun them. While earlier ones
+   * wait, a deletion therefore writes as many tombstones itself as there have been puts meanwhile.
+   */
+  get #mayDefer(): boolean {
+    return this.#isLarge && this.changed >= this.#undeferredRows
   }
 
   #tombstones(): DeferredTombstones {
@@ -201,7 +216,7 @@ export class WriteTxn {
    * @returns the key to continue from: `from` itself if no leaf qualified, undefined at the end of the range
    */
   #deleteLeaves(from: Uint8Array, to: Uint8Array, leases: LeafLeases): Uint8Array | undefined {
-    if (!this.#isLarge) return from
+    if (!this.#mayDefer) return from
     const main = this.#base + 1
     const { index } = this.#rows
     const { deleted, next } = deleteLeaves(index, from, to, leases, main, this.changed, this.#rowsPerStep)
@@ -236,7 +251,7 @@ export class WriteTxn {
   /** Deletes keys, which must be in key order. */
   #deleteAll(ids: readonly number[]): void {
     const { index } = this.#rows
-    const leaf = this.#isLarge ? index.leafWith(ids) : -1
+    const leaf = this.#mayDefer ? index.leafWith(ids) : -1
     if (leaf < 0) {
       for (const id of ids) this.#delete(id, index.keyOf(id))
       return

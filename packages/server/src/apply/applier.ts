@@ -129,14 +129,20 @@ export class Applier implements EntryApplier {
   }
 
   /**
-   * Applies `entries` in order. Only a large entry yields, and until it completes, readers see the state before it.
+   * Applies `entries` in order. It yields within a large entry, until whose end readers see the state before it, and while it helps a
+   * compaction that the entries have outrun.
    *
    * @throws if an entry is inconsistent with the state, which is fatal to the member
    */
   *apply(entries: Iterable<Entry>): Task<void> {
-    const { slowApplies, tracer } = this.#parts
+    const { slowApplies, tracer, store } = this.#parts
     let startMs = slowApplies.begin()
     for (const entry of entries) {
+      const compacting = store.assistCompaction()
+      if (compacting !== undefined) {
+        yield* compacting
+        startMs = slowApplies.begin()
+      }
       tracer?.applying(entry.index)
       const isNew = entry.index > this.consistentIndex
       this.#operation = undefined
