@@ -253,6 +253,28 @@ void describe('watchers that are behind', () => {
     assert.equal(reads.callCount(), 0)
   })
 
+  void test('by many events share their reads even if they are created one at a time', async (context) => {
+    const { store, hub, clock, receiver, watch, put } = await open(context)
+    for (let i = 0; i < 600; i++) put('a')
+    const reads = context.mock.method(store, 'readChanges').mock
+    for (let i = 0; i < 300; i++) {
+      const watcher = watch('a', { start: 2 })
+      while (clock.turn());
+      if (i === 0) assert.equal(hub.behind, 0)
+      if (i === 50) hub.remove(watcher)
+      assert.ok(hub.behind <= 110)
+      clock.advance(1)
+    }
+    for (let i = 0; i < 20; i++) clock.advance(1)
+    while (clock.turn());
+    assert.equal(hub.behind, 0)
+    assert.deepEqual(
+      receiver.batches.map(({ count }) => count),
+      Array(299).fill(600),
+    )
+    assert.ok(reads.callCount() < 40, `${reads.callCount()} reads`)
+  })
+
   void test('are served one receiver after the other', async (context) => {
     const { clock, watch, put } = await open(context)
     for (let i = 0; i < 1000; i++) put('a', 'b')

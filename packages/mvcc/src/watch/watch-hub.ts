@@ -3,6 +3,7 @@ import type { MovingPin } from '../read/pins.ts'
 import type { Change } from '../results.ts'
 import type { MvccStore } from '../store.ts'
 import { EVENTS_PER_STEP, type Round, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
+import { GatheredWatchers } from './gathered-watchers.ts'
 import { HeldWatchers } from './held-watchers.ts'
 import { LargeRound, batchesOf, encodeFirstBatch } from './round.ts'
 import { WatchIndex } from './watch-index.ts'
@@ -70,6 +71,7 @@ export class WatchHub {
   readonly #waiting = new Set<Watcher>()
   /** New unsynced watchers. They join `#waiting` only if they have missed many events. */
   readonly #added = new Set<Watcher>()
+  readonly #gathered: GatheredWatchers
   readonly #held: HeldWatchers
   readonly #pin: MovingPin
   /** Wakes a waiting compaction when a grace period ends. */
@@ -91,6 +93,11 @@ export class WatchHub {
     // At least two, so that even the finest slicing serves a synced watcher directly.
     this.#watchersPerStep = Math.min(WATCHERS_PER_STEP, 2 * this.#scheduler.limits.rowsPerStep)
     this.#onFailed = (error) => options.onFailed(error)
+    this.#gathered = new GatheredWatchers({
+      clock: options.clock,
+      isReadingHistory: () => this.#history !== undefined,
+      release: (watcher) => this.#addWaiting(watcher),
+    })
     this.#held = new HeldWatchers(options.clock)
     this.#pin = options.store.pinMoving((revision) => this.#readsBelow(revision))
   }
@@ -111,7 +118,10 @@ export class WatchHub {
     }
     const group = this.#index.join(key, rangeEnd)
     watcher.group = group
-    if (watcher.start === 0 || watcher.start > revision || this.#hasMissedNothing(watcher.start, group)) {
+    const isPast = watcher.start > 0 && watcher.start <= revision
+    // Watchers that arrive together count as one, because they share a pass over the history without waiting.
+    if (isPast && this.#added.size === 0) this.#gathered.noteArrival()
+    if (!isPast || this.#hasMissedNothing(watcher.start, group)) {
       watcher.next = Math.max(watcher.start, revision + 1)
       this.#addSynced(watcher)
     } else {
@@ -188,6 +198,7 @@ export class WatchHub {
     this.#history?.abort()
     this.#store.setChangeListener(undefined)
     this.#graceTimer?.cancel()
+    this.#gathered.stop()
     this.#pin.release()
   }
 
@@ -331,7 +342,7 @@ export class WatchHub {
       if (!this.#added.delete(watcher)) continue // its receiver has removed it
       watcher.next = left ?? revision + 1
       if (left === undefined) this.#sync(watcher)
-      else if (round === undefined) this.#addWaiting(watcher)
+      else if (round === undefined) this.#gathered.add(watcher)
       else this.#hold(watcher)
     }
   }
@@ -619,7 +630,7 @@ export class WatchHub {
 
   #removeWaiting(watcher: Watcher): void {
     watcher.state = 'moving'
-    if (!this.#waiting.delete(watcher)) this.#added.delete(watcher)
+    if (!this.#waiting.delete(watcher) && !this.#added.delete(watcher)) this.#gathered.delete(watcher)
     this.#pin.moved()
   }
 

@@ -1,0 +1,66 @@
+import type { Clock, Timer } from '@etcd-ts/platform'
+import type { Watcher } from './watcher.ts'
+
+/** A burst is at least this many watchers that start in the past, with gaps below `GAP_MS`. */
+const BURST_MIN = 32
+const GAP_MS = 10
+/** How long a burst proceeds between two passes over the history. It is the interval of etcd's sync loop. */
+const IDLE_MS = 100
+/** For a history that is never idle. */
+const WAIT_MS_MAX = 1000
+
+export interface GatheredWatchersOptions {
+  readonly clock: Clock
+  isReadingHistory(): boolean
+  release(watcher: Watcher): void
+}
+
+/**
+ * New watchers that wait to share a pass over the history, while a client recreates its watchers one at a time. If each
+ * started its own, the history would be read all the time, and every creation would wait for a time slice.
+ */
+export class GatheredWatchers {
+  readonly #options: GatheredWatchersOptions
+  readonly #watchers = new Set<Watcher>()
+  #arrivals = 0
+  #arrivedMs = -Infinity
+  #timer: Timer | undefined
+
+  constructor(options: GatheredWatchersOptions) {
+    this.#options = options
+  }
+
+  noteArrival(): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    this.#arrivals = nowMs - this.#arrivedMs < GAP_MS ? this.#arrivals + 1 : 1
+    this.#arrivedMs = nowMs
+  }
+
+  /** Outside a burst, the watcher is released immediately. */
+  add(watcher: Watcher): void {
+    if (this.#arrivals < BURST_MIN) return this.#options.release(watcher)
+    this.#watchers.add(watcher)
+    if (this.#timer === undefined) this.#wait(this.#arrivedMs + WAIT_MS_MAX, this.#arrivedMs)
+  }
+
+  delete(watcher: Watcher): void {
+    this.#watchers.delete(watcher)
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+  }
+
+  #wait(deadlineMs: number, idleSinceMs: number): void {
+    const { clock } = this.#options
+    this.#timer = clock.setTimer(GAP_MS, () => {
+      const nowMs = clock.monotonicMs()
+      if (this.#options.isReadingHistory()) idleSinceMs = nowMs
+      if (nowMs < Math.min(this.#arrivedMs + GAP_MS, idleSinceMs + IDLE_MS, deadlineMs))
+        return this.#wait(deadlineMs, idleSinceMs)
+      this.#timer = undefined
+      for (const watcher of this.#watchers) this.#options.release(watcher)
+      this.#watchers.clear()
+    })
+  }
+}
