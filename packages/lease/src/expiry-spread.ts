@@ -1,6 +1,6 @@
-/** The number of leases that can be revoked per second. With fewer in total, no spreading is needed. */
+/** The number of leases that etcd revokes per second. With fewer in total, no spreading is needed. */
 const SPREAD_FROM = 1000
-/** Three quarters of the revocation rate, leaving the rest for leases that expire normally. */
+/** Three quarters of that rate, leaving the rest for leases that expire normally. */
 const PER_SECOND_MAX = 750
 
 /**

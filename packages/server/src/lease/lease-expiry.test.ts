@@ -126,7 +126,7 @@ void test('a postponement of an earlier term does not count in the next one', as
   assert.deepEqual(world.ids, [1n])
 })
 
-void test('sixteen leases are being revoked at a time, five hundred in a round', async () => {
+void test('a round revokes sixteen leases at a time, until none is left', async () => {
   const world = new Leader(many(600, 10))
   await world.clock.advance(10_000)
   let revoked = 0
@@ -135,9 +135,27 @@ void test('sixteen leases are being revoked at a time, five hundred in a round',
     revoked += world.proposed.length
     await world.apply()
   }
-  assert.equal(revoked, 500)
-  await world.clock.advance(500)
-  assert.equal(world.proposed.length, 16)
+  assert.equal(revoked, 600)
+})
+
+void test('expiry keeps up with 3,000 leases a second when a commit takes 30 ms', async () => {
+  const world = new Leader({})
+  let granted = 0
+  for (let ms = 0; ms < 15_000; ms += 30) {
+    for (let i = 0; i < 90; i++) world.lessor.grant(BigInt(++granted), 5n)
+    await world.clock.advance(30)
+    await world.apply()
+    const overdue = granted - 5 * 3000 - world.metrics.server.leasesExpired
+    assert.ok(overdue < 2 * 3000, `${overdue} leases are overdue after ${ms} ms`)
+  }
+})
+
+void test('a round ends when its revocations fail', async () => {
+  const world = new Leader(many(100, 10))
+  await world.clock.advance(10_000)
+  for (const proposal of world.proposed.splice(0)) proposal.refused('tooManyRequests')
+  await world.clock.advance(0)
+  assert.deepEqual(world.ids, [])
 })
 
 void test('a failed revocation is retried after the request timeout', async () => {

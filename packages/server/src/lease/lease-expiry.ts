@@ -23,7 +23,7 @@ export interface LeaseExpiryParts {
 }
 
 const ROUND_MS = 500
-const EXPIRED_PER_ROUND_MAX = 500
+/** Concurrent revocations per round. */
 const REVOKES_MAX = 16
 const CHECKPOINTS_PER_ENTRY_MAX = 1000
 export const CHECKPOINT_INTERVAL_MS = 5 * 60 * 1000
@@ -50,6 +50,8 @@ export class LeaseExpiry implements LeaderDuty {
   readonly #unapplied: UnappliedLeaseChanges
   /** The last log index when the lease's revocation was first postponed in this term. */
   #dueAt = new WeakMap<Lease, number>()
+  /** Expired leases that are retried in the next round. */
+  readonly #postponed: Lease[] = []
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts
@@ -90,13 +92,21 @@ export class LeaseExpiry implements LeaderDuty {
     await this.#proposeCheckpoints(term, [{ ID: leaseId, remainingTTL: 0n }])
   }
 
+  /**
+   * A round lasts until no expired lease is left. While there is a backlog, rounds therefore overlap, and the concurrency
+   * grows until it matches the rate of expiries at the current commit latency. Failures reduce it again.
+   */
   async #revokeExpired(): Promise<void> {
     const { lessor, loop, requestTimeoutMs } = this.#parts
     const { term } = loop
-    const expired = lessor.takeExpired({ countMax: EXPIRED_PER_ROUND_MAX, retryMs: requestTimeoutMs })
+    for (const lease of this.#postponed.splice(0)) lessor.retryExpired(lease)
     const revokeRest = async (): Promise<void> => {
-      for (let lease = expired.pop(); lease !== undefined; lease = expired.pop())
-        await this.#revoke(lease, term)
+      while (loop.leadsIn(term)) {
+        const [lease] = lessor.takeExpired({ countMax: 1, retryMs: requestTimeoutMs })
+        if (lease === undefined) return
+        if (this.#mayHaveEnded(lease)) this.#postponed.push(lease)
+        else if (!(await this.#revoke(lease, term))) return
+      }
     }
     await Promise.all(Array.from({ length: REVOKES_MAX }, revokeRest))
   }
@@ -114,22 +124,19 @@ export class LeaseExpiry implements LeaderDuty {
     return true
   }
 
-  async #revoke(lease: Lease, term: number): Promise<void> {
-    const { lessor, loop, proposer, metrics, logger } = this.#parts
+  /** @returns whether the lease is gone */
+  async #revoke(lease: Lease, term: number): Promise<boolean> {
+    const { proposer, metrics, logger } = this.#parts
     const { id } = lease
-    // Recheck: the lease may have been revoked while it was queued behind other revocations.
-    if (!loop.leadsIn(term) || lessor.find(id) !== lease) return
-    if (this.#mayHaveEnded(lease)) {
-      lessor.retryExpired(lease)
-      return
-    }
     try {
       await proposer.proposeAsLeader(term, { leaseRevoke: { ID: id } }, EXPIRY)
       metrics.server.leasesExpired++
+      return true
     } catch (error) {
-      if (hasReason(error, NOT_PROPOSED)) lessor.retryExpired(lease)
-      if (hasReason(error, QUIET)) return
-      logger.warn('failed to revoke lease', { 'lease-id': hexId(BigInt.asUintN(64, id)), error })
+      if (hasReason(error, NOT_PROPOSED)) this.#postponed.push(lease)
+      if (!hasReason(error, QUIET))
+        logger.warn('failed to revoke lease', { 'lease-id': hexId(BigInt.asUintN(64, id)), error })
+      return hasReason(error, ['leaseNotFound'])
     }
   }
 
