@@ -1,6 +1,5 @@
 import { createWriteStream, openSync, statSync } from 'node:fs'
 import { Socket } from 'node:net'
-import { dirname } from 'node:path'
 import type { Writable } from 'node:stream'
 import { ApiError, milliseconds } from '@etcd-ts/api'
 import { type Client, statusText } from '@etcd-ts/client'
@@ -10,6 +9,7 @@ import {
   collectShortLivedBuffers,
   setV8Flags,
   releaseMemoryPeriodically,
+  renameDurably,
   shortLivedChunks,
   systemDisk,
 } from '@etcd-ts/platform'
@@ -97,8 +97,7 @@ async function run(invocation: Invocation): Promise<void> {
   }
   try {
     await writeFileFrom(systemDisk, part, databaseOf(session, io, { signal, onVersion }))
-    systemDisk.rename(part, path)
-    await systemDisk.syncDirectory(dirname(path))
+    await renameDurably(systemDisk, part, path)
   } catch (error) {
     if (systemDisk.exists(part)) systemDisk.unlink(part)
     const showsCode =

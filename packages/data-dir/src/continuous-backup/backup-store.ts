@@ -1,6 +1,6 @@
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type DiskFile, makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
+import { type DiskFile, makeDurableDirectory, renameDurably, systemDisk } from '@etcd-ts/platform'
 
 /** An append-only file, except that records may be overwritten in place. `datasync` also makes its name durable. */
 export type GrowingFile = Pick<DiskFile, 'writeAt' | 'truncate' | 'datasync' | 'close'>
@@ -54,10 +54,7 @@ export function directoryStore(dir: string): BackupStore {
       await file.datasync().finally(() => file.close())
       await systemDisk.syncDirectory(dir)
     },
-    async add(path, name) {
-      await rename(path, join(dir, name))
-      await systemDisk.syncDirectory(dir)
-    },
+    add: (path, name) => renameDurably(systemDisk, path, join(dir, name)),
     fetch: (name) => Promise.resolve(join(dir, name)),
     remove: (name) => rm(join(dir, name), { force: true }),
     async setAside(names, target) {
@@ -65,8 +62,7 @@ export function directoryStore(dir: string): BackupStore {
       makeDurableDirectory(systemDisk, draft)
       for (const name of names) await rename(join(dir, name), join(draft, name))
       await systemDisk.syncDirectory(draft)
-      await rename(draft, join(dir, target))
-      await systemDisk.syncDirectory(dir)
+      await renameDurably(systemDisk, draft, join(dir, target))
     },
   }
 }
