@@ -1,9 +1,25 @@
-import { mvccpb, type etcdserverpb } from '@etcd-ts/api'
-import { prefixEnd, type Client } from '@etcd-ts/client'
+import { ApiError, mvccpb, type etcdserverpb } from '@etcd-ts/api'
+import { prefixEnd, RpcError, type Client } from '@etcd-ts/client'
+import { Code } from '@etcd-ts/grpc'
+import { watchBatches } from '../connection/watch-batches.ts'
 
 const PAGE_KEYS = 1000
 /** As a key, the smallest possible one. As `rangeEnd`, no upper bound. */
 const ZERO = Buffer.of(0)
+
+/** Up to this many waiting writes each get a request, and so a revision, of their own, as with etcd's tool. */
+const SEPARATE_WRITES_MAX = 16
+/** Two thirds of the default of `--max-request-bytes`. */
+const MERGED_BYTES_MAX = 1024 * 1024
+
+/** A put at the destination or, without a value, a deletion. */
+interface Change {
+  readonly key: Buffer
+  readonly value: Uint8Array | undefined
+}
+
+/** Changes that must be applied atomically. */
+type Write = readonly Change[]
 
 export interface MirrorOptions {
   readonly source: Client
@@ -23,9 +39,12 @@ export class Mirror {
   count = 0
   readonly #options: MirrorOptions
   readonly #rangeEnd: Uint8Array
+  /** For a merged transaction. It is lowered if the destination has lower limits. */
+  #mergedChangesMax: number
 
   constructor(options: MirrorOptions) {
     this.#options = options
+    this.#mergedChangesMax = options.operationsMax || Infinity
     this.#rangeEnd = options.prefix.length === 0 ? ZERO : prefixEnd(options.prefix)
   }
 
@@ -40,8 +59,10 @@ export class Mirror {
     const { source, fromRevision } = this.#options
     const startRevision = fromRevision > 0n ? fromRevision : (await this.#copyAll()) + 1n
     const key = this.#firstKey
-    for await (const { events } of source.watch({ key, rangeEnd: this.#rangeEnd, startRevision })) {
-      await this.#apply(events)
+    const watcher = source.watch({ key, rangeEnd: this.#rangeEnd, startRevision })
+    for await (const responses of watchBatches(watcher)) {
+      const writes = this.#writesOf(responses.flatMap(({ events }) => events))
+      await this.#apply(writes, (write) => this.#commit(write))
     }
   }
 
@@ -57,46 +78,78 @@ export class Mirror {
     let page = await source.kv.range({ ...request, key: this.#firstKey })
     const revision = BigInt(page.header?.revision ?? 0)
     for (;;) {
-      for (const { key, value } of page.kvs) {
-        await destination.kv.put({ key: this.#keyThere(key), value })
-        this.count++
-      }
+      const writes = page.kvs.map(({ key, value }) => [{ key: this.#keyThere(key), value }])
+      await this.#apply(writes, ([pair]) => destination.kv.put(pair!))
       const last = page.kvs.at(-1)
       if (!page.more || last === undefined) return revision
       page = await source.kv.range({ ...request, key: Buffer.concat([last.key, ZERO]), revision })
     }
   }
 
-  async #apply(events: readonly mvccpb.Event[]): Promise<void> {
-    const { operationsMax } = this.#options
-    let operations: etcdserverpb.RequestOpInit[] = []
-    let revision = 0
+  #writesOf(events: readonly mvccpb.Event[]): Write[] {
+    const writes: Change[][] = []
+    let revision: number | undefined
     for (const { type, kv } of events) {
       if (kv === undefined) continue
-      const isFull = operationsMax > 0 && operations.length === operationsMax
-      if (operations.length > 0 && (isFull || kv.modRevision !== revision)) {
-        await this.#commit(operations)
-        operations = []
-      }
+      if (kv.modRevision !== revision || writes.at(-1)!.length === this.#options.operationsMax)
+        writes.push([])
       revision = kv.modRevision
-      const key = this.#keyThere(kv.key)
-      operations.push({
-        request:
-          type === mvccpb.EventType.DELETE
-            ? { case: 'requestDeleteRange', value: { key } }
-            : { case: 'requestPut', value: { key, value: kv.value } },
-      })
+      const value = type === mvccpb.EventType.DELETE ? undefined : kv.value
+      writes.at(-1)!.push({ key: this.#keyThere(kv.key), value })
     }
-    if (operations.length > 0) await this.#commit(operations)
+    return writes
   }
 
-  async #commit(success: readonly etcdserverpb.RequestOpInit[]): Promise<void> {
-    await this.#options.destination.kv.txn({ success })
-    this.count += success.length
+  /** Applies writes in order. A backlog shares transactions, because it could only grow at a round trip for each. */
+  async #apply(writes: readonly Write[], sendAlone: (write: Write) => Promise<unknown>): Promise<void> {
+    for (let from = 0; from < writes.length;) {
+      const to = writes.length > SEPARATE_WRITES_MAX ? this.#mergedEnd(writes, from) : from + 1
+      const changes = writes.slice(from, to).flat()
+      const isMerged = to > from + 1
+      try {
+        await (isMerged ? this.#commit(changes) : sendAlone(changes))
+        this.count += changes.length
+        from = to
+      } catch (error) {
+        if (!isMerged || !mayBeTooLarge(error)) throw error
+        this.#mergedChangesMax = Math.floor(changes.length / 2)
+      }
+    }
   }
 
-  #keyThere(key: Uint8Array): Uint8Array {
+  /** Returns the end of the writes that fit into one transaction, which can change each key only once. */
+  #mergedEnd(writes: readonly Write[], from: number): number {
+    const keys = new Set<string>()
+    let [changes, sizeBytes] = [0, 0]
+    for (let at = from; at < writes.length; at++) {
+      for (const { key, value } of writes[at]!) {
+        keys.add(key.toString('latin1'))
+        changes++
+        sizeBytes += key.length + (value?.length ?? 0)
+      }
+      if (keys.size < changes || changes > this.#mergedChangesMax || sizeBytes > MERGED_BYTES_MAX)
+        return Math.max(at, from + 1)
+    }
+    return writes.length
+  }
+
+  async #commit(changes: Write): Promise<void> {
+    await this.#options.destination.kv.txn({ success: changes.map(operationOf) })
+  }
+
+  #keyThere(key: Uint8Array): Buffer {
     const { prefix, destinationPrefix } = this.#options
     return Buffer.concat([destinationPrefix, key.subarray(prefix.length)])
   }
+}
+
+function operationOf({ key, value }: Change): etcdserverpb.RequestOpInit {
+  if (value === undefined) return { request: { case: 'requestDeleteRange', value: { key } } }
+  return { request: { case: 'requestPut', value: { key, value } } }
+}
+
+/** Whether a request was rejected, without effect, by the limits of the member or of its gRPC server. */
+function mayBeTooLarge(error: unknown): boolean {
+  if (error instanceof ApiError) return error.reason === 'tooManyOps' || error.reason === 'requestTooLarge'
+  return error instanceof RpcError && error.code === Code.ResourceExhausted
 }
