@@ -2876,15 +2876,15 @@ export interface ReportResponse {
   /** Whether a peer listener, which also serves the client gRPC API, is less protected than every client listener. */
   hasWeakerPeerPort: boolean
   /** The number of names in its --initial-cluster, without those that `member leave` has told to leave. 0 if unknown. */
-  configuredMembers: number
+  configuredMembers?: number
   /** Whether it has found a corrupt row, and has not been repaired yet. */
-  isCorrupt: boolean
+  isCorrupt?: boolean
   /** Whether it makes no progress, whether or not it has stepped aside. */
-  isStalled: boolean
+  isStalled?: boolean
   /** The last compaction at which it found different hashes, if they have not matched since; otherwise 0. */
-  mismatchRevision: number
+  mismatchRevision?: number
   /** The members outside the majority at that compaction or, without a majority, all that were compared. */
-  mismatchedMembers: bigint[]
+  mismatchedMembers?: bigint[]
 }
 /** `ReportResponse` with every field optional. */
 export interface ReportResponseInit {
@@ -3116,14 +3116,14 @@ function mergeReportResponse(
         at = next
         break
       case 240:
-        message.mismatchedMembers.push(readUint64(bytes, at, end))
+        ;(message.mismatchedMembers ??= []).push(readUint64(bytes, at, end))
         at = next
         break
       case 242: {
         const stop = readLength(bytes, at, end)
         at = next
         while (at < stop) {
-          message.mismatchedMembers.push(readUint64(bytes, at, stop))
+          ;(message.mismatchedMembers ??= []).push(readUint64(bytes, at, stop))
           at = next
         }
         if (at !== stop) throw truncated('etcdts.ReportResponse')
