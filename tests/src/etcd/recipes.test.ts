@@ -113,6 +113,21 @@ onServers('recipes', ({ connect, storeFor }) => {
     await listener.return()
   })
 
+  void test('a consumer that is far behind merges its commits, and resumes exactly', async (t) => {
+    const store = storeFor(t)
+    const topic = new Topic(store)
+    await Promise.all(Array.from({ length: 200 }, (_, i) => topic.publish(String(i))))
+    const values: string[] = []
+    for await (const { value } of topic.read({ consumer: 'mailer', from: 1 }))
+      if (values.push(value) === 200) break
+    assert.equal(new Set(values).size, 200)
+    const { version } = await store.get('readers/mailer')
+    assert.ok(version < 100, `${version} commits`)
+    const resumed = topic.read({ consumer: 'mailer' })
+    assert.equal((await resumed.next()).value?.value, values.at(-1))
+    await resumed.return()
+  })
+
   void test('a reader misses nothing that comes while it is away, also before its first message', async (t) => {
     const store = storeFor(t)
     const topic = new Topic(store)

@@ -8,6 +8,7 @@ import type { Store } from '../etcd/store.ts'
 import { withToJson } from '../etcd/to-json.ts'
 import { countOf } from '../options/numbers.ts'
 import { LIMITS, optionsShape } from '../options/shape.ts'
+import { OffsetCommits } from './offset-commits.ts'
 import { putNew } from './put-new.ts'
 
 /** A message of a topic. */
@@ -91,8 +92,11 @@ export class Topic<Read, Written> {
 
   /**
    * Yields messages until the loop is left. For a named `consumer`, delivery is at least once: a message's offset is
-   * committed when the next message is requested. A message that the codec rejects is skipped and reported to
-   * `onInvalid`. After the cluster is restored from a snapshot, messages may be delivered again.
+   * committed when the next message is requested. A consumer that is more than 16 messages behind does not wait for
+   * these commits until it leaves the loop, so a crash or an abort can repeat the messages of its last two round trips.
+   *
+   * A message that the codec rejects is skipped and reported to `onInvalid`. After the cluster is restored from a
+   * snapshot, messages may be delivered again.
    */
   async *read(options: TopicOptions = {}): AsyncGenerator<Message<Read>, void, undefined> {
     READ.check(options)
@@ -109,12 +113,23 @@ export class Topic<Read, Written> {
     for (let start = last; ;) {
       const { timeline } = this.#messages
       let isOffsetValid = true
-      for await (const message of this.#after(last, signal, onInvalid)) {
-        yield withToJson(message)
-        if (timeline.restored !== undefined) break
-        await this.#commit(consumer, message.revision, signal)
-        // The commit may have put a revision of the old cluster into the restored one.
-        isOffsetValid = timeline.restored === undefined
+      const commits = new OffsetCommits(async (revision) => {
+        if (timeline.restored !== undefined) return 0
+        try {
+          return await this.#commit(consumer, revision, signal)
+        } finally {
+          // The commit may have put a revision of the old cluster into the restored one.
+          isOffsetValid = timeline.restored === undefined
+        }
+      })
+      try {
+        for await (const message of this.#after(last, signal, onInvalid)) {
+          yield withToJson(message)
+          if (timeline.restored !== undefined) break
+          await commits.commit(message.revision)
+        }
+      } finally {
+        await commits.settled()
       }
       if (timeline.restored === undefined) return
       // New messages reuse revisions from the snapshot's on, which is unknown. An offset in the snapshot precedes it.
@@ -144,17 +159,19 @@ export class Topic<Read, Written> {
     }
   }
 
+  /** @returns the revision of the write; 0 if none is known */
   async #commit(
     consumer: string | undefined,
     revision: number,
     signal: AbortSignal | undefined,
-  ): Promise<void> {
-    if (consumer === undefined) return
+  ): Promise<number> {
+    if (consumer === undefined) return 0
     try {
-      await this.#offsets.put(consumer, revision, { signal, timeoutMs: Infinity })
+      return (await this.#offsets.put(consumer, revision, { signal, timeoutMs: Infinity })).revision
     } catch (error) {
       // At worst the message is delivered again. The next commit supersedes this one.
       if (!(error instanceof EtcdError && error.outcome === 'unknown')) throw error
+      return 0
     }
   }
 

@@ -1,5 +1,5 @@
 import { ApiError, errorReason, etcdserverpb } from '@etcd-ts/api'
-import { Code, GrpcError } from '@etcd-ts/grpc/call'
+import { Code } from '@etcd-ts/grpc/call'
 import { isAuthProblem } from '../auth-retry.ts'
 import type { CallStream } from '../call-stream.ts'
 import type { Caller } from '../caller.ts'
@@ -54,9 +54,9 @@ interface Move {
 /**
  * Watchers that share one stream. A broken stream is replaced, and each watcher resumes from its own next revision.
  *
- * Normally one create request is in flight at a time: its response does not identify it, and etcd's grpc-proxy responds
- * out of order. But if the client leaves a member by choice, a round trip per watcher could take longer than the fault. The
- * first request then chooses its watch ID, which that proxy ignores. A server that uses it gets the others at once.
+ * At first one create request is in flight at a time: its response does not identify it, and etcd's grpc-proxy responds
+ * out of order. To avoid a round trip per watcher, a request that others wait behind chooses its watch ID, which that proxy
+ * ignores. A server that uses it gets the others immediately.
  */
 export class WatchStream implements WatcherOwner {
   readonly #options: WatchStreamOptions
@@ -70,8 +70,6 @@ export class WatchStream implements WatcherOwner {
   #creating: BufferedWatcher[] = []
   /** Watchers that wait for a new token. They hold back other requests. */
   readonly #rejected = new Set<BufferedWatcher>()
-  /** Whether the health checks have ever moved the watchers off a member. */
-  #hasLeftMember = false
   /** Whether the server of the current stream is known to respond to create requests in order. */
   #isOrdered = false
   /** Created watchers by their ID on the current stream. */
@@ -170,9 +168,6 @@ export class WatchStream implements WatcherOwner {
     this.#advance()
     const error = await ended
     const isMoved = error instanceof RpcError && error.detail === MOVED.message
-    // Only the health checks mark a stream as unprocessed after it has had responses.
-    const isUnprocessed = error?.cause instanceof GrpcError && error.cause.unprocessed
-    if (isUnprocessed && this.#watchers.size > 0) this.#hasLeftMember = true
     this.#stream = undefined
     this.#probe?.abort.abort()
     this.#probe = undefined
@@ -211,7 +206,7 @@ export class WatchStream implements WatcherOwner {
       if (this.#creating.length > 0 && !this.#isOrdered) return
       this.#queue.delete(watcher)
       this.#creating.push(watcher)
-      const choosesId = this.#hasLeftMember && !this.#isOrdered && this.#queue.size > 0
+      const choosesId = !this.#isOrdered && this.#queue.size > 0
       const value = choosesId ? { ...watcher.createRequest, watchId: CHOSEN_ID } : watcher.createRequest
       this.#stream.send({ requestUnion: { case: 'createRequest', value } })
     }

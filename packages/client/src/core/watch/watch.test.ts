@@ -76,7 +76,7 @@ void test('a watcher sends its create request and yields the responses', async (
   assert.deepEqual(await revisions(watcher), [10])
 })
 
-void test('watchers share a stream and are created one at a time', async (t) => {
+void test('watchers share a stream and are created one at a time if the server ignores watch IDs', async (t) => {
   const { client, streams } = await setUp(t)
   const [first, second] = [client.watch({ key }), client.watch({ key })]
   const stream = await streams.next()
@@ -89,6 +89,22 @@ void test('watchers share a stream and are created one at a time', async (t) => 
   stream.send({ watchId: 0n, events: [put(3)] })
   assert.deepEqual(await revisions(first), [3])
   assert.deepEqual(await revisions(second), [2])
+})
+
+void test('any number of watchers are created, and resumed, in two round trips', async (t) => {
+  const { client, streams } = await setUp(t)
+  const watchers = Array.from({ length: 4 }, () => client.watch({ key }))
+  for (const revision of [2, 3]) {
+    const stream = await streams.next()
+    const { watchId } = await stream.creation()
+    assert.notEqual(watchId, 0n)
+    stream.send({ watchId, created: true, header: { revision: 1 } })
+    await Promise.all(watchers.slice(1).map(() => stream.creation()))
+    for (const id of [0n, 1n, 2n]) stream.send({ watchId: id, created: true, header: { revision: 1 } })
+    stream.send({ watchId: 2n, events: [put(revision)] })
+    assert.deepEqual(await revisions(watchers[3]!), [revision])
+    stream.end('noLeader')
+  }
 })
 
 void test('requireLeader and ownStream each get a separate stream', async (t) => {
