@@ -1096,11 +1096,11 @@ interface ReportResponse {
   clientWatchersMax: number;
   configuredPeerUrls: string[];
   hasWeakerPeerPort: boolean;
-  configuredMembers: number;
-  isCorrupt: boolean;
-  isStalled: boolean;
-  mismatchRevision: number;
-  mismatchedMembers: bigint[];
+  configuredMembers?: number;
+  isCorrupt?: boolean;
+  isStalled?: boolean;
+  mismatchRevision?: number;
+  mismatchedMembers?: bigint[];
 }
 declare const ReportResponse: Codec$1<ReportResponse, ReportResponseInit>;
 interface ReportedDiskInit {
