@@ -300,7 +300,7 @@ void describe('watchers that are behind', () => {
   })
 
   void test('near the present do not wait for those that are far behind', async (context) => {
-    const { store, hub, clock, receiver, watch, put } = await open(context)
+    const { store, hub, clock, receiver, watch } = await open(context)
     for (let i = 0; i < 20; i++) store.put(putRequest('a', 'v'.repeat(256 * 1024)))
     store.put(putRequest('b', 'v'.repeat(256 * 1024)))
     const far = new Receiver()
