@@ -6,19 +6,21 @@ import { dirname } from 'node:path'
 import { type Disk, type DiskFile, errorCode, removeFile } from './disk.ts'
 
 /**
- * Creates or replaces a file, with mode 0o600 and without blocking. After an error or a power failure, `path` is as it was
+ * Creates or replaces a file without blocking. After an error or a power failure, `path` is as it was
  * or has all of `content`. The directory must be durable already: see `makeDurableDirectory`.
  *
  * @param content the bytes, or a function that writes them
  * @param draft the temporary name, on the same file system. A crash may leave this file; the next call overwrites it
+ * @param permissions default: 0o600
  */
 export async function writeDurably(
   disk: Disk,
   path: string,
   content: Uint8Array | ((file: DiskFile) => Promise<void>),
   draft = `${path}.tmp`,
+  permissions?: number,
 ): Promise<void> {
-  const file = await disk.openAsync(draft, 'replace')
+  const file = await disk.openAsync(draft, 'replace', permissions)
   try {
     try {
       if (typeof content === 'function') await content(file).then(() => file.datasync())
@@ -33,6 +35,20 @@ export async function writeDurably(
     })
     throw error
   }
+}
+
+/** The blocking form of `writeDurably`, for startup. An error may leave the draft too. */
+export function writeDurablyNow(disk: Disk, path: string, content: Uint8Array, draft = `${path}.tmp`): void {
+  disk.writeFile(draft, content)
+  // Opening it for writing would start the disk's thread.
+  const file = disk.open(draft, 'read')
+  try {
+    file.datasyncNow()
+  } finally {
+    file.close()
+  }
+  disk.rename(draft, path)
+  disk.syncDirectoryNow(dirname(path))
 }
 
 /** The last step of `writeDurably`, for a file or directory whose content is already synced. */

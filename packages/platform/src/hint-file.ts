@@ -1,15 +1,19 @@
 import { type Disk, removeFile } from './disk.ts'
+import { writeDurably } from './durable.ts'
 
-/** A small file that is replaced atomically and without blocking. It is not synced, so a power failure may damage it. */
+/** A small file that is replaced atomically and in the background. A member keeps serving if that fails. */
 export class HintFile {
   readonly #disk: Disk
   readonly #path: string
   readonly #onError: (error: unknown) => void
+  readonly #isSynced: boolean
   #text: string | undefined
   #isQueued = false
   #saved = Promise.resolve()
 
-  constructor(disk: Disk, path: string, onError: (error: unknown) => void) {
+  /** @param options `isSynced: false` is for a file whose loss in a power failure needs no operator. Default: true */
+  constructor(disk: Disk, path: string, onError: (error: unknown) => void, { isSynced = true } = {}) {
+    this.#isSynced = isSynced
     this.#disk = disk
     this.#path = path
     this.#onError = onError
@@ -32,6 +36,7 @@ export class HintFile {
     this.#isQueued = false
     this.#text = undefined
     if (text === undefined) return removeFile(this.#disk, this.#path)
+    if (this.#isSynced) return writeDurably(this.#disk, this.#path, Buffer.from(text))
     const draft = await this.#disk.openAsync(`${this.#path}.tmp`, 'replace')
     await draft.writeAsync([Buffer.from(text)], 0, false).finally(() => draft.close())
     await this.#disk.renameAsync(draft.path, this.#path)

@@ -19,7 +19,7 @@ export {
   isSyncFailure,
   withPath,
 } from './disk.ts'
-export { makeDurableDirectory, renameDurably, writeDurably } from './durable.ts'
+export { makeDurableDirectory, renameDurably, writeDurably, writeDurablyNow } from './durable.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { disableCopyOnWrite, isOnBtrfs } from './disk-btrfs.ts'
 export { announceReader, hasForeignLocks, hasReaders, hasRecordLocks } from './disk-kernel-lock.ts'

@@ -304,6 +304,16 @@ export class DataFileBuilder {
   }
 }
 
+/** Returns the content of a data file without rows. */
+export function emptyDataFile(): Uint8Array {
+  let file = Buffer.alloc(0)
+  new DataFileBuilder((bytes, position) => {
+    file = Buffer.concat([file], Math.max(file.length, position + bytes.length))
+    file.set(bytes, position)
+  }).finish()
+  return file
+}
+
 /** Adds the rows, and starts a sync of `output` whenever one is due. */
 export type Fill = (builder: DataFileBuilder, output: BulkFile) => Promise<void>
 

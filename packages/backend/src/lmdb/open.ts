@@ -57,8 +57,6 @@ interface FileStats extends Stats {
   readonly free: Stats
 }
 
-/** Makes `transactionSync` commit before it returns, but not sync. */
-const COMMIT_UNSYNCED = 0x10002
 /** A key that is written and removed within one transaction. */
 const SCRATCH_KEY = Uint8Array.of(0)
 
@@ -106,7 +104,7 @@ export class LmdbFile implements StoreReader {
     this.root = openEnvironment(path, { ...rootOptions, ...options, mapSize: mapBytes })
     silenceFullDisk(this.root)
     if (options.readOnly !== true && this.#statsOf(this.root).root.entryCount === 0)
-      this.#commitUnsynced(() => this.putDigests(emptyDigests()))
+      this.root.transactionSync(() => void this.putDigests(emptyDigests()))
     // In an earlier format, the row under this key is the record of a table.
     const length = this.root.getBinary(DIGESTS_KEY)?.length
     this.hasChecksums = length !== undefined && length !== TABLE_BYTES
@@ -189,29 +187,20 @@ export class LmdbFile implements StoreReader {
     return this.root.put(DIGESTS_KEY, encodeDigests(digests))
   }
 
-  #commitUnsynced(write: () => unknown): void {
-    // lmdb-js accepts commit flags here, although its type declarations omit them.
-    const root = this.root as unknown as { transactionSync(write: () => void, flags: number): void }
-    root.transactionSync(() => void write(), COMMIT_UNSYNCED)
-  }
-
   /**
    * Dirties a few pages so that the free list is not empty. With an empty free list, lmdb-js 3.5.9 crashes in a
    * commit that frees more pages than one free-list entry holds: it searches for free pages in the entry that it is
-   * about to write. Only new files, and copies made by earlier versions, have an empty free list.
-   *
-   * @returns whether it wrote anything; the write is not synced
+   * about to write. Only files of earlier releases have an empty free list.
    */
-  seedFreeList(): boolean {
+  seedFreeList(): void {
     const { free } = this.#statsOf(this.root)
-    if (free.entryCount > 0) return false
+    if (free.entryCount > 0) return
     const table = this.tables[bucketIndex.meta]!
-    this.#commitUnsynced(() => {
+    this.root.transactionSync(() => {
       table.putSync(SCRATCH_KEY, SCRATCH_KEY)
       table.removeSync(SCRATCH_KEY)
     })
     this.refresh()
-    return true
   }
 
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {

@@ -4,7 +4,7 @@ import { type Disk, removeFile } from '@etcd-ts/platform'
 import { lockFileOf } from './file.ts'
 
 /** Both etcd and etcd-ts remove files with the prefix `tmp` at startup. */
-function draftOf(path: string): string {
+export function draftOf(path: string): string {
   return join(dirname(path), `tmp.new.${basename(path)}`)
 }
 

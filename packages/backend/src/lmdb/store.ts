@@ -1,6 +1,6 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import { existsSync, fsyncSync, statSync } from 'node:fs'
-import { isDiskFull, messageOf, removeFile } from '@etcd-ts/platform'
+import { existsSync, statSync } from 'node:fs'
+import { SystemDisk, isDiskFull, messageOf, removeFile, writeDurablyNow } from '@etcd-ts/platform'
 import type {
   Backend,
   DatabaseExport,
@@ -16,13 +16,14 @@ import { openCloser } from './closer-thread.ts'
 import { ExportThread } from './export-thread.ts'
 import { type Digest, encodeDigests } from '../checksums.ts'
 import { BackendError, isCorruptFile } from '../error.ts'
+import { emptyDataFile } from './builder.ts'
 import { checkPages } from './check.ts'
 import { commitFailure, isCorruption, probeRoom, transactionEnd, trueCause } from './failures.ts'
 import { capacityOf, chooseMapBytes } from './map.ts'
 import { LmdbFile } from './open.ts'
 import { RowWriter } from './writing.ts'
 import { discardCopyOnWriteLock, lmdbDisk, lockFileOf, newestHead, removeStrayLocks } from './file.ts'
-import { draftsOf, replaceDatabase, writeDatabase } from './replace-database.ts'
+import { draftOf, draftsOf, replaceDatabase, writeDatabase } from './replace-database.ts'
 import { rewriteRows } from './rewrite-thread.ts'
 import { type PendingRow, REMOVED, type RowBatch } from '../row-batch.ts'
 import { PAGE_OVERHEAD_MAX, type RowStore, type StoreReplacement, type StoreSnapshot } from '../row-store.ts'
@@ -105,6 +106,9 @@ export class LmdbStore implements RowStore {
     this.#file = this.#open(path, () => {
       for (const draft of draftsOf(lmdbDisk, path)) lmdbDisk.unlink(draft)
       removeStrayLocks(path)
+      // LMDB would create the file in place, where a power failure could leave a part of it.
+      if ((lmdbDisk.stat(path)?.sizeBytes ?? 0) === 0)
+        writeDurablyNow(new SystemDisk({ isSynced }), path, emptyDataFile(), draftOf(path))
     })
     this.#adopt()
     this.#wantedBytes = Math.min(this.#wantedBytes, this.sizeMax())
@@ -146,7 +150,7 @@ export class LmdbStore implements RowStore {
       checkPages(path, { defersKeys: this.#defersKeys })
       discardCopyOnWriteLock(path)
       const file = this.#map(path)
-      if (file.seedFreeList() && this.#isSynced) fsyncSync(file.descriptor)
+      file.seedFreeList()
       return file
     } catch (error) {
       if (error instanceof BackendError) throw error

@@ -3,10 +3,10 @@
  * is `END`, and each other line is a `SavedChange` as JSON. It gets its name only once it is complete and synced.
  */
 import { createReadStream, rmSync } from 'node:fs'
-import { open, rename, rm, writeFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { open, rm, writeFile } from 'node:fs/promises'
 import { mvccpb } from '@etcd-ts/api'
 import type { KeyChange } from '@etcd-ts/client'
+import { renameDurably, systemDisk } from '@etcd-ts/platform'
 import { exitSignals } from '@etcd-ts/platform/hangup'
 import { fileErrorText } from '../process/file-error.ts'
 import { Input } from '../process/input.ts'
@@ -41,17 +41,11 @@ export async function saveChanges(
   try {
     await writeFile(file, chunksOf(heading, changes))
     await file.sync()
-    await rename(partial, path)
+    await renameDurably(systemDisk, partial, path)
   } finally {
     for (const signal of exitSignals()) process.off(signal, onSignal)
     await file.close()
     await rm(partial, { force: true })
-  }
-  const directory = await open(dirname(path))
-  try {
-    await directory.sync()
-  } finally {
-    await directory.close()
   }
 }
 

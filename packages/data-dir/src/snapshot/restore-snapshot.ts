@@ -1,8 +1,8 @@
-import { rename, rm, stat, writeFile } from 'node:fs/promises'
+import { rm, stat, writeFile } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
 import { etcdserverpb, hexId, quote } from '@etcd-ts/api'
 import { type RowEditor, writeConsistentIndex } from '@etcd-ts/backend'
-import { makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
+import { makeDurableDirectory, renameDurably, systemDisk } from '@etcd-ts/platform'
 import { V2Store } from '@etcd-ts/v2store'
 import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { removeMembership } from '../backup/back-up-member.ts'
@@ -100,8 +100,7 @@ export async function restoreMember(options: RestoreOptions): Promise<void> {
   try {
     await createMemberLog(draft, options)
     giveMemberToOwner(draft)
-    await rename(member, target.member)
-    systemDisk.syncDirectoryNow(dataDir)
+    await renameDurably(systemDisk, member, target.member)
   } catch (error) {
     await rm(wal, { recursive: true, force: true })
     throw error

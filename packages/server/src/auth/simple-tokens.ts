@@ -55,9 +55,10 @@ export class SimpleTokens extends Tokens {
     super()
     this.#parts = parts
     const { authStore, clock, disk, tokenPath, logger } = parts
-    this.#file = new HintFile(disk, tokenPath, (error) =>
-      logger.warn('failed to save auth tokens', { path: tokenPath, error }),
-    )
+    const onError = (error: unknown): void =>
+      logger.warn('failed to save auth tokens', { path: tokenPath, error })
+    // The WAL would wait behind these periodic syncs, and a client whose token is lost authenticates again.
+    this.#file = new HintFile(disk, tokenPath, onError, { isSynced: false })
     const wallToMonotonicMs = clock.monotonicMs() - clock.wallMs()
     for (const { digest, user, password: passwordDigest, index, expiryMs } of readTokens(disk, tokenPath)) {
       const password = authStore.findUser(user)?.password

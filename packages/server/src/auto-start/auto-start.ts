@@ -85,6 +85,8 @@ export async function provideLog(
     })
     lock.log.release()
   }
+  // An interrupted installation replaces its segment again, and the lock would stay with the old file.
+  if (hasCompleteRestore(paths, disk)) lock.log.release()
   await installRestored(paths, disk, settle)
   await settle()
   const oldId =

@@ -6,7 +6,7 @@
  */
 import { join } from 'node:path'
 import { type DataPaths, dataPaths } from '@etcd-ts/data-dir'
-import { type Disk, makeDurableDirectory } from '@etcd-ts/platform'
+import { type Disk, makeDurableDirectory, writeDurably } from '@etcd-ts/platform'
 import { Wal } from '@etcd-ts/wal'
 import { giveUpIdentity, isGivenUp, move } from './volume.ts'
 
@@ -63,10 +63,7 @@ export async function installRestored(
   // Copied, because `--wal-dir` may be another file system.
   for (const name of namesIn(staged.wal).filter((each) => each.endsWith('.wal'))) {
     makeDurableDirectory(disk, paths.wal)
-    disk.writeFile(join(paths.wal, name), disk.readFile(join(staged.wal, name)))
-    const file = disk.open(join(paths.wal, name), 'write')
-    await file.datasync().finally(() => file.close())
-    await disk.syncDirectory(paths.wal)
+    await writeDurably(disk, join(paths.wal, name), disk.readFile(join(staged.wal, name)))
   }
   for (const { dataDir } of [draft, staged]) if (disk.exists(dataDir)) removeTree(disk, dataDir)
   await disk.syncDirectory(paths.member)

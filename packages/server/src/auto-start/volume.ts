@@ -12,7 +12,7 @@
 import { dirname, join, resolve } from 'node:path'
 import { hexId } from '@etcd-ts/api'
 import { type DataPaths, bootstrapMemberId } from '@etcd-ts/data-dir'
-import { type Disk, type Random, makeDurableDirectory } from '@etcd-ts/platform'
+import { type Disk, type Random, makeDurableDirectory, renameDurably, writeDurably } from '@etcd-ts/platform'
 
 const FOUNDING_ID = 'founding-id'
 const NONCE_BYTES = 16
@@ -74,8 +74,7 @@ export async function giveUpCluster(
   const json = JSON.stringify({ ...replacement, clusterId: hexId(replacement.clusterId) })
   makeDurableDirectory(disk, directory)
   await writeDurably(disk, join(directory, REPLACED), Buffer.from(json))
-  if (directory !== target) disk.rename(directory, target)
-  await disk.syncDirectory(member)
+  if (directory !== target) await renameDurably(disk, directory, target)
 }
 
 export function replacementOf({ member }: DataPaths, disk: Disk): Replacement | undefined {
@@ -125,18 +124,7 @@ function readText(disk: Disk, path: string): string | undefined {
   return disk.exists(path) ? Buffer.from(disk.readFile(path)).toString() : undefined
 }
 
-async function writeDurably(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
-  const temporary = `${path}.tmp`
-  disk.writeFile(temporary, bytes)
-  const file = disk.open(temporary, 'write')
-  await file.datasync().finally(() => file.close())
-  disk.rename(temporary, path)
-  await disk.syncDirectory(dirname(path))
-}
-
 export async function move(disk: Disk, from: string, to: string): Promise<void> {
   makeDurableDirectory(disk, dirname(to))
-  disk.rename(from, to)
-  await disk.syncDirectory(dirname(to))
-  await disk.syncDirectory(dirname(from))
+  await renameDurably(disk, from, to)
 }

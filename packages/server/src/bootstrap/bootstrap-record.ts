@@ -10,7 +10,7 @@ import { hexId } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { isOfRestore } from '@etcd-ts/data-dir'
 import type { MvccStore } from '@etcd-ts/mvcc'
-import { type Disk, crc32c } from '@etcd-ts/platform'
+import { type Disk, crc32c, writeDurably } from '@etcd-ts/platform'
 import { type Message, MessageType, type RawNode } from '@etcd-ts/raft'
 import type { Tasks } from '../raft/tasks.ts'
 import type { WaitingWrites } from '../raft/waiting-writes.ts'
@@ -120,14 +120,9 @@ export class BootstrapRecord {
   }
 
   #write(): Promise<void> {
-    const { disk, dataWrites, memberDirectory } = this.#parts
+    const { disk, dataWrites } = this.#parts
     const content = Buffer.from(this.#contentOf(this.#text ?? DISCARDED))
-    return dataWrites.retry(async () => {
-      const draft = await disk.openAsync(`${this.#path}.tmp`, 'replace')
-      await draft.writeAsync([content], 0, true).finally(() => draft.close())
-      await disk.renameAsync(draft.path, this.#path)
-      await disk.syncDirectory(memberDirectory)
-    })
+    return dataWrites.retry(() => writeDurably(disk, this.#path, content))
   }
 }
 

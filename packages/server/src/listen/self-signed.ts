@@ -1,6 +1,17 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { join } from 'node:path'
-import { type Clock, type Disk, type Random, certificatesIn, validToMs } from '@etcd-ts/platform'
+import {
+  type Clock,
+  type Disk,
+  type Random,
+  certificatesIn,
+  chainOf,
+  errorCode,
+  makeDurableDirectory,
+  privateKeyIn,
+  validToMs,
+  writeDurablyNow,
+} from '@etcd-ts/platform'
 import { type EndpointUrl, type ServerConfig, type TlsConfig, noTls } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import { certificatePem } from './x509.ts'
@@ -18,7 +29,7 @@ export interface SelfSignedPorts {
 }
 
 /**
- * Generates the certificates for `--auto-tls` and `--peer-auto-tls` in the data directory, unless unexpired ones
+ * Generates the certificates for `--auto-tls` and `--peer-auto-tls` in the data directory, unless usable ones
  * exist.
  *
  * @returns the configuration with the file paths filled in; `auto` stays set only if they are self-signed
@@ -48,27 +59,26 @@ export function selfSigned(
   const directory = join(config.dataDir, 'fixtures', side)
   const certFile = join(directory, 'cert.pem')
   const keyFile = join(directory, 'key.pem')
-  if (!disk.exists(certFile) || !disk.exists(keyFile) || hasExpired(certFile, disk, clock)) {
-    for (const path of [config.dataDir, join(config.dataDir, 'fixtures'), directory]) {
-      if (!disk.exists(path)) disk.makeDirectory(path, 0o700)
-    }
+  if (needsNewPair(certFile, keyFile, disk, clock)) {
+    makeDurableDirectory(disk, directory)
     const hosts = [...new Set(urls.map((url) => url.hostname))]
     const { cert, key } = makePair(hosts, config.selfSignedCertValidityYears, clock, random)
-    disk.writeFile(certFile, Buffer.from(cert), 0o600)
-    disk.writeFile(keyFile, Buffer.from(key), 0o600)
+    writeDurablyNow(disk, keyFile, Buffer.from(key))
+    writeDurablyNow(disk, certFile, Buffer.from(cert))
     logger.info('created a self-signed certificate', { 'cert-file': certFile, 'key-file': keyFile, hosts })
   }
   return { ...noTls, certFile, keyFile, auto: true }
 }
 
-/** An unreadable file counts as not expired, so that the listener reports the real error. */
-function hasExpired(certFile: string, disk: Disk, clock: Clock): boolean {
+/** A power failure can fall between the two files. Earlier releases and etcd do not sync them, and may leave them empty. */
+function needsNewPair(certFile: string, keyFile: string, disk: Disk, clock: Clock): boolean {
+  if (!disk.exists(certFile) || !disk.exists(keyFile)) return true
   try {
-    return certificatesIn(disk.readFile(certFile)).some(
-      (certificate) => validToMs(certificate) < clock.wallMs(),
-    )
-  } catch {
-    return false
+    const chain = chainOf(privateKeyIn(disk.readFile(keyFile)), certificatesIn(disk.readFile(certFile)))
+    return chain === undefined || chain.some((certificate) => validToMs(certificate) < clock.wallMs())
+  } catch (error) {
+    // A file that cannot be read may be intact. The listener reports that error.
+    return errorCode(error) === undefined
   }
 }
 

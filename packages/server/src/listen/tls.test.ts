@@ -405,6 +405,27 @@ void test('self-signed certificates are made once, are right, and are enough for
   assert.equal(await ask(url, other), '200 served')
 })
 
+for (const file of ['certFile', 'keyFile'] as const) {
+  for (const [state, damage] of Object.entries<(other: Buffer) => Uint8Array>({
+    empty: () => new Uint8Array(),
+    'filled with zeros': (other) => other.fill(0),
+    'of another pair': (other) => other,
+  })) {
+    void test(`a self-signed certificate is generated again if its ${file} is ${state}`, (context) => {
+      const ports = { disk: systemDisk, clock: systemClock, random: systemRandom, logger: silentLogger }
+      const generate = (dataDir: string) =>
+        withSelfSignedCertificates(configWith({ auto: true }, dataDir), ports).peerTls
+      const dataDir = makeTempDir(context, 'data')
+      const other = generate(makeTempDir(context, 'other'))
+      systemDisk.writeFile(generate(dataDir)[file], damage(readFileSync(other[file])))
+      const { certFile, keyFile } = generate(dataDir)
+      assert.ok(
+        new X509Certificate(readFileSync(certFile)).checkPrivateKey(createPrivateKey(readFileSync(keyFile))),
+      )
+    })
+  }
+}
+
 void test('a self-signed certificate for ever lasts until the end of the calendar', (context) => {
   const dataDir = join(makeTempDir(context, 'data'), 'd')
   const ports = { disk: systemDisk, clock: systemClock, random: systemRandom, logger: silentLogger }

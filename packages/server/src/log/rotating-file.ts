@@ -145,11 +145,15 @@ export class RotatingFile implements LogFile {
   }
 }
 
-/** Writes a temporary file and renames it, so that a crash never replaces the original with a truncated archive. */
+/** Syncs a temporary file and renames it, so that a power failure never replaces the original with a truncated archive. */
 async function compressFile(path: string): Promise<void> {
   const { mode } = await stat(path)
   const partial = `${path}${COMPRESSED}.partial`
-  await pipeline(createReadStream(path), createGzip(), createWriteStream(partial, { mode: mode & 0o777 }))
+  await pipeline(
+    createReadStream(path),
+    createGzip(),
+    createWriteStream(partial, { mode: mode & 0o777, flush: true }),
+  )
   await rename(partial, path + COMPRESSED)
   await unlink(path)
 }

@@ -1,11 +1,23 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemDisk } from '@etcd-ts/platform'
-import { makeTempDir } from '@etcd-ts/testkit'
+import { SeededRandom, SimDisk, makeTempDir } from '@etcd-ts/testkit'
 import { silentLogger } from '../log/index.ts'
 import { releaseOf } from '../peer/compatibility.ts'
 import { Cluster } from './cluster.ts'
 import { PeerReleases } from './peer-releases.ts'
+
+void test('a saved release survives a power failure', async () => {
+  const parts = { cluster: new Cluster(7n), memberDirectory: '/', logger: silentLogger }
+  for (let seed = 0; seed < 20; seed++) {
+    const disk = new SimDisk()
+    const releases = new PeerReleases({ ...parts, disk })
+    releases.connected(2n, releaseOf({ 'x-server-version': '3.7.4' }))
+    await releases.saved
+    const restarted = new PeerReleases({ ...parts, disk: disk.crash(new SeededRandom(seed)) })
+    assert.equal(restarted.withoutV2(2n), '3.7.4')
+  }
+})
 
 void test('a peer accepts rows only if its latest connection says so', async (t) => {
   const memberDirectory = makeTempDir(t, 'releases')

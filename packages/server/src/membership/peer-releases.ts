@@ -25,7 +25,7 @@ export interface PeerReleasesParts {
 /**
  * What each peer runs, going by its latest connection.
  *
- * A file carries this across restarts, for the peers that are down by then. It is only a hint, so it is not synced, and
+ * A file carries this across restarts, for the peers that are down by then. It is only a hint:
  * a missing or damaged file means that no peer has been seen.
  */
 export class PeerReleases {

@@ -6,8 +6,8 @@
  *
  *     {"index":<the last applied entry>,"members":["<member id in hex>"]}
  *
- * The file is rewritten before each commit of the backend, and is ignored if the backend is ahead of it. So a power
- * failure, or a release that does not know the file, can lose an origin but never falsify one.
+ * The file is rewritten before each commit of the backend, and is ignored if the backend is ahead of it. So a failed
+ * write, or a release that does not know the file, can lose an origin but never falsify one.
  */
 import { join } from 'node:path'
 import { JsonNumber, type JsonValue, etcdserverpb, hexId, parseHexId, parseJson } from '@etcd-ts/api'

@@ -11,7 +11,7 @@
  */
 import { join } from 'node:path'
 import { DecodeError, fieldChunks, raftpb, snappb } from '@etcd-ts/api'
-import { type Disk, type Scheduler, crc32c, removeFile } from '@etcd-ts/platform'
+import { type Disk, type DiskFile, type Scheduler, crc32c, removeFile, writeDurably } from '@etcd-ts/platform'
 import type { SnapshotPoint } from '../replay.ts'
 import { diskFailure } from '../wal-error.ts'
 
@@ -66,22 +66,17 @@ export class SnapshotStore {
     let crc = 0
     for await (const chunk of this.#chunksOf(data)) crc = crc32c(chunk, 0, chunk.length, crc)
     const content = [snappb.Snapshot.encode({ crc }), ...fieldChunks(SNAPSHOT_FIELD, data)]
-    const tmpPath = join(this.#dir, `${TMP_PREFIX}.${name}`)
-    try {
-      const file = await this.#disk.openAsync(tmpPath, 'replace', PERMISSIONS)
-      try {
-        let at = 0
-        for await (const chunk of this.#chunksOf(content)) {
-          // Limit unsynced data, because the WAL's next sync queues behind it.
-          await file.writeAsync([chunk], at, chunk.length === CHUNK_BYTES)
-          at += chunk.length
-        }
-        await file.datasync()
-      } finally {
-        file.close()
+    const draft = join(this.#dir, `${TMP_PREFIX}.${name}`)
+    const write = async (file: DiskFile): Promise<void> => {
+      let at = 0
+      for await (const chunk of this.#chunksOf(content)) {
+        // Limit unsynced data, because the WAL's next sync queues behind it.
+        await file.writeAsync([chunk], at, chunk.length === CHUNK_BYTES)
+        at += chunk.length
       }
-      await this.#disk.renameAsync(tmpPath, join(this.#dir, name))
-      await this.#disk.syncDirectory(this.#dir)
+    }
+    try {
+      await writeDurably(this.#disk, join(this.#dir, name), write, draft, PERMISSIONS)
     } catch (error) {
       throw diskFailure(`snap: cannot write ${join(this.#dir, name)}`, error)
     }
