@@ -249,6 +249,8 @@ for (const role of ['leader', 'follower'] as const)
     const world = await start(t)
     const { cluster } = world
     cluster.end(cluster.follower, 'kill')
+    // One kill in five leaves half-open connections. Until they time out, a peer seems able to form another quorum.
+    while (cluster.serving.some(({ parts }) => parts.progress.report().connected > 1)) await cluster.pass(100)
     const node = cluster[role]!
     const { term } = node.loop
     const heal = delay(node, 'datasync', 5000)
