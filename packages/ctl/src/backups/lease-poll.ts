@@ -3,7 +3,8 @@ import type { PolledLease, PolledState } from '@etcd-ts/data-dir'
 import { type Keeping, callOptions } from './keeping.ts'
 import { checkCluster } from './one-cluster.ts'
 
-/** The backup keeps up with this many new leases per round trip. */
+/** For the lookups that changes wait for. A busy etcd responds only after it has applied its backlog. */
+const CONCURRENT_REQUESTS_FOR_CHANGES = 1024
 const CONCURRENT_REQUESTS = 256
 /** With more leases than this, some polls skip the listing, to average about this many ids per poll. */
 const LISTED_PER_POLL = 5_000
@@ -33,7 +34,7 @@ export class LeasePoll {
       if (id !== 0n) (this.#requested.has(id) || this.#isFailing ? this.#used : ids).add(id)
     }
     try {
-      const leases = await this.#request([...ids])
+      const leases = await this.#request([...ids], CONCURRENT_REQUESTS_FOR_CHANGES)
       for (const { id } of leases) this.#requested.add(id)
       return leases
     } catch {
@@ -79,7 +80,7 @@ export class LeasePoll {
   }
 
   /** Fetches the TTLs of those leases that exist. */
-  async #request(ids: readonly bigint[]): Promise<PolledLease[]> {
+  async #request(ids: readonly bigint[], concurrency = CONCURRENT_REQUESTS): Promise<PolledLease[]> {
     const { client } = this.#keeping
     const leases: PolledLease[] = []
     const waiting = ids.values()
@@ -93,7 +94,7 @@ export class LeasePoll {
         if (ttl > 0n) leases.push({ id, ttl })
       }
     }
-    await Promise.all(Array.from({ length: Math.min(ids.length, CONCURRENT_REQUESTS) }, work))
+    await Promise.all(Array.from({ length: Math.min(ids.length, concurrency) }, work))
     return leases
   }
 }
