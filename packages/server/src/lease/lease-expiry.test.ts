@@ -18,6 +18,7 @@ interface Proposed {
 /** A leader whose proposals the test completes. */
 class Leader extends LeaseWorld {
   readonly proposed: Proposed[] = []
+  hasEtcdPeer = false
   readonly warnings: string[] = []
   readonly expiry: LeaseExpiry
 
@@ -36,6 +37,8 @@ class Leader extends LeaseWorld {
     this.expiry = new LeaseExpiry({
       ...this.parts(),
       loop: this,
+      cluster: { members: () => [{ id: 2n } as never] },
+      peerReleases: { releaseOf: () => ({ isEtcdTs: !this.hasEtcdPeer }) as never },
       proposer: { proposeAsLeader: proposeAsLeader as Proposer['proposeAsLeader'] },
       logger: { ...silentLogger, warn: (text) => this.warnings.push(text) },
       tasks: new Tasks(this.clock, (error) => assert.fail(String(error))),
@@ -126,8 +129,21 @@ void test('a postponement of an earlier term does not count in the next one', as
   assert.deepEqual(world.ids, [1n])
 })
 
-void test('a round revokes sixteen leases at a time, until none is left', async () => {
+void test('expiry catches up with 3,000 leases a second when a commit takes 30 ms', async () => {
+  const world = new Leader({})
+  let granted = 0
+  for (let ms = 0; ms < 24_000; ms += 30) {
+    for (let i = 0; i < 90; i++) world.lessor.grant(BigInt(++granted), 5n)
+    await world.clock.advance(30)
+    await world.apply()
+  }
+  const overdue = granted - 5 * 3000 - world.metrics.server.leasesExpired
+  assert.ok(overdue < 2 * 3000, `${overdue} leases are overdue`)
+})
+
+void test('beside etcd, sixteen leases are being revoked at a time, five hundred in a round', async () => {
   const world = new Leader(many(600, 10))
+  world.hasEtcdPeer = true
   await world.clock.advance(10_000)
   let revoked = 0
   while (world.proposed.length > 0) {
@@ -135,27 +151,9 @@ void test('a round revokes sixteen leases at a time, until none is left', async 
     revoked += world.proposed.length
     await world.apply()
   }
-  assert.equal(revoked, 600)
-})
-
-void test('expiry keeps up with 3,000 leases a second when a commit takes 30 ms', async () => {
-  const world = new Leader({})
-  let granted = 0
-  for (let ms = 0; ms < 15_000; ms += 30) {
-    for (let i = 0; i < 90; i++) world.lessor.grant(BigInt(++granted), 5n)
-    await world.clock.advance(30)
-    await world.apply()
-    const overdue = granted - 5 * 3000 - world.metrics.server.leasesExpired
-    assert.ok(overdue < 2 * 3000, `${overdue} leases are overdue after ${ms} ms`)
-  }
-})
-
-void test('a round ends when its revocations fail', async () => {
-  const world = new Leader(many(100, 10))
-  await world.clock.advance(10_000)
-  for (const proposal of world.proposed.splice(0)) proposal.refused('tooManyRequests')
-  await world.clock.advance(0)
-  assert.deepEqual(world.ids, [])
+  assert.equal(revoked, 500)
+  await world.clock.advance(500)
+  assert.equal(world.proposed.length, 16)
 })
 
 void test('a failed revocation is retried after the request timeout', async () => {

@@ -3,6 +3,8 @@ import { ROOT, type Requester } from '@etcd-ts/auth'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { Scheduler } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
+import type { Cluster } from '../membership/cluster.ts'
+import type { PeerReleases } from '../membership/peer-releases.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { LeaderDuty } from '../raft/driven-parts.ts'
 import type { Proposer } from '../raft/proposer.ts'
@@ -14,6 +16,8 @@ export interface LeaseExpiryParts {
   readonly lessor: Lessor
   readonly loop: Pick<RaftLoop, 'term' | 'leadsIn' | 'appliedIndex' | 'lastIndex' | 'logEntries'>
   readonly proposer: Pick<Proposer, 'proposeAsLeader'>
+  readonly cluster: Pick<Cluster, 'members'>
+  readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
   readonly logger: Logger
   readonly metrics: Counters
   readonly tasks: Tasks
@@ -23,8 +27,13 @@ export interface LeaseExpiryParts {
 }
 
 const ROUND_MS = 500
-/** Concurrent revocations per round. */
-const REVOKES_MAX = 16
+/** etcd's fixed limits: the leases that a round takes, and how many of them it revokes concurrently. */
+const EXPIRED_PER_ROUND = 500
+const CONCURRENT_REVOKES = 16
+/** Gradual, so that a single mass expiry does not saturate the member. */
+const GROWTH_PER_ROUND = 1.25
+/** Rounds do not grow beyond this many unfinished revocations, and so to about 500 concurrent ones. */
+const UNFINISHED_MAX = 16_000
 const CHECKPOINTS_PER_ENTRY_MAX = 1000
 export const CHECKPOINT_INTERVAL_MS = 5 * 60 * 1000
 
@@ -50,8 +59,8 @@ export class LeaseExpiry implements LeaderDuty {
   readonly #unapplied: UnappliedLeaseChanges
   /** The last log index when the lease's revocation was first postponed in this term. */
   #dueAt = new WeakMap<Lease, number>()
-  /** Expired leases that are retried in the next round. */
-  readonly #postponed: Lease[] = []
+  #revokedSinceRound = 0
+  #unfinished = 0
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts
@@ -92,23 +101,32 @@ export class LeaseExpiry implements LeaderDuty {
     await this.#proposeCheckpoints(term, [{ ID: leaseId, remainingTTL: 0n }])
   }
 
-  /**
-   * A round lasts until no expired lease is left. While there is a backlog, rounds therefore overlap, and the concurrency
-   * grows until it matches the rate of expiries at the current commit latency. Failures reduce it again.
-   */
   async #revokeExpired(): Promise<void> {
     const { lessor, loop, requestTimeoutMs } = this.#parts
     const { term } = loop
-    for (const lease of this.#postponed.splice(0)) lessor.retryExpired(lease)
+    const countMax = this.#roundSize()
+    const expired = lessor.takeExpired({ countMax, retryMs: requestTimeoutMs })
+    this.#revokedSinceRound = 0
+    this.#unfinished += expired.length
     const revokeRest = async (): Promise<void> => {
-      while (loop.leadsIn(term)) {
-        const [lease] = lessor.takeExpired({ countMax: 1, retryMs: requestTimeoutMs })
-        if (lease === undefined) return
-        if (this.#mayHaveEnded(lease)) this.#postponed.push(lease)
-        else if (!(await this.#revoke(lease, term))) return
+      for (let lease = expired.pop(); lease !== undefined; lease = expired.pop()) {
+        await this.#revoke(lease, term)
+        this.#unfinished--
       }
     }
-    await Promise.all(Array.from({ length: REVOKES_MAX }, revokeRest))
+    const length = Math.ceil((CONCURRENT_REVOKES * countMax) / EXPIRED_PER_ROUND)
+    await Promise.all(Array.from({ length }, revokeRest))
+  }
+
+  /**
+   * At a fixed size, faster grants would leave a backlog that grows without bound. A member that runs etcd commits its backend
+   * for each revocation, however, and would fall behind the log instead.
+   */
+  #roundSize(): number {
+    const { cluster, peerReleases } = this.#parts
+    const grown = Math.min(GROWTH_PER_ROUND * this.#revokedSinceRound, UNFINISHED_MAX - this.#unfinished)
+    const hasEtcd = cluster.members().some(({ id }) => peerReleases.releaseOf(id)?.isEtcdTs === false)
+    return hasEtcd ? EXPIRED_PER_ROUND : Math.max(EXPIRED_PER_ROUND, Math.floor(grown))
   }
 
   /**
@@ -124,19 +142,23 @@ export class LeaseExpiry implements LeaderDuty {
     return true
   }
 
-  /** @returns whether the lease is gone */
-  async #revoke(lease: Lease, term: number): Promise<boolean> {
-    const { proposer, metrics, logger } = this.#parts
+  async #revoke(lease: Lease, term: number): Promise<void> {
+    const { lessor, loop, proposer, metrics, logger } = this.#parts
     const { id } = lease
+    // Recheck: the lease may have been revoked while it was queued behind other revocations.
+    if (!loop.leadsIn(term) || lessor.find(id) !== lease) return
+    if (this.#mayHaveEnded(lease)) {
+      lessor.retryExpired(lease)
+      return
+    }
     try {
       await proposer.proposeAsLeader(term, { leaseRevoke: { ID: id } }, EXPIRY)
       metrics.server.leasesExpired++
-      return true
+      this.#revokedSinceRound++
     } catch (error) {
-      if (hasReason(error, NOT_PROPOSED)) this.#postponed.push(lease)
-      if (!hasReason(error, QUIET))
-        logger.warn('failed to revoke lease', { 'lease-id': hexId(BigInt.asUintN(64, id)), error })
-      return hasReason(error, ['leaseNotFound'])
+      if (hasReason(error, NOT_PROPOSED)) lessor.retryExpired(lease)
+      if (hasReason(error, QUIET)) return
+      logger.warn('failed to revoke lease', { 'lease-id': hexId(BigInt.asUintN(64, id)), error })
     }
   }
 
