@@ -49,6 +49,17 @@ void test('a few writes leave a compaction to the background, unless they are la
   assert.notEqual(write(store, 10, undefined, 'v'.repeat(200_000)), 0)
 })
 
+void test('large puts do not outrun the compaction of many small rows', async (t) => {
+  const { store, backend } = await TestStore.open(t, NEVER_RESUMES)
+  write(store, ROWS)
+  void store.compact(BigInt(store.revision))
+  for (let i = 0; i < 12; i++) {
+    await setImmediate()
+    write(store, 1, undefined, 'v'.repeat(1_000_000))
+  }
+  assert.equal(backend.range('key').length, 100 + 12)
+})
+
 void test('writers remove no rows under a running hash', async (t) => {
   const { store } = await TestStore.open(t, { ...NEVER_RESUMES, sliceMs: 0 })
   write(store, ROWS)

@@ -1,5 +1,5 @@
 import { type Backend, type DeferredTombstones, type RowSlot, rowBytes } from '@etcd-ts/backend'
-import { BYTES_PER_ROW, type Borrowed, ROWS_PER_STEP, type Scheduler, type Task } from '@etcd-ts/platform'
+import { BYTES_PER_ROW, type Borrowed, type Scheduler, type Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import { ROW, ROW_LENGTH } from '../index/key-table.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
@@ -36,7 +36,7 @@ export class Rows {
   readonly #lastRead = { main: 0, sub: 0, nearbyReads: 0 }
   /** The `rowBytes` of all rows, committed or not. */
   bytes: number
-  /** Counts puts. A large row counts as several, up to the whole step that it takes in a scan. */
+  /** Counts puts. A large row counts as several, as it does in a scan. */
   putWeight = 0
 
   constructor(
@@ -144,7 +144,7 @@ export class Rows {
     const length = keyValueSize(key.length, created, main, version, value.length, lease)
     const slot = this.backend.reserve(BUCKET, REVISION_BYTES, length)
     this.bytes += rowBytes(REVISION_BYTES, length)
-    this.putWeight += Math.min(Math.ceil(length / BYTES_PER_ROW), ROWS_PER_STEP)
+    this.putWeight += Math.ceil(length / BYTES_PER_ROW)
     writeRevisionKey(slot.bytes, slot.keyAt, main, sub)
     writeKeyValue(slot.bytes, slot.valueAt, key, created, main, version, value, lease)
     this.index.put(id, main, sub, created, version, length)

@@ -22,9 +22,10 @@ export function* scanRows(
   { rowsPerStep }: Limits,
   visit: (key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined) => void,
 ): Task<Uint8Array | undefined> {
+  const stepBytes = rowsPerStep * BYTES_PER_ROW
   for (let rows = 0, start = from; ;) {
     const stepEnd = Math.min(rows + rowsPerStep, rowsMax)
-    let bytesLeft = rowsPerStep * BYTES_PER_ROW
+    let bytesLeft = stepBytes
     let next: Uint8Array | undefined
     reader.scan(bucket, start, to, (key, value, stored) => {
       if (rows === stepEnd || bytesLeft < 0) {
@@ -38,6 +39,8 @@ export function* scanRows(
     })
     if (next === undefined || rows === rowsMax) return next
     start = next
-    yield
+    // A very large row counts as several steps, so that steps measure work.
+    do yield
+    while ((bytesLeft += stepBytes) < 0)
   }
 }
