@@ -36,7 +36,7 @@ export async function followCluster(outer: Keeping, watcher: Watcher): Promise<v
   let lastPoll: Promise<PollOutcome> | undefined
   const tasks = [
     followChanges(keeping, watcher, leases),
-    settleChanges(keeping, () => (lastPoll = poll(keeping, leases, compactions))),
+    settleChanges(keeping, leases, () => (lastPoll = poll(keeping, leases, compactions))),
     recordProgress(keeping),
     saveSnapshots(keeping),
   ]
@@ -65,9 +65,13 @@ async function followChanges(keeping: Keeping, watcher: Watcher, leases: LeasePo
 
 /**
  * Periodically polls, syncs the changes, and advances the recovery point. A long poll, as after the expiry of many
- * leases, continues in the background: the keys and their leases do not depend on it.
+ * leases, continues in the background. The recovery point waits for it only if a key's lease is missing.
  */
-async function settleChanges(keeping: Keeping, startPoll: () => Promise<PollOutcome>): Promise<void> {
+async function settleChanges(
+  keeping: Keeping,
+  leases: LeasePoll,
+  startPoll: () => Promise<PollOutcome>,
+): Promise<void> {
   const { writer, pollEveryMs = POLL_EVERY_MS, pollWaitMs = POLL_EVERY_MS, signal } = keeping
   let overdue: Promise<PollOutcome> | undefined
   let dueMs = performance.now() + pollEveryMs
@@ -78,7 +82,7 @@ async function settleChanges(keeping: Keeping, startPoll: () => Promise<PollOutc
     const outcome = await within(pollWaitMs, polling)
     if (outcome === 'wentBack' || signal.aborted) return
     overdue = outcome === undefined ? polling : undefined
-    await writer.settle(outcome === 'failed' ? writer.restorableMs : startedMs)
+    await writer.settle(outcome === 'failed' || leases.lacksLeases ? writer.restorableMs : startedMs)
     exportMetrics(keeping)
   }
 }

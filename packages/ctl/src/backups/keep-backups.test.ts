@@ -18,6 +18,7 @@ import {
   readdirSync,
   renameSync,
   rmSync,
+  statSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs'
@@ -539,12 +540,47 @@ void test('while the endpoints lead to two clusters, the backup pauses and keeps
   assert.equal(io.stdout.match(/Snapshot saved/g)?.length, 1)
 })
 
+async function recoveryPointOf(folder: string): Promise<number> {
+  const metrics = await readFile(`${folder}.prom`, 'utf8').catch(() => '')
+  return Number(/^etcd_backup_restorable\S+ (\S+)/m.exec(metrics)?.[1]) * 1000
+}
+
+const recoveryPointAfter = (folder: string, timeMs: number) =>
+  eventually('the recovery point', WAIT_MS, async () => (await recoveryPointOf(folder)) > timeMs || undefined)
+
+void test('the recovery point does not pass a key whose lease is not saved', async (t) => {
+  const bench = new Workbench(t)
+  const { client } = await bench.start({ dataDir: bench.path('data') })
+  const folder = bench.path('backups')
+  const { stop } = keep(t, client, folder)
+  await recoveryPointAfter(folder, 0)
+  // The network delays the poll, and fails the lookup.
+  const network = new EventEmitter()
+  const healed = once(network, 'healed')
+  const list = client.lease.list.bind(client.lease)
+  t.mock.method(client.lease, 'list', (...args: Parameters<typeof list>) => healed.then(() => list(...args)))
+  t.mock.method(client.lease, 'timeToLive', () => Promise.reject(new Error('timed out')))
+  await client.lease.grant({ ID: 1n, TTL: 86_400n })
+  await client.kv.put({ key: Buffer.from('key'), lease: 1n })
+  const writtenMs = Date.now()
+  const hasSynced = () => Promise.resolve(statSync(`${folder}.prom`).mtimeMs > writtenMs + 1500 || undefined)
+  await eventually('later syncs', WAIT_MS, hasSynced)
+  const pointMs = await recoveryPointOf(folder)
+  t.mock.restoreAll()
+  network.emit('healed')
+  assert.ok(pointMs <= writtenMs)
+  await recoveryPointAfter(folder, writtenMs)
+  await stop()
+  assert.deepEqual(await stateOf((await restore(t, folder)).client), await stateOf(client))
+})
+
 void test('the leases of waiting changes are fetched together, and a slow poll does not hold up the recovery point', async (t) => {
   const bench = new Workbench(t)
   const { client } = await bench.start({ dataDir: bench.path('data') })
   const folder = bench.path('backups')
   const { saved, stop } = keep(t, client, folder)
   await saved(1)
+  await recoveryPointAfter(folder, 0)
   // The network delays the responses: the listing until the end, and the TTLs until all keys are written.
   const network = new EventEmitter()
   const [listing, written] = [once(network, 'listing'), once(network, 'written')]
@@ -567,11 +603,7 @@ void test('the leases of waiting changes are fetched together, and a slow poll d
     await client.kv.put({ key: Buffer.from(`key${id}`), lease: id })
   }
   network.emit('written')
-  const writtenMs = Date.now()
-  await eventually('the recovery point', WAIT_MS, async () => {
-    const metrics = await readFile(`${folder}.prom`, 'utf8').catch(() => '')
-    return Number(/^etcd_backup_restorable\S+ (\S+)/m.exec(metrics)?.[1]) * 1000 > writtenMs || undefined
-  })
+  await recoveryPointAfter(folder, Date.now())
   await stop()
   t.mock.restoreAll()
   assert.ok(roundTrips < 10, `${roundTrips} round trips`)

@@ -21,9 +21,17 @@ export class LeasePoll {
   /** While the cluster is unresponsive, events already received are saved without waiting for their leases. */
   #isFailing = false
   #pollsToSkip = 0
+  /** The leases of those events. */
+  readonly #skipped = new Set<bigint>()
+  #hasSaved = false
 
   constructor(keeping: Keeping) {
     this.#keeping = keeping
+  }
+
+  /** Whether keys may have been saved without their leases, on this watch stream or the previous one. */
+  get lacksLeases(): boolean {
+    return !this.#hasSaved || this.#skipped.size > 0
   }
 
   /** Fetches the leases that `events` mention for the first time, omitting those that no longer exist. Never throws. */
@@ -31,8 +39,9 @@ export class LeasePoll {
     const ids = new Set<bigint>()
     for (const { kv } of events) {
       const id = kv?.lease ?? 0n
-      if (id !== 0n) (this.#requested.has(id) || this.#isFailing ? this.#used : ids).add(id)
+      if (id !== 0n) (this.#requested.has(id) ? this.#used : ids).add(id)
     }
+    if (this.#isFailing) return this.#skip(ids)
     try {
       const leases = await this.#request([...ids], CONCURRENT_REQUESTS_FOR_CHANGES)
       for (const { id } of leases) this.#requested.add(id)
@@ -40,9 +49,16 @@ export class LeasePoll {
     } catch {
       // The next poll retries the request and reports any failure.
       this.#isFailing = true
-      for (const id of ids) this.#used.add(id)
-      return []
+      return this.#skip(ids)
     }
+  }
+
+  #skip(ids: ReadonlySet<bigint>): [] {
+    for (const id of ids) {
+      this.#used.add(id)
+      this.#skipped.add(id)
+    }
+    return []
   }
 
   /**
@@ -60,7 +76,9 @@ export class LeasePoll {
   }
 
   saved(): void {
+    for (const id of this.#polled) this.#skipped.delete(id)
     this.#polled.clear()
+    this.#hasSaved = true
   }
 
   async #list(): Promise<{ granted: bigint[]; endedLeases: bigint[] }> {
