@@ -14,8 +14,8 @@ export const makeMirror: Command = {
     'Copies all keys, or those under --prefix, to the endpoint <destination>, and then replicates every change until',
     'interrupted. Every 30 seconds, prints the number of keys written and deleted so far.',
     '',
-    'If more than 16 keys or revisions are waiting, several share a transaction at the destination. Each change to the',
-    'same key still takes a round trip, so run the command near the destination.',
+    'Once a backlog has lasted 10 seconds, its changes share transactions, and so revisions, at the destination. Each change',
+    'to the same key still takes a round trip, so run the command near the destination.',
   ].join('\n'),
   flags: [
     { name: 'prefix', type: 'string', usage: 'copy only keys that start with this prefix' },

@@ -33,6 +33,7 @@ for (const { name, limits, fromRevision, repeated } of [
       destinationPrefix: prefix,
       fromRevision,
       operationsMax: 128,
+      mergeAfterMs: 0,
     })
     const isDone = () => Promise.resolve(mirror.count === KEYS + repeated.length || undefined)
     await Promise.race([mirror.run(), eventually('the mirror', WAIT_MS, isDone)])
@@ -41,3 +42,16 @@ for (const { name, limits, fromRevision, repeated } of [
     assert.ok(revision < KEYS / 3, `${revision} revisions`)
   })
 }
+
+void test('after a short burst, each change has its own revision at the destination', async (t) => {
+  const bench = new Workbench(t)
+  const { client: source } = await bench.start({ dataDir: bench.path('source') })
+  const { client: destination } = await bench.start({ dataDir: bench.path('destination') })
+  await Promise.all(Array.from({ length: 20 }, (_, i) => source.kv.put({ key: Buffer.from(`key${i}`) })))
+  const prefix = Buffer.alloc(0)
+  const options = { prefix, destinationPrefix: prefix, fromRevision: 2n, operationsMax: 128 }
+  const mirror = new Mirror({ source, destination, ...options })
+  const isDone = () => Promise.resolve(mirror.count === 20 || undefined)
+  await Promise.race([mirror.run(), eventually('the mirror', WAIT_MS, isDone)])
+  assert.deepEqual((await destination.kv.range(EVERYTHING)).kvs, (await source.kv.range(EVERYTHING)).kvs)
+})

@@ -7,8 +7,10 @@ const PAGE_KEYS = 1000
 /** As a key, the smallest possible one. As `rangeEnd`, no upper bound. */
 const ZERO = Buffer.of(0)
 
-/** Up to this many waiting writes each get a request, and so a revision, of their own, as with etcd's tool. */
+/** More waiting writes than this are a backlog. */
 const SEPARATE_WRITES_MAX = 16
+/** Until a backlog has lasted this long, each write gets a revision of its own, as with etcd's tool. Readers may order keys by it. */
+const MERGE_AFTER_MS = 10_000
 /** Two thirds of the default of `--max-request-bytes`. */
 const MERGED_BYTES_MAX = 1024 * 1024
 
@@ -31,6 +33,8 @@ export interface MirrorOptions {
   readonly fromRevision: bigint
   /** Maximum number of operations per transaction, or 0 for no limit. A revision is split only if it exceeds this. */
   readonly operationsMax: number
+  /** Default: 10,000 */
+  readonly mergeAfterMs?: number
 }
 
 /** Copies keys to another cluster and then applies their changes. Other keys at the destination remain. */
@@ -41,6 +45,8 @@ export class Mirror {
   readonly #rangeEnd: Uint8Array
   /** For a merged transaction. It is lowered if the destination has lower limits. */
   #mergedChangesMax: number
+  /** The time spent on the current backlog. */
+  #backlogMs = 0
 
   constructor(options: MirrorOptions) {
     this.#options = options
@@ -100,10 +106,13 @@ export class Mirror {
     return writes
   }
 
-  /** Applies writes in order. A backlog shares transactions, because it could only grow at a round trip for each. */
+  /** Applies writes in order. A lasting backlog shares transactions, because it could only grow at a round trip for each. */
   async #apply(writes: readonly Write[], sendAlone: (write: Write) => Promise<unknown>): Promise<void> {
-    for (let from = 0; from < writes.length;) {
-      const to = writes.length > SEPARATE_WRITES_MAX ? this.#mergedEnd(writes, from) : from + 1
+    const { mergeAfterMs = MERGE_AFTER_MS } = this.#options
+    if (writes.length <= SEPARATE_WRITES_MAX) this.#backlogMs = 0
+    const sinceMs = performance.now() - this.#backlogMs
+    for (let from = 0; from < writes.length; this.#backlogMs = performance.now() - sinceMs) {
+      const to = this.#backlogMs >= mergeAfterMs ? this.#mergedEnd(writes, from) : from + 1
       const changes = writes.slice(from, to).flat()
       const isMerged = to > from + 1
       try {
