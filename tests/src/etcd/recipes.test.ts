@@ -113,6 +113,18 @@ onServers('recipes', ({ connect, storeFor }) => {
     await listener.return()
   })
 
+  void test('a consumer that stops among the messages of one revision misses none of them', async (t) => {
+    const store = storeFor(t)
+    const topic = new Topic(store)
+    await store.txn({ do: ['a', 'b', 'c'].map((value) => ({ put: `messages/${value}`, value })) })
+    await topic.publish('d')
+    for await (const { value } of topic.read({ consumer: 'mailer', from: 1 })) if (value === 'b') break
+    let resumed = ''
+    for await (const { value } of topic.read({ consumer: 'mailer' }))
+      if ((resumed += value).endsWith('d')) break
+    assert.equal(resumed, 'abcd')
+  })
+
   void test('a consumer that is far behind merges its commits, and resumes exactly', async (t) => {
     const store = storeFor(t)
     const topic = new Topic(store)

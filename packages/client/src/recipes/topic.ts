@@ -113,20 +113,20 @@ export class Topic<Read, Written> {
     for (let start = last; ;) {
       const { timeline } = this.#messages
       let isOffsetValid = true
-      const commits = new OffsetCommits(async (revision) => {
+      const commits = new OffsetCommits(async (revision, limits) => {
         if (timeline.restored !== undefined) return 0
         try {
-          return await this.#commit(consumer, revision, signal)
+          return await this.#commit(consumer, revision, signal, limits)
         } finally {
           // The commit may have put a revision of the old cluster into the restored one.
           isOffsetValid = timeline.restored === undefined
         }
       })
       try {
-        for await (const message of this.#after(last, signal, onInvalid)) {
+        for await (const { endsRevision, ...message } of this.#after(last, signal, onInvalid)) {
           yield withToJson(message)
           if (timeline.restored !== undefined) break
-          await commits.commit(message.revision)
+          if (endsRevision) await commits.commit(message.revision)
         }
       } finally {
         await commits.settled()
@@ -164,10 +164,11 @@ export class Topic<Read, Written> {
     consumer: string | undefined,
     revision: number,
     signal: AbortSignal | undefined,
+    limits: Limits = { timeoutMs: Infinity },
   ): Promise<number> {
     if (consumer === undefined) return 0
     try {
-      return (await this.#offsets.put(consumer, revision, { signal, timeoutMs: Infinity })).revision
+      return (await this.#offsets.put(consumer, revision, { signal, ...limits })).revision
     } catch (error) {
       // At worst the message is delivered again. The next commit supersedes this one.
       if (!(error instanceof EtcdError && error.outcome === 'unknown')) throw error
@@ -180,7 +181,7 @@ export class Topic<Read, Written> {
     last: number,
     signal: AbortSignal | undefined,
     report: (error: InvalidValueError) => void,
-  ): AsyncGenerator<Message<Read>, void, undefined> {
+  ): AsyncGenerator<Delivery<Read>, void, undefined> {
     // After a compaction, the listing includes older messages, and the watch repeats newer ones.
     const onInvalid: typeof report = (error) => error.revision > last && report(error)
     const { timeline } = this.#messages
@@ -196,10 +197,12 @@ export class Topic<Read, Written> {
           timeoutMs: Infinity,
           onInvalid,
         })
-        for (const { value, revision } of await messages.all()) if (revision > last) yield { value, revision }
+        yield* deliveriesOf((await messages.all()).filter((message) => message.revision > last))
         last = messages.revision!
       } else if (revision > last) {
-        for (const event of events) if (event.type === 'put') yield { value: event.value, revision }
+        yield* deliveriesOf(
+          events.flatMap((event) => (event.type === 'put' ? { value: event.value, revision } : [])),
+        )
         last = revision
       }
     }
@@ -210,4 +213,17 @@ export class Topic<Read, Written> {
     await listing.all()
     return listing.revision!
   }
+}
+
+interface Delivery<Read> extends Message<Read> {
+  /** Messages share a revision if an import or a mirror has written them. An offset must not skip the rest of them. */
+  readonly endsRevision: boolean
+}
+
+function deliveriesOf<Read>(messages: readonly Message<Read>[]): Delivery<Read>[] {
+  return messages.map(({ value, revision }, i) => ({
+    value,
+    revision,
+    endsRevision: messages[i + 1]?.revision !== revision,
+  }))
 }
