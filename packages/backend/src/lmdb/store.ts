@@ -1,5 +1,5 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
-import { existsSync, statSync } from 'node:fs'
+import { existsSync, lstatSync, statSync } from 'node:fs'
 import { SystemDisk, isDiskFull, messageOf, removeFile, writeDurablyNow } from '@etcd-ts/platform'
 import type {
   Backend,
@@ -106,8 +106,8 @@ export class LmdbStore implements RowStore {
     this.#file = this.#open(path, () => {
       for (const draft of draftsOf(lmdbDisk, path)) lmdbDisk.unlink(draft)
       removeStrayLocks(path)
-      // LMDB would create the file in place, where a power failure could leave a part of it.
-      if ((lmdbDisk.stat(path)?.sizeBytes ?? 0) === 0)
+      // LMDB would create the file in place, where a power failure could leave a part of it. A symbolic link is kept.
+      if ((lstatSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0)
         writeDurablyNow(new SystemDisk({ isSynced }), path, emptyDataFile(), draftOf(path))
     })
     this.#adopt()

@@ -5,10 +5,7 @@ import {
   type Disk,
   type Random,
   certificatesIn,
-  chainOf,
-  errorCode,
   makeDurableDirectory,
-  privateKeyIn,
   validToMs,
   writeDurablyNow,
 } from '@etcd-ts/platform'
@@ -63,6 +60,8 @@ export function selfSigned(
     makeDurableDirectory(disk, directory)
     const hosts = [...new Set(urls.map((url) => url.hostname))]
     const { cert, key } = makePair(hosts, config.selfSignedCertValidityYears, clock, random)
+    // A power failure must not leave the new key beside the old certificate.
+    if (disk.exists(certFile)) writeDurablyNow(disk, certFile, new Uint8Array())
     writeDurablyNow(disk, keyFile, Buffer.from(key))
     writeDurablyNow(disk, certFile, Buffer.from(cert))
     logger.info('created a self-signed certificate', { 'cert-file': certFile, 'key-file': keyFile, hosts })
@@ -70,15 +69,16 @@ export function selfSigned(
   return { ...noTls, certFile, keyFile, auto: true }
 }
 
-/** A power failure can fall between the two files. Earlier releases and etcd do not sync them, and may leave them empty. */
+/** Earlier releases and etcd do not sync the files, so a power failure may have left them empty or zeroed. */
 function needsNewPair(certFile: string, keyFile: string, disk: Disk, clock: Clock): boolean {
-  if (!disk.exists(certFile) || !disk.exists(keyFile)) return true
+  const hasContent = (path: string): boolean =>
+    disk.exists(path) && disk.readFile(path).some((byte) => byte !== 0)
   try {
-    const chain = chainOf(privateKeyIn(disk.readFile(keyFile)), certificatesIn(disk.readFile(certFile)))
-    return chain === undefined || chain.some((certificate) => validToMs(certificate) < clock.wallMs())
-  } catch (error) {
-    // A file that cannot be read may be intact. The listener reports that error.
-    return errorCode(error) === undefined
+    if (!hasContent(certFile) || !hasContent(keyFile)) return true
+    return certificatesIn(disk.readFile(certFile)).some((each) => validToMs(each) < clock.wallMs())
+  } catch {
+    // The file may be an operator's. The listener reports the error.
+    return false
   }
 }
 

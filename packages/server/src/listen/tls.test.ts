@@ -409,7 +409,6 @@ for (const file of ['certFile', 'keyFile'] as const) {
   for (const [state, damage] of Object.entries<(other: Buffer) => Uint8Array>({
     empty: () => new Uint8Array(),
     'filled with zeros': (other) => other.fill(0),
-    'of another pair': (other) => other,
   })) {
     void test(`a self-signed certificate is generated again if its ${file} is ${state}`, (context) => {
       const ports = { disk: systemDisk, clock: systemClock, random: systemRandom, logger: silentLogger }
@@ -425,6 +424,15 @@ for (const file of ['certFile', 'keyFile'] as const) {
     })
   }
 }
+
+void test('a key that an operator has put in the place of a self-signed one is never overwritten', (context) => {
+  const ports = { disk: systemDisk, clock: systemClock, random: systemRandom, logger: silentLogger }
+  const config = configWith({ auto: true }, makeTempDir(context, 'data'))
+  const { keyFile } = withSelfSignedCertificates(config, ports).peerTls
+  systemDisk.writeFile(keyFile, Buffer.from('encrypted'))
+  withSelfSignedCertificates(config, ports)
+  assert.equal(readFileSync(keyFile, 'utf8'), 'encrypted')
+})
 
 void test('a self-signed certificate for ever lasts until the end of the calendar', (context) => {
   const dataDir = join(makeTempDir(context, 'data'), 'd')
