@@ -14,9 +14,9 @@ async function contentOf(client: Client): Promise<string[]> {
   return kvs.map(({ key, value, version }) => `${Buffer.from(key).toString()} ${value[0]} ${version}`)
 }
 
-for (const { name, limits, fromRevision, repeated } of [
-  { name: 'the initial copy', limits: { maxRequestBytes: 100_000 }, fromRevision: 0n, repeated: [] },
-  { name: 'a backlog of changes', limits: { maxTxnOps: 20 }, fromRevision: 2n, repeated: [1, 1, 2, 1] },
+for (const { name, limits, repeated } of [
+  { name: 'large changes', limits: { maxRequestBytes: 100_000 }, repeated: [] },
+  { name: 'a backlog of changes', limits: { maxTxnOps: 20 }, repeated: [1, 1, 2, 1] },
 ]) {
   void test(`a mirror merges ${name} within the limits of the destination, and skips no version`, async (t) => {
     const bench = new Workbench(t)
@@ -31,7 +31,7 @@ for (const { name, limits, fromRevision, repeated } of [
       destination,
       prefix,
       destinationPrefix: prefix,
-      fromRevision,
+      fromRevision: 2n,
       operationsMax: 128,
       mergeAfterMs: 0,
     })

@@ -7,10 +7,10 @@ const PAGE_KEYS = 1000
 /** As a key, the smallest possible one. As `rangeEnd`, no upper bound. */
 const ZERO = Buffer.of(0)
 
-/** More waiting writes than this are a backlog. */
-const SEPARATE_WRITES_MAX = 16
 /** Until a backlog has lasted this long, each write gets a revision of its own, as with etcd's tool. Readers may order keys by it. */
 const MERGE_AFTER_MS = 10_000
+/** How long merging outlasts the backlog, which would otherwise return immediately. */
+const MERGE_LINGER_MS = 1000
 /** Two thirds of the default of `--max-request-bytes`. */
 const MERGED_BYTES_MAX = 1024 * 1024
 
@@ -45,8 +45,9 @@ export class Mirror {
   readonly #rangeEnd: Uint8Array
   /** For a merged transaction. It is lowered if the destination has lower limits. */
   #mergedChangesMax: number
-  /** The time spent on the current backlog. */
+  /** Rises with the time in which several writes are waiting, and falls with all other time. */
   #backlogMs = 0
+  #accountedMs = performance.now()
 
   constructor(options: MirrorOptions) {
     this.#options = options
@@ -68,7 +69,7 @@ export class Mirror {
     const watcher = source.watch({ key, rangeEnd: this.#rangeEnd, startRevision })
     for await (const responses of watchBatches(watcher)) {
       const writes = this.#writesOf(responses.flatMap(({ events }) => events))
-      await this.#apply(writes, (write) => this.#commit(write))
+      await this.#apply(writes)
     }
   }
 
@@ -84,8 +85,10 @@ export class Mirror {
     let page = await source.kv.range({ ...request, key: this.#firstKey })
     const revision = BigInt(page.header?.revision ?? 0)
     for (;;) {
-      const writes = page.kvs.map(({ key, value }) => [{ key: this.#keyThere(key), value }])
-      await this.#apply(writes, ([pair]) => destination.kv.put(pair!))
+      for (const { key, value } of page.kvs) {
+        await destination.kv.put({ key: this.#keyThere(key), value })
+        this.count++
+      }
       const last = page.kvs.at(-1)
       if (!page.more || last === undefined) return revision
       page = await source.kv.range({ ...request, key: Buffer.concat([last.key, ZERO]), revision })
@@ -107,22 +110,27 @@ export class Mirror {
   }
 
   /** Applies writes in order. A lasting backlog shares transactions, because it could only grow at a round trip for each. */
-  async #apply(writes: readonly Write[], sendAlone: (write: Write) => Promise<unknown>): Promise<void> {
+  async #apply(writes: readonly Write[]): Promise<void> {
     const { mergeAfterMs = MERGE_AFTER_MS } = this.#options
-    if (writes.length <= SEPARATE_WRITES_MAX) this.#backlogMs = 0
-    const sinceMs = performance.now() - this.#backlogMs
-    for (let from = 0; from < writes.length; this.#backlogMs = performance.now() - sinceMs) {
+    const account = (isBehind: boolean): void => {
+      const elapsedMs = performance.now() - this.#accountedMs
+      this.#accountedMs += elapsedMs
+      const backlogMs = this.#backlogMs + (isBehind ? elapsedMs : -elapsedMs)
+      this.#backlogMs = Math.min(Math.max(backlogMs, 0), mergeAfterMs + MERGE_LINGER_MS)
+    }
+    account(false)
+    for (let from = 0; from < writes.length;) {
       const to = this.#backlogMs >= mergeAfterMs ? this.#mergedEnd(writes, from) : from + 1
       const changes = writes.slice(from, to).flat()
-      const isMerged = to > from + 1
       try {
-        await (isMerged ? this.#commit(changes) : sendAlone(changes))
+        await this.#options.destination.kv.txn({ success: changes.map(operationOf) })
         this.count += changes.length
         from = to
       } catch (error) {
-        if (!isMerged || !mayBeTooLarge(error)) throw error
+        if (to === from + 1 || !mayBeTooLarge(error)) throw error
         this.#mergedChangesMax = Math.floor(changes.length / 2)
       }
+      account(writes.length > 1)
     }
   }
 
@@ -140,10 +148,6 @@ export class Mirror {
         return Math.max(at, from + 1)
     }
     return writes.length
-  }
-
-  async #commit(changes: Write): Promise<void> {
-    await this.#options.destination.kv.txn({ success: changes.map(operationOf) })
   }
 
   #keyThere(key: Uint8Array): Buffer {
