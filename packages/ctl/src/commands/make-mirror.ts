@@ -14,8 +14,7 @@ export const makeMirror: Command = {
     'Copies all keys, or those under --prefix, to the endpoint <destination>, and then replicates every change until',
     'interrupted. Every 30 seconds, prints the number of keys written and deleted so far.',
     '',
-    'Each key and each revision takes a round trip to the destination, so run the command near it. If it has been behind for',
-    '10 seconds, changes to different keys share transactions of up to 1 MiB, and so revisions, until the load drops.',
+    'Each key and each revision takes a round trip to the destination, so run the command near it.',
   ].join('\n'),
   flags: [
     { name: 'prefix', type: 'string', usage: 'copy only keys that start with this prefix' },

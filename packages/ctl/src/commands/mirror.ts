@@ -1,27 +1,9 @@
-import { ApiError, mvccpb, type etcdserverpb } from '@etcd-ts/api'
-import { prefixEnd, RpcError, type Client } from '@etcd-ts/client'
-import { Code } from '@etcd-ts/grpc'
-import { watchBatches } from '../connection/watch-batches.ts'
+import { mvccpb, type etcdserverpb } from '@etcd-ts/api'
+import { prefixEnd, type Client } from '@etcd-ts/client'
 
 const PAGE_KEYS = 1000
 /** As a key, the smallest possible one. As `rangeEnd`, no upper bound. */
 const ZERO = Buffer.of(0)
-
-/** Until a backlog has lasted this long, each write gets a revision of its own, as with etcd's tool. Readers may order keys by it. */
-const MERGE_AFTER_MS = 10_000
-/** How long merging outlasts the backlog, which would otherwise return immediately. */
-const MERGE_LINGER_MS = 1000
-/** Two thirds of the default of `--max-request-bytes`. */
-const MERGED_BYTES_MAX = 1024 * 1024
-
-/** A put at the destination or, without a value, a deletion. */
-interface Change {
-  readonly key: Buffer
-  readonly value: Uint8Array | undefined
-}
-
-/** Changes that must be applied atomically. */
-type Write = readonly Change[]
 
 export interface MirrorOptions {
   readonly source: Client
@@ -33,8 +15,6 @@ export interface MirrorOptions {
   readonly fromRevision: bigint
   /** Maximum number of operations per transaction, or 0 for no limit. A revision is split only if it exceeds this. */
   readonly operationsMax: number
-  /** Default: 10,000 */
-  readonly mergeAfterMs?: number
 }
 
 /** Copies keys to another cluster and then applies their changes. Other keys at the destination remain. */
@@ -43,15 +23,9 @@ export class Mirror {
   count = 0
   readonly #options: MirrorOptions
   readonly #rangeEnd: Uint8Array
-  /** For a merged transaction. It is lowered if the destination has lower limits. */
-  #mergedChangesMax: number
-  /** Rises with the time in which several writes are waiting, and falls with all other time. */
-  #backlogMs = 0
-  #accountedMs = performance.now()
 
   constructor(options: MirrorOptions) {
     this.#options = options
-    this.#mergedChangesMax = options.operationsMax || Infinity
     this.#rangeEnd = options.prefix.length === 0 ? ZERO : prefixEnd(options.prefix)
   }
 
@@ -66,10 +40,8 @@ export class Mirror {
     const { source, fromRevision } = this.#options
     const startRevision = fromRevision > 0n ? fromRevision : (await this.#copyAll()) + 1n
     const key = this.#firstKey
-    const watcher = source.watch({ key, rangeEnd: this.#rangeEnd, startRevision })
-    for await (const responses of watchBatches(watcher)) {
-      const writes = this.#writesOf(responses.flatMap(({ events }) => events))
-      await this.#apply(writes)
+    for await (const { events } of source.watch({ key, rangeEnd: this.#rangeEnd, startRevision })) {
+      await this.#apply(events)
     }
   }
 
@@ -95,74 +67,37 @@ export class Mirror {
     }
   }
 
-  #writesOf(events: readonly mvccpb.Event[]): Write[] {
-    const writes: Change[][] = []
-    let revision: number | undefined
+  /** Revisions never share a transaction, even in a backlog: readers at the destination may order keys by them. */
+  async #apply(events: readonly mvccpb.Event[]): Promise<void> {
+    const { operationsMax } = this.#options
+    let operations: etcdserverpb.RequestOpInit[] = []
+    let revision = 0
     for (const { type, kv } of events) {
       if (kv === undefined) continue
-      if (kv.modRevision !== revision || writes.at(-1)!.length === this.#options.operationsMax)
-        writes.push([])
+      const isFull = operationsMax > 0 && operations.length === operationsMax
+      if (operations.length > 0 && (isFull || kv.modRevision !== revision)) {
+        await this.#commit(operations)
+        operations = []
+      }
       revision = kv.modRevision
-      const value = type === mvccpb.EventType.DELETE ? undefined : kv.value
-      writes.at(-1)!.push({ key: this.#keyThere(kv.key), value })
+      const key = this.#keyThere(kv.key)
+      operations.push({
+        request:
+          type === mvccpb.EventType.DELETE
+            ? { case: 'requestDeleteRange', value: { key } }
+            : { case: 'requestPut', value: { key, value: kv.value } },
+      })
     }
-    return writes
+    if (operations.length > 0) await this.#commit(operations)
   }
 
-  /** Applies writes in order. A lasting backlog shares transactions, because it could only grow at a round trip for each. */
-  async #apply(writes: readonly Write[]): Promise<void> {
-    const { mergeAfterMs = MERGE_AFTER_MS } = this.#options
-    const account = (isBehind: boolean): void => {
-      const elapsedMs = performance.now() - this.#accountedMs
-      this.#accountedMs += elapsedMs
-      const backlogMs = this.#backlogMs + (isBehind ? elapsedMs : -elapsedMs)
-      this.#backlogMs = Math.min(Math.max(backlogMs, 0), mergeAfterMs + MERGE_LINGER_MS)
-    }
-    account(false)
-    for (let from = 0; from < writes.length;) {
-      const to = this.#backlogMs >= mergeAfterMs ? this.#mergedEnd(writes, from) : from + 1
-      const changes = writes.slice(from, to).flat()
-      try {
-        await this.#options.destination.kv.txn({ success: changes.map(operationOf) })
-        this.count += changes.length
-        from = to
-      } catch (error) {
-        if (to === from + 1 || !mayBeTooLarge(error)) throw error
-        this.#mergedChangesMax = Math.floor(changes.length / 2)
-      }
-      account(writes.length > 1)
-    }
+  async #commit(success: readonly etcdserverpb.RequestOpInit[]): Promise<void> {
+    await this.#options.destination.kv.txn({ success })
+    this.count += success.length
   }
 
-  /** Returns the end of the writes that fit into one transaction, which can change each key only once. */
-  #mergedEnd(writes: readonly Write[], from: number): number {
-    const keys = new Set<string>()
-    let [changes, sizeBytes] = [0, 0]
-    for (let at = from; at < writes.length; at++) {
-      for (const { key, value } of writes[at]!) {
-        keys.add(key.toString('latin1'))
-        changes++
-        sizeBytes += key.length + (value?.length ?? 0)
-      }
-      if (keys.size < changes || changes > this.#mergedChangesMax || sizeBytes > MERGED_BYTES_MAX)
-        return Math.max(at, from + 1)
-    }
-    return writes.length
-  }
-
-  #keyThere(key: Uint8Array): Buffer {
+  #keyThere(key: Uint8Array): Uint8Array {
     const { prefix, destinationPrefix } = this.#options
     return Buffer.concat([destinationPrefix, key.subarray(prefix.length)])
   }
-}
-
-function operationOf({ key, value }: Change): etcdserverpb.RequestOpInit {
-  if (value === undefined) return { request: { case: 'requestDeleteRange', value: { key } } }
-  return { request: { case: 'requestPut', value: { key, value } } }
-}
-
-/** Whether a request was rejected, without effect, by the limits of the member or of its gRPC server. */
-function mayBeTooLarge(error: unknown): boolean {
-  if (error instanceof ApiError) return error.reason === 'tooManyOps' || error.reason === 'requestTooLarge'
-  return error instanceof RpcError && error.code === Code.ResourceExhausted
 }
