@@ -1,12 +1,12 @@
 // Copies the web console's files, with precompressed variants, next to the modules that serve them
-// (packages/server/src/http/console.ts).
+// (packages/server/src/api/http/console.ts).
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { brotliCompressSync, gzipSync } from 'node:zlib'
 
 /** One location for the bundled server, and one for the unbundled package. */
-const PLACES = ['dist/console', 'packages/server/dist/http/console']
+const PLACES = ['dist/console', 'packages/server/dist/api/http/console']
 
 /**
  * Builds the console, and installs it where members serve it from.

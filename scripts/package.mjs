@@ -136,7 +136,7 @@ function describeClient() {
 await setup()
 await bundleTypes(clientEntries('d.ts'), { dir: clientDirectory, chunkFileNames: 'shared.d.ts' })
 await bundleTypes(join(packages, 'client/dist/web.d.ts'), { file: join(clientDirectory, 'web.d.mts') })
-await bundleTypes(join(packages, 'server/dist/embedded/index.d.ts'), {
+await bundleTypes(join(packages, 'server/dist/member/embedded/index.d.ts'), {
   file: join(root, 'dist', 'server.d.ts'),
 })
 await writeModules()

@@ -9,8 +9,8 @@ import { dirname, join } from 'node:path'
 const server = {
   server: 'server/dist/index.js',
   // Loaded only if their flags are set.
-  tracing: 'server/dist/tracing/tracing.js',
-  profiler: 'server/dist/profiles/profiler.js',
+  tracing: 'server/dist/api/tracing/tracing.js',
+  profiler: 'server/dist/api/profiles/profiler.js',
   // Worker scripts are resolved relative to the bundle that starts them.
   'disk-sync-worker': 'platform/dist/disk-sync-worker.js',
   'closer-worker': 'backend/dist/lmdb/closer-worker.js',

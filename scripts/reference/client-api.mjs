@@ -18,7 +18,7 @@ const subpaths = {
 const entries = [
   'client/dist/index.d.ts',
   'client/dist/web.d.ts',
-  'server/dist/embedded/index.d.ts',
+  'server/dist/member/embedded/index.d.ts',
   ...Object.keys(subpaths),
 ]
 
@@ -45,8 +45,8 @@ const sections = {
   'Deprecated names': 'former-names',
   Browsers: 'web/etcd web/',
   'Embedded members':
-    'server/dist/embedded/start-member server/dist/embedded/embedded-member server/dist/log data-dir/',
-  'Test clusters': 'server/dist/embedded/start-cluster server/',
+    'server/dist/member/embedded/start-member server/dist/member/embedded/embedded-member server/dist/common/log data-dir/',
+  'Test clusters': 'server/dist/member/embedded/start-cluster server/',
 }
 
 /** The pages in docs/reference/client/, with their sections. */

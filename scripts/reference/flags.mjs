@@ -1,8 +1,8 @@
-import { variableOf } from '../../packages/server/dist/config/environment.js'
-import { describeFeatures, resolveFeatures } from '../../packages/server/dist/config/feature-gates.js'
-import { flagTable, ignoredFlags, ownFlags } from '../../packages/server/dist/config/flag-table.js'
-import { flagRow } from '../../packages/server/dist/config/flag-values.js'
-import { ineffectiveProxyFlags, proxyCommands } from '../../packages/server/dist/config/proxy-flags.js'
+import { variableOf } from '../../packages/server/dist/common/config/environment.js'
+import { describeFeatures, resolveFeatures } from '../../packages/server/dist/common/config/feature-gates.js'
+import { flagTable, ignoredFlags, ownFlags } from '../../packages/server/dist/common/config/flag-table.js'
+import { flagRow } from '../../packages/server/dist/common/config/flag-values.js'
+import { ineffectiveProxyFlags, proxyCommands } from '../../packages/server/dist/common/config/proxy-flags.js'
 import { code, table } from '../markdown.mjs'
 
 export const path = 'docs/reference/flags.md'

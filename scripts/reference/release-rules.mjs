@@ -1,4 +1,4 @@
-import { releaseRules } from '../../packages/server/dist/compat/rules.js'
+import { releaseRules } from '../../packages/server/dist/common/compat/rules.js'
 import { code, table } from '../markdown.mjs'
 
 export const path = 'docs/internals/release-rules.md'
@@ -17,7 +17,7 @@ Members diverge if they apply an entry differently. A member therefore behaves l
 
 ${table(['From', 'Rule', 'What holds', 'Why not earlier'], rows)}
 
-To follow a new release, add a row to \`packages/server/src/compat/rules.ts\`, read it from \`cluster.rules\`, and name its test in
+To follow a new release, add a row to \`packages/server/src/common/compat/rules.ts\`, read it from \`cluster.rules\`, and name its test in
 \`tests/src/mixed/release-rules.test.ts\`. The lint rejects version comparisons outside \`compat/\` and \`membership/\`.
 `
 }

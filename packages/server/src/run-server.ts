@@ -11,16 +11,16 @@ import {
 } from '@etcd-ts/platform'
 import { allowsColor } from '@etcd-ts/platform/terminal'
 import { isHangupIgnored } from '@etcd-ts/platform/hangup'
-import { describeStartFailure } from './bootstrap/start-failure.ts'
+import { describeStartFailure } from './storage/bootstrap/start-failure.ts'
 import {
   type ServerConfig,
   defaultLogSettings,
   parseProxyArguments,
   parseServerArguments,
-} from './config/index.ts'
+} from './common/config/index.ts'
 import { exitWhenFlushed } from './exit.ts'
-import { consoleNotice } from './frontend/console-notice.ts'
-import { type ServedMember, serveMember } from './lifecycle/serve-member.ts'
+import { consoleNotice } from './member/frontend/console-notice.ts'
+import { type ServedMember, serveMember } from './member/lifecycle/serve-member.ts'
 import {
   type LogFields,
   type RootLogger,
@@ -28,7 +28,7 @@ import {
   writeNotes,
   writeToTerminal,
   type Logger,
-} from './log/index.ts'
+} from './common/log/index.ts'
 import { runProxy } from './proxy/run-proxy.ts'
 
 export interface RunServerOptions {

@@ -1,7 +1,7 @@
 /** `etcd-test-cluster`: a cluster for tests in other languages, which exits together with its parent process. */
 import { parseArgs } from 'node:util'
 import { exitSignals } from '@etcd-ts/platform/hangup'
-import { startCluster } from './embedded/start-cluster.ts'
+import { startCluster } from './member/embedded/start-cluster.ts'
 import { exitWhenFlushed } from './exit.ts'
 
 const HELP = `Usage: etcd-test-cluster [--members N]

@@ -9,10 +9,13 @@ import { root as etcdctl } from '../../../packages/ctl/dist/commands/root.js'
 import { variableOf as ctlVariableOf } from '../../../packages/ctl/dist/connection/environment.js'
 import { root as etcdutl } from '../../../packages/ctl/dist/utl/root.js'
 import { root as etcdctlV2 } from '../../../packages/ctl/dist/v2/root.js'
-import { variableOf } from '../../../packages/server/dist/config/environment.js'
-import { describeFeatures, resolveFeatures } from '../../../packages/server/dist/config/feature-gates.js'
-import { flagTable, ignoredFlags } from '../../../packages/server/dist/config/flag-table.js'
-import { proxyCommands } from '../../../packages/server/dist/config/proxy-flags.js'
+import { variableOf } from '../../../packages/server/dist/common/config/environment.js'
+import {
+  describeFeatures,
+  resolveFeatures,
+} from '../../../packages/server/dist/common/config/feature-gates.js'
+import { flagTable, ignoredFlags } from '../../../packages/server/dist/common/config/flag-table.js'
+import { proxyCommands } from '../../../packages/server/dist/common/config/proxy-flags.js'
 import * as entryPoints from './entry-points.ts'
 import type { Group } from './names.ts'
 

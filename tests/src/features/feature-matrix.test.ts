@@ -23,7 +23,7 @@ void test('every method and every route has its rows', () => {
   const all = new Set(
     Object.values(services).flatMap((methods) => Object.values(methods).map(({ path }) => path)),
   )
-  assert.deepEqual(new Set(methodTable.keys()), all, 'server/src/rpc/method-table.ts')
+  assert.deepEqual(new Set(methodTable.keys()), all, 'server/src/api/rpc/method-table.ts')
   assert.deepEqual(pathsOf(callRows), all, 'features/calls.ts')
   assert.deepEqual(pathsOf(permissionRows), all, 'auth/matrix.ts')
   for (const [rows, routes] of [

@@ -23,7 +23,7 @@ const TARGETS = [
     seededTests: ['packages/wal/dist/wal-crash.test.js', 'packages/wal/dist/tail.test.js'],
   },
   {
-    directory: 'packages/server/src/raft',
+    directory: 'packages/server/src/consensus/raft',
     seeds: 2,
     seededTests: ['read-rounds', 'write-order', 'leader-moves', 'full-disk', 'cluster-simulation'].map(
       (name) => `tests/dist/simulation/${name}.test.js`,

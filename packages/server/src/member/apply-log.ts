@@ -1,11 +1,11 @@
 import { importBbolt, openLmdbBackend } from '@etcd-ts/backend'
 import { type MemberLock, dataPaths, isBboltFile, lockDataDirectory } from '@etcd-ts/data-dir'
 import { Scheduler, SystemDisk, systemClock, systemRandom } from '@etcd-ts/platform'
-import { readMemberOptions } from '../config/index.ts'
-import { silentLogger } from '../log/index.ts'
+import { readMemberOptions } from '../common/config/index.ts'
+import { silentLogger } from '../common/log/index.ts'
 import { Member } from './member.ts'
 import type { MemberPorts } from './member-ports.ts'
-import { Counters } from '../metrics/index.ts'
+import { Counters } from '../common/metrics/index.ts'
 
 /** Ports for a member that neither sends nor receives peer traffic. */
 const noNetwork: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {

@@ -9,8 +9,8 @@ import {
   shrinkHeap,
   trimAllocator,
 } from '@etcd-ts/platform'
-import type { Logger } from '../log/index.ts'
-import type { Counters } from '../metrics/index.ts'
+import type { Logger } from '../common/log/index.ts'
+import type { Counters } from '../common/metrics/index.ts'
 
 /** The budget has room for at least this many requests of the maximum size. One takes up to four times that in JSON. */
 const REQUESTS_MIN = 8

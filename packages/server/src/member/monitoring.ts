@@ -1,8 +1,8 @@
 import { hexId } from '@etcd-ts/api'
 import { raftStateName } from '@etcd-ts/raft'
-import { alarmName } from '../apply/alarms.ts'
-import { describeFeatures, withoutSecrets } from '../config/index.ts'
-import type { RaftLoop } from '../raft/raft-loop.ts'
+import { alarmName } from '../state-machine/apply/alarms.ts'
+import { describeFeatures, withoutSecrets } from '../common/config/index.ts'
+import type { RaftLoop } from '../consensus/raft/raft-loop.ts'
 import type { MemberParts } from './parts.ts'
 
 /** Copies the member's state into its metrics once per scrape, so that the hot path need not update them. */

@@ -2,10 +2,10 @@ import type { Backend } from '@etcd-ts/backend'
 import type { Lessor } from '@etcd-ts/lease'
 import { MvccStore } from '@etcd-ts/mvcc'
 import type { Clock, Scheduler, Random } from '@etcd-ts/platform'
-import type { ServerConfig } from '../config/index.ts'
-import type { Logger } from '../log/index.ts'
-import type { Counters } from '../metrics/index.ts'
-import type { Tasks } from '../raft/tasks.ts'
+import type { ServerConfig } from '../common/config/index.ts'
+import type { Logger } from '../common/log/index.ts'
+import type { Counters } from '../common/metrics/index.ts'
+import type { Tasks } from '../consensus/raft/tasks.ts'
 
 export interface StoreParts {
   readonly backend: Backend

@@ -2,19 +2,19 @@ import { hexId } from '@etcd-ts/api'
 import { attributesJson, isOfRestore } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
 import type { MemoryStorage } from '@etcd-ts/raft'
-import { MIN_CLUSTER_VERSION, type ServerConfig } from '../config/index.ts'
-import type { Cluster } from '../membership/cluster.ts'
-import type { VersionGate } from '../membership/cluster-version.ts'
+import { MIN_CLUSTER_VERSION, type ServerConfig } from '../common/config/index.ts'
+import type { Cluster } from '../consensus/membership/cluster.ts'
+import type { VersionGate } from '../consensus/membership/cluster-version.ts'
 import {
   type PeerVersion,
   type PeerVersionsParts,
   isEtcdFrom,
   needsV2Form,
   peerVersions,
-} from '../membership/peer-versions.ts'
-import type { Proposer } from '../raft/proposer.ts'
-import type { RaftLoop } from '../raft/raft-loop.ts'
-import type { Tasks } from '../raft/tasks.ts'
+} from '../consensus/membership/peer-versions.ts'
+import type { Proposer } from '../consensus/raft/proposer.ts'
+import type { RaftLoop } from '../consensus/raft/raft-loop.ts'
+import type { Tasks } from '../consensus/raft/tasks.ts'
 
 /** Delay between attempts. A proposal can fail immediately, and the loop must not spin. */
 const RETRY_MS = 50

@@ -1,7 +1,7 @@
 /** `--require-auth`. `Requesters` rejects every client for as long as this has not succeeded. */
 import { ROOT } from '@etcd-ts/auth'
 import { messageOf } from '@etcd-ts/platform'
-import { hashFor } from '../rpc/auth.ts'
+import { hashFor } from '../api/rpc/auth.ts'
 import type { MemberParts } from './parts.ts'
 
 const CHECK_MS = 500

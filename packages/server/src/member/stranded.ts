@@ -1,7 +1,7 @@
 import type { Clock } from '@etcd-ts/platform'
-import type { Cluster } from '../membership/cluster.ts'
-import type { DiskGuard } from '../quota/disk-guard.ts'
-import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { Cluster } from '../consensus/membership/cluster.ts'
+import type { DiskGuard } from '../state-machine/quota/disk-guard.ts'
+import type { RaftLoop } from '../consensus/raft/raft-loop.ts'
 
 export interface StrandedParts {
   readonly memberId: bigint

@@ -1,7 +1,7 @@
 import { type Codec, decodeInSteps, encodeInSteps, isComplex } from '@etcd-ts/api'
 import type { CallContext } from '@etcd-ts/grpc'
 import { type Recursion, Scheduler, type Task, inSteps, systemClock } from '@etcd-ts/platform'
-import { Conversions } from '../rpc/conversions.ts'
+import { Conversions } from '../api/rpc/conversions.ts'
 
 const conversions = new Conversions(new Scheduler(systemClock))
 

@@ -2,7 +2,7 @@ import type { SrvRecord } from 'node:dns'
 import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import { lookupServices } from '@etcd-ts/platform/dns'
-import type { ProxyValues } from '../config/index.ts'
+import type { ProxyValues } from '../common/config/index.ts'
 
 export interface ProxyEndpoint {
   /** `HOST:PORT` */

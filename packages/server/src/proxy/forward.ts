@@ -15,8 +15,8 @@ import {
   type TransportStream,
   type UnaryCall,
 } from '@etcd-ts/grpc'
-import { NOT_READING } from '../rpc/range-responder.ts'
-import { CALLER_GONE, failOnRejection, statusOf } from '../rpc/respond.ts'
+import { NOT_READING } from '../api/rpc/range-responder.ts'
+import { CALLER_GONE, failOnRejection, statusOf } from '../api/rpc/respond.ts'
 import { changeMessage } from './change-message.ts'
 import { type Rewriting, unchanged } from './namespace.ts'
 

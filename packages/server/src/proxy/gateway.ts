@@ -1,10 +1,10 @@
 import { type Socket, createServer } from 'node:net'
 import { type Barrier, type Clock, systemRandom } from '@etcd-ts/platform'
 import { connectTo } from '@etcd-ts/platform/dns'
-import type { EndpointUrl } from '../config/index.ts'
-import { bind } from '../listen/bind.ts'
-import { KEEPALIVE_MS } from '../listen/listener.ts'
-import type { Logger } from '../log/index.ts'
+import type { EndpointUrl } from '../common/config/index.ts'
+import { bind } from '../transport/listen/bind.ts'
+import { KEEPALIVE_MS } from '../transport/listen/listener.ts'
+import type { Logger } from '../common/log/index.ts'
 import type { ProxyEndpoint } from './endpoints.ts'
 
 /** Without this timeout, the kernel waits two minutes for an unresponsive host. */

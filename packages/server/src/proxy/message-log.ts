@@ -1,5 +1,5 @@
 import { type AnyCodec, etcdserverpb, formatJson, isComplex, services } from '@etcd-ts/api'
-import type { Logger } from '../log/index.ts'
+import type { Logger } from '../common/log/index.ts'
 import { type Rewriting, unchanged } from './namespace.ts'
 
 /** Of a larger or complex message, only the size is logged. */

@@ -8,11 +8,11 @@ import {
   noTls,
   opensslCiphers,
   tlsVersions,
-} from '../config/index.ts'
-import { selfSigned } from '../listen/self-signed.ts'
-import { type ListenerTls, clientListenerTls } from '../listen/tls.ts'
-import { type LiveSettings, TlsSource } from '../listen/tls-source.ts'
-import type { Logger } from '../log/index.ts'
+} from '../common/config/index.ts'
+import { selfSigned } from '../transport/listen/self-signed.ts'
+import { type ListenerTls, clientListenerTls } from '../transport/listen/tls.ts'
+import { type LiveSettings, TlsSource } from '../transport/listen/tls-source.ts'
+import type { Logger } from '../common/log/index.ts'
 
 /**
  * TLS for connections to members. Each new connection uses the current files.

@@ -2,7 +2,7 @@ import { hostname } from 'node:os'
 import type { etcdserverpb } from '@etcd-ts/api'
 import { Session, type TransportClient } from '@etcd-ts/client'
 import { systemClock } from '@etcd-ts/platform'
-import type { Logger } from '../log/index.ts'
+import type { Logger } from '../common/log/index.ts'
 
 export interface RegistrationOptions {
   readonly client: TransportClient

@@ -1,6 +1,11 @@
 import { messageOf, systemClock } from '@etcd-ts/platform'
-import { type ProxyArguments, defaultLogSettings, ineffectiveProxyFlags, parseUrl } from '../config/index.ts'
-import { type Logger, createBarrier, createLogger } from '../log/index.ts'
+import {
+  type ProxyArguments,
+  defaultLogSettings,
+  ineffectiveProxyFlags,
+  parseUrl,
+} from '../common/config/index.ts'
+import { type Logger, createBarrier, createLogger } from '../common/log/index.ts'
 import { endpointsOf } from './endpoints.ts'
 import { Gateway } from './gateway.ts'
 import { startGrpcProxy } from './grpc-proxy.ts'

@@ -9,7 +9,7 @@ import {
   type TransportStream,
 } from '@etcd-ts/grpc'
 import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
-import type { Counters } from '../../metrics/index.ts'
+import type { Counters } from '../../common/metrics/index.ts'
 import type { Rewriting } from '../namespace.ts'
 import { Batch } from './batch.ts'
 import { ProgressRequests } from './progress-requests.ts'

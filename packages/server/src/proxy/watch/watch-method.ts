@@ -1,5 +1,5 @@
 import type { Method, ResponseBudget } from '@etcd-ts/grpc'
-import { guardedClock } from '../../log/index.ts'
+import { guardedClock } from '../../common/log/index.ts'
 import { ClientStream } from './client-stream.ts'
 import type { FeedParts } from './feed.ts'
 import { Feeds } from './feeds.ts'

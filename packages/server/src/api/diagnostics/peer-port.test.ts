@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { parseServerArguments } from '../../common/config/index.ts'
+import { hasWeakerPeerPort } from './peer-port.ts'
+
+const CLIENT_CA = '--trusted-ca-file=ca.pem'
+const PEER_CA = '--peer-trusted-ca-file=ca.pem'
+
+for (const [client, peer, flags, isWeaker] of [
+  ['http://0.0.0.0', 'http://0.0.0.0', [], false],
+  ['https://0.0.0.0', 'http://0.0.0.0', [], true],
+  ['https://0.0.0.0', 'https://0.0.0.0', [], false],
+  ['https://0.0.0.0', 'https://0.0.0.0', [CLIENT_CA], true],
+  ['https://0.0.0.0', 'https://0.0.0.0', [CLIENT_CA, PEER_CA], false],
+  ['https://0.0.0.0', 'http://0.0.0.0', [CLIENT_CA, PEER_CA], true],
+  ['https://0.0.0.0', 'http://localhost', [CLIENT_CA], false],
+  ['http://127.0.0.1', 'http://10.0.0.1', [], true],
+  ['http://[::1]', 'https://10.0.0.1', [PEER_CA], false],
+  ['http://127.0.0.1:1,http://10.0.0.1', 'http://10.0.0.1', [], false],
+] as const)
+  void test(`beside ${client}, ${[peer, ...flags].join(' ')} is ${isWeaker ? '' : 'not '}weaker`, () => {
+    const urls = [`--listen-client-urls=${client}:2379`, `--listen-peer-urls=${peer}:2380`]
+    const argv = [
+      ...urls,
+      '--advertise-client-urls=http://m1:2379',
+      '--auto-tls',
+      '--peer-auto-tls',
+      ...flags,
+    ]
+    const parsed = parseServerArguments(argv, {}, () => '')
+    assert.ok(parsed.kind !== 'exit')
+    assert.equal(hasWeakerPeerPort(parsed.config), isWeaker)
+  })

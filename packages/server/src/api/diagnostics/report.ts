@@ -1,0 +1,132 @@
+import { etcdserverpb, etcdts } from '@etcd-ts/api'
+import { parseInitialCluster } from '@etcd-ts/data-dir'
+import type { Method } from '@etcd-ts/grpc'
+import type { Lessor } from '@etcd-ts/lease'
+import type { MvccStore } from '@etcd-ts/mvcc'
+import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
+import type { Activity } from '../activity/activity.ts'
+import type { Alarms } from '../../state-machine/apply/alarms.ts'
+import type { ServerConfig } from '../../common/config/index.ts'
+import type { CorruptionChecks } from '../../state-machine/corruption/corruption-checks.ts'
+import type { RepairTurn } from '../../self-healing/repair/row-repair.ts'
+import type { Cluster } from '../../consensus/membership/cluster.ts'
+import { type WantedParts, digestOf, wantedOf } from '../../consensus/membership/wanted.ts'
+import type { Counters } from '../../common/metrics/index.ts'
+import type { Progress } from '../../self-healing/step-aside/progress.ts'
+import type { AutoDisarm } from '../../self-healing/auto-disarm.ts'
+import type { DiskGuard } from '../../state-machine/quota/disk-guard.ts'
+import type { Quota } from '../../state-machine/quota/quota.ts'
+import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
+import { memberMessage } from '../rpc/cluster.ts'
+import { type HeaderSource, fullHeader } from '../rpc/header.ts'
+import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
+import { hasWeakerPeerPort } from './peer-port.ts'
+
+export interface ReportParts extends HeaderSource, Pick<WantedParts, 'peerReleases'> {
+  readonly config: ServerConfig
+  readonly cluster: Cluster
+  readonly loop: Pick<RaftLoop, 'term' | 'leader' | 'committedIndex' | 'appliedIndex' | 'syncStalledMs'>
+  readonly store: MvccStore
+  readonly lessor: Pick<Lessor, 'size' | 'countWithoutKeys'>
+  readonly activity: Pick<Activity, 'watchersByClient'>
+  readonly scheduler: Scheduler
+  readonly quota: Quota
+  readonly diskGuard: Pick<DiskGuard, 'data' | 'wal'>
+  readonly alarms: Pick<Alarms, 'list'>
+  readonly autoDisarm: Pick<AutoDisarm, 'willDisarm'>
+  readonly corruptionChecks: Pick<CorruptionChecks, 'mismatch'>
+  readonly repairTurn: Pick<RepairTurn, 'state'>
+  readonly progress: Pick<Progress, 'condition'>
+  readonly metrics: Counters
+  readonly clock: Clock
+}
+
+const LEADER_CHANGES_MS = 600_000
+const SYNCS_MS = 300_000
+/** A sync that has been in progress for this long says more about the disk than those before it. */
+const STALLED_MS = 1000
+
+export function reportMethod(parts: ReportParts): [path: string, method: Method] {
+  return unaryAsync(etcdts.DiagnosticsService.Report, (_, call) =>
+    parts.scheduler.run(report(parts), onBehalfOf(call)),
+  )
+}
+
+function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
+  const { config, cluster, loop, store, quota, diskGuard, alarms, autoDisarm, metrics, clock } = parts
+  const leasesWithoutKeys = yield* parts.lessor.countWithoutKeys()
+  const [mostWatchers] = yield* parts.activity.watchersByClient()
+  // Only the frontend knows the certificates and the state of the v2 API.
+  metrics.beforeRender()
+  const { certificates, v2State, recentLeaderTerms } = metrics.server
+  const { mismatch } = parts.corruptionChecks
+  const hasFixedPort = config.listenPeerUrls.every(({ text }) => !text.endsWith(':0'))
+  return {
+    header: fullHeader(parts),
+    members: cluster.members().map(memberMessage),
+    configuredPeerUrls: hasFixedPort ? config.advertisePeerUrls.map(({ text }) => text) : [],
+    configuredMembers: configuredMembers(parts),
+    isCorrupt: parts.repairTurn.state !== undefined,
+    isStalled: parts.progress.condition.stall !== undefined,
+    mismatchRevision: mismatch?.revision ?? 0,
+    mismatchedMembers: [...(mismatch?.memberIds ?? [])],
+    hasWeakerPeerPort: hasWeakerPeerPort(config),
+    peers: metrics.network
+      .peers()
+      .filter(({ known }) => known)
+      .map(({ id, active, receivedBytes }) => ({
+        id: BigInt(`0x${id}`),
+        isConnected: active > 0,
+        receivedBytes,
+      })),
+    leader: loop.leader,
+    committedIndex: loop.committedIndex,
+    appliedIndex: loop.appliedIndex,
+    leaderChanges: recentLeaderTerms.since(clock.monotonicMs() - LEADER_CHANGES_MS).length,
+    syncMs: Math.round(syncMs(parts)),
+    timeMs: Math.round(clock.wallMs()),
+    quotaBytes: quota.limitBytes > Number.MAX_SAFE_INTEGER ? 0 : quota.limitBytes,
+    inUseBytes: quota.inUseBytes,
+    historyBytes: store.historyBytes - store.keptTombstoneBytes,
+    fileBytes: quota.fileBytes,
+    keys: store.keyCount,
+    compactRevision: Math.max(0, store.compactedRevision),
+    hasAutoCompaction: config.autoCompaction.mode !== 'off',
+    alarms: alarms.list().map(({ memberID, alarm }) => ({
+      memberId: memberID,
+      type: alarm,
+      clearsItself: alarm === etcdserverpb.AlarmType.NOSPACE && autoDisarm.willDisarm(memberID),
+    })),
+    certificates: certificates.map(({ flag, file, expirySeconds }) => ({
+      flag,
+      file,
+      expiryMs: expirySeconds * 1000,
+    })),
+    v2State,
+    leases: parts.lessor.size,
+    leasesWithoutKeys,
+    clientWatchersMax: mostWatchers?.count ?? 0,
+    disks: [diskGuard.data, diskGuard.wal].map((disk) => ({
+      ...disk,
+      freeBytes: Math.min(disk.freeBytes, Number.MAX_SAFE_INTEGER),
+      reserveBytes: Math.min(disk.reserveBytes, Number.MAX_SAFE_INTEGER),
+    })),
+  }
+}
+
+function configuredMembers(parts: ReportParts): number {
+  let names: string[]
+  try {
+    names = [...parseInitialCluster(parts.config.initialCluster).keys()]
+  } catch {
+    return 0 // a member that has data starts with any value of the flag
+  }
+  return names.filter((name) => wantedOf(parts, digestOf(name))?.isWanted !== false).length
+}
+
+function syncMs({ loop, metrics, clock }: ReportParts): number {
+  const durations = metrics.disk.recentWalFsyncMs.since(clock.monotonicMs() - SYNCS_MS).sort((a, b) => a - b)
+  // One or two syncs may have been unlucky.
+  const medianMs = durations.length < 3 ? 0 : (durations[(durations.length - 1) >> 1] ?? 0)
+  return Math.max(medianMs, loop.syncStalledMs >= STALLED_MS ? loop.syncStalledMs : 0)
+}

@@ -1,0 +1,126 @@
+/**
+ * Serves the web console at `/ui/`, from the files that scripts/console.mjs puts next to the server bundle. Files are
+ * read on each request and cached only by the browser.
+ *
+ *     index.html       refers to the others by relative URL, so it works under any path prefix; always revalidated
+ *     NAME-HASH.TYPE   immutable
+ *     FILE.br, .gz     precompressed variants
+ *
+ * This route is read-only. The console calls the JSON gateway like any other client.
+ */
+// oxlint-disable-next-line no-restricted-imports -- the program's own files, not the member's
+import { existsSync } from 'node:fs'
+// oxlint-disable-next-line no-restricted-imports -- as above
+import { readFile } from 'node:fs/promises'
+import { errorCode } from '@etcd-ts/platform'
+import type { Cluster } from '../../consensus/membership/cluster.ts'
+import { sendNotFound, rejectsMethod } from './responses.ts'
+import type { HttpRequest, StreamedResponse } from './messages.ts'
+
+export const CONSOLE_PATH = '/ui/'
+
+const DIRECTORY = new URL('./console/', import.meta.url)
+const INDEX = 'index.html'
+
+const TYPES: Readonly<Record<string, string>> = {
+  css: 'text/css; charset=utf-8',
+  html: 'text/html; charset=utf-8',
+  js: 'text/javascript; charset=utf-8',
+  png: 'image/png',
+  svg: 'image/svg+xml',
+  woff2: 'font/woff2',
+}
+
+export function hasConsole(): boolean {
+  return existsSync(new URL(INDEX, DIRECTORY))
+}
+
+/** @returns false, leaving the request untouched, for a path outside `/ui/` */
+export function handleConsole(
+  cluster: Pick<Cluster, 'members'>,
+  path: string,
+  request: HttpRequest,
+  response: StreamedResponse,
+): Promise<boolean> | boolean {
+  if (path === '/ui') {
+    response.statusCode = 301
+    response.setHeader('Location', 'ui/') // relative, in case a reverse proxy adds a path prefix
+    response.end()
+    return true
+  }
+  if (!path.startsWith(CONSOLE_PATH)) return false
+  return rejectsMethod(request, response, ['GET', 'HEAD']) || serveFile(cluster, path, request, response)
+}
+
+async function serveFile(
+  cluster: Pick<Cluster, 'members'>,
+  path: string,
+  request: HttpRequest,
+  response: StreamedResponse,
+): Promise<true> {
+  const name = path.slice(CONSOLE_PATH.length) || INDEX
+  const [, extension = ''] = /^[\w-]+\.(\w+)$/.exec(name) ?? []
+  const type = TYPES[extension]
+  const file = type && (await readSmallest(name, String(request.headers['accept-encoding'])))
+  if (!file) {
+    sendNotFound(response)
+    return true
+  }
+  response.setHeader('Content-Type', type)
+  response.setHeader('Content-Length', file.bytes.length)
+  response.setHeader('Vary', 'Accept-Encoding')
+  if (file.encoding !== '') response.setHeader('Content-Encoding', file.encoding)
+  response.setHeader('Cache-Control', name === INDEX ? 'no-cache' : 'public, max-age=31536000, immutable')
+  response.setHeader('Content-Security-Policy', policyFor(cluster))
+  response.setHeader('X-Frame-Options', 'DENY')
+  response.setHeader('X-Content-Type-Options', 'nosniff')
+  response.setHeader('Referrer-Policy', 'no-referrer')
+  response.end(file.bytes)
+  return true
+}
+
+interface StoredFile {
+  readonly bytes: Uint8Array
+  readonly encoding: string
+}
+
+/** File extensions by content encoding, best compression first. */
+const ENCODINGS = { br: '.br', gzip: '.gz' }
+
+/** Reads the smallest variant of a file that the browser accepts. @returns undefined if the file does not exist */
+async function readSmallest(name: string, accepted: string): Promise<StoredFile | undefined> {
+  const forms = Object.entries(ENCODINGS).filter(([encoding]) =>
+    new RegExp(`\\b${encoding}\\b(?!;q=0)`).test(accepted),
+  )
+  for (const [encoding, extension] of [...forms, ['', '']]) {
+    try {
+      return { bytes: await readFile(new URL(name + extension, DIRECTORY)), encoding: encoding! }
+    } catch (error) {
+      if (errorCode(error) !== 'ENOENT') throw error
+    }
+  }
+  return undefined
+}
+
+/** Matches the client URLs that a Content Security Policy can express, which excludes IPv6 literals. */
+const MEMBER_URL = /^http(s?:\/\/[\w.-]+(?::\d+)?)\/?$/
+
+/** Allows scripts only from this member, and connections only to the members of its cluster. */
+function policyFor(cluster: Pick<Cluster, 'members'>): string {
+  const members = cluster.members().flatMap(({ clientUrls }) => clientUrls)
+  const others = members.flatMap((url) => {
+    const [, place] = MEMBER_URL.exec(url) ?? []
+    return place === undefined ? [] : [`http${place}`, `ws${place}`]
+  })
+  return [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self' data:",
+    "font-src 'self'",
+    `connect-src ${["'self'", ...new Set(others)].join(' ')}`,
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+  ].join('; ')
+}

@@ -1,0 +1,511 @@
+import { ApiError, etcdserverpb, type etcdts, isOpenEnd } from '@etcd-ts/api'
+import type { AuthStore } from '@etcd-ts/auth'
+import { statusText } from '@etcd-ts/client'
+import { type ResponseBudget, Code, InternalStatus, type Status, type StreamCall } from '@etcd-ts/grpc'
+import { type WatchBatch, type WatchHub, WatchReceiver, Watcher, Wants } from '@etcd-ts/mvcc'
+import type { Clock, Random, Timer } from '@etcd-ts/platform'
+import type { ActiveWatchStream, Activity } from '../activity/activity.ts'
+import { KEY_BYTES_MAX as SHOWN_KEY_BYTES_MAX } from '../activity/prefix-counts.ts'
+import type { Audit } from '../../state-machine/audit/audit.ts'
+import { auditedRequest } from '../../state-machine/audit/audited-request.ts'
+import type { Admitted, Rechecks } from '../../state-machine/auth/rechecks.ts'
+import type { Requesters } from '../../state-machine/auth/requesters.ts'
+import type { Counters } from '../../common/metrics/index.ts'
+import { statusOf } from './respond.ts'
+import { type WatchId, type WatchWriter, sharedEvents, watchIdOf } from './watch-writer.ts'
+
+export interface WatchStreamParts {
+  readonly watches: WatchHub
+  readonly authStore: Pick<AuthStore, 'checkRead' | 'revision' | 'isEnabled'>
+  readonly requesters: Pick<Requesters, 'of' | 'learn'>
+  readonly rechecks: Rechecks
+  readonly audit?: Audit | undefined
+  readonly responseBudget: ResponseBudget
+  readonly writer: WatchWriter
+  readonly clock: Clock
+  readonly random: Random
+  readonly progressIntervalMs: number
+  /** Larger responses are split for watchers that ask for fragments. */
+  readonly fragmentBytes: number
+  readonly metrics: Counters
+  readonly activity: Activity
+}
+
+/** The memory of a watcher beyond its keys. */
+const WATCHER_BYTES = 512
+/** The memory of the id of a compacted watcher, which stays taken until the client cancels it. */
+const COMPACTED_BYTES = 64
+/** How much a stream queues by repeating one batch for its watchers. That takes no memory, but delays what follows. */
+const REPEATED_BYTES_MAX = 16 * 1024 * 1024
+/** The id in responses that belong to no watcher. */
+const NO_WATCHER = -1n
+const FROM_ZERO = Uint8Array.of(0)
+
+const { FilterType } = etcdserverpb
+
+class StreamWatcher extends Watcher implements Admitted {
+  declare readonly receiver: WatchStream
+  readonly id: WatchId
+  readonly fragment: boolean
+  readonly progressNotify: boolean
+  readonly heldBytes: number
+  /** Its client would resume after this revision: that of the last event, or the one before the start. */
+  knownRevision = 0
+
+  constructor(stream: WatchStream, id: WatchId, request: etcdserverpb.WatchCreateRequest) {
+    super(stream, toStart(request.startRevision), wantsOf(request))
+    this.id = id
+    this.heldBytes = WATCHER_BYTES + request.key.length + request.rangeEnd.length
+    this.fragment = request.fragment
+    this.progressNotify = request.progressNotify
+  }
+
+  recheck(): void {
+    this.receiver.recheck(this)
+  }
+}
+
+/** Changes whenever a permission check may. Enabling authentication does not change the auth revision. */
+function authStateOf({ revision, isEnabled }: WatchStreamParts['authStore']): number {
+  return isEnabled ? revision : -1
+}
+
+function isLagging({ state, graceMs }: Watcher): boolean {
+  return state !== 'synced' && graceMs === 0
+}
+
+function toStart(revision: bigint): number {
+  return revision > Number.MAX_SAFE_INTEGER ? Infinity : Number(revision)
+}
+
+function wantsOf({ prevKv, filters }: etcdserverpb.WatchCreateRequest): number {
+  return (
+    (prevKv ? Wants.prevKv : 0) |
+    (filters.includes(FilterType.NOPUT) ? Wants.noPut : 0) |
+    (filters.includes(FilterType.NODELETE) ? Wants.noDelete : 0)
+  )
+}
+
+export class WatchStream extends WatchReceiver implements ActiveWatchStream {
+  readonly #call: StreamCall
+  readonly #parts: WatchStreamParts
+  readonly client: etcdts.ClientIdentity
+  readonly #watchers = new Map<WatchId, StreamWatcher>()
+  #nextId = 0
+  /** Watchers that a compaction has cancelled. Their ids stay taken until the client cancels them too. */
+  readonly #compacted = new Set<WatchId>()
+  #progressTimer: Timer | undefined
+  /** Set while progress requests wait for watchers that are behind. One response serves them all. */
+  #owesProgress = false
+  /** The watchers that may hold back a progress response, so that a request need not visit all: see `#isHeldBack`. */
+  readonly #unstarted = new Set<StreamWatcher>()
+  #lagging: StreamWatcher | undefined
+  /** The watchers that wait for `recheck`, and the `authStateOf` that admitted them all, or undefined if there were several. */
+  readonly #unconfirmed = new Set<StreamWatcher>()
+  #admittedAt: number | undefined
+  /** Those of them whose recheck only waits for the token to be verified. */
+  readonly #due: StreamWatcher[] = []
+  /** Set if a batch was held back for their sake. */
+  #isWithholding = false
+  #isClosed = false
+  /** The response that filled the stream, until the stream drains. */
+  #blocked: { readonly eventCount: number; readonly sinceMs: number } | undefined
+  /** The batch of that response, if the stream refers to its buffer. */
+  #queued: WatchBatch | undefined
+
+  constructor(call: StreamCall, parts: WatchStreamParts) {
+    super()
+    this.#call = call
+    this.#parts = parts
+    this.client = parts.activity.identityOf(call)
+    parts.activity.watchStreams.add(this)
+    parts.metrics.mvcc.watchStreams++
+    call.onMessage = (bytes) => this.#guard(() => this.#receive(etcdserverpb.WatchRequest.decode(bytes)))
+    call.onDrain = () => this.#drained()
+    call.onCancel = () => this.#close()
+  }
+
+  get watcherCount(): number {
+    return this.#watchers.size
+  }
+
+  describe(): etcdts.WatchStreamActivity {
+    const { revision } = this.#parts.watches
+    const lagOf = ({ state, next }: Watcher): number =>
+      state === 'synced' ? 0 : Math.max(0, revision + 1 - next)
+    let worst = this.#watchers.values().next().value!
+    if (this.behind > 0)
+      for (const watcher of this.#watchers.values()) if (lagOf(watcher) > lagOf(worst)) worst = watcher
+    const { key, end } = worst.group!
+    return {
+      client: this.client,
+      watchers: this.#watchers.size,
+      laggingWatchers: this.behind,
+      key: Buffer.from(key.slice(0, SHOWN_KEY_BYTES_MAX), 'latin1'),
+      isRange: end !== '',
+      revisionsBehind: lagOf(worst),
+    }
+  }
+
+  #drained(): void {
+    const { watches, clock, metrics } = this.#parts
+    const blocked = this.#blocked
+    this.#blocked = undefined
+    this.#queued = undefined
+    if (blocked !== undefined)
+      metrics.watchSends.observe(blocked.eventCount, (clock.monotonicMs() - blocked.sinceMs) / 1000)
+    watches.resume(this)
+  }
+
+  #end(status: Status): void {
+    this.#call.end(status)
+    this.#close()
+  }
+
+  /** Runs a callback of the hub or the clock. An exception ends this stream, and not the delivery to others. */
+  #guard(work: () => void): void {
+    try {
+      work()
+    } catch (error) {
+      this.#end(statusOf(error))
+    }
+  }
+
+  #close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#parts.activity.watchStreams.delete(this)
+    this.#parts.metrics.mvcc.watchStreams--
+    this.#progressTimer?.cancel()
+    for (const watcher of this.#watchers.values()) this.#parts.watches.remove(watcher)
+    this.#watchers.clear()
+    for (const watcher of this.#unconfirmed) this.#parts.rechecks.delete(watcher)
+    this.#unconfirmed.clear()
+  }
+
+  #receive({ requestUnion: request }: etcdserverpb.WatchRequest): void {
+    switch (request?.case) {
+      case 'createRequest':
+        this.#create(request.value)
+        break
+      case 'cancelRequest':
+        this.#cancel(request.value.watchId)
+        break
+      case 'progressRequest':
+        this.#respondToProgress()
+    }
+  }
+
+  // ---- requests
+
+  #create(request: etcdserverpb.WatchCreateRequest): void {
+    this.#parts.activity.countRequest(this.#call)
+    const rejection = this.#rejection(request)
+    if (rejection !== undefined) {
+      this.#write({ watchId: NO_WATCHER, created: true, canceled: true, cancelReason: rejection })
+      return
+    }
+    const watcher = new StreamWatcher(this, this.#takeId(request.watchId), request)
+    this.#written(this.#parts.writer.created(this.#call, watcher.id))
+    if (this.#isClosed) return
+    watcher.knownRevision = watcher.start > 0 ? watcher.start - 1 : this.#parts.watches.revision
+    this.#watchers.set(watcher.id, watcher)
+    if (watcher.start > this.#parts.watches.revision) this.#unstarted.add(watcher)
+    this.#awaitRecheck(watcher)
+    this.#call.hold(watcher.heldBytes)
+    const key = request.key.length === 0 ? FROM_ZERO : request.key
+    this.#parts.watches.add(watcher, key, request.rangeEnd)
+    if (watcher.progressNotify) this.#startProgress()
+  }
+
+  /** Returns etcd's cancel reason if the watcher cannot be created. */
+  #rejection({ key, rangeEnd, watchId, startRevision }: etcdserverpb.WatchCreateRequest): string | undefined {
+    const first = key.length === 0 ? FROM_ZERO : key
+    const denial = this.#denial(first, rangeEnd)
+    if (denial !== undefined) return denial
+    if (startRevision < 0n) return new ApiError('compacted').message
+    if (rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && Buffer.compare(first, rangeEnd) >= 0)
+      return 'mvcc: watcher range is empty'
+    if (watchId !== 0n && this.#isTaken(watchIdOf(watchId)))
+      return 'mvcc: duplicate watch ID provided on the WatchStream'
+    return undefined
+  }
+
+  /** Returns the error text if the client lacks permission to watch the range. */
+  #denial(key: Uint8Array, rangeEnd: Uint8Array, isRecheck = false): string | undefined {
+    const { authStore, requesters, audit } = this.#parts
+    try {
+      let requester = requesters.of(this.#call)
+      // Any change outdates a JWT, including one that does not concern its user.
+      if (isRecheck && requester !== undefined) requester = { ...requester, authRevision: authStore.revision }
+      authStore.checkRead(requester, key, rangeEnd)
+      return undefined
+    } catch (error) {
+      const status = statusOf(error)
+      if (status instanceof InternalStatus) throw error
+      const { code, message } = status
+      const request = auditedRequest(etcdserverpb.WatchCreateRequest, { key, rangeEnd })
+      audit?.writeCall(this.#call, { method: 'Watch', request, result: message })
+      return statusText(code, message)
+    }
+  }
+
+  #isTaken(id: WatchId): boolean {
+    return this.#watchers.has(id) || this.#compacted.has(id)
+  }
+
+  /** Returns the requested id, or the next free one on this stream. */
+  #takeId(requested: bigint): WatchId {
+    if (requested !== 0n) return watchIdOf(requested)
+    while (this.#isTaken(this.#nextId)) this.#nextId++
+    return this.#nextId++
+  }
+
+  #forget(watcher: StreamWatcher): void {
+    this.#watchers.delete(watcher.id)
+    this.#unstarted.delete(watcher)
+    this.#settle(watcher)
+    if (this.#lagging === watcher) this.#lagging = undefined
+    this.#call.hold(-watcher.heldBytes)
+  }
+
+  #cancel(watchId: bigint): void {
+    const id = watchIdOf(watchId)
+    const watcher = this.#watchers.get(id)
+    if (watcher !== undefined) {
+      this.#parts.watches.remove(watcher)
+      this.#forget(watcher)
+    } else if (this.#compacted.delete(id)) {
+      this.#call.hold(-COMPACTED_BYTES)
+    } else {
+      return
+    }
+    this.#write({ watchId, canceled: true })
+  }
+
+  /**
+   * Like etcd, ignores the request unless all watchers have started and are synced. A watcher in its grace period
+   * would be synced in etcd, so the response waits until it has caught up.
+   */
+  #respondToProgress(): void {
+    const { watches } = this.#parts
+    watches.deliverPending()
+    if (this.#watchers.size === 0 || this.#compacted.size > 0 || this.#owesProgress || this.#isHeldBack())
+      return
+    if (this.behind > 0) this.#owesProgress = true
+    else this.#write({ watchId: NO_WATCHER })
+  }
+
+  /** Whether a watcher starts in the future, or lags. Repeating the question takes constant time. */
+  #isHeldBack(): boolean {
+    for (const watcher of this.#unstarted) {
+      if (watcher.start > this.#parts.watches.revision) return true
+      this.#unstarted.delete(watcher)
+    }
+    if (this.behind === 0) return false
+    if (this.#lagging === undefined || !isLagging(this.#lagging))
+      this.#lagging = [...this.#watchers.values()].find(isLagging)
+    return this.#lagging !== undefined
+  }
+
+  // ---- watchers that may have been admitted on stale permissions
+
+  #awaitRecheck(watcher: StreamWatcher): void {
+    const state = authStateOf(this.#parts.authStore)
+    this.#admittedAt = this.#unconfirmed.size === 0 || this.#admittedAt === state ? state : undefined
+    this.#unconfirmed.add(watcher)
+    this.#parts.rechecks.add(watcher)
+  }
+
+  /** No events are sent meanwhile. Checking at once would be wrong, because later entries may restore the permission. */
+  get #isInDoubt(): boolean {
+    return this.#unconfirmed.size > 0 && this.#admittedAt !== authStateOf(this.#parts.authStore)
+  }
+
+  recheck(watcher: StreamWatcher): void {
+    if (!this.#isInDoubt) this.#settle(watcher)
+    else if (this.#due.push(watcher) === 1)
+      this.#recheckDue().catch((error: unknown) => this.#end(statusOf(error)))
+  }
+
+  async #recheckDue(): Promise<void> {
+    await this.#parts.requesters.learn(this.#call)
+    const denials = new Map<StreamWatcher, string>()
+    const due = new Set(this.#due.splice(0))
+    let areOthersPermitted = true
+    for (const watcher of this.#unconfirmed) {
+      const { key, rangeEnd } = watcher.group!.range
+      const denial = this.#denial(key, rangeEnd, true)
+      if (!due.has(watcher)) areOthersPermitted &&= denial === undefined
+      else if (denial === undefined) this.#settle(watcher)
+      else denials.set(watcher, denial)
+    }
+    // Without this, a stream that keeps creating watchers would stay in doubt.
+    if (areOthersPermitted) this.#admittedAt = authStateOf(this.#parts.authStore)
+    this.#deny(denials)
+    this.#release()
+  }
+
+  #deny(denials: ReadonlyMap<StreamWatcher, string>): void {
+    // If no other watcher suffers, end the stream. Clients and proxies then authenticate again, and resume or get the error.
+    const endsStream = denials.size === this.#watchers.size
+    for (const [watcher, cancelReason] of denials) {
+      if (this.#isClosed) return
+      if (endsStream)
+        return this.#end({ code: Code.Unavailable, message: `cannot resume a watcher: ${cancelReason}` })
+      this.#parts.watches.remove(watcher)
+      this.#forget(watcher)
+      this.#write({ watchId: BigInt(watcher.id), canceled: true, cancelReason })
+    }
+  }
+
+  #settle(watcher: StreamWatcher): void {
+    this.#unconfirmed.delete(watcher)
+    this.#parts.rechecks.delete(watcher)
+    this.#release()
+  }
+
+  #release(): void {
+    if (!this.#isWithholding || this.#isInDoubt) return
+    this.#isWithholding = false
+    this.#retry()
+  }
+
+  // ---- progress notifications
+
+  #startProgress(): void {
+    if (this.#progressTimer !== undefined) return
+    const { clock, random, progressIntervalMs, metrics } = this.#parts
+    const intervalMs = progressIntervalMs + random.below(Math.floor(progressIntervalMs / 10) + 1)
+    const wait = (): void => {
+      this.#progressTimer = clock.setTimer(intervalMs, () => {
+        const startedMs = clock.monotonicMs()
+        this.#guard(() => this.#notifyProgress())
+        metrics.watchSends.progressSeconds.observe((clock.monotonicMs() - startedMs) / 1000)
+        if (!this.#isClosed) wait()
+      })
+    }
+    wait()
+  }
+
+  #notifyProgress(): void {
+    const { watches } = this.#parts
+    watches.deliverPending()
+    if (this.isFull) return // they would pile up for as long as the client does not read
+    for (const watcher of this.#watchers.values()) {
+      const { id, progressNotify, isQuiet, state, start } = watcher
+      if (!progressNotify) continue
+      if (isQuiet && state === 'synced' && start <= watches.revision + 1) this.#write({ watchId: BigInt(id) })
+      watcher.isQuiet = true
+    }
+  }
+
+  /**
+   * Tells the watchers where to resume, because the stream is about to end. A watcher of a quiet key would otherwise resume
+   * at its last event, which a routine compaction has removed, and fail although it has missed nothing.
+   *
+   * @param isBehind whether the cluster may have compacted more than this member knows
+   */
+  sendLastProgress(isBehind: boolean): void {
+    const { watches } = this.#parts
+    this.#guard(() => {
+      watches.deliverPending()
+      const revision = watches.deliveredRevision
+      if (revision === undefined) return
+      for (const { id, state, knownRevision, progressNotify } of this.#watchers.values()) {
+        // The Go client 3.5.7 resumes at the revision itself, and would get its events twice.
+        if (state !== 'synced' || knownRevision >= revision) continue
+        // A program that has not asked for notifications may expect an event in every response.
+        if (progressNotify || isBehind || knownRevision < watches.compactedRevision)
+          this.#write({ watchId: BigInt(id) }, revision)
+      }
+    })
+  }
+
+  // ---- callbacks from the hub
+
+  override send(watcher: StreamWatcher, batch: WatchBatch): boolean {
+    const { writer, fragmentBytes } = this.#parts
+    const { id, fragment } = watcher
+    watcher.knownRevision = batch.lastRevision
+    try {
+      const accepts =
+        fragment && batch.count > 1
+          ? writer.fragments(this.#call, id, batch, fragmentBytes)
+          : writer.batch(this.#call, id, batch)
+      this.#count(batch.count, accepts)
+      if (!accepts && batch.chunks === undefined && sharedEvents(batch) !== undefined) this.#queued = batch
+      return accepts || this.#pause()
+    } catch (error) {
+      this.#end(statusOf(error))
+      return true
+    }
+  }
+
+  override takesAgain(batch: WatchBatch): boolean {
+    return batch === this.#queued && this.#call.bufferedBytes < REPEATED_BYTES_MAX
+  }
+
+  override isReadyFor(batch: WatchBatch): boolean {
+    if (this.#isInDoubt) {
+      this.#isWithholding = true
+      return false
+    }
+    const { responseBudget } = this.#parts
+    const shared = sharedEvents(batch)
+    const bytes = shared === undefined ? batch.bytes.length : responseBudget.unsent.costOf(shared)
+    return responseBudget.admits(this.#call.reader, bytes, this.#retry, this.#isCatchingUp)
+  }
+
+  readonly #isCatchingUp = (): boolean => this.behind > 0 && !this.isFull
+
+  /** A stream that has filled up meanwhile resumes when it drains. */
+  readonly #retry = (): void => {
+    if (this.#blocked === undefined) this.#parts.watches.resume(this)
+  }
+
+  override compacted(watcher: StreamWatcher, revision: number): void {
+    const { id } = watcher
+    this.#forget(watcher)
+    this.#compacted.add(id)
+    this.#call.hold(COMPACTED_BYTES)
+    this.#guard(() => this.#write({ watchId: BigInt(id), canceled: true, compactRevision: revision }, 0))
+  }
+
+  override overflowed(): void {
+    this.#end({ code: Code.ResourceExhausted, message: 'a revision is larger than a message may be' })
+  }
+
+  override resumed(): void {
+    this.#call.pause(false)
+  }
+
+  override caughtUp(): void {
+    if (!this.#owesProgress) return
+    this.#owesProgress = false
+    this.#parts.clock.soon(() => this.#guard(() => this.#respondToProgress()))
+  }
+
+  #write(response: etcdserverpb.WatchResponseInit, headerRevision?: number): void {
+    this.#written(this.#parts.writer.control(this.#call, response, headerRevision))
+  }
+
+  #written(acceptsMore: boolean): void {
+    this.#count(0, acceptsMore)
+    if (acceptsMore) return
+    this.isFull = true
+    this.#pause()
+  }
+
+  #count(eventCount: number, acceptsMore: boolean): void {
+    const { clock, metrics } = this.#parts
+    if (acceptsMore || this.#blocked !== undefined) metrics.watchSends.observe(eventCount, 0)
+    else this.#blocked = { eventCount, sinceMs: clock.monotonicMs() }
+  }
+
+  /** Stops reading requests from a client that is not reading its responses. */
+  #pause(): false {
+    this.#call.pause(true)
+    return false
+  }
+}

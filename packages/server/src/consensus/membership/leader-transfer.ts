@@ -1,0 +1,122 @@
+import { ApiError, hexId } from '@etcd-ts/api'
+import { type Clock, messageOf } from '@etcd-ts/platform'
+import type { Logger } from '../../common/log/index.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { PeerTransport } from '../raft/transport.ts'
+import type { Cluster } from './cluster.ts'
+
+export interface LeaderTransferParts {
+  readonly memberId: bigint
+  readonly cluster: Cluster
+  readonly loop: Pick<RaftLoop, 'leader' | 'transferLeader'>
+  readonly transport: Pick<PeerTransport, 'activeSinceMs'>
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly heartbeatMs: number
+  readonly electionTimeoutMs: number
+  /** Timeout of a request that has no deadline of its own. */
+  readonly requestTimeoutMs: number
+}
+
+export interface TransferCaller {
+  /** Time until its deadline, or undefined to use the default timeout. */
+  remainingMs(): number | undefined
+  /** True once the request has been cancelled. */
+  readonly ended: boolean
+}
+
+/** Transfers leadership, on an operator's request or during shutdown. */
+export class LeaderTransfer {
+  readonly #parts: LeaderTransferParts
+
+  constructor(parts: LeaderTransferParts) {
+    this.#parts = parts
+  }
+
+  /**
+   * Transfers leadership to `target`. Resolves once this member sees it as the leader.
+   *
+   * @throws ApiError `notLeader`, `badLeaderTransferee`, `timeoutLeaderTransfer`
+   */
+  async move(target: bigint, caller: TransferCaller): Promise<void> {
+    const { memberId, loop } = this.#parts
+    if (loop.leader !== memberId) throw new ApiError('notLeader')
+    await this.#move(target, caller)
+  }
+
+  /**
+   * Called before shutdown. A leader transfers to the longest-connected voter, so that the cluster does not have to
+   * wait for an election timeout. If that voter disconnects first, as when all members stop together, the next one is
+   * tried. Never throws: a failed transfer must not prevent the shutdown.
+   */
+  async onStop(): Promise<void> {
+    const { memberId, cluster, loop, transport, clock, logger, electionTimeoutMs } = this.#parts
+    const fields = {
+      'local-member-id': hexId(memberId),
+      'current-leader-member-id': hexId(loop.leader),
+    }
+    if (loop.leader !== memberId) {
+      logger.info('skipped leadership transfer; local server is not leader', fields)
+      return
+    }
+    if (cluster.voters().length < 2) {
+      logger.info('skipped leadership transfer for single voting member cluster', fields)
+      return
+    }
+    // Raft abandons a transfer after one election timeout.
+    const deadlineMs = clock.monotonicMs() + electionTimeoutMs
+    const remainingMs = (): number => deadlineMs - clock.monotonicMs()
+    while (loop.leader === memberId && remainingMs() > 0) {
+      const target = this.#longestActive()
+      if (target === undefined) {
+        logger.warn('leadership transfer failed', { ...fields, error: messageOf(new ApiError('unhealthy')) })
+        return
+      }
+      const caller = {
+        remainingMs,
+        get ended() {
+          const isReplaced = loop.leader !== 0n && loop.leader !== memberId
+          return isReplaced || transport.activeSinceMs(target) === undefined
+        },
+      }
+      try {
+        await this.#move(target, caller)
+      } catch (error) {
+        logger.warn('leadership transfer failed', { ...fields, error: messageOf(error) })
+      }
+    }
+  }
+
+  async #move(target: bigint, caller: TransferCaller): Promise<void> {
+    const { memberId, cluster, loop, clock, logger, heartbeatMs } = this.#parts
+    if (cluster.member(target)?.isLearner !== false) throw new ApiError('badLeaderTransferee')
+    const fields = {
+      'local-member-id': hexId(memberId),
+      'current-leader-member-id': hexId(loop.leader),
+      'transferee-member-id': hexId(target),
+    }
+    logger.info('leadership transfer starting', fields)
+    const startedMs = clock.monotonicMs()
+    const deadlineMs = startedMs + (caller.remainingMs() ?? this.#parts.requestTimeoutMs)
+    loop.transferLeader(target)
+    while (loop.leader !== target) {
+      if (caller.ended || clock.monotonicMs() >= deadlineMs) throw new ApiError('timeoutLeaderTransfer')
+      await clock.sleep(heartbeatMs)
+    }
+    logger.info('leadership transfer finished', {
+      ...fields,
+      took: `${(clock.monotonicMs() - startedMs).toFixed(3)}ms`,
+    })
+  }
+
+  #longestActive(): bigint | undefined {
+    const { cluster, memberId, transport } = this.#parts
+    let longest: { readonly id: bigint; readonly sinceMs: number } | undefined
+    for (const { id } of cluster.voters()) {
+      const sinceMs = id === memberId ? undefined : transport.activeSinceMs(id)
+      if (sinceMs !== undefined && (longest === undefined || sinceMs < longest.sinceMs))
+        longest = { id, sinceMs }
+    }
+    return longest?.id
+  }
+}

@@ -1,0 +1,686 @@
+import { ApiError, raftpb } from '@etcd-ts/api'
+import type { Backend } from '@etcd-ts/backend'
+import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
+import {
+  type Entry,
+  EntryType,
+  LOCAL_APPEND_THREAD,
+  LOCAL_APPLY_THREAD,
+  type MemoryStorage,
+  type Message,
+  MessageType,
+  NO_LIMIT,
+  type RawNode,
+  type Snapshot,
+  type Status,
+} from '@etcd-ts/raft'
+import type { Wal } from '@etcd-ts/wal'
+import type { Logger } from '../../common/log/index.ts'
+import type { Counters } from '../../common/metrics/index.ts'
+import { ApplyBacklog } from './apply-backlog.ts'
+import { ApplyQueue } from './apply-queue.ts'
+import { assertDurable } from './assert-durable.ts'
+import { CommitProbe } from './commit-probe.ts'
+import type { DrivenParts } from './driven-parts.ts'
+import { LogWriter } from './log-writer.ts'
+import { PauseGuard } from './pause-guard.ts'
+import { ProposalQueue } from './proposal-queue.ts'
+import type { Proposals } from './proposals.ts'
+import type { RaftTracer } from './raft-tracer.ts'
+import { type Forwarder, type PendingRead, ReadIndex } from './read-index.ts'
+import type { RequestIds } from './request-id.ts'
+import type { Tasks } from './tasks.ts'
+import { type Timing, timeoutError } from './timeouts.ts'
+import type { WaitingWrites } from './waiting-writes.ts'
+
+export interface RaftLoopOptions extends Timing {
+  readonly memberId: bigint
+  readonly node: RawNode
+  readonly log: MemoryStorage
+  readonly wal: Wal
+  readonly walWrites: Pick<WaitingWrites, 'error'>
+  readonly backend: Pick<Backend, 'isBacklogged' | 'drained'>
+  /** Index of the latest snapshot. Later entries are replayed. */
+  readonly snapshotIndex: number
+  readonly requestIds: RequestIds
+  readonly proposals: Proposals
+  readonly tasks: Tasks
+  readonly barrier: Barrier
+  readonly clock: Clock
+  readonly scheduler: Scheduler
+  readonly logger: Logger
+  readonly metrics: Counters
+  readonly tracer?: RaftTracer | undefined
+}
+
+/** Interval between checks for timed-out proposals and reads. */
+const EXPIRY_SWEEP_MS = 100
+/** What may wait for a hung WAL. Raft's own limits allow about a gigabyte, of which the WAL holds a second copy. */
+const UNWRITTEN_BYTES_MAX = 32 * 1024 * 1024
+
+/**
+ * Drives the Raft node. All input that arrives in one event-loop iteration is processed as one batch:
+ *
+ *     proposals -> one Raft step -> one WAL write -> fdatasync (on another thread, shared by the batches
+ *     that arrive during the previous one) -> acknowledgement -> committed entries -> apply -> responses
+ *
+ * Raft runs with asynchronous storage writes, so new batches are accepted during a sync. Invariant: a message that
+ * implies durability is sent only after the sync that covers it; until then it is held in the `responses` of its
+ * append.
+ *
+ * Before `start`, messages and requests are accepted but produce no output.
+ */
+export class RaftLoop {
+  readonly probe: CommitProbe
+  readonly #options: RaftLoopOptions
+  readonly #node: RawNode
+  readonly #writer: LogWriter
+  readonly #reads: ReadIndex
+  readonly #queue: ProposalQueue
+  readonly #pauseGuard: PauseGuard
+  readonly #backlog: ApplyBacklog
+  /** The members whose removal is committed. Raft's configuration has them until that is applied. */
+  readonly #removedIds = new Set<bigint>()
+  /** Set by `start`. No batch runs before that. */
+  #driven!: DrivenParts
+  #applyQueue!: ApplyQueue
+  #isStarted = false
+  #isStopped = false
+  #isScheduled = false
+  #lastTickMs = 0
+  #leader = 0n
+  #isLeader = false
+  #isFollower = true
+  #leaderSinceMs = 0
+  #leaderTerm = 0
+  /** Until then reads wait without a round, so that an ordinary start does not count as a failed one. */
+  #hasSeenLeader = false
+  #appliedIndex: number
+  /** Set while a received snapshot is being persisted and installed. */
+  #installing: Promise<void> | undefined
+  /** Appends that Raft issued during the installation. They must reach the WAL after the snapshot. */
+  #heldAppends: Message[] = []
+  /** The latest `MsgSnap` that arrived while entries were being applied. */
+  #heldSnapshot: Message | undefined
+  #isBetweenEntries = false
+
+  constructor(options: RaftLoopOptions) {
+    const { node, log, wal, clock, requestIds, proposals, metrics } = options
+    this.#options = options
+    this.#node = node
+    this.probe = new CommitProbe(requestIds)
+    this.#writer = new LogWriter(log, wal, clock)
+    this.#reads = new ReadIndex(requestIds, options.barrier, metrics.server.readIndexes)
+    this.#queue = new ProposalQueue(node, proposals, clock, options.requestTimeoutMs)
+    this.#pauseGuard = new PauseGuard(this, clock, options.stallMs)
+    this.#backlog = new ApplyBacklog(node)
+    this.#appliedIndex = options.snapshotIndex
+  }
+
+  // ---- state ----
+
+  /** Id of the current leader, or 0n if none is known. */
+  get leader(): bigint {
+    return this.#leader
+  }
+
+  /** Monotonic time at which this member last learned of a new leader. */
+  get leaderSinceMs(): number {
+    return this.#leaderSinceMs
+  }
+
+  /** Time for which the WAL syncs in flight have made no progress; 0 if there are none. */
+  get syncStalledMs(): number {
+    return this.#writer.stalledMs()
+  }
+
+  get syncsDone(): number {
+    return this.#writer.syncsDone
+  }
+
+  /** Whether this member leads, or has heard from its leader within half an election timeout. */
+  get hearsLeader(): boolean {
+    const isRecent = 2 * this.#node.raft.electionElapsed <= this.#options.electionTicks
+    return this.#isLeader || (this.#leader !== 0n && isRecent)
+  }
+
+  get isInstalling(): boolean {
+    return this.#installing !== undefined
+  }
+
+  /** Whether apply is held up by an installation, or by the work of `betweenEntries`. */
+  get isSuspended(): boolean {
+    return this.isInstalling || (this.#isBetweenEntries && this.appliedIndex < this.committedIndex)
+  }
+
+  get isLeader(): boolean {
+    return this.#isLeader
+  }
+
+  /** Reads Raft's own state, which is ahead of `isLeader` until the next Ready. */
+  leadsIn(term: number): boolean {
+    const { raft } = this.#node
+    return raft.term === term && raft.raftState === 'leader'
+  }
+
+  get term(): number {
+    return this.#node.raft.term
+  }
+
+  get lastIndex(): number {
+    return this.#node.raft.log.lastIndex
+  }
+
+  get committedIndex(): number {
+    return this.#node.raft.log.committed
+  }
+
+  get appliedIndex(): number {
+    return this.#appliedIndex
+  }
+
+  get isApplying(): boolean {
+    return this.#applyQueue.isBusy
+  }
+
+  /** Whether so many entries are waiting for the backend or the WAL that no more should be proposed. */
+  get isStalled(): boolean {
+    const { backend, requestTimeoutMs } = this.#options
+    return (backend.isBacklogged() && this.#backlog.isFull()) || this.#isWalBacklogged(requestTimeoutMs)
+  }
+
+  /** @param stalledMs tells a hung disk from a burst of large entries */
+  #isWalBacklogged(stalledMs: number): boolean {
+    return this.#options.wal.unwrittenBytes > UNWRITTEN_BYTES_MAX && this.syncStalledMs > stalledMs
+  }
+
+  /** Whether a received snapshot is waiting for apply to finish. */
+  get holdsSnapshot(): boolean {
+    return this.#heldSnapshot !== undefined
+  }
+
+  /** The entries in `[from, to]`, committed or not. The log must contain the whole range. */
+  logEntries(from: number, to: number): Entry[] {
+    return this.#node.raft.log.slice(from, to + 1, NO_LIMIT)
+  }
+
+  /** Raft's status. On the leader it includes the progress of every member. */
+  status(): Status {
+    return this.#node.status()
+  }
+
+  /** The highest index known to be replicated on `id`. Undefined on a non-leader, or for an unknown member. */
+  matchOf(id: bigint): number | undefined {
+    return this.#node.status().progress.get(id)?.match
+  }
+
+  // ---- lifecycle ----
+
+  /** Starts ticking, and delivers Raft's output to `parts` from now on. */
+  start(parts: DrivenParts): void {
+    this.#driven = parts
+    this.#applyQueue = new ApplyQueue({
+      scheduler: this.#options.scheduler,
+      applier: parts.applier,
+      backend: this.#options.backend,
+      applied: (message) => this.#applied(message),
+      resumed: () => this.#resume(),
+      failed: this.#fail,
+    })
+    this.#isStarted = true
+    const { tasks, clock, heartbeatMs } = this.#options
+    this.#lastTickMs = clock.monotonicMs()
+    tasks.every(EXPIRY_SWEEP_MS, () => this.#expire())
+    tasks.every(heartbeatMs, () => this.#tick())
+    this.wake()
+  }
+
+  /** Fast-forwards Raft's logical clock, to shorten the first election. */
+  advanceTicks(ticks: number): void {
+    for (let i = 0; i < ticks; i++) this.#node.tick()
+    this.wake()
+  }
+
+  /** Stops immediately. Pending requests are left unresolved; entries already in the WAL are unaffected. */
+  stop(): void {
+    this.#isStopped = true
+    if (this.#isStarted) this.#applyQueue.stop()
+  }
+
+  rejectAll(error: ApiError): void {
+    this.#options.proposals.rejectAll(error)
+    this.#reads.rejectAll(error)
+  }
+
+  /** Resolves when no snapshot is being installed and no entry is being applied. */
+  async idle(): Promise<void> {
+    await this.#installing
+    if (this.#isStarted) await this.#applyQueue.idle()
+  }
+
+  /**
+   * Runs `work` at an entry boundary, with apply paused, unless the loop stops while it waits for one. A failure of
+   * `work` is fatal to the member.
+   */
+  async betweenEntries(work: () => Promise<void>): Promise<void> {
+    while (this.#installing !== undefined || this.isApplying) {
+      await this.idle()
+      // An installation that was interrupted leaves `#installing` set, and this loop would spin.
+      if (this.#isStopped) return
+    }
+    this.#isBetweenEntries = true
+    await this.#applyQueue.pauseFor(work().finally(() => (this.#isBetweenEntries = false)))
+  }
+
+  /** Writes a deferred commit index, unless a snapshot is being installed. */
+  saveCommit(): void {
+    if (this.#installing === undefined) this.#writer.saveCommit()
+  }
+
+  // ---- input ----
+
+  /** Monotonic deadline of a request that starts now. */
+  deadlineMs(): number {
+    return this.#options.clock.monotonicMs() + this.#options.requestTimeoutMs
+  }
+
+  /** Adds `entry` to the next batch. The batch waits while no leader accepts proposals. */
+  propose(requestId: number, entry: Entry): void {
+    if (isConfChange(entry)) this.#afterCommittedChange(() => this.#enqueue(requestId, entry))
+    else this.#enqueue(requestId, entry)
+  }
+
+  #enqueue(requestId: number, entry: Entry): void {
+    this.#queue.add(requestId, entry)
+    this.wake()
+  }
+
+  /**
+   * Raft drops a membership change until the leader has applied the previous one, which a follower with a faster disk may
+   * already have acknowledged to its client. If the wait fails, the proposal is lost, as it could be in the network.
+   */
+  #afterCommittedChange(propose: () => void): void {
+    const { role, log } = this.#node.raft
+    const index = role.kind === 'leader' ? role.pendingConfIndex : 0
+    if (log.applied < index && index <= log.committed) this.catchUp().then(propose, () => {})
+    else propose()
+  }
+
+  /**
+   * Appends `entry` in `term` or not at all. The proposal fails with `leaderChanged` if this member is not the leader
+   * of `term` or is transferring leadership.
+   */
+  proposeInTerm(requestId: number, entry: Entry, term: number): void {
+    this.#input(() => {
+      if (this.leadsIn(term) && this.#node.proposeEntries([entry]) === undefined) return
+      this.#options.proposals.fail(requestId, new ApiError('leaderChanged'))
+    })
+  }
+
+  /**
+   * Starts a linearizable read: `read.ready` is called once every entry committed before this call has been applied.
+   *
+   * @param forwarder saves the round of heartbeats if it forms a quorum with this leader
+   * @throws ApiError `stopped`
+   */
+  read(read: PendingRead, forwarder?: Forwarder): void {
+    if (this.#isStopped) throw new ApiError('stopped')
+    if (forwarder !== undefined && this.#node.isConfirmedBy(forwarder.memberId, forwarder.term))
+      this.#reads.addConfirmed([read], this.committedIndex, this.#appliedIndex)
+    else this.#reads.add(this.#options.tracer?.reading(read) ?? read)
+    this.wake()
+  }
+
+  /** Like `read`, but returns a promise. */
+  catchUp(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.read({ deadlineMs: this.deadlineMs(), ready: resolve, failed: reject })
+    })
+  }
+
+  receive(message: Message): void {
+    if (message.type === MessageType.MsgSnap && this.#isStarted && this.isApplying) {
+      // Raft adopts the snapshot's configuration immediately, so earlier configuration changes must be applied first.
+      this.#heldSnapshot = message
+      return
+    }
+    if (this.#isStarted && this.#exceedsBacklog(message)) return
+    // They would pile up in memory. The leader sends them again.
+    if (message.type === MessageType.MsgApp && this.#options.walWrites.error !== undefined) return
+    if (message.type === MessageType.MsgProp && this.#isStarted) {
+      for (const reviewer of this.#driven.proposalReviewers)
+        if (reviewer.intercept(message, this.#step)) return
+      if (message.entries.some(isConfChange)) return this.#afterCommittedChange(() => this.#step(message))
+    }
+    this.#step(message)
+  }
+
+  /**
+   * Backpressure: a member that cannot keep up drops the messages that would extend its log, and no others. The leader
+   * sends a dropped append again. A dropped proposal times out, so only a stalled disk justifies that.
+   */
+  #exceedsBacklog({ type, entries }: Message): boolean {
+    if (type === MessageType.MsgProp) return this.#isLeader && this.isStalled
+    if (type !== MessageType.MsgApp || entries.length === 0) return false
+    return (
+      (this.isApplying && this.#backlog.isFull()) || this.#isWalBacklogged(this.#options.electionTimeoutMs)
+    )
+  }
+
+  readonly #step = (message: Message): void => {
+    this.#input(() => {
+      const pausedMs = message.type === MessageType.MsgProp ? this.#pauseGuard.heldMs : 0
+      if (pausedMs > 0 || this.#node.step(message) === 'proposalDropped') this.#queue.hold(message, pausedMs)
+    })
+  }
+
+  transferLeader(transferee: bigint): void {
+    this.#input(() => this.#node.transferLeader(transferee))
+  }
+
+  /** @see Raft.stepDown */
+  stepDown(successor: bigint): void {
+    this.#input(() => this.#node.raft.stepDown(successor))
+  }
+
+  /** Gives the followers one more heartbeat interval to respond, before this leader steps down. */
+  postponeQuorumCheck(): void {
+    const { raft } = this.#node
+    if (raft.raftState === 'leader' && raft.electionElapsed > 0) raft.electionElapsed--
+  }
+
+  /** @see Raft.isReluctant */
+  setReluctant(isReluctant: boolean): void {
+    this.#node.raft.isReluctant = isReluctant
+  }
+
+  /** Updates `probe`, at most once per `intervalMs`. */
+  probeCommit(intervalMs: number): void {
+    if (!this.hearsLeader) return
+    const context = this.probe.start(this.#options.clock.monotonicMs(), intervalMs)
+    if (context !== undefined) this.#input(() => this.#node.readIndex(context))
+  }
+
+  reportUnreachable(id: bigint): void {
+    this.#input(() => this.#node.reportUnreachable(id))
+  }
+
+  /** A peer's process has exited. If it was the leader, an election starts without waiting for the timeout. */
+  reportGone(id: bigint): void {
+    this.#input(() => {
+      if (id === this.#node.raft.lead) this.#queue.leaderGone(this.term)
+      this.#node.reportGone(id)
+    })
+  }
+
+  reportSnapshot(id: bigint, isDelivered: boolean): void {
+    this.#input(() => this.#node.reportSnapshot(id, isDelivered))
+  }
+
+  #input(step: () => void): void {
+    if (this.#isStopped) return
+    try {
+      step()
+      this.wake()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  // ---- batches and ticks ----
+
+  /** Schedules a batch to run after the I/O events that are already pending. */
+  wake(): void {
+    if (this.#isScheduled || !this.#isStarted || this.#isStopped) return
+    this.#isScheduled = true
+    this.#options.scheduler.beforeSlice('raft', this.#runBatch)
+  }
+
+  readonly #runBatch = (): void => {
+    this.#isScheduled = false
+    if (this.#isStopped) return
+    try {
+      // This comes first, or the proposals for a new leader would count as sent to the old one.
+      const { lead, raftState } = this.#node.raft
+      this.#setLeader(lead, raftState === 'leader')
+      this.#queue.propose(this.#driven.transport, this.#pauseGuard.heldMs > 0)
+      if (this.#hasSeenLeader) this.#startReadRound()
+      this.#handleReady()
+      this.#leadIfAlone()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #startReadRound(): void {
+    const context = this.#reads.startRound(this.#options.clock.monotonicMs())
+    if (context !== undefined) this.#node.readIndex(context)
+  }
+
+  #tick(): void {
+    const { clock, heartbeatMs, metrics } = this.#options
+    const nowMs = clock.monotonicMs()
+    // A leader sends one heartbeat per peer on each tick. As in etcd, they count as late after twice the interval.
+    if (this.#isLeader && nowMs - this.#lastTickMs > 2 * heartbeatMs)
+      metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
+    this.#lastTickMs = nowMs
+    if (!this.#isStopped) this.#pauseGuard.tick()
+    // An election waits for the syncs of its candidate and voters. Another would discard them, for ever on a slow disk.
+    if (this.#node.raft.lead !== 0n || this.syncStalledMs === 0) this.#node.tick()
+    // Without this, the WAL of an idle member would not record that its last entries are committed.
+    this.saveCommit()
+    if (this.#node.hasReady()) this.wake()
+  }
+
+  /** The only voter campaigns immediately: there can be no other leader to hear from during an election timeout. */
+  #leadIfAlone(): void {
+    if (this.#leader !== 0n || !this.#isFollower) return
+    if (!this.#node.raft.tracker.isOnlyVoter(this.#options.memberId)) return
+    this.#isFollower = false
+    this.#node.campaign()
+    this.#handleReady()
+  }
+
+  /** Fails the proposals and reads whose deadline has passed, and retries what is still waiting. */
+  #expire(): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    const errorOf = (deadlineMs: number): ApiError => this.#timeoutError(deadlineMs)
+    this.#options.proposals.expire(nowMs, errorOf)
+    this.#queue.dropAbandoned()
+    this.#reads.expire(nowMs, errorOf)
+    if (this.#leader === 0n || this.#reads.hasUnconfirmed || !this.#queue.isEmpty) this.wake()
+  }
+
+  /** Fails the reads that have waited for `timeoutMs`, instead of the request timeout. */
+  expireReads(timeoutMs: number, error: () => ApiError): void {
+    this.#reads.expire(this.deadlineMs() - timeoutMs, error)
+  }
+
+  /** Like `expireReads`. Their entries may still be applied. */
+  expireProposals(timeoutMs: number): void {
+    this.#options.proposals.expire(this.deadlineMs() - timeoutMs, () => new ApiError('timeout'))
+  }
+
+  #timeoutError(deadlineMs: number): ApiError {
+    const { memberId, electionTimeoutMs, requestTimeoutMs } = this.#options
+    const { transport } = this.#driven
+    const voters = this.#node.raft.tracker.config.voters.incoming
+    const startedMs = deadlineMs - requestTimeoutMs
+    return timeoutError({ memberId, electionTimeoutMs, loop: this, voters, transport }, startedMs)
+  }
+
+  // ---- Ready handling ----
+
+  #handleReady(): void {
+    const { memberId, wal, clock, heartbeatMs } = this.#options
+    const { snapshots, transport, v2Barrier } = this.#driven
+    while (this.#node.hasReady()) {
+      const ready = this.#node.ready()
+      if (ready.softState !== undefined) {
+        const { lead, raftState } = ready.softState
+        this.#isFollower = raftState === 'follower'
+        this.#setLeader(lead, raftState === 'leader')
+      }
+      for (const { requestCtx, index } of ready.readStates)
+        if (!this.probe.answer(requestCtx, index, clock.monotonicMs()))
+          this.#reads.confirm(requestCtx, index, this.#appliedIndex)
+      // Reads that arrived during the round need the next one, and no other event may come to start it.
+      if (ready.readStates.length > 0 && this.#reads.hasUnconfirmed) this.wake()
+      const outgoing: Message[] = []
+      for (const message of ready.messages) {
+        assertDurable(message, wal, this.term)
+        if (message.to === LOCAL_APPEND_THREAD) this.#append(message)
+        else if (message.to === LOCAL_APPLY_THREAD) this.#apply(message)
+        else if (message.to === memberId) this.#node.step(message)
+        else if (message.type === MessageType.MsgSnap) snapshots.send(message)
+        else if (v2Barrier.passes(message)) outgoing.push(message)
+      }
+      if (outgoing.length > 0) transport.send(outgoing)
+    }
+    if (this.#applyQueue.isBusy || this.syncStalledMs > heartbeatMs) this.#reads.passUnapplied()
+  }
+
+  #setLeader(leader: bigint, isLeader: boolean): void {
+    if (leader === this.#leader && isLeader === this.#isLeader) return
+    const { memberId, clock, logger, metrics } = this.#options
+    if (leader !== 0n && leader !== this.#leader) this.#reads.leaderChanged()
+    this.probe.leaderChanged()
+    this.#leader = leader
+    this.#isLeader = isLeader
+    if (!isLeader) this.#driven.leaseExpiry.leadershipLost()
+    if (leader !== 0n) {
+      // Finding the same leader again after a partition is no change.
+      if (this.#hasSeenLeader && this.term !== this.#leaderTerm)
+        metrics.server.recentLeaderTerms.add(clock.monotonicMs(), this.term)
+      this.#leaderTerm = this.term
+      this.#hasSeenLeader = true
+      metrics.server.leaderChangesSeen++
+      this.#leaderSinceMs = clock.monotonicMs()
+    }
+    logger.info(isLeader ? 'became leader' : leader === 0n ? 'lost leader' : 'found leader', {
+      'local-member-id': memberId.toString(16),
+      leader: leader.toString(16),
+      term: this.term,
+    })
+    this.wake()
+  }
+
+  /** Persists entries and hard state, and releases `message.responses` once they are durable. */
+  #append(message: Message): void {
+    if (this.#installing !== undefined) {
+      this.#heldAppends.push(message)
+      return
+    }
+    if (message.snapshot !== undefined) {
+      this.#installing = this.#install(message, message.snapshot)
+      return
+    }
+    const synced = this.#options.tracer?.appending(message.entries)
+    this.#writer.append(message)
+    if (message.responses.length === 0) return
+    this.#writer.sync(() => {
+      synced?.()
+      this.#acknowledge(message.responses)
+    }, this.#fail)
+  }
+
+  /**
+   * Installs a snapshot in three steps, with a crash possible between any two: persist the `.snap` file, record the
+   * snapshot and the hard state in the WAL, then switch to the received database, which is stored next to the old
+   * one.
+   */
+  async #install(message: Message, snapshot: Snapshot): Promise<void> {
+    const { snapshots } = this.#driven
+    try {
+      await this.#applyQueue.idle()
+      await snapshots.save(snapshot)
+      if (this.#isStopped) return
+      await this.#writer.install(message, snapshot)
+      if (this.#isStopped) return
+      await snapshots.install(snapshot)
+      this.#appliedIndex = snapshot.metadata.index
+      this.#installing = undefined
+      if (this.#isStopped) return
+      this.#reads.applied(this.#appliedIndex)
+      const held = this.#heldAppends
+      this.#heldAppends = []
+      for (const later of held) this.#append(later)
+      this.#acknowledge(message.responses)
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #acknowledge(responses: readonly Message[]): void {
+    if (this.#isStopped) return
+    try {
+      const outgoing: Message[] = []
+      for (const response of responses) {
+        assertDurable(response, this.#options.wal, this.term)
+        if (response.to === this.#options.memberId) this.#node.step(response)
+        else outgoing.push(response)
+      }
+      if (outgoing.length > 0) this.#driven.transport.send(outgoing)
+      this.#handleReady()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #apply(message: Message): void {
+    const { index = 0 } = message.entries.findLast(isConfChange) ?? {}
+    const isLeftAlone = index > 0 && this.#removesLastPeer(message.entries)
+    // Without this commit index, a restart could need the vote of a member that has been removed and has exited.
+    const isDurable = index <= this.#options.wal.durableState.commit
+    if (!isDurable) {
+      const synced = this.#writer.syncCommit()
+      // Other changes do not wait: until one is applied, Raft drops the next, and ignores a leadership transfer.
+      if (isLeftAlone) this.#applyQueue.holdUntil(synced)
+      else synced.catch(this.#fail)
+    }
+    this.#applyQueue.add(message)
+  }
+
+  /** After any other removal, the voters that stay are also a quorum of the old configuration. */
+  #removesLastPeer(entries: readonly Entry[]): boolean {
+    const removed = entries.flatMap(({ type, data }) => {
+      if (type !== EntryType.EntryConfChange || data === undefined) return []
+      const change = raftpb.ConfChange.decode(data)
+      return change.type === raftpb.ConfChangeType.ConfChangeRemoveNode ? change.nodeId : []
+    })
+    for (const id of removed) this.#removedIds.add(id)
+    const { memberId } = this.#options
+    const peers = [...this.#node.raft.tracker.config.voters.incoming].filter((id) => id !== memberId)
+    return removed.length > 0 && peers.length > 0 && peers.every((id) => this.#removedIds.has(id))
+  }
+
+  /** Resumes after an apply that spanned several event-loop iterations. */
+  #resume(): void {
+    const snapshot = this.#heldSnapshot
+    this.#heldSnapshot = undefined
+    if (snapshot !== undefined) this.receive(snapshot)
+    this.#handleReady()
+  }
+
+  #applied({ entries, responses }: Message): void {
+    const last = entries[entries.length - 1]
+    if (last !== undefined) {
+      this.#appliedIndex = last.index
+      this.#backlog.applied(entries)
+      this.#queue.applied(last.term)
+      this.#driven.snapshots.applied(last)
+    }
+    for (const response of responses) this.#node.step(response)
+    this.#reads.applied(this.#appliedIndex)
+  }
+
+  readonly #fail = (error: unknown): void => {
+    if (this.#isStopped) return
+    this.stop()
+    this.#options.tasks.fail(error)
+  }
+}
+
+function isConfChange({ type }: Entry): boolean {
+  return type !== EntryType.EntryNormal
+}

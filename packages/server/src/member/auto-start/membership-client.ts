@@ -1,0 +1,149 @@
+/** Calls the Cluster service of other members, as any client would, and so with the same permission checks. */
+import { type Codec, type ErrorReason, errorReason, etcdserverpb, hexId } from '@etcd-ts/api'
+import type { Member } from '@etcd-ts/data-dir'
+import { MetadataList } from '@etcd-ts/grpc'
+import { messageOf } from '@etcd-ts/platform'
+import type { ServerConfig } from '../../common/config/index.ts'
+import { CLUSTER_METADATA } from '../../api/rpc/cluster.ts'
+import type { AutoPorts, Connection } from './auto-ports.ts'
+
+const { AuthService, ClusterService } = etcdserverpb
+const TIMEOUT_MS = 5000
+
+export const RECOVER_ADVICE =
+  'if a majority of the members has lost its data, stop all and run "etcdutl recover" (docs/operations/recovery.md), or restart all with --restore-from=members and their cluster-id as --replace-cluster'
+const TLS_ADVICE =
+  'a TLS handshake failed: for client URLs, check --trusted-ca-file and --client-cert-file (default: --cert-file)'
+
+const NEEDS_TOKEN = new Set<ErrorReason | undefined>([
+  'userEmpty',
+  'userNotFound',
+  'permissionDenied',
+  'invalidAuthToken',
+  'authOldRevision',
+])
+
+interface Rpc<Init, Response> {
+  readonly path: string
+  readonly request: Pick<Codec<unknown, Init>, 'encode'>
+  readonly response: {
+    decode(bytes: Uint8Array): Response & { readonly header?: etcdserverpb.ResponseHeader | undefined }
+  }
+}
+
+/** A member that has just served a linearizable read. */
+export interface Contact {
+  readonly clusterId: bigint
+  readonly members: readonly etcdserverpb.Member[]
+  /** @throws Error that names the method and the URL */
+  call<Init, Response>(method: Rpc<Init, Response>, request: Init): Promise<Response>
+}
+
+interface Endpoint {
+  readonly url: string
+  readonly connection: Connection
+  clusterId: bigint
+  token: string | undefined
+}
+
+class DeniedError extends Error {}
+
+type Credentials = Pick<ServerConfig, 'joinUser' | 'joinPassword'>
+
+export class MembershipClient {
+  readonly #credentials: Credentials
+  readonly #ports: Pick<AutoPorts, 'connect'>
+  readonly #endpoints = new Map<string, Endpoint>()
+
+  constructor(credentials: Credentials, ports: Pick<AutoPorts, 'connect'>) {
+    this.#credentials = credentials
+    this.#ports = ports
+  }
+
+  /**
+   * Finds one of `members` that has a quorum. etcd-ts serves gRPC on its peer URLs, and etcd 3.6 and later only on the
+   * client URLs.
+   *
+   * @throws Error that says what to do
+   */
+  async contact(clusterId: bigint, members: readonly Member[]): Promise<Contact> {
+    const errors: unknown[] = []
+    for (const kind of ['peer', 'client'] as const) {
+      const urls = new Set(members.flatMap((member) => member[`${kind}Urls`]))
+      try {
+        return await Promise.any([...urls].map((url) => this.#contactAt(clusterId, url, kind)))
+      } catch (error) {
+        errors.push(...((error as AggregateError).errors as unknown[]))
+      }
+      const denied = errors.find((error) => error instanceof DeniedError)
+      if (denied !== undefined) throw denied
+    }
+    const causes = errors.map(messageOf).join('; ')
+    const advice = /\b(tls|x509): /.test(causes) ? `${TLS_ADVICE}; only ${RECOVER_ADVICE}` : RECOVER_ADVICE
+    throw new Error(`no member with a quorum responds; ${advice}: ${causes}`)
+  }
+
+  async #contactAt(clusterId: bigint, url: string, kind: 'peer' | 'client'): Promise<Contact> {
+    const endpoint = this.#endpoints.get(url) ?? {
+      url,
+      connection: this.#ports.connect(url, kind),
+      clusterId,
+      token: undefined,
+    }
+    endpoint.clusterId = clusterId
+    this.#endpoints.set(url, endpoint)
+    const call: Contact['call'] = (method, request) => this.#call(endpoint, method, request)
+    const { members } = await call(ClusterService.MemberList, { linearizable: true })
+    return { clusterId, members, call }
+  }
+
+  /** The password is sent only to a member that has asked for a user. */
+  async #call<Init, Response>(
+    endpoint: Endpoint,
+    method: Rpc<Init, Response>,
+    request: Init,
+  ): Promise<Response> {
+    const { joinUser: name, joinPassword: password } = this.#credentials
+    try {
+      return await send(endpoint, method, request).catch(async (error: unknown) => {
+        if (password === '' || !NEEDS_TOKEN.has(errorReason(messageOf(error)))) throw error
+        endpoint.token = undefined
+        endpoint.token = (await send(endpoint, AuthService.Authenticate, { name, password })).token
+        return send(endpoint, method, request)
+      })
+    } catch (cause) {
+      const reason = errorReason(messageOf(cause))
+      // The URL may lead elsewhere by the next attempt.
+      if (method.path === ClusterService.MemberList.path && this.#endpoints.get(endpoint.url) === endpoint) {
+        this.#endpoints.delete(endpoint.url)
+        endpoint.connection.close()
+      }
+      const message = `${method.path.split('/').at(-1)} at ${endpoint.url}: ${messageOf(cause)}`
+      if (reason !== 'authFailed' && !NEEDS_TOKEN.has(reason)) throw new Error(message, { cause })
+      throw new DeniedError(`${message}; set --join-user and --join-password to a user with the root role`)
+    }
+  }
+
+  /** Ends the calls in progress. A later call connects again. */
+  close(): void {
+    for (const { connection } of this.#endpoints.values()) connection.close()
+    this.#endpoints.clear()
+  }
+}
+
+async function send<Init, Response>(
+  { connection, clusterId, token }: Endpoint,
+  method: Rpc<Init, Response>,
+  request: Init,
+): Promise<Response> {
+  const metadata = MetadataList.from({
+    [CLUSTER_METADATA]: hexId(clusterId),
+    ...(token !== undefined && { token }),
+  })
+  const options = { metadata, deadlineMs: TIMEOUT_MS }
+  const response = method.response.decode(
+    await connection.unary(method.path, method.request.encode(request), options),
+  )
+  if (response.header?.clusterId !== clusterId) throw new Error('it belongs to another cluster')
+  return response
+}

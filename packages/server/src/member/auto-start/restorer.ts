@@ -1,0 +1,226 @@
+/**
+ * `--restore-from`: founds a cluster that has data. One member restores it, and the others join that one as usual.
+ *
+ * @see docs/internals/decisions/0020-recovery.md
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { hexId, parseHexId } from '@etcd-ts/api'
+import type { DataPaths, LogPosition } from '@etcd-ts/data-dir'
+import { messageOf } from '@etcd-ts/platform'
+import { RESTORE_HEADER } from '../../storage/bootstrap/survey.ts'
+import { FROM_MEMBERS, type InitialCluster, type ServerConfig } from '../../common/config/index.ts'
+import type { PeerHttp } from '../../consensus/membership/peer-http.ts'
+import type { AutoPorts, RestoreSource } from './auto-ports.ts'
+import { firstRevisionAfter } from './first-revision.ts'
+import { foundersIn } from './found.ts'
+import { Newcomer, type Survey } from './newcomer.ts'
+import { adviceToFinish } from './successor.ts'
+import { giveUpCluster, replacementOf, restoreRevisionOf, saveRestoreRevision } from './volume.ts'
+
+/** A file that is still being copied fails its check, and reading it is expensive. */
+const RETRY_MS = 3000
+const POLL_MS = 100
+
+/** What a member tells the others, as JSON. */
+interface Claim {
+  readonly hasOldData: boolean
+  readonly oldRevision: number
+  readonly position: LogPosition | undefined
+  readonly fingerprint: string | undefined
+  readonly isCorrupt: boolean | undefined
+  readonly isRestoring: boolean
+  /** Its failed attempts. Of members with equal positions, one with fewer goes first. */
+  readonly failures: number
+  /** The clusters that its data is of, or has replaced. */
+  readonly replacedIds?: readonly string[]
+  /** The first revision of the latest complete restore for which it has given up its cluster, or 0. Earlier releases omit it. */
+  readonly agreedRevision?: number
+}
+
+interface Holdings {
+  readonly paths: DataPaths
+  /** The cluster of its files. It is not the one to replace if the member never finished an earlier restore. */
+  readonly clusterId: bigint | undefined
+  readonly replacedIds: readonly bigint[]
+  readonly foundingId: bigint | undefined
+  readonly hasOldData: boolean
+  readonly source: RestoreSource | undefined
+}
+
+export class Restorer extends Newcomer {
+  readonly #config: ServerConfig
+  readonly #holdings: Holdings
+  #isRestoring = false
+  #failures = 0
+  #agreedRevision = 0
+  /** A cluster may have served clients from there, even if none of its data is left. */
+  #savedRevision: number
+
+  constructor(config: ServerConfig, listed: InitialCluster, ports: AutoPorts, holdings: Holdings) {
+    // A volume that has had data makes an offer too. That one only tells its processes apart, and never becomes an id.
+    const offer = holdings.foundingId ?? Buffer.from(ports.random.bytes(8)).readBigUInt64BE()
+    super(config, listed, { ...ports, peerHttp: ignoring(config.replaceCluster, ports.peerHttp) }, offer)
+    this.#config = config
+    this.#holdings = holdings
+    this.#savedRevision = restoreRevisionOf(holdings.paths, ports.disk)
+  }
+
+  override handlePeerRequest(request: IncomingMessage, response: ServerResponse): true {
+    const { hasOldData, source, clusterId, replacedIds } = this.#holdings
+    const claim: Claim = {
+      hasOldData,
+      oldRevision: Math.max(source?.oldRevision ?? 0, this.#savedRevision),
+      position: source?.position(),
+      fingerprint: source?.fingerprint?.(),
+      isCorrupt: source?.isCorrupt,
+      isRestoring: this.#isRestoring,
+      failures: this.#failures,
+      replacedIds: replacedIds.concat(clusterId ?? []).map(hexId),
+      agreedRevision: this.#agreedRevision,
+    }
+    response.setHeader(RESTORE_HEADER, JSON.stringify(claim))
+    return super.handlePeerRequest(request, response)
+  }
+
+  /** Creates the first member of the new cluster in `dataDir`. @throws Error that says why this member does not do so now */
+  async restore(survey: Survey, dataDir: string): Promise<void> {
+    const { clock, stopSignal } = this.ports
+    await this.#follow(survey)
+    const offers = this.#checkTurn(survey)
+    const confirm = async (): Promise<Claim[]> => {
+      stopSignal.throwIfAborted()
+      const latest = await this.survey(true)
+      if (this.#checkTurn(latest) !== offers) throw new Error('a member has restarted during the restore')
+      return claimsIn(latest)
+    }
+    // Set before the second survey, so that of two members that both think it is their turn, at least one sees the other.
+    this.#isRestoring = true
+    try {
+      const revision = await this.#create(dataDir, await confirm())
+      // That may have taken minutes, in which the others may have lost the flags and resumed the old cluster.
+      await confirm()
+      await this.#agree(revision)
+      this.ports.reportWait('waiting for all members to give up the old cluster')
+      while ((await confirm()).some(({ agreedRevision = revision }) => agreedRevision < revision))
+        await clock.sleep(POLL_MS, stopSignal)
+    } catch (error) {
+      this.#isRestoring = false
+      throw error
+    }
+  }
+
+  /** @returns the first revision of the new cluster */
+  async #create(dataDir: string, claims: readonly Claim[]): Promise<number> {
+    const { clock, stopSignal } = this.ports
+    const known = claims.map(({ oldRevision }) => oldRevision)
+    const earlierIds = claims.flatMap(({ replacedIds = [] }) =>
+      replacedIds.flatMap((id) => parseHexId(id) ?? []),
+    )
+    let revision = 0
+    this.ports.reportWait(`restoring from ${this.#config.restoreFrom}`)
+    try {
+      await this.#holdings.source!.restore({
+        dataDir,
+        replacedIds: earlierIds.concat(this.#config.replaceCluster ?? []),
+        firstRevision: (own) => (revision = firstRevisionAfter(Math.max(own, ...known), clock.wallMs())),
+      })
+      return revision
+    } catch (cause) {
+      this.#failures++
+      await clock.sleep(RETRY_MS, stopSignal)
+      throw new Error(`cannot restore from ${this.#config.restoreFrom}: ${messageOf(cause)}`, { cause })
+    }
+  }
+
+  /** Agrees to the restore that another member has prepared. */
+  async #follow(survey: Survey): Promise<void> {
+    if (![...survey.values()].every((each) => each.state === 'waiting' && each.settings === this.settings))
+      return
+    const claims = claimsIn(survey)
+    // An earlier release waits for no agreement.
+    if (claims.some(({ agreedRevision, position }) => agreedRevision === undefined && position !== undefined))
+      await this.#giveUp({ mayBeUnrecorded: true })
+    const revision = Math.max(...claims.map(({ agreedRevision = 0 }) => agreedRevision))
+    if (revision > this.#agreedRevision) await this.#agree(revision)
+  }
+
+  async #agree(revision: number): Promise<void> {
+    await this.#giveUp()
+    this.#savedRevision = Math.max(this.#savedRevision, revision)
+    await saveRestoreRevision(this.#holdings.paths, this.ports.disk, this.#savedRevision)
+    this.#agreedRevision = revision
+  }
+
+  async #giveUp(how?: { mayBeUnrecorded: true }): Promise<void> {
+    const [{ paths, clusterId }, { disk, logger }] = [this.#holdings, this.ports]
+    if (clusterId === undefined) return
+    const earlier = replacementOf(paths, disk)
+    await giveUpCluster(paths, disk, { ...earlier, ...how, clusterId, source: this.#config.restoreFrom })
+    if (earlier === undefined)
+      logger.warn('gave up the old cluster; keep the restore flags until all members are ready', {
+        'cluster-id': hexId(clusterId),
+      })
+  }
+
+  /** @returns the offers of all members @throws Error unless this member is the one to restore */
+  #checkTurn(survey: Survey): string {
+    const { restoreFrom, replaceCluster } = this.#config
+    const offers = foundersIn(
+      this,
+      survey,
+      'a restore needs all listed members to be up, with the same --restore-from and --replace-cluster',
+    )
+    const claims = claimsIn(survey)
+    // The flags may be left over from long ago, so the loss of every volume must not bring that backup back.
+    if (replaceCluster !== undefined && !claims.some(({ hasOldData }) => hasOldData)) {
+      const begun = replacementOf(this.#holdings.paths, this.ports.disk)
+      const advice =
+        begun?.source === undefined
+          ? 'to restore a snapshot into empty members, omit --replace-cluster'
+          : adviceToFinish(begun.clusterId, begun.source)
+      throw new Error(`no member has data of the cluster ${hexId(replaceCluster)}; ${advice}`)
+    }
+    // One of them may be left over from an earlier restore.
+    const holders = claims.filter(({ fingerprint }) => fingerprint !== undefined)
+    if (holders.some(({ fingerprint }) => fingerprint !== holders[0]!.fingerprint))
+      throw new Error(
+        `${holders.map(({ name }) => name).join(', ')} have different files at ${restoreFrom}; delete all but the one to restore`,
+      )
+    // The alarm stops writes, so a member that has applied it lacks none, even if the corrupt one has a longer log.
+    const hasIntact = claims.some(({ isCorrupt }) => isCorrupt === false)
+    const [best] = claims
+      .filter(({ isCorrupt }) => !hasIntact || isCorrupt !== true)
+      .flatMap(({ name, position, failures }) =>
+        position === undefined ? [] : { name, failures, ...position },
+      )
+      .sort(
+        (a, b) =>
+          b.term - a.term || b.index - a.index || a.failures - b.failures || (a.name < b.name ? -1 : 1),
+      )
+    const chosen = claims.find(({ name, isRestoring }) => isRestoring && name !== this.name) ?? best
+    if (chosen === undefined)
+      throw new Error(
+        `no member has ${restoreFrom === FROM_MEMBERS ? 'usable data' : `the file ${restoreFrom}`}`,
+      )
+    if (chosen.name !== this.name) throw new Error(`${chosen.name} is restoring the cluster`)
+    return offers.map(({ id }) => id).join()
+  }
+}
+
+function claimsIn(survey: Survey): (Claim & { readonly name: string })[] {
+  return [...survey].flatMap(([name, each]) =>
+    each.state === 'waiting' ? { ...(JSON.parse(each.restore!) as Claim), name } : [],
+  )
+}
+
+/** A member of the replaced cluster counts as unreachable: nobody joins it, and no restore begins while it runs. */
+function ignoring(clusterId: bigint | undefined, peerHttp: PeerHttp): PeerHttp {
+  if (clusterId === undefined) return peerHttp
+  return {
+    async request(request) {
+      const response = await peerHttp.request(request)
+      if (parseHexId(response.headers['x-etcd-cluster-id'] ?? '') !== clusterId) return response
+      throw new Error('it still runs the cluster that is to be replaced; restart it')
+    },
+  }
+}

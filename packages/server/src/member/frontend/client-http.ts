@@ -1,0 +1,264 @@
+import type { IncomingMessage, Server } from 'node:http'
+import { COMPAT_VERSION } from '@etcd-ts/api'
+import type { AuthStore } from '@etcd-ts/auth'
+import type { Barrier } from '@etcd-ts/platform'
+import { type ClientRoute, clientRoutes, routeOf } from '../../state-machine/auth/access-table.ts'
+import { commonNameOf } from '../../state-machine/auth/common-name.ts'
+import {
+  sendOk,
+  sendError,
+  sendInternalError,
+  sendNotFound,
+  rejectsMethod,
+  targetOf,
+} from '../../api/http/responses.ts'
+import type { JsonGateway } from '../../api/http/json-gateway.ts'
+import { handleConsole } from '../../api/http/console.ts'
+import { type HealthParts, handleHealth } from '../../api/http/health.ts'
+import type {
+  HttpHandler,
+  HttpRequest,
+  HttpResponse,
+  StreamedRequest,
+  StreamedResponse,
+} from '../../api/http/messages.ts'
+import { sendMetrics } from '../../api/http/metrics-page.ts'
+import { type PprofParts, handlePprof } from '../../api/http/pprof.ts'
+import { type RequestTarget, sendBadTarget, parseTarget, redirectsToClean } from '../../api/http/target.ts'
+import { isWebSocketUpgrade, rejectWebSocket, serveWithoutUpgrade } from '../../api/http/upgrade.ts'
+import { type VersionParts, handleVersion } from '../../api/http/version.ts'
+import type { Cluster } from '../../consensus/membership/cluster.ts'
+import type { MetricsPage } from '../../common/metrics/index.ts'
+import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
+import type { V2Http } from '../../api/v2/v2-http.ts'
+import { debugVars } from '../monitoring.ts'
+import { allowsAllOrigins, isDisallowedOrigin, isListed } from './origins.ts'
+
+/** The handlers behind a client URL. `auth/access-table.ts` maps each path to one of them. */
+export interface ClientHttpParts {
+  /** Serves `/health`, `/version` and `/debug/vars`. */
+  readonly member: HealthParts &
+    VersionParts & {
+      readonly authStore: Pick<AuthStore, 'isEnabled'>
+      readonly cluster: Pick<Cluster, 'members' | 'version'>
+      readonly loop: Pick<RaftLoop, 'status'>
+    }
+  readonly metrics: () => Promise<MetricsPage>
+  /** Serves `/v3/...`; undefined with `--enable-grpc-gateway=false`. */
+  readonly gateway: Pick<JsonGateway, 'handle' | 'upgrade'> | undefined
+  readonly console: boolean
+  /** Serves `/debug/pprof/`; undefined without `--enable-pprof`. */
+  readonly pprof?: PprofParts | undefined
+  /** Serves `/v2/...`; undefined with `--enable-v2=false`. */
+  readonly v2: Pick<V2Http, 'handle'> | undefined
+  /** Whether gRPC clients can authenticate with a certificate (`--client-cert-auth`). */
+  readonly trustsCertificates: boolean
+  /** Allowed Host headers for requests without TLS; `*` allows all. */
+  readonly hostWhitelist: readonly string[]
+  /** Allowed origins of cross-origin requests; an empty list or `*` allows all. */
+  readonly cors: readonly string[]
+}
+
+/** Serves `/metrics`. @returns false for any other path */
+export async function handleMetrics(
+  metrics: ClientHttpParts['metrics'],
+  request: HttpRequest,
+  response: StreamedResponse,
+): Promise<boolean> {
+  if (targetOf(request).pathname !== '/metrics') return false
+  sendMetrics(request, response, await metrics())
+  return true
+}
+
+function hostOf(header: string): string {
+  const bracketed = /^\[([^\]]*)\]/.exec(header)
+  return bracketed?.[1] ?? header.replace(/:\d*$/, '')
+}
+
+/** Guards against DNS rebinding, where a hostile site points its hostname at this member. TLS prevents that too. */
+function isHostAllowed(
+  { hostWhitelist: allowed }: Pick<ClientHttpParts, 'hostWhitelist'>,
+  request: HttpRequest,
+): boolean {
+  if ('encrypted' in request.socket || allowed.length === 0 || allowed.includes('*')) return true
+  return allowed.includes(hostOf(request.headers.host ?? ''))
+}
+
+export function rejectsHost(
+  parts: Pick<ClientHttpParts, 'hostWhitelist'>,
+  request: HttpRequest,
+  response: HttpResponse,
+): boolean {
+  if (isHostAllowed(parts, request)) return false
+  const host = hostOf(request.headers.host ?? '')
+  sendError(
+    response,
+    421,
+    `
+etcd received your request, but the Host header was unrecognized.
+
+To fix this, choose one of the following options:
+- Enable TLS, then any HTTPS request will be allowed.
+- Add the hostname you want to use to the whitelist in settings.
+  - e.g. etcd --host-whitelist ${JSON.stringify(host)}
+
+This requirement has been added to help prevent "DNS Rebinding" attacks (CVE-2018-5702).
+`,
+  )
+  return true
+}
+
+/**
+ * Whether a gateway client presents a certificate with a common name. Only gRPC authenticates by common name, so such
+ * a request is rejected rather than silently treated as anonymous.
+ */
+function expectsCommonName(parts: ClientHttpParts, request: HttpRequest, { path }: RequestTarget): boolean {
+  const { gateway, trustsCertificates, member } = parts
+  if (gateway === undefined || !trustsCertificates || !member.authStore.isEnabled) return false
+  return /^\/v3(beta)?\//.test(path) && commonNameOf(request.socket) !== ''
+}
+
+const NO_COMMON_NAME =
+  'CommonName of client sending a request against gateway will be ignored and not used as expected'
+
+const DISALLOWED_ORIGIN = 'the origin of this page is not allowed; to allow it, add it to --cors'
+
+export function addCorsHeaders(
+  parts: Pick<ClientHttpParts, 'cors'>,
+  request: HttpRequest,
+  response: HttpResponse,
+): void {
+  const origin = request.headers.origin
+  const allowsAll = allowsAllOrigins(parts.cors)
+  if (!allowsAll && (origin === undefined || !isListed(parts.cors, origin))) return
+  response.setHeader('Access-Control-Allow-Methods', 'POST, GET, OPTIONS, PUT, DELETE')
+  response.setHeader('Access-Control-Allow-Origin', allowsAll ? '*' : (origin ?? ''))
+  response.setHeader('Access-Control-Allow-Headers', 'accept, content-type, authorization')
+}
+
+/** The host check, CORS and path cleaning that all routes share. @returns undefined if a response was sent */
+function targetToServe(
+  parts: ClientHttpParts,
+  request: HttpRequest,
+  response: HttpResponse,
+): RequestTarget | undefined {
+  const target = parseTarget(request.url ?? '/')
+  if (target === undefined) {
+    sendBadTarget(response)
+    return undefined
+  }
+  if (rejectsHost(parts, request, response)) return undefined
+  if (expectsCommonName(parts, request, target)) {
+    sendError(response, 400, NO_COMMON_NAME)
+    return undefined
+  }
+  addCorsHeaders(parts, request, response)
+  if (request.method === 'OPTIONS') {
+    response.end()
+    return undefined
+  }
+  // GET and HEAD have no side effects, and the browser itself withholds the response from a disallowed origin.
+  if (
+    request.method !== 'GET' &&
+    request.method !== 'HEAD' &&
+    isDisallowedOrigin(parts.cors, request.headers)
+  ) {
+    sendError(response, 403, DISALLOWED_ORIGIN)
+    return undefined
+  }
+  return redirectsToClean(request, response, target) ? undefined : target
+}
+
+async function serve(
+  parts: ClientHttpParts,
+  request: StreamedRequest,
+  response: StreamedResponse,
+): Promise<void> {
+  const target = targetToServe(parts, request, response)
+  if (target === undefined) return
+  const route = routeOf(clientRoutes, target.path)
+  if (route === undefined || !(await dispatch(parts, route, request, response, target)))
+    sendNotFound(response)
+}
+
+/** @returns false if the handler is disabled or does not serve this path */
+function dispatch(
+  parts: ClientHttpParts,
+  route: ClientRoute,
+  request: StreamedRequest,
+  response: StreamedResponse,
+  target: RequestTarget,
+): boolean | Promise<boolean> {
+  switch (route.servedBy) {
+    case 'v2':
+      parts.v2?.handle(request, response, target, route)
+      return parts.v2 !== undefined
+    case 'gateway':
+      return parts.gateway?.handle(request, response) ?? false
+    case 'console':
+      return parts.console && handleConsole(parts.member.cluster, target.path, request, response)
+    case 'health':
+      return handleHealth(parts.member, request, response)
+    case 'version':
+      return handleVersion(parts.member, COMPAT_VERSION, request, response)
+    case 'metrics':
+      return handleMetrics(parts.metrics, request, response)
+    case 'pprof':
+      return parts.pprof !== undefined && handlePprof(parts.pprof, request, response).then(() => true)
+    case 'debugVars':
+      return handleDebugVars(parts.member.loop, request, response)
+  }
+}
+
+function handleDebugVars(
+  loop: Pick<RaftLoop, 'status'>,
+  request: HttpRequest,
+  response: HttpResponse,
+): boolean {
+  if (targetOf(request).pathname !== '/debug/vars') return false
+  if (rejectsMethod(request, response, ['GET'])) return true
+  const lines = Object.entries(debugVars(loop)).map(
+    ([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`,
+  )
+  sendOk(response, 'application/json; charset=utf-8', `{\n${lines.join(',\n')}\n}\n`)
+  return true
+}
+
+export function clientHttpHandler(parts: ClientHttpParts, barrier: Barrier): HttpHandler {
+  return (request, response) =>
+    barrier.watch(serve(parts, request, response), () => sendInternalError(response))
+}
+
+/** Creates the handler for the v2 requests that `PlainServer` parses. */
+export function plainV2Handler(
+  parts: ClientHttpParts & { readonly v2: Pick<V2Http, 'handle'> },
+): (request: HttpRequest, response: HttpResponse) => void {
+  return (request, response) => {
+    const target = targetToServe(parts, request, response)
+    if (target === undefined) return
+    const route = routeOf(clientRoutes, target.path)
+    if (route?.servedBy === 'v2') parts.v2.handle(request, response, target, route)
+    else sendNotFound(response)
+  }
+}
+
+/** Gateway paths can become WebSockets. All others are served without upgrading. */
+export function clientHttpUpgrade(
+  parts: ClientHttpParts,
+  server: Server,
+): (request: IncomingMessage, head: Buffer) => void {
+  return (request, head) => {
+    const target = parseTarget(request.url ?? '/')
+    const mayUpgrade =
+      target !== undefined &&
+      isHostAllowed(parts, request) &&
+      !expectsCommonName(parts, request, target) &&
+      request.method !== 'OPTIONS'
+    if (mayUpgrade && isWebSocketUpgrade(request) && isDisallowedOrigin(parts.cors, request.headers)) {
+      rejectWebSocket(request.socket, 403, DISALLOWED_ORIGIN)
+      return
+    }
+    if (mayUpgrade && parts.gateway?.upgrade(request, head)) return
+    serveWithoutUpgrade(server, request, head)
+  }
+}
