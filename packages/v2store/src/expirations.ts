@@ -4,32 +4,29 @@ import { compareUtf8, pathsBelow } from './path.ts'
 interface Expiration {
   readonly path: string
   readonly atNs: bigint
-  /** Index in the heap. */
-  position: number
 }
 
-/** A min-heap of paths by expiration time, with an index by path for updates and removals. */
+/** Paths in the order of their expiration times, with an index by path for updates and removals. */
 export class Expirations {
-  readonly #heap: Expiration[] = []
+  readonly #byTime = new SortedMap<Expiration, undefined>(compareExpirations)
   readonly #byPath = new SortedMap<string, Expiration>(compareUtf8)
 
   get size(): number {
-    return this.#heap.length
+    return this.#byTime.size
   }
 
-  /** The next path to expire. Ties are broken by path, so that all members expire keys in the same order. */
-  first(): { readonly path: string; readonly atNs: bigint } | undefined {
-    return this.#heap[0]
+  /** The next path to expire. */
+  first(): Expiration | undefined {
+    return this.#byTime.firstKey
   }
 
   /** @param atNs undefined removes the expiration */
   set(path: string, atNs: bigint | undefined): void {
     this.#remove(path)
     if (atNs === undefined) return
-    const expiration = { path, atNs, position: this.#heap.length }
+    const expiration = { path, atNs }
     this.#byPath.set(path, expiration)
-    this.#heap.push(expiration)
-    this.#rise(expiration)
+    this.#byTime.set(expiration, undefined)
   }
 
   /** Removes a path and all of its descendants. */
@@ -38,44 +35,13 @@ export class Expirations {
   }
 
   #remove(path: string): void {
-    const expiration = this.#byPath.get(path)
-    if (expiration === undefined) return
-    this.#byPath.delete(path)
-    const last = this.#heap.pop()
-    if (last === undefined || last === expiration) return
-    this.#put(last, expiration.position)
-    this.#rise(last)
-    this.#sink(last)
-  }
-
-  #rise(expiration: Expiration): void {
-    while (expiration.position > 0) {
-      const at = expiration.position
-      const parent = this.#heap[(at - 1) >> 1] as Expiration
-      if (!isBefore(expiration, parent)) return
-      this.#put(expiration, parent.position)
-      this.#put(parent, at)
-    }
-  }
-
-  #sink(expiration: Expiration): void {
-    for (;;) {
-      const at = expiration.position
-      const left = this.#heap[2 * at + 1]
-      const right = this.#heap[2 * at + 2]
-      const child = right !== undefined && left !== undefined && isBefore(right, left) ? right : left
-      if (child === undefined || !isBefore(child, expiration)) return
-      this.#put(expiration, child.position)
-      this.#put(child, at)
-    }
-  }
-
-  #put(expiration: Expiration, position: number): void {
-    this.#heap[position] = expiration
-    expiration.position = position
+    const expiration = this.#byPath.delete(path)
+    if (expiration !== undefined) this.#byTime.delete(expiration)
   }
 }
 
-function isBefore(a: Expiration, b: Expiration): boolean {
-  return a.atNs < b.atNs || (a.atNs === b.atNs && compareUtf8(a.path, b.path) < 0)
+/** Ties are broken by path, so that all members expire keys in the same order. */
+function compareExpirations(a: Expiration, b: Expiration): number {
+  if (a.atNs === b.atNs) return compareUtf8(a.path, b.path)
+  return a.atNs < b.atNs ? -1 : 1
 }
