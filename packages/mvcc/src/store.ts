@@ -247,10 +247,6 @@ export class MvccStore {
     return !this.#compactions.isDone
   }
 
-  get indexBytes(): number {
-    return this.#rows.index.byteLength
-  }
-
   /**
    * Asserts the invariants of the key index, for tests. It may be called between any two steps, even of a large
    * write. It changes nothing, and takes time linear in keys and revisions.

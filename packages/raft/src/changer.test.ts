@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ConfChangeError, changeSimply, enterJoint, leaveJoint, restoreMembership } from './changer.ts'
-import { describeConfig, parseConfChanges } from './describe-config.ts'
+import { parseConfChanges } from './cases/conf-change-text.ts'
+import { describeConfig } from './describe-config.ts'
 import { SimRandom } from './simulation/sim-random.ts'
 import { Tracker, confStateOf, isJoint } from './tracker.ts'
 

@@ -16,16 +16,6 @@ export {
   encodeConfChange,
 } from './conf-change-codec.ts'
 export { ConfChangeError } from './changer.ts'
-export {
-  describeEntries,
-  describeEntry,
-  describeHardState,
-  describeMessage,
-  describeReady,
-  describeSnapshot,
-  describeSoftState,
-  raftStateName,
-} from './describe.ts'
 export { describeConfState, describeProgress } from './describe-config.ts'
 export { entriesSize, entrySize } from './entry-size.ts'
 export { InvariantError } from './invariant.ts'
@@ -55,18 +45,11 @@ export {
 } from './messages.ts'
 export type { Progress, ProgressState } from './progress.ts'
 export { type Peer, RawNode } from './raw-node.ts'
-export {
-  type RaftOptions,
-  RaftOptionsError,
-  /** @deprecated The name is `RaftOptions`. */
-  type RaftOptions as RaftConfig,
-  /** @deprecated The name is `RaftOptionsError`. */
-  RaftOptionsError as RaftConfigError,
-} from './raft-options.ts'
+export { type RaftOptions, RaftOptionsError } from './raft-options.ts'
 export type { ReadOnlyOption, ReadState } from './read-only.ts'
 export type { Ready, SoftState } from './ready.ts'
 export { type Refusal, refusalText } from './refusal.ts'
-export type { RaftState } from './role.ts'
+export { type RaftState, raftStateName } from './role.ts'
 export type { BasicStatus, Status } from './status.ts'
 export type { Storage } from './storage.ts'
 export type { Config } from './tracker.ts'

@@ -6,6 +6,17 @@ export type Role = Follower | PreCandidate | Candidate | Leader
 
 export type RaftState = Role['kind']
 
+const raftStateNames: Readonly<Record<RaftState, string>> = {
+  follower: 'StateFollower',
+  candidate: 'StateCandidate',
+  leader: 'StateLeader',
+  preCandidate: 'StatePreCandidate',
+}
+
+export function raftStateName(state: RaftState): string {
+  return raftStateNames[state]
+}
+
 export interface Follower {
   readonly kind: 'follower'
   /** NONE until a leader of this term is known. */

@@ -1,13 +1,10 @@
 import { ConfChangeError, type Membership, changeSimply, enterJoint, leaveJoint } from '../changer.ts'
 import type { ConfChangeSingle } from '../conf-change.ts'
-import {
-  ConfChangeTextError,
-  describeConfig,
-  describeProgressMap,
-  parseConfChanges,
-} from '../describe-config.ts'
+import { describeConfig } from '../describe-config.ts'
 import { Tracker } from '../tracker.ts'
 import type { Case } from './case-file.ts'
+import { ConfChangeTextError, parseConfChanges } from './conf-change-text.ts'
+import { describeProgressMap } from './describe.ts'
 
 /** Runs `simple`, `enter-joint` and `leave-joint` on one configuration. */
 export class ConfChangeCases {

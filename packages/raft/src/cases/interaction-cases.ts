@@ -1,6 +1,5 @@
 import { ConfChangeTransition, type AnyConfChange } from '../conf-change.ts'
-import { ConfChangeTextError, describeProgressMap, parseConfChanges } from '../describe-config.ts'
-import { describeEntries, describeMessage, describeReady, raftStateName } from '../describe.ts'
+import { raftStateName } from '../role.ts'
 import { StorageError } from '../memory-storage.ts'
 import {
   type HardState,
@@ -17,6 +16,8 @@ import { isVoter } from '../quorum.ts'
 import { type Refusal, refusalText } from '../refusal.ts'
 import type { Case, CaseArgument } from './case-file.ts'
 import { CaseNode, type NodeOptions } from './case-node.ts'
+import { ConfChangeTextError, parseConfChanges } from './conf-change-text.ts'
+import { describeEntries, describeMessage, describeProgressMap, describeReady } from './describe.ts'
 import { CaseError, CaseOutput } from './output.ts'
 
 const encoder = new TextEncoder()

@@ -1,5 +1,5 @@
 /** A member never claims what its disk does not hold. All simulations check that with these rules. */
-import { describeMessage } from '../describe.ts'
+import { describeMessage } from '../cases/describe.ts'
 import { type Message, MessageType } from '../messages.ts'
 import type { Raft } from '../raft.ts'
 import { type LogPosition, TERM_UNKNOWN } from '../raft-log.ts'

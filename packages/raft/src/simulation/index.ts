@@ -10,6 +10,7 @@ export {
   isBlank,
 } from './member-store.ts'
 export { type Claim, Claims, claimOf, supports } from './claims.ts'
+export { describeMessage } from '../cases/describe.ts'
 export { Violation } from './violation.ts'
 export type { Plant } from './plants.ts'
 export { SimRandom } from './sim-random.ts'

@@ -1,5 +1,5 @@
 /** The members of a simulated group, the network between them, and what each of them does in a round. */
-import { describeMessage } from '../describe.ts'
+import { describeMessage } from '../cases/describe.ts'
 import { type Message, MessageType } from '../messages.ts'
 import { type MemberStore, StoreDamage } from './member-store.ts'
 import { MemoryStore } from './memory-store.ts'

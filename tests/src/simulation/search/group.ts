@@ -1,5 +1,5 @@
-import { type Entry, type Message, describeMessage } from '@etcd-ts/raft'
-import { Violation, holdsEntry, supports } from '@etcd-ts/raft/simulation'
+import type { Entry, Message } from '@etcd-ts/raft'
+import { Violation, describeMessage, holdsEntry, supports } from '@etcd-ts/raft/simulation'
 import { intern } from './intern.ts'
 import type { Input } from './raft-process.ts'
 import { RaftState } from './raft-state.ts'

@@ -1,12 +1,7 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
-import { Contender, isCreatedAt } from './contender.ts'
+import { Contender, isCreatedAt, type QueuePosition } from './contender.ts'
 import { contend, limitsShape, type Session } from './session.ts'
-
-interface Held {
-  readonly createRevision: number
-  readonly header: etcdserverpb.ResponseHeader
-}
 
 const NOTHING = new Uint8Array()
 const LOCK = limitsShape('Mutex.lock')
@@ -26,7 +21,7 @@ const UNLOCK = limitsShape('Mutex.unlock')
 export class Mutex {
   readonly #session: Session
   readonly #contender: Contender
-  #held: Held | undefined
+  #held: QueuePosition | undefined
 
   constructor(session: Session, name: Uint8Array) {
     this.#session = session
@@ -66,7 +61,7 @@ export class Mutex {
    */
   async lock(options: Pick<CallOptions, 'signal' | 'timeoutMs'> = {}): Promise<void> {
     LOCK.check(options)
-    const wait = async (signal: AbortSignal): Promise<Held> => {
+    const wait = async (signal: AbortSignal): Promise<QueuePosition> => {
       const position = await this.#contender.enter(NOTHING, signal)
       if (position.isFirst) return position
       return { ...position, header: await this.#contender.waitForTurn(position, signal) }

@@ -1,9 +1,9 @@
-/** Formats Raft's inputs and outputs as text, for debugging and for tests. */
-import { confChangeOf } from './conf-change-codec.ts'
-import { toConfChangeV2 } from './conf-change.ts'
-import { describeConfChanges, describeConfState } from './describe-config.ts'
-import { hex } from './logger.ts'
-import { entryTypeName, messageTypeName } from './message-names.ts'
+/** Formats Raft's inputs and outputs as text, for the case files and the traces of simulations. */
+import { confChangeOf } from '../conf-change-codec.ts'
+import { toConfChangeV2 } from '../conf-change.ts'
+import { describeConfState, describeProgress } from '../describe-config.ts'
+import { hex } from '../logger.ts'
+import { entryTypeName, messageTypeName } from '../message-names.ts'
 import {
   type Entry,
   EntryType,
@@ -14,23 +14,15 @@ import {
   NONE,
   type Snapshot,
   isEmptySnapshot,
-} from './messages.ts'
-import type { Ready, SoftState } from './ready.ts'
-import type { RaftState } from './role.ts'
-import { quoteBytes } from './utf8.ts'
+} from '../messages.ts'
+import { compareIds } from '../quorum.ts'
+import type { Ready, SoftState } from '../ready.ts'
+import { raftStateName } from '../role.ts'
+import type { ProgressMap } from '../tracker.ts'
+import { quoteBytes } from '../utf8.ts'
+import { describeConfChanges } from './conf-change-text.ts'
 
 const noBytes = new Uint8Array()
-
-const raftStateNames: Readonly<Record<RaftState, string>> = {
-  follower: 'StateFollower',
-  candidate: 'StateCandidate',
-  leader: 'StateLeader',
-  preCandidate: 'StatePreCandidate',
-}
-
-export function raftStateName(state: RaftState): string {
-  return raftStateNames[state]
-}
 
 /** `1/12 EntryNormal "data"` */
 export function describeEntry(entry: Entry): string {
@@ -54,15 +46,15 @@ export function describeEntries(entries: readonly Entry[]): string {
   return entries.map((entry) => `${describeEntry(entry)}\n`).join('')
 }
 
-export function describeSoftState({ lead, raftState }: SoftState): string {
+function describeSoftState({ lead, raftState }: SoftState): string {
   return `Lead:${lead} State:${raftStateName(raftState)}`
 }
 
-export function describeHardState({ term, vote, commit }: HardState): string {
+function describeHardState({ term, vote, commit }: HardState): string {
   return `Term:${term}${vote === NONE ? '' : ` Vote:${vote}`} Commit:${commit}`
 }
 
-export function describeSnapshot({ metadata: { index, term, confState } }: Snapshot): string {
+function describeSnapshot({ metadata: { index, term, confState } }: Snapshot): string {
   return `Index:${index} Term:${term} ConfState:${describeConfState(confState)}`
 }
 
@@ -114,4 +106,12 @@ export function describeReady(ready: Ready): string {
     text += `Messages:\n${ready.messages.map((message) => `${describeMessage(message)}\n`).join('')}`
   }
   return text === '' ? '<empty Ready>' : `Ready MustSync=${ready.mustSync}:\n${text}`
+}
+
+/** One line for each member, by ascending id. */
+export function describeProgressMap(progress: ProgressMap): string {
+  return [...progress]
+    .sort(([a], [b]) => compareIds(a, b))
+    .map(([id, one]) => `${id}: ${describeProgress(one)}\n`)
+    .join('')
 }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { describeEntry, describeMessage, describeReady } from './describe.ts'
-import { EntryType, LOCAL_APPLY_THREAD, MessageType, NONE, newEntry, newMessage } from './messages.ts'
-import { quoteBytes } from './utf8.ts'
+import { EntryType, LOCAL_APPLY_THREAD, MessageType, NONE, newEntry, newMessage } from '../messages.ts'
+import { quoteBytes } from '../utf8.ts'
 
 for (const { bytes, text } of [
   { bytes: '666f6f', text: '"foo"' },
