@@ -42,6 +42,7 @@ export {
   collectShortLivedBuffers,
   shortLivedChunks,
 } from './runtime/short-lived-buffers.ts'
+export { latin1 } from './runtime/latin1.ts'
 export { setV8Flags } from './runtime/v8-flags.ts'
 export { SimClock } from './sim-clock.ts'
 export { SortedMap } from './sorted-map.ts'

@@ -1,6 +1,6 @@
-import type { Task } from '@etcd-ts/platform'
+import { type Task, latin1 } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
-import { KeyValueReader, deletedKeyValue, latin1 } from '../rows/key-value.ts'
+import { KeyValueReader, deletedKeyValue } from '../rows/key-value.ts'
 import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
 

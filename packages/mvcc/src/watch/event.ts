@@ -5,9 +5,9 @@
  *     Event: [08 01] 12 len kv [1a len prev_kv]        08 01: type DELETE; a PUT has none
  */
 import { sizeOfPayload, writeVarint } from '@etcd-ts/api'
-import { type Task, runToCompletion } from '@etcd-ts/platform'
+import { type Task, runToCompletion, latin1 } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
-import { KeyValueReader, latin1 } from '../rows/key-value.ts'
+import { KeyValueReader } from '../rows/key-value.ts'
 
 const EVENTS_TAG = 0x5a
 const TYPE_TAG = 0x08

@@ -1,5 +1,5 @@
 import { isOpenEnd } from '@etcd-ts/api'
-import { latin1 } from '../rows/key-value.ts'
+import { latin1 } from '@etcd-ts/platform'
 import { IntervalIndex } from './interval-index.ts'
 import { NO_END, WatchGroup } from './watcher.ts'
 

@@ -1,6 +1,5 @@
 import { isOpenEnd } from '@etcd-ts/api'
-import { SortedMap } from '@etcd-ts/platform'
-import { latin1 } from '../rows/key-value.ts'
+import { SortedMap, latin1 } from '@etcd-ts/platform'
 
 /** A key or a range, as in a request. */
 interface Keys {

@@ -7,8 +7,7 @@
  * pairs that exclude each other, so a put conflicts with those earlier writes of its key that also have a lower rank.
  */
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
-import { type Recursion, SortedRuns, type Task, inSteps } from '@etcd-ts/platform'
-import { latin1 } from '../rows/key-value.ts'
+import { type Recursion, SortedRuns, type Task, inSteps, latin1 } from '@etcd-ts/platform'
 import { compareKeys } from './key-set.ts'
 
 const WRITES_PER_STEP = 256
