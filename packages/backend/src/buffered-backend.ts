@@ -53,13 +53,20 @@ export interface BufferedBackendOptions {
 }
 
 const BATCH_INTERVAL_MS = 100
+/**
+ * A batch is full at this many rows, unless a higher limit is configured. All of them are passed to LMDB in one
+ * event-loop iteration, so an unbounded batch would block the main thread.
+ */
 const BATCH_LIMIT = 10_000
 /**
  * A batch is also full at this size. It is not smaller because a commit can take tens of milliseconds of CPU time,
  * whatever it writes: lmdb-js verifies the free list, all of which it loads when a large row finds no space.
  */
 const BATCH_BYTES = 32 * 1024 * 1024
-/** The same for `RowBatch.smallBytes`. LMDB never frees the memory for the single pages that a commit has dirtied. */
+/**
+ * A batch is also full at this size of rows that fit on one page. LMDB never frees the memory for the single pages that
+ * a commit has dirtied, so one large commit would raise the member's memory for good.
+ */
 const BATCH_SMALL_BYTES = 2 * 1024 * 1024
 const PENDING_BYTES_MAX = 64 * 1024 * 1024
 /** The heap size of a `PendingRow`, which exceeds the bytes of a small row. */

@@ -12,7 +12,10 @@ import { createRequire } from 'node:module'
 
 const POLYNOMIAL = 0x82f63b78
 const VIEW_PAYS_FROM_BYTES = 512
-/** A call of the addon costs as much as 500 bytes of input. */
+/**
+ * Shorter input is checksummed in JavaScript. Calling the addon costs as much as 500 bytes of input, so it would slow
+ * down small records.
+ */
 const ADDON_PAYS_FROM_BYTES = 1024
 /**
  * Loading the addon costs as much as this input while V8 has not compiled the tables' loop yet. Most runs of the

@@ -15,7 +15,10 @@ import {
 } from 'node:fs'
 
 const TOUCH_EVERY_MS = 1000
-/** A marker that has not been touched for this long is stale. */
+/**
+ * A marker that has not been touched for this long is stale. It spans three touches, so that one late timer does not
+ * let a second process into the directory of a running member.
+ */
 const TOUCH_MISSING_MS = 3500
 const POLL_MS = 100
 

@@ -13,7 +13,10 @@ const IS_OUTSIDE = 0
 /** Set when the process is exiting. */
 const IS_EXITING = 1
 
-/** How long process exit waits for a thread to leave native code. */
+/**
+ * How long process exit waits for a thread to leave native code. A thread that is stuck there must not keep the process
+ * from exiting.
+ */
 const LEAVE_MS_MAX = 10_000
 
 /** V8 would reserve 128 MiB of address space or more for the compiled code of each thread. */

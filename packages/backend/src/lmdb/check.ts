@@ -14,7 +14,10 @@ import { UNFINISHED } from '../unfinished-change.ts'
 /** LMDB's flag for keys that are little-endian integers. */
 const INTEGER_KEYS = 8
 const ID_BYTES = 8
-/** How many pages at the end may be neither in the file nor on the free list. */
+/**
+ * How many pages at the end may be neither in the file nor on the free list. Beyond that, the number of the last page
+ * is taken for corrupt: LMDB would trust it, and write new pages far beyond the end of the file.
+ */
 const LEAKED_PAGES_MAX = 4096
 
 export interface CheckOptions {

@@ -7,6 +7,7 @@ import type { Tokens } from './tokens.ts'
 import type { AuthClient } from './services/auth.ts'
 import type { SocketTransport } from './sockets/socket-transport.ts'
 
+/** etcd holds a request with such a token instead of rejecting it, so only a timeout reveals the problem. */
 const PROBE_TIMEOUT_MS = 1_000
 const RENEW_TIMEOUT_MS = 60_000
 

@@ -2,7 +2,10 @@
 import type { CallStream, StreamMethod } from './call-stream.ts'
 import type { Caller, StreamOptions } from './caller.ts'
 
-/** The stream is paused while this many bytes are unread. */
+/**
+ * The stream is paused while this many bytes are unread. A slow consumer of a snapshot would otherwise buffer the whole
+ * database in memory.
+ */
 const UNREAD_BYTES_MAX = 1024 * 1024
 
 /**

@@ -78,59 +78,72 @@ export interface ExpiringCertificate extends CertificateFacts {
   readonly member: ExaminedMember | undefined
 }
 
-/** The kinds of findings, each with its figures. The comments say what the finding's `members` are. */
+/** The kinds of findings, each with its figures. `members` refers to the field of the `Finding`. */
 export type Problem =
-  /** Those that do not respond. `quorum` is undefined if the member list could not be read. */
+  /**
+   * The cluster has no leader. `members` are those that do not respond. `quorum` is undefined if the member list could
+   * not be read.
+   */
   | { readonly kind: 'noLeader'; readonly quorum: number | undefined }
-  /** Those that neither the client nor their peers hear from. `spare` more voters may fail. */
+  /**
+   * Neither the client nor their peers hear from `members`. The cluster keeps its quorum if `spare` more voters fail.
+   */
   | { readonly kind: 'unreachable'; readonly spare: number | undefined }
-  /** Those that respond to the client, but are cut off from the leader. */
+  /** `members` respond to the client, but are cut off from the leader. */
   | { readonly kind: 'partitioned' }
-  /** Those whose stored peer URLs are all loopback, although their own flags or another member's URLs are not. */
+  /** The stored peer URLs of `members` are all loopback, although their own flags or another member's URLs are not. */
   | { readonly kind: 'loopbackPeerUrl' }
-  /** Those whose stored peer URLs differ from their `--initial-advertise-peer-urls`. */
+  /** The stored peer URLs of `members` differ from their `--initial-advertise-peer-urls`. */
   | { readonly kind: 'peerUrlMismatch' }
-  /** None. */
+  /** The leader changes often. `members` is empty. */
   | { readonly kind: 'frequentElections'; readonly leaderChanges: number }
-  /** Those with a slow disk; the figure is the worst one's. */
+  /** The disks of `members` take long to sync. `syncMs` is that of the slowest. */
   | { readonly kind: 'slowDisk'; readonly syncMs: number }
   /**
-   * Those with little free disk space; the figures are the worst one's. The finding is critical if that member rejects
+   * `members` have little free disk space. The figures are the worst one's. The finding is critical if that member rejects
    * writes.
    */
   | { readonly kind: 'diskSpace'; readonly path: string; readonly freeBytes: number }
-  /** Those whose clocks differ from the others'. The figure is the worst one's, and negative if it is behind. */
+  /**
+   * The clocks of `members` differ from the others'. `aheadMs` is the largest difference, and negative if that clock is
+   * behind.
+   */
   | { readonly kind: 'clockSkew'; readonly aheadMs: number }
-  /** Those that lag; the figure is the worst one's. */
+  /** `members` lag behind the leader, by up to `entries` log entries. */
   | { readonly kind: 'lagging'; readonly entries: number }
-  /** The fullest. */
+  /** The database is approaching its quota. `members` has the fullest member. */
   | ({ readonly kind: 'fillingUp' } & SpaceFigures)
-  /** The fullest. */
+  /** The NOSPACE alarm is active, so puts are rejected. `members` has the fullest member. */
   | ({ readonly kind: 'noSpace'; readonly clearsItself: boolean } & SpaceFigures)
-  /** None. */
+  /** The history has never been compacted, so it grows with every write. `members` is empty. */
   | { readonly kind: 'neverCompacted'; readonly revision: number; readonly historyBytes: number | undefined }
-  /** None. `count` leases have no keys, which is an estimate for etcd. `clients` are the known holders, the largest first. */
+  /**
+   * Very many leases have no keys. `count` is their number, which is an estimate for etcd. `clients` are the known
+   * holders, the largest first. `members` is empty.
+   */
   | { readonly kind: 'leakedLeases'; readonly count: number; readonly clients: readonly ClientCount[] }
-  /** Those on which a client has very many watchers; `count` is the worst one's. */
+  /** A client has very many watchers on `members`. `count` is the highest number. */
   | { readonly kind: 'leakedWatchers'; readonly count: number; readonly clients: readonly ClientCount[] }
-  /** Those that the CORRUPT alarm names. */
+  /** The CORRUPT alarm is active for `members`. */
   | { readonly kind: 'corrupt' }
-  /** Those that have found a corrupt row, and have not been repaired. */
+  /** `members` have found a corrupt row, and have not been repaired. */
   | { readonly kind: 'corruptDatabase' }
   /**
-   * Those whose data differs from the majority's, or all if there is none. They may be the ones with the right data.
+   * The data of `members` differs from the majority's, and may be the right data. Without a majority, all are listed.
    * `evidence`: the revisions at one applied index, the hashes at one revision, or a leader's compaction hashes.
    */
   | { readonly kind: 'diverged'; readonly evidence: 'revision' | 'hash' | 'compaction' }
-  /** Those whose `--initial-cluster` names more members than there are voters; `configured` is the largest number. */
+  /**
+   * The `--initial-cluster` of `members` names more members than there are voters. `configured` is the largest number.
+   */
   | { readonly kind: 'missingVoters'; readonly voters: number; readonly configured: number }
-  /** Those that use the certificates, which are sorted by expiry. */
+  /** `members` or the client use certificates that have expired or soon will. `certificates` is sorted by expiry. */
   | { readonly kind: 'certificateExpiry'; readonly certificates: readonly ExpiringCertificate[] }
-  /** None. */
+  /** The number of voters is even, which tolerates no more failures than one voter fewer. `members` is empty. */
   | { readonly kind: 'evenVoters'; readonly voters: number }
-  /** Those that serve the v2 API to anonymous clients. */
+  /** `members` serve the v2 API to anonymous clients. */
   | { readonly kind: 'openV2' }
-  /** Those whose peer port, which also serves the client gRPC API, is less protected than their client port. */
+  /** The peer port of `members`, which also serves the client gRPC API, is less protected than their client port. */
   | { readonly kind: 'weakPeerPort' }
 
 /** Something that is wrong with a cluster. There is at most one finding of each kind. */

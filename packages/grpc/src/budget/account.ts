@@ -5,7 +5,10 @@ import type { ReadTurns } from './read-turns.ts'
 import { type ResponseBudget, type ResponseReader, SMALL_RESPONSE_BYTES } from './response-budget.ts'
 import { type Contention, WriteWindow } from './write-window.ts'
 
-/** A reservation is an estimate, and covers a response of up to this many times its size. */
+/**
+ * A reservation covers a response of up to this many times its size. It is estimated from a sample of the keys, so
+ * without a margin a client that has waited for its turn could be evicted for the error of the estimate.
+ */
 const ESTIMATE_ERROR_MAX = 2
 
 /** The `MemoryBudget`, as its accounts see it. */

@@ -11,13 +11,23 @@ import { Contention } from './write-window.ts'
 const CONNECTION_BYTES = 16 * 1024
 /** Connections that hold less than this count as equal, and the one that has been idle for longest is closed first. */
 const SMALL_BYTES = 128 * 1024
-/** Calls that hold less than this, such as a waiting Lock, are evicted only for their number. */
+/**
+ * Calls that hold less than this are evicted only if their own total makes the connection the largest holder. A waiting
+ * Lock would otherwise lose its place in the queue because of a large request on the same connection.
+ */
 const SMALL_CALL_BYTES = 32 * 1024
 /** Evictions continue down to this share of the limit, so that the accounts are not sorted for every request. */
 const RELIEVED_SHARE = 7 / 8
-/** The share of the limit that the lease renewals of one connection may hold. */
+/**
+ * The share of the limit that the lease renewals of one connection may hold. They are spared so that leases do not
+ * expire under memory pressure, but without a bound any client could escape eviction by opening a renewal stream.
+ */
 const RENEWALS_SHARE = 1 / 16
 
+/**
+ * Memory that clients release stays allocated until it is collected, so a process can run out of memory within its
+ * budget. `onTurnover` lets it check its real usage after this many bytes, instead of for every request.
+ */
 const TURNOVER_BYTES = 8 * 1024 * 1024
 
 /** The status message of a call that was ended to release its memory. */

@@ -4,8 +4,16 @@ import type { Clock } from '@etcd-ts/platform/clock'
 
 /** Bulk input that all connections together may read per event-loop iteration. */
 const ITERATION_BYTES_MAX = 4 * 1024 * 1024
-/** Consecutive reads of one socket count from this size, which suggests that more is waiting. TLS delivers record by record. */
+/**
+ * Only a socket that delivers this much in a row counts as an upload, so that small requests do not queue behind
+ * uploads. Consecutive reads are added up, because TLS delivers one record at a time and small records would escape the
+ * quota.
+ */
 const BULK_BYTES = 16 * 1024
+/**
+ * A resumed socket is read at least once before it can be stopped again, so resuming all of them together would overrun
+ * the quota.
+ */
 const RESUMED_PER_ITERATION = 16
 const THROTTLED_MS = 100
 

@@ -35,15 +35,27 @@ interface Waiter {
 
 /** A response up to this size never waits, because a waiting call takes as much memory. */
 export const SMALL_RESPONSE_BYTES = 4096
-/** What the calls of a connection may take of the headroom together. */
+/**
+ * A response is modest, and may use the headroom, if it fits into this size once for itself and once for each unread
+ * response on its connection. One client with many calls could otherwise fill the headroom for all.
+ */
 const MODEST_BYTES = 512 * 1024
-/** The headroom is for modest responses, so that they never wait for the large ones of others. It adds this share to the room. */
+/**
+ * Modest responses may exceed the room by this share, the headroom. An ordinary get would otherwise wait until other
+ * clients have read their large lists.
+ */
 const HEADROOM_SHARE = 1 / 4
-/** Responses get this share of the whole budget, however much the connections hold. */
+/**
+ * Responses get this share of the whole budget, however much the connections hold. Enough watchers or open requests
+ * would otherwise leave no room, and ranges would wait for as long as those stay open.
+ */
 const SHARE_MIN = 1 / 8
 /** The budget is not notified when a window opens or a caller disconnects, so it polls while responses are waiting. */
 const POLL_INTERVAL_MS = 20
-/** How long a reservation waits for a client that is not reading. */
+/**
+ * A call that waits for memory fails once its client has read nothing for this long. Such a client may never be
+ * admitted, and its calls would stay in the queue for as long as it is connected.
+ */
 const NOT_READING_MS_MAX = 60_000
 
 /**

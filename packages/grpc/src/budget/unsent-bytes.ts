@@ -1,6 +1,10 @@
 import { Fifo } from '@etcd-ts/platform/fifo'
 
-/** A smaller chunk counts with its length. A larger one counts with the buffer that it keeps alive. */
+/**
+ * A chunk of at least this size counts with the whole buffer that it keeps alive, but only once. An event that a
+ * thousand watchers share would otherwise fill the budget with memory that was never allocated. A smaller chunk counts
+ * with its length.
+ */
 const SHARED_BYTES_MIN = 1024
 /** The memory of a small chunk beyond its bytes. */
 const CHUNK_BYTES = 128

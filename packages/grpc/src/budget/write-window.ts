@@ -1,17 +1,29 @@
 import { Fifo } from '@etcd-ts/platform/fifo'
 import type { Clock } from '@etcd-ts/platform/clock'
 
-/** Other clients count as active for this long after a request. */
+/**
+ * Other clients count as active for this long after a request. If the window widened as soon as they paused, a client
+ * that writes every few seconds would find a bulk writer's whole backlog ahead of it each time.
+ */
 const ACTIVE_MS = 10_000
 /** The writes that a connection may have in flight while no other client is active. */
 const ALONE_WRITES_MAX = 4096
-/** The same while others are active: about a millisecond of work. */
+/**
+ * The writes that a connection may have in flight while others are active. They take about a millisecond to process,
+ * which is then all that a bulk writer adds to the latency of another client's write.
+ */
 const SHARED_WRITES_MIN = 64
-/** Where commits are slow, the window grows with their latency, because waiting writes then delay nobody. */
+/**
+ * The window grows by this much for each millisecond of commit latency. With a slow disk or distant peers, a fixed
+ * window would limit a connection's throughput while the member sits idle.
+ */
 const WRITES_PER_MS = 16
-/** The window's size in bytes, per write. */
+/**
+ * The window also closes at this many bytes for each write that it allows, because a few large values delay other
+ * clients as much as many small ones.
+ */
 const BYTES_PER_WRITE = 32 * 1024
-/** The share of the budget that the writes of one connection may hold. */
+/** The share of the budget that one connection's writes in flight may hold, so that they cannot fill it alone. */
 const WRITES_SHARE = 1 / 16
 /** A place in the queue, which outlasts a call that is cancelled while it waits. */
 const WAITING_BYTES = 512

@@ -161,7 +161,10 @@ function withoutValue(row: Uint8Array): Uint8Array {
 
 const { SortOrder, SortTarget } = etcdserverpb
 
-/** A step ends once it has emitted this many bytes. */
+/**
+ * A step also ends once it has emitted this many bytes. Copying a full step of large values would overrun the time
+ * slice, and delay heartbeats and other requests.
+ */
 const STEP_BYTES = 256 * 1024
 
 /** Receives the next row of a response: revision (main, sub) of key `id`. @returns its size in bytes */

@@ -3,7 +3,10 @@ import { type Borrowed, type Clock, endLoan } from '@etcd-ts/platform'
 const CHUNK_BYTES = 64 * 1024
 /** A longer row gets a buffer of its own, and is not cached: copying it costs more than looking it up. */
 const ROW_BYTES_MAX = CHUNK_BYTES / 8
-/** A miss is recent until this share of the cache's size has missed after it. */
+/**
+ * A row is admitted only if other misses since its previous one add up to less than this share of the cache's size.
+ * Rows that are read more rarely would push out those that are read often.
+ */
 const RECENT_SHARE = 1 / 8
 /** Older chunks make way for a new one even if the cache is not full, so only frequent reads make it grow. */
 const CHUNK_LIFE_MS = 2000

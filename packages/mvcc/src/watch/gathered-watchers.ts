@@ -1,12 +1,18 @@
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { Watcher } from './watcher.ts'
 
-/** A burst is at least this many watchers that start in the past, with gaps below `GAP_MS`. */
+/**
+ * Watchers wait only in a burst: at least this many that start in the past, with gaps below `GAP_MS`. A client that
+ * creates only a few would be delayed without saving any work.
+ */
 const BURST_MIN = 32
 const GAP_MS = 10
 /** How long a burst proceeds between two passes over the history. It is the interval of etcd's sync loop. */
 const IDLE_MS = 100
-/** For a history that is never idle. */
+/**
+ * Watchers are released after this long at the latest. If the burst continues while others keep reading the history,
+ * they would otherwise never get their events.
+ */
 const WAIT_MS_MAX = 1000
 
 export interface GatheredWatchersOptions {

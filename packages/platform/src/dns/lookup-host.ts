@@ -26,7 +26,10 @@ const NOT_FOR_DNS = /(?:^|\.)(?:localhost|\d+|0x[\da-f]+)\.?$|[^\w.-]|^$/
 
 /** The reason with which a caller aborts if it has timed out, and will probably try again. */
 export const WILL_RETRY = Symbol('will retry')
-/** Longer than the backoff between two dials of a peer or a client. */
+/**
+ * A lookup continues for this long after its last caller has timed out, which outlasts the backoff between two dials.
+ * If each dial started a new one, a name that takes longer to resolve than the dial timeout would never resolve.
+ */
 const RETRY_WITHIN_MS = 5000
 
 interface SharedLookup {

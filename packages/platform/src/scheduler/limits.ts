@@ -2,7 +2,10 @@ export const ROWS_PER_STEP = 128
 
 /** Work that takes more steps than this is large. */
 const LARGE_STEPS = 16
-/** A limit in rows implies a limit in bytes, at this row size. */
+/**
+ * A limit in rows implies a limit in bytes, at this row size. A few very large values would otherwise count as little
+ * work, and block the event loop.
+ */
 export const BYTES_PER_ROW = 1024
 
 /** How long work is divided. Only tests change the defaults, to interleave tasks at every possible point. */

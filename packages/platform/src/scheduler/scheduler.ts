@@ -8,7 +8,10 @@ export type Priority = (typeof PRIORITIES)[number]
 
 /** A priority whose tasks were passed over in this many consecutive slices goes first, so that none starves. */
 const SLICES_MISSED_MAX = 4
-/** The number of consecutive iterations in which `expectMore` can suppress the slice. */
+/**
+ * `expectMore` can suppress the slice in this many consecutive iterations. Without a limit, a steady stream of new
+ * connections would stop all tasks, including the apply of a large entry.
+ */
 const ITERATIONS_SKIPPED_MAX = 8
 /** Bounds the rest after a background slice that ran late, for example because the process was descheduled. */
 const REST_MS_MAX = 20

@@ -18,7 +18,7 @@ export function runToCompletion<Result>(task: Task<Result>): Result {
  */
 export interface Recursion<Result = void> extends Generator<Recursion<unknown> | void, Result, unknown> {}
 
-/** An item takes a microsecond at most. */
+/** An item takes a microsecond at most, so a step of this many stays well within a time slice. */
 const ITEMS_PER_STEP = 512
 
 /** Runs a recursion with its stack on the heap. An exception ends all levels: they cannot catch it. */

@@ -14,7 +14,10 @@ import { isGap } from '../watch/watch-types.ts'
 const { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } = etcdserverpb
 const { EventType } = mvccpb
 
-/** Timeout for deleting the key after a failure. */
+/**
+ * Bounds the deletion of the key after a failure. While the cluster is unreachable, a `lock` or `campaign` that has
+ * timed out or was cancelled would otherwise not return.
+ */
 const LEAVE_TIMEOUT_MS = 5_000
 
 /** A contender's position in the queue. */

@@ -65,7 +65,10 @@ export interface KeptLease {
   stop(): void
 }
 
-/** A keep-alive response is overdue after a third of the TTL, but no sooner than this. */
+/**
+ * A keep-alive response is overdue after a third of the TTL, which leaves time to renew through another member. This
+ * minimum keeps a short TTL from making the client leave a member that is only briefly busy.
+ */
 const RESPONSE_TIMEOUT_MIN_MS = 1_000
 /** The response timeout while the TTL is unknown. */
 const RESPONSE_TIMEOUT_FIRST_MS = 5_000

@@ -5,7 +5,7 @@ import { Renewals } from './renewals.ts'
 
 const { LeaseService } = etcdserverpb
 
-/** Long enough to outlast a leader election. */
+/** A single renewal retries transient errors for this long, so that an ordinary leader election does not fail it. */
 const ONCE_RETRY_TIMEOUT_MS = 5_000
 
 /** The Lease service. */

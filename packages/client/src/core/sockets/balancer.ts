@@ -39,7 +39,10 @@ const BACKOFF_FACTOR = 1.6
 /** An endpoint that its user avoids comes after those that do not serve, and before silent ones. See `Health.penalty`. */
 const AVOIDED_PENALTY = 2.5
 const PROBE_TIMEOUT_MS = 2_000
-/** How long a call without a timeout waits for a connection before that is logged. */
+/**
+ * A call without a timeout logs a warning after it has waited this long for a connection. A program with a wrong
+ * endpoint would otherwise hang without saying why.
+ */
 const WARNING_MS = 10_000
 
 interface Waiter {

@@ -21,9 +21,15 @@ import type { CheckedCall, Health } from './health.ts'
 const TICK_MS = 250
 /** How long a connection may be quiet before it is checked, if its calls expect no response, such as idle watches. */
 const IDLE_TICKS = 4
-/** The interval of checks if there is a choice of members. One that is cut off needs up to 2 s to notice, and may not be quiet. */
+/**
+ * The interval of checks if there is a choice of members. A member that is cut off from its peers may keep sending, so
+ * checking only quiet connections would leave watches on it. It needs up to 2 s to notice, to which this interval adds.
+ */
 const ROUTINE_TICKS = 2
-/** A call that has waited this long may be waiting for any member, such as a paused leader, which its retry must avoid. */
+/**
+ * Once a call has waited this long, the other members are checked too. The cause may be one of them, such as a paused
+ * leader, and the retry could otherwise be sent to that very member.
+ */
 const SLOW_TICKS = 3
 /** How many checks must find a member cut off before its writes fail. Other calls move after the first. */
 const CUT_OFF_CHECKS = 2

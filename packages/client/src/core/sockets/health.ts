@@ -2,11 +2,17 @@
 import { errorReason } from '@etcd-ts/api'
 import { type CallOptions, Code, type Status } from '@etcd-ts/grpc/call'
 
-/** How long a check may take before the member is compared with the others. */
+/**
+ * How long a check may take before the member is compared with the others. Lateness alone is no reason to leave it: if
+ * the client's own network is slow, every member is late.
+ */
 const OVERDUE_TICKS = 2
 /** How long a check may take before `onSilent` is called, even if no other member responds. */
 const REPORT_TICKS = 8
-/** How long checks must have gone unanswered for a silence to be more than a busy moment. */
+/**
+ * How long a member must be silent before idle streams leave it, and calls that cannot be repeated fail. Giving up
+ * sooner would turn a short pause of a healthy member into writes with an unknown outcome.
+ */
 const LONG_SILENCE_TICKS = 7
 /** A member that was silent is avoided until it has responded in time to this many checks in a row. A lossy link rarely does. */
 const PROBATION_CHECKS = 4

@@ -3,7 +3,9 @@ import { WatchStream, type WatchStreamOptions } from './watch-stream.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
 const BUFFER_BYTES = 1024 * 1024
-/** Half of what earlier releases of etcd-ts accept on one stream. */
+/**
+ * Further watchers get another stream, because earlier releases of etcd-ts reject more than twice this number on one.
+ */
 const WATCHERS_PER_STREAM = 5_000
 
 /** Multiplexes watchers with the same options onto shared streams. A stream closes with its last watcher. */

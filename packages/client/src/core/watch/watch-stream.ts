@@ -21,7 +21,10 @@ const NO_WATCHER = -1n
 /** A watch ID that no server would assign automatically. */
 const CHOSEN_ID = 2n ** 40n
 const PAUSE_MAX_MS = 1_000
-/** The backoff of this many attempts outlasts an election. */
+/**
+ * A stream that is failing over tolerates "no leader" for this many attempts, whose backoff outlasts an election. With
+ * `endWithoutLeader`, its watchers would otherwise end although the cluster is about to have a new leader.
+ */
 const ELECTION_ATTEMPTS = 8
 
 export interface WatchStreamOptions extends Pick<
