@@ -24,24 +24,24 @@ export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { disableCopyOnWrite, isOnBtrfs } from './disk-btrfs.ts'
 export { announceReader, hasForeignLocks, hasReaders, hasRecordLocks } from './disk-kernel-lock.ts'
 export { copyAccess, giveToOwnerOf } from './disk-owner.ts'
-export { releaseMemoryPeriodically, releaseMemorySoon, trimAllocator } from './runtime/release-memory.ts'
-export { shrinkHeap } from './runtime/shrink-heap.ts'
 export { BulkFile } from './bulk-file.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
 export { messageOf, systemTexts } from './error-texts.ts'
 export { type Network, systemNetwork } from './network.ts'
 export { workerWithoutPreloads } from './preloads.ts'
-export { anonymousBytes, memoryLimitBytes, processLimit } from './process-limit.ts'
+export { memoryLimitBytes, processLimit } from './process-limit.ts'
 export { type Random, systemRandom } from './random.ts'
 export { Condition } from './scheduler/condition.ts'
 export { BYTES_PER_ROW, type Limits, ROWS_PER_STEP, type SchedulerOptions } from './scheduler/limits.ts'
 export { type Priority, type RunOptions, Scheduler, type TaskSignal } from './scheduler/scheduler.ts'
 export { type Recursion, type Task, inSteps, resultOf, runToCompletion } from './scheduler/task.ts'
 export {
+  MemoryPressure,
   allocateShortLived,
   collectShortLivedBuffers,
+  releaseMemoryPeriodically,
   shortLivedChunks,
-} from './runtime/short-lived-buffers.ts'
+} from './runtime/garbage-collection.ts'
 export { latin1 } from './runtime/latin1.ts'
 export { setV8Flags } from './runtime/v8-flags.ts'
 export { SimClock } from './sim-clock.ts'

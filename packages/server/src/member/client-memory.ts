@@ -1,24 +1,11 @@
 import { getHeapStatistics } from 'node:v8'
 import { MemoryBudget } from '@etcd-ts/grpc'
-import {
-  type Barrier,
-  type Clock,
-  anonymousBytes,
-  memoryLimitBytes,
-  releaseMemorySoon,
-  shrinkHeap,
-  trimAllocator,
-} from '@etcd-ts/platform'
+import { type Barrier, type Clock, MemoryPressure, memoryLimitBytes } from '@etcd-ts/platform'
 import type { Logger } from '../common/log/index.ts'
 import type { Counters } from '../common/metrics/index.ts'
 
 /** The budget has room for at least this many requests of the maximum size. One takes up to four times that in JSON. */
 const REQUESTS_MIN = 8
-/** Above this share of its memory limit, the process collects the garbage that clients leave without waiting for V8. */
-const TIGHT_SHARE = 2 / 3
-/** Above this share, a collection may not finish before the kernel ends the process. */
-const CRITICAL_SHARE = 4 / 5
-const CRITICAL_GROWTH = 1.05
 const LOG_INTERVAL_MS = 10_000
 
 export interface ClientMemoryParts {
@@ -44,23 +31,13 @@ export function createMemoryBudget(
   const limitBytes = Math.max(maxClientMemoryBytes || defaultLimitBytes(), REQUESTS_MIN * messageBytesMax)
   const budget = new MemoryBudget(limitBytes, maxUnreadResponseBytes, network?.clock)
   metrics.clientMemory = budget
-  const tightBytes = memoryLimitBytes() * TIGHT_SHARE
-  const criticalBytes = memoryLimitBytes() * CRITICAL_SHARE
-  let lowestBytes = 0
+  const pressure = new MemoryPressure(barrier)
   budget.onTurnover = () => {
-    const usedBytes = anonymousBytes()
-    lowestBytes = Math.min(lowestBytes, usedBytes)
-    // Memory that stays high is in use, and a pause would not free it.
-    if (usedBytes > Math.max(criticalBytes, lowestBytes * CRITICAL_GROWTH) && shrinkHeap())
-      lowestBytes = anonymousBytes()
-    budget.reads.isThrottled = usedBytes > tightBytes
-    // A collection takes seconds under load, and the heap cannot use the pages of the buffers that are already free.
-    if (usedBytes > tightBytes) barrier.watch(Promise.all([trimAllocator(), releaseMemorySoon()]))
+    budget.reads.isThrottled = pressure.relieve()
   }
   let loggedAtMs = -Infinity
   budget.onEvict = ({ socket, heldBytes }) => {
-    // An eviction only turns memory into garbage, and the evicted clients may come back at once.
-    barrier.watch(releaseMemorySoon())
+    pressure.evicted()
     const nowMs = clock.monotonicMs()
     if (nowMs - loggedAtMs < LOG_INTERVAL_MS) return
     loggedAtMs = nowMs

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict'
+import { execFile, execFileSync } from 'node:child_process'
+import { test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { callLibcInBackground } from '../libc.ts'
+import { shrinkHeap } from './garbage-collection.ts'
+
+const program = `
+  import { collectGarbage, trimAllocator } from '${new URL('./garbage-collection.js', import.meta.url).href}'
+  const alive = setInterval(() => undefined, 1000)
+  // The few buffers that are kept lie among the others, so that freeing those does not shrink the heap.
+  let buffers = Array.from({ length: 2000 }, () => Buffer.alloc(64 * 1024, 1))
+  await collectGarbage()
+  const peak = process.memoryUsage.rss()
+  buffers = buffers.filter((_, i) => i % 100 === 99)
+  do {
+    await collectGarbage()
+    await trimAllocator()
+  } while (process.platform === 'linux' && process.memoryUsage.rss() > peak - 64 * 2 ** 20)
+  clearInterval(alive)
+  console.log(buffers.length)
+`
+
+void test('the memory of dead buffers returns to the system, without a warning', async ({ signal }) => {
+  const output = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
+    signal,
+    timeout: 60_000,
+  })
+  assert.deepEqual({ ...output }, { stdout: '20\n', stderr: '' })
+})
+
+void test('calling a function that the C library lacks is an ordinary error', async () => {
+  await assert.rejects(callLibcInBackground('malloc_trim_of_another_libc', 0n))
+})
+
+void test('garbage has been collected when shrinkHeap returns', async () => {
+  const garbage = new WeakRef({})
+  await nextTurn()
+  assert.ok(shrinkHeap())
+  assert.equal(garbage.deref(), undefined)
+})
+
+void test('pauses take a fiftieth of the time, however often they are requested', () => {
+  const pauseMs = 1000
+  let nowMs = 1e9
+  const endMs = nowMs + 300 * pauseMs
+  const clock = { monotonicMs: () => (nowMs += pauseMs) }
+  let pauses = 0
+  while (clock.monotonicMs() < endMs) if (shrinkHeap(clock)) pauses++
+  // Two of them are the burst.
+  assert.equal(pauses, 300 / 50 + 2)
+})
+
+// In a process of its own, because the garbage of other tests would start further collections.
+const script = `
+  import { GCProfiler } from 'node:v8'
+  import { allocateShortLived, collectShortLivedBuffers } from '${new URL('./garbage-collection.js', import.meta.url).href}'
+  collectShortLivedBuffers()
+  const profiler = new GCProfiler()
+  profiler.start()
+  for (let i = 0; i < 140; i++) if (allocateShortLived(1 << 20).length !== 1 << 20) process.exit(1)
+  console.log(String(profiler.stop().statistics.filter(({ gcType }) => gcType === 'Scavenge').length))`
+
+void test('large buffers are collected sooner than V8 would collect them', () => {
+  const scavenges = Number(execFileSync(process.execPath, ['--input-type=module', '--eval', script]))
+  assert.ok(scavenges >= 10, `${scavenges} collections`)
+})
