@@ -30,6 +30,34 @@ void test('all who ask before it begins get the same result; whoever comes later
   assert.deepEqual(await late, { number: 2 })
 })
 
+void test('a caller sees every write that preceded it, whether the read is queued or running', async () => {
+  const scheduler = new Scheduler(systemClock, { sliceMs: 0 })
+  const shared = new SharedWork(scheduler)
+  let revision = 1
+  function* readAt(pinned: number): Task<number> {
+    yield
+    yield
+    return pinned
+  }
+  const read = (): Promise<number> => shared.run('a', () => readAt(revision), wanted)
+  const first = read()
+  revision = 2
+  const whileQueued = read()
+  await scheduler.pause({ priority: 'request' })
+  revision = 3
+  const whileRunning = read()
+  assert.deepEqual(await Promise.all([first, whileQueued, whileRunning]), [2, 2, 3])
+})
+
+void test('a caller does not join work that was cancelled in the same slice', async () => {
+  const scheduler = new Scheduler(systemClock, { sliceMs: Infinity })
+  const shared = new SharedWork(scheduler)
+  const { steps } = counted()
+  const late = scheduler.pause({ priority: 'request' }).then(() => shared.run('a', steps, wanted))
+  await assert.rejects(shared.run('a', steps, { ended: true }), { reason: 'canceled' })
+  assert.deepEqual(await late, { number: 1 })
+})
+
 void test('work of another name is done apart', async () => {
   const shared = new SharedWork(new Scheduler(systemClock))
   const { steps } = counted()
@@ -40,8 +68,9 @@ void test('work of another name is done apart', async () => {
 void test('it goes on as long as one of its callers is there', async () => {
   const shared = new SharedWork(new Scheduler(systemClock, { sliceMs: 0 }))
   const work = counted()
-  const gone = { ended: true }
+  const gone = { ended: false }
   const both = [shared.run('a', work.steps, gone), shared.run('a', work.steps, wanted)]
+  gone.ended = true
   assert.deepEqual(await Promise.all(both), [{ number: 1 }, { number: 1 }])
   await assert.rejects(shared.run('a', work.steps, gone), { reason: 'canceled' })
   // What has ended before it began is not there for others.

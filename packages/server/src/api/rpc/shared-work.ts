@@ -23,22 +23,39 @@ export class SharedWork {
    * @returns the same result object for all callers. Rejects with `CALLER_GONE` once all of them have ended
    */
   run<Result>(name: string, create: () => Task<Result>, caller: Caller): Promise<Result> {
-    const queued = this.#queued
-    const joined = queued.get(name)
-    if (joined !== undefined) {
-      joined.callers.push(caller)
-      return joined.result as Promise<Result>
+    const queued = this.#queued.get(name)
+    // Work whose callers have all ended may have been cancelled already.
+    if (queued !== undefined && !haveEnded(queued.callers)) {
+      queued.callers.push(caller)
+      return queued.result as Promise<Result>
     }
     const callers = [caller]
     const allCallers = {
       get ended(): boolean {
-        // The scheduler reads this just before the first step. A later caller must not join: it could miss a completed write.
-        if (queued.get(name)?.callers === callers) queued.delete(name)
-        return callers.every(({ ended }) => ended)
+        return haveEnded(callers)
       },
     }
-    const result = this.#scheduler.run(create(), onBehalfOf(allCallers))
-    queued.set(name, { callers, result })
+    const result = this.#scheduler.run(this.#start(name, callers, create), onBehalfOf(allCallers))
+    this.#queued.set(name, { callers, result })
+    // A task that is cancelled in the queue never takes its first step.
+    result.catch(() => this.#stopSharing(name, callers))
     return result
   }
+
+  /**
+   * Linearizability requires that sharing stops before the task is created. A read chooses its revision when it starts, so
+   * a caller that joined later could miss a write that was acknowledged before it sent its request.
+   */
+  *#start<Result>(name: string, callers: Caller[], create: () => Task<Result>): Task<Result> {
+    this.#stopSharing(name, callers)
+    return yield* create()
+  }
+
+  #stopSharing(name: string, callers: Caller[]): void {
+    if (this.#queued.get(name)?.callers === callers) this.#queued.delete(name)
+  }
+}
+
+function haveEnded(callers: readonly Caller[]): boolean {
+  return callers.every(({ ended }) => ended)
 }
