@@ -1,4 +1,4 @@
-/** The phases of a member. ARCHITECTURE.md draws the transitions, and `supervisor.ts` makes them. */
+/** The phases of a member. ARCHITECTURE.md draws the main transitions, and `supervisor.ts` makes them. */
 import type { StorageSource } from '../../storage/bootstrap/open-storage.ts'
 import type { Serving } from '../frontend/frontend.ts'
 import type { Member } from '../member.ts'
@@ -31,6 +31,26 @@ export type Phase =
   /** Hands over leadership, finishes its requests, and closes its files. */
   | { readonly is: 'draining'; readonly member: Member; readonly failure: Failure | undefined }
   | { readonly is: 'stopped'; readonly failure: Failure | undefined }
+
+/**
+ * The phases that may follow each phase, after its success, an error or a stop. An open member always passes through
+ * `draining`, so that its files are closed before anything replaces them. A failed repair or retirement is not simply repeated.
+ */
+export const phasesAfter: Readonly<Record<Phase['is'], readonly Phase['is'][]>> = {
+  locking: ['bootstrapping', 'identifying', 'opening', 'repairing', 'retiring', 'stopped'],
+  bootstrapping: ['opening', 'repairing', 'stopped'],
+  identifying: ['identifying', 'opening', 'repairing', 'retiring', 'stopped'],
+  retiring: ['identifying', 'opening', 'repairing', 'stopped'],
+  repairing: ['opening', 'retiring', 'stopped'],
+  opening: ['joining', 'repairing', 'retiring', 'stopped'],
+  joining: ['ready', 'stranded', 'behind', 'replaced', 'draining'],
+  stranded: ['ready', 'replaced', 'draining'],
+  behind: ['ready', 'replaced', 'draining'],
+  ready: ['replaced', 'draining'],
+  replaced: ['draining'],
+  draining: ['bootstrapping', 'identifying', 'opening', 'repairing', 'stopped'],
+  stopped: [],
+}
 
 /**
  * What each phase does with clients. They wait where they would with etcd, and are sent elsewhere where a wait has no

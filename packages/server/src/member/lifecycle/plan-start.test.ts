@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BackendError } from '@etcd-ts/backend'
 import { dataPaths, missingLog } from '@etcd-ts/data-dir'
+import { type Failure, type Phase, phasesAfter } from './phase.ts'
 import { planStart } from './plan-start.ts'
 
 const ours = { hasLog: true, isEtcd: false, isUnsettled: false }
@@ -36,3 +37,25 @@ for (const [name, expected, ...facts] of cases) {
     assert.equal(phase.is === 'opening' ? phase.from : phase.is, expected)
   })
 }
+
+void test('every plan is a legal transition from the phase that requests it', () => {
+  const volumes = [ours, empty, { ...ours, isEtcd: true }, { ...ours, isUnsettled: true }]
+  const errors = [corrupt.error, lost.error, new Error('another error')]
+  for (const { flags, always, afterErrors } of [
+    { flags: fixed, always: ['locking', 'draining'], afterErrors: ['bootstrapping', 'repairing', 'opening'] },
+    {
+      flags: auto,
+      always: ['locking', 'identifying', 'retiring', 'draining'],
+      afterErrors: ['repairing', 'opening'],
+    },
+  ] as const) {
+    const check = (from: Phase['is'], failure?: Failure): void => {
+      for (const volume of volumes) {
+        const to = planStart(volume, flags, failure && { ...failure, in: from }).is
+        assert.ok(phasesAfter[from].includes(to), `${from} to ${to}`)
+      }
+    }
+    for (const from of always) check(from)
+    for (const from of [...always, ...afterErrors]) for (const error of errors) check(from, { error })
+  }
+})

@@ -24,7 +24,7 @@ import { Member } from '../member.ts'
 import { hasBeenCurrent } from '../publication.ts'
 import { untilStranded } from '../stranded.ts'
 import { repairDatabase } from '../../self-healing/repair/repair-database.ts'
-import { type Failure, type Phase, clientsIn, waitOf } from './phase.ts'
+import { type Failure, type Phase, clientsIn, phasesAfter, waitOf } from './phase.ts'
 import { planStart } from './plan-start.ts'
 
 /** Grace period for in-flight requests at shutdown. A slow leadership transfer uses up at most half of it. */
@@ -100,6 +100,7 @@ export class Supervisor {
       while (phase.is !== 'stopped') {
         const current = phase
         phase = await this.#runPhase(current).catch((error: unknown) => this.#after(current, { error }))
+        if (!phasesAfter[current.is].includes(phase.is)) phase = this.#failTransition(current, phase)
       }
     } finally {
       this.#phase = phase
@@ -224,6 +225,13 @@ export class Supervisor {
     if (phase.is === 'opening' && this.#config.initialClusterState === 'auto')
       logClusterId(this.#paths, this.#ports)
     return this.#lock === undefined ? { is: 'stopped', failure } : this.#plan(failure)
+  }
+
+  /** An illegal transition is fatal. Throwing instead would release the directory lock while the member's files are open. */
+  #failTransition(from: Phase, to: Phase): Phase {
+    const error = new Error(`illegal transition from phase ${from.is} to ${to.is}`)
+    this.#ports.fatal(error)
+    return this.#after('member' in to ? to : from, { error })
   }
 
   #plan(failure?: Failure): Phase {
