@@ -17,7 +17,10 @@ export interface KeepAliveParts extends HeaderSource {
   readonly loop: Pick<RaftLoop, 'term' | 'deadlineMs'>
 }
 
-/** With this many renewals in flight, the stream stops reading. */
+/**
+ * With this many renewals in flight, the stream stops reading. A client that sends faster than the leader confirms
+ * would otherwise grow the queue without bound.
+ */
 const RENEWALS_MAX = 256
 
 /** A LeaseKeepAlive stream. Renewals run concurrently, but their responses are sent in request order. */

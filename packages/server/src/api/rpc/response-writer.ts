@@ -44,7 +44,9 @@ const TAG_4_VARINT = 0x20
 const RANGE_ENDING_BYTES_MAX = 2 + 9
 
 const SCRATCH_BYTES = 64 * 1024
-/** A buffer that a large response has grown beyond this is released afterwards. */
+/**
+ * A buffer that has grown beyond this is released afterwards, or one large response would hold its memory for good.
+ */
 const SCRATCH_KEPT_BYTES = 4 * 1024 * 1024
 
 /** A txn's response is encoded in steps if it has more operations, levels or bytes to copy. */

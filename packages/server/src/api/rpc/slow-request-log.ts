@@ -4,7 +4,9 @@ import type { Clock } from '@etcd-ts/platform'
 import { addressOf } from '../../state-machine/auth/requesters.ts'
 import type { Logger } from '../../common/log/index.ts'
 
-/** On an overloaded member every request is slow. */
+/**
+ * On an overloaded member every request is slow. Logging each of them would add to the load, and bury all other lines.
+ */
 const LINES_PER_SECOND = 10
 /** These wait for another client, which says nothing about the member. */
 const WAITING: string[] = [v3lockpb.LockService.Lock.path, v3electionpb.ElectionService.Campaign.path]

@@ -17,9 +17,15 @@ import { Slots } from './slots.ts'
  * on the same host together spend several times as much on each chunk.
  */
 const REST_PER_WORK = 16
-/** Each holds a thread with its buffers, and a read transaction. */
+/**
+ * Further downloads wait for a slot. Each holds a thread with its buffers and a read transaction, so enough concurrent
+ * ones would exhaust the member's memory.
+ */
 const SNAPSHOTS_MAX = 4
-/** A client that reads nothing for this long loses its slot to a waiting one. */
+/**
+ * A client that reads nothing for this long loses its slot to a waiting one. A few hung downloads would otherwise block
+ * all further backups.
+ */
 const STALL_MS = 30_000
 
 type Dependencies = ExportParts & {

@@ -35,7 +35,10 @@ export interface WatchStreamParts {
 const WATCHER_BYTES = 512
 /** The memory of the id of a compacted watcher, which stays taken until the client cancels it. */
 const COMPACTED_BYTES = 64
-/** How much a stream queues by repeating one batch for its watchers. That takes no memory, but delays what follows. */
+/**
+ * How much a stream may queue by repeating one batch for its watchers. The repetitions share their memory, so the
+ * response budget does not stop them, but every later response on the stream has to wait behind them.
+ */
 const REPEATED_BYTES_MAX = 16 * 1024 * 1024
 /** The id in responses that belong to no watcher. */
 const NO_WATCHER = -1n

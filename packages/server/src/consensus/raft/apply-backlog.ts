@@ -1,5 +1,9 @@
 import { type Entry, NO_LIMIT, type RawNode } from '@etcd-ts/raft'
 
+/**
+ * Beyond this backlog, a follower drops appends, which the leader sends again. While apply waits for a slow disk or a
+ * defragmentation, the follower would otherwise keep everything that the cluster writes in memory.
+ */
 const BACKLOG_BYTES_MAX = 32 * 1024 * 1024
 /** The size charged for an entry in addition to its data. */
 const ENTRY_BYTES = 200

@@ -8,7 +8,10 @@ const MESSAGE_BYTES_MAX = 128 * 1024
 const INFLIGHT_MESSAGES_MAX = 512
 /** Less than a peer's stream can queue, so that appends to a busy follower wait instead of being dropped. */
 const INFLIGHT_BYTES_MAX = 24 * 1024 * 1024
-/** Twice what Linux lets a TCP connection have in flight, so that a long link stays full while the follower syncs. */
+/**
+ * Bounds the applied entries in flight to a lagging follower, because reading them back from the log takes a copy. It
+ * is twice what Linux lets a TCP connection have in flight, so that a long link stays full while the follower syncs.
+ */
 const CATCH_UP_BYTES_MAX = 8 * 1024 * 1024
 /** Same as etcd. A leader with this many unapplied bytes stops accepting proposals, which then wait and time out. */
 const UNAPPLIED_BYTES_MAX = 1024 * 1024 * 1024

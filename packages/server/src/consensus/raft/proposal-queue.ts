@@ -114,7 +114,10 @@ export class ProposalQueue {
   }
 }
 
-/** Forwarded proposals beyond this size are dropped. That is safe: the network may drop them too. */
+/**
+ * Forwarded proposals beyond this size are dropped, so that they cannot exhaust the memory of a member that has no
+ * leader. That is safe: the network may drop them too.
+ */
 const HELD_BYTES_MAX = 64 * 1024 * 1024
 
 /**

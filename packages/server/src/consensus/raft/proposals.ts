@@ -29,7 +29,10 @@ export interface Waiter<Result = unknown> {
 /** Called when a proposal completes or fails, before its waiter is notified. */
 export type ProposalObserver = (waiter: Waiter, isApplied: boolean) => void
 
-/** Limits on the number and total size of pending proposals. Above either, new ones are rejected. */
+/**
+ * New proposals are rejected above this number or total size of pending ones. While nothing commits, each stays in
+ * memory until its timeout, so clients that keep writing could otherwise exhaust it.
+ */
 const WAITING_MAX = 50_000
 const WAITING_BYTES_MAX = 256 * 1024 * 1024
 

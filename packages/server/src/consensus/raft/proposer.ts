@@ -12,7 +12,10 @@ import type { RaftTracer } from './raft-tracer.ts'
 import type { RequestIds } from './request-id.ts'
 import type { Tasks } from './tasks.ts'
 
-/** Backpressure: proposals are rejected while the applied index trails the commit index by more than this. */
+/**
+ * As in etcd, proposals are rejected while the applied index trails the commit index by more than this. Writes that
+ * commit faster than they are applied would otherwise build up a backlog behind which every request times out.
+ */
 const APPLY_BACKLOG_MAX = 5000
 
 const CONF_CHANGES_MAX = 64

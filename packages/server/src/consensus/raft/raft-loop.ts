@@ -55,7 +55,10 @@ export interface RaftLoopOptions extends Timing {
 
 /** Interval between checks for timed-out proposals and reads. */
 const EXPIRY_SWEEP_MS = 100
-/** What may wait for a hung WAL. Raft's own limits allow about a gigabyte, of which the WAL holds a second copy. */
+/**
+ * Bounds the entries that wait for a hung WAL, so that a frozen disk does not also exhaust the member's memory. Raft's
+ * own limits allow about a gigabyte, of which the WAL holds a second copy.
+ */
 const UNWRITTEN_BYTES_MAX = 32 * 1024 * 1024
 
 /**

@@ -40,7 +40,10 @@ export interface RoundCounts {
   slow: number
 }
 
-/** The next round waits this long for one without a response (no leader, or a lost or delayed message). */
+/**
+ * If a round has had no response for this long, the next one starts anyway. Raft does not repeat a request that was
+ * lost or found no leader, so all linearizable reads would otherwise wait behind it until they time out.
+ */
 const RETRY_MS = 500
 
 const CANCELED = new ApiError('canceled')

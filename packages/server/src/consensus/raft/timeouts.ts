@@ -4,7 +4,10 @@ import type { PeerTransport } from './transport.ts'
 
 /** The request timeout is this plus two election timeouts. */
 const REQUEST_TIMEOUT_BASE_MS = 5000
-/** Healthy disks have shorter hiccups. */
+/**
+ * The stall timeout follows the election timeout, but is never shorter than this. Healthy disks pause for fractions of
+ * a second, which a cluster with a short election timeout would otherwise take for stalls.
+ */
 const STALL_MS_MIN = 1000
 
 export interface Timing {

@@ -2,9 +2,15 @@ import { SKIPPED_REVISIONS } from '@etcd-ts/data-dir'
 
 /** 2025-01-01, UTC. */
 const EPOCH_MS = 1_735_689_600_000
-/** Must exceed a cluster's average rate of writes between two restores. */
+/**
+ * This must exceed a cluster's average rate of writes between two restores. Otherwise a restore after the loss of all
+ * volumes could reuse revisions that clients have seen, and their watches would miss changes.
+ */
 const REVISIONS_PER_MS = 50
-/** Reached in 2082. Some clients keep only 14 digits of a number. */
+/**
+ * A clock beyond this revision, which is reached in 2082, is taken to be wrong. Some clients keep only 14 digits of a
+ * number, and would round every revision of the restored cluster.
+ */
 const CLOCK_REVISION_MAX = 9e13
 
 /**

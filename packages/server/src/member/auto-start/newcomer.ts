@@ -24,9 +24,16 @@ import { MembershipClient } from './membership-client.ts'
 
 export const NOT_JOINED = 'this member has not joined a cluster yet; its log says why'
 
-/** A running member dials each peer that it misses at least once in this time. */
+/**
+ * An empty member listens for this long before it offers to found a cluster. A running member dials each missing peer
+ * at least once in that time, so an earlier offer could found a second cluster beside one that still has the data.
+ */
 const LISTEN_MS = 1.5 * PAUSE_MAX_MS
-/** A dial shows for this long that a cluster exists. Its member may be restarting, or the URL may have been reused. */
+/**
+ * After a dial, this member assumes for this long that a cluster exists, so that it does not found a second one while
+ * the dialler restarts. The assumption expires because the URL may have been reused, and a stray dial must not block
+ * founding forever.
+ */
 const DIAL_MS = 10_000
 const DIALLERS_MAX = 16
 const RETRY_MS = 100

@@ -17,7 +17,10 @@ import { Newcomer, type Survey } from './newcomer.ts'
 import { adviceToFinish } from './successor.ts'
 import { giveUpCluster, replacementOf, restoreRevisionOf, saveRestoreRevision } from './volume.ts'
 
-/** A file that is still being copied fails its check, and reading it is expensive. */
+/**
+ * The pause before a failed restore is tried again. A file that is still being copied fails its check, so giving up
+ * would be wrong, and each attempt reads it again, so retrying immediately would keep the disk busy.
+ */
 const RETRY_MS = 3000
 const POLL_MS = 100
 

@@ -30,9 +30,15 @@ const ROUND_MS = 500
 /** etcd's fixed limits: the leases that a round takes, and how many of them it revokes concurrently. */
 const EXPIRED_PER_ROUND = 500
 const CONCURRENT_REVOKES = 16
-/** Gradual, so that a single mass expiry does not saturate the member. */
+/**
+ * A round may take this multiple of the leases that were revoked since the previous one. The rate thus catches up with
+ * a steady load, whereas revoking all leases of a mass expiry together would saturate the member and delay clients.
+ */
 const GROWTH_PER_ROUND = 1.25
-/** Rounds do not grow beyond this many unfinished revocations, and so to about 500 concurrent ones. */
+/**
+ * Rounds do not grow beyond this many unfinished revocations, which means about 500 concurrent ones. They share the log
+ * with the writes of clients, which would otherwise wait behind ever more of them.
+ */
 const UNFINISHED_MAX = 16_000
 const CHECKPOINTS_PER_ENTRY_MAX = 1000
 export const CHECKPOINT_INTERVAL_MS = 5 * 60 * 1000

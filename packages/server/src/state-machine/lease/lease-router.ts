@@ -31,7 +31,10 @@ interface Caller {
 }
 
 const LEADER_CHECK_MS = 200
-/** Time within which a leader normally responds. After that, leadership may have changed. */
+/**
+ * A forwarded request is given up after this time plus an election timeout, by when a silent leader may have been
+ * replaced. Waiting until the caller's deadline would leave no time for another attempt.
+ */
 const RESPONSE_MS = 1000
 /** A TimeToLive response lists every key of the lease, so it gets the maximum size of any peer message. */
 const RESPONSE_BYTES_MAX = 512 * 1024 * 1024

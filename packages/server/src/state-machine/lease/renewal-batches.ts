@@ -22,9 +22,14 @@ interface Renewal {
 
 /** Renewals per request. The body must stay below the endpoint's limit of 64 KiB. */
 const RENEWALS_MAX = 1000
-/** Delay before the leader is looked up and tried again. */
+/**
+ * The delay before the leader is looked up and tried again, so that a refused connection does not cause a busy loop.
+ */
 export const RETRY_PAUSE_MS = 50
-/** Time for TCP's first retransmission, after 200 ms on Linux. Each further one takes twice as long. */
+/**
+ * Renewals without a response are sent again after this time, which allows for TCP's first retransmission (200 ms on
+ * Linux). Each further one takes twice as long, so waiting for them could let a short lease expire.
+ */
 const RESEND_MS = 250
 
 const { LeaseCheckpointRequest } = etcdserverpb
