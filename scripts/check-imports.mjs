@@ -101,7 +101,7 @@ function sourcesIn(folder) {
 /** The last line of an import or re-export. */
 const IMPORT = /^(?:import|export|\}).*\bfrom '([^']+)'$/gm
 /** Tests and their helpers may import from any layer. */
-const isForTests = (path) => /\.(?:test|bench)\.ts$/.test(path) || path.split(sep).includes('testing')
+const isForTests = (path) => path.endsWith('.test.ts') || path.split(sep).includes('testing')
 
 /** Violations between packages. `imports`: [file, specifier], ... */
 function packageViolations(name, manifest, imports) {

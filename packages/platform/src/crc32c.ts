@@ -4,7 +4,7 @@
  * 2005).
  *
  * Reading words through a DataView is a third faster than reading bytes, but creating the view costs as much as 250
- * bytes of input (`crc32c.bench.ts`). Short inputs are therefore read bytewise, unless the caller already has a view.
+ * bytes of input. Short inputs are therefore read bytewise, unless the caller already has a view.
  *
  * Long inputs go to `@node-rs/crc32`, which uses the processor's CRC instruction, if it has a binary for this system.
  */

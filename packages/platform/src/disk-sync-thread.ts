@@ -43,7 +43,7 @@ interface Waiter {
  * the cluster, and a frozen disk would take all its threads.
  *
  * The thread starts on first use, and does not keep the process alive while idle. Requests are passed through shared
- * memory, which takes half as long as a message; `disk.bench.ts` measures the round trip.
+ * memory, which takes half as long as a message.
  */
 export class SyncThread {
   #shared: (SharedRequest & { readonly bytes: Buffer }) | undefined

@@ -1,7 +1,7 @@
 // Seeded faults in the database of a real member. CI=true ETCD_TS_SCALE=20 makes a thousand of each kind of run.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { count, firstSeed, ourServer, tier, underSeed } from '@etcd-ts/testkit'
+import { count, firstSeed, tier, underSeed } from '@etcd-ts/testkit'
 import { skipUnlessOurs } from '../crash/written-server.ts'
 import { faultsAlone, faultsInCluster } from './campaign.ts'
 
@@ -13,7 +13,7 @@ void test(
   { skip, ...tier('long') },
   (t) =>
     underSeed(firstSeed, async () => {
-      const tally = await faultsInCluster(t, { program: ourServer(), seed: firstSeed, faults })
+      const tally = await faultsInCluster(t, firstSeed, faults)
       t.diagnostic(JSON.stringify(tally))
       assert.deepEqual([...tally.wrongAnswers, ...tally.needOperator], [])
       assert.ok(tally.detected > 0)

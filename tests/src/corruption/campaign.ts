@@ -1,5 +1,5 @@
 /** Injects faults into the database of one member, stopped or running, while a supervisor restarts it when it exits. */
-import { cpSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import {
   type ClusterMember,
@@ -7,9 +7,9 @@ import {
   GrpcError,
   type Scope,
   SeededRandom,
-  type ServerProgram,
   eventually,
   makeTempDir,
+  ourServer,
 } from '@etcd-ts/testkit'
 import { SOON_MS, faultFlags } from '../common/cluster-faults.ts'
 import { faultKinds, injectFault } from './file-faults.ts'
@@ -42,17 +42,13 @@ export async function metricOf({ server }: ClusterMember, name: string): Promise
   return line === undefined ? undefined : Number(line.slice(name.length))
 }
 
-/** Runs `faults` faults in the first of three members. Another program than ours gets its file back after each. */
-export async function faultsInCluster(
-  scope: Scope,
-  { program, seed, faults }: { program: ServerProgram; seed: number; faults: number },
-): Promise<Tally> {
-  const isOurs = program.title === 'etcd-ts'
+/** Runs `faults` faults in the first of three members. */
+export async function faultsInCluster(scope: Scope, seed: number, faults: number): Promise<Tally> {
   const random = new SeededRandom(seed)
-  const cluster = await ClusterProcess.create(scope, { program, flags: isOurs ? faultFlags : [] })
+  const cluster = await ClusterProcess.create(scope, { program: ourServer(), flags: faultFlags })
   const victim = cluster.members[0]!
   const { server } = victim
-  server.flags = [...server.flags, COMMITS_OFTEN, ...(isOurs ? ['--scrub-interval=150ms'] : [])]
+  server.flags = [...server.flags, COMMITS_OFTEN, '--scrub-interval=150ms']
   await cluster.start()
   const store = await KnownStore.create(cluster, random)
   const tally = newTally()
@@ -64,7 +60,6 @@ export async function faultsInCluster(
     if (state === 'running') victim.pause()
     else await (state === 'stopped' ? victim.stop() : victim.kill())
     server.expectExit()
-    const intact = readFileSync(path)
     const from = server.log.lines.length
     const fault = `${i}: ${injectFault(path, random.pick(faultKinds), older, random)}, ${state}`
     const spawn = (): void => {
@@ -77,28 +72,24 @@ export async function faultsInCluster(
 
     let exits = 0
     let scrubs: number | undefined
-    const outcome = await eventually(`the end of ${fault}`, isOurs ? SOON_MS : 10_000, async () => {
+    const outcome = await eventually(`the end of ${fault}`, SOON_MS, async () => {
       if (!server.running) {
         if (++exits === EXITS_MAX) return 'restart loop'
         spawn()
       }
       const wrong = await store.check(victim.endpoint)
-      if (wrong !== undefined || !isOurs) return wrong ?? 'healthy'
+      if (wrong !== undefined) return wrong
       // A scrub that has begun after the fault must pass.
       const now = await metricOf(victim, 'etcd_ts_disk_scrubs_total')
       scrubs = Math.min(scrubs ?? Infinity, now ?? Infinity)
       return now !== undefined && now >= scrubs + 2 ? 'healthy' : undefined
-    }).catch((error: unknown) => (isOurs ? `${String(error)}\n${server.log.tail()}` : 'no answer'))
+    }).catch((error: unknown) => `${String(error)}\n${server.log.tail()}`)
     if (exits > 0) tally.exits++
     if (outcome.startsWith('wrong')) tally.wrongAnswers.push(`${fault}: ${outcome}`)
     else if (outcome !== 'healthy') tally.needOperator.push(`${fault}: ${outcome}`)
     else if (server.log.find(/the database is corrupt/, from) === undefined) tally.unharmed++
     else tally.detected++
-    if (isOurs && outcome !== 'healthy') return tally
-    if (isOurs) continue
-    await victim.kill()
-    writeFileSync(path, intact)
-    await victim.start()
+    if (outcome !== 'healthy') return tally
   }
   await cluster.assertEqualHashes()
   return tally

@@ -1,6 +1,6 @@
 /**
  * Verifies the checksums of all rows in a leaf with one CRC. The processor's CRC instruction is several times faster
- * than tables, but a call of the addon costs more than a typical row (`benchmarks/corruption.mjs --cost`).
+ * than tables, but a call of the addon costs more than a typical row.
  *
  * A CRC is a remainder. With the initial value XORed into its first four bytes, and with its checksum inverted, an intact
  * row is a multiple of the polynomial, and so is any sequence of such rows and zeros. One corrupt row is thus found
