@@ -144,7 +144,7 @@ void test('lines written right before the process ends are not lost', () => {
   const out = execFileSync(
     'sh',
     ['-c', '"$0" --input-type=module -e "$1" 2>&1 || true', process.execPath, program(body)],
-    { encoding: 'utf8', cwd: new URL('.', import.meta.url).pathname },
+    { encoding: 'utf8', cwd: new URL('.', import.meta.url) },
   )
   const lines = out.trimEnd().split('\n')
   assert.equal(lines.length, 501)
@@ -158,7 +158,7 @@ void test('an exit during a write to a file keeps all lines, in order', () => {
     'sh',
     ['-c', '"$0" --input-type=module -e "$1" 2>"$2"', process.execPath, program(body), path],
     {
-      cwd: new URL('.', import.meta.url).pathname,
+      cwd: new URL('.', import.meta.url),
     },
   )
   const numbers = readFileSync(path, 'utf8')

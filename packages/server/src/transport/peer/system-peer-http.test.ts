@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { getEventListeners, once } from 'node:events'
 import { type RequestListener, type ServerResponse, createServer } from 'node:http'
 import { type Server, Socket, connect, createServer as createTcpServer } from 'node:net'
-import { join } from 'node:path'
 import test from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { SimClock, systemNetwork } from '@etcd-ts/platform'
@@ -122,11 +121,11 @@ void test('a server that says nothing, nonsense, or is not there fails', async (
 })
 
 void test('a unix URL is the socket file of that name', async (context) => {
-  const file = join(makeTempDir(context, 'unix'), 'a:1')
-  await serve(context, (request, response) => response.end(request.headers.host), file)
   const before = process.cwd()
-  process.chdir(join(file, '..'))
+  process.chdir(makeTempDir(context, 'unix'))
   try {
+    // The absolute path may be too long for a socket.
+    await serve(context, (request, response) => response.end(request.headers.host), 'a:1')
     const answer = await http.request({ url: 'unix://a:1/version', timeoutMs: 60_000 })
     assert.equal(answer.body.toString(), 'a:1')
   } finally {
