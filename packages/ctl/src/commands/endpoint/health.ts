@@ -1,5 +1,6 @@
-import { ApiError, etcdserverpb, formatDuration } from '@etcd-ts/api'
+import { ApiError, etcdserverpb, formatDuration, hexId } from '@etcd-ts/api'
 import type { Command, Invocation } from '../../cli/command.ts'
+import { isDisconnected } from '../../connection/active-peers.ts'
 import { callErrorText } from '../../connection/call-error.ts'
 import { ExitCode, ExitError } from '../../process/exit.ts'
 import type { Io } from '../../process/io.ts'
@@ -7,7 +8,12 @@ import { display } from '../../output/display.ts'
 import { fieldLine } from '../../output/fields.ts'
 import { textJson } from '../../output/json.ts'
 import { openSession, type Session } from '../../connection/session.ts'
-import { type MemberEndpoint, memberEndpoints, otherMemberText } from './member-endpoints.ts'
+import {
+  type MemberEndpoint,
+  memberEndpoints,
+  otherMemberText,
+  warnOfOtherMember,
+} from './member-endpoints.ts'
 
 /** The key that the health check reads. It need not exist. */
 const PROBE = Buffer.from('health')
@@ -44,7 +50,7 @@ async function run(invocation: Invocation): Promise<void> {
       probes.push(await probe(session, endpoint))
     }),
   )
-  const results = probes.map((result) => checkResponder(result, probes))
+  const results = await Promise.all(probes.map((result) => checkResponder(session, io, result, probes)))
   display(io, session.format, {
     simple: () => reportLines(io, results),
     json: () => `[${results.map(healthJson).join(',')}]\n`,
@@ -60,11 +66,28 @@ async function run(invocation: Invocation): Promise<void> {
   throw new ExitError(ExitCode.Error, 'unhealthy cluster', { cause })
 }
 
-/** Another member may respond at a shared URL, such as a load balancer's, if this one has responded at some URL too. */
-function checkResponder(result: Health, all: readonly Health[]): Health {
-  const error = otherMemberText(result, result.header)
-  if (error === undefined || all.some(({ header }) => header?.memberId === result.memberId)) return result
-  return { ...result, healthy: false, error }
+/** If another member has responded at a member's URL, its result counts for both, unless they are disconnected. */
+async function checkResponder(
+  session: Session,
+  io: Io,
+  result: Health,
+  all: readonly Health[],
+): Promise<Health> {
+  const mismatch = otherMemberText(result, result.header)
+  // A load balancer's URL next to the member's own is no fault.
+  if (mismatch === undefined || all.some(({ header }) => header?.memberId === result.memberId)) return result
+  const { pageFetcher } = await import('../../connection/http-page.ts')
+  const metrics = await pageFetcher(session.tls)(result.endpoint, {
+    path: '/metrics',
+    timeoutMs: session.timeoutMs,
+  }).then(
+    ({ text }) => text,
+    () => '',
+  )
+  if (isDisconnected(metrics, hexId(result.memberId!)))
+    return { ...result, healthy: false, error: `${mismatch}, and the two are not connected` }
+  warnOfOtherMember(io, result, result.header)
+  return result
 }
 
 /** Healthy means no active alarm and a served linearizable read. "Permission denied" counts as served. */

@@ -33,7 +33,7 @@ export function otherMemberText(
   header: etcdserverpb.ResponseHeader | undefined,
 ): string | undefined {
   if (memberId === undefined || !header?.memberId || header.memberId === memberId) return undefined
-  return `reached member ${hexId(header.memberId)} instead of ${hexId(memberId)}; check --advertise-client-urls`
+  return `reached member ${hexId(header.memberId)} instead of ${hexId(memberId)}`
 }
 
 export function warnOfOtherMember(
@@ -42,5 +42,5 @@ export function warnOfOtherMember(
   header: etcdserverpb.ResponseHeader | undefined,
 ): void {
   const text = otherMemberText(target, header)
-  if (text !== undefined) io.err(`Warning: ${target.endpoint} ${text}\n`)
+  if (text !== undefined) io.err(`Warning: ${target.endpoint} ${text}; check --advertise-client-urls\n`)
 }

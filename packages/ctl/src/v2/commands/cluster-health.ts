@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '@etcd-ts/platform/error-texts'
+import { isDisconnected } from '../../connection/active-peers.ts'
 import { interruption } from '../../process/interruption.ts'
 import type { Client } from '../client.ts'
 import type { Command } from '../command.ts'
@@ -28,7 +29,8 @@ export const clusterHealth: Command = {
       })
       let healthy = 0
       for (const member of members) {
-        const { isHealthy, lines } = await check(client, member, interrupted)
+        const { isHealthy, lines, warning } = await check(client, member, interrupted)
+        if (warning !== undefined) io.err(`Warning: ${warning}\n`)
         if (isHealthy) healthy++
         io.out(lines.map((line) => `${line}\n`).join(''))
       }
@@ -47,6 +49,7 @@ export const clusterHealth: Command = {
 interface Health {
   readonly isHealthy: boolean
   readonly lines: readonly string[]
+  readonly warning?: string | undefined
 }
 
 /** A URL such as `http://0.0.0.0:2379` may lead to another member than the one that advertises it. */
@@ -56,6 +59,27 @@ async function memberIdAt(client: Client, url: string, signal: AbortSignal): Pro
   } catch {
     return undefined // the member does not serve the v2 API
   }
+}
+
+/**
+ * @returns a warning if another member than `id` responds at `url`
+ * @throws Error if that member has no connection to `id` either
+ */
+async function checkResponder(
+  client: Client,
+  url: string,
+  id: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const responder = await memberIdAt(client, url, signal)
+  if (responder === undefined || responder === id) return undefined
+  const metrics = await client.get(`${url}/metrics`, signal).then(
+    ({ body }) => body.toString(),
+    () => '',
+  )
+  const mismatch = `reached member ${responder} instead of ${id}`
+  if (isDisconnected(metrics, id)) throw new Error(`${mismatch}, and the two are not connected`)
+  return `${url} ${mismatch}; check --advertise-client-urls`
 }
 
 /** Queries `/health` on the member's client URLs until one responds. */
@@ -69,13 +93,11 @@ async function check(client: Client, { id, clientURLs }: Member, signal: AbortSi
   for (const url of urls) {
     try {
       const { health } = parseJson(await client.get(`${url}/health`, signal)) as { health?: unknown }
-      const responder = await memberIdAt(client, url, signal)
-      if (responder !== undefined && responder !== id)
-        throw new Error(`reached member ${responder} instead; check --advertise-client-urls`)
+      const warning = await checkResponder(client, url, id, signal)
       const isHealthy = health === 'true' || health === true
       const result = isHealthy ? 'healthy' : 'unhealthy'
       lines.push(`member ${id} is ${result}: got ${result} result from ${url}`)
-      return { isHealthy, lines }
+      return { isHealthy, lines, warning }
     } catch (error) {
       lines.push(`failed to check the health of member ${id} on ${url}: ${messageOf(error)}`)
     }
