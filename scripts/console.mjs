@@ -1,6 +1,6 @@
 // Copies the web console's files, with precompressed variants, next to the modules that serve them
 // (packages/server/src/api/http/console.ts).
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { brotliCompressSync, gzipSync } from 'node:zlib'
@@ -36,9 +36,15 @@ function publish(site, names, place) {
   const written = names.flatMap((name) => {
     const forms = { [name]: (bytes) => bytes, [`${name}.br`]: brotliCompressSync, [`${name}.gz`]: gzipSync }
     for (const [form, encode] of Object.entries(forms))
-      if (name === 'index.html' || !kept.has(form))
-        writeFileSync(join(place, form), encode(readFileSync(join(site, name))))
+      if (name === 'index.html') writeFileSync(join(place, form), encode(readFileSync(join(site, name))))
+      else if (!kept.has(form)) writeAtomically(join(place, form), encode(readFileSync(join(site, name))))
     return Object.keys(forms)
   })
-  for (const name of kept) if (!written.includes(name)) rmSync(join(place, name))
+  for (const name of kept) if (!written.includes(name)) rmSync(join(place, name), { force: true })
+}
+
+/** An interrupted build must not leave a partial file for the next one to reuse. */
+function writeAtomically(path, bytes) {
+  writeFileSync(`${path}.${process.pid}`, bytes)
+  renameSync(`${path}.${process.pid}`, path)
 }

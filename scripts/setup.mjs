@@ -1,10 +1,12 @@
 // Makes a fresh clone runnable: installs the dependencies if they are missing or outdated, then builds.
 // Plain JavaScript, because it runs before anything is installed.
 import { spawnSync } from 'node:child_process'
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { INSTALL_ARGUMENTS, missingPackages } from './dependencies.mjs'
 import { writeNotices } from './notices.mjs'
+import { removeStaleOutput } from './stale-output.mjs'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
@@ -29,12 +31,7 @@ function run(title, command, args) {
   }
 }
 
-function isInstalled() {
-  const marker = join(root, 'node_modules', '.package-lock.json')
-  return existsSync(marker) && statSync(marker).mtimeMs >= statSync(join(root, 'package-lock.json')).mtimeMs
-}
-
-/** Removes all build output, so that no file of a deleted source survives. */
+/** Removes all build output. */
 function clean() {
   rmSync(join(root, 'dist'), { recursive: true, force: true })
   for (const folder of workspaceFolders()) {
@@ -55,12 +52,12 @@ export async function setup(options = {}) {
     process.stderr.write(`etcd-ts needs Node 20 or later; this is ${process.version}\n`)
     process.exit(1)
   }
-  if (!isInstalled()) {
-    // No dependency needs its install scripts, and our `prepare` script would duplicate the build below.
-    const install = ['ci', '--ignore-scripts', '--no-fund', '--no-audit']
-    run('Installing dependencies (once, about ten seconds) ...', 'npm', install)
-  }
-  if (options.clean) clean()
+  if (missingPackages(root).length > 0) {
+    run('Installing dependencies (once, about ten seconds) ...', 'npm', INSTALL_ARGUMENTS)
+    // The compiler would repeat the errors that it has recorded while a package was missing.
+    clean()
+  } else if (options.clean) clean()
+  else workspaceFolders().forEach(removeStaleOutput)
   const isFirst = !existsSync(join(root, 'packages', 'platform', 'dist'))
   const title = isFirst ? 'Building (the first time, up to a minute) ...' : 'Building ...'
   run(title, process.execPath, [join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-b'])

@@ -14,6 +14,11 @@ import { runTestProcess, timeoutSecondsOf } from './testing/test-process.mjs'
 const GROUP_FILES_MAX = 6
 /** Most files of a package take less time to run than to load. */
 const PACKAGE_GROUP_FILES_MAX = 18
+/**
+ * All that the quick run inherits, so that it gives the same result in any shell and on any build server. Other runs start
+ * package managers and browsers, which need the user's settings.
+ */
+const QUICK_RUN_VARIABLES = /^(PATH|HOME|TMPDIR|TMP|TEMP|NODE_V8_COVERAGE|(DY)?LD_\w+|ETCD_TS_\w+)$/
 
 const flag = { type: 'boolean' }
 const { values: options, positionals: patterns } = parseArgs({
@@ -25,14 +30,19 @@ if (![shard, shards].every(Number.isInteger) || shard < 1 || shard > shards)
   throw new Error('--shard must be like 2/4: the second of four')
 
 await setup()
-// Overwrites every lent buffer when its loan ends (packages/platform/src/borrowed.ts).
-process.env.TEST_POISON_BUFFERS = '1'
 // The testkit's `tier` derives the tier of the run from the same variables.
 if (options['long-cases']) process.env.ETCD_TS_SCALE ||= '1'
-const inCi = process.env.CI === 'true'
 const isLong = Boolean(process.env.ETCD_TS_SCALE)
-const isQuick = !inCi && !isLong && patterns.length === 0 && !options.all && !options.seeded
-if (isQuick) process.env.ETCD_TS_QUICK = '1'
+const isQuick = !isLong && patterns.length === 0 && !options.all && !options.seeded
+if (isQuick) {
+  for (const name of Object.keys(process.env)) if (!QUICK_RUN_VARIABLES.test(name)) delete process.env[name]
+  process.env.ETCD_TS_QUICK = '1'
+}
+const inCi = process.env.CI === 'true'
+// Overwrites every lent buffer when its loan ends (packages/platform/src/borrowed.ts).
+process.env.TEST_POISON_BUFFERS = '1'
+// Tests compare the permissions of the files that they create.
+process.umask(0o022)
 
 const matching = findTestFiles()
   .filter(

@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
 import test from 'node:test'
 import { fragmentBytes, measureSpace } from './disk-space.ts'
 import { errorCode, isDiskFull, withPath } from './disk.ts'
 
-void test('the unit and the size are those that stat reports', { skip: process.platform !== 'linux' }, () => {
+const skip =
+  process.platform !== 'linux' ||
+  (spawnSync('stat').error !== undefined && process.env['CI'] !== 'true' && 'stat is missing')
+
+void test('the unit and the size are those that stat reports', { skip }, () => {
   const [unit, blocks] = execFileSync('stat', ['-f', '-c', '%S %b', '/dev'], { encoding: 'utf8' }).split(' ')
   assert.equal(fragmentBytes('/dev'), Number(unit))
   assert.equal(measureSpace('/dev').totalBytes, Number(unit) * Number(blocks) || Infinity)

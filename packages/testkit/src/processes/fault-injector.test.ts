@@ -28,7 +28,7 @@ async function run(
   let output = ''
   child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()))
   await once(child, 'close')
-  return { output: output.trim(), journal: injector.journal().map((line) => line.replaceAll(/\S*\//g, '')) }
+  return { output: output.trim(), journal: injector.journal().map((line) => line.replace(/ .*\//, ' ')) }
 }
 
 const SYNC = `

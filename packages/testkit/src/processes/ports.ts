@@ -10,7 +10,8 @@ const LAST_PORT = 31_999
 // Blocks of ports lie below the single ones.
 const BLOCK = 100
 const FIRST_BLOCK = 12_000
-const LOCKS = join(tmpdir(), 'etcd-ts-ports')
+// The directory outlives a run, and only its owner may write to it.
+const LOCKS = join(tmpdir(), `etcd-ts-ports-${process.getuid?.() ?? 0}`)
 
 let next = FIRST_PORT + ((process.pid * 37) % (LAST_PORT - FIRST_PORT))
 

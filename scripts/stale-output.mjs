@@ -1,0 +1,38 @@
+// @ts-check
+// `tsc -b` trusts its .tsbuildinfo files: it neither removes the output of a deleted source, nor notices that output is missing.
+import { existsSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+
+const OUTPUT_EXTENSIONS = ['.js', '.js.map', '.d.ts.map', '.d.ts']
+
+/**
+ * Prepares a workspace so that, after the next `tsc -b`, its dist/ matches its src/.
+ *
+ * @param {string} workspace
+ */
+export function removeStaleOutput(workspace) {
+  const [src, dist] = [join(workspace, 'src'), join(workspace, 'dist')]
+  const sources = new Map(
+    filesIn(src)
+      .filter((file) => /(?<!\.d)\.tsx?$/.test(file))
+      .map((file) => [file.replace(/\.tsx?$/, ''), join(src, file)]),
+  )
+  const outputs = new Set(filesIn(dist))
+  // Only the compiler writes declarations. The console's pages, which are in dist/ too, have none.
+  for (const name of [...outputs].flatMap((file) => /^.*(?=\.d\.ts$)/.exec(file) ?? [])) {
+    if (sources.has(name)) continue
+    for (const extension of OUTPUT_EXTENSIONS) rmSync(join(dist, name + extension), { force: true })
+  }
+
+  const unbuilt = [...sources].filter(([name]) => !OUTPUT_EXTENSIONS.every((end) => outputs.has(name + end)))
+  for (const name of readdirSync(workspace).filter((file) => file.endsWith('.tsbuildinfo'))) {
+    const builtMs = statSync(join(workspace, name)).mtimeMs
+    // A source that was added since then needs no full build.
+    if (unbuilt.some(([, source]) => statSync(source).mtimeMs <= builtMs)) rmSync(join(workspace, name))
+  }
+}
+
+/** @param {string} directory */
+function filesIn(directory) {
+  return existsSync(directory) ? readdirSync(directory, { recursive: true, encoding: 'utf8' }) : []
+}
