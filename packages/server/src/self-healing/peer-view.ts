@@ -4,6 +4,7 @@ import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import type { Cluster } from '../consensus/membership/cluster.ts'
 import type { PeerHttp } from '../consensus/membership/peer-http.ts'
 import { type KnownOrigins, originsFromJson, originsToJson } from '../state-machine/quota/alarm-origins.ts'
+import { askPeer } from '../consensus/membership/ask-peer.ts'
 
 export const SPACE_PATH = '/members/space'
 
@@ -64,21 +65,20 @@ export function peersSpace(
   )
 }
 
-async function spaceOf(
+function spaceOf(
   peer: Member,
   { cluster, peerHttp }: PeerSpaceParts,
   timeoutMs: number,
 ): Promise<PeerSpace['space']> {
-  for (const peerUrl of peer.peerUrls) {
-    try {
-      const { status, body } = await peerHttp.request({
-        url: `${peerUrl}${SPACE_PATH}`,
-        headers: { 'x-etcd-cluster-id': hexId(cluster.id) },
-        timeoutMs,
-      })
+  // The caller logs what it does without this peer, and the transport logs why a peer is unreachable.
+  return askPeer<PeerSpace['space']>(peerHttp, peer, {
+    path: SPACE_PATH,
+    clusterId: cluster.id,
+    timeoutMs,
+    read({ status, body }) {
       if (status === 404) return 'unsupported'
       const fields = jsonFields(parseJson(body.toString('utf8')))
-      if (status !== 200 || fields['member'] !== hexId(peer.id)) continue
+      if (status !== 200 || fields['member'] !== hexId(peer.id)) throw new Error('not a report of this peer')
       return {
         allowsDisarm: fields['allowsDisarm'] === true,
         hasRoom: fields['hasRoom'] === true,
@@ -87,11 +87,8 @@ async function spaceOf(
         isDiskFull: fields['isDiskFull'] === true,
         progress: progressOf(fields['progress']),
       }
-    } catch {
-      // The caller logs what it does without this peer, and the transport logs why a peer is unreachable.
-    }
-  }
-  return 'unreachable'
+    },
+  }).catch(() => 'unreachable')
 }
 
 function progressOf(json: Parameters<typeof jsonFields>[0] | undefined): PeerProgress | undefined {

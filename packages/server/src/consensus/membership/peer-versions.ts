@@ -2,7 +2,8 @@ import { hexId, parseJson } from '@etcd-ts/api'
 import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../../common/log/index.ts'
-import { type PeerHttp, addressedTo } from './peer-http.ts'
+import { askPeer } from './ask-peer.ts'
+import type { PeerHttp } from './peer-http.ts'
 import type { Cluster } from './cluster.ts'
 import { rulesAt } from '../../common/compat/rules.ts'
 import { isAtLeast } from '../../common/compat/version.ts'
@@ -69,30 +70,32 @@ export function peerVersions(parts: PeerVersionsParts): Promise<(PeerVersion | u
 }
 
 /** Fetches one member's versions, trying its peer URLs in order. @returns undefined if none responds */
-export async function versionOf(
-  { id, peerUrls }: Member,
-  { peerHttp, logger, requestTimeoutMs: timeoutMs }: VersionRequestOptions,
+export function versionOf(
+  member: Member,
+  { peerHttp, logger, requestTimeoutMs }: VersionRequestOptions,
 ): Promise<PeerVersion | undefined> {
-  for (const peerUrl of peerUrls) {
-    try {
-      const { status, body } = await peerHttp.request({
-        url: `${peerUrl}/version`,
-        headers: addressedTo(id),
-        timeoutMs,
-      })
+  const fields = { 'remote-member-id': hexId(member.id) }
+  return askPeer(peerHttp, member, {
+    path: '/version',
+    clusterId: undefined,
+    timeoutMs: requestTimeoutMs,
+    read({ status, body }) {
       if (status !== 200) throw new Error(`unexpected status ${status}`)
       const { etcdserver, etcdcluster, etcdts } = jsonFields(parseJson(body.toString('utf8')))
       if (typeof etcdserver !== 'string' || typeof etcdcluster !== 'string')
         throw new Error('invalid version response')
-      return { memberId: id, server: etcdserver, cluster: etcdcluster, isEtcdTs: typeof etcdts === 'string' }
-    } catch (error) {
+      return {
+        memberId: member.id,
+        server: etcdserver,
+        cluster: etcdcluster,
+        isEtcdTs: typeof etcdts === 'string',
+      }
+    },
+    onFailure: (error, peerUrl) =>
       logger.warn('failed to reach the peer URL', {
         address: `${peerUrl}/version`,
-        'remote-member-id': hexId(id),
+        ...fields,
         error: messageOf(error),
-      })
-    }
-  }
-  logger.warn('failed to get version', { 'remote-member-id': hexId(id) })
-  return undefined
+      }),
+  }).catch(() => void logger.warn('failed to get version', fields))
 }

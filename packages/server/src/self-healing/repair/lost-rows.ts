@@ -19,6 +19,7 @@ import type { ServerConfig } from '../../common/config/index.ts'
 import { sendError } from '../../api/http/responses.ts'
 import { readBody } from '../../api/http/whole-body.ts'
 import type { PeerHttp } from '../../consensus/membership/peer-http.ts'
+import { askPeer } from '../../consensus/membership/ask-peer.ts'
 
 const ROWS_PATH = '/members/rows/'
 const LOSS_BYTES_MAX = 1024 * 1024
@@ -93,14 +94,17 @@ export class LostRows {
     await this.#post(peer, '', encode(await scheduler.run(reading, { priority: 'background' })))
   }
 
-  async #post({ peerUrls }: Member, id: string, json: unknown): Promise<void> {
+  #post(peer: Member, id: string, json: unknown): Promise<void> {
     const { cluster, peerHttp } = this.#parts
-    const request = {
+    return askPeer(peerHttp, peer, {
+      path: ROWS_PATH + id,
       method: 'POST',
-      headers: { 'x-etcd-cluster-id': hexId(cluster.id) },
+      clusterId: cluster.id,
       body: Buffer.from(JSON.stringify(json)),
       timeoutMs: TIMEOUT_MS,
-    }
-    await Promise.any(peerUrls.map((url) => peerHttp.request({ ...request, url: url + ROWS_PATH + id })))
+      // The first request waits for the second, and would time out if that one tried a silent URL first.
+      isConcurrent: true,
+      read: () => undefined,
+    })
   }
 }

@@ -1,8 +1,9 @@
 import { hexId } from '@etcd-ts/api'
 import { type Member } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
-import { type PeerHttp, addressedTo } from '../../consensus/membership/peer-http.ts'
+import type { PeerHttp } from '../../consensus/membership/peer-http.ts'
 import type { PeerTransport } from '../../consensus/raft/transport.ts'
+import { askPeer } from '../../consensus/membership/ask-peer.ts'
 
 /** Peer endpoint that requests a snapshot. The recipient's member id follows the prefix. */
 export const STATE_PATH = '/members/state/'
@@ -62,28 +63,25 @@ export async function requestState(
 }
 
 async function post(
-  { id, peerUrls }: Member,
+  peer: Member,
   { memberId, cluster, peerHttp }: StateRequestParts,
   { indexMin, signal }: StateRequestOptions,
 ): Promise<boolean> {
   const query = indexMin === undefined ? '' : `?index=${indexMin}`
-  let failure: unknown
-  for (const peerUrl of peerUrls) {
-    try {
-      const { status, body } = await peerHttp.request({
-        url: `${peerUrl}${STATE_PATH}${hexId(memberId)}${query}`,
-        method: 'POST',
-        headers: { 'x-etcd-cluster-id': hexId(cluster.id), ...addressedTo(id) },
-        timeoutMs: TRANSFER_MS,
-        signal,
-      })
-      if (status === 204) return true
-      if (status === 404) return false
-      failure = new StateRefusedError(`${peerUrl} responded with ${status}: ${body.toString('utf8').trim()}`)
-    } catch (error) {
-      signal.throwIfAborted()
-      failure ??= error
-    }
+  try {
+    return await askPeer(peerHttp, peer, {
+      path: `${STATE_PATH}${hexId(memberId)}${query}`,
+      method: 'POST',
+      clusterId: cluster.id,
+      timeoutMs: TRANSFER_MS,
+      signal,
+      read({ status, body }, peerUrl) {
+        if (status === 204 || status === 404) return status === 204
+        throw new StateRefusedError(`${peerUrl} responded with ${status}: ${body.toString('utf8').trim()}`)
+      },
+    })
+  } catch (error) {
+    if (!(error instanceof AggregateError)) throw error
+    throw error.errors.findLast((each) => each instanceof StateRefusedError) ?? error.errors[0]
   }
-  throw failure
 }

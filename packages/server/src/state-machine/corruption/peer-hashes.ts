@@ -2,7 +2,8 @@ import { JsonNumber, type JsonValue, hexId, parseJson } from '@etcd-ts/api'
 import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../../common/log/index.ts'
-import { type PeerHttp, type PeerResponse, addressedTo } from '../../consensus/membership/peer-http.ts'
+import type { PeerHttp, PeerResponse } from '../../consensus/membership/peer-http.ts'
+import { askPeer } from '../../consensus/membership/ask-peer.ts'
 
 export const HASH_KV_PATH = '/members/hashkv'
 /** Like `HASH_KV_PATH`, but returns only the stored hash of a compaction: 204 without one, 409 if the compaction failed. */
@@ -56,62 +57,59 @@ export async function peerCompactionHash(
   hasCompacted: (revision: number) => Promise<boolean>,
   parts: PeerHashesParts,
 ): Promise<{ readonly member: Member; readonly result: PeerHash | NoHash | 'notCompacted' }> {
-  for (const peerUrl of member.peerUrls) {
-    // The caller reports the peers that it could not compare.
-    const response = await get(`${peerUrl}${COMPACTION_HASH_PATH}`, member, revision, parts).catch(
-      () => undefined,
-    )
-    if (response?.status === 200) return { member, result: readHash(response) }
-    // It also fails on a peer that was restored with --mark-compacted, whose compact revision is in no entry.
-    const isAhead =
-      response?.status === 204 && !(await hasCompacted(Number(response.headers[COMPACTED_HEADER] ?? -1)))
-    if (response?.status === 409 || isAhead) return { member, result: 'notCompacted' }
-    if (response?.status === 404 && fallsBack) return requestHash(member, revision, parts)
-  }
+  const response = await askPeer(parts.peerHttp, member, {
+    ...hashRequest(COMPACTION_HASH_PATH, revision, parts),
+    read(response) {
+      if (![200, 204, 404, 409].includes(response.status)) throw new NoHashError(response)
+      return response
+    },
+  }).catch(() => undefined) // the caller reports the peers that it could not compare
+  if (response?.status === 200) return { member, result: readHash(response) }
+  // It also fails on a peer that was restored with --mark-compacted, whose compact revision is in no entry.
+  const isAhead =
+    response?.status === 204 && !(await hasCompacted(Number(response.headers[COMPACTED_HEADER] ?? -1)))
+  if (response?.status === 409 || isAhead) return { member, result: 'notCompacted' }
+  if (response?.status === 404 && fallsBack) return requestHash(member, revision, parts)
   return { member, result: 'noResponse' }
 }
 
-function get(url: string, { id }: Member, revision: number, parts: PeerHashesParts): Promise<PeerResponse> {
-  return parts.peerHttp.request({
-    url,
-    headers: {
-      'content-type': 'application/json',
-      'x-etcd-cluster-id': hexId(parts.clusterId),
-      ...addressedTo(id),
-    },
+function hashRequest(path: string, revision: number, { clusterId, requestTimeoutMs }: PeerHashesParts) {
+  return {
+    path,
+    clusterId,
+    headers: { 'content-type': 'application/json' },
     body: Buffer.from(revision === 0 ? '{}' : `{"revision":${revision}}`),
-    timeoutMs: parts.requestTimeoutMs,
-  })
+    timeoutMs: requestTimeoutMs,
+  }
 }
 
-async function requestHash(
-  member: Member,
-  revision: number,
-  parts: PeerHashesParts,
-): Promise<PeerHashResponse> {
-  const { memberId, logger } = parts
-  let last: NoHash = 'noResponse'
-  let endpoint = ''
-  for (const peerUrl of member.peerUrls) {
-    endpoint = peerUrl
-    let failure: unknown
-    try {
-      const response = await get(`${peerUrl}${HASH_KV_PATH}`, member, revision, parts)
-      if (response.status === 200) return { member, endpoint, result: readHash(response) }
-      last = reasonOf(response)
-      failure = response.body.toString('utf8').trim()
-    } catch (error) {
-      last = 'noResponse'
-      failure = error
-    }
-    logger.warn('failed hash kv request', {
-      'local-member-id': hexId(memberId),
-      'requested-revision': revision,
-      'remote-peer-endpoint': peerUrl,
-      error: messageOf(failure),
-    })
+function requestHash(member: Member, revision: number, parts: PeerHashesParts): Promise<PeerHashResponse> {
+  let failure: PeerHashResponse = { member, endpoint: '', result: 'noResponse' }
+  return askPeer(parts.peerHttp, member, {
+    ...hashRequest(HASH_KV_PATH, revision, parts),
+    read(response, endpoint) {
+      if (response.status !== 200) throw new NoHashError(response)
+      return { member, endpoint, result: readHash(response) }
+    },
+    onFailure(error, endpoint) {
+      failure = { member, endpoint, result: error instanceof NoHashError ? error.reason : 'noResponse' }
+      parts.logger.warn('failed hash kv request', {
+        'local-member-id': hexId(parts.memberId),
+        'requested-revision': revision,
+        'remote-peer-endpoint': endpoint,
+        error: messageOf(error),
+      })
+    },
+  }).catch(() => failure)
+}
+
+class NoHashError extends Error {
+  readonly reason: NoHash
+
+  constructor(response: PeerResponse) {
+    super(response.body.toString('utf8').trim())
+    this.reason = reasonOf(response)
   }
-  return { member, endpoint, result: last }
 }
 
 function reasonOf({ status, body }: PeerResponse): NoHash {
