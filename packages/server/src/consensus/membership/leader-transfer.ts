@@ -1,9 +1,11 @@
 import { ApiError, hexId } from '@etcd-ts/api'
+import type { Member } from '@etcd-ts/data-dir'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../../common/log/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 import type { Cluster } from './cluster.ts'
+import { chooseSuccessor, connectedVoters } from './successor.ts'
 
 export interface LeaderTransferParts {
   readonly memberId: bigint
@@ -25,7 +27,7 @@ export interface TransferCaller {
   readonly ended: boolean
 }
 
-/** Transfers leadership, on an operator's request or during shutdown. */
+/** Transfers leadership, on an operator's request, before a repair or during shutdown. */
 export class LeaderTransfer {
   readonly #parts: LeaderTransferParts
 
@@ -42,6 +44,14 @@ export class LeaderTransfer {
     const { memberId, loop } = this.#parts
     if (loop.leader !== memberId) throw new ApiError('notLeader')
     await this.#move(target, caller)
+  }
+
+  /** Transfers leadership to one of `peers`, if this member leads and one of them can. @throws as `move` */
+  async toOneOf(peers: readonly Member[]): Promise<void> {
+    const { memberId, loop } = this.#parts
+    const target = chooseSuccessor(connectedVoters(peers, this.#parts))
+    if (loop.leader === memberId && target !== undefined)
+      await this.#move(target, { remainingMs: () => undefined, ended: false })
   }
 
   /**
@@ -67,7 +77,7 @@ export class LeaderTransfer {
     const deadlineMs = clock.monotonicMs() + electionTimeoutMs
     const remainingMs = (): number => deadlineMs - clock.monotonicMs()
     while (loop.leader === memberId && remainingMs() > 0) {
-      const target = this.#longestActive()
+      const target = chooseSuccessor(connectedVoters(cluster.othersThan(memberId), this.#parts))
       if (target === undefined) {
         logger.warn('leadership transfer failed', { ...fields, error: messageOf(new ApiError('unhealthy')) })
         return
@@ -107,16 +117,5 @@ export class LeaderTransfer {
       ...fields,
       took: `${(clock.monotonicMs() - startedMs).toFixed(3)}ms`,
     })
-  }
-
-  #longestActive(): bigint | undefined {
-    const { cluster, memberId, transport } = this.#parts
-    let longest: { readonly id: bigint; readonly sinceMs: number } | undefined
-    for (const { id } of cluster.voters()) {
-      const sinceMs = id === memberId ? undefined : transport.activeSinceMs(id)
-      if (sinceMs !== undefined && (longest === undefined || sinceMs < longest.sinceMs))
-        longest = { id, sinceMs }
-    }
-    return longest?.id
   }
 }

@@ -10,7 +10,7 @@ void test('a member under repair grants no vote, acknowledges no entry and confi
   const follower = new EmptyFollower({
     memberId: 1n,
     term: 2,
-    voters: () => [2n, 3n],
+    voters: () => [2n, 3n].map((id) => ({ id, connectedMs: 0 })),
     send,
     snapshotIndex: 0,
     onEntries() {},
@@ -42,7 +42,7 @@ void test("it takes the leader's entries up to its snapshot, and acknowledges no
     memberId: 1n,
     term: 2,
     snapshotIndex: 5,
-    voters: () => [2n, 3n],
+    voters: () => [2n, 3n].map((id) => ({ id, connectedMs: 0 })),
     send: (message) => sent.push(message),
     onEntries: (entries) => (kept = entries.map(({ index }) => index)),
   })

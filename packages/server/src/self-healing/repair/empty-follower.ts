@@ -1,4 +1,5 @@
-import { type Entry, type Message, MessageType, NONE, newMessage } from '@etcd-ts/raft'
+import { type Entry, type Message, MessageType, newMessage } from '@etcd-ts/raft'
+import { type Candidate, chooseSuccessor } from '../../consensus/membership/successor.ts'
 
 /** How many heartbeats pass between two requests for a leadership transfer. */
 const HEARTBEATS_PER_TRANSFER = 50
@@ -8,7 +9,7 @@ export interface EmptyFollowerOptions {
   /** The term in the WAL. Leaders of earlier terms are ignored. */
   readonly term: number
   /** The other voters that can be reached. */
-  voters(): readonly bigint[]
+  voters(): readonly Candidate[]
   send(message: Message): void
   /** The index of the WAL's snapshot. */
   readonly snapshotIndex: number
@@ -57,8 +58,8 @@ export class EmptyFollower {
       // The commit index of a heartbeat is at most what the follower has acknowledged.
       if (commit <= kept.length) return respond(MessageType.MsgHeartbeatResp, {})
       if (this.#heartbeats++ % HEARTBEATS_PER_TRANSFER !== 0) return
-      const successor = options.voters().find((id) => id !== from) ?? NONE
-      if (successor !== NONE) respond(MessageType.MsgTransferLeader, { from: successor })
+      const successor = chooseSuccessor(options.voters().filter(({ id }) => id !== from))
+      if (successor !== undefined) respond(MessageType.MsgTransferLeader, { from: successor })
     }
   }
 }

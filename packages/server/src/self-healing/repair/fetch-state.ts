@@ -14,6 +14,7 @@ import type { PeerTransport } from '../../consensus/raft/transport.ts'
 import { ReceivedSnapshots } from '../../storage/snapshots/received-snapshots.ts'
 import { EmptyFollower } from './empty-follower.ts'
 import type { OwnRows } from './own-rows.ts'
+import { connectedVoters } from '../../consensus/membership/successor.ts'
 
 const RETRY_MS = 1000
 /** While nothing changes, one round in this many is logged. */
@@ -110,7 +111,7 @@ export async function fetchState(options: FetchOptions, ports: FetchPorts): Prom
       memberId,
       term: log.hardState?.term ?? 0,
       snapshotIndex: log.snapshotIndex,
-      voters: () => peers.filter((peer) => !peer.isLearner && isActive(peer)).map(({ id }) => id),
+      voters: () => connectedVoters(peers, { transport, clock: ports.clock }),
       send: (message) => transport.send([message]),
       onEntries: replay,
     })

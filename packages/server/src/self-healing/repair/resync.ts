@@ -29,7 +29,7 @@ export interface ResyncParts extends StateParts, StateRequestParts {
   readonly loop: RaftLoop
   readonly snapshotInbox: ReceivedSnapshots
   readonly corruptionChecks: Pick<CorruptionChecks, 'majority'>
-  readonly leaderTransfer: Pick<LeaderTransfer, 'move'>
+  readonly leaderTransfer: Pick<LeaderTransfer, 'toOneOf'>
   readonly leaseExpiry: Pick<LeaseExpiry, 'termStarted'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
@@ -62,7 +62,7 @@ export class Resync {
   }
 
   async #renew(signal: AbortSignal): Promise<void> {
-    const { memberId, cluster, backend, loop, corruptionChecks, leaderTransfer, alarms, proposer, logger } =
+    const { memberId, cluster, backend, corruptionChecks, leaderTransfer, alarms, proposer, logger } =
       this.#parts
     const majority = await corruptionChecks.majority()
     const fields = { 'local-member-id': hexId(memberId) }
@@ -80,10 +80,7 @@ export class Resync {
       return
     }
     const others = cluster.members().filter(({ id }) => majority.includes(id))
-    const successor = others.find(({ isLearner }) => !isLearner)
-    if (loop.isLeader && successor !== undefined) {
-      await leaderTransfer.move(successor.id, { remainingMs: () => undefined, ended: false })
-    }
+    await leaderTransfer.toOneOf(others)
     for (const other of others) {
       if (!(await this.#fetchFrom(other, signal))) continue
       logger.info('resynced the database', { ...fields, 'remote-member-id': hexId(other.id) })
@@ -100,10 +97,9 @@ export class Resync {
 
   /** Replaces a corrupt database, while the member keeps voting and appending. @returns as `#fetchFrom` */
   async repairFrom(peer: Member, signal: AbortSignal): Promise<boolean> {
-    const { loop, leaderTransfer, peerReleases } = this.#parts
+    const { leaderTransfer, peerReleases } = this.#parts
     if (peerReleases.releaseOf(peer.id)?.isEtcdTs === false) return false
-    if (loop.isLeader && !peer.isLearner)
-      await leaderTransfer.move(peer.id, { remainingMs: () => undefined, ended: false })
+    await leaderTransfer.toOneOf([peer])
     return this.#fetchFrom(peer, signal)
   }
 

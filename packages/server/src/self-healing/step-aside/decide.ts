@@ -11,6 +11,7 @@ import type { Timing } from '../../consensus/raft/timeouts.ts'
 import type { Condition } from '../../api/condition.ts'
 import { type Peer, type Survey, isAmongTheLast, progressOf, substitutesIn } from './substitutes.ts'
 import { type Sample, type Stage, type Stall, isDisk } from './waits.ts'
+import { chooseSuccessor } from '../../consensus/membership/successor.ts'
 
 // Durations, in stall timeouts.
 /** The followers of an etcd leader take up to this long to replace it. An earlier transfer would add elections. */
@@ -225,12 +226,13 @@ function handOverStalled(
   }
 }
 
-/** Operators keep leadership away from a member by giving it a longer election timeout. */
-function successorAmong(peers: readonly Peer[], { electionTimeoutMs }: Settings): bigint {
-  const timeoutOf = (peer: Peer): number => progressOf(peer)?.electionTimeoutMs ?? electionTimeoutMs
-  return peers.toSorted(
-    (a, b) => Number(hasRoom(b)) - Number(hasRoom(a)) || timeoutOf(a) - timeoutOf(b) || b.match - a.match,
-  )[0]!.id
+function successorAmong(peers: readonly Peer[], settings: Settings): bigint {
+  const candidates = peers.map((peer) => ({
+    ...peer,
+    hasRoom: hasRoom(peer),
+    electionTimeoutMs: progressOf(peer)?.electionTimeoutMs ?? settings.electionTimeoutMs,
+  }))
+  return chooseSuccessor(candidates)!
 }
 
 /** A member that does not report on itself is assumed to have room. */
