@@ -36,7 +36,7 @@ const allowed = {
   ],
 }
 
-/** The directories of a package, highest layer first. In a package that is not listed, they only have to be acyclic. */
+/** The directories of a package, highest layer first. Within a layer, and in a package that is not listed, they only have to be acyclic. */
 const layers = {
   client: [
     'testing',
@@ -51,44 +51,29 @@ const layers = {
     'options',
   ],
   server: [
-    'embedded',
     'proxy',
-    'lifecycle',
-    'frontend',
-    'auto-start',
-    'repair',
     'member',
-    'bootstrap',
-    'snapshots',
-    'listen',
-    'peer',
-    'v2',
-    'http',
-    'concurrency',
-    'diagnostics',
-    'rpc',
-    'tracing',
-    'profiles',
-    'activity',
-    'apply',
-    'audit',
-    'auth',
-    'progress',
-    'quota',
-    'compactor',
-    'corruption',
-    'lease',
-    'membership',
-    'raft',
-    'metrics',
-    'log',
-    'config',
-    'compat',
+    'self-healing',
+    'storage',
+    'transport',
+    'api',
+    'state-machine',
+    'consensus',
+    'common',
   ],
 }
 
-/** Lower layers that a directory must not import either. The result of applying an entry must not depend on flags. */
-const barred = { server: { apply: ['config'] } }
+/** Imports from lower layers that are barred too. The patterns match paths below `src`. */
+const barred = {
+  server: [
+    {
+      from: /^state-machine\/apply\//,
+      to: /^common\/config\//,
+      reason: 'the result of an entry must not depend on flags',
+    },
+    { from: /./, to: /^self-healing\/(?!index\.ts$)/, reason: 'only index.ts of that layer is public' },
+  ],
+}
 
 function sourcesIn(folder) {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
@@ -124,14 +109,14 @@ function packageViolations(name, manifest, imports) {
 }
 
 /** Violations between the directories of `src`. Its top-level files are left to the cycle check. */
-function layerViolations(name, root, src, imports) {
+function layerViolations(name, root, src, imports, order) {
   const directoryOf = (path) => relative(src, path).split(sep)[0]
   const edges = imports
     .filter(([file, specifier]) => specifier.startsWith('.') && !isForTests(file))
     .map(([file, specifier]) => [file, resolve(root, dirname(file), specifier)])
+    .filter(([file, target]) => [join(root, file), target].every((path) => path.startsWith(src + sep)))
     .map(([file, target]) => ({ file, target, from: directoryOf(join(root, file)), to: directoryOf(target) }))
     .filter(({ from, to }) => from !== to)
-  const order = layers[name]
   if (order !== undefined) {
     const unknown = readdirSync(src, { withFileTypes: true })
       .filter((entry) => entry.isDirectory() && !order.includes(entry.name))
@@ -140,9 +125,14 @@ function layerViolations(name, root, src, imports) {
     const upward = edges.filter(({ from, to }) => order.indexOf(to) < order.indexOf(from))
     return [
       ...unknown,
-      ...edges
-        .filter(({ from, to }) => barred[name]?.[from]?.includes(to))
-        .map(({ file, from, to }) => `${file} imports ${to}/, which ${from}/ must not depend on`),
+      ...edges.flatMap(({ file, target }) =>
+        (barred[name] ?? [])
+          .filter(
+            ({ from, to }) => from.test(relative(src, join(root, file))) && to.test(relative(src, target)),
+          )
+          .map(({ reason }) => `${file} imports ${relative(src, target)}, but ${reason}`),
+      ),
+      ...order.flatMap((layer) => layerViolations(name, root, join(src, layer), imports)),
       ...upward.map(
         ({ file, target }) => `${file} imports ${relative(src, target)}, which is in a higher layer`,
       ),
@@ -189,7 +179,7 @@ function versionViolations(name, root, src) {
   if (name !== 'server') return []
   return sourcesIn(src)
     .filter(
-      (path) => !isForTests(path) && !['compat', 'membership'].includes(relative(src, path).split(sep)[0]),
+      (path) => !isForTests(path) && !['compat', 'membership'].includes(relative(src, path).split(sep)[1]),
     )
     .filter((path) => VERSION_COMPARISON.test(readFileSync(path, 'utf8')))
     .map((path) => `${relative(root, path)} compares versions: add a rule to compat/rules.ts instead`)
@@ -208,7 +198,7 @@ const violations = workspaceFolders(root).flatMap((folder) => {
   )
   return [
     ...packageViolations(name, manifest, imports),
-    ...layerViolations(name, root, src, imports),
+    ...layerViolations(name, root, src, imports, layers[name]),
     ...cycleViolations(imports),
     ...versionViolations(name, root, src),
   ]

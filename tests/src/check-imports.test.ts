@@ -23,21 +23,46 @@ function check(root: string, files: Readonly<Record<string, string>>): string[] 
 for (const { name, files, faults } of [
   {
     name: 'a folder of server may import from below',
-    files: { 'server/src/member/a.ts': "import '../config/b.ts'\nimport { b } from '../config/b.ts'\n" },
+    files: { 'server/src/member/a.ts': "import '../common/b.ts'\nimport { b } from '../common/b.ts'\n" },
     faults: [],
   },
   {
     name: 'a folder of server may not import from above',
-    files: { 'server/src/raft/a.ts': "import {\n  type b,\n} from '../rpc/b.ts'\n" },
-    faults: ['packages/server/src/raft/a.ts imports rpc/b.ts, which is in a higher layer'],
+    files: { 'server/src/consensus/a.ts': "import {\n  type b,\n} from '../api/b.ts'\n" },
+    faults: ['packages/server/src/consensus/a.ts imports api/b.ts, which is in a higher layer'],
   },
   {
     name: 'only compat/ and membership/ compare versions',
     files: {
-      'server/src/apply/a.ts': 'isAtLeast(version, 8)\n',
-      'server/src/compat/a.ts': 'version.minor\n',
+      'server/src/state-machine/apply/a.ts': 'isAtLeast(version, 8)\n',
+      'server/src/common/compat/a.ts': 'version.minor\n',
     },
-    faults: ['packages/server/src/apply/a.ts compares versions: add a rule to compat/rules.ts instead'],
+    faults: [
+      'packages/server/src/state-machine/apply/a.ts compares versions: add a rule to compat/rules.ts instead',
+    ],
+  },
+  {
+    name: 'self-healing is reached only through its index, and apply reads no flags',
+    files: {
+      'server/src/member/a.ts':
+        "import { b } from '../self-healing/index.ts'\nimport { c } from '../self-healing/c.ts'\n",
+      'server/src/state-machine/apply/a.ts': "import { b } from '../../common/config/b.ts'\n",
+    },
+    faults: [
+      'packages/server/src/member/a.ts imports self-healing/c.ts, but only index.ts of that layer is public',
+      'packages/server/src/state-machine/apply/a.ts imports common/config/b.ts, but the result of an entry must not depend on flags',
+    ],
+  },
+  {
+    name: 'the directories of one layer may not import each other in a loop',
+    files: {
+      'server/src/api/http/a.ts': "import { b } from '../rpc/b.ts'\n",
+      'server/src/api/rpc/c.ts': "import { d } from '../http/d.ts'\n",
+    },
+    faults: [
+      'packages/server/src/api/http/a.ts imports rpc/b.ts, which creates a cycle between directories',
+      'packages/server/src/api/rpc/c.ts imports http/d.ts, which creates a cycle between directories',
+    ],
   },
   {
     name: 'a new folder of server needs a layer',

@@ -7,21 +7,21 @@ import { pathToFileURL } from 'node:url'
 import { repositoryRoot, tier } from '@etcd-ts/testkit'
 
 const server = join(repositoryRoot, 'packages', 'server', 'dist')
-const table = pathToFileURL(join(server, 'compat', 'rules.js')).href
+const table = pathToFileURL(join(server, 'common', 'compat', 'rules.js')).href
 
 /** By rule; relative to the server package. */
 const testFiles: Readonly<Record<string, string>> = {
-  countsNestedPuts: 'compat/rules',
-  checksWholeTxn: 'apply/applier-auth',
-  letsStaleRootRevoke: 'apply/applier-auth',
-  checksPermissionRanges: 'compat/rules',
-  hasHashedPasswords: 'compat/rules',
-  issuesTokensAtPreviousIndex: 'compat/rules',
-  hasClusterEntries: 'membership/downgrade',
-  persistsLeaseCheckpoints: 'lease/open-lessor',
-  recordsStorageVersion: 'compat/rules',
-  alignsV2Index: 'compat/rules',
-  checksTopLevelRanges: 'apply/applier',
+  countsNestedPuts: 'common/compat/rules',
+  checksWholeTxn: 'state-machine/apply/applier-auth',
+  letsStaleRootRevoke: 'state-machine/apply/applier-auth',
+  checksPermissionRanges: 'common/compat/rules',
+  hasHashedPasswords: 'common/compat/rules',
+  issuesTokensAtPreviousIndex: 'common/compat/rules',
+  hasClusterEntries: 'consensus/membership/downgrade',
+  persistsLeaseCheckpoints: 'state-machine/lease/open-lessor',
+  recordsStorageVersion: 'common/compat/rules',
+  alignsV2Index: 'common/compat/rules',
+  checksTopLevelRanges: 'state-machine/apply/applier',
 }
 
 void test('every rule names its test', async () => {

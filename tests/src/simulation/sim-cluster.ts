@@ -454,7 +454,7 @@ export class SimCluster {
     if (leader === undefined || members.length === 0) return false
     const { committedIndex } = leader.loop
     return nodes.every((node) => {
-      if (node?.isUp !== true || !node.isReady || node.parts.progress.condition.stall !== undefined)
+      if (node?.isUp !== true || !node.isReady || node.parts.selfHealing.condition.stall !== undefined)
         return false
       return node.appliedIndex === committedIndex && node.loop.leader !== 0n
     })

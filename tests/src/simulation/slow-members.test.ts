@@ -221,8 +221,8 @@ for (const { name, begin } of [
       const { transport, clock, memberId } = cluster.leader!.parts
       const send = transport.sendSnapshot.bind(transport)
       transport.sendSnapshot = (...args) => clock.sleep(30_000).then(() => send(...args))
-      const { resync, tasks } = node.parts
-      resync
+      const { selfHealing, tasks } = node.parts
+      selfHealing.resync
         .repairFrom(node.parts.cluster.member(memberId)!, tasks.signal)
         .catch((error: unknown) => cluster.fail(error))
       await cluster.ask(Put, { key })
@@ -234,9 +234,13 @@ for (const { name, begin } of [
     const node = cluster.follower
     await begin(cluster, node)
     await cluster.pass(5000)
-    assert.match(node.parts.progress.condition.is, /serving|stalled/)
-    await cluster.until('its stepping aside', () => node.parts.progress.condition.is === 'refusing', 10_000)
-    assert.match(node.parts.progress.condition.stall!, /database to be replaced/)
+    assert.match(node.parts.selfHealing.condition.is, /serving|stalled/)
+    await cluster.until(
+      'its stepping aside',
+      () => node.parts.selfHealing.condition.is === 'refusing',
+      10_000,
+    )
+    assert.match(node.parts.selfHealing.condition.stall!, /database to be replaced/)
     await cluster.rejoin()
     assert.equal(await cluster.ask(Put, { key }, node), '')
   })

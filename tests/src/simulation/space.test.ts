@@ -120,7 +120,7 @@ void test('a full cluster warns once, and keeps its alarm until a tenth of the k
   await cluster.stays(/too little room/)
   assert.ok(
     cluster.serving.every(({ parts }) =>
-      parts.alarms.list().every(({ memberID }) => parts.autoDisarm.willDisarm(memberID)),
+      parts.alarms.list().every(({ memberID }) => parts.selfHealing.willDisarm(memberID)),
     ),
   )
   await cluster.free('0005')
@@ -168,7 +168,7 @@ for (const order of ['before', 'after'])
     await cluster.raiseAt(node)
     if (order === 'after') await cluster.raiseAsOperator(memberId)
     await cluster.stays(/an operator/)
-    assert.ok(!node.parts.autoDisarm.willDisarm(memberId))
+    assert.ok(!node.parts.selfHealing.willDisarm(memberId))
     await cluster.restartAll()
     await cluster.stays(/an operator/)
   })

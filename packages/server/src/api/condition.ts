@@ -1,4 +1,4 @@
-/** The condition of an open member, and what it serves in each. `decide.ts` chooses it, and every API and probe reads it. */
+/** The condition of an open member, and what it serves in each. `self-healing/step-aside/` chooses it, and every API and probe reads it. */
 import { hexId, statusTable } from '@etcd-ts/api'
 import { GrpcError } from '@etcd-ts/grpc'
 

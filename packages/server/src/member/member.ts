@@ -11,7 +11,6 @@ import { type StorageSource, openStorage } from '../storage/bootstrap/open-stora
 import { during } from '../storage/bootstrap/start-failure.ts'
 import { runAutoCompaction } from '../state-machine/compactor/auto-compaction.ts'
 import type { ServerConfig } from '../common/config/index.ts'
-import { runScrubs } from '../self-healing/scrub.ts'
 import { isSuspect } from '../state-machine/corruption/suspect.ts'
 import { LeaseClock } from '../state-machine/lease/lease-clock.ts'
 import { openLessor } from '../state-machine/lease/open-lessor.ts'
@@ -19,7 +18,6 @@ import type { Cluster } from '../consensus/membership/cluster.ts'
 import { cancelledBy } from '../consensus/membership/peer-http.ts'
 import { wantedOf } from '../consensus/membership/wanted.ts'
 import { peerEndpoints, tokenDigestOf } from '../transport/peer/endpoints.ts'
-import { ownSpace } from '../self-healing/own-space.ts'
 import { advanceFirstElection } from '../consensus/raft/first-election.ts'
 import { Tasks } from '../consensus/raft/tasks.ts'
 import { timingOf } from '../consensus/raft/timeouts.ts'
@@ -55,7 +53,6 @@ export class Member {
       ...parts,
       tokenDigest: tokenDigestOf(parts.config),
       wantedOf: (nameDigest, id) => wantedOf(parts, nameDigest, id),
-      ownSpace: () => ({ ...ownSpace(parts), progress: parts.progress.report() }),
       isDiverged: () => parts.alarms.isCorrupt(parts.memberId) || isSuspect(parts.backend),
     })
     parts.tasks.onFailure = () => this.#abandon()
@@ -108,7 +105,7 @@ export class Member {
     const failures = {
       writeFailed: (error: Error) => tasks.fail(error),
       // Until the member exists, the error that is thrown ends the start.
-      foundCorrupt: (error: BackendError) => member?.parts.corruptionReports.found(error),
+      foundCorrupt: (error: BackendError) => member?.parts.selfHealing.foundCorrupt(error),
     }
     const storage = await during('storage', () =>
       openStorage(config, { ...ports, ...waits, ...failures }, lock, from),
@@ -164,7 +161,7 @@ export class Member {
     for (const { id, peerUrls } of cluster.othersThan(this.id)) transport.addPeer(id, peerUrls)
     loop.start(parts)
     tasks.every(parts.spaceCheckMs, () => parts.diskGuard.measure())
-    parts.progress.start()
+    parts.selfHealing.start()
     startPurge(parts)
     parts.history.start()
     parts.leaseExpiry.start()
@@ -174,8 +171,6 @@ export class Member {
     tasks.track(parts.versionMonitor.run(signal))
     tasks.track(parts.downgrades.run(signal))
     tasks.track(parts.corruptionChecks.run(signal))
-    tasks.track(parts.resync.run(signal))
-    void runScrubs(parts, signal)
   }
 
   /** Resolves once this member has published its attributes and the cluster version is known, or has been stopped. */
@@ -194,17 +189,17 @@ export class Member {
     // Persist the cluster id before serving clients, so that a restart can detect a WAL from another cluster.
     await parts.backend.commit()
     tasks.track(runAutoCompaction(config.autoCompaction, parts, signal))
-    tasks.track(parts.autoDisarm.run(signal))
-    tasks.track(parts.autoDefrag.run(signal))
     if (config.quotaWarnings) tasks.every(parts.spaceCheckMs, () => parts.spaceWarnings.check())
-    parts.progress.joined()
+    parts.selfHealing.joined()
   }
 
   /** Serves a request to a peer URL: Raft traffic or another peer endpoint. @returns false for an unknown path */
   handlePeerRequest(request: IncomingMessage, response: ServerResponse): boolean {
     if (this.parts.transport.handle(request, response)) return true
     if (!this.parts.tasks.isStopped)
-      return this.parts.lostRows.handle(request, response) || this.#peerEndpoints(request, response)
+      return (
+        this.parts.selfHealing.handlePeerRequest(request, response) || this.#peerEndpoints(request, response)
+      )
     // The peer listeners outlive the backend, which these endpoints read.
     response.destroy()
     return true

@@ -18,9 +18,6 @@ import type { OpenStorage } from '../storage/bootstrap/open-storage.ts'
 import { during } from '../storage/bootstrap/start-failure.ts'
 import type { ServerConfig } from '../common/config/index.ts'
 import { CorruptionChecks } from '../state-machine/corruption/corruption-checks.ts'
-import { CorruptionReports } from '../self-healing/repair/corruption-reports.ts'
-import { RepairTurn } from '../self-healing/repair/row-repair.ts'
-import { LostRows } from '../self-healing/repair/lost-rows.ts'
 import { History } from '../api/diagnostics/history.ts'
 import { LeaderLeases } from '../state-machine/lease/leader-leases.ts'
 import type { LeaseClock } from '../state-machine/lease/lease-clock.ts'
@@ -36,15 +33,11 @@ import { Removal } from '../consensus/membership/removal.ts'
 import { StorageVersion } from '../consensus/membership/storage-version.ts'
 import { announcedVersionOf } from '../common/compat/version.ts'
 import { rejectsRequests, stallError } from '../api/condition.ts'
-import { Progress } from '../self-healing/step-aside/progress.ts'
 import { AlarmOrigins } from '../state-machine/quota/alarm-origins.ts'
-import { AutoDefrag } from '../self-healing/defrag/auto-defrag.ts'
-import { AutoDisarm } from '../self-healing/auto-disarm.ts'
 import { Defragmenter } from '../state-machine/quota/defragmenter.ts'
 import { DiskGuard } from '../state-machine/quota/disk-guard.ts'
-import { SPACE_CHECK_MS } from '../self-healing/peer-view.ts'
 import { Quota } from '../state-machine/quota/quota.ts'
-import { SpaceAlarm } from '../state-machine/quota/space-alarm.ts'
+import { SPACE_CHECK_MS, SpaceAlarm } from '../state-machine/quota/space-alarm.ts'
 import { SpaceWarnings } from '../state-machine/quota/space-warnings.ts'
 import { newRawNode } from '../consensus/raft/new-raw-node.ts'
 import { Proposals, proposalObserver } from '../consensus/raft/proposals.ts'
@@ -59,12 +52,12 @@ import { OpenStreams } from '../api/rpc/open-streams.ts'
 import { responseSize } from '../api/rpc/response-sizes.ts'
 import { ReceivedSnapshots } from '../storage/snapshots/received-snapshots.ts'
 import { Snapshots } from '../storage/snapshots/snapshots.ts'
-import { Resync } from '../self-healing/repair/resync.ts'
 import { V2Barrier } from '../storage/snapshots/v2-barrier.ts'
 import { V2Admission } from '../api/v2/v2-admission.ts'
 import { V2Expiry } from '../api/v2/v2-expiry.ts'
 import { createMemoryBudget } from './client-memory.ts'
 import type { MemberPorts } from './member-ports.ts'
+import { SelfHealing } from '../self-healing/index.ts'
 
 /** The state restored from the data directory, or newly created in it. */
 export interface RestoredState {
@@ -193,22 +186,25 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const state = { ...member, versionGate, alarms, alarmOrigins, applier, watches }
   const v2Barrier = new V2Barrier(state)
   const snapshots = new Snapshots({ ...state, v2Barrier })
-  const resync = new Resync({ ...state, corruptionChecks, leaderTransfer, leaseExpiry })
-  const repairTurn = new RepairTurn({ ...member, resync })
-
-  // Space management.
   const defragmenter = new Defragmenter(member)
-  const autoDefrag = new AutoDefrag({ ...member, quota, defragmenter })
-  const autoDisarm = new AutoDisarm({ ...state, spaceAlarm, defragmenter })
   const spaceWarnings = new SpaceWarnings({ ...member, quota })
 
   const activity = new Activity(member)
   const history = new History({ ...state, activity, quota })
   const streams = new OpenStreams(clock, config.electionTimeoutMs, loop)
-  const progress = new Progress({ auditFile: ports.auditFile, ...member, defragmenter })
-  progress.onChange(() => {
-    if (rejectsRequests(progress.condition))
-      streams.endWatches(stallError(storage.memberId, progress.condition))
+
+  const selfHealing = new SelfHealing({
+    auditFile: ports.auditFile,
+    ...state,
+    ...duties,
+    quota,
+    defragmenter,
+    corruptionChecks,
+    leaderTransfer,
+  })
+  selfHealing.onChange(() => {
+    const { condition } = selfHealing
+    if (rejectsRequests(condition)) streams.endWatches(stallError(storage.memberId, condition))
   })
   return {
     ...member,
@@ -229,18 +225,12 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     applier,
     watches,
     snapshots,
-    resync,
-    corruptionReports: new CorruptionReports({ ...state, repairTurn }),
-    repairTurn,
-    lostRows: new LostRows(member),
     defragmenter,
-    autoDefrag,
-    autoDisarm,
     spaceWarnings,
     budget,
     responseBudget: budget.responses,
     streams,
-    progress,
+    selfHealing,
     activity,
     history,
   }

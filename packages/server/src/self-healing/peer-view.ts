@@ -1,15 +1,11 @@
-/** The peer endpoint through which members coordinate the disarming of NOSPACE, defragmentations, full disks and stalls. */
+/** What the other members say about themselves. Every mechanism that depends on its peers asks them here. */
 import { JsonNumber, hexId, parseJson } from '@etcd-ts/api'
 import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import type { Cluster } from '../consensus/membership/cluster.ts'
 import type { PeerHttp } from '../consensus/membership/peer-http.ts'
 import { type KnownOrigins, originsFromJson, originsToJson } from '../state-machine/quota/alarm-origins.ts'
-import { askPeer } from '../consensus/membership/ask-peer.ts'
-
-export const SPACE_PATH = '/members/space'
-
-/** The interval of the checks on space, and the unit of their other durations. */
-export const SPACE_CHECK_MS = 1000
+import { CLUSTER_HEADER, askPeer } from '../consensus/membership/ask-peer.ts'
+import { REPAIR_HEADER, SPACE_PATH } from '../transport/peer/endpoints.ts'
 
 const TIMEOUT_MS = 2000
 
@@ -44,6 +40,18 @@ export interface PeerSpace {
   readonly space: MemberSpace | 'unsupported' | 'unreachable'
 }
 
+/** How far another member can be relied on during maintenance. */
+export interface PeerState {
+  readonly member: Member
+  /** False if it does not respond, or takes no part in Raft, as during a repair. */
+  readonly isRunning: boolean
+  /** Whether it says that it does not serve. etcd says nothing, and counts as serving. */
+  readonly isStalled: boolean
+  readonly isDefragmenting: boolean
+  /** @see SelfHealingState.repairState */
+  readonly repairState: string | undefined
+}
+
 export interface PeerSpaceParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'id' | 'othersThan'>
@@ -63,6 +71,36 @@ export function peersSpace(
   return Promise.all(
     peers.map(async (peer) => ({ id: peer.id, space: await spaceOf(peer, parts, timeoutMs) })),
   )
+}
+
+/** Asks all other members concurrently, including learners. */
+export function peerStates(parts: PeerSpaceParts): Promise<PeerState[]> {
+  return Promise.all(parts.cluster.othersThan(parts.memberId).map((peer) => stateOf(peer, parts)))
+}
+
+async function stateOf(member: Member, parts: PeerSpaceParts): Promise<PeerState> {
+  // Only `/members` shows that etcd is running, and earlier releases announce their repairs only there.
+  const listed = askPeer(parts.peerHttp, member, {
+    path: '/members',
+    clusterId: parts.cluster.id,
+    timeoutMs: TIMEOUT_MS,
+    read({ status, headers }) {
+      if (status !== 200 || headers[CLUSTER_HEADER] === undefined) throw new Error('not a running member')
+      return headers
+    },
+  })
+  const [headers, space] = await Promise.all([
+    listed.catch(() => undefined),
+    spaceOf(member, parts, TIMEOUT_MS),
+  ])
+  const report = typeof space === 'string' ? undefined : space
+  return {
+    member,
+    isRunning: headers !== undefined && space !== 'unreachable',
+    isStalled: report?.progress?.isServing === false,
+    isDefragmenting: report?.isDefragmenting === true,
+    repairState: headers?.[REPAIR_HEADER],
+  }
 }
 
 function spaceOf(

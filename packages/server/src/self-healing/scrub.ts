@@ -6,7 +6,7 @@ import { WalError, verifyWal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../common/config/index.ts'
 import type { Logger } from '../common/log/index.ts'
 import type { Counters } from '../common/metrics/index.ts'
-import type { RepairTurn } from './repair/row-repair.ts'
+import type { RowRepair } from './repair/row-repair.ts'
 
 const BYTES_PER_SECOND = 32 * 1024 * 1024
 const STEP_BYTES = 1024 * 1024
@@ -14,7 +14,7 @@ const STEP_BYTES = 1024 * 1024
 export interface ScrubParts {
   readonly config: Pick<ServerConfig, 'scrubIntervalMs' | 'dataDir' | 'walDir'>
   readonly backend: Pick<Backend, 'exportRows'>
-  readonly repairTurn: Pick<RepairTurn, 'state'>
+  readonly rowRepair: Pick<RowRepair, 'isCorrupt'>
   readonly disk: Disk
   readonly clock: Clock
   readonly metrics: Counters
@@ -28,7 +28,7 @@ export async function runScrubs(parts: ScrubParts, signal: AbortSignal): Promise
   while (await clock.sleep(config.scrubIntervalMs, signal)) {
     try {
       // It might report a file that a repair has just replaced.
-      if (parts.repairTurn.state === undefined) await scrubDatabase(parts, signal)
+      if (!parts.rowRepair.isCorrupt) await scrubDatabase(parts, signal)
       await scrubWal(parts, signal)
       metrics.disk.scrubs++
     } catch (error) {

@@ -125,7 +125,7 @@ for (const [name, cause, inject] of faults)
       assert.ok(others.includes(cluster.leader!))
       assert.equal(await world.isHealthy(node), false)
       await world.load(cluster.leader!, 2800)
-      assert.deepEqual([node.parts.progress.condition.is, ended.size], ['advising', 0])
+      assert.deepEqual([node.parts.selfHealing.condition.is, ended.size], ['advising', 0])
       // A lost packet blocks the stream from the new leader, so the old one learns what is committed only after reconnecting.
       await world.load(cluster.leader!, role === 'leader' && name === 'large packets are lost' ? 8000 : 1500)
       assert.deepEqual(
@@ -149,7 +149,7 @@ for (const [name, cause, inject] of faults)
         assert.rejects(fromGo, { message: 'there is no connection available' }),
       )
       heal()
-      await cluster.until('its return', () => node.parts.progress.condition.stall === undefined)
+      await cluster.until('its return', () => node.parts.selfHealing.condition.stall === undefined)
       assert.equal(await cluster.ask(Put, put, node), '')
       assert.equal(node.loop.term, term + Number(role === 'leader'))
       assert.equal(ended.size, 1)
@@ -207,16 +207,33 @@ void test('with --auto-step-aside=false, a leader whose WAL hangs only reports i
 void test('with --auto-repair=false, a leader with a corrupt row only reports it', async (t) => {
   const { cluster, ended } = await start(t, 3, 1000, ['--auto-repair=false'])
   const { parts } = cluster.leader!
-  await parts.repairTurn.wait(new BackendError('corruptFile', 'a row'))
+  await parts.selfHealing.rowRepair.run(new BackendError('corruptFile', 'a row'))
   await cluster.pass(5000)
-  assert.deepEqual([parts.repairTurn.state, parts.loop.isLeader, ended.size], ['corrupt', true, 0])
+  assert.deepEqual([parts.selfHealing.repairState, parts.loop.isLeader, ended.size], ['corrupt', true, 0])
   assert.equal(await cluster.ask(Put, put), '')
 })
+
+for (const role of ['leader', 'follower'] as const)
+  void test(`a ${role} with a corrupt row stays in the quorum while a peer has stalled`, async (t) => {
+    const world = await start(t)
+    const { cluster } = world
+    const node = cluster[role]!
+    const stalled = cluster.nodes.find((other) => other !== node && other !== cluster.leader)!
+    delay(stalled, 'datasync', HUNG_MS)
+    await world.load(node, 1000)
+    const { selfHealing, tasks } = node.parts
+    await cluster.settle('the repair', selfHealing.rowRepair.run(new BackendError('corruptFile', 'a row')))
+    assert.deepEqual(
+      [tasks.isStopped, selfHealing.repairState, stalled.loop.isLeader],
+      [false, undefined, false],
+    )
+    assert.equal(await cluster.ask(Put, put, node), '')
+  })
 
 for (const [reason, end] of Object.entries<(node: Node) => unknown>({
   'a hung disk': (node) => delay(node, 'datasync', HUNG_MS),
   'a shutdown': (node) => node.running!.member.endStreams(),
-  'a repair': ({ parts }) => parts.corruptionReports.found(new BackendError('corruptFile', 'a page')),
+  'a repair': ({ parts }) => parts.selfHealing.foundCorrupt(new BackendError('corruptFile', 'a page')),
 }))
   void test(`a quiet watch is told the current revision before ${reason} ends it`, async (t) => {
     const { cluster, ended, notified } = await start(t)
@@ -239,7 +256,7 @@ for (const operation of ['datasync', 'commit'])
     for (let second = 0; second < 15; second++) {
       await world.load(cluster.follower, 1000)
       for (const node of cluster.nodes)
-        assert.ok(await world.isHealthy(node), node.parts.progress.condition.stall)
+        assert.ok(await world.isHealthy(node), node.parts.selfHealing.condition.stall)
     }
     assert.deepEqual([cluster.leader!.loop.term, world.ended.size], [term, 0])
   })
@@ -250,7 +267,8 @@ for (const role of ['leader', 'follower'] as const)
     const { cluster } = world
     cluster.end(cluster.follower, 'kill')
     // One kill in five leaves half-open connections. Until they time out, a peer seems able to form another quorum.
-    while (cluster.serving.some(({ parts }) => parts.progress.report().connected > 1)) await cluster.pass(100)
+    while (cluster.serving.some(({ parts }) => parts.selfHealing.progress.report().connected > 1))
+      await cluster.pass(100)
     const node = cluster[role]!
     const { term } = node.loop
     const heal = delay(node, 'datasync', 5000)
@@ -268,7 +286,10 @@ void test('the only member fails readiness while its WAL hangs', async (t) => {
   const heal = delay(node, 'datasync', 5000)
   await world.load(node, 4000)
   heal()
-  assert.match(node.parts.progress.condition.stall!, /^stalled for 3s: waiting for the disk to sync the WAL$/)
+  assert.match(
+    node.parts.selfHealing.condition.stall!,
+    /^stalled for 3s: waiting for the disk to sync the WAL$/,
+  )
   await world.cluster.pass(1500)
   assert.deepEqual([await world.isHealthy(node), world.ended.size], [true, 0])
 })

@@ -8,12 +8,9 @@ import type { Activity } from '../activity/activity.ts'
 import type { Alarms } from '../../state-machine/apply/alarms.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
 import type { CorruptionChecks } from '../../state-machine/corruption/corruption-checks.ts'
-import type { RepairTurn } from '../../self-healing/repair/row-repair.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { type WantedParts, digestOf, wantedOf } from '../../consensus/membership/wanted.ts'
 import type { Counters } from '../../common/metrics/index.ts'
-import type { Progress } from '../../self-healing/step-aside/progress.ts'
-import type { AutoDisarm } from '../../self-healing/auto-disarm.ts'
 import type { DiskGuard } from '../../state-machine/quota/disk-guard.ts'
 import type { Quota } from '../../state-machine/quota/quota.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
@@ -21,6 +18,7 @@ import { memberMessage } from '../rpc/cluster.ts'
 import { type HeaderSource, fullHeader } from '../rpc/header.ts'
 import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
 import { hasWeakerPeerPort } from './peer-port.ts'
+import type { SelfHealingState } from '../self-healing-state.ts'
 
 export interface ReportParts extends HeaderSource, Pick<WantedParts, 'peerReleases'> {
   readonly config: ServerConfig
@@ -33,10 +31,8 @@ export interface ReportParts extends HeaderSource, Pick<WantedParts, 'peerReleas
   readonly quota: Quota
   readonly diskGuard: Pick<DiskGuard, 'data' | 'wal'>
   readonly alarms: Pick<Alarms, 'list'>
-  readonly autoDisarm: Pick<AutoDisarm, 'willDisarm'>
   readonly corruptionChecks: Pick<CorruptionChecks, 'mismatch'>
-  readonly repairTurn: Pick<RepairTurn, 'state'>
-  readonly progress: Pick<Progress, 'condition'>
+  readonly selfHealing: Pick<SelfHealingState, 'condition' | 'repairState' | 'willDisarm'>
   readonly metrics: Counters
   readonly clock: Clock
 }
@@ -53,7 +49,7 @@ export function reportMethod(parts: ReportParts): [path: string, method: Method]
 }
 
 function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
-  const { config, cluster, loop, store, quota, diskGuard, alarms, autoDisarm, metrics, clock } = parts
+  const { config, cluster, loop, store, quota, diskGuard, alarms, selfHealing, metrics, clock } = parts
   const leasesWithoutKeys = yield* parts.lessor.countWithoutKeys()
   const [mostWatchers] = yield* parts.activity.watchersByClient()
   // Only the frontend knows the certificates and the state of the v2 API.
@@ -66,8 +62,8 @@ function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
     members: cluster.members().map(memberMessage),
     configuredPeerUrls: hasFixedPort ? config.advertisePeerUrls.map(({ text }) => text) : [],
     configuredMembers: configuredMembers(parts),
-    isCorrupt: parts.repairTurn.state !== undefined,
-    isStalled: parts.progress.condition.stall !== undefined,
+    isCorrupt: selfHealing.repairState !== undefined,
+    isStalled: selfHealing.condition.stall !== undefined,
     mismatchRevision: mismatch?.revision ?? 0,
     mismatchedMembers: [...(mismatch?.memberIds ?? [])],
     hasWeakerPeerPort: hasWeakerPeerPort(config),
@@ -95,7 +91,7 @@ function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
     alarms: alarms.list().map(({ memberID, alarm }) => ({
       memberId: memberID,
       type: alarm,
-      clearsItself: alarm === etcdserverpb.AlarmType.NOSPACE && autoDisarm.willDisarm(memberID),
+      clearsItself: alarm === etcdserverpb.AlarmType.NOSPACE && selfHealing.willDisarm(memberID),
     })),
     certificates: certificates.map(({ flag, file, expirySeconds }) => ({
       flag,

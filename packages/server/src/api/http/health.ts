@@ -6,10 +6,10 @@ import { type Alarms, alarmName } from '../../state-machine/apply/alarms.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import { NOT_READY, passesHealthChecks } from '../condition.ts'
-import type { Progress } from '../../self-healing/step-aside/progress.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import { sendOk, sendError, sendNotFound, rejectsMethod, targetOf } from './responses.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
+import type { SelfHealingState } from '../self-healing-state.ts'
 
 export interface HealthParts {
   readonly memberId: bigint
@@ -19,12 +19,12 @@ export interface HealthParts {
   readonly alarms: Pick<Alarms, 'list'>
   readonly clock: Clock
   readonly metrics: Counters
-  readonly progress: Pick<Progress, 'condition'>
+  readonly selfHealing: Pick<SelfHealingState, 'condition'>
   readonly describePhase: () => string
 }
 
 /** Describes the phase of a member that has not joined its cluster, or else its stall, if it has one. */
-function problemOf({ progress: { condition }, describePhase }: HealthParts): string | undefined {
+function problemOf({ selfHealing: { condition }, describePhase }: HealthParts): string | undefined {
   return condition.is === 'joining' ? describePhase() : condition.stall
 }
 
@@ -47,7 +47,7 @@ function activeAlarms({ alarms }: HealthParts): string[] {
 
 /** Reads one key. As in etcd, the read counts as a Range request in the metrics. @throws ApiError */
 async function read(
-  { cluster, loop, store, clock, metrics, progress: { condition } }: HealthParts,
+  { cluster, loop, store, clock, metrics, selfHealing: { condition } }: HealthParts,
   { serializable }: { readonly serializable: boolean },
 ): Promise<void> {
   const arrivedMs = clock.monotonicMs()

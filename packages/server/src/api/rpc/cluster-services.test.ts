@@ -80,7 +80,7 @@ function services(cluster: Cluster): Map<string, Method> {
     store: { revision: 7 } as MvccStore,
     backend: notAsked as Backend,
     quota: { sizeBytes: 0, inUseBytes: 0 },
-    progress: { condition: { is: 'serving' as const } },
+    selfHealing: { condition: { is: 'serving' as const }, repairState: undefined },
     diskGuard: {
       problem: undefined,
       checkWritable: () => undefined,
@@ -94,7 +94,6 @@ function services(cluster: Cluster): Map<string, Method> {
   return new Map([
     ...clusterService({ ...member, reconfiguration: new Reconfiguration(member) }),
     ...maintenanceService({
-      repairTurn: { state: undefined },
       ...member,
       downgrades: new Downgrades(member),
       leaderTransfer: new LeaderTransfer({ ...member, electionTimeoutMs: 1000 }),

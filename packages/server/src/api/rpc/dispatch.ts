@@ -26,7 +26,6 @@ import { learnerErrorFor } from '../../common/compat/learner-error.ts'
 import type { LimitLog } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { rejectsRequests, stallError } from '../condition.ts'
-import type { Progress } from '../../self-healing/step-aside/progress.ts'
 import { txnCost } from '../../state-machine/quota/quota.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { Tasks } from '../../consensus/raft/tasks.ts'
@@ -37,13 +36,14 @@ import { type MethodRow, methodTable } from './method-table.ts'
 import type { OpenStreams } from './open-streams.ts'
 import { callerGone, failOnRejection, onBehalfOf, statusOf } from './respond.ts'
 import { Slots } from './slots.ts'
+import type { SelfHealingState } from '../self-healing-state.ts'
 
 export interface DispatchParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'version' | 'isLearner'>
   readonly loop: Pick<RaftLoop, 'leader' | 'catchUp'>
   readonly streams: OpenStreams
-  readonly progress: Pick<Progress, 'condition'>
+  readonly selfHealing: Pick<SelfHealingState, 'condition'>
   readonly tasks: Pick<Tasks, 'isStopped'>
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
   readonly requesters: Pick<Requesters, 'learn' | 'of'>
@@ -135,7 +135,7 @@ function dispatchUnary(
       checkMember(call, row, parts, request)
       // The member's own calls finish what it has begun, such as deleting the key of a failed Lock call.
       if (instrument !== undefined) checkCondition(call, row, parts, request)
-      const isStale = isCheckedOnce && parts.progress.condition.is === 'joining'
+      const isStale = isCheckedOnce && parts.selfHealing.condition.is === 'joining'
       const learning = isStale ? learnCurrent(call) : requesters.learn(call)
       if (learning === undefined) run(call, request, traced)
       else runAfter(learning, call, Uint8Array.from(request), traced)
@@ -252,7 +252,7 @@ interface DecodedTxn {
 function checkCondition(
   call: CallContext,
   row: MethodRow,
-  { memberId, progress: { condition } }: DispatchParts,
+  { memberId, selfHealing: { condition } }: DispatchParts,
   request?: Uint8Array,
   txn?: DecodedTxn,
 ): void {

@@ -1,22 +1,22 @@
 import { healthpb } from '@etcd-ts/api'
 import { Code, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { passesHealthChecks } from '../condition.ts'
-import type { Progress } from '../../self-healing/step-aside/progress.ts'
 import { statusOf, unary, unaryAsync } from './respond.ts'
+import type { SelfHealingState } from '../self-healing-state.ts'
 
 const { HealthCheckRequest, HealthCheckResponse, HealthService, ServingStatus } = healthpb
 
 export interface HealthServiceParts {
-  readonly progress: Pick<Progress, 'condition' | 'onChange'>
+  readonly selfHealing: Pick<SelfHealingState, 'condition' | 'onChange'>
 }
 
 /** The standard gRPC health service. It knows only the whole server (service ""). */
-export function healthService({ progress }: HealthServiceParts): [path: string, method: Method][] {
+export function healthService({ selfHealing }: HealthServiceParts): [path: string, method: Method][] {
   const current = (): healthpb.ServingStatus =>
-    passesHealthChecks(progress.condition) ? ServingStatus.SERVING : ServingStatus.NOT_SERVING
+    passesHealthChecks(selfHealing.condition) ? ServingStatus.SERVING : ServingStatus.NOT_SERVING
   const watching = new Set<StreamCall>()
   let announced = current()
-  progress.onChange(() => {
+  selfHealing.onChange(() => {
     if (announced === current()) return
     announced = current()
     for (const call of watching)

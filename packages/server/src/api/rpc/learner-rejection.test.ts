@@ -30,7 +30,7 @@ function callLearner(path: string, version: string | undefined): Promise<Status>
       limitLog: silentLimitLog,
       scheduler: new Scheduler(systemClock),
       tasks: { isStopped: false },
-      progress: { condition: { is: 'serving' } },
+      selfHealing: { condition: { is: 'serving' } },
       authStore: { isEnabled: false, checkRoot() {} },
       requesters: { learn: () => undefined, of: () => undefined },
       activity: { countRequest() {} },

@@ -7,8 +7,7 @@ import type { Clock, Scheduler } from '@etcd-ts/platform'
 import { type Alarms, alarmName } from '../../state-machine/apply/alarms.ts'
 import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
-import { CORRUPT_DATABASE } from '../../self-healing/repair/corruption-reports.ts'
-import type { RepairTurn } from '../../self-healing/repair/row-repair.ts'
+import { CORRUPT_DATABASE } from './corruption-status.ts'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { Downgrades } from '../../consensus/membership/downgrade.ts'
@@ -18,7 +17,6 @@ import type { Counters } from '../../common/metrics/index.ts'
 import type { Quota } from '../../state-machine/quota/quota.ts'
 import type { Defragmenter } from '../../state-machine/quota/defragmenter.ts'
 import { NOT_READY, stallError } from '../condition.ts'
-import type { Progress } from '../../self-healing/step-aside/progress.ts'
 import type { DiskGuard } from '../../state-machine/quota/disk-guard.ts'
 import type { Proposer } from '../../consensus/raft/proposer.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
@@ -27,6 +25,7 @@ import { type HeaderSource, fullHeader } from './header.ts'
 import { callerGone, unaryAsync } from './respond.ts'
 import { Slots } from './slots.ts'
 import { snapshotMethod } from './snapshot-stream.ts'
+import type { SelfHealingState } from '../self-healing-state.ts'
 
 export interface MaintenanceParts extends HeaderSource {
   readonly config: Pick<ServerConfig, 'quotaBackendBytes'>
@@ -37,8 +36,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly backend: Backend
   readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
   readonly diskGuard: Pick<DiskGuard, 'problem' | 'checkWritable' | 'unlessWaiting'>
-  readonly progress: Pick<Progress, 'condition'>
-  readonly repairTurn: Pick<RepairTurn, 'state'>
+  readonly selfHealing: Pick<SelfHealingState, 'condition' | 'repairState'>
   readonly tasks: Pick<Tasks, 'signal'>
   readonly clock: Clock
   readonly scheduler: Scheduler
@@ -77,9 +75,9 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     unaryAsync(service.Status, () => {
       const errors = alarms.list().map(alarmText)
       if (loop.leader === 0n) errors.unshift('etcdserver: no leader')
-      const { condition } = parts.progress
+      const { condition } = parts.selfHealing
       if (condition.is === 'joining') errors.push(NOT_READY)
-      if (parts.repairTurn.state !== undefined) errors.push(CORRUPT_DATABASE.message)
+      if (parts.selfHealing.repairState !== undefined) errors.push(CORRUPT_DATABASE.message)
       const { problem } = parts.diskGuard
       if (problem !== undefined) errors.push(problem)
       else if (condition.stall !== undefined) errors.push(stallError(memberId, condition).message)

@@ -25,7 +25,7 @@ class Fixture {
     limitLog: silentLimitLog,
     scheduler: new Scheduler(systemClock),
     tasks: { isStopped: false },
-    progress: { condition: { is: 'serving' } },
+    selfHealing: { condition: { is: 'serving' } },
     authStore: { isEnabled: false, checkRoot() {} },
     requesters: { learn: () => undefined, of: () => undefined },
     activity: { countRequest() {} },

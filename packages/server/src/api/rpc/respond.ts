@@ -12,7 +12,7 @@ import {
   type UnaryMethod,
 } from '@etcd-ts/grpc'
 import type { RunOptions, Scheduler, Task } from '@etcd-ts/platform'
-import { statusOfCorruption } from '../../self-healing/repair/corruption-reports.ts'
+import { statusOfCorruption } from './corruption-status.ts'
 
 /**
  * The status that a client gets for `error`. Operating errors without a code of their own are Unknown, as in etcd. Any

@@ -1,18 +1,18 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Method, StreamCall } from '@etcd-ts/grpc'
 import type { ServerConfig } from '../../common/config/index.ts'
-import type { Progress } from '../../self-healing/step-aside/progress.ts'
 import type { HeaderSource } from './header.ts'
 import { messageBytesMax } from './message-size.ts'
 import type { OpenStreams } from './open-streams.ts'
 import { WatchStream, type WatchStreamParts } from './watch-stream.ts'
 import { WatchWriter } from './watch-writer.ts'
+import type { SelfHealingState } from '../self-healing-state.ts'
 
 export interface WatchParts
   extends HeaderSource, Omit<WatchStreamParts, 'writer' | 'progressIntervalMs' | 'fragmentBytes'> {
   readonly config: Pick<ServerConfig, 'watchProgressNotifyIntervalMs' | 'maxRequestBytes'>
   readonly streams: Pick<OpenStreams, 'beforeEnd'>
-  readonly progress: Pick<Progress, 'condition'>
+  readonly selfHealing: Pick<SelfHealingState, 'condition'>
 }
 
 export function watchService(parts: WatchParts): [path: string, method: Method][] {
@@ -25,7 +25,9 @@ export function watchService(parts: WatchParts): [path: string, method: Method][
   }
   const handle = (call: StreamCall): void => {
     const stream = new WatchStream(call, streamParts)
-    parts.streams.beforeEnd(call, () => stream.sendLastProgress(parts.progress.condition.stall !== undefined))
+    parts.streams.beforeEnd(call, () =>
+      stream.sendLastProgress(parts.selfHealing.condition.stall !== undefined),
+    )
   }
   return [[etcdserverpb.WatchService.Watch.path, { kind: 'stream', handle }]]
 }

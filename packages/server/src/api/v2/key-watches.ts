@@ -43,7 +43,7 @@ export class KeyWatches {
   serve(response: HttpResponse, { path, recursive, stream, waitIndex }: KeysRequest, check: V2Check): void {
     // The client may have left during its password check, and `close` would never be emitted again.
     if (response.destroyed) return
-    const { cluster, loop, progress, rechecks } = this.#parts
+    const { cluster, loop, selfHealing, rechecks } = this.#parts
     const watcher = cluster.v2.watch(path, { recursive, stream, sinceIndex: waitIndex })
     const watch: KeyWatch = {
       watcher,
@@ -54,7 +54,9 @@ export class KeyWatches {
       recheck: () => void this.#recheck(watch),
     }
     rechecks.add(watch)
-    const unsubscribe = progress.onChange(() => rejectsRequests(progress.condition) && response.destroy())
+    const unsubscribe = selfHealing.onChange(
+      () => rejectsRequests(selfHealing.condition) && response.destroy(),
+    )
     response.on('close', () => {
       unsubscribe()
       rechecks.delete(watch)

@@ -64,9 +64,9 @@ export class Keys {
   }
 
   #execute(request: HttpRequest, response: HttpResponse, parsed: KeysRequest, check: V2Check): void {
-    const { loop, proposer, progress } = this.#parts
+    const { loop, proposer, selfHealing } = this.#parts
     const fail = failing(this.#parts.barrier, response, sendKeyError)
-    if (rejectsRequests(progress.condition) && (isWrite(request) || parsed.quorum || parsed.wait)) {
+    if (rejectsRequests(selfHealing.condition) && (isWrite(request) || parsed.quorum || parsed.wait)) {
       // Clients try the next member after a status of 500.
       fail(new ApiError('unhealthy'))
     } else if (isWrite(request)) {

@@ -74,8 +74,8 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits' | 'admitsKeys'> = V2Gate>
   handle(request: HttpRequest, given: HttpResponse, target: RequestTarget, route: V2Route): void {
     if (this.#audit?.rejects(request, given) === true) return
     const response = this.#audit?.follow(request, given, target.path) ?? given
-    const { progress, loop, barrier } = this.#parts
-    if (progress.condition.is !== 'joining' || request.method === 'GET' || request.method === 'HEAD') {
+    const { selfHealing, loop, barrier } = this.#parts
+    if (selfHealing.condition.is !== 'joining' || request.method === 'GET' || request.method === 'HEAD') {
       this.#admit(request, response, target, route)
       return
     }

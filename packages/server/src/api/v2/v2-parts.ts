@@ -5,9 +5,9 @@ import type { Rechecks } from '../../state-machine/auth/rechecks.ts'
 import type { HttpRequest } from '../http/messages.ts'
 import type { LimitLog } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
-import type { Progress } from '../../self-healing/step-aside/progress.ts'
 import type { Proposer } from '../../consensus/raft/proposer.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
+import type { SelfHealingState } from '../self-healing-state.ts'
 
 export interface V2Parts {
   /** Reads and watches use the v2 store directly. Writes must go through `proposer`. */
@@ -15,7 +15,7 @@ export interface V2Parts {
   readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
   readonly rechecks: Rechecks
-  readonly progress: Pick<Progress, 'condition' | 'onChange'>
+  readonly selfHealing: Pick<SelfHealingState, 'condition' | 'onChange'>
   readonly activity: Pick<Activity, 'countV2'>
   readonly responseBudget: ResponseBudget
   readonly barrier: Barrier

@@ -15,6 +15,14 @@ export interface PeerRelease {
   readonly acceptsRows?: boolean
 }
 
+/** Whether one of `members` was last seen running etcd. A member that has never been seen does not count. */
+export function includesEtcd(
+  members: readonly { readonly id: bigint }[],
+  releases: Pick<PeerReleases, 'releaseOf'>,
+): boolean {
+  return members.some(({ id }) => releases.releaseOf(id)?.isEtcdTs === false)
+}
+
 export interface PeerReleasesParts {
   readonly cluster: Pick<Cluster, 'isRemoved' | 'v2'>
   readonly memberDirectory: string

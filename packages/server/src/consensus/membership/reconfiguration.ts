@@ -20,7 +20,7 @@ import type { PeerTransport } from '../raft/transport.ts'
 import { type Cluster, rejectionErrors } from './cluster.ts'
 import { limitedLearnerJson } from './learner-limit.ts'
 import { type PeerHttp, type PeerResponse, addressedTo } from './peer-http.ts'
-import type { PeerReleases } from './peer-releases.ts'
+import { type PeerReleases, includesEtcd } from './peer-releases.ts'
 
 export interface ReconfigurationParts {
   readonly memberId: bigint
@@ -108,7 +108,7 @@ export class Reconfiguration {
         context: Buffer.from(context),
       })
     await loop.catchUp()
-    const hasEtcd = cluster.members().some(({ id }) => peerReleases.releaseOf(id)?.isEtcdTs === false)
+    const hasEtcd = includesEtcd(cluster.members(), peerReleases)
     if (hasEtcd) return propose(memberJson(learner))
     if (cluster.learnerCount() + this.#proposedLearners.size >= config.maxLearners) {
       // As in etcd, a conflict with an existing member is reported in preference to the limit.

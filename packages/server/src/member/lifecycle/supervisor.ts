@@ -23,7 +23,7 @@ import type { PhasePorts } from '../member-ports.ts'
 import { Member } from '../member.ts'
 import { hasBeenCurrent } from '../publication.ts'
 import { untilStranded } from '../stranded.ts'
-import { repairDatabase } from '../../self-healing/repair/repair-database.ts'
+import { repairDatabase } from '../../self-healing/index.ts'
 import { type Failure, type Phase, clientsIn, phasesAfter, waitOf } from './phase.ts'
 import { planStart } from './plan-start.ts'
 

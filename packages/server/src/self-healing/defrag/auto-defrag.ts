@@ -4,17 +4,22 @@ import type { Logger } from '../../common/log/index.ts'
 import { DefragPolicy, type Sizes } from './defrag-policy.ts'
 import type { Defragmenter } from '../../state-machine/quota/defragmenter.ts'
 import type { DiskGuard } from '../../state-machine/quota/disk-guard.ts'
+import type { MaintenanceTurn } from '../maintenance-turn.ts'
 
-/** The pause after a run, in checks. It doubles with each run in a row that fails or gains little. */
+/**
+ * The pause after a run, in checks. It doubles with each run in a row that fails or gains little. A wrong estimate of the gain
+ * would otherwise make the member copy its database again and again.
+ */
 const PAUSE_CHECKS = 60
 const PAUSE_CHECKS_MAX = 6 * 3600
-/** Members that have claimed the same turn try again after a random number of checks up to this. */
+/** Two members that claim the same turn both give way. They wait a random number of checks up to this, or would collide again. */
 const RETRY_CHECKS_MAX = 3
 
 export interface AutoDefragParts {
   readonly config: Pick<ServerConfig, 'autoDefrag'>
   readonly quota: Sizes
   readonly defragmenter: Defragmenter
+  readonly turn: MaintenanceTurn
   readonly diskGuard: Pick<DiskGuard, 'data'>
   readonly spaceCheckMs: number
   readonly clock: Clock
@@ -45,14 +50,15 @@ export class AutoDefrag {
 
   /** @returns the number of checks to wait */
   async #attempt(signal: AbortSignal): Promise<number> {
-    const { quota, defragmenter, diskGuard, random, logger } = this.#parts
+    const { quota, defragmenter, turn, diskGuard, random, logger } = this.#parts
     const { fileBytes, reclaimableBytes } = quota
     const sizes = { 'file-size-bytes': fileBytes, 'reclaimable-bytes': reclaimableBytes }
+    const retry = (): number => 1 + random.below(RETRY_CHECKS_MAX)
     const postpone = (reason: string, fields: object = {}): number => {
       if (reason !== this.#postponedFor)
         logger.warn('postponed automatic defragmentation', { reason, ...sizes, ...fields })
       this.#postponedFor = reason
-      return 1 + random.below(RETRY_CHECKS_MAX)
+      return retry()
     }
     try {
       const { freeBytes, reserveBytes, isFull } = diskGuard.data
@@ -60,15 +66,15 @@ export class AutoDefrag {
       const neededBytes = fileBytes - reclaimableBytes + (isFull ? reserveBytes / 4 : reserveBytes)
       if (freeBytes < neededBytes)
         return postpone('the disk has no room for a copy', { 'needed-disk-bytes': neededBytes })
-      const turn = await defragmenter.inTurn(async () => {
-        if (signal.aborted) return
+      if (defragmenter.isBusy) return retry()
+      return await turn.claim('defragmentation', async (peers) => {
+        if (signal.aborted) return 1
+        if (!peers.every(({ isRunning }) => isRunning)) return postpone('a member is unreachable')
+        if (peers.some(({ isDefragmenting }) => isDefragmenting)) return retry()
         logger.info('starting automatic defragmentation', sizes)
         await defragmenter.defragment(signal)
+        return this.#pause(fileBytes - quota.fileBytes >= reclaimableBytes / 2)
       })
-      if (signal.aborted) return 1
-      if (turn === 'unreachable') return postpone('a member is unreachable')
-      if (turn === 'busy') return 1 + random.below(RETRY_CHECKS_MAX)
-      return this.#pause(fileBytes - quota.fileBytes >= reclaimableBytes / 2)
     } catch (error) {
       if (signal.aborted) return 1
       const checks = this.#pause(false)

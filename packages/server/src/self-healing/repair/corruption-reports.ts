@@ -1,15 +1,15 @@
-import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb } from '@etcd-ts/api'
 import type { BackendError } from '@etcd-ts/backend'
 import { describeCorruption } from '@etcd-ts/data-dir'
-import { Code, type Status } from '@etcd-ts/grpc'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import type { Proposer } from '../../consensus/raft/proposer.ts'
 import type { Tasks } from '../../consensus/raft/tasks.ts'
-import type { RepairTurn } from './row-repair.ts'
+import type { RowRepair } from './row-repair.ts'
 import { mayHaveState } from './state-request.ts'
+import { markPermanent } from '../../api/rpc/corruption-status.ts'
 
 const { ACTIVATE } = etcdserverpb.AlarmAction
 const { CORRUPT } = etcdserverpb.AlarmType
@@ -23,27 +23,11 @@ export interface CorruptionReportsParts {
   readonly cluster: Pick<Cluster, 'othersThan'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly alarms: { list(type: etcdserverpb.AlarmType): readonly unknown[] }
-  readonly repairTurn: RepairTurn
+  readonly rowRepair: RowRepair
   readonly tasks: Tasks
   readonly clock: Clock
   readonly metrics: Counters
   readonly logger: Logger
-}
-
-/** Sends a client to another member, and leaves the outcome of a write unknown. */
-export const CORRUPT_DATABASE: Status = {
-  code: Code.Unavailable,
-  message: 'etcdserver: the database of this member is corrupt',
-}
-
-/** The corruption that no other member can repair. */
-const permanent = new WeakSet<BackendError>()
-
-/** What a client is told. The error itself may name a key that the client has no permission for. */
-export function statusOfCorruption(error: BackendError): Status {
-  if (!permanent.has(error)) return CORRUPT_DATABASE
-  const { code, message } = new ApiError('corrupt')
-  return { code, message }
 }
 
 const reported = new WeakSet<Error>()
@@ -76,18 +60,18 @@ export class CorruptionReports {
   }
 
   found(error: BackendError): void {
-    const { memberId, cluster, tasks, clock, repairTurn } = this.#parts
+    const { memberId, cluster, tasks, clock, rowRepair } = this.#parts
     if (tasks.isStopped) return
     if (cluster.othersThan(memberId).some(mayHaveState)) {
       // Stopping closes the file, which the caller is still reading.
       if (error.row === undefined) clock.soon(() => tasks.fail(error))
-      else if (repairTurn.state === undefined) {
+      else if (!rowRepair.isCorrupt) {
         reportCorruption(error, this.#parts)
-        tasks.track(repairTurn.wait(error))
+        tasks.track(rowRepair.run(error))
       }
       return
     }
-    permanent.add(error)
+    markPermanent(error)
     clock.soon(() => void this.#raiseAlarm())
     const place = describeCorruption(error)
     if (this.#logged.has(place) || this.#logged.size === LOGGED_PLACES_MAX) return

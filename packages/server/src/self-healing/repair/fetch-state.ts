@@ -6,7 +6,6 @@ import type { Replay } from '../../storage/bootstrap/open-storage.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
 import { StateRefusedError, requestState } from './state-request.ts'
 import { createBarrier } from '../../common/log/index.ts'
-import type { MemberPorts, PhasePorts } from '../../member/member-ports.ts'
 import { cancelledBy } from '../../consensus/membership/peer-http.ts'
 import { Removal } from '../../consensus/membership/removal.ts'
 import { LostRows } from './lost-rows.ts'
@@ -15,6 +14,7 @@ import { ReceivedSnapshots } from '../../storage/snapshots/received-snapshots.ts
 import { EmptyFollower } from './empty-follower.ts'
 import type { OwnRows } from './own-rows.ts'
 import { connectedVoters } from '../../consensus/membership/successor.ts'
+import type { RepairPorts } from './repair-ports.ts'
 
 const RETRY_MS = 1000
 /** While nothing changes, one round in this many is logged. */
@@ -25,8 +25,6 @@ const PEER_ADVICE =
   'start the other members, even if they are corrupt too; if that does not help, restore a backup (docs/operations/recovery.md)'
 const DISK_ADVICE =
   'free space for another copy of the database, or enlarge the disk; delete nothing in the data directory'
-
-export type FetchPorts = MemberPorts & PhasePorts
 
 export interface FetchOptions {
   readonly log: StoredLog
@@ -51,7 +49,7 @@ export type FetchedState =
  *
  * @throws the reason of `ports.stopSignal`, which also aborts if the member has been removed from its cluster
  */
-export async function fetchState(options: FetchOptions, ports: FetchPorts): Promise<FetchedState> {
+export async function fetchState(options: FetchOptions, ports: RepairPorts): Promise<FetchedState> {
   const { config, log, peers, removed, snapshotDirectory, ownRows } = options
   const { memberId } = log
   const cluster = {
@@ -177,7 +175,7 @@ interface Wait {
   readonly isLogged: boolean
 }
 
-function explainWait({ logger, reportWait }: FetchPorts, { errors, diskError, isLogged }: Wait): void {
+function explainWait({ logger, reportWait }: RepairPorts, { errors, diskError, isLogged }: Wait): void {
   const message =
     diskError === undefined
       ? 'waiting for a snapshot from another member'

@@ -1,17 +1,17 @@
 import { type Loss, type Patches, type Row, patchFor, readConsistentIndex } from '@etcd-ts/backend'
 import { type DataPaths, memberDatabase, withDatabase } from '@etcd-ts/data-dir'
 import { isDiskFull, messageOf } from '@etcd-ts/platform'
-import type { MemberPorts, PhasePorts } from '../../member/member-ports.ts'
+import type { RepairPorts } from './repair-ports.ts'
 
 /** Builds a new database from the rows that the corrupt one still has. */
 export class OwnRows {
   readonly #paths: DataPaths
   readonly #indexMin: number
-  readonly #ports: MemberPorts & PhasePorts
+  readonly #ports: RepairPorts
   #losses: readonly Loss[] | undefined
 
   /** @param indexMin the entry that the database must include */
-  constructor(paths: DataPaths, indexMin: number, ports: MemberPorts & PhasePorts) {
+  constructor(paths: DataPaths, indexMin: number, ports: RepairPorts) {
     this.#paths = paths
     this.#indexMin = indexMin
     this.#ports = ports

@@ -29,8 +29,9 @@ import { logSkippedRepair } from './row-repair.ts'
 import { mayHaveState } from './state-request.ts'
 import { WaitingWrites } from '../../consensus/raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../../storage/snapshots/received-database.ts'
-import { type FetchPorts, fetchState } from './fetch-state.ts'
+import { fetchState } from './fetch-state.ts'
 import { OwnRows } from './own-rows.ts'
+import type { RepairPorts } from './repair-ports.ts'
 
 /**
  * @param cause an error in which `corruptionIn` finds something
@@ -40,7 +41,7 @@ import { OwnRows } from './own-rows.ts'
  */
 export async function repairDatabase(
   config: ServerConfig,
-  ports: FetchPorts,
+  ports: RepairPorts,
   lock: MemberLock,
   cause: unknown,
   mayRebuild: boolean,
@@ -106,7 +107,7 @@ function withAllPlaces(corruption: Error, { db }: DataPaths): Error {
 /** The steps are those of a running member. After a crash between them, the next start repairs the database again. */
 async function install(
   snapshot: Snapshot,
-  ports: FetchPorts,
+  ports: RepairPorts,
   paths: DataPaths,
   lock: MemberLock,
 ): Promise<void> {

@@ -98,8 +98,9 @@ export class Resync {
   /** Replaces a corrupt database, while the member keeps voting and appending. @returns as `#fetchFrom` */
   async repairFrom(peer: Member, signal: AbortSignal): Promise<boolean> {
     const { leaderTransfer, peerReleases } = this.#parts
-    if (peerReleases.releaseOf(peer.id)?.isEtcdTs === false) return false
+    // A corrupt leader can send no snapshots, so a follower that needs one would stay behind until another member leads.
     await leaderTransfer.toOneOf([peer])
+    if (peerReleases.releaseOf(peer.id)?.isEtcdTs === false) return false
     return this.#fetchFrom(peer, signal)
   }
 

@@ -4,12 +4,11 @@ import { type Clock, type Random, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../../common/config/index.ts'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
-import { type PeerHttp, addressedTo } from '../../consensus/membership/peer-http.ts'
 import type { Tasks } from '../../consensus/raft/tasks.ts'
+import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
+import type { MaintenanceTurn } from '../maintenance-turn.ts'
+import type { PeerState } from '../peer-view.ts'
 
-/** In the response to `/members`: `RepairTurn.state`. */
-export const REPAIR_HEADER = 'x-etcd-ts-repair'
-const TIMEOUT_MS = 1000
 const RETRY_MS = 1000
 const ROUNDS_PER_WARNING = 60
 /** Most failures are brief, but a fetch suspends apply. So the pause after each one doubles, up to this. */
@@ -23,60 +22,53 @@ export function logSkippedRepair(logger: Logger): void {
   })
 }
 
-export interface RepairTurnParts {
+export interface RowRepairParts {
   readonly config: Pick<ServerConfig, 'autoRepair'>
   readonly memberId: bigint
-  readonly cluster: Pick<Cluster, 'id' | 'voters' | 'othersThan' | 'isLearner'>
+  readonly cluster: Pick<Cluster, 'voters' | 'isLearner'>
   readonly resync: { repairFrom(peer: Member, signal: AbortSignal): Promise<boolean> }
-  readonly peerHttp: PeerHttp
+  readonly turn: MaintenanceTurn
+  readonly loop: Pick<RaftLoop, 'hearsLeader'>
   readonly tasks: Pick<Tasks, 'signal' | 'fail'>
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger
 }
 
-/**
- * Keeps a member with a corrupt row running for as long as the quorum needs it.
- *
- * Invariant: two members never stop in reliance on each other. Each says that it is `leaving` before it asks, and until it
- * has decided, so at least one of them hears that from the other.
- */
-export class RepairTurn {
-  state: 'leaving' | 'corrupt' | undefined
-  readonly #parts: RepairTurnParts
+/** Repairs a member with a corrupt row, which keeps running for as long as the quorum needs it. */
+export class RowRepair {
+  isCorrupt = false
+  readonly #parts: RowRepairParts
 
-  constructor(parts: RepairTurnParts) {
+  constructor(parts: RowRepairParts) {
     this.#parts = parts
   }
 
   /** Stops the member with `error` once it can be spared, unless a peer's database has replaced its own by then. */
-  async wait(error: Error): Promise<void> {
-    const { config, memberId, cluster, tasks, clock, random, logger } = this.#parts
-    if (!config.autoRepair) {
-      this.state = 'corrupt'
-      return logSkippedRepair(logger)
-    }
+  async run(error: Error): Promise<void> {
+    const { config, turn, tasks, clock, random, logger } = this.#parts
+    this.isCorrupt = true
+    if (!config.autoRepair) return logSkippedRepair(logger)
     // By peer, so that one that fails does not delay the fetch from one that has just come back.
     const retries = new Map<bigint, { dueRound: number; pauseRounds: number }>()
     for (let round = 0; !tasks.signal.aborted; round++) {
-      this.state = 'leaving'
-      const voters = cluster.voters()
-      const others = cluster
-        .othersThan(memberId)
-        .toSorted((a, b) => Number(a.isLearner) - Number(b.isLearner))
-      const states = await Promise.all(others.map((peer) => this.#stateOf(peer)))
-      const staying = others.filter(({ isLearner }, i) => !isLearner && states[i] !== 'leaving').length
-      if (staying > voters.length / 2 || cluster.isLearner(memberId)) return tasks.fail(error)
-      this.state = 'corrupt'
+      const sources = await turn.claim('repair', (peers) => {
+        if (this.#canBeSpared(peers)) tasks.fail(error)
+        return this.#sourcesAmong(peers)
+      })
+      if (tasks.signal.aborted) return
       if (round % ROUNDS_PER_WARNING === 0)
         logger.warn('serving the intact rows, because the quorum needs this member', {
           advice:
             'start the members that are down, and keep this one running: it may not start again without them (docs/operations/recovery.md)',
         })
-      for (const peer of others.filter((_, i) => states[i] === undefined)) {
+      for (const peer of sources) {
         const { dueRound, pauseRounds } = retries.get(peer.id) ?? { dueRound: 0, pauseRounds: 2 }
         if (round < dueRound) continue
-        if (await this.#repairFrom(peer)) return (this.state = undefined)
+        if (await this.#repairFrom(peer)) {
+          this.isCorrupt = false
+          return
+        }
         retries.set(peer.id, {
           dueRound: round + pauseRounds,
           pauseRounds: Math.min(2 * pauseRounds, ROUNDS_PER_FETCH_MAX),
@@ -84,6 +76,32 @@ export class RepairTurn {
       }
       await clock.sleep(RETRY_MS + random.below(RETRY_MS), tasks.signal)
     }
+  }
+
+  /** A stalled peer still responds, but may acknowledge no entries. Relying on it would stop all writes during the repair. */
+  #canBeSpared(peers: readonly PeerState[]): boolean {
+    const { memberId, cluster } = this.#parts
+    const voters = cluster.voters()
+    const staying = peers.filter(
+      ({ member, isRunning, isStalled, repairState }) =>
+        isRunning && !isStalled && repairState !== 'leaving' && voters.some(({ id }) => id === member.id),
+    )
+    return staying.length > voters.length / 2 || cluster.isLearner(memberId)
+  }
+
+  /**
+   * The peers to fetch a database from, voters first. A fetch suspends apply, so a stalled source would stall this member too.
+   * Without a leader, all peers count as stalled, and there is nothing to apply.
+   */
+  #sourcesAmong(peers: readonly PeerState[]): Member[] {
+    const { hearsLeader } = this.#parts.loop
+    return peers
+      .filter(
+        ({ isRunning, isStalled, repairState }) =>
+          isRunning && repairState === undefined && !(isStalled && hearsLeader),
+      )
+      .map(({ member }) => member)
+      .toSorted((a, b) => Number(a.isLearner) - Number(b.isLearner))
   }
 
   async #repairFrom(peer: Member): Promise<boolean> {
@@ -96,16 +114,5 @@ export class RepairTurn {
       logger.warn('failed to resync the database', { error: messageOf(error) })
       return false
     }
-  }
-
-  /** A member that takes no part in Raft counts as leaving. */
-  async #stateOf({ id, peerUrls }: Member): Promise<string | undefined> {
-    const { cluster, peerHttp } = this.#parts
-    const asked = peerUrls.map((url) =>
-      peerHttp.request({ url: `${url}/members`, headers: addressedTo(id), timeoutMs: TIMEOUT_MS }),
-    )
-    const response = await Promise.any(asked).catch(() => undefined)
-    const isRunning = response?.status === 200 && response.headers['x-etcd-cluster-id'] === hexId(cluster.id)
-    return isRunning ? response.headers[REPAIR_HEADER] : 'leaving'
   }
 }

@@ -4,9 +4,7 @@ import type { Clock } from '@etcd-ts/platform'
 import type { PeerHttp } from '../../consensus/membership/peer-http.ts'
 import type { PeerTransport } from '../../consensus/raft/transport.ts'
 import { askPeer } from '../../consensus/membership/ask-peer.ts'
-
-/** Peer endpoint that requests a snapshot. The recipient's member id follows the prefix. */
-export const STATE_PATH = '/members/state/'
+import { STATE_PATH } from '../../transport/peer/endpoints.ts'
 
 export interface StateRequestParts {
   readonly memberId: bigint

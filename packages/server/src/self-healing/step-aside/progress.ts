@@ -3,7 +3,7 @@ import type { Member } from '@etcd-ts/data-dir'
 import type { LeaseClock } from '../../state-machine/lease/lease-clock.ts'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
-import type { PeerReleases } from '../../consensus/membership/peer-releases.ts'
+import { type PeerReleases, includesEtcd } from '../../consensus/membership/peer-releases.ts'
 import { type PeerProgress, type PeerSpace, type PeerSpaceParts, peersSpace } from '../peer-view.ts'
 import type { Tasks } from '../../consensus/raft/tasks.ts'
 import { diskFullTimeout } from '../../consensus/raft/timeouts.ts'
@@ -186,11 +186,7 @@ export class Progress {
   #mayEtcdBeSyncing(): boolean {
     const { loop, cluster, peerReleases, stallMs, heartbeatMs } = this.#parts
     const isSlow = loop.syncStalledMs > heartbeatMs && loop.syncStalledMs < ETCD_SYNC * stallMs
-    return (
-      isSlow &&
-      !isAside(this.#state.trouble) &&
-      cluster.voters().some(({ id }) => peerReleases.releaseOf(id)?.isEtcdTs === false)
-    )
+    return isSlow && !isAside(this.#state.trouble) && includesEtcd(cluster.voters(), peerReleases)
   }
 
   async #survey(stall: Stall | undefined): Promise<void> {

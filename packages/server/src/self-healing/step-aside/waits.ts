@@ -5,6 +5,7 @@ import type { DiskGuard } from '../../state-machine/quota/disk-guard.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { PeerTransport } from '../../consensus/raft/transport.ts'
 import type { WaitingWrites } from '../../consensus/raft/waiting-writes.ts'
+import type { DiskWork } from '../../storage/bootstrap/open-storage.ts'
 
 /** A stall of one stage explains those of the later ones. */
 const STAGES = ['wal', 'database', 'replacement', 'leader', 'entries', 'commit', 'audit'] as const
@@ -40,13 +41,6 @@ export interface Sample {
   readonly slowestWorkMs: number
   /** The longest recent wait for a quorum to sync an entry. */
   readonly slowestCommitMs: number
-}
-
-/** What the storage has completed since it was opened. */
-export interface DiskWork {
-  walSyncs: number
-  /** The total duration of the database's commits. */
-  commitMs: number
 }
 
 /** Entries that wait behind a defragmentation are no stall for this long. */

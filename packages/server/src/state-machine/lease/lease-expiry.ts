@@ -4,7 +4,7 @@ import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { Scheduler } from '@etcd-ts/platform'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
-import type { PeerReleases } from '../../consensus/membership/peer-releases.ts'
+import { type PeerReleases, includesEtcd } from '../../consensus/membership/peer-releases.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import type { LeaderDuty } from '../../consensus/raft/driven-parts.ts'
 import type { Proposer } from '../../consensus/raft/proposer.ts'
@@ -131,7 +131,7 @@ export class LeaseExpiry implements LeaderDuty {
   #roundSize(): number {
     const { cluster, peerReleases } = this.#parts
     const grown = Math.min(GROWTH_PER_ROUND * this.#revokedSinceRound, UNFINISHED_MAX - this.#unfinished)
-    const hasEtcd = cluster.members().some(({ id }) => peerReleases.releaseOf(id)?.isEtcdTs === false)
+    const hasEtcd = includesEtcd(cluster.members(), peerReleases)
     return hasEtcd ? EXPIRED_PER_ROUND : Math.max(EXPIRED_PER_ROUND, Math.floor(grown))
   }
 

@@ -3,12 +3,12 @@ import type { Backend } from '@etcd-ts/backend'
 import type { Clock } from '@etcd-ts/platform'
 import type { Logger } from '../../common/log/index.ts'
 import type { Counters } from '../../common/metrics/index.ts'
-import { type PeerSpaceParts, peersSpace } from '../../self-healing/peer-view.ts'
 
 /** A member still counts as busy for this many checks, so that no other starts in a gap of `defrag --cluster`. */
 const BUSY_AFTER_CHECKS = 2
 
-export interface DefragmenterParts extends PeerSpaceParts {
+export interface DefragmenterParts {
+  readonly memberId: bigint
   readonly backend: Pick<Backend, 'size' | 'defragment'>
   readonly spaceCheckMs: number
   readonly clock: Clock
@@ -19,7 +19,6 @@ export interface DefragmenterParts extends PeerSpaceParts {
 /** Defragments this member's backend online, for the Defragment call and for `AutoDefrag`. */
 export class Defragmenter {
   readonly #parts: DefragmenterParts
-  #hasClaim = false
   #running = 0
   #busyUntilMs = -Infinity
 
@@ -33,7 +32,7 @@ export class Defragmenter {
 
   /** Whether other members must not start an automatic defragmentation. */
   get isBusy(): boolean {
-    return this.#hasClaim || this.isRunning || this.#parts.clock.monotonicMs() < this.#busyUntilMs
+    return this.isRunning || this.#parts.clock.monotonicMs() < this.#busyUntilMs
   }
 
   /** Starts at once, whatever the other members do. @throws as `Backend.defragment` */
@@ -55,26 +54,5 @@ export class Defragmenter {
       'current-db-size-bytes': backend.size(),
       'current-db-size-bytes-diff': backend.size() - before,
     })
-  }
-
-  /**
-   * Runs `work` if all members respond and none is busy.
-   *
-   * A member announces its claim before it asks the others. Of two that try at the same time, at least one therefore
-   * sees the other's claim. This involves no leader, and a claim ends with its process. Members of etcd make no
-   * claims, and never defragment automatically.
-   */
-  async inTurn(work: () => Promise<void>): Promise<'done' | 'busy' | 'unreachable'> {
-    if (this.isBusy) return 'busy'
-    this.#hasClaim = true
-    try {
-      const spaces = (await peersSpace(this.#parts)).map(({ space }) => space)
-      if (spaces.includes('unreachable')) return 'unreachable'
-      if (spaces.some((space) => typeof space !== 'string' && space.isDefragmenting)) return 'busy'
-      await work()
-      return 'done'
-    } finally {
-      this.#hasClaim = false
-    }
   }
 }

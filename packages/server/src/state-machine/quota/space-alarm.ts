@@ -12,6 +12,9 @@ import type { Quota } from './quota.ts'
 /** Backpressure: apply waits while uncommitted backend writes take more memory than this. */
 export const BACKEND_PENDING_BYTES_MAX = Math.min(256 * 1024 * 1024, memoryLimitBytes() / 8)
 
+/** The interval of the checks on space, and the unit of their other durations. */
+export const SPACE_CHECK_MS = 1000
+
 /** A member has room again once this share of its quota is free. */
 export const ROOM_SHARE = 0.05
 /** It also needs room for the write that it rejected, up to this share: one huge write must not block all others. */

@@ -41,7 +41,6 @@ import type { Logger } from '../../common/log/index.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import { Cluster, type ClusterOptions } from '../../consensus/membership/cluster.ts'
 import type { PeerHttp } from '../../consensus/membership/peer-http.ts'
-import type { DiskWork } from '../../self-healing/step-aside/waits.ts'
 import type { WaitingWrites } from '../../consensus/raft/waiting-writes.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../../api/v2/wall-time.ts'
@@ -49,6 +48,13 @@ import type { Start } from './decide-start.ts'
 import { checkIdentity } from './identity.ts'
 import { absentDatabase, checkNoSnapshots, reportSkippedSnapshot } from './missing-files.ts'
 import { Takeover } from './takeover.ts'
+
+/** What the storage has completed since it was opened. */
+export interface DiskWork {
+  walSyncs: number
+  /** The total duration of the database's commits. */
+  commitMs: number
+}
 
 /** An open data directory, either existing or newly created. */
 export interface OpenStorage {

@@ -9,8 +9,6 @@ import {
   COMPACTION_HASH_PATH,
   HASH_KV_PATH,
 } from '../../state-machine/corruption/peer-hashes.ts'
-import { REPAIR_HEADER, type RepairTurn } from '../../self-healing/repair/row-repair.ts'
-import { STATE_PATH } from '../../self-healing/repair/state-request.ts'
 import { sendOk, sendError, rejectsMethod, targetOf } from '../../api/http/responses.ts'
 import { type VersionParts, handleVersion } from '../../api/http/version.ts'
 import { readBody } from '../../api/http/whole-body.ts'
@@ -19,7 +17,6 @@ import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { TO_HEADER } from '../../consensus/membership/peer-http.ts'
 import { type Reconfiguration, internalText } from '../../consensus/membership/reconfiguration.ts'
 import { type Wanted, digestOf } from '../../consensus/membership/wanted.ts'
-import { type MemberSpace, SPACE_PATH, spaceJson } from '../../self-healing/peer-view.ts'
 import type { SnapshotKeeper } from '../../consensus/raft/driven-parts.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { PeerTransport } from '../../consensus/raft/transport.ts'
@@ -27,6 +24,7 @@ import { CALLER_GONE } from '../../api/rpc/respond.ts'
 import { Slots } from '../../api/rpc/slots.ts'
 import { headerOf } from './compatibility.ts'
 import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
+import type { SelfHealingState } from '../../api/self-healing-state.ts'
 
 export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly announcedVersion: string
@@ -39,17 +37,23 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly snapshots: Pick<SnapshotKeeper, 'deliver'>
   readonly reconfiguration: Reconfiguration
   readonly transport: Pick<PeerTransport, 'activeSinceMs'>
-  readonly repairTurn?: Pick<RepairTurn, 'state'>
+  readonly selfHealing: Pick<SelfHealingState, 'repairState' | 'peerReport'>
   readonly wantedOf?: (nameDigest: string, id?: bigint) => Wanted | undefined
-  readonly ownSpace: () => MemberSpace
   /** Whether this member's data has been found to differ from the majority's, and has not been verified since. */
   readonly isDiverged: () => boolean
   readonly barrier: Barrier
   readonly logger: Logger
 }
 
+/** Responds with `SelfHealingState.peerReport`. */
+export const SPACE_PATH = '/members/space'
+/** Peer endpoint that requests a snapshot. The recipient's member id follows the prefix. */
+export const STATE_PATH = '/members/state/'
+
 /** In the response to `/members`: the ids of the peers to which this member has a connection. */
 export const CONNECTED_HEADER = 'x-etcd-ts-connected'
+/** In that response: `SelfHealingState.repairState`. */
+export const REPAIR_HEADER = 'x-etcd-ts-repair'
 /** In that response: its `tokenDigest`. */
 export const TOKEN_HEADER = 'x-etcd-ts-token'
 /** In that response: the revision of its store. */
@@ -119,7 +123,8 @@ function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, respo
   setClusterId(parts, response)
   const members = parts.cluster.members()
   const connected = members.filter(({ id }) => parts.transport.activeSinceMs(id) !== undefined)
-  if (parts.repairTurn?.state !== undefined) response.setHeader(REPAIR_HEADER, parts.repairTurn.state)
+  const { repairState } = parts.selfHealing
+  if (repairState !== undefined) response.setHeader(REPAIR_HEADER, repairState)
   if (connected.length > 0) response.setHeader(CONNECTED_HEADER, connected.map(({ id }) => hexId(id)).join())
   response.setHeader(REVISION_HEADER, parts.store.revision)
   const replacedIds = replacedIdsIn(parts.cluster.v2)
@@ -135,7 +140,7 @@ function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, respo
 
 function serveSpace(parts: PeerEndpointsParts, request: IncomingMessage, response: ServerResponse): true {
   if (rejectsMethod(request, response, ['GET']) || rejectsOtherCluster(parts, request, response)) return true
-  sendOk(response, 'application/json', spaceJson(parts.memberId, parts.ownSpace()))
+  sendOk(response, 'application/json', parts.selfHealing.peerReport())
   return true
 }
 
@@ -298,7 +303,7 @@ async function serveStateRequest(
     sendError(response, 503, 'the data of this member may be inconsistent')
     return
   }
-  if (parts.repairTurn?.state !== undefined) {
+  if (parts.selfHealing.repairState !== undefined) {
     sendError(response, 503, 'the database of this member is corrupt')
     return
   }

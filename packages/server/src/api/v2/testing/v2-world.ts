@@ -90,7 +90,7 @@ export class V2World {
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
       activity: { countV2: () => undefined },
-      progress: { condition: { is: 'serving' }, onChange: () => () => undefined },
+      selfHealing: { condition: { is: 'serving' }, onChange: () => () => undefined },
       barrier,
       limitLog: silentLimitLog,
       clock,

@@ -13,7 +13,7 @@ export const unusedParts: Pick<
   | 'snapshots'
   | 'announcedVersion'
   | 'storageVersion'
-  | 'ownSpace'
+  | 'selfHealing'
   | 'isDiverged'
   | 'transport'
 > = {
@@ -29,7 +29,7 @@ export const unusedParts: Pick<
   memberId: 1n,
   announcedVersion: '3.6.0',
   storageVersion: { current: '3.5.0' },
-  ownSpace: () => assert.fail('nobody asks about space'),
+  selfHealing: { repairState: undefined, peerReport: () => assert.fail('nobody asks about space') },
   isDiverged: () => false,
   snapshots: { deliver: () => assert.fail('nobody needs the state') },
 }
