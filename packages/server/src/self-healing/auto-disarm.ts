@@ -11,7 +11,7 @@ import { type PeerSpace, type PeerSpaceParts, peersSpace } from './peer-view.ts'
 
 const { AlarmAction, AlarmType } = etcdserverpb
 
-/** All members must have room in this many checks in a row. */
+/** All members must have room in this many checks in a row, so that a brief dip in size does not make the alarm flap. */
 const CHECKS_WITH_ROOM = 4
 
 const DISARM = "once all members have room, run 'etcdctl alarm disarm'"

@@ -97,5 +97,8 @@ export function versionOf(
         ...fields,
         error: messageOf(error),
       }),
-  }).catch(() => void logger.warn('failed to get version', fields))
+  }).catch(() => {
+    logger.warn('failed to get version', fields)
+    return undefined
+  })
 }

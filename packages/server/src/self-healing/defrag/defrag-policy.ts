@@ -7,7 +7,7 @@ const GAIN_BYTES_MIN = 32 * MIB
 const GAIN_QUOTA_SHARE = 1 / 4
 /** The gain must last this long, which leaves it to a script that compacts and then defragments. */
 const SETTLE_SECONDS = 30
-/** A gain that has grown by this factor counts as new. */
+/** A gain that has grown by this factor counts as new, so that the writes before a compaction are not taken for reuse of its space. */
 const RENEWED_GAIN_FACTOR = 1.1
 /** Space that writes will reuse within this time is no gain. Kubernetes compacts twice as often. */
 const REUSE_SECONDS = 600

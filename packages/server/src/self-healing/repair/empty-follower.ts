@@ -1,7 +1,7 @@
 import { type Entry, type Message, MessageType, newMessage } from '@etcd-ts/raft'
 import { type Candidate, chooseSuccessor } from '../../consensus/membership/successor.ts'
 
-/** How many heartbeats pass between two requests for a leadership transfer. */
+/** The heartbeats between two requests for a transfer. A leader accepts no writes during one, so failing ones must be rare. */
 const HEARTBEATS_PER_TRANSFER = 50
 
 export interface EmptyFollowerOptions {

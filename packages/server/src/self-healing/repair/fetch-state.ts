@@ -19,6 +19,7 @@ import type { RepairPorts } from './repair-ports.ts'
 const RETRY_MS = 1000
 /** While nothing changes, one round in this many is logged. */
 const ROUNDS_PER_WARNING = 30
+/** After this many rounds without a leader, the member replays its own WAL, if that is whole. It might otherwise wait for ever. */
 const LEADERLESS_ROUNDS = 5
 
 const PEER_ADVICE =

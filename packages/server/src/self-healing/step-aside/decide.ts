@@ -16,11 +16,17 @@ import { chooseSuccessor } from '../../consensus/membership/successor.ts'
 // Durations, in stall timeouts.
 /** The followers of an etcd leader take up to this long to replace it. An earlier transfer would add elections. */
 const ADVISE = 2
-/** A stall of this length fails the health checks, even if no other member can take over. */
+/**
+ * A stall of this length fails the health checks, even if no other member can take over. Monitoring would otherwise show a
+ * healthy cluster that commits nothing.
+ */
 const UNREADY = 3
-/** The time in which all connections return after a partition, a transfer ends, and a bad network shows itself again. */
+/**
+ * The time in which all connections return after a partition, a transfer ends, and a bad network shows itself again. Acting
+ * sooner would send clients away from a member that is about to recover, or back to one that is not.
+ */
 const SETTLE = 2
-/** After stepping down, the others have this long to elect a leader first. */
+/** After stepping down, the member delays its campaigns for this long. It has the longest log, and would win its place back. */
 const RELUCTANCE = 3
 /** The pause between transfers for a nearly full disk, in space checks. A leader accepts no proposals during a transfer. */
 const FULL_PAUSE_CHECKS = 10

@@ -4,7 +4,10 @@ import { type Sample, type Stall, isDisk } from './waits.ts'
 
 /** A peer whose own work is less than this many times faster has the same problem, such as a slow disk or heavy load. */
 const FASTER = 4
-/** etcd does not report its syncs, and is silent during them. They are assumed to take up to this many stall timeouts. */
+/**
+ * etcd does not report its syncs, and is silent during them. They are assumed to take up to this many stall timeouts, so that a
+ * leader does not blame its own network for the slow disks of its followers.
+ */
 export const ETCD_SYNC = 5
 
 export interface Peer extends PeerSpace {
@@ -29,7 +32,7 @@ export interface Survey {
 /** @returns the voters that can take over, or none if the member should stay. */
 export function substitutesIn(stall: Stall, sample: Sample, survey: Survey, stallMs: number): Peer[] {
   const { peers, quorum, otherVoters } = survey
-  // To an overloaded member, the network and all peers look slow.
+  // To an overloaded member, the network and all peers look slow. Stepping aside would only pass the load on to the next member.
   if (!isDisk(stall.stage) && FASTER * sample.slowestWorkMs > stall.ms) return []
   const able = peers.filter((peer) => isAble(peer, stall, sample, survey, stallMs))
   const suffice = isDisk(stall.stage) ? able.length > 0 : able.length >= quorum
@@ -58,7 +61,7 @@ function isAble(
   { hasHeartbeats }: Survey,
   stallMs: number,
 ): boolean {
-  // A network that loses entries loses this request too.
+  // A network that loses entries loses this request too. If silent peers never counted, a member behind it would keep its clients.
   if (peer.space === 'unreachable') return !isDisk(stall.stage) && hasHeartbeats
   const progress = progressOf(peer)
   // Followers wait for a leader that cannot commit, through no fault of their own.

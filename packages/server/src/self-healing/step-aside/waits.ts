@@ -43,9 +43,15 @@ export interface Sample {
   readonly slowestCommitMs: number
 }
 
-/** Entries that wait behind a defragmentation are no stall for this long. */
+/**
+ * Entries that wait behind a defragmentation are no stall for this long. Routine maintenance under load would otherwise move
+ * the leadership and send clients away. A disk that hangs during the copy is still noticed afterwards.
+ */
 const DEFRAGMENT_MS = 30_000
-/** Slow work is remembered for this many stall timeouts. */
+/**
+ * Slow work is remembered for this many stall timeouts. If all disks are slow, a peer that has just finished a sync would
+ * otherwise look fast, and the members would step aside for each other in turn.
+ */
 const RECENT_TIMEOUTS = 10
 
 export interface WaitsParts {
@@ -134,7 +140,7 @@ export class Waits {
     const { appliedIndex, lastIndex, isApplying, probe } = loop
     const { largeReads } = this.#parts.transport
     const { walSyncs, commitMs } = this.#parts.diskWork
-    // A new segment takes several syncs for one batch.
+    // A new segment takes several syncs for one batch. Each counts as progress, or a slow disk would seem hung at every rotation.
     const syncs = loop.syncsDone + walSyncs
     this.#isBehindDefragment = defragmenter.isRunning || (this.#isBehindDefragment && isApplying)
 
@@ -144,14 +150,15 @@ export class Waits {
     audit.sample(auditFile?.waitingAt !== undefined, auditFile?.waitingAt ?? 0)
     // In a stream, the probe waits behind a proposal that does not arrive. It overtakes one in a POST.
     const posted = this.#parts.transport.postedProposal(loop.leader)
-    // Heartbeats that come and go do not end the wait for a response.
+    // Heartbeats do not end the wait for a response: a link that loses only large packets still passes them.
     const awaitsLeader = !loop.hearsLeader || (probe.isPending && !loop.isLeader) || posted !== undefined
     leader.sample(awaitsLeader, posted ?? probe.responses + largeReads)
     const isBehind = clusterIndex > appliedIndex && !isApplying
     entries.sample(isBehind, appliedIndex + largeReads + syncs)
     commit.sample(lastIndex > clusterIndex && loop.leader !== 0n, clusterIndex + loop.term)
 
-    // A large entry takes time to apply, and to arrive over a slow link.
+    // A large entry takes time to apply, and to arrive over a slow link. Both count as this member's work, so that a peer that
+    // waits for the same entry does not take this member for a faster one.
     this.#applying.sample(isApplying || loop.isInstalling, appliedIndex)
     const isReceiving = largeReads !== this.#largeReads
     if (isReceiving) this.#receiving.sample(true, lastIndex)
