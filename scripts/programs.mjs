@@ -154,7 +154,7 @@ const publishedClient = {
     const namespace = 'published-client'
     const path = './client/index.js'
     onResolve({ filter: /^@etcd-ts\/client$/ }, ({ importer }) =>
-      /server.dist.embedded/.test(importer) ? { path, namespace } : undefined,
+      /server.dist.member.embedded/.test(importer) ? { path, namespace } : undefined,
     )
     onResolve({ filter: /.*/, namespace }, () => ({ path, external: true }))
     onLoad({ filter: /.*/, namespace }, () => lazyModule(path, ['Etcd', 'GrpcError', 'TransportClient']))

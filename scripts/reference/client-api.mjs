@@ -23,7 +23,7 @@ const entries = [
 ]
 
 /** Types that a public signature mentions are listed even if they are not exported, provided that they are declared here. */
-const FOLLOWED = /^(client\/|server\/dist\/embedded\/|platform\/dist\/tls\/dialer)/
+const FOLLOWED = /^(client\/|server\/dist\/member\/embedded\/|platform\/dist\/tls\/dialer)/
 
 /** Each declaration goes into the first section with a matching path prefix, and is ordered by that prefix. */
 const sections = {
