@@ -1,4 +1,5 @@
 // `npm run test:long [-- --minutes N] [--kubernetes]`: the long tier, then a round of all seeded tests with seeds that CI does not try.
+// Those are high ones, and the low ones that a test names with `lowMax`.
 // It needs the programs that `.ci/run` installs. Further rounds with new seeds start until N minutes have passed.
 // ETCD_TS_SEED sets the first seed, and ETCD_TS_SCALE multiplies the length.
 import { spawnSync } from 'node:child_process'

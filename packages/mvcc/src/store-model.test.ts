@@ -205,7 +205,7 @@ async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, ca
   }
 }
 
-for (const seed of seeds({ ci: 1, local: 1, long: 2 })) {
+for (const seed of seeds({ ci: 1, local: 1, long: 2, lowMax: 4 })) {
   void test(`5000 random calls give what the model gives, seed ${seed}`, async (context) => {
     await underSeed(seed, () => run(context, seed, 5000))
   })

@@ -262,7 +262,7 @@ class Member {
   }
 }
 
-const tried = seeds({ ci: 60, local: 25 })
+const tried = seeds({ ci: 60, local: 25, lowMax: 150 })
 
 function optionsFor(random: Random): MemberOptions {
   return {

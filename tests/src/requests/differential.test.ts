@@ -30,7 +30,7 @@ import { fitForRealEtcd } from '../common/differences.ts'
 import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 
 const operations = count({ ci: 1_600, local: 1_500 })
-const tried = seeds({ ci: 2, local: 2, long: 4 })
+const tried = seeds({ ci: 2, local: 2, long: 4, lowMax: 4 })
 const protocols = ['gRPC', 'JSON'] as const
 const RECEIVED_BYTES_MAX = 2_097_152
 

@@ -150,7 +150,7 @@ void describe('a cluster of etcd-ts and etcd 3.7', { skip: skipWithoutOracle }, 
     isFull = value
   }
 
-  for (const seed of seeds({ ci: 1, local: 1 })) {
+  for (const seed of seeds({ ci: 1, local: 1, lowMax: 2 })) {
     const isOurLead = seed % 2 === 0
     void test(`seed ${seed}: all members follow the model while ${isOurLead ? 'ours' : 'etcd'} leads`, () =>
       underSeed(seed, async () => {

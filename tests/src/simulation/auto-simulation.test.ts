@@ -6,13 +6,13 @@ import { AutoCluster } from './auto-cluster.ts'
 import { simulateAutoStart } from './auto-simulation-run.ts'
 import { simulateCrossedClusters } from './crossed-clusters-run.ts'
 
-for (const seed of seeds({ ci: 10, local: 5, long: 20 })) {
+for (const seed of seeds({ ci: 10, local: 5, long: 20, lowMax: 20 })) {
   void test(`members form one cluster, keep its writes and return to full strength, seed ${seed}`, async () => {
     await underSeed(seed, () => simulateAutoStart(seed))
   })
 }
 
-for (const seed of seeds({ ci: 5, local: 2, long: 10 })) {
+for (const seed of seeds({ ci: 5, local: 2, long: 10, lowMax: 10 })) {
   void test(`two clusters stay apart with crossed names, copied volumes and reversed scaling, seed ${seed}`, async () => {
     await underSeed(seed, () => simulateCrossedClusters(seed))
   })

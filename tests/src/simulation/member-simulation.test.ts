@@ -15,7 +15,7 @@ import {
 } from '@etcd-ts/testkit'
 import { Simulation, type SimulationOptions } from './member-simulation-run.ts'
 
-const tried = seeds({ ci: 7, local: 3 })
+const tried = seeds({ ci: 7, local: 3, lowMax: 14 })
 const pointCount = count({ ci: 7, local: 3 })
 /** The call to the outside at which the member crashes; 0: try many. */
 const chosenCall = Number(process.env['ETCD_TS_CRASH_CALL'] ?? 0)

@@ -9,7 +9,7 @@ import { type Plant, Simulation, type SimulationResult } from '@etcd-ts/raft/sim
 import { SimClock, firstSeed, seeds, tier, trace, underSeed } from '@etcd-ts/testkit'
 import { type StorePlant, WalStore } from './raft-wal-store.ts'
 
-const tried = seeds({ ci: 40, local: 10 })
+const tried = seeds({ ci: 40, local: 10, lowMax: 120 })
 const SEEDS_TO_FIND_PLANT_MAX = 200
 const ROUNDS = 300
 

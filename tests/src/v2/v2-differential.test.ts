@@ -18,7 +18,7 @@ import { type V2Answer, V2Client, type V2Wait } from './v2-client.ts'
 import { V2Generator, type V2Request } from './v2-requests.ts'
 
 const operations = count({ ci: 1_500, local: 1_500 })
-const tried = seeds({ ci: 2, local: 2, long: 4 })
+const tried = seeds({ ci: 2, local: 2, long: 4, lowMax: 4 })
 
 const WAIT_MS = 120_000
 /** The number of requests between two comparisons of the events that waiting requests received. */

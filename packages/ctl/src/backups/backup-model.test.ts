@@ -6,7 +6,7 @@ import { seeds, underSeed } from '@etcd-ts/testkit'
 import { runBackupHistory } from '../testing/backup-run.ts'
 import { runRecoveryHistory } from '../testing/recovery-run.ts'
 
-for (const seed of seeds({ ci: 1, local: 1 })) {
+for (const seed of seeds({ ci: 1, local: 1, lowMax: 2 })) {
   void test(`a continuous backup restores what the cluster had, seed ${seed}`, (t) =>
     underSeed(seed, () => runBackupHistory(t, seed)))
   void test(`offline tools and recovery find what a crash has left, seed ${seed}`, (t) =>

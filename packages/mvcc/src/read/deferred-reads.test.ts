@@ -91,7 +91,7 @@ function randomTxn(random: SeededRandom, revision: number, depth: number): etcds
   )
 }
 
-for (const seed of seeds({ ci: 2, local: 2 }))
+for (const seed of seeds({ ci: 2, local: 2, lowMax: 4 }))
   void test(`deferred reads give what the txn has seen, whatever is written and compacted meanwhile, seed ${seed}`, (context) =>
     underSeed(seed, async () => {
       const random = new SeededRandom(seed)

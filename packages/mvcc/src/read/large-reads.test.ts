@@ -88,7 +88,7 @@ const texts = (_: string, value: unknown): unknown =>
       : value
 
 void describe('a range in steps', () => {
-  for (const seed of seeds({ ci: 6, local: 4 })) {
+  for (const seed of seeds({ ci: 6, local: 4, lowMax: 12 })) {
     void test(`gives what it would give at once, whatever comes in between, seed ${seed}`, async (context) => {
       await underSeed(seed, () => run(context, seed, 3000))
     })

@@ -63,7 +63,7 @@ function isTrue(pairs: readonly mvccpb.KeyValue[], { from, to, target, result, g
   })
 }
 
-for (const seed of seeds({ ci: 3, local: 3, long: 12 })) {
+for (const seed of seeds({ ci: 3, local: 3, long: 12, lowMax: 12 })) {
   void test(`a compare of a range holds if it does for each key, seed ${seed}`, async (context) => {
     await underSeed(seed, async () => {
       const random = new SeededRandom(seed)

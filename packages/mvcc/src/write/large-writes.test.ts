@@ -221,7 +221,7 @@ async function run(
 }
 
 for (const size of sizes) {
-  for (const seed of seeds({ ci: 4, local: 3 })) {
+  for (const seed of seeds({ ci: 4, local: 3, lowMax: 8 })) {
     const name = `changes of ${size.keys} keys in steps are seen whole or not at all, seed ${seed}`
     void test(name, async (context) => {
       await underSeed(seed, () => run(context, seed, size))
@@ -250,7 +250,7 @@ for (const { name, leaseOf } of [
     same(leases.sorted(), kept, 'after a restart')
   })
 
-for (const seed of seeds({ ci: 4, local: 1 })) {
+for (const seed of seeds({ ci: 4, local: 1, lowMax: 8 })) {
   void test(`a crash leaves all rows of a large deletion or none, seed ${seed}`, async (context) => {
     const random = new SeededRandom(seed)
     const opened = await TestStore.open(context)

@@ -7,7 +7,7 @@ import { firstSeed, seeds, trace, underSeed } from '@etcd-ts/testkit'
 import { plants } from './plants.ts'
 import { ROUNDS, type SimulationOptions, type SimulationResult, simulate } from './simulation.ts'
 
-const tried = seeds({ ci: 100, local: 30 })
+const tried = seeds({ ci: 100, local: 30, lowMax: 120 })
 const READ_ROUNDS = 200
 /** Each fault has to be found within so many seeds. */
 const SEEDS_TO_FIND_PLANT_MAX = 200

@@ -52,13 +52,24 @@ export const hasChosenSeed = chosenSeeds.length > 0
 /** The seed of a case that runs only one: `ETCD_TS_SEED`, or 1. */
 export const firstSeed = chosenSeeds[0] ?? 1
 
+interface SeedCount extends Length {
+  /** The long run starts at a high seed. It also tries those after CI's, up to this one. */
+  readonly lowMax?: number
+}
+
+function range(first: number, last: number): number[] {
+  return Array.from({ length: last - first + 1 }, (_, i) => first + i)
+}
+
 /**
  * The seeds of a case that runs several: `count(length)` consecutive ones, starting at `firstSeed`. If `ETCD_TS_SEED` is set and
  * `ETCD_TS_SCALE` is not, exactly the seeds that it lists.
  */
-export function seeds(length: Length): readonly number[] {
+export function seeds(length: SeedCount): readonly number[] {
   if (hasChosenSeed && !process.env['ETCD_TS_SCALE']) return chosenSeeds
-  return Array.from({ length: count(length) }, (_, i) => firstSeed + i)
+  const { ci, lowMax = ci } = length
+  const low = range(ci + 1, lowMax).filter((seed) => seed < firstSeed)
+  return [...range(firstSeed, firstSeed + count(length) - 1), ...low]
 }
 
 /** Prints an event of a simulation. Undefined unless `ETCD_TS_TRACE=1`. */

@@ -328,7 +328,7 @@ void test('random histories, some with a changed answer: the search says what tr
 })
 
 void test('long histories of eight clients with unanswered operations are searched, for each seed', () => {
-  for (const seed of seeds({ ci: 1, local: 1, long: 3 })) {
+  for (const seed of seeds({ ci: 1, local: 1, long: 3, lowMax: 3 })) {
     const history = randomHistory(new SeededRandom(seed), {
       clients: 8,
       calls: inCi ? 250 : 100,
