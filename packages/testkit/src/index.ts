@@ -58,7 +58,6 @@ export { SimClock } from '@etcd-ts/platform'
 export type { SimSocket, SocketOwner } from './sim/sim-socket.ts'
 export { type Route, SimTcp } from './sim/sim-tcp.ts'
 export { FastClock } from './sim/fast-clock.ts'
-export { type LinkOptions, SimNetwork } from './sim/sim-network.ts'
 export { makeTempDir } from './base/temp-dir.ts'
 export {
   type CallOptions,

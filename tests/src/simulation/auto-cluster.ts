@@ -5,7 +5,6 @@ import type { Member, SupervisorPorts } from '@etcd-ts/server'
 import { HistoryError, SimHost, hexOfId } from '@etcd-ts/testkit'
 import { type ClusterOptions, DATA_DIR, SimCluster, WAL_DIR } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
-import { WireNetwork } from './whole/wire-network.ts'
 
 const { Put, Range } = etcdserverpb.KVService
 
@@ -33,8 +32,7 @@ export class AutoCluster extends SimCluster {
   #writes = 0
 
   constructor(seed: number, options?: ClusterOptions, beside?: AutoCluster) {
-    const shared = beside?.network as WireNetwork | undefined
-    super(seed, { ...options, clock: beside?.clock, network: (cluster) => new WireNetwork(cluster, shared) })
+    super(seed, { ...options, beside, hasWireClients: true })
   }
 
   /** Its `--name`. Unlike the host's, it is the same in every cluster. */

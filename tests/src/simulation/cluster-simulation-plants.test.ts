@@ -19,7 +19,7 @@ async function crashAfterSnapshot(simulation: ClusterSimulation): Promise<void> 
   cluster.found()
   await cluster.until('a cluster', () => cluster.isOne())
   const follower = cluster.nodes.find((node) => node !== cluster.leader)!
-  for (const { address } of cluster.nodes) cluster.network.cut(address, follower.address)
+  cluster.network.disconnect(follower)
   await simulation.write(20)
   await cluster.rejoin()
   cluster.end(follower, 'powerLoss')

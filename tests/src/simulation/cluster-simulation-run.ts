@@ -35,7 +35,7 @@ const TRIES_MAX = 100
 
 export interface SimulationOptions extends Pick<
   ClusterOptions,
-  'members' | 'flags' | 'plant' | 'trace' | 'network' | 'entered'
+  'members' | 'flags' | 'plant' | 'trace' | 'hasWireClients' | 'entered'
 > {
   /** Overrides the features that the seed would choose. */
   readonly features?: readonly Feature[] | undefined
@@ -94,14 +94,18 @@ export class ClusterSimulation {
    */
   async survive(): Promise<void> {
     const { cluster, features } = this
-    cluster.found()
-    // Until the leader has reached all members, the cluster version is the oldest one, whose rules differ from the
-    // model's.
-    const isCurrent = (node: Node): boolean => node.parts.cluster.version !== FIRST_VERSION
-    await cluster.until('a cluster', () => cluster.isOne() && cluster.nodes.every(isCurrent))
-    if (features.has('auth')) for (const call of authSetup) await this.#insist(cluster.founders[0]!, call)
-    await this.useWithFaults()
-    await this.recover()
+    try {
+      cluster.found()
+      // Until the leader has reached all members, the cluster version is the oldest one, whose rules differ from the
+      // model's.
+      const isCurrent = (node: Node): boolean => node.parts.cluster.version !== FIRST_VERSION
+      await cluster.until('a cluster', () => cluster.isOne() && cluster.nodes.every(isCurrent))
+      if (features.has('auth')) for (const call of authSetup) await this.#insist(cluster.founders[0]!, call)
+      await this.useWithFaults()
+      await this.recover()
+    } finally {
+      await cluster.close()
+    }
   }
 
   protected async useWithFaults(): Promise<void> {
@@ -157,7 +161,7 @@ export class ClusterSimulation {
     this.count('entries', history.log.lastIndex)
     this.count('crashes', cluster.counts.crashes)
     this.count('elections', cluster.counts.elections)
-    this.count('snapshots sent', cluster.network.transfers.whole)
+    this.count('snapshots sent', cluster.counts.snapshotsSent)
     this.count(
       'members added',
       cluster.nodes.filter(({ process }) => process).length - cluster.founders.length,
@@ -180,6 +184,7 @@ export class ClusterSimulation {
       if (this.features.has('indexChecks')) running.member.store.checkInvariants()
       if (type === EntryType.EntryConfChange) this.#membership.check(node, index)
     }
+    if (this.features.has('bboltSnapshots')) node.sendBboltSnapshots()
     this.#durability?.watch(node.process!, running, fail)
     this.#checked.set(node, new CheckedMember(node.name, running, this.history, fail, applied))
   }

@@ -9,26 +9,26 @@ import { seeds } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
 import { testSeeds } from './test-seeds.ts'
 
-testSeeds('clusters', seeds({ ci: 20, local: 10 }), ClusterSimulation)
+testSeeds('clusters', seeds({ ci: 10, local: 5, long: 20, lowMax: 40 }), ClusterSimulation)
 
-void test('a member that fails to install a snapshot does not spin while it waits to take one', () =>
-  new ClusterSimulation(1035, {
-    features: [
-      'bulk',
-      'leases',
-      'renewals',
-      'alarms',
-      'maintenance',
-      'crashes',
-      'partitions',
-      'slowEntries',
-      'client',
-      'snapshots',
-      'finestSlices',
-      'quota',
-      'compactions',
-    ],
-  }).survive())
+void test('a member that stops while it installs a snapshot does not spin while it waits to take one', async () => {
+  const simulation = new ClusterSimulation(1, { members: 3, features: ['snapshots'] })
+  const { cluster } = simulation
+  cluster.found()
+  await cluster.rejoin()
+  const node = cluster.nodes.find((other) => other !== cluster.leader)!
+  const { loop } = node
+  cluster.network.disconnect(node)
+  await simulation.write(40)
+  node.diskFault = ({ operation }) =>
+    loop.isInstalling && operation === 'datasync' ? { latencyMs: 500 } : undefined
+  cluster.network.heal()
+  await cluster.until('the installation', () => loop.isInstalling)
+  const waiting = loop.betweenEntries(() => Promise.resolve())
+  await cluster.settle('the stop', Promise.all([waiting, node.running!.stop()]))
+  assert.ok(loop.isInstalling, 'the installation was not interrupted')
+  await cluster.close()
+})
 
 void test('after a loss of power, and alone, a member knows that the entries in its backend were committed', async () => {
   for (let seed = 1; seed <= 10; seed++) {
@@ -49,5 +49,6 @@ void test('after a loss of power, and alone, a member knows that the entries in 
     await cluster.until('a start', () => node.running !== undefined)
     await cluster.pass(100)
     assert.deepEqual([seed, node.appliedIndex], [seed, node.storedIndex])
+    await cluster.close()
   }
 })

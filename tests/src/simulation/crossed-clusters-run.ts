@@ -7,7 +7,6 @@ import { Code } from '@etcd-ts/grpc'
 import { HistoryError, SeededRandom, trace } from '@etcd-ts/testkit'
 import { AutoCluster } from './auto-cluster.ts'
 import type { Node } from './sim-node.ts'
-import type { WireNetwork } from './whole/wire-network.ts'
 
 const { MemberList, MemberRemove } = etcdserverpb.ClusterService
 const { SetWanted } = etcdts.MembershipService
@@ -98,7 +97,7 @@ export async function simulateCrossedClusters(seed: number): Promise<void> {
   const clusters = [one, create(1, one)]
   /** Another namespace, into which volumes are copied. */
   const copies = create(2, one)
-  const { tcp } = one.network as WireNetwork
+  const { tcp } = one.network
   const hosts = clusters.flatMap(({ nodes }) => nodes)
 
   const pass = async (ms: number): Promise<void> => {

@@ -36,7 +36,12 @@ for (const role of ['leader', 'follower'] as const) {
     const cluster = await start(5, 3000)
     await cluster.pass(TTL * 1000 - 500)
     cluster.network.setLinks({ delayMinMs: 700, delayMaxMs: 700 })
+    // The forwarded request is not delayed. The leader still needs a third member to confirm it.
+    cluster.network.setRoute(cluster.follower.name, cluster.leader!.name, {})
+    cluster.network.setRoute(cluster.leader!.name, cluster.follower.name, {})
+    const expiryMs = cluster.clock.monotonicMs() + 500
     assert.equal(await renew(cluster, cluster[role]!), TTL)
+    assert.ok(cluster.clock.monotonicMs() > expiryMs)
   })
 }
 

@@ -30,6 +30,8 @@ export const allFeatures = [
   'differentFlags',
   /** Apply waits for the backend after every few entries. */
   'backlog',
+  /** Snapshots have etcd's format, which the receiver imports. */
+  'bboltSnapshots',
 ] as const
 export type Feature = (typeof allFeatures)[number]
 

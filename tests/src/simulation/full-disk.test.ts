@@ -155,7 +155,7 @@ for (const { name, request } of [
 }
 
 void test('a disk that fills at once stops neither the cluster nor its member, which catches up later, for each seed', async () => {
-  for (const seed of seeds({ ci: 4, local: 2 })) {
+  for (const seed of seeds({ ci: 2, local: 2, long: 4, lowMax: 4 })) {
     await underSeed(seed, async () => {
       const cluster = new SimCluster(seed, { members: 3 })
       let full: Node | undefined
@@ -190,7 +190,7 @@ void test('a disk that fills at once stops neither the cluster nor its member, w
 })
 
 void test('clusters whose disks fill up during other faults give the responses of the model, for each seed', async () => {
-  for (const seed of seeds({ ci: 4, local: 2 })) {
+  for (const seed of seeds({ ci: 2, local: 2, long: 4, lowMax: 4 })) {
     await underSeed(seed, async () => {
       const simulation = new ClusterSimulation(seed)
       const { cluster } = simulation

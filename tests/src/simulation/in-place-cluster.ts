@@ -10,7 +10,6 @@ import type { Tamper } from './auto-cluster.ts'
 import { type ClusterOptions, DATA_DIR, SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
 import { ROWS, copyRestored, exported } from './sim-restore.ts'
-import { WireNetwork } from './whole/wire-network.ts'
 
 const { Put } = etcdserverpb.KVService
 const PATHS = dataPaths(DATA_DIR)
@@ -47,7 +46,7 @@ export class InPlaceCluster extends SimCluster {
   #keys = 0
 
   constructor(seed: number, directory: string, options: ClusterOptions) {
-    super(seed, { ...options, network: (cluster) => new WireNetwork(cluster) })
+    super(seed, { ...options, hasWireClients: true })
     this.#directory = directory
   }
 

@@ -51,16 +51,20 @@ export class LeaseSimulation {
   /** Clients hold leases during and after the faults, and then release them. @throws HistoryError */
   async survive(): Promise<LeaseReport> {
     const { cluster } = this
-    await this.start()
-    const holders = Array.from({ length: HOLDERS }, () => this.#hold())
-    await disturb(cluster, DISTURBANCE_MS)
-    await cluster.rejoin()
-    await cluster.pass(DISTURBANCE_MS / 3)
-    this.#isOver = true
-    await cluster.settle('the end of all holders', Promise.all(holders))
-    await this.untilNoneIsLeft(TTL_S_MAX / CLOCK_SPEED_MIN)
-    const spreadMs = TTL_S_MAX * 1000 * (1 / CLOCK_SPEED_MIN - 1 / CLOCK_SPEED_MAX)
-    return this.check(2 * DISTURBANCE_MS + spreadMs)
+    try {
+      await this.start()
+      const holders = Array.from({ length: HOLDERS }, () => this.#hold())
+      await disturb(cluster, DISTURBANCE_MS)
+      await cluster.rejoin()
+      await cluster.pass(DISTURBANCE_MS / 3)
+      this.#isOver = true
+      await cluster.settle('the end of all holders', Promise.all(holders))
+      await this.untilNoneIsLeft(TTL_S_MAX / CLOCK_SPEED_MIN)
+      const spreadMs = TTL_S_MAX * 1000 * (1 / CLOCK_SPEED_MIN - 1 / CLOCK_SPEED_MAX)
+      return await this.check(2 * DISTURBANCE_MS + spreadMs)
+    } finally {
+      await cluster.close()
+    }
   }
 
   /** Starts all members, and waits until they have formed a cluster. */

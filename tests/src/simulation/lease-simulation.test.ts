@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { firstSeed, seeds, trace, underSeed } from '@etcd-ts/testkit'
+import { firstSeed, seeds, tier, trace, underSeed } from '@etcd-ts/testkit'
 import { LeaseSimulation } from './lease-simulation-run.ts'
 import type { Node } from './sim-node.ts'
 
 const { MemberUpdate } = etcdserverpb.ClusterService
 
-const tried = seeds({ ci: 2, local: 1 })
+const tried = seeds({ ci: 1, local: 1, long: 2, lowMax: 4 })
 
 void test(`leases of ${tried.length} clusters in trouble end in time, whole and alike, for each seed`, async (t) => {
   const total = { expired: 0, revoked: 0, calls: 0 }
@@ -66,43 +66,47 @@ for (const { name, gates, afterLeaders, afterRestart } of [
     afterRestart: TTL_S,
   },
 ]) {
-  void test(`the time of a long lease ${name} (seed ${firstSeed})`, async () => {
-    const flags = [...slow, `--feature-gates=${gates.join()}`]
-    const simulation = new LeaseSimulation(firstSeed, { time: {}, flags })
-    const { cluster } = simulation
-    await simulation.start()
-    const leaseId = (await simulation.withLeader((node) => simulation.grant(node, TTL_S))) ?? 0n
-    await simulation.withLeader((node) => simulation.put(node, 'key', leaseId))
-    const left = async (): Promise<number> => {
-      return (await simulation.withLeader((node) => simulation.timeToLive(node, leaseId))) ?? NaN
-    }
-    const isAbout = (seconds: number, expected: number, changes: number): void => {
-      assert.ok(
-        seconds <= expected + changes * CHANGE_S_MAX && seconds > expected - CHANGE_S_MAX,
-        `${seconds} s are left`,
-      )
-    }
+  void test(
+    `the time of a long lease ${name} (seed ${firstSeed})`,
+    tier('long', gates.length === 1),
+    async () => {
+      const flags = [...slow, `--feature-gates=${gates.join()}`]
+      const simulation = new LeaseSimulation(firstSeed, { time: {}, flags })
+      const { cluster } = simulation
+      await simulation.start()
+      const leaseId = (await simulation.withLeader((node) => simulation.grant(node, TTL_S))) ?? 0n
+      await simulation.withLeader((node) => simulation.put(node, 'key', leaseId))
+      const left = async (): Promise<number> => {
+        return (await simulation.withLeader((node) => simulation.timeToLive(node, leaseId))) ?? NaN
+      }
+      const isAbout = (seconds: number, expected: number, changes: number): void => {
+        assert.ok(
+          seconds <= expected + changes * CHANGE_S_MAX && seconds > expected - CHANGE_S_MAX,
+          `${seconds} s are left`,
+        )
+      }
 
-    for (let change = 0; change < 2; change++) {
+      for (let change = 0; change < 2; change++) {
+        await simulation.passFast((CHECKPOINT_S + CHANGE_S_MAX / 2) * 1000)
+        cluster.leader?.process?.die()
+        await cluster.rejoin()
+      }
+      isAbout(await left(), afterLeaders, 2)
       await simulation.passFast((CHECKPOINT_S + CHANGE_S_MAX / 2) * 1000)
-      cluster.leader?.process?.die()
+      // Once this write is stored, the log no longer repeats earlier checkpoints.
+      await simulation.withLeader((node) => simulation.put(node, 'other', 0n))
+      await simulation.passFast(1000)
+      for (const { process } of cluster.nodes) process?.die()
       await cluster.rejoin()
-    }
-    isAbout(await left(), afterLeaders, 2)
-    await simulation.passFast((CHECKPOINT_S + CHANGE_S_MAX / 2) * 1000)
-    // Once this write is stored, the log no longer repeats earlier checkpoints.
-    await simulation.withLeader((node) => simulation.put(node, 'other', 0n))
-    await simulation.passFast(1000)
-    for (const { process } of cluster.nodes) process?.die()
-    await cluster.rejoin()
-    const seconds = await left()
-    isAbout(seconds, afterRestart, 3)
+      const seconds = await left()
+      isAbout(seconds, afterRestart, 3)
 
-    await simulation.passFast((seconds - 1) * 1000)
-    isAbout(await left(), 0, 1)
-    await simulation.untilNoneIsLeft(CHANGE_S_MAX)
-    assert.equal((await simulation.check(TTL_S * 1000)).expired, 1)
-  })
+      await simulation.passFast((seconds - 1) * 1000)
+      isAbout(await left(), 0, 1)
+      await simulation.untilNoneIsLeft(CHANGE_S_MAX)
+      assert.equal((await simulation.check(TTL_S * 1000)).expired, 1)
+    },
+  )
 }
 
 void test(`a renewed lease has its whole time again, under the next leader too (seed ${firstSeed})`, async () => {

@@ -38,16 +38,20 @@ export class LockSimulation {
    */
   async survive(): Promise<number> {
     const { cluster } = this
-    cluster.found()
-    await cluster.until('a cluster', () => cluster.isOne())
-    const contenders = Array.from({ length: CONTENDERS }, () => this.#contend())
-    await disturb(cluster, DISTURBANCE_MS)
-    await cluster.rejoin()
-    const before = this.writes.length
-    await cluster.until('a holder after the trouble', () => this.writes.length > before)
-    this.#isOver = true
-    await cluster.settle('the end of all contenders', Promise.all(contenders))
-    return this.#check()
+    try {
+      cluster.found()
+      await cluster.until('a cluster', () => cluster.isOne())
+      const contenders = Array.from({ length: CONTENDERS }, () => this.#contend())
+      await disturb(cluster, DISTURBANCE_MS)
+      await cluster.rejoin()
+      const before = this.writes.length
+      await cluster.until('a holder after the trouble', () => this.writes.length > before)
+      this.#isOver = true
+      await cluster.settle('the end of all contenders', Promise.all(contenders))
+      return this.#check()
+    } finally {
+      await cluster.close()
+    }
   }
 
   #check(): number {

@@ -18,7 +18,6 @@ import { type Scope, SimHost, makeTempDir, trace } from '@etcd-ts/testkit'
 import { type ClusterPlant, DATA_DIR, SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
 import { ROWS, copyRestored, exported } from './sim-restore.ts'
-import { WireNetwork } from './whole/wire-network.ts'
 
 const { KVService, LeaseService } = etcdserverpb
 const PATHS = dataPaths(DATA_DIR)
@@ -112,7 +111,7 @@ class RestoredCluster extends SimCluster {
   async doctorFindsDivergence(nodes: readonly Node[]): Promise<boolean> {
     const down = () => Promise.reject(new GrpcError(Code.Unavailable, 'connection refused'))
     const transports = new Map(
-      nodes.map((node) => [`http://${node.name}:2379`, this.network.transportTo!(node, 'root')]),
+      nodes.map((node) => [`http://${node.name}:2379`, this.network.transportTo(node, 'root')]),
     )
     const endpoints = [...transports.keys()]
     const transportAt = (endpoint: string): Transport =>
@@ -141,7 +140,7 @@ export async function simulateOfflineRestore(
     flags,
     plant,
     trace,
-    network: (cluster) => new WireNetwork(cluster),
+    hasWireClients: true,
   })
   try {
     const origins = await restoreAll(cluster, makeTempDir(scope))

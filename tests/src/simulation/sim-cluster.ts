@@ -20,9 +20,8 @@ import {
   simImporter,
 } from '@etcd-ts/testkit'
 import { RunningMember, checkStorage, configOf } from './running-member.ts'
-import type { ClusterNetwork, NetworkPorts } from './cluster-network.ts'
 import { type ClusterMember, Node } from './sim-node.ts'
-import { SimPeerNetwork } from './sim-peer-network.ts'
+import { WireNetwork } from './wire-network.ts'
 
 export const DATA_DIR = '/data'
 export const WAL_DIR = `${DATA_DIR}/member/wal`
@@ -37,11 +36,15 @@ const RECOVERY_MS_MAX = 60_000
 
 export interface ClusterOptions {
   readonly members?: number
-  /** For several clusters in one world: their clock, and the number in the name of this one's first host. */
-  readonly clock?: SimClock | undefined
+  /** Another cluster, whose clock and network this one shares. */
+  readonly beside?: SimCluster | undefined
+  /** The number in the name of the first host. */
   readonly firstHost?: number
-  /** Default: a `SimPeerNetwork`. */
-  readonly network?: (cluster: SimCluster) => ClusterNetwork
+  /**
+   * Whether clients and probes use the network too. By default, a client runs in its member's process, as with an
+   * embedded member, which takes less CPU time.
+   */
+  readonly hasWireClients?: boolean
   /** Called when a member has begun a phase. */
   readonly entered?: (node: Node) => void
   /** Overrides the flags that the seed would choose. */
@@ -83,8 +86,8 @@ export interface ClusterPlant {
 export class SimCluster {
   readonly clock: SimClock
   readonly random: SeededRandom
-  readonly network: ClusterNetwork
-  readonly counts = { crashes: 0, elections: 0 }
+  readonly network: WireNetwork
+  readonly counts = { crashes: 0, elections: 0, snapshotsSent: 0 }
   /** One line per event. */
   readonly journal: string[] = []
   readonly nodes: Node[] = []
@@ -101,10 +104,10 @@ export class SimCluster {
 
   constructor(seed: number, options: ClusterOptions = {}) {
     const random = new SeededRandom(seed)
-    this.clock = options.clock ?? new SimClock()
+    this.clock = options.beside?.clock ?? new SimClock()
     this.random = random
     this.#options = options
-    this.network = options.network?.(this) ?? new SimPeerNetwork(this.clock, random.fork())
+    this.network = new WireNetwork(this, options.beside?.network)
     this.#walSegmentBytes = random.pick([2000, 10_000, 64_000_000])
     const electionMs = HEARTBEAT_MS * random.pick([5, 10])
     this.#flags = [
@@ -194,6 +197,7 @@ export class SimCluster {
   }
 
   async #run(node: Node, process: SimProcess): Promise<void> {
+    const { hasWireClients = false } = this.#options
     const entered = (phase: Phase): void => {
       if (!process.isAlive) return
       this.#options.trace?.(`${this.clock.monotonicMs()} ${node.name} is ${phase.is}`)
@@ -205,6 +209,7 @@ export class SimCluster {
         node.running = undefined
       }
       this.#options.entered?.(node)
+      if (hasWireClients) this.network.probes.entered(node)
       if (phase.is !== 'joining') return
       const { member } = phase
       checkStorage(process, WAL_DIR)
@@ -212,7 +217,7 @@ export class SimCluster {
         this.note(`${node.name} does not know yet that it was removed`)
       const stop = (): Promise<void> => (started.supervisor.stop('suddenly'), started.stopped)
       node.running = new RunningMember(process, member, stop, (user) =>
-        this.network.transportTo?.(node, user),
+        hasWireClients ? this.network.transportTo(node, user) : undefined,
       )
       this.#options.opened?.(node, node.running)
     }
@@ -249,7 +254,7 @@ export class SimCluster {
     ]
   }
 
-  #ports(node: Node, process: SimProcess, ofNetwork: NetworkPorts): MemberPorts {
+  #ports(node: Node, process: SimProcess, ofNetwork: SupervisorPorts): MemberPorts {
     return {
       ...ofNetwork,
       disk: process.disk,
@@ -287,6 +292,7 @@ export class SimCluster {
       debug: (message) => this.#options.trace?.(`${node.name} ${message}`),
       info: (message, fields) => {
         if (message === 'became leader') this.#elected(node, Number(fields?.['term']))
+        if (message === 'sent database snapshot') this.counts.snapshotsSent++
         // Both count, because a watcher may be created between the two.
         if (message === 'applying snapshot' || message === 'applied snapshot') node.snapshotSteps++
         if (/snapshot|lead/.test(message)) this.note(`${node.name} ${message} ${JSON.stringify(fields)}`)
@@ -426,7 +432,6 @@ export class SimCluster {
     this.note('recovery')
     this.network.heal()
     this.network.setLinks({ delayMinMs: 0, delayMaxMs: 2 })
-    this.network.pieceDelayMsMax = 5
     for (const node of this.nodes) node.diskFault = undefined
     for (const { process } of this.nodes) {
       if (process === undefined) continue

@@ -55,6 +55,16 @@ export class Node {
     return this.parts.loop
   }
 
+  /** Until it restarts, the member sends its database in etcd's format, as it does to etcd and to older releases. */
+  sendBboltSnapshots(): void {
+    const { peerReleases } = this.parts
+    const releaseOf = peerReleases.releaseOf.bind(peerReleases)
+    peerReleases.releaseOf = (id) => {
+      const release = releaseOf(id)
+      return release && { ...release, acceptsRows: false }
+    }
+  }
+
   /** The index of the last entry that the member has applied. */
   get appliedIndex(): number {
     return this.loop.appliedIndex

@@ -119,7 +119,7 @@ void test('a defragmenting follower takes only a bounded number of entries that 
   assert.ok(cluster.leader!.loop.lastIndex - slow.loop.lastIndex >= 5)
   await cluster.settle('the defragmentation', defragmented)
   await cluster.rejoin()
-  assert.deepEqual([slow.loop.term, cluster.network.transfers.whole], [term, 0])
+  assert.deepEqual([slow.loop.term, cluster.counts.snapshotsSent], [term, 0])
 })
 
 void test('a leader sends a snapshot while apply waits for its backend', async () => {
@@ -170,8 +170,6 @@ for (const latenciesMs of [
 ]) {
   void test(`a failover takes one sync of each voter, even if those take ${latenciesMs.join(' and ')} ms`, async () => {
     const cluster = await OperatedCluster.start({ flags: ['--pre-vote=true', '--election-timeout=1000'] })
-    // As on a stream, a vote is not overtaken by the pre-vote after it.
-    cluster.network.setLinks({ delayMinMs: 2, delayMaxMs: 2 })
     await cluster.pass(1000)
     const leader = cluster.leader!
     const { term } = leader.loop
@@ -179,6 +177,8 @@ for (const latenciesMs of [
       node.diskFault = ({ operation }) =>
         operation === 'datasync' ? { latencyMs: latenciesMs[at]! } : undefined
     cluster.end(leader, 'kill')
+    // A death may leave the connections half open, and the election would then wait for its timeout.
+    cluster.network.resetConnections(leader)
     await cluster.until(
       'a leader',
       () => cluster.leader !== undefined,
@@ -202,10 +202,7 @@ for (const { name, begin } of [
   {
     name: 'whose disk hangs while it installs a snapshot',
     begin: async (cluster: OperatedCluster, node: Node): Promise<void> => {
-      cluster.network.partition(
-        [node.address],
-        cluster.nodes.filter((other) => other !== node).map(({ address }) => address),
-      )
+      cluster.network.disconnect(node)
       for (let i = 0; i < 3; i++) await cluster.ask(Put, { key })
       await cluster.settle('a snapshot', cluster.leader!.parts.snapshots.takeNow())
       cluster.leader!.parts.log.compact(cluster.leader!.appliedIndex)

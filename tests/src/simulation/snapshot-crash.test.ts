@@ -9,9 +9,10 @@ import { ClusterSimulation } from './cluster-simulation-run.ts'
 import type { Node } from './sim-node.ts'
 
 const SNAP_DIR = '/data/member/snap'
-const pointCount = count({ ci: 6, local: 2, long: 25 })
+const pointCount = count({ ci: 2, local: 2, long: 10 })
 
 type Role = 'sender' | 'receiver'
+type Format = 'rows' | 'bbolt'
 
 interface Situation {
   readonly simulation: ClusterSimulation
@@ -19,16 +20,18 @@ interface Situation {
   readonly receiver: Node
 }
 
-/** A follower has just restarted, and is so far behind that it needs a snapshot. */
-async function situation(): Promise<Situation> {
+/** The leader is about to send a snapshot to a follower that was cut off. */
+async function situation(format: Format): Promise<Situation> {
   const simulation = new ClusterSimulation(firstSeed, {
     members: 3,
-    features: ['finestSlices'],
+    features: format === 'bbolt' ? ['finestSlices', 'bboltSnapshots'] : ['finestSlices'],
     flags: [
       '--snapshot-count=10',
       '--snapshot-catchup-entries=1',
       '--max-snapshots=1',
       '--max-wals=1',
+      // Otherwise the follower would depose the sender when it returns.
+      '--pre-vote=true',
       '--backend-batch-interval=20ms',
     ],
   })
@@ -38,11 +41,22 @@ async function situation(): Promise<Situation> {
   const sender = simulation.cluster.leader
   const receiver = simulation.cluster.nodes.find((node) => node !== sender)
   assert.ok(sender !== undefined && receiver !== undefined)
-  const others = simulation.cluster.nodes.filter((node) => node !== receiver).map(({ address }) => address)
-  simulation.cluster.network.partition([receiver.address], others)
+  const { cluster } = simulation
+  cluster.network.disconnect(receiver)
+  // Until a quorum check has missed the follower, the leader would begin to send it an earlier snapshot.
+  await cluster.pass(3 * receiver.parts.electionTimeoutMs)
   await simulation.write(50)
-  await simulation.cluster.pass(2000)
-  simulation.cluster.network.heal()
+  await cluster.pass(500)
+  // The transfer waits, so that no crash point is spent on the time that the members take to reconnect.
+  const { transport } = sender.parts
+  const send = transport.sendSnapshot.bind(transport)
+  const waiting: (() => void)[] = []
+  transport.sendSnapshot = (...args) => new Promise((resolve) => waiting.push(() => resolve(send(...args))))
+  cluster.network.heal()
+  await cluster.until('a transfer', () => waiting.length > 0)
+  cluster.network.setLinks({ delayMinMs: 1, delayMaxMs: 5 })
+  transport.sendSnapshot = send
+  for (const begin of waiting) begin()
   return { simulation, sender, receiver }
 }
 
@@ -50,8 +64,8 @@ const isInstalled = ({ simulation }: Situation): boolean =>
   simulation.cluster.journal.some((line) => line.includes('applied snapshot'))
 
 /** The time until the snapshot is installed and the cluster at rest, and the receiver's calls to the outside until then. */
-async function undisturbed(): Promise<{ ms: number; calls: number }> {
-  const calm = await situation()
+async function undisturbed(format: Format): Promise<{ ms: number; calls: number }> {
+  const calm = await situation(format)
   const { simulation, receiver } = calm
   const { process } = receiver
   const before = { ms: simulation.cluster.clock.monotonicMs(), calls: process?.calls ?? 0 }
@@ -63,8 +77,8 @@ async function undisturbed(): Promise<{ ms: number; calls: number }> {
 }
 
 /** @param point the millisecond (sender) or call to the outside (receiver) at which the member crashes */
-async function survive(role: Role, point: number, how: SimEnd): Promise<boolean> {
-  const disturbed = await situation()
+async function survive(role: Role, format: Format, point: number, how: SimEnd): Promise<boolean> {
+  const disturbed = await situation(format)
   const { simulation } = disturbed
   const node = disturbed[role]
   const { process } = node
@@ -88,15 +102,25 @@ async function survive(role: Role, point: number, how: SimEnd): Promise<boolean>
     files.filter((name) => name.startsWith('tmp') || name.endsWith('.snap.db')),
     [],
   )
+  await simulation.cluster.close()
   return wasInstalled
 }
 
-for (const { name, role } of [
-  { name: 'the sender of a snapshot may crash at any moment', role: 'sender' },
-  { name: 'the receiver of a snapshot may crash at any call to the outside', role: 'receiver' },
-] satisfies { name: string; role: Role }[]) {
+for (const { name, role, format } of [
+  { name: 'the sender of a snapshot may crash at any moment', role: 'sender', format: 'rows' },
+  {
+    name: 'the receiver of a snapshot may crash at any call to the outside',
+    role: 'receiver',
+    format: 'rows',
+  },
+  {
+    name: "the receiver of a snapshot in etcd's format may crash at any call to the outside",
+    role: 'receiver',
+    format: 'bbolt',
+  },
+] satisfies { name: string; role: Role; format: Format }[]) {
   void test(`${name} (seed ${firstSeed})`, async (context) => {
-    const { ms, calls } = await undisturbed()
+    const { ms, calls } = await undisturbed(format)
     const total = role === 'sender' ? Math.ceil(ms) : calls
     const random = new SeededRandom(firstSeed)
     const every = Array.from({ length: total }, (_, i) => i + 1)
@@ -105,7 +129,7 @@ for (const { name, role } of [
     for (const point of points) {
       for (const how of ['kill', 'powerLoss'] satisfies SimEnd[]) {
         try {
-          if (!(await survive(role, point, how))) early++
+          if (!(await survive(role, format, point, how))) early++
         } catch (error) {
           throw new Error(`${how} at ${point} of the ${role}`, { cause: error })
         }

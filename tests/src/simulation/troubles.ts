@@ -45,14 +45,13 @@ export async function disturb(
     delayMinMs: 0,
     delayMaxMs: random.pick([1, 5, paceMs / 40]),
     lossProbability: isLossy ? random.pick([0, 0.01, 0.1]) : 0,
-    duplicateProbability: isLossy ? random.pick([0, 0.1]) : 0,
   })
-  network.pieceDelayMsMax = random.pick([1, 20, paceMs / 5])
   const weight = (feature: Trouble, choices: readonly number[]): number =>
     features.has(feature) ? random.pick(choices) : 0
   const events: [number, () => void][] = [
     [weight('crashes', [1, 4]), () => crashSome(cluster)],
     [weight('partitions', [1, 4]), () => cutSome(cluster)],
+    [weight('lossyLinks', [1, 2]), () => resetConnections(cluster, random.pick(cluster.nodes))],
     [weight('pauses', [1, 2]), () => pauseOne(cluster, paceMs)],
     [weight('slowMembers', [2, 4]), () => slowDownOne(cluster)],
     [weight('slowEntries', [1, 3]), () => holdEntries(cluster, paceMs)],
@@ -85,12 +84,20 @@ function startSome(cluster: SimCluster): void {
   for (const node of cluster.nodes) if (cluster.random.chance(0.7)) cluster.restart(node)
 }
 
+/** TCP repeats lost packets, so a message is lost only with its connection. */
+function resetConnections(cluster: SimCluster, node: Node): void {
+  cluster.note(`the connections of ${node.name} are reset`)
+  cluster.network.resetConnections(node)
+}
+
 /** Partitions the members until the network is healed. */
 export function cutSome(cluster: SimCluster): void {
-  const { random, network } = cluster
+  const { random, network, leader } = cluster
   const addresses = cluster.nodes.map(({ address }) => address)
-  const leader = cluster.leader?.address
-  const alone = leader !== undefined && random.chance(0.4) ? leader : random.pick(addresses)
+  const node = leader !== undefined && random.chance(0.4) ? leader : random.pick(cluster.nodes)
+  const alone = node.address
+  // A follower that stays connected gets its entries late, and never needs a snapshot.
+  if (random.chance(0.5)) resetConnections(cluster, node)
   const others = addresses.filter((address) => address !== alone)
   switch (random.below(4)) {
     case 0:
@@ -149,13 +156,15 @@ function holdEntries(cluster: SimCluster, paceMs: number): void {
   const { random, serving, network, clock } = cluster
   const ready = serving.filter(({ isReady }) => isReady)
   if (ready.length === 0) return
-  const { name, address, loop, parts } = random.pick(ready)
+  const node = random.pick(ready)
+  const { name, address, loop, parts } = node
   const holdMs = random.between(2 * paceMs, 12 * paceMs)
   cluster.note(`${name} applies nothing for ${holdMs} ms`)
   void loop.betweenEntries(async () => void (await parts.clock.sleep(holdMs)))
   if (random.chance(0.25)) return
   clock.setTimer(random.below(holdMs / 3), () => {
     for (const other of cluster.nodes) network.cut(other.address, address)
+    if (random.chance(0.5)) resetConnections(cluster, node)
   })
   clock.setTimer(holdMs * 0.6, () => network.heal())
 }

@@ -34,7 +34,9 @@ for (const slowDirectory of ['snap', 'wal']) {
     })
     const [leader, receiver] = [cluster.leader!, cluster.follower]
     const successor = cluster.nodes.find((node) => node !== leader && node !== receiver)!
-    cluster.network.partition([receiver.address], [leader.address, successor.address])
+    cluster.network.disconnect(receiver)
+    // Until a quorum check has missed the follower, the leader would begin to send it an earlier snapshot.
+    await cluster.pass(3 * receiver.parts.electionTimeoutMs)
     for (let i = 0; i < 30; i++) assert.equal(await cluster.ask(Put, { key: toBytes('key') }), '')
     await cluster.pass(500)
     const { lastIndex, term } = leader.loop

@@ -73,7 +73,8 @@ interface SimFile {
   wasCorrupted?: true
 }
 
-const ADOPTED = 0xff
+/** No data file begins with this byte: LMDB's has 0, and that of `simImporter` 0xff. */
+const ADOPTED = 0xad
 const PAGE_BYTES = 4096
 const ROW_OVERHEAD_BYTES = 16
 const DEFRAGMENT_STEPS: readonly DefragmentStep[] = ['synced', 'opened', 'renamed', 'finished']
@@ -124,10 +125,10 @@ export class SimBackendFile {
   }
 
   /** Corrupts a revision of a key, if there is one. */
-  corrupt(random: Random): void {
+  corrupt(random: Random, what?: 'row' | 'page'): void {
     const rows = tableOf(this.#file.durable, 'key')
     if (rows.length === 0) return
-    rows[random.below(rows.length)]!.corruption = random.below(2) === 0 ? 'row' : 'page'
+    rows[random.below(rows.length)]!.corruption = what ?? (random.below(2) === 0 ? 'row' : 'page')
     this.#file.wasCorrupted = true
   }
 

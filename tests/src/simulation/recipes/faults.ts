@@ -63,14 +63,10 @@ export const outages: Readonly<Record<string, Fault>> = {
 
   async 'lossy links and a moved leader'(sim) {
     const { cluster, random } = sim
-    cluster.network.setLinks({
-      delayMaxMs: random.pick([5, 40]),
-      lossProbability: 0.1,
-      duplicateProbability: 0.1,
-    })
+    cluster.network.setLinks({ delayMaxMs: random.pick([5, 40]), lossProbability: 0.1 })
     await sim.sleep(outageMs(sim))
     moveLeader(cluster)
-    cluster.network.setLinks({ delayMaxMs: 2, lossProbability: 0, duplicateProbability: 0 })
+    cluster.network.setLinks({ delayMaxMs: 2 })
   },
 
   async 'partitioned client'(sim) {

@@ -87,6 +87,7 @@ export class RecipeSimulation {
       await this.#closeAll()
     } finally {
       Reflect.deleteProperty(crypto, 'getRandomValues')
+      await cluster.close()
     }
     this.count('new leader', cluster.counts.elections - 1)
     for (const { transport } of this.#programs.keys())

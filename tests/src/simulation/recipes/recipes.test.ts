@@ -1,7 +1,7 @@
 // The client's recipes on simulated clusters with faults. Each scenario states its promise.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { firstSeed, hasChosenSeed, HistoryError, seeds, underSeed } from '@etcd-ts/testkit'
+import { firstSeed, hasChosenSeed, HistoryError, seeds, tier, underSeed } from '@etcd-ts/testkit'
 import * as claimScenarios from './claim-scenarios.ts'
 import { plants } from './plants.ts'
 import { queue } from './queue-scenario.ts'
@@ -61,7 +61,7 @@ void test('a seed replays exactly', async () => {
 })
 
 for (const [name, [plant, scenario, finding, ...outages]] of Object.entries(plants)) {
-  void test(`found: ${name}`, async (t) => {
+  void test(`found: ${name}`, tier('long'), async (t) => {
     for (let seed = 1; seed <= SEEDS_MAX; seed++) {
       const error = await new RecipeSimulation(seed, plant, outages)
         .run(scenario)

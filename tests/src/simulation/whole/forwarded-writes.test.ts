@@ -4,14 +4,13 @@ import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { toBytes } from '@etcd-ts/testkit'
 import { OperatedCluster } from '../operated-cluster.ts'
-import { WireNetwork } from './wire-network.ts'
 
 const { Put } = etcdserverpb.KVService
 const PUTS = 40
 
 void test('a burst of large writes waits for a link to the leader that is briefly down', async (t) => {
   const cluster = await OperatedCluster.start({
-    network: (cluster) => new WireNetwork(cluster),
+    hasWireClients: true,
     flags: ['--election-timeout=3000', '--snapshot-catchup-entries=5000'],
     ports: () => ({ walSegmentBytes: 64_000_000 }),
   })

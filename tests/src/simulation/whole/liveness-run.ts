@@ -4,7 +4,7 @@ import { Code, GrpcError } from '@etcd-ts/grpc'
 import { HistoryError, type Route, SeededRandom, toBytes, watchCreate } from '@etcd-ts/testkit'
 import { SimCluster } from '../sim-cluster.ts'
 import type { Node } from '../sim-node.ts'
-import { WireNetwork } from './wire-network.ts'
+import type { WireNetwork } from '../wire-network.ts'
 
 const { Put, Range } = etcdserverpb.KVService
 const { Watch } = etcdserverpb.WatchService
@@ -41,9 +41,9 @@ export class LivenessSimulation {
       // Without pre-vote, a member that can only send deposes every leader, as in etcd.
       flags: ['--pre-vote=true', '--heartbeat-interval=200', '--election-timeout=1000'],
       pendingBytesMax: 5000,
-      network: (cluster) => new WireNetwork(cluster),
+      hasWireClients: true,
     })
-    this.#network = this.cluster.network as WireNetwork
+    this.#network = this.cluster.network
   }
 
   /** @returns how long the quorum took to begin serving steadily */

@@ -7,7 +7,7 @@ import { Code, MetadataList, type Status } from '@etcd-ts/grpc'
 import { type Route, toBytes, watchCreate } from '@etcd-ts/testkit'
 import { OperatedCluster } from '../operated-cluster.ts'
 import type { Node } from '../sim-node.ts'
-import { WireNetwork } from './wire-network.ts'
+import type { WireNetwork } from '../wire-network.ts'
 
 const { Put, Range } = etcdserverpb.KVService
 const { LeaseGrant } = etcdserverpb.LeaseService
@@ -23,13 +23,13 @@ const HUNG_MS = 20_000
 async function start(t: TestContext, members = 3, electionMs = 1000, flags: string[] = []) {
   const cluster = await OperatedCluster.start({
     members,
-    network: (cluster) => new WireNetwork(cluster),
+    hasWireClients: true,
     flags: ['--heartbeat-interval=100', `--election-timeout=${electionMs}`, '--pre-vote=true', ...flags],
     pendingBytesMax: 10_000,
     ports: () => ({ walSegmentBytes: 64_000_000 }),
   })
   t.after(() => cluster.close())
-  const network = cluster.network as WireNetwork
+  const network = cluster.network
   const ended = new Map<Node, Status>()
   /** By member, the revision of the last progress notification for a key that never changes. */
   const notified = new Map<Node, number>()

@@ -15,9 +15,8 @@ import { ClusterSimulation, type SimulationOptions } from '../cluster-simulation
 import { type Feature, chooseFeatures } from '../features.ts'
 import type { Node } from '../sim-node.ts'
 import { disturb } from '../troubles.ts'
-import type { WireClient } from './wire-client.ts'
+import type { WireClient } from '../wire-client.ts'
 import { LARGE_KEY, wireFaults } from './wire-faults.ts'
-import { WireNetwork } from './wire-network.ts'
 
 const { Watch } = etcdserverpb.WatchService
 
@@ -37,9 +36,9 @@ const LEFT_OUT: readonly Feature[] = [
 const QUIET_MS = 10_000
 const IO_CALLS_PER_REPAIR = 80
 
-/** The cluster simulation with whole members, which talk to their peers and clients in bytes. */
+/** The cluster simulation with clients and probes on the network, and with faults of connections, names and databases. */
 export class WholeSimulation extends ClusterSimulation {
-  readonly #network = this.cluster.network as WireNetwork
+  readonly #network = this.cluster.network
   readonly #corrupts: boolean
   #hasFaults = false
   #keys = 0
@@ -58,19 +57,15 @@ export class WholeSimulation extends ClusterSimulation {
         `--scrub-interval=${corrupts ? '3s' : '1h'}`,
         `--max-unread-response-bytes=${random.pick([200_000, 200_000, 100_000_000])}`,
       ],
-      network: (cluster) => new WireNetwork(cluster),
+      hasWireClients: true,
       entered: (node) => this.#entered(node),
     })
     this.#corrupts = corrupts
   }
 
   override async survive(): Promise<void> {
-    try {
-      await super.survive()
-      for (const response of this.#network.probes.responses) this.count(response)
-    } finally {
-      await this.cluster.close()
-    }
+    await super.survive()
+    for (const response of this.#network.probes.responses) this.count(response)
   }
 
   protected override async useWithFaults(): Promise<void> {

@@ -2,8 +2,8 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import { type Route, encodeServiceCall } from '@etcd-ts/testkit'
 import type { SimCluster } from '../sim-cluster.ts'
-import type { WireClient } from './wire-client.ts'
-import { type WireNetwork, isMemberHost } from './wire-network.ts'
+import type { WireClient } from '../wire-client.ts'
+import { type WireNetwork, isMemberHost } from '../wire-network.ts'
 
 const { Range, Txn } = etcdserverpb.KVService
 

@@ -1,6 +1,6 @@
 import { HistoryError, type SimSocket } from '@etcd-ts/testkit'
-import { METRICS_PORT, type SimCluster } from '../sim-cluster.ts'
-import type { Node } from '../sim-node.ts'
+import { METRICS_PORT, type SimCluster } from './sim-cluster.ts'
+import type { Node } from './sim-node.ts'
 
 const STEP_MS = 200
 const STEPS_MAX = 10
@@ -29,7 +29,7 @@ export class ProbeCheck {
   probe(node: Node): void {
     const cluster = this.#cluster
     if (!node.isUp || node.phase === undefined) return
-    this.#get(node, cluster.random.chance(0.2) ? '/metrics' : '/livez').catch((error: unknown) =>
+    this.get(node, cluster.random.chance(0.2) ? '/metrics' : '/livez').catch((error: unknown) =>
       cluster.fail(error),
     )
   }
@@ -45,7 +45,8 @@ export class ProbeCheck {
     return new Promise((resolve) => socket.once('close', () => resolve(response.startsWith(OK))))
   }
 
-  async #get(node: Node, path: string): Promise<void> {
+  /** @throws HistoryError unless the response is 200 */
+  async get(node: Node, path: string): Promise<void> {
     const { process, phase, drains } = node
     // A member that stops closes its client URLs first.
     const socket = this.#dial(

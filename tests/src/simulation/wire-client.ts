@@ -9,7 +9,7 @@ import {
 } from '@etcd-ts/grpc'
 import type { Clock } from '@etcd-ts/platform'
 import type { SimSocket } from '@etcd-ts/testkit'
-import type { Node } from '../sim-node.ts'
+import type { Node } from './sim-node.ts'
 
 /** Longer than a member's own timeouts. */
 const DEADLINE_MS = 15_000

@@ -1,8 +1,13 @@
-import { type Phase, type ServerConfig, createMetrics, serveMember, setVerifiedNames } from '@etcd-ts/server'
+import {
+  type ServerConfig,
+  type SupervisorPorts,
+  createMetrics,
+  serveMember,
+  setVerifiedNames,
+} from '@etcd-ts/server'
 import { type Route, type SimSocket, SimTcp, type SocketOwner } from '@etcd-ts/testkit'
-import type { ClusterNetwork, Started } from '../cluster-network.ts'
-import type { SimCluster } from '../sim-cluster.ts'
-import type { Node } from '../sim-node.ts'
+import type { SimCluster } from './sim-cluster.ts'
+import type { Node } from './sim-node.ts'
 import { ProbeCheck } from './probe-check.ts'
 import { WireClient } from './wire-client.ts'
 
@@ -12,10 +17,9 @@ const hostOf = (address: string): string => address.split(':')[0]!
 export const isMemberHost = (host = ''): boolean => /^m\d/.test(host)
 
 /** Runs `serveMember`, as the `etcd` program does, on simulated TCP. A client's host has the name of its user. */
-export class WireNetwork implements ClusterNetwork {
+export class WireNetwork {
   readonly tcp: SimTcp
   readonly probes: ProbeCheck
-  readonly transfers = { whole: 0, broken: 0 }
   readonly clients = new Set<WireClient>()
   readonly #cluster: SimCluster
   readonly #clientProcess: SocketOwner
@@ -48,6 +52,7 @@ export class WireNetwork implements ClusterNetwork {
     return () => this.#routes.delete(`${from} ${to}`)
   }
 
+  /** Holds up the bytes in one direction. TCP delivers them after `heal`, unless the connection has closed by then. */
   cut(from: string, to: string): void {
     this.setRoute(hostOf(from), hostOf(to), { lossProbability: 1 })
   }
@@ -61,28 +66,37 @@ export class WireNetwork implements ClusterNetwork {
     }
   }
 
+  /** Resets the connections between a member and its peers, which loses the messages in flight. */
+  resetConnections({ name }: Node): void {
+    for (const socket of this.tcp.sockets) {
+      const ends = [socket.localAddress, socket.remoteAddress]
+      if (ends.includes(name) && ends.every(isMemberHost)) socket.vanish()
+    }
+  }
+
+  /** Cuts a member off until `heal`. Unlike after `partition`, no stream then delivers the entries that it has missed. */
+  disconnect(node: Node): void {
+    const others = this.#cluster.nodes.filter((other) => other !== node).map(({ address }) => address)
+    this.partition([node.address], others)
+    this.resetConnections(node)
+  }
+
   heal(): void {
     this.#routes.clear()
     this.tcp.names.clear()
   }
 
-  async start(
+  /** Starts a member in the node's process. @param complete replaces the ports that are not the network's */
+  start(
     node: Node,
     config: ServerConfig,
-    complete: Parameters<ClusterNetwork['start']>[2],
-  ): Promise<Started> {
+    complete: (ports: SupervisorPorts) => SupervisorPorts,
+  ): ReturnType<typeof serveMember> {
     const process = node.process!
-    const logger = this.#cluster.loggerOf(node)
     return serveMember(config, {
       disk: process.disk,
       clock: process.clock,
-      logger: {
-        ...logger,
-        info: (message, fields) => {
-          if (message === 'sent database snapshot') this.transfers.whole++
-          logger.info(message, fields)
-        },
-      },
+      logger: this.#cluster.loggerOf(node),
       // Stands in for a client certificate.
       connected: (socket) => setVerifiedNames(socket, [socket.remoteAddress ?? '']),
       removed() {},
@@ -93,13 +107,8 @@ export class WireNetwork implements ClusterNetwork {
         adapt: (ports) => {
           // The real timers of node:http would keep a dead member in memory.
           process.onDeath(() => queueMicrotask(() => ports.frontend.close()))
-          const completed = complete(ports)
-          const entered = (phase: Phase): void => {
-            completed.entered(phase)
-            this.probes.entered(node)
-          }
           // Salvage reads LMDB's pages from the real disk.
-          return { ...completed, salvage: undefined, entered }
+          return { ...complete(ports), salvage: undefined }
         },
       },
     })
