@@ -121,7 +121,7 @@ const { measureClients } = await import('./clients.mjs')
 const { measureWorkloads } = await import('./workloads.mjs')
 const { started } = await import('./started.mjs')
 const { endGenerators, streamLoadsOf } = await import('./streams.mjs')
-const { clusterLoadsOf, loadsOf, measure, medianOf, put, value } = await import('./loads.mjs')
+const { clusterLoadsOf, loadsOf, measure, medianOf, put } = await import('./loads.mjs')
 
 /** How many leaders are killed to measure failover. */
 const LEADERS_LOST = 7

@@ -54,7 +54,7 @@ export async function setup(options = {}) {
   }
   if (missingPackages(root).length > 0) {
     run('Installing dependencies (once, about ten seconds) ...', 'npm', INSTALL_ARGUMENTS)
-    // The compiler would repeat the errors that it has recorded while a package was missing.
+    // `tsc -b` does not notice that a dependency has changed.
     clean()
   } else if (options.clean) clean()
   else workspaceFolders().forEach(removeStaleOutput)
