@@ -53,3 +53,4 @@ export { certificatesIn, chainOf, derIn, privateKeyIn, validFromMs, validToMs } 
 export type { FileCall } from './disk-sync-thread.ts'
 export { HintFile } from './hint-file.ts'
 export { makeMapPrivate } from './private-map.ts'
+export { sendUnixDatagram } from './unix-datagram.ts'

@@ -11,11 +11,13 @@ let ffi: typeof Ffi | undefined
 
 /** @returns 0 if the function returned 0, otherwise `errno` */
 export function callLibc(name: string, ...values: Argument[]): number {
-  const { value, errnoCode } = (ffi ??= loadFfi()).load({
-    ...describe(ffi, name, values),
-    errno: true as const,
-  })
+  const { value, errnoCode } = callLibcForValue(name, ...values)
   return value === 0 ? 0 : errnoCode
+}
+
+/** @returns the function's `int`, and `errno`, which means something only after a failure */
+export function callLibcForValue(name: string, ...values: Argument[]): { value: number; errnoCode: number } {
+  return (ffi ??= loadFfi()).load({ ...describe(ffi, name, values), errno: true as const })
 }
 
 /** Calls a slow function on another thread, and ignores its result. */

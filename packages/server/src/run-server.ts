@@ -1,10 +1,10 @@
-import { execFile } from 'node:child_process'
 import {
   type SchedulerOptions,
   collectShortLivedBuffers,
   decodeText,
   messageOf,
   releaseMemoryPeriodically,
+  sendUnixDatagram,
   setV8Flags,
   systemClock,
   systemDisk,
@@ -156,15 +156,11 @@ function exitBySignal(signal: NodeJS.Signals): void {
   process.kill(process.pid, signal)
 }
 
-/**
- * Reports readiness to systemd, for units with `Type=notify`.
- *
- * Node cannot open Unix datagram sockets, so this runs `systemd-notify`. The unit must accept messages from that
- * child process, with `NotifyAccess=all`.
- */
+/** Reports readiness for units with `Type=notify`. By default, systemd accepts that only from the unit's main process. */
 function notifySystemd(env: Readonly<Record<string, string | undefined>>, logger: Logger): void {
-  if (env['NOTIFY_SOCKET'] === undefined) return
-  execFile('systemd-notify', ['--ready'], { env }, (error) => {
-    if (error !== null) logger.warn('failed to notify systemd for readiness', { error: error.message })
-  })
+  const address = env['NOTIFY_SOCKET']
+  if (!address) return
+  sendUnixDatagram(address, 'READY=1').catch((error: unknown) =>
+    logger.warn('failed to notify systemd for readiness', { error: messageOf(error) }),
+  )
 }

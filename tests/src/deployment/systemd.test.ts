@@ -53,11 +53,14 @@ function unitRules(): Rule[] {
 
 /** Node cannot open Unix datagram sockets. */
 const LISTENER = `
-import socket, sys
+import socket, struct, sys
 with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as heard:
-    heard.bind(sys.argv[1])
+    heard.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
+    heard.bind(sys.argv[1].replace('@', chr(0)))
     print('listening', flush=True)
-    while True: print(heard.recv(100).decode(), flush=True)
+    while True:
+        text, [(_, _, sender)], _, _ = heard.recvmsg(100, 100)
+        print(text.decode(), 'from', struct.unpack('3i', sender)[0], flush=True)
 `
 
 /** Receives notifications at `path`, as systemd does for a unit with Type=notify. */
@@ -90,9 +93,21 @@ void test(
       env: { NOTIFY_SOCKET: socket, INVOCATION_ID: 'unit' },
       tls,
     })
-    await notifications.waitFor(/^READY=1$/, { timeoutMs: 120_000 })
+    await notifications.waitFor(new RegExp(`^READY=1 from ${server.pid}$`), { timeoutMs: 120_000 })
     await exercise(t, server)
     assert.equal((await server.stop()).signal, 'SIGTERM')
     assert.doesNotMatch(server.log.lines.join('\n'), /failed to notify/)
   },
 )
+
+void test('a member notifies a socket in the abstract namespace', { skip }, async (t) => {
+  const socket = `@etcd-ts-test-${process.pid}`
+  const notifications = await listenAt(t, socket)
+  const server = await ServerProcess.start(t, { env: { NOTIFY_SOCKET: socket } })
+  await notifications.waitFor(new RegExp(`^READY=1 from ${server.pid}$`))
+})
+
+void test('a member that cannot notify systemd says why', { skip }, async (t) => {
+  const server = await ServerProcess.start(t, { env: { NOTIFY_SOCKET: join(makeTempDir(t), 'none') } })
+  await server.log.waitFor(/failed to notify systemd.*connect .*none: ENOENT/)
+})
