@@ -7,17 +7,16 @@
 FROM node:24-slim AS build
 WORKDIR /src
 COPY . .
+# The tree of the archive. The base image has the same Node already.
 RUN npm ci --ignore-scripts --no-audit --no-fund \
  && npm run build \
- && npm ci --omit=dev --workspaces=false --ignore-scripts --no-audit --no-fund
+ && node scripts/dist/packaging/main.js --tree /opt/etcd \
+ && ln -sf /usr/local/bin/node /opt/etcd/runtime/node
 
 FROM node:24-slim
 ENV NODE_ENV=production
-COPY --from=build /src/package.json /src/LICENSE /opt/etcd/
-COPY --from=build /src/node_modules /opt/etcd/node_modules
-COPY --from=build /src/dist /opt/etcd/dist
-COPY --from=build /src/bin /opt/etcd/bin
-RUN ln -s /opt/etcd/bin/etcd /opt/etcd/bin/etcdctl /opt/etcd/bin/etcdutl /usr/local/bin/ \
+COPY --from=build /opt/etcd /opt/etcd
+RUN ln -s /opt/etcd/etcd /opt/etcd/etcdctl /opt/etcd/etcdutl /usr/local/bin/ \
  && install -d -o node -g node /var/lib/etcd
 USER node
 # A member without --data-dir keeps its data in NAME.etcd below the working directory.

@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writ
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { checkChart, checkInstallation, checkNoLeaks } from './release/checks.mjs'
+import { checkArchive, checkChart, checkInstallation, checkNoLeaks } from './release/checks.mjs'
 import { run } from './release/run.mjs'
 import { billOfMaterials } from './release/sbom.mjs'
 import { readRelease } from './release/versions.mjs'
@@ -55,6 +55,8 @@ async function makeRelease(work) {
   for (const directory of ['.', './dist/client'])
     run('npm', ['pack', directory, '--ignore-scripts=false', `--pack-destination=${files}`], source)
   packChart(source, chart, options.image)
+  console.log('Building the archive and the system packages ...')
+  process.stdout.write(run(process.execPath, ['scripts/dist/packaging/main.js', files], source).stdout)
   const sbom = JSON.stringify(billOfMaterials(source), undefined, 2)
   writeFileSync(join(files, `etcd-ts-${version}.cdx.json`), `${sbom}\n`)
   writeFileSync(join(files, 'RELEASE-NOTES.md'), notes)
@@ -64,6 +66,8 @@ async function makeRelease(work) {
   const registry = run('npm', ['config', 'get', 'registry'], source).stdout.trim()
   checkNoLeaks(files, { registry, buildDirectory: work })
   await checkInstallation(work, { version, whole, client })
+  for (const name of readdirSync(files))
+    if (name.endsWith('.tar.gz')) await checkArchive(work, join(files, name))
   if (!checkChart(chart)) console.log('helm is not installed, so the chart was not checked.')
 
   // Only a release that has passed its checks is left to be published.

@@ -18,7 +18,13 @@ jobs:
 
   build:
     needs: ci
-    runs-on: ubuntu-latest
+    # The archive and the system packages contain the Node and the addons of the machine that builds them.
+    strategy:
+      matrix:
+        include:
+          - { runner: ubuntu-24.04, artifact: release }
+          - { runner: ubuntu-24.04-arm, artifact: arm64 }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     permissions:
       contents: read
@@ -33,6 +39,10 @@ jobs:
         with:
           node-version: 24
           package-manager-cache: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
       - id: names
         run: |
           echo "image=ghcr.io/${GITHUB_REPOSITORY,,}" >> "$GITHUB_OUTPUT"
@@ -40,9 +50,11 @@ jobs:
       - run: npm run release -- --image "$IMAGE"
         env:
           IMAGE: ${{ steps.names.outputs.image }}
+      # The command skips what its machine cannot build.
+      - run: ls dist/release/*.{tar.gz,deb,rpm}
       - uses: actions/upload-artifact@v4
         with:
-          name: release
+          name: ${{ matrix.artifact }}
           path: dist/release
           if-no-files-found: error
 
@@ -129,6 +141,16 @@ jobs:
       - uses: actions/download-artifact@v5
         with:
           name: release
+      - uses: actions/download-artifact@v5
+        with:
+          name: arm64
+          path: arm64
+      - name: Add the files for arm64
+        run: |
+          mv arm64/*-linux-arm64.* .
+          grep -e -linux-arm64 arm64/SHA256SUMS >> SHA256SUMS
+          rm -r arm64
+          sha256sum -c SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$IS_CANDIDATE" --notes-file RELEASE-NOTES.md ./*
         env:
           IS_CANDIDATE: ${{ contains(github.ref_name, '-rc.') }}

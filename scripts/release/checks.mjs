@@ -15,7 +15,7 @@ export function checkNoLeaks(directory, { registry, buildDirectory }) {
   const texts = [buildDirectory, ...(host === 'registry.npmjs.org' ? [] : [host])]
   for (const name of readdirSync(directory)) {
     const bytes = readFileSync(join(directory, name))
-    const content = name.endsWith('.tgz') ? gunzipSync(bytes) : bytes
+    const content = /\.t?gz$/.test(name) ? gunzipSync(bytes) : bytes
     const leaked = texts.find((text) => content.includes(text))
     if (leaked !== undefined)
       throw new Error(`${name} contains ${leaked}, which belongs to this machine: remove it from its source.`)
@@ -41,6 +41,24 @@ export async function checkInstallation(work, { version, whole, client }) {
     expect('hello', 'etcdctl', `--endpoints=${CLIENT_URL}`, 'get', 'greeting')
     expect('hello', 'node', writeReader(cwd, 'etcd-ts'))
     expect('hello', 'node', writeReader(clientProject, '@etcd-ts/client'))
+  })
+}
+
+/**
+ * Unpacks the archive below `work`, and uses each program and addon with nothing else on the PATH.
+ *
+ * @param {string} work
+ * @param {string} archive
+ */
+export async function checkArchive(work, archive) {
+  const cwd = join(work, 'archive')
+  mkdirSync(cwd)
+  run('tar', ['-xzf', archive, '--strip-components=1'], cwd)
+  const env = { PATH: cwd, ETCDCTL_ENDPOINTS: CLIENT_URL }
+  await withMember(cwd, env, () => {
+    for (const words of ['put greeting hello', 'user add reader:secret', 'defrag', 'snapshot save backup.db'])
+      run('etcdctl', words.split(' '), cwd, env)
+    run('etcdutl', ['snapshot', 'restore', 'backup.db', '--data-dir=restored'], cwd, env)
   })
 }
 

@@ -9,6 +9,7 @@ chmod 755 "$root"
 unshare --mount debootstrap --variant=minbase bookworm "$root"
 chroot "$root" useradd --uid 1000 --create-home node
 cp -L "$(command -v node)" "$root/usr/local/bin/node"
+echo "The image has the licence of Node here." > "$root/usr/local/LICENSE"
 mkdir "$root/usr/local/lib/node_modules"
 cp -rL "$(dirname "$(realpath "$(command -v npm)")")/.." "$root/usr/local/lib/node_modules/npm"
 ln -s ../lib/node_modules/npm/bin/npm-cli.js "$root/usr/local/bin/npm"

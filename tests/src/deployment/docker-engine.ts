@@ -96,8 +96,10 @@ export class DockerEngine {
 
 async function systemArchive(): Promise<string> {
   mkdirSync(CACHE, { recursive: true })
-  const path = join(CACHE, `base-${process.version}.tar`)
-  if (!existsSync(path)) await run('sh', [join(repositoryRoot, 'tests', 'docker', 'make-base.sh'), path])
+  const script = join(repositoryRoot, 'tests', 'docker', 'make-base.sh')
+  const digest = createHash('sha256').update(readFileSync(script)).digest('hex').slice(0, 8)
+  const path = join(CACHE, `base-${process.version}-${digest}.tar`)
+  if (!existsSync(path)) await run('sh', [script, path])
   return path
 }
 

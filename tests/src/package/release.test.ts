@@ -170,6 +170,8 @@ void test(
     const chart = `etcd-ts-chart-${version}.tgz`
     const files = ['RELEASE-NOTES.md', `etcd-ts-${version}.cdx.json`, `etcd-ts-${version}.tgz`, chart]
     files.push(`etcd-ts-client-${version}.tgz`)
+    const arch = process.arch === 'x64' ? 'amd64' : process.arch
+    files.push(...['deb', 'rpm', 'tar.gz'].map((format) => `etcd-ts-v${version}-linux-${arch}.${format}`))
     assert.deepEqual(readdirSync(cwd).toSorted(), [...files, 'SHA256SUMS'].toSorted())
     const output = (command: string, ...args: string[]): string =>
       execFileSync(command, args, { cwd, encoding: 'utf8', env: { ...process.env, LC_ALL: 'C' } })

@@ -1,0 +1,67 @@
+// `node scripts/dist/packaging/main.js DIRECTORY` writes the archive, the Debian package and the RPM of this built checkout, for this
+// machine's architecture. With `--tree`, DIRECTORY gets their common content instead.
+import { execFileSync, spawnSync } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { copyInto, hasGlibc, makeTree, manifestIn, nodeLicence, root, setModes } from './tree.ts'
+
+const NFPM = 'github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2'
+
+const { version } = manifestIn(root)
+/** As in the names of etcd's archives. */
+const arch = process.arch === 'x64' ? 'amd64' : process.arch
+const name = `etcd-ts-v${version}-${process.platform}-${arch}`
+
+function packArchive(work: string, output: string): void {
+  const tree = join(work, name)
+  makeTree(tree)
+  // Log messages refer to the manual.
+  for (const path of ['docs', 'examples', ...readdirSync(root).filter((file) => file.endsWith('.md'))])
+    copyInto(tree, path)
+  setModes(tree)
+  const owner = ['--owner=0', '--group=0', '--numeric-owner']
+  execFileSync('tar', [...owner, '-czf', join(output, `${name}.tar.gz`), name], { cwd: work })
+}
+
+/** Lays out `work` as packaging/nfpm.yaml expects it, with the archive's directory as `tree`. */
+function packSystemPackages(work: string, output: string): void {
+  const isInstalled = (program: string): boolean => spawnSync(program, ['help']).error === undefined
+  const [nfpm, ...args] = [['nfpm'], ['go', 'run', NFPM]].find(([program]) => isInstalled(program!)) ?? []
+  if (nfpm === undefined)
+    return console.log('Neither nfpm nor Go is installed, so no Debian package or RPM was built.')
+  renameSync(join(work, name), join(work, 'tree'))
+  cpSync(join(root, 'packaging'), work, { recursive: true })
+  for (const program of ['etcdctl', 'etcdutl'])
+    for (const shell of ['bash', 'zsh', 'fish']) {
+      const script = execFileSync(join(work, 'tree', program), ['completion', shell], { env: {} })
+      writeFileSync(join(work, `${program}.${shell}`), script)
+    }
+  setModes(work)
+  const env = { ...process.env, VERSION: version, ARCH: arch }
+  for (const format of ['deb', 'rpm']) {
+    // The conventional names of a prerelease contain `~`, which GitHub would change after their checksums were written.
+    const target = join(output, `${name}.${format}`)
+    execFileSync(nfpm, [...args, 'package', `--packager=${format}`, `--target=${target}`], { cwd: work, env })
+  }
+}
+
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { tree: { type: 'boolean' } } })
+if (positionals.length !== 1) throw new Error('usage: main.js [--tree] DIRECTORY')
+const output = resolve(positionals[0]!)
+if (values.tree) makeTree(output)
+else if (nodeLicence() === undefined)
+  console.log(
+    `${process.execPath} cannot be shipped, so no archive or system package was built. Use a build from nodejs.org.`,
+  )
+else {
+  const work = mkdtempSync(join(tmpdir(), 'etcd-ts-packages-'))
+  try {
+    mkdirSync(output, { recursive: true })
+    packArchive(work, output)
+    if (hasGlibc) packSystemPackages(work, output)
+  } finally {
+    rmSync(work, { recursive: true, force: true })
+  }
+}

@@ -1,0 +1,55 @@
+// The content of the archive, the system packages and the image.
+import assert from 'node:assert/strict'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { cpSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { basename, join, relative } from 'node:path'
+import { test } from 'node:test'
+import { ServerProcess, makeTempDir, ourServer, repositoryRoot } from '@etcd-ts/testkit'
+
+void test('the tree that needs no Node', async (t) => {
+  const tree = join(makeTempDir(t), 'a tree')
+  execFileSync(process.execPath, [join(repositoryRoot, 'scripts/dist/packaging/main.js'), '--tree', tree])
+
+  await t.test('runs through links, and leaves another Node on the PATH to child processes', async (t) => {
+    const links = makeTempDir(t)
+    for (const name of ['etcd', 'etcdctl']) symlinkSync(relative(links, join(tree, name)), join(links, name))
+    writeFileSync(join(links, 'node'), '#!/bin/sh\necho another Node\n', { mode: 0o755 })
+    const env = { PATH: links }
+    const server = await ServerProcess.start(t, {
+      program: { ...ourServer(), command: [join(links, 'etcd')] },
+      env,
+    })
+    const etcdctl = (...args: string[]): string =>
+      execFileSync('etcdctl', [`--endpoints=${server.clientUrl}`, ...args], { env, encoding: 'utf8' })
+    assert.equal(etcdctl('lock', 'name', 'node'), 'another Node\n')
+    assert.equal(etcdctl('user', 'add', 'reader:secret'), 'User reader created\n')
+  })
+
+  await t.test('runs without a PATH, by any relative path', () => {
+    for (const path of ['etcdutl', './etcdutl', 'bin/etcdutl'])
+      assert.match(
+        execFileSync('/bin/sh', [path, 'version'], { cwd: tree, env: { PATH: '' }, encoding: 'utf8' }),
+        /^etcdutl version/,
+      )
+  })
+
+  await t.test('a program that was copied out alone says what to do', (t) => {
+    const copy = join(makeTempDir(t), 'etcd')
+    cpSync(join(tree, 'etcd'), copy)
+    const { status, stderr } = spawnSync(copy, ['--version'], { encoding: 'utf8' })
+    assert.equal(status, 1)
+    assert.ok(stderr.endsWith(`link to the program: ln -sf DIRECTORY/etcd ${copy}\n`), stderr)
+  })
+
+  await t.test("has Node's licence, and only this platform's addons", () => {
+    assert.match(readFileSync(join(tree, 'runtime', 'LICENSE'), 'utf8'), /Node\.js/)
+    const addons = readdirSync(tree, { recursive: true, encoding: 'utf8' }).filter((path) =>
+      path.endsWith('.node'),
+    )
+    assert.deepEqual(
+      addons.filter((path) => !path.includes(`${process.platform}-${process.arch}`)),
+      [],
+    )
+    assert.equal(addons.filter((path) => !basename(path).includes('.abi')).length, 4)
+  })
+})
