@@ -35,6 +35,7 @@ export const EXCLUDED: Readonly<Record<string, readonly string[]>> = {
   'security-page.test.ts runs the transcripts': blocks
     .filter(({ name, language }) => language === 'console' && /^(security|tls):/.test(name))
     .map(({ name }) => name),
+  'vm/systemd.ts runs them': blocks.map(({ name }) => name).filter((name) => name.startsWith('installing:')),
   'needs Kubernetes or a registry': [
     'helm: Helm chart',
     'helm: Authentication',
