@@ -1,19 +1,26 @@
-import { HistoryError, type SimSocket } from '@etcd-ts/testkit'
-import { METRICS_PORT, type SimCluster } from './sim-cluster.ts'
+import { HistoryError, type SeededRandom, type SimClock, type SimSocket } from '@etcd-ts/testkit'
 import type { Node } from './sim-node.ts'
 
+export const METRICS_PORT = 2381
 const STEP_MS = 200
 const STEPS_MAX = 10
 const OK = 'HTTP/1.1 200'
+
+/** What the probes need of a `SimCluster`. */
+export interface ProbedCluster {
+  readonly clock: SimClock
+  readonly random: SeededRandom
+  fail(error: unknown): void
+}
 
 /** `/livez` and `/metrics` must respond with 200 in every phase, within two seconds of the member's running time. */
 export class ProbeCheck {
   /** The path of each response, and the phase in which it arrived. */
   readonly responses: string[] = []
-  readonly #cluster: SimCluster
+  readonly #cluster: ProbedCluster
   readonly #dial: (node: Node, port: number) => SimSocket
 
-  constructor(cluster: SimCluster, dial: (node: Node, port: number) => SimSocket) {
+  constructor(cluster: ProbedCluster, dial: (node: Node, port: number) => SimSocket) {
     this.#cluster = cluster
     this.#dial = dial
   }

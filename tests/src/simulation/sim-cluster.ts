@@ -19,13 +19,13 @@ import {
   hexOfId,
   simImporter,
 } from '@etcd-ts/testkit'
+import { METRICS_PORT } from './probe-check.ts'
 import { RunningMember, checkStorage, configOf } from './running-member.ts'
 import { type ClusterMember, Node } from './sim-node.ts'
 import { WireNetwork } from './wire-network.ts'
 
 export const DATA_DIR = '/data'
 export const WAL_DIR = `${DATA_DIR}/member/wal`
-export const METRICS_PORT = 2381
 const STEP_MS = 10
 /** The range of a process's clock rate, relative to simulated time. */
 export const CLOCK_SPEED_MIN = 0.8

@@ -1,4 +1,5 @@
 import {
+  type Logger,
   type ServerConfig,
   type SupervisorPorts,
   createMetrics,
@@ -6,9 +7,8 @@ import {
   setVerifiedNames,
 } from '@etcd-ts/server'
 import { type Route, type SimSocket, SimTcp, type SocketOwner } from '@etcd-ts/testkit'
-import type { SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
-import { ProbeCheck } from './probe-check.ts'
+import { ProbeCheck, type ProbedCluster } from './probe-check.ts'
 import { WireClient } from './wire-client.ts'
 
 const CLIENT_ROUTE: Route = { delayMaxMs: 1 }
@@ -16,18 +16,24 @@ const CLIENT_ROUTE: Route = { delayMaxMs: 1 }
 const hostOf = (address: string): string => address.split(':')[0]!
 export const isMemberHost = (host = ''): boolean => /^m\d/.test(host)
 
+/** What the network needs of a `SimCluster`. */
+interface Cluster extends ProbedCluster {
+  readonly nodes: readonly Node[]
+  loggerOf(node: Node): Logger
+}
+
 /** Runs `serveMember`, as the `etcd` program does, on simulated TCP. A client's host has the name of its user. */
 export class WireNetwork {
   readonly tcp: SimTcp
   readonly probes: ProbeCheck
   readonly clients = new Set<WireClient>()
-  readonly #cluster: SimCluster
+  readonly #cluster: Cluster
   readonly #clientProcess: SocketOwner
   readonly #routes = new Map<string, Route>()
   #peerRoute: Route = {}
 
   /** @param shared the network of another cluster, whose routes then apply */
-  constructor(cluster: SimCluster, shared?: WireNetwork) {
+  constructor(cluster: Cluster, shared?: WireNetwork) {
     const { clock, random } = cluster
     this.#cluster = cluster
     this.#clientProcess = { clock, isAlive: true, whenAwake: (run) => run(), onDeath() {} }
