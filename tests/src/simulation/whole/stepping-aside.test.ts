@@ -230,6 +230,21 @@ for (const role of ['leader', 'follower'] as const)
     assert.equal(await cluster.ask(Put, put, node), '')
   })
 
+void test('if all serving members are corrupt, one stops for its repair although a peer has stalled', async (t) => {
+  const world = await start(t)
+  const { cluster } = world
+  const stalled = cluster.follower
+  const corrupt = cluster.nodes.filter((node) => node !== stalled).map(({ parts }) => parts)
+  delay(stalled, 'datasync', HUNG_MS)
+  await world.load(cluster.leader!, 1000)
+  const repairs = corrupt.map(({ selfHealing }) =>
+    selfHealing.rowRepair.run(new BackendError('corruptFile', 'a row')),
+  )
+  await cluster.settle('the first repair', Promise.race(repairs))
+  assert.equal(corrupt.filter(({ tasks }) => tasks.isStopped).length, 1)
+  assert.notEqual(stalled.loop.syncStalledMs, 0)
+})
+
 for (const [reason, end] of Object.entries<(node: Node) => unknown>({
   'a hung disk': (node) => delay(node, 'datasync', HUNG_MS),
   'a shutdown': (node) => node.running!.member.endStreams(),

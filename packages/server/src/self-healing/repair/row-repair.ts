@@ -82,10 +82,14 @@ export class RowRepair {
   #canBeSpared(peers: readonly PeerState[]): boolean {
     const { memberId, cluster } = this.#parts
     const voters = cluster.voters()
-    const staying = peers.filter(
-      ({ member, isRunning, isStalled, repairState }) =>
-        isRunning && !isStalled && repairState !== 'leaving' && voters.some(({ id }) => id === member.id),
+    const running = peers.filter(
+      ({ member, isRunning }) => isRunning && voters.some(({ id }) => id === member.id),
     )
+    const serving = running.filter(({ isStalled }) => !isStalled)
+    // A peer that waits for a snapshot stays stalled while all that could send one are corrupt. One of them has to stop and
+    // fetch its lost rows, even if writes pause meanwhile.
+    const areAllCorrupt = serving.length > 0 && serving.every(({ repairState }) => repairState !== undefined)
+    const staying = (areAllCorrupt ? running : serving).filter(({ repairState }) => repairState !== 'leaving')
     return staying.length > voters.length / 2 || cluster.isLearner(memberId)
   }
 
