@@ -14,9 +14,11 @@ contents:
   - { src: etcd.default, dst: /etc/default/etcd, type: config|noreplace }
   - { src: etcd.service, dst: /lib/systemd/system/etcd.service, packager: deb }
   - { src: etcd.service, dst: /usr/lib/systemd/system/etcd.service, packager: rpm }
-  - { src: /usr/lib/etcd-ts/etcd, dst: /usr/bin/etcd, type: symlink }
-  - { src: /usr/lib/etcd-ts/etcdctl, dst: /usr/bin/etcdctl, type: symlink }
-  - { src: /usr/lib/etcd-ts/etcdutl, dst: /usr/bin/etcdutl, type: symlink }
+  - { src: check-data-dir.sh, dst: /usr/lib/etcd-ts/check-data-dir.sh }
+  # Below /usr/lib, SELinux labels a file as a program only if it is in a directory named bin.
+  - { src: /usr/lib/etcd-ts/bin/etcd, dst: /usr/bin/etcd, type: symlink }
+  - { src: /usr/lib/etcd-ts/bin/etcdctl, dst: /usr/bin/etcdctl, type: symlink }
+  - { src: /usr/lib/etcd-ts/bin/etcdutl, dst: /usr/bin/etcdutl, type: symlink }
   - { src: etcdctl.bash, dst: /usr/share/bash-completion/completions/etcdctl }
   - { src: etcdctl.fish, dst: /usr/share/fish/vendor_completions.d/etcdctl.fish }
   - { src: etcdctl.zsh, dst: /usr/share/zsh/vendor-completions/_etcdctl, packager: deb }
@@ -26,6 +28,7 @@ contents:
   - { src: etcdutl.zsh, dst: /usr/share/zsh/vendor-completions/_etcdutl, packager: deb }
   - { src: etcdutl.zsh, dst: /usr/share/zsh/site-functions/_etcdutl, packager: rpm }
 scripts:
+  preinstall: preinstall.sh
   postinstall: postinstall.sh
   preremove: preremove.sh
   postremove: postremove.sh

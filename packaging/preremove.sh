@@ -4,5 +4,3 @@ set -e
 case $1 in remove | 0) ;; *) exit 0 ;; esac
 
 [ ! -d /run/systemd/system ] || systemctl stop etcd.service || true
-# A program that runs as root adds code caches, which would keep the directory from being removed.
-rm -f /usr/lib/etcd-ts/dist/*.compiled-*

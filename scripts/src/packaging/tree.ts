@@ -47,12 +47,13 @@ export function makeTree(tree: string): void {
     devDependencies: undefined,
   }
   writeFileSync(join(tree, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`)
-  for (const name of PROGRAMS) {
+  for (const name of [...PROGRAMS, 'etcd-test-cluster']) {
     const source = readFileSync(join(root, 'bin', name), 'utf8')
     const [shell] = /^.*\n(?:':' \/\/;.*\n)+/.exec(source)!
-    writeFileSync(join(tree, name), `${withOwnNode(shell, name, '.')}\nrequire('./bin/${name}')\n`, {
-      mode: 0o755,
-    })
+    if (PROGRAMS.includes(name))
+      writeFileSync(join(tree, name), `${withOwnNode(shell, name, '.')}\nrequire('./bin/${name}')\n`, {
+        mode: 0o755,
+      })
     writeFileSync(join(tree, 'bin', name), withOwnNode(shell, name, '..') + source.slice(shell.length))
   }
   setModes(tree)
@@ -86,7 +87,8 @@ function packagesFor(directory: string): string[] {
 function isNeeded(path: string): boolean {
   const { platform, arch, version, versions } = process
   const name = basename(path)
-  if (path === 'dist/release' || name.endsWith('.tsbuildinfo')) return false
+  // The client's examples need the npm package.
+  if (path === 'examples/client' || path === 'dist/release' || name.endsWith('.tsbuildinfo')) return false
   if (name.includes('.compiled-')) return name.endsWith(`-${version}-${arch}`)
   if (!/^(?:node_modules|dist\/addons)\//.test(path)) return true
   const system = /\b(?:linux|darwin|win32)-\w+/.exec(name)?.[0] ?? `${platform}-${arch}`

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { eventually, makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
-import { Guest, WAIT_MS, manual } from './guest.ts'
+import { makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
+import { Guest, manual } from './guest.ts'
 
 const WRITES_PER_STEP = 50
 /** Repacks the Debian package with a higher version. */
@@ -68,11 +68,8 @@ void test('under systemd', async (t) => {
     t.test(name, { skip: hasFailed }, async (t) => {
       try {
         await action()
-        await eventually(
-          'the end of all jobs',
-          WAIT_MS,
-          async () => (await run('systemctl list-jobs --no-legend')) === '' || undefined,
-        )
+        // Faster polling would take most of the guest's CPU.
+        await run('while [ -n "$(systemctl list-jobs --no-legend)" ]; do sleep 3; done')
         const state = await run(
           'systemctl is-active etcd; readlink /proc/$(systemctl show -P MainPID etcd)/exe',
         )
@@ -133,10 +130,18 @@ void test('under systemd', async (t) => {
     'the RPM installs on a machine without etcd, and its removal keeps the data',
     { skip: hasFailed },
     async () => {
-      await run('dpkg --purge etcd-server etcd-client; rpm -i --nodeps etcd-ts-v*.rpm')
+      const [install, unit] = ['rpm -i --nodeps etcd-ts-v*.rpm', '/lib/systemd/system/etcd.service']
+      await run(`dpkg --purge etcd-server etcd-client; touch ${unit}`)
+      for (const command of [install, 'dpkg -i upgrade.deb'])
+        await assert.rejects(run(command), /etcd-ts would overwrite/)
+      await run(`rm ${unit}; ${install}`)
       assert.equal(await run('systemctl show -P ActiveState etcd'), 'inactive')
+      await run('mkdir /var/lib/etcd/member')
+      await assert.rejects(run('systemctl start etcd'), /control process exited/)
+      await run('systemctl stop etcd; rmdir /var/lib/etcd/member')
       await follow('The Debian package and the RPM')
       await run('rpm -e etcd-ts; test ! -e /usr/lib/etcd-ts; test -s /var/lib/etcd/default/member/snap/db')
+      await run('test ! -L /etc/systemd/system/multi-user.target.wants/etcd.service')
       assert.equal(await run('systemctl show -P ActiveState etcd'), 'inactive')
     },
   )
