@@ -14,7 +14,7 @@ export { LocalCall, type LocalCaller, type LocalCallOptions } from './api/rpc/lo
 export { LocalTransport } from './api/rpc/local-transport.ts'
 export { type Logger, silentLogger } from './common/log/index.ts'
 export { Member } from './member/member.ts'
-export type { MemberPorts, PeerHandler } from './member/member-ports.ts'
+export type { MemberPorts } from './member/member-ports.ts'
 export { Counters, createMetrics } from './common/metrics/index.ts'
 export { runServer } from './run-server.ts'
 export { runTestCluster } from './run-test-cluster.ts'
