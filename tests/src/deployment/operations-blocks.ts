@@ -42,10 +42,12 @@ export const EXCLUDED: Readonly<Record<string, readonly string[]>> = {
     'kubernetes: The image',
     'kubernetes: What is tested',
   ],
-  'needs the files of a kubeadm node': [
+  'vm/kubeadm.ts runs them': [
     'kubernetes: Moving a cluster to etcd-ts',
     'kubernetes: Going back to etcd',
     'kubernetes: Backups',
+    'kubernetes: Restoring',
+    'kubernetes: Restoring 2',
   ],
   'needs Kubernetes; see kubernetes/chart.ts': [
     'helm: Restarting all pods',

@@ -14,14 +14,18 @@ export const WAIT_MS = 120_000
 export class ApiServer {
   /** The path of a kubeconfig file for the administrator. */
   readonly kubeconfig: string
+  readonly port: number
   readonly #program: HostProgram
-  readonly #port: number
   readonly #agent: Agent
   readonly #token = randomUUID()
 
   private constructor(scope: Scope, pki: string, etcdUrls: readonly string[], port: number) {
     const directory = makeTempDir(scope, 'apiserver')
-    const cluster = { server: `https://127.0.0.1:${port}`, 'certificate-authority': join(pki, 'ca.crt') }
+    const cluster = {
+      server: `https://127.0.0.1:${port}`,
+      'tls-server-name': 'kubernetes',
+      'certificate-authority-data': readFileSync(join(pki, 'ca.crt'), 'base64'),
+    }
     const config = {
       clusters: [{ name: 'test', cluster }],
       users: [{ name: 'admin', user: { token: this.#token } }],
@@ -58,7 +62,7 @@ export class ApiServer {
     }
     const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`)
     this.#program = new HostProgram(spawn('kube-apiserver', words, { env: { PATH: process.env['PATH'] } }))
-    this.#port = port
+    this.port = port
     this.#agent = new Agent({ keepAlive: true, ca: readFileSync(join(pki, 'ca.crt')) })
     freeAfter(scope, () => this.kill())
   }
@@ -82,7 +86,7 @@ export class ApiServer {
     return new Promise((resolve, reject) => {
       const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json'
       const headers = { authorization: `Bearer ${this.#token}`, 'content-type': type }
-      request({ host: '127.0.0.1', port: this.#port, agent: this.#agent, method, path, headers }, resolve)
+      request({ host: '127.0.0.1', port: this.port, agent: this.#agent, method, path, headers }, resolve)
         .on('error', reject)
         .end(body && JSON.stringify(body))
     })

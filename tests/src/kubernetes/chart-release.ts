@@ -80,22 +80,28 @@ export async function startControlPlane(t: TestContext) {
   }
 }
 
-function startControllers(t: TestContext, { kubeconfig }: ApiServer): void {
-  const controllers = 'statefulset,job,garbagecollector,pvc-protection,serviceaccount,disruption'
-  const flags = [
-    `--kubeconfig=${kubeconfig}`,
-    `--controllers=${controllers}`,
-    '--leader-elect=false',
-    '--secure-port=0',
-  ]
-  const program = new HostProgram(
-    spawn('kube-controller-manager', flags, { env: { PATH: process.env['PATH'] } }),
-  )
+/** Starts the controller manager or the scheduler. */
+export function startComponent(t: TestContext, api: ApiServer, name: string, ...extra: string[]): void {
+  const flags = [`--kubeconfig=${api.kubeconfig}`, '--leader-elect=false', '--secure-port=0', ...extra]
+  const program = new HostProgram(spawn(name, flags, { env: { PATH: process.env['PATH'] } }))
   freeAfter(t, () => program.kill())
 }
 
-/** Does what cert-manager would do with the rendered Certificate. */
-async function issueCertificate(api: ApiServer, pki: string, manifest: string): Promise<void> {
+/** Stores root's password, and does what cert-manager would do with the rendered Certificate. */
+export async function createSecrets(api: ApiServer, pki: string): Promise<void> {
+  await api.json('POST', `${CORE}/secrets`, {
+    metadata: { name: 'root' },
+    stringData: { password: PASSWORD },
+  })
+  const manifest = await run([
+    'helm',
+    'template',
+    'etcd',
+    CHART,
+    '--namespace=default',
+    `--set=${SECURE}`,
+    '--show-only=templates/certificate.yaml',
+  ])
   const { secretName, dnsNames } = (parse(manifest) as Resource<{ secretName: string; dnsNames: string[] }>)
     .spec
   await run([
@@ -119,7 +125,8 @@ async function issueCertificate(api: ApiServer, pki: string, manifest: string): 
 export async function prepareRelease(t: TestContext) {
   assert.equal(missingForHosts(), undefined)
   const { api, pki, helm, kubectl, env } = await startControlPlane(t)
-  startControllers(t, api)
+  const controllers = 'statefulset,job,garbagecollector,pvc-protection,serviceaccount,disruption'
+  startComponent(t, api, 'kube-controller-manager', `--controllers=${controllers}`)
   const pods = new PodRunner(t, api)
   const etcdctl = (pod: string, ...words: string[]) =>
     pods.exec(pod, 'etcdctl', '--command-timeout=30s', ...words)
@@ -152,15 +159,7 @@ export async function prepareRelease(t: TestContext) {
     console.log(step)
   }
 
-  await issueCertificate(
-    api,
-    pki,
-    await helm('template', 'etcd', CHART, `--set=${SECURE}`, '--show-only=templates/certificate.yaml'),
-  )
-  await api.json('POST', `${CORE}/secrets`, {
-    metadata: { name: 'root' },
-    stringData: { password: PASSWORD },
-  })
+  await createSecrets(api, pki)
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
   await api.json('POST', `${CORE}/persistentvolumeclaims`, { metadata: { name: 'backups' }, spec: claim })
   symlinkSync(join(repositoryRoot, 'charts'), join(env.HOME, 'charts'))

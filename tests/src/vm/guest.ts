@@ -1,4 +1,4 @@
-/** A Debian machine under QEMU's software emulation. It can open no connection: only its forwarded ports lead to it. */
+/** A Debian machine under QEMU's software emulation. Its only links to the outside are the forwarded ports. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -13,6 +13,7 @@ import { blocks } from '../deployment/operations-blocks.ts'
 
 /** Emulation is slow, and more so on a busy machine. */
 export const WAIT_MS = 900_000
+export const HOST_ADDRESS = '10.0.2.100'
 const SHELL_PORT = 23
 
 export interface GuestOptions {
@@ -20,8 +21,12 @@ export interface GuestOptions {
   readonly files: string
   /** The TCP ports to forward from the host's loopback address. */
   readonly ports: readonly number[]
+  /** The ports of the test's own servers on the host's loopback address, which the guest reaches at `HOST_ADDRESS`. */
+  readonly hostPorts?: readonly number[]
   readonly cpus: number
   readonly memoryMib: number
+  /** While the guest is busy, its clock advances by 2 ns per instruction, so its timeouts hold however slow the host is. */
+  readonly hasVirtualClock?: boolean
 }
 
 export class Guest {
@@ -43,9 +48,12 @@ export class Guest {
     const ports = new Map<number, number>()
     for (const port of [SHELL_PORT, ...options.ports]) ports.set(port, await reservePort(scope))
     const forwards = [...ports].map(([inner, outer]) => `hostfwd=tcp:127.0.0.1:${outer}-:${inner}`)
+    for (const port of options.hostPorts ?? [])
+      forwards.push(`guestfwd=tcp:${HOST_ADDRESS}:${port}-cmd:socat - TCP:127.0.0.1:${port}`)
     const args = [
       ['-nodefaults', '-no-reboot', '-display', 'none', '-serial', 'stdio'],
       ['-accel', 'tcg', '-cpu', 'Westmere', '-smp', `${options.cpus}`, '-m', `${options.memoryMib}`],
+      options.hasVirtualClock ? ['-icount', 'shift=1'] : [],
       ['-kernel', join(base, 'vmlinuz')],
       [
         '-append',
