@@ -2,7 +2,7 @@
 // short command. Node resolves this file through symlinks to the programs too.
 const { checkNode, loadAddon } = require('./system.js')
 checkNode()
-const { readFileSync, readdirSync, renameSync, writeFileSync } = require('node:fs')
+const { readFileSync, renameSync, writeFileSync } = require('node:fs')
 const paths = require('node:path')
 const { Script } = require('node:vm')
 
@@ -51,27 +51,6 @@ exports.load = function load(name) {
   const module = { exports: {} }
   script.runInThisContext()(module.exports, requireFrom(path), module, path, paths.dirname(path))
   return module.exports
-}
-
-/** Linux gives a thread with this nice value half the CPU share of a normal one, so it cannot starve on a busy host. */
-const HELPER_NICENESS = 3
-
-/**
- * Favors the main thread over V8's compiler and garbage collector threads, which compete with it whenever new work starts.
- * It must be called before `load`, which starts threads that need the normal priority. Only Linux has per-thread priorities.
- */
-exports.lowerHelperPriority = function lowerHelperPriority() {
-  if (process.platform !== 'linux') return
-  const { constants, getPriority, setPriority } = require('node:os')
-  try {
-    // A seccomp filter may kill the process for calling setpriority, and a process cannot read its filter.
-    if (/^Seccomp:\s+[^0\s]/m.test(readFileSync('/proc/self/status', 'latin1'))) return
-    const priority = Math.min(getPriority() + HELPER_NICENESS, constants.priority.PRIORITY_LOW)
-    for (const thread of readdirSync('/proc/self/task').map(Number))
-      if (thread !== process.pid) setPriority(thread, priority)
-  } catch {
-    // Some sandboxes forbid it. The member works without it.
-  }
 }
 
 /**

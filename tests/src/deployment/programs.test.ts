@@ -1,11 +1,10 @@
 // The programs in `bin/` and the compiled code that they keep between runs.
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { getPriority } from 'node:os'
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { ServerProcess, makeTempDir, repositoryRoot, reservePort } from '@etcd-ts/testkit'
+import { makeTempDir, repositoryRoot, reservePort } from '@etcd-ts/testkit'
 
 void test('a program survives damaged compiled code, replaces it, and can be started through links', (t) => {
   const folder = makeTempDir(t, 'program')
@@ -28,21 +27,6 @@ void test('a program survives damaged compiled code, replaces it, and can be sta
     assert.ok(readFileSync(path).length > 1000, 'it is kept anew')
   }
 })
-
-const hasSeccompFilter = (): boolean => /^Seccomp:\s+2/m.test(readFileSync('/proc/self/status', 'latin1'))
-
-void test(
-  'only the helper threads of V8 have a lower priority, and not one that could starve them',
-  { skip: process.platform !== 'linux' || (hasSeccompFilter() && 'a seccomp filter is installed') },
-  async (t) => {
-    const { pid } = await ServerProcess.start(t)
-    const priorities = readdirSync(`/proc/${pid}/task`).map((thread) => getPriority(Number(thread)))
-    const usual = getPriority(pid)
-    assert.deepEqual(new Set(priorities), new Set([usual, Math.min(usual + 3, 19)]))
-    // The main thread, and the four that check passwords.
-    assert.ok(priorities.filter((priority) => priority === usual).length >= 5, priorities.join())
-  },
-)
 
 void test('a call of etcdctl without TLS loads no cryptography', async (t) => {
   const port = await reservePort(t)

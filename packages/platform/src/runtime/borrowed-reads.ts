@@ -1,6 +1,6 @@
 /**
  * Reads sockets into one shared buffer. A `data` event costs a new 64 KiB buffer per read, and the bytes count towards
- * the next garbage collection.
+ * the next garbage collection. A paused stream would also read ahead, into memory that no budget counts.
  *
  * This is Node's `onread` option, which cannot be given for an accepted socket. It is therefore set on the open socket, as
  * Node's constructor would set it. A runtime or a socket without those fields keeps emitting `data`.
