@@ -17,7 +17,7 @@ export interface Timing {
   readonly electionTicks: number
   /** Timeout of a request that has no deadline of its own. */
   readonly requestTimeoutMs: number
-  /** The stall timeout: the unit of the durations in `progress/`. */
+  /** The stall timeout: the unit of the durations in `self-healing/step-aside/`. */
   readonly stallMs: number
 }
 
