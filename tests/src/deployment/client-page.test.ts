@@ -43,6 +43,7 @@ void describe('the pages about the client', () => {
       const source = readFileSync(pathOf(`${folder}/${name}`), 'utf8')
       const program = transformSync(source, { loader: 'ts' })
         .code.replace('"etcd-ts"', JSON.stringify(client))
+        .replace('"zod"', JSON.stringify(import.meta.resolve('zod')))
         .replace('localhost:2379', server.endpoint)
       const printed: string[] = []
       t.mock.method(console, 'log', (...words: unknown[]) => printed.push(format(...words)))

@@ -2,7 +2,8 @@
  * Parses a guide's transcripts, which are fenced `console` blocks. A line that starts with `$ ` is a command (a
  * trailing backslash continues it), and the lines up to the next command are its output. A second word selects the
  * terminal: plain `console` is the reader's, `console second` runs a command concurrently in another, and `console
- * member` starts a cluster member in its own.
+ * member` starts a cluster member in its own. Where the text tells the reader to stop or restart a member, the next block
+ * follows a comment such as `<!-- stop etcd1 -->` and an empty line.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 
@@ -12,6 +13,8 @@ export interface Step {
   readonly terminal: (typeof TERMINALS)[number]
   /** The index of its block in the guide. */
   readonly block: number
+  /** What the reader does to a member first. */
+  readonly before: { readonly action: string; readonly member: number } | undefined
   readonly command: string
   readonly output: readonly string[]
   /** The command's 1-based line number. */
@@ -73,6 +76,7 @@ export class Guide {
     if (language !== 'console') return []
     const terminal = TERMINALS.find((name) => name === word)
     if (terminal === undefined) throw new Error(`${this.path}:${start}: which terminal is ${word}?`)
+    const [, action, member] = /^<!-- (stop|start) etcd(\d) -->$/.exec(this.#lines[start - 3] ?? '') ?? []
     const steps: Step[] = []
     for (let at = start; at < end;) {
       const line = at + 1
@@ -84,6 +88,8 @@ export class Guide {
       steps.push({
         terminal,
         block,
+        before:
+          action !== undefined && steps.length === 0 ? { action, member: Number(member) - 1 } : undefined,
         command: words.join('\n'),
         output: this.#lines.slice(outputStart, at),
         line,
@@ -108,11 +114,12 @@ function isCommand(line: string | undefined): boolean {
 
 /**
  * Nondeterministic output that comparisons ignore: timestamps (`2026-01-31T10:00:00.5Z`), lease ids (16 hexadecimal
- * digits that are no member's id), remaining TTLs (which may be up to ten seconds lower), and the platform.
+ * digits that are no member's id), remaining TTLs (which may be up to ten seconds lower), Raft terms, and the platform.
  */
 const MOMENT = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z/g
 const LEASE_ID = /\b[0-9a-f]{16}\b/g
 const PLATFORM = /\bNode\.js v[\d.]+|\b(?:linux|darwin)\/(?:amd64|arm64)\b/g
+const TERM = /(?<=2379, (?:true|false), )\d+$/
 const LIFE = /(?<=^TTL: |"ttl":|remaining\()[1-9]\d*/g
 const LIFE_SPENT_MAX = 10
 
@@ -139,6 +146,7 @@ function linesAgree(expected: string, actual: string, isMemberId: (text: string)
       .replace(MOMENT, 'MOMENT')
       .replace(LEASE_ID, (id) => (isMemberId(id) ? id : 'LEASE'))
       .replace(PLATFORM, 'PLATFORM')
+      .replace(TERM, 'TERM')
       .replace(LIFE, 'LIFE')
   const livesOf = (line: string): number[] => (line.match(LIFE) ?? []).map(Number)
   const lives = livesOf(actual)

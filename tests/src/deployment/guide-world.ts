@@ -36,6 +36,9 @@ export class GuideWorld {
   /** Translates between the guide's ports and member ids and the actual ones. */
   readonly #theirs: ReadonlyMap<string, string>
   readonly #ours: ReadonlyMap<string, string>
+  #commands: readonly string[] = []
+  /** By the member's position in the guide, from 0. */
+  readonly #running = new Map<number, ChildProcess>()
   #indexShift = 0
 
   private constructor(scope: Scope, pairs: readonly (readonly [string, string])[]) {
@@ -80,15 +83,8 @@ export class GuideWorld {
 
   /** Starts the members, waits until all are ready, and transfers leadership to the first. */
   async startMembers(commands: readonly string[]): Promise<void> {
-    for (const command of commands) {
-      const child = spawn('bash', ['--norc', '-c', this.command(command)], {
-        cwd: this.#dir,
-        env: this.#environment,
-        stdio: 'ignore',
-        detached: true,
-      })
-      killAfter(this.#scope, child)
-    }
+    this.#commands = commands
+    for (const member of commands.keys()) this.#spawn(member)
     const clientPorts = CLIENT_PORTS.map((port) => this.command(String(port)))
     // The cluster version is written to the v2 store once every member's version is known.
     await eventually('three members', WAIT_MS, async () => {
@@ -101,10 +97,38 @@ export class GuideWorld {
     this.#indexShift = Number(response.headers.get('x-etcd-index')) - FIRST_INDEX
   }
 
-  /** Transfers leadership to the first member, and waits until all members know. */
+  /** Presses Ctrl-C in a member's terminal. If a quorum remains, its first member then leads, as in the guide. */
+  async stopMember(member: number): Promise<void> {
+    const child = this.#running.get(member)!
+    this.#running.delete(member)
+    process.kill(-child.pid!, 'SIGINT')
+    await once(child, 'close')
+    if (this.#running.size > 1) await this.#moveLeader()
+  }
+
+  /** Starts a member again, and waits until it is ready. */
+  async restartMember(member: number): Promise<void> {
+    this.#spawn(member)
+    const url = this.command(`127.0.0.1:${CLIENT_PORTS[member]}/readyz`)
+    await eventually(url, WAIT_MS, async () => (await answerOf(url))?.trim() === 'ok' || undefined)
+  }
+
+  #spawn(member: number): void {
+    const child = spawn('bash', ['--norc', '-c', this.command(this.#commands[member]!)], {
+      cwd: this.#dir,
+      env: this.#environment,
+      stdio: 'ignore',
+      detached: true,
+    })
+    killAfter(this.#scope, child)
+    this.#running.set(member, child)
+  }
+
+  /** Transfers leadership to the first running member, and waits until the others know. */
   async #moveLeader(): Promise<void> {
-    const hosts = CLIENT_PORTS.map((port) => this.command(`127.0.0.1:${port}`))
-    const leader = this.command(idOf(PEER_PORTS[0]!))
+    const running = [...this.#running.keys()]
+    const hosts = running.map((member) => this.command(`127.0.0.1:${CLIENT_PORTS[member]}`))
+    const leader = this.command(idOf(PEER_PORTS[Math.min(...running)]!))
     const said = await this.openShell().run(`etcdctl --endpoints=${hosts.join()} move-leader ${leader}`)
     await eventually(`${leader} to lead (etcdctl: ${said.trim()})`, WAIT_MS, async () => {
       const leaders = await Promise.all(hosts.map((host) => answerOf(`${host}/v2/members/leader`)))

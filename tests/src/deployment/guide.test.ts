@@ -14,8 +14,13 @@ const WAIT_MS = 120_000
 const CONTROL_C = '^C'
 
 const pathOf = (file: string): string => join(repositoryRoot, file)
-const english = new Guide(pathOf('docs/tutorial/guide.en.md'))
-const chinese = new Guide(pathOf('docs/tutorial/guide.zh-CN.md'))
+const pageOf = (name: string): { name: string; english: Guide; chinese: Guide } => ({
+  name,
+  english: new Guide(pathOf(`docs/tutorial/${name}.en.md`)),
+  chinese: new Guide(pathOf(`docs/tutorial/${name}.zh-CN.md`)),
+})
+const [main, v2] = [pageOf('guide'), pageOf('v2')]
+const pages = [main, v2]
 const rewrites = process.env['ETCD_TS_REWRITE'] === '1'
 
 void describe('guides', () => {
@@ -25,15 +30,14 @@ void describe('guides', () => {
       steps: steps.map(({ terminal, command, output }) => ({ terminal, command, output })),
       excerpts: excerpts.map((excerpt) => ({ file: excerpt.file, text: excerpt.text })),
     })
-    assert.deepEqual(essenceOf(chinese), essenceOf(english))
+    for (const { english, chinese } of pages) assert.deepEqual(essenceOf(chinese), essenceOf(english))
   })
 
   void test('what they show of a program is in it, and what they run is there', () => {
-    for (const { file, text, line } of english.excerpts) {
-      assert.ok(readFileSync(pathOf(file), 'utf8').includes(text), `${english.path}:${line}: not in ${file}`)
-    }
     const { scripts } = JSON.parse(readFileSync(pathOf('package.json'), 'utf8')) as { scripts: object }
-    for (const guide of [english, chinese]) {
+    for (const guide of pages.flatMap(({ english, chinese }) => [english, chinese])) {
+      for (const { file, text, line } of guide.excerpts)
+        assert.ok(readFileSync(pathOf(file), 'utf8').includes(text), `${guide.path}:${line}: not in ${file}`)
       for (const [, name] of guide.text.matchAll(/\bnpm run (\w+)/g))
         assert.ok(Object.hasOwn(scripts, name!), name)
     }
@@ -72,31 +76,37 @@ void describe('guides', () => {
       readdirSync(pathOf(folder)).map((name) => `${folder}/${name}`),
     )
     const programs = examples.filter((path) => path.endsWith('.mjs') && path !== 'examples/v2/keys.mjs')
-    const ran = english.steps.flatMap(({ command }) => /^node (\S+)$/.exec(command)?.[1] ?? [])
+    const ran = pages
+      .flatMap(({ english }) => english.steps)
+      .flatMap(({ command }) => /^node (\S+)$/.exec(command)?.[1] ?? [])
     assert.deepEqual(ran.toSorted(), programs.toSorted())
   })
 
   const skip = rewrites
     ? false
     : (skipWithout(findProgram('curl') && findProgram('bash'), 'curl or bash') ?? false)
-  void test('every step does what they show', { skip }, async (t) => {
-    const world = await GuideWorld.create(t)
-    const replay = new Replay(world)
-    const outputs = await replay.run(english.steps)
-    if (rewrites) {
-      for (const guide of [english, chinese]) {
-        guide.rewrite(
-          new Map([...outputs].map(([step, output]) => [guide.steps[english.steps.indexOf(step)]!, output])),
-        )
+  for (const { name, english, chinese } of pages)
+    void test(`every step of ${name} does what it shows`, { skip }, async (t) => {
+      const world = await GuideWorld.create(t)
+      const replay = new Replay(world)
+      if (english === v2.english) await replay.prepareSecond(english.steps.filter(({ block }) => block === 0))
+      const outputs = await replay.run(english.steps)
+      if (rewrites) {
+        for (const guide of [english, chinese]) {
+          guide.rewrite(
+            new Map(
+              [...outputs].map(([step, output]) => [guide.steps[english.steps.indexOf(step)]!, output]),
+            ),
+          )
+        }
       }
-    }
-    const failures = [...outputs].map(([{ line, command, output: expected }, output]) =>
-      [`${english.path}:${line}: ${command}`, '--- expected', ...expected, '--- actual', ...output].join(
-        '\n',
-      ),
-    )
-    assert.equal(failures.length, 0, failures.join('\n\n'))
-  })
+      const failures = [...outputs].map(([{ line, command, output: expected }, output]) =>
+        [`${english.path}:${line}: ${command}`, '--- expected', ...expected, '--- actual', ...output].join(
+          '\n',
+        ),
+      )
+      assert.equal(failures.length, 0, failures.join('\n\n'))
+    })
 })
 
 class Replay {
@@ -113,12 +123,19 @@ class Replay {
     this.#second = world.openShell()
   }
 
+  /** Runs the steps that a page asks for in both terminals. */
+  async prepareSecond(steps: readonly Step[]): Promise<void> {
+    for (const { command } of steps) await this.#second.run(this.#world.command(command))
+  }
+
   /** @returns the outputs that are not as shown */
   async run(steps: readonly Step[]): Promise<ReadonlyMap<Step, readonly string[]>> {
     await this.#world.startMembers(
-      steps.filter(({ terminal }) => terminal === 'member').map(({ command }) => command),
+      main.english.steps.filter(({ terminal }) => terminal === 'member').map(({ command }) => command),
     )
     for (const step of steps) {
+      if (step.before?.action === 'stop') await this.#world.stopMember(step.before.member)
+      if (step.before?.action === 'start') await this.#world.restartMember(step.before.member)
       // The command in the second terminal reacts to the next block in the first.
       if (this.#open !== undefined && step.block > this.#open.block + 1) await this.#closeSecond()
       if (step.terminal === 'second') await this.#openSecond(step)
