@@ -279,27 +279,21 @@ export function withoutNoise(report) {
 }
 
 /** Returns the README's summary as Markdown, or undefined if the report compares none of its figures. */
-export function headlinesOf({ typical, big, withoutLeader, etcd, machine }) {
-  const resultsOf = (name) =>
-    typical?.warm.find((row) => row.name === name && row.setup === 'three members')?.results
-  const [steady, puts] = ['steady, 200 per second', 'put of 2 KiB, 64 in flight'].map(resultsOf)
+export function headlinesOf({ typical }) {
+  const steady = 'steady, 200 per second'
   const perMember = (bytes) => mebibytes(bytes / 3)
+  // Only typical loads, because the report's other parts may come from another run.
   const rows = [
     ['Kubernetes-like load, 200 requests per second: CPU time per request', steady, 'cpuUsPerCall', time],
     ['the same: median latency', steady, 'p50Us', time],
     ['the same: p99 latency', steady, 'p99Us', time],
     ['the same: anonymous memory per member', steady, 'anonymousBytes', perMember],
-    ['writes of 2 KiB per second, 64 in flight', puts, 'rate', count],
-    ["failover after the leader's process is killed, median", withoutLeader, 'medianMs', ms],
-    ['resident memory of one member after a restart with a million keys', big, 'residentStarted', mebibytes],
-  ]
-    .filter(([, results]) => results?.etcd !== undefined)
-    .map(([title, results, field, format]) => [
-      title,
-      format(results.etcd[field]),
-      format(results['etcd-ts'][field]),
-    ])
-  return rows.length === 0
-    ? undefined
-    : table([typical?.machine ?? machine, nameOf(typical?.etcd ?? etcd), 'etcd-ts'], rows)
+    ['gets per second, 64 in flight', 'get, 64 in flight', 'rate', count],
+    ['puts of 2 KiB per second, 64 in flight', 'put of 2 KiB, 64 in flight', 'rate', count],
+    ['puts of 100 KiB per second, 16 in flight', 'put of 100 KiB, 16 in flight', 'rate', count],
+  ].flatMap(([title, load, field, format]) => {
+    const results = typical?.warm.find((row) => row.name === load && row.setup === 'three members')?.results
+    return results?.etcd ? [[title, format(results.etcd[field]), format(results['etcd-ts'][field])]] : []
+  })
+  return rows.length === 0 ? undefined : table([typical.machine, nameOf(typical.etcd), 'etcd-ts'], rows)
 }
