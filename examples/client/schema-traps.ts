@@ -19,9 +19,9 @@ await fees.put('yearly', 10_000) // reads as 100 euros
 await fees.update('yearly', (euros = 0) => euros + 5) // stores 105, as cents
 console.log((await fees.get('yearly')).value) // 1.05
 
-const Pod = z.object({ labels: z.record(z.string(), z.string()) })
+const Pod = z.object({ labels: z.record(z.string(), z.string().toLowerCase()) })
 const pods = etcd.at('/pods/', json(Pod))
-await pods.put('web', { labels: { tier: 'front' } })
+await pods.put('web', { labels: { tier: 'Front' } })
 
 await pods.update('web', (pod) => {
   console.log(Pod.safeParse(pod).success) // false

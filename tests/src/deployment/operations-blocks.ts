@@ -12,6 +12,8 @@ export interface Block {
   readonly name: string
   readonly language: string
   readonly text: string
+  /** The lines of a `text` block that follows directly. */
+  readonly output: readonly string[]
 }
 
 export const blocks: readonly Block[] = readdirSync(directory)
@@ -20,14 +22,21 @@ export const blocks: readonly Block[] = readdirSync(directory)
 
 function* blocksOf(file: string): Iterable<Block> {
   const parts = readFileSync(join(directory, file), 'utf8').matchAll(
-    /^#+ (.*)|^ *```(\w*).*\n([^]*?)^ *```$/gm,
+    /^#+ (.*)|^( *)```(\w*).*\n([^]*?)^ *```$(?:\n\n *```text\n([^]*?)\n *```$)?/gm,
   )
   let [section, count] = ['', 0]
-  for (const [, heading, language = '', text = ''] of parts) {
+  for (const [, heading, indent, language = '', indented = '', shown] of parts) {
+    const text = indented.replace(new RegExp(`^${indent}`, 'gm'), '')
+    const output = shown?.split('\n').map((line) => line.trim()) ?? []
     if (heading !== undefined) [section, count] = [`${file.replace('.md', '')}: ${heading}`, 0]
     else if (!NOT_COMMANDS.includes(language))
-      yield { name: ++count === 1 ? section : `${section} ${count}`, language, text }
+      yield { name: ++count === 1 ? section : `${section} ${count}`, language, text, output }
   }
+}
+
+/** The names of the first `count` blocks below a heading. */
+export function stepsOf(section: string, count: number): string[] {
+  return Array.from({ length: count }, (_, i) => (i === 0 ? section : `${section} ${i + 1}`))
 }
 
 /** The blocks that operations.test.ts does not run, by reason. */

@@ -1,8 +1,7 @@
 // The procedures of docs/operations/: their commands are run as they stand there, against three members with other addresses.
 import assert from 'node:assert/strict'
-import { execFile, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { test, type TestContext, type TestOptions } from 'node:test'
-import { promisify } from 'node:util'
 import { etcdserverpb } from '@etcd-ts/api'
 import {
   ClusterProcess,
@@ -13,16 +12,16 @@ import {
   findProgram,
   freeAfter,
   makeTempDir,
-  repositoryRoot,
+  hexOfId,
   reservePorts,
   skipWithout,
   tier,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
-import { EXCLUDED, blocks } from './operations-blocks.ts'
+import { EXCLUDED, blocks, stepsOf } from './operations-blocks.ts'
+import { forMember, repeat, startAs, startEach, translate, type } from './operations-shell.ts'
 
 const { AlarmAction, AlarmType, ClusterService, KVService, MaintenanceService } = etcdserverpb
-const run = promisify(execFile)
 const skip = skipWithout(findProgram('bash'), 'bash') ?? false
 
 const covered = new Set(Object.values(EXCLUDED).flat())
@@ -44,25 +43,6 @@ function serversOf({ members }: ClusterProcess): ServerProcess[] {
   return members.map(({ server }) => server)
 }
 
-/** Commands of the page, in which `10.0.0.N` and `mN.etcd` stand for the members and their directories. */
-function translate(text: string, members: readonly ServerProcess[]): string {
-  return `PATH=${repositoryRoot}/bin:$PATH\n${text.replaceAll('bin/', '')}`
-    .replace(/10\.0\.0\.(\d):(2379|2380)/g, (_, n: string, port: string) => {
-      const { clientPort, peerPort } = members[Number(n) - 1]!
-      return `127.0.0.1:${port === '2379' ? clientPort : peerPort}`
-    })
-    .replace(/\bm(\d)\.etcd\b/g, (_, n: string) => members[Number(n) - 1]!.dataDir)
-}
-
-async function type(text: string, folder: string, members: readonly ServerProcess[]): Promise<string> {
-  const command = translate(text, members)
-  const endpoints = members.slice(0, 3).map(({ clientPort }) => `http://127.0.0.1:${clientPort}`)
-  const local = command.includes('--endpoints') ? {} : { ETCDCTL_ENDPOINTS: endpoints.join(',') }
-  const env = { ...process.env, ...local }
-  const { stdout } = await run('bash', ['--norc', '-euo', 'pipefail', '-c', command], { cwd: folder, env })
-  return stdout
-}
-
 function clientOf(scope: Scope, { endpoint }: { readonly endpoint: string }): GrpcClient {
   const client = new GrpcClient(endpoint)
   freeAfter(scope, () => client.close())
@@ -76,25 +56,46 @@ async function valueOf(client: GrpcClient): Promise<string> {
   return Buffer.from(kvs[0]?.value ?? []).toString()
 }
 
-procedure('backup and restore', ['backup: Backup', 'backup: Restore'], async (t, backup, restore) => {
-  const folder = makeTempDir(t, 'operations')
-  const old = await ClusterProcess.start(t)
-  const { server } = old.member('m1')
-  await clientOf(t, server).call(KVService.Put, pair)
-  assert.match(await type(backup, folder, serversOf(old)), /^\| \w+ \| +2 \|/m)
-  await old.kill()
-
-  const cluster = await ClusterProcess.create(t, { token: 'etcd-cluster' })
-  const servers = serversOf(cluster)
-  for (const [i, { name }] of servers.entries()) {
-    const own = restore
-      .replace('--data-dir m1.etcd --name m1', `--data-dir m${i + 1}.etcd --name ${name}`)
-      .replace('peer-urls http://10.0.0.1', `peer-urls http://10.0.0.${i + 1}`)
-    await type(own, folder, servers)
+/** Three members that have all applied a put of `pair`. */
+async function exampleCluster(t: Scope, flags: readonly string[] = []) {
+  const cluster = await ClusterProcess.start(t, { flags })
+  const { header } = await cluster.call(KVService.Put, pair)
+  await cluster.settled()
+  return {
+    cluster,
+    id: hexOfId(header!.clusterId),
+    servers: serversOf(cluster),
+    folder: makeTempDir(t, 'operations'),
   }
-  await cluster.start()
-  for (const member of cluster.members) assert.equal(await valueOf(clientOf(t, member)), 'value')
-})
+}
+
+/** Runs a procedure's check, and asserts that the cluster consists of these voters, each with `pair`. */
+async function assertWhole(t: Scope, check: string, servers: readonly ServerProcess[]): Promise<void> {
+  await repeat(check, makeTempDir(t), servers)
+  for (const server of servers) assert.equal(await valueOf(clientOf(t, server)), 'value')
+  const { members } = await clientOf(t, servers[0]!).call(ClusterService.MemberList, {})
+  assert.deepEqual(
+    new Set(members.flatMap(({ isLearner, peerURLs }) => (isLearner ? [] : peerURLs))),
+    new Set(servers.map(({ peerPort }) => `http://127.0.0.1:${peerPort}`)),
+  )
+}
+
+procedure(
+  'backup and restore',
+  [...stepsOf('backup: Backup', 2), ...stepsOf('backup: Restore', 3)],
+  async (t, save, verify, moveAside, restore, check) => {
+    const { cluster, servers, folder } = await exampleCluster(t)
+    await type(save, folder, servers)
+    assert.match(await type(verify, folder, servers), /^\| +\w+ \| +2 \|/m)
+    await cluster.call(KVService.DeleteRange, { key: pair.key })
+    await cluster.kill()
+
+    for (const n of [1, 2, 3])
+      await type(forMember(n, moveAside.replace('m1.etcd.old', `old-${n}`) + restore), folder, servers)
+    await cluster.start()
+    await assertWhole(t, check, servers)
+  },
+)
 
 procedure(
   'a snapshot through pipes',
@@ -161,64 +162,104 @@ procedure(
   tier('long'),
 )
 
-/** Runs commands, the last of which starts a server that runs until the test ends. */
-function startAs(t: Scope, text: string, folder: string, members: readonly ServerProcess[]): void {
-  const command = translate(text.replace(/^(bin\/)?etcd /m, 'exec $&'), members)
-  const server = spawn('bash', ['--norc', '-euc', command], { cwd: folder, stdio: 'ignore' })
-  freeAfter(t, () => void server.kill('SIGKILL'))
-}
-
 procedure(
-  'a damaged member is replaced',
-  ['clusters: Replacing a failed member', 'clusters: Replacing a failed member 2'],
-  async (t, inCluster, onHost) => {
-    const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
-    const servers = serversOf(cluster)
-    const client = clientOf(t, servers[1]!)
-    await client.call(KVService.Put, pair)
+  'a failed member is replaced',
+  stepsOf('clusters: Replacing a failed member', 5),
+  async (t, remove, add, start, promote, check) => {
+    const { cluster, servers, folder } = await exampleCluster(t, ['--strict-reconfig-check=false'])
     await servers[0]!.kill()
-    const folder = makeTempDir(t, 'operations')
-    await type(inCluster, folder, servers)
-    startAs(t, onHost, folder, servers)
-    const joined = clientOf(t, servers[0]!)
-    const { members } = await client.call(ClusterService.MemberList, { linearizable: true })
-    const ID = members.find(({ isLearner }) => isLearner)!.ID
-    await eventually('a vote', 120_000, () => client.call(ClusterService.MemberPromote, { ID }))
-    assert.equal(await eventually('an answer', 120_000, () => valueOf(joined)), 'value')
+    await cluster.leader({ except: cluster.member('m1') })
+    for (const step of [remove, add]) await type(step, folder, servers)
+    startAs(t, start, folder, servers)
+    await type(promote, folder, servers.slice(1))
+    await assertWhole(t, check, servers)
   },
 )
 
 procedure(
   'lost quorum',
-  ['recovery: A corrupt disk', 'recovery: Lost quorum', 'recovery: Lost quorum 2', 'recovery: Lost quorum 3'],
-  async (t, check, look, begin, join) => {
-    const cluster = await ClusterProcess.start(t)
-    const servers = serversOf(cluster)
-    await clientOf(t, servers[2]!).call(KVService.Put, pair)
-    // Otherwise, m2 may be ahead of m1.
-    await cluster.settled()
+  ['recovery: A corrupt disk', ...stepsOf('recovery: Lost quorum', 5)],
+  async (t, verify, inspect, create, start, join, check) => {
+    const { cluster, servers, folder } = await exampleCluster(t)
     await cluster.kill()
-    const folder = makeTempDir(t, 'operations')
-    assert.match(await type(check, folder, servers), /No corruption found/)
-    startAs(t, look + begin, folder, servers)
+    for (const step of [verify, inspect, create]) await type(step, folder, servers)
+    startAs(t, start, folder, servers)
     const client = clientOf(t, servers[0]!)
-    assert.equal(await eventually('an answer', 120_000, () => valueOf(client)), 'value')
-    startAs(t, join, folder, servers)
-    const third = join
-      .replace('--name m2', '--name m3')
-      .replaceAll('urls http://10.0.0.2', 'urls http://10.0.0.3')
-    startAs(t, third, makeTempDir(t, 'operations'), servers)
-    await eventually('three voters', 120_000, async () => {
-      const { members } = await client.call(ClusterService.MemberList, {})
-      return members.filter(({ isLearner }) => !isLearner).length === 3 ? true : undefined
-    })
+    assert.equal(await eventually('a response', 120_000, () => valueOf(client)), 'value')
+    for (const n of [2, 3]) startAs(t, forMember(n, join), folder, servers)
+    await assertWhole(t, check, servers)
   },
+)
+
+procedure(
+  'a recovery in place',
+  stepsOf('recovery: Replacing a cluster in place', 2),
+  async (t, start, check) => {
+    const { cluster, id, servers, folder } = await exampleCluster(t)
+    await cluster.kill()
+    await type('rm -r m2.etcd m3.etcd', folder, servers)
+    startEach(t, start.replace(/(?<=--replace-cluster )\w+/, id), folder, servers)
+    await assertWhole(t, check, servers)
+  },
+  tier('long'),
+)
+
+procedure(
+  'one member moves',
+  stepsOf('moving: One member at a time', 3),
+  async (t, update, start, check) => {
+    const { servers, folder } = await exampleCluster(t)
+    const moved = serversOf(await ClusterProcess.create(t))
+    await servers[0]!.stop()
+    await type(update, folder, [...servers, ...moved])
+    startAs(t, start, folder, [...servers, ...moved])
+    await assertWhole(t, check, servers.with(0, moved[0]!))
+  },
+  tier('long'),
+)
+
+procedure(
+  'all members move',
+  stepsOf('moving: All members at once', 6),
+  async (t, inspect, create, start, update, join, check) => {
+    const { cluster, servers, folder } = await exampleCluster(t)
+    const moved = serversOf(await ClusterProcess.create(t))
+    const all = [...servers, ...moved]
+    await cluster.kill()
+    for (const step of [inspect, create]) await type(step, folder, all)
+    startAs(t, start, folder, all)
+    await repeat('etcdctl endpoint health', folder, [moved[0]!])
+    await type(update, folder, all)
+    for (const n of [2, 3]) startAs(t, forMember(n, join), folder, all)
+    await assertWhole(t, check, moved)
+  },
+  tier('long'),
+)
+
+procedure(
+  "root's password is reset",
+  stepsOf("security: Resetting root's password", 3),
+  async (t, certificate, start, change) => {
+    const { servers, folder } = await exampleCluster(t)
+    const paste = (text: string): Promise<string> => type(text, folder, servers)
+    await paste('etcdctl user add root:lost\netcdctl user grant-role root root\netcdctl auth enable')
+    await paste(certificate)
+    const port = String(await reservePorts(t, 1))
+    await servers[0]!.stop()
+    const stop = startAs(t, start.replace('12379', port), folder, servers)
+    await repeat(`printf 'new\\nnew\\n' | ${change.replace('12379', port)}`, folder, servers)
+    await stop()
+    await servers[0]!.start()
+    assert.equal(await paste('etcdctl --user root:new get key'), 'key\nvalue\n')
+    await assert.rejects(paste('etcdctl --user root:lost get key'), /authentication failed/)
+  },
+  { skip: skipWithout(findProgram('openssl'), 'openssl') ?? skip, ...tier('long') },
 )
 
 procedure(
   'alarms, space and undo',
   [
-    'recovery: Data inconsistency',
+    ...stepsOf('recovery: Data inconsistency', 2),
     'maintenance: Out of space',
     'maintenance: When the alarm stays',
     'backup: Undoing changes',
@@ -226,7 +267,7 @@ procedure(
     'troubleshooting: Leaked leases',
     'troubleshooting: Troubleshooting',
   ],
-  async (t, corrupt, compact, disarm, undo, makeRoom, prune, doctor) => {
+  async (t, compare, corrupt, compact, disarm, undo, makeRoom, prune, doctor) => {
     const flags = [
       `--quota-backend-bytes=${2 * 1024 * 1024}`,
       '--auto-disarm-nospace=false',
@@ -249,7 +290,8 @@ procedure(
     await assert.rejects(async () => {
       for (let i = 0; i < 1000; i++) await client.call(KVService.Put, large)
     }, /database space exceeded/)
-    await paste(compact + disarm)
+    await paste(compact)
+    await paste(disarm)
     await client.call(KVService.Put, large)
 
     await client.call(MaintenanceService.Alarm, {
@@ -258,36 +300,28 @@ procedure(
       alarm: AlarmType.CORRUPT,
     })
     await assert.rejects(client.call(KVService.Put, pair), /corrupt cluster/)
+    assert.match(await paste(compare), /Snapshot saved[^]*\/config\/color/)
     assert.match(await paste(corrupt), /alarm:CORRUPT/)
     await cluster.call(KVService.Put, pair)
   },
   tier('long'),
 )
 
-/** Runs the command that starts m1 for each member. */
-function startEach(t: Scope, text: string, folder: string, servers: readonly ServerProcess[]): void {
-  for (const n of [1, 2, 3])
-    startAs(
-      t,
-      text.replace(/(?<=--name m|--data-dir m|urls https?:\/\/10\.0\.0\.)1/g, String(n)),
-      folder,
-      servers,
-    )
-}
-
 procedure(
   'a new cluster, its proxies, its v2 data and a fourth member',
   [
-    'clusters: Bootstrapping',
+    ...stepsOf('clusters: Bootstrapping', 2),
+    'migrating: From etcd',
     'proxies: TCP gateway',
     'proxies: gRPC proxy',
     'v2: Deleting the v2 data',
     'clusters: Adding and removing members',
   ],
-  async (t, bootstrap, gateway, proxy, deleteV2, add) => {
+  async (t, bootstrap, check, checkMigrated, gateway, proxy, deleteV2, add) => {
     const servers = serversOf(await ClusterProcess.create(t))
     const folder = makeTempDir(t, 'operations')
     startEach(t, bootstrap, folder, servers)
+    for (const text of [check, checkMigrated]) await repeat(text, folder, servers)
     for (const text of [gateway, proxy]) {
       const [port] = await reservePorts(t, 1)
       const endpoint = `127.0.0.1:${port}`
@@ -316,22 +350,24 @@ procedure(
 
     const four = [...servers, await ServerProcess.create(t)]
     // The members accept a change only once they have been connected for a few seconds.
-    await eventually('a fourth member', 120_000, () => type(add, folder, four).catch(() => undefined))
+    await repeat(add, folder, four)
   },
   tier('long'),
 )
 
 procedure(
   'a cluster with TLS',
-  ['tls: One member', 'tls: TLS in a cluster', 'tls: TLS in a cluster 2'],
-  async (t, ca, certificates, start) => {
+  ['tls: One member', ...stepsOf('tls: TLS in a cluster', 3)],
+  async (t, ca, certificates, start, check) => {
     const servers = serversOf(await ClusterProcess.create(t))
     const folder = makeTempDir(t, 'operations')
-    await type((ca + certificates).replace(/^\$ /gm, '').replaceAll('10.0.0.1', '127.0.0.1'), folder, servers)
+    await type(
+      (ca + certificates).replace(/^\$ /gm, '').replaceAll('10.0.0.$n', '127.0.0.1'),
+      folder,
+      servers,
+    )
     startEach(t, start, folder, servers)
-    const health =
-      'etcdctl --endpoints=https://10.0.0.1:2379 --cacert=ca.crt --cert=client.crt --key=client.key endpoint health --cluster'
-    await eventually('healthy members', 120_000, () => type(health, folder, servers).catch(() => undefined))
+    await repeat(check, folder, servers)
   },
   { skip: skipWithout(findProgram('openssl'), 'openssl') ?? skip, ...tier('long') },
 )
