@@ -25,6 +25,8 @@ export class UnarySocket {
   readonly #options: UnarySocketOptions
   readonly #calls = new Map<number, Call>()
   #nextId = 0
+  /** Includes cancelled calls. A shorter request may have been applied, and must not be sent again as too large. */
+  #requestLengthMax = 0
   #isRetired = false
   #idleTimer: { cancel(): void } | undefined
 
@@ -47,6 +49,7 @@ export class UnarySocket {
         if (this.#socket.readyState !== this.#socket.OPEN) throw new Error('the WebSocket is closing')
         this.#calls.set(id, { requestLength: request.length, response: '', resolve, reject })
         signal.addEventListener('abort', () => reject(signal.reason as Error))
+        this.#requestLengthMax = Math.max(this.#requestLengthMax, request.length)
         this.#socket.send(`${id} ${request}`)
       })
     } catch (error) {
@@ -70,7 +73,8 @@ export class UnarySocket {
   #onClose(code: number): void {
     this.#retire()
     const calls = [...this.#calls.values()].sort((a, b) => a.requestLength - b.requestLength)
-    if (code === TOO_BIG) calls.pop()?.resolve(undefined)
+    if (code === TOO_BIG && calls.at(-1)?.requestLength === this.#requestLengthMax)
+      calls.pop()?.resolve(undefined)
     for (const call of calls) call.reject(new Error(`the WebSocket was closed with code ${code}`))
   }
 
