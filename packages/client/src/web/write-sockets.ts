@@ -33,6 +33,8 @@ export class WriteSockets {
   }
 
   get mayBeSupported(): boolean {
+    // A proxy may have rejected the last probe only because a session had expired, so each write probes again.
+    if (this.#hasOpened) return true
     return (
       typeof WebSocket !== 'undefined' &&
       this.#options.clock.monotonicMs() - this.#unsupportedSinceMs > UNSUPPORTED_MS
