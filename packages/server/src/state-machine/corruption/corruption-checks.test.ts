@@ -184,6 +184,12 @@ void test('a leader that is missing data gets the alarm', async (context) => {
   assert.deepEqual(alarms, [1n])
 })
 
+void test('a member that is compacted at its current revision belongs to the majority', async (context) => {
+  const { checks, nodes } = await start(context, 3)
+  for (const node of nodes) await node.compact(node.store.revision)
+  assert.deepEqual(new Set(await checks.majority()), new Set([1n, 2n, 3n]))
+})
+
 void test('without a majority, the correct state cannot be determined', async (context) => {
   const { checks, nodes, cluster } = await start(context, 2)
   assert.deepEqual(await checks.majority(), [1n, 2n])

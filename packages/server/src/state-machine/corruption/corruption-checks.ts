@@ -214,6 +214,12 @@ export class CorruptionChecks {
     await loop.catchUp()
     const own = await store.hashKv(0n)
     let responses = await this.#requestHashes(own.revision)
+    // At its compact revision, a peer returns the hash that the compaction has stored, which never equals a fresh one.
+    if (own.revision === own.compactRevision) {
+      const fresh = await this.#requestHashes(0)
+      if (fresh.every(({ result }) => typeof result === 'string' || result.currentRevision === own.revision))
+        responses = fresh
+    }
     let majority = majorityOf(responses, { id: memberId, ...own })
     // Peers that lack this member's revision need not agree with each other, so they are compared at one of theirs.
     if (
