@@ -15,8 +15,9 @@ getent passwd etcd >/dev/null ||
 systemctl daemon-reload || true
 # Nothing waits for the member: without a quorum it never becomes ready. A new one is not started, because without its settings
 # it would form a cluster of its own.
-case $1:$2 in
-  1:) ;;
-  configure:) ! systemctl --quiet is-enabled etcd.service || systemctl --no-block start etcd.service || true ;;
-  *) systemctl --no-block try-restart etcd.service || true ;;
-esac
+case $1:$2 in 1: | configure:) exit 0 ;; esac
+if rm /run/etcd-ts.reinstalled 2>/dev/null && systemctl --quiet is-enabled etcd.service; then
+  systemctl --no-block start etcd.service || true
+else
+  systemctl --no-block try-restart etcd.service || true
+fi
