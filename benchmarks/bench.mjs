@@ -22,6 +22,7 @@ const USAGE = `npm run bench [-- OPTIONS]
                   contains TEXT
   --typical-only  only the typical loads of etcd's Go client, which take about 15 minutes (at most three rounds, of at
                   least 5 s)
+  --readme        only the typical loads in the README's table, which take about four minutes
   --no-typical    without the typical loads
   --cluster       add three-member clusters: Put, linearizable Range, failover
   --watch         add watches and leases, in rounds of half the length
@@ -44,7 +45,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --pairs N       clusters of each server that run mild faults side by side (default 4, which suits two cores)
   --saturation    with --faults: count the false alarms of a saturated cluster instead
   --minutes N     length of --saturation (default 10)
-  --docs          write the results to docs/reference, README.md and benchmarks/results
+  --docs          write the results to docs/reference and benchmarks/results, or with --readme to README.md
 
 The typical loads, --containers and --faults need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
 `
@@ -58,6 +59,7 @@ const { values: options } = parseOptions({
     seconds: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
     'typical-only': { type: 'boolean', default: false },
+    readme: { type: 'boolean', default: false },
     'no-typical': { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
     'cluster-only': { type: 'boolean', default: false },
@@ -210,7 +212,7 @@ async function measureWithoutLeader(clusters) {
 }
 
 if (
-  !['typical-only', 'scale', 'containers', 'faults'].some((mode) => options[mode]) &&
+  !['typical-only', 'readme', 'scale', 'containers', 'faults'].some((mode) => options[mode]) &&
   !isInstalled('h2load')
 )
   fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
@@ -225,6 +227,15 @@ const report = {
   rounds,
   seconds,
   loads: [],
+}
+
+if (options.readme) {
+  if (theirs === undefined) fail('--readme needs --etcd, such as --etcd 3.7.5')
+  const typical = await measureWorkloads(servers, { rounds, seconds, only: '', readme: true })
+  const lines = headlinesOf({ ...report, ...(typical ?? fail('--readme needs Go')) })
+  process.stdout.write(`${lines}\n`)
+  if (options.docs) replaceTable(join(root, 'README.md'), lines)
+  process.exit(0)
 }
 
 if (options.scale) {
@@ -345,7 +356,6 @@ function writeDocs() {
   replaceTable(join(root, 'docs', 'reference', 'performance.md'), summaryOf(all))
   replaceTable(join(root, 'docs', 'reference', 'performance.md'), ceilingsOf(all), 'ceilings')
   replaceTable(join(root, 'docs', 'reference', 'measurements.md'), detailsOf(withoutNoise(all)))
-  replaceTable(join(root, 'README.md'), headlinesOf(all))
 }
 
 /** etcd dropped the v2 API in 3.6. */

@@ -279,10 +279,9 @@ export function withoutNoise(report) {
 }
 
 /** Returns the README's summary as Markdown, or undefined if the report compares none of its figures. */
-export function headlinesOf({ typical }) {
+export function headlinesOf({ warm, machine, etcd }) {
   const steady = 'steady, 200 per second'
   const perMember = (bytes) => mebibytes(bytes / 3)
-  // Only typical loads, because the report's other parts may come from another run.
   const rows = [
     ['Kubernetes-like load, 200 requests per second: CPU time per request', steady, 'cpuUsPerCall', time],
     ['the same: median latency', steady, 'p50Us', time],
@@ -290,10 +289,9 @@ export function headlinesOf({ typical }) {
     ['the same: anonymous memory per member', steady, 'anonymousBytes', perMember],
     ['gets per second, 64 in flight', 'get, 64 in flight', 'rate', count],
     ['puts of 2 KiB per second, 64 in flight', 'put of 2 KiB, 64 in flight', 'rate', count],
-    ['puts of 100 KiB per second, 16 in flight', 'put of 100 KiB, 16 in flight', 'rate', count],
   ].flatMap(([title, load, field, format]) => {
-    const results = typical?.warm.find((row) => row.name === load && row.setup === 'three members')?.results
+    const results = warm.find((row) => row.name === load)?.results
     return results?.etcd ? [[title, format(results.etcd[field]), format(results['etcd-ts'][field])]] : []
   })
-  return rows.length === 0 ? undefined : table([typical.machine, nameOf(typical.etcd), 'etcd-ts'], rows)
+  return rows.length === 0 ? undefined : table([machine, nameOf(etcd), 'etcd-ts'], rows)
 }

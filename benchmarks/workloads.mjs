@@ -44,15 +44,18 @@ const largePut = {
 const setups = [
   { members: 1, loads: [...steady, ...reads, put, largePut] },
   { members: 3, loads: [...steady, light, ...reads, put, largePut] },
-  { members: 3, tls: 'mutual', loads: [...steady, put] },
+  { members: 3, tls: 'mutual', isWarmOnly: true, loads: [...steady, put] },
 ]
+
+/** The loads of the README's table, which are few so that several runs can be compared. */
+const readmeSetup = { members: 3, isWarmOnly: true, loads: [steady[0], reads[0], put] }
 
 /**
  * @param programs the servers to compare, as `{ name, command }`
  * @param only measures only the rows whose label contains this text
  * @returns `{ rounds, seconds, fresh, warm }` with one row per load and setup; undefined without Go
  */
-export async function measureWorkloads(programs, { rounds, seconds, only }) {
+export async function measureWorkloads(programs, { rounds, seconds, only, readme }) {
   const generator = buildGoClient('workload')
   if (generator === undefined) return undefined
   const bench = new Workloads(
@@ -62,7 +65,7 @@ export async function measureWorkloads(programs, { rounds, seconds, only }) {
     Math.max(seconds, ROUND_SECONDS_MIN),
     only,
   )
-  for (const setup of setups) await bench.measure(setup)
+  for (const setup of readme ? [readmeSetup] : setups) await bench.measure(setup)
   return { rounds: bench.rounds, seconds: bench.seconds, fresh: bench.fresh, warm: bench.warm }
 }
 
@@ -74,7 +77,7 @@ class Workloads {
     Object.assign(this, { generator, programs, rounds, seconds, only })
   }
 
-  async measure({ members, tls, loads }) {
+  async measure({ members, tls, isWarmOnly, loads }) {
     const setup = `${members === 1 ? 'one member' : 'three members'}${tls ? ', mutual TLS' : ''}`
     const isWanted = (name) => `${name}, ${setup}`.includes(this.only)
     const start = async ({ name, command }) => {
@@ -86,7 +89,7 @@ class Workloads {
     const row = (name, results) => ({ name, setup, members, results })
 
     const freshNames = ['idle', fill.name, steady[0].name]
-    if (tls === undefined && freshNames.some(isWanted)) {
+    if (!isWarmOnly && freshNames.some(isWanted)) {
       const rounds = await this.#byTurns(`fresh, ${setup}`, this.programs, async (program) => {
         const cluster = await start(program)
         await sleep(WARM_UP_SECONDS * 1000)
