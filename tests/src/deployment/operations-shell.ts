@@ -16,6 +16,7 @@ export function translate(text: string, members: Members): string {
       const { clientPort, peerPort } = members[3 * Number(network) + Number(n) - 1]!
       return `127.0.0.1:${port === '2379' ? clientPort : peerPort}`
     })
+    .replaceAll('.etcd.old', '.old')
     .replace(/\bm(\d)\.etcd\b/g, (_, n: string) => members[Number(n) - 1]!.dataDir)
 }
 
@@ -62,9 +63,7 @@ export function startAs(t: Scope, text: string, folder: string, members: Members
 
 /** Adapts the command for one member to member `n`. */
 export function forMember(n: number, text: string): string {
-  return text
-    .replace(/(?<=--name m|urls https?:\/\/10\.0\.[01]\.)\d|(?<=\bm)\d(?=\.etcd)/g, String(n))
-    .replace('new.etcd', `new-${n}.etcd`)
+  return text.replace(/(?<=--name m|urls https?:\/\/10\.0\.[01]\.)\d|(?<=\bm)\d(?=\.etcd)/g, String(n))
 }
 
 /** Runs the command that starts one member for each of the three. */

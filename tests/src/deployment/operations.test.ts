@@ -90,8 +90,7 @@ procedure(
     await cluster.call(KVService.DeleteRange, { key: pair.key })
     await cluster.kill()
 
-    for (const n of [1, 2, 3])
-      await type(forMember(n, moveAside.replace('m1.etcd.old', `old-${n}`) + restore), folder, servers)
+    for (const n of [1, 2, 3]) await type(forMember(n, moveAside + restore), folder, servers)
     await cluster.start()
     await assertWhole(t, check, servers)
   },
@@ -169,7 +168,7 @@ procedure(
     const { cluster, servers, folder } = await exampleCluster(t, ['--strict-reconfig-check=false'])
     await servers[0]!.kill()
     await cluster.leader({ except: cluster.member('m1') })
-    for (const step of [remove, add]) await type(step, folder, servers)
+    for (const step of [remove, add, 'rm -r m1.etcd']) await type(step, folder, servers)
     startAs(t, start, folder, servers)
     await type(promote, folder, servers.slice(1))
     await assertWhole(t, check, servers)
@@ -182,7 +181,7 @@ procedure(
   async (t, verify, inspect, create, start, join, check) => {
     const { cluster, servers, folder } = await exampleCluster(t)
     await cluster.kill()
-    for (const step of [verify, inspect, create]) await type(step, folder, servers)
+    for (const step of [verify, inspect, create, 'rm -r m2.etcd m3.etcd']) await type(step, folder, servers)
     startAs(t, start, folder, servers)
     const client = clientOf(t, servers[0]!)
     assert.equal(await eventually('a response', 120_000, () => valueOf(client)), 'value')
@@ -226,7 +225,7 @@ procedure(
     const moved = serversOf(await ClusterProcess.create(t))
     const all = [...servers, ...moved]
     await cluster.kill()
-    for (const step of [inspect, create]) await type(step, folder, all)
+    for (const step of [inspect, create, 'rm -r m2.etcd m3.etcd']) await type(step, folder, all)
     startAs(t, start, folder, all)
     await repeat('etcdctl endpoint health', folder, [moved[0]!])
     await type(update, folder, all)
