@@ -3,7 +3,14 @@ import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { promisify } from 'node:util'
-import { type Scope, type ServerProcess, eventually, freeAfter, repositoryRoot } from '@etcd-ts/testkit'
+import {
+  type Scope,
+  type ServerProcess,
+  cleanEnvironment,
+  eventually,
+  freeAfter,
+  repositoryRoot,
+} from '@etcd-ts/testkit'
 import { blocks } from './operations-blocks.ts'
 
 const run = promisify(execFile)
@@ -16,15 +23,14 @@ export function translate(text: string, members: Members): string {
       const { clientPort, peerPort } = members[3 * Number(network) + Number(n) - 1]!
       return `127.0.0.1:${port === '2379' ? clientPort : peerPort}`
     })
-    .replaceAll('.etcd.old', '.old')
     .replace(/\bm(\d)\.etcd\b/g, (_, n: string) => members[Number(n) - 1]!.dataDir)
 }
 
-/** Masks what differs between runs: directories, IDs, addresses and other numbers, and with them the order of members. */
+/** Masks what differs between runs: directories, IDs, hashes, and numbers other than counts of members. */
 function masked(line: string): string {
   return line
     .replace(/(?<= )\/[^\s,]+|\bm\d\.etcd/g, 'DIRECTORY')
-    .replace(/\b[\da-f]{6,}\b|\d[\d.]*(?:[mµ]?s\b)?/g, 'N')
+    .replace(/\b[\da-f]{6,}\b|(?<=^\| +)[\da-f]+|\d[\d.]*(?:[mµ]?s\b)?(?! members| of \d| voters)/g, 'N')
     .replace(/([ -])\1+/g, '$1')
 }
 
@@ -33,7 +39,7 @@ export async function type(text: string, folder: string, members: Members): Prom
   const command = translate(text, members)
   const endpoints = members.slice(0, 3).map(({ clientPort }) => `http://127.0.0.1:${clientPort}`)
   const local = command.includes('--endpoints') ? {} : { ETCDCTL_ENDPOINTS: endpoints.join(',') }
-  const env = { ...process.env, ...local }
+  const env = { ...cleanEnvironment(), ...local }
   const { stdout } = await run('bash', ['--norc', '-euo', 'pipefail', '-c', command], { cwd: folder, env })
   const printed = stdout.split('\n').map(masked)
   for (const line of blocks.flatMap((block) => (block.text === text ? block.output : [])))
@@ -51,7 +57,11 @@ export function repeat(text: string, folder: string, members: Members): Promise<
 /** Runs commands, the last of which starts a server. @returns a function that stops it before the test ends */
 export function startAs(t: Scope, text: string, folder: string, members: Members): () => Promise<unknown> {
   const command = translate(text.replace(/^(etcd|env) /m, 'exec $&'), members)
-  const server = spawn('bash', ['--norc', '-euc', command], { cwd: folder, stdio: 'ignore' })
+  const server = spawn('bash', ['--norc', '-euc', command], {
+    cwd: folder,
+    env: cleanEnvironment(),
+    stdio: 'ignore',
+  })
   const exited = once(server, 'exit')
   const stop = (): Promise<unknown> => {
     server.kill('SIGKILL')
@@ -63,7 +73,7 @@ export function startAs(t: Scope, text: string, folder: string, members: Members
 
 /** Adapts the command for one member to member `n`. */
 export function forMember(n: number, text: string): string {
-  return text.replace(/(?<=--name m|urls https?:\/\/10\.0\.[01]\.)\d|(?<=\bm)\d(?=\.etcd)/g, String(n))
+  return text.replace(/(?<=--name m|urls https?:\/\/10\.0\.[01]\.)\d|(?<=\bm)\d(?=\.|-peer)/g, String(n))
 }
 
 /** Runs the command that starts one member for each of the three. */

@@ -84,7 +84,7 @@ procedure(
   'backup and restore',
   [...stepsOf('backup: Backup', 2), ...stepsOf('backup: Restore', 3)],
   async (t, save, verify, moveAside, restore, check) => {
-    const { cluster, servers, folder } = await exampleCluster(t)
+    const { cluster, id, servers, folder } = await exampleCluster(t)
     await type(save, folder, servers)
     assert.match(await type(verify, folder, servers), /^\| +\w+ \| +2 \|/m)
     await cluster.call(KVService.DeleteRange, { key: pair.key })
@@ -93,6 +93,11 @@ procedure(
     for (const n of [1, 2, 3]) await type(forMember(n, moveAside + restore), folder, servers)
     await cluster.start()
     await assertWhole(t, check, servers)
+    const client = clientOf(t, servers[0]!)
+    const { header } = await client.call(KVService.Range, { key: pair.key })
+    assert.notEqual(hexOfId(header!.clusterId), id)
+    assert.equal(Number(header!.revision), 1_000_000_002)
+    await assert.rejects(client.call(KVService.Range, { key: pair.key, revision: 2n }), /compacted/)
   },
 )
 
