@@ -96,7 +96,7 @@ procedure(
     const client = clientOf(t, servers[0]!)
     const { header } = await client.call(KVService.Range, { key: pair.key })
     assert.notEqual(hexOfId(header!.clusterId), id)
-    assert.equal(Number(header!.revision), 1_000_000_002)
+    assert.equal(header!.revision, 1_000_000_002)
     await assert.rejects(client.call(KVService.Range, { key: pair.key, revision: 2n }), /compacted/)
   },
 )
