@@ -1,6 +1,4 @@
-// Parts of this file follow etcd's code, Copyright The etcd Authors, under the Apache License 2.0, with changes. See NOTICE.
-
-import { ApiError, type ErrorReason, hexId } from '@etcd-ts/api'
+import { ApiError, hexId } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import {
   type Member,
@@ -23,6 +21,7 @@ import { type Cluster, rejectionErrors } from './cluster.ts'
 import { limitedLearnerJson } from './learner-limit.ts'
 import { type PeerHttp, type PeerResponse, addressedTo } from './peer-http.ts'
 import { type PeerReleases, includesEtcd } from './peer-releases.ts'
+import { type Presence, type QuorumChange, type QuorumRisk, quorumRisk } from './quorum-risk.ts'
 
 export interface ReconfigurationParts {
   readonly memberId: bigint
@@ -55,6 +54,17 @@ const APPLY_POLL_MS = 10
 const FORWARD_PAUSE_MS = 50
 const LEADER_POLL_MS = 100
 
+/** The warning about a rejected change is assembled from these. Operators search for it, so it reads as in etcd. */
+const riskTexts: Record<QuorumRisk, string> = {
+  memberNotEnoughStarted: 'not enough healthy members',
+  unhealthy: 'local member has not been connected to all peers, reconfigure breaks active quorum',
+}
+const subjectFields: Record<QuorumChange['kind'], string> = {
+  add: 'requested-member-add',
+  promote: 'requested-member-remove-id',
+  remove: 'requested-member-remove',
+}
+
 export interface Addition {
   readonly member: Member
   readonly members: readonly Member[]
@@ -79,7 +89,7 @@ export class Reconfiguration {
     const peerUrls = checkedUrls(urls)
     const id = addedMemberId(peerUrls, Math.floor(clock.wallMs() / 1000))
     const member: Member = { id, peerUrls, isLearner, name: '', clientUrls: [] }
-    const check = (): void => this.#checkAddition(member)
+    const check = (): void => this.#protectQuorum({ kind: 'add', isLearner }, memberJson(member))
     check()
     const members = await (isLearner
       ? this.#addLearner(member)
@@ -127,7 +137,10 @@ export class Reconfiguration {
 
   /** @throws ApiError `memberNotEnoughStarted`, `unhealthy`, or an error from applying the change */
   async remove(id: bigint): Promise<readonly Member[]> {
-    const check = (): void => this.#checkRemoval(id)
+    const check = (): void => {
+      if (this.#parts.cluster.member(id)?.isLearner === true) return
+      this.#protectQuorum({ kind: 'remove', target: { id, connection: this.#connectionTo(id) } }, hexId(id))
+    }
     check()
     const members = await this.#propose(
       {
@@ -183,19 +196,11 @@ export class Reconfiguration {
   }
 
   async #promote(id: bigint): Promise<readonly Member[]> {
-    const { memberId, cluster, config, loop, logger } = this.#parts
+    const { memberId, loop } = this.#parts
     const match = loop.matchOf(id)
     if (match === undefined) throw new ApiError('memberNotFound')
     if (match < (loop.matchOf(memberId) ?? 0) * READY_SHARE) throw new ApiError('learnerNotReady')
-    if (config.strictReconfigCheck && !isQuorumStarted(cluster.voters(), { alsoVoters: 1, alsoStarted: 1 })) {
-      const error = new ApiError('memberNotEnoughStarted')
-      logger.warn('rejecting member promote request; not enough healthy members', {
-        'local-member-id': hexId(memberId),
-        'requested-member-remove-id': hexId(id),
-        error: error.message,
-      })
-      throw error
-    }
+    this.#protectQuorum({ kind: 'promote' }, hexId(id))
     const members = await this.#propose({
       type: ConfChangeType.ConfChangeAddNode,
       nodeId: id,
@@ -251,67 +256,31 @@ export class Reconfiguration {
     }
   }
 
-  #checkAddition(member: Member): void {
+  /** @param subject identifies the affected member in the log @throws ApiError if `change` would cost the quorum */
+  #protectQuorum(change: QuorumChange, subject: string): void {
     const { memberId, cluster, config, logger } = this.#parts
-    if (!config.strictReconfigCheck) return
-    const voters = cluster.voters()
-    const rejection = (reason: ErrorReason, text: string): ApiError => {
-      const error = new ApiError(reason)
-      logger.warn(text, {
-        'local-member-id': hexId(memberId),
-        'requested-member-add': memberJson(member),
-        error: error.message,
-      })
-      return error
-    }
-    if (!member.isLearner && !isQuorumStarted(voters, { alsoVoters: 1, alsoStarted: 0 }))
-      throw rejection('memberNotEnoughStarted', 'rejecting member add request; not enough healthy members')
-    // A single voter is its own quorum, whatever the learners do.
-    if (voters.length > 1 && this.#healthy(voters) < quorum(voters.length + 1)) {
-      throw rejection(
-        'unhealthy',
-        'rejecting member add request; local member has not been connected to all peers, reconfigure breaks active quorum',
-      )
-    }
-  }
-
-  #checkRemoval(id: bigint): void {
-    const { memberId, cluster, config, logger } = this.#parts
-    // Learners do not count towards a quorum.
-    if (cluster.member(id)?.isLearner === true) return
-    const voters = cluster.voters()
-    const others = voters.filter((member) => member.id !== id)
+    const voters = cluster
+      .voters()
+      .map(({ id, name }) => ({ id, hasStarted: name !== '', connection: this.#connectionTo(id) }))
     // The last voter is protected even without the strict check: etcd panics on applying its removal.
-    if (!config.strictReconfigCheck && others.length > 0) return
-    const rejection = (reason: ErrorReason, text: string): ApiError => {
-      const error = new ApiError(reason)
-      logger.warn(text, {
-        'local-member-id': hexId(memberId),
-        'requested-member-remove': hexId(id),
-        error: error.message,
-      })
-      return error
-    }
-    if (!isQuorumStarted(others, { alsoVoters: 0, alsoStarted: 0 })) {
-      throw rejection('memberNotEnoughStarted', 'rejecting member remove request; not enough healthy members')
-    }
-    // Removing a member that is already down cannot reduce the active quorum.
-    if (id !== memberId && this.#parts.transport.activeSinceMs(id) === undefined) return
-    if (this.#healthy(voters) - 1 < 1 + Math.floor((voters.length - 1) / 2)) {
-      throw rejection(
-        'unhealthy',
-        'rejecting member remove request; local member has not been connected to all peers, reconfigure breaks active quorum',
-      )
-    }
+    const leavesNoVoter = change.kind === 'remove' && voters.every(({ id }) => id === change.target.id)
+    const risk = config.strictReconfigCheck || leavesNoVoter ? quorumRisk(voters, change) : undefined
+    if (risk === undefined) return
+    const error = new ApiError(risk)
+    logger.warn(`rejecting member ${change.kind} request; ${riskTexts[risk]}`, {
+      'local-member-id': hexId(memberId),
+      [subjectFields[change.kind]]: subject,
+      error: error.message,
+    })
+    throw error
   }
 
-  /** The number of healthy `members`. This member always counts as healthy. */
-  #healthy(members: readonly Member[]): number {
-    const { memberId, clock } = this.#parts
-    const sinceMs = clock.monotonicMs() - HEALTHY_AFTER_MS
-    return members.filter(
-      ({ id }) => id === memberId || (this.#parts.transport.activeSinceMs(id) ?? Infinity) <= sinceMs,
-    ).length
+  #connectionTo(id: bigint): Presence['connection'] {
+    const { memberId, clock, transport } = this.#parts
+    if (id === memberId) return 'stable'
+    const sinceMs = transport.activeSinceMs(id)
+    if (sinceMs === undefined) return 'none'
+    return clock.monotonicMs() - sinceMs >= HEALTHY_AFTER_MS ? 'stable' : 'new'
   }
 
   /**
@@ -329,22 +298,6 @@ export class Reconfiguration {
       'raft-conf-change-node-id': hexId(id),
     })
   }
-}
-
-function quorum(voters: number): number {
-  return Math.floor(voters / 2) + 1
-}
-
-/** Whether a quorum of voters has started, after adding `alsoVoters` new ones, of which `alsoStarted` are running. */
-function isQuorumStarted(
-  voters: readonly Member[],
-  { alsoVoters, alsoStarted }: { readonly alsoVoters: number; readonly alsoStarted: number },
-): boolean {
-  const count = voters.length + alsoVoters
-  const started = voters.filter((member) => member.name !== '').length + alsoStarted
-  // Growing from one member to two is always allowed, because the second cannot start before it has been added.
-  if (alsoVoters > alsoStarted && started === 1 && count === 2) return true
-  return started >= quorum(count)
 }
 
 function checkedUrls(urls: readonly string[]): string[] {
