@@ -1,5 +1,3 @@
-// Parts of this file follow etcd's code, Copyright The etcd Authors, under the Apache License 2.0, with changes. See NOTICE.
-
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import { HashGroups, type Member, parseMember } from '@etcd-ts/data-dir'
@@ -10,7 +8,8 @@ import type { LogFields } from '../../common/log/index.ts'
 import type { Proposer } from '../../consensus/raft/proposer.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import { CompactionCheck, type CompactionCheckParts, type Mismatch } from './compaction-check.ts'
-import { type NoHash, type PeerHashResponse, type PeerHash, peerHashes } from './peer-hashes.ts'
+import { type Conflict, type Verdict, judgeHashes } from './hash-verdict.ts'
+import { type NoHash, type PeerHashResponse, peerHashes } from './peer-hashes.ts'
 
 export interface CorruptionParts extends CompactionCheckParts {
   readonly store: Pick<MvccStore, 'revision' | 'hashKv' | 'compactedRevision' | 'compactionHashes'>
@@ -23,11 +22,20 @@ export interface CorruptionParts extends CompactionCheckParts {
   readonly clock: Clock
 }
 
-const missingHashWarnings: Readonly<Record<NoHash, string | undefined>> = {
-  futureRevision: 'cannot fetch hash from slow remote peer',
-  compacted: 'cannot fetch hash from remote peer; local member is behind',
+/** Why the initial check has skipped a peer. One that did not respond has already been logged. */
+const skipWarnings: Readonly<Record<NoHash | 'otherCompaction', string | undefined>> = {
+  futureRevision: 'a peer has not yet reached the revision to compare',
+  compacted: 'a peer has already compacted the revision to compare',
+  otherCompaction: "a peer's hash is not comparable, because its last compaction differs",
   clusterIdMismatch: 'cluster ID mismatch',
   noResponse: undefined,
+}
+
+/** These explain a CORRUPT alarm. Operators search for them, so they read as in etcd. */
+const conflictWarnings: Readonly<Record<Conflict, string>> = {
+  revisionAhead: "revision from follower must be less than or equal to leader's",
+  compactionAhead: "compact revision from follower must be less than or equal to leader's",
+  hash: 'same compact revision then hashes must match',
 }
 
 /**
@@ -58,25 +66,24 @@ export class CorruptionChecks {
       timeout: `${this.#parts.requestTimeoutMs / 1000}s`,
     })
     const own = await store.hashKv(0n)
-    let hasDifferent = false
-    const responses = await this.#requestHashes(own.revision)
-    for (const response of responses) {
-      const { result } = response
-      if (typeof result === 'string') {
-        const text = missingHashWarnings[result]
-        if (text !== undefined) logger.warn(text, { ...local, ...ownFields(own), ...peerFields(response) })
-      } else if (result.hash !== own.hash) {
-        const fields = { ...local, ...ownFields(own), ...peerFields(response), ...resultFields(result) }
-        if (result.compactRevision === own.compactRevision) {
-          logger.warn('found different hash values from remote peer', fields)
-          hasDifferent = true
-        } else {
-          logger.warn('found different compact revision values from remote peer', fields)
-        }
-      }
+    const verdict = judgeHashes({ memberId, own, responses: await this.#requestHashes(own.revision) })
+    for (const response of [...verdict.incomparable, ...verdict.dissents]) {
+      const { member, endpoint, result } = response
+      const text =
+        'conflict' in response
+          ? 'found different hash values from remote peer'
+          : skipWarnings[typeof result === 'string' ? result : 'otherCompaction']
+      if (text === undefined) continue
+      logger.warn(text, {
+        ...local,
+        ...hashFields('local-member', own.revision, own),
+        'remote-peer-id': hexId(member.id),
+        'remote-peer-endpoints': [endpoint],
+        ...(typeof result === 'string' ? {} : hashFields('remote-peer', result.currentRevision, result)),
+      })
     }
-    const skipped = this.#count('initial', own, responses, hasDifferent)
-    if (hasDifferent) throw new Error(`${hexId(memberId)} found data inconsistency with peers`)
+    const skipped = this.#count('initial', verdict)
+    if (verdict.suspects.length > 0) throw new Error(`${hexId(memberId)} found data inconsistency with peers`)
     if (skipped.length === 0) logger.info('initial corruption checking passed; no corruption', local)
     else logger.warn('initial corruption check is incomplete', { ...local, 'skipped-peer-ids': skipped })
   }
@@ -92,7 +99,7 @@ export class CorruptionChecks {
 
   /** Compares the current hashes of all members every `intervalMs`, until `signal` aborts. */
   runPeriodic(intervalMs: number, signal: AbortSignal): Promise<void> {
-    const texts = { enabled: 'enabled corruption checking', failed: 'failed to check hash KV' }
+    const texts = { enabled: 'enabled corruption checking', failed: 'failed to compare hashes' }
     return this.#repeat(intervalMs, signal, texts, async () => {
       if (this.#parts.loop.isLeader) await this.periodicCheck()
     })
@@ -130,51 +137,31 @@ export class CorruptionChecks {
 
   /** One round of `runPeriodic`. @throws if this member cannot read its own state or has lost leadership */
   async periodicCheck(): Promise<void> {
-    const { memberId, store, logger } = this.#parts
+    const { memberId, store, loop, logger } = this.#parts
     const own = await store.hashKv(0n)
     const responses = await this.#requestHashes(own.revision)
-    // After this read barrier, no peer's response can legitimately be ahead of this member.
-    await this.#parts.loop.catchUp()
-    const again = await store.hashKv(0n)
-    const currentRevision = store.revision
-    const suspects = new Set<bigint>()
-    if (
-      again.revision === own.revision &&
-      again.compactRevision === own.compactRevision &&
-      again.hash !== own.hash
-    ) {
+    await loop.catchUp()
+    const settled = { ...(await store.hashKv(0n)), currentRevision: store.revision }
+    const verdict = judgeHashes({ memberId, own, responses, settled })
+    if (verdict.isUnstable) {
       logger.warn('found hash mismatch', {
         'revision-1': own.revision,
         'compact-revision-1': own.compactRevision,
         'hash-1': own.hash,
-        'revision-2': again.revision,
-        'compact-revision-2': again.compactRevision,
-        'hash-2': again.hash,
+        'revision-2': settled.revision,
+        'compact-revision-2': settled.compactRevision,
+        'hash-2': settled.hash,
       })
-      suspects.add(memberId)
     }
-    const mismatched = new HashGroups<string>()
-    for (const { member, result } of responses) {
-      if (typeof result === 'string') continue
-      const mismatch = mismatchOf(result, own, { currentRevision, compactRevision: again.compactRevision })
-      if (mismatch === undefined) continue
-      logger.warn(mismatch, {
-        'leader-revision': currentRevision,
-        'leader-compact-revision': again.compactRevision,
-        'leader-hash': own.hash,
+    for (const { member, result, conflict } of verdict.dissents) {
+      logger.warn(conflictWarnings[conflict], {
+        ...hashFields('leader', settled.currentRevision, { ...settled, hash: own.hash }),
         'follower-peer-id': hexId(member.id),
-        'follower-revision': result.currentRevision,
-        'follower-compact-revision': result.compactRevision,
-        'follower-hash': result.hash,
+        ...hashFields('follower', result.currentRevision, result),
       })
-      mismatched.add(`${mismatch} ${result.compactRevision} ${result.hash}`, member.id)
     }
-    // If a majority agrees on a state that differs from the leader's, the leader is the corrupt member.
-    const majority = mismatched.majorityOf(responses.length + 1)
-    if (majority !== undefined) suspects.add(memberId)
-    for (const [, ids] of mismatched) if (ids !== majority) for (const id of ids) suspects.add(id)
-    for (const id of suspects) await this.#raiseAlarm(id)
-    const skipped = this.#count('periodic', own, responses, suspects.size > 0)
+    for (const id of verdict.suspects) await this.#raiseAlarm(id)
+    const skipped = this.#count('periodic', verdict)
     const fields = { 'number-of-peers-checked': responses.length - skipped.length }
     if (skipped.length > 0)
       logger.warn('peer corruption check is incomplete', { ...fields, 'skipped-peer-ids': skipped })
@@ -182,19 +169,10 @@ export class CorruptionChecks {
   }
 
   /** Counts the result of a check. @returns the ids of the peers that had no comparable hash */
-  #count(
-    check: 'initial' | 'periodic',
-    own: HashKvResult,
-    responses: readonly PeerHashResponse[],
-    hasMismatch: boolean,
-  ): string[] {
-    const skipped = responses
-      .filter(({ result }) => typeof result === 'string' || result.compactRevision !== own.compactRevision)
-      .map(({ member }) => hexId(member.id))
-    this.#parts.metrics.mvcc.hashChecks[check][
-      hasMismatch ? 'mismatch' : skipped.length > 0 ? 'incomplete' : 'match'
-    ]++
-    return skipped
+  #count(check: 'initial' | 'periodic', { suspects, incomparable }: Verdict): string[] {
+    const result = suspects.length > 0 ? 'mismatch' : incomparable.length > 0 ? 'incomplete' : 'match'
+    this.#parts.metrics.mvcc.hashChecks[check][result]++
+    return incomparable.map(({ member }) => hexId(member.id))
   }
 
   /** One round of `runAtCompactions`. */
@@ -283,37 +261,14 @@ function majorityOf(
   return groups.majorityOf(responses.length + 1)
 }
 
-/** What is inconsistent about a follower's hash, if anything. `now` is the leader's state after the read barrier. */
-function mismatchOf(
-  follower: PeerHash,
-  own: HashKvResult,
-  now: { readonly currentRevision: number; readonly compactRevision: number },
-): string | undefined {
-  if (follower.currentRevision > now.currentRevision)
-    return "revision from follower must be less than or equal to leader's"
-  if (follower.compactRevision > now.compactRevision)
-    return "compact revision from follower must be less than or equal to leader's"
-  if (follower.compactRevision === own.compactRevision && follower.hash !== own.hash)
-    return 'same compact revision then hashes must match'
-  return undefined
-}
-
-function ownFields(own: HashKvResult): LogFields {
+function hashFields(
+  owner: string,
+  revision: number,
+  { compactRevision, hash }: Pick<HashKvResult, 'compactRevision' | 'hash'>,
+): LogFields {
   return {
-    'local-member-revision': own.revision,
-    'local-member-compact-revision': own.compactRevision,
-    'local-member-hash': own.hash,
-  }
-}
-
-function peerFields({ member, endpoint }: PeerHashResponse): LogFields {
-  return { 'remote-peer-id': hexId(member.id), 'remote-peer-endpoints': [endpoint] }
-}
-
-function resultFields(result: PeerHash): LogFields {
-  return {
-    'remote-peer-revision': result.currentRevision,
-    'remote-peer-compact-revision': result.compactRevision,
-    'remote-peer-hash': result.hash,
+    [`${owner}-revision`]: revision,
+    [`${owner}-compact-revision`]: compactRevision,
+    [`${owner}-hash`]: hash,
   }
 }
