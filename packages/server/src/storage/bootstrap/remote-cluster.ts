@@ -1,5 +1,3 @@
-// Parts of this file follow etcd's code, Copyright The etcd Authors, under the Apache License 2.0, with changes. See NOTICE.
-
 import { JsonNumber, type JsonValue, hexId, parseHexId, parseJson } from '@etcd-ts/api'
 import { type Member } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
@@ -27,34 +25,17 @@ export async function fetchMembers(
   timeoutMs: number,
   logger?: Logger,
 ): Promise<RemoteCluster> {
-  // A member that is still joining returns an empty list, so keep trying the others.
   let hasJoining = false
-  for (const url of urls) {
-    const address = `${url}/members`
-    const warn = (message: string, error: unknown): void =>
-      logger?.warn(message, { address, error: messageOf(error) })
-    let response: PeerResponse
+  for (const address of urls.map((url) => `${url}/members`)) {
     try {
-      response = await peerHttp.request({ url: address, timeoutMs })
+      const cluster = clusterIn(await peerHttp.request({ url: address, timeoutMs }))
+      if (cluster.members.length > 0) return cluster
+      // A member that is still joining returns an empty list, so keep trying the others.
+      hasJoining = true
     } catch (error) {
-      warn('failed to get cluster response', error)
-      continue
+      const warning = error instanceof InvalidResponse ? error.warning : 'failed to get cluster response'
+      logger?.warn(warning, { address, error: messageOf(error) })
     }
-    let members: readonly Member[]
-    try {
-      members = membersIn(response)
-    } catch (error) {
-      warn('failed to unmarshal cluster response', error)
-      continue
-    }
-    const header = response.headers['x-etcd-cluster-id'] ?? ''
-    const clusterId = parseHexId(header)
-    if (clusterId === undefined) {
-      warn('failed to parse cluster ID', `not an id: ${JSON.stringify(header.slice(0, 32))}`)
-      continue
-    }
-    if (members.length > 0) return { clusterId, members }
-    hasJoining = true
   }
   throw new Error(
     hasJoining
@@ -63,8 +44,30 @@ export async function fetchMembers(
   )
 }
 
-/** Parses the response to `GET /members`. @throws Error if it is not a valid list */
-export function membersIn({ status, body }: PeerResponse): readonly Member[] {
+class InvalidResponse extends Error {
+  /** The log line for this kind of fault. */
+  readonly warning: string
+
+  constructor(warning: string, cause: unknown) {
+    super(messageOf(cause), { cause })
+    this.warning = warning
+  }
+}
+
+/** Parses the response to `GET /members`. @throws Error if it lacks a valid member list or cluster ID */
+export function clusterIn(response: PeerResponse): RemoteCluster {
+  let members: readonly Member[]
+  try {
+    members = membersIn(response)
+  } catch (error) {
+    throw new InvalidResponse('failed to unmarshal cluster response', error)
+  }
+  const clusterId = parseHexId(response.headers['x-etcd-cluster-id'] ?? '')
+  if (clusterId !== undefined) return { clusterId, members }
+  throw new InvalidResponse('failed to parse cluster ID', 'the response has no cluster ID')
+}
+
+function membersIn({ status, body }: PeerResponse): readonly Member[] {
   if (status !== 200) throw new Error(`unexpected status ${status}`)
   const value = parseJson(body.toString('utf8'))
   if (value === null) return []

@@ -14,7 +14,7 @@ import {
   TOKEN_HEADER,
   WANTED_HEADER,
 } from '../../transport/peer/endpoints.ts'
-import { type RemoteCluster, membersIn } from './remote-cluster.ts'
+import { type RemoteCluster, clusterIn } from './remote-cluster.ts'
 
 /** A random name of the process, by which it recognizes its own response. */
 export const PROCESS_HEADER = 'x-etcd-ts-process'
@@ -95,9 +95,6 @@ function sightingOf(response: PeerResponse): Sighting {
       nameDigest: headers[NAME_HEADER],
     }
   }
-  const members = membersIn(response)
-  const clusterId = parseHexId(headers['x-etcd-cluster-id'] ?? '')
-  if (clusterId === undefined) throw new Error('the response has no cluster ID')
   const idsIn = (name: string): bigint[] =>
     (headers[name] ?? '').split(',').flatMap((id) => parseHexId(id) ?? [])
   const [isWanted, index] = headers[WANTED_HEADER]?.split(' ') ?? []
@@ -105,8 +102,7 @@ function sightingOf(response: PeerResponse): Sighting {
   const revision = Number(headers[REVISION_HEADER] ?? 0)
   return {
     state: 'running',
-    clusterId,
-    members,
+    ...clusterIn(response),
     connected: idsIn(CONNECTED_HEADER),
     replacedIds: idsIn(REPLACED_HEADER),
     isRecovered: headers[RECOVERED_HEADER] !== undefined,

@@ -1,5 +1,3 @@
-// Parts of this file follow etcd's code, Copyright The etcd Authors, under the Apache License 2.0, with changes. See NOTICE.
-
 import { isIP } from 'node:net'
 import { quote } from '@etcd-ts/api'
 import type { Resolver } from '@etcd-ts/data-dir'
@@ -8,6 +6,20 @@ import { ConfigError, type ServerConfig } from '../../../common/config/index.ts'
 import type { Logger } from '../../../common/log/index.ts'
 
 type Self = Pick<ServerConfig, 'name' | 'advertisePeerUrls' | 'discovery'>
+
+interface Service {
+  readonly name: string
+  readonly scheme: 'http' | 'https'
+}
+
+/** A usable SRV record. */
+interface Peer {
+  readonly url: string
+  readonly isSelf: boolean
+}
+
+/** A peer, or the reason why a lookup has not given one. */
+type Finding = Peer | string
 
 /**
  * Builds the initial cluster from a domain's SRV records: first `_etcd-server-ssl._tcp` for TLS peers, then
@@ -18,84 +30,66 @@ type Self = Pick<ServerConfig, 'name' | 'advertisePeerUrls' | 'discovery'>
  * @throws ConfigError, with etcd's message, if there are no records or none for this member
  */
 export async function clusterFromRecords(self: Self, resolver: Resolver, logger: Logger): Promise<string> {
-  const { srvDomain, srvName } = self.discovery
-  const suffix = srvName === '' ? '' : `-${srvName}`
-  const found: string[] = []
-  const faults: string[] = []
-  for (const { scheme, base } of [
-    { scheme: 'https', base: 'etcd-server-ssl' },
-    { scheme: 'http', base: 'etcd-server' },
-  ] as const) {
-    const service = base + suffix
-    const fields = {
-      'service-scheme': scheme,
-      'service-name': service,
-      'server-name': self.name,
-      'discovery-srv': srvDomain,
-      'advertise-peer-urls': self.advertisePeerUrls.map((url) => url.text),
-    }
-    const message = `get cluster for ${base} SRV`
-    try {
-      const members = await membersAt(service, scheme, self, resolver)
-      found.push(...members)
-      logger.info(message, { ...fields, 'found-cluster': members })
-    } catch (error) {
-      const reason = `error querying DNS SRV records for _${service} ${messageOf(error)}`
-      faults.push(reason)
-      logger.info(message, { ...fields, 'found-cluster': [], error: reason })
-    }
-  }
-  const reason = faults.join('; ')
-  if (reason !== '') logger.warn('failed to resolve during SRV discovery', { error: reason })
-  if (found.length === 0 && reason !== '')
-    throw new ConfigError(`error setting up initial cluster: ${reason}`)
-  for (const node of found) logger.info('got bootstrap from DNS for etcd-server', { node })
-  if (!found.some((node) => node.startsWith(`${self.name}=`))) {
-    throw new ConfigError(
-      `error setting up initial cluster: cannot find local etcd member ${quote(self.name)} in SRV records`,
-    )
-  }
-  return found.join(',')
+  const suffix = self.discovery.srvName === '' ? '' : `-${self.discovery.srvName}`
+  const services: Service[] = [
+    { name: `etcd-server-ssl${suffix}`, scheme: 'https' },
+    { name: `etcd-server${suffix}`, scheme: 'http' },
+  ]
+  const results = await Promise.all(
+    services.map(async (service) => {
+      const findings = await lookUp(service, self, resolver).catch((error: unknown) => [messageOf(error)])
+      return summarize(service, findings, self.name)
+    }),
+  )
+  const nodes = results.flatMap((result) => result.nodes)
+  const error = results.flatMap((result) => result.error ?? []).join('; ')
+  if (error !== '') logger.warn('an SRV lookup has found no peers', { error })
+  for (const node of nodes) logger.info('got bootstrap from DNS for etcd-server', { node })
+  if (nodes.some((node) => node.startsWith(`${self.name}=`))) return nodes.join(',')
+  const missing = `cannot find local etcd member ${quote(self.name)} in SRV records`
+  throw new ConfigError(
+    `error setting up initial cluster: ${nodes.length === 0 && error !== '' ? error : missing}`,
+  )
 }
 
-async function membersAt(
-  service: string,
-  scheme: 'http' | 'https',
-  self: Self,
-  resolver: Resolver,
-): Promise<string[]> {
-  const own = new Map<string, string>()
-  for (const url of self.advertisePeerUrls) {
-    own.set(joinHostPort(await resolver.address(url.hostname), url.port), url.text)
-  }
-  const members: string[] = []
-  let reason: unknown
-  let strangers = 0
-  for (const { target, port } of await resolver.services(`_${service}._tcp.${self.discovery.srvDomain}`)) {
-    let address: string
-    try {
-      address = await resolver.address(target)
-    } catch (error) {
-      reason = error
-      continue
-    }
-    const ownUrl = own.get(joinHostPort(address, port))
-    // SRV targets end in a dot, which the URL omits.
-    const url = `${scheme}://${joinHostPort(target.replace(/\.$/, ''), port)}`
-    const name = ownUrl === undefined ? String(strangers++) : self.name
-    if (ownUrl === undefined || ownUrl.startsWith(`${scheme}://`)) members.push(`${name}=${url}`)
-    else {
-      reason = new Error(
-        `bootstrap at ${url} from DNS for ${service} has scheme mismatch with expected peer ${ownUrl}`,
-      )
-    }
-  }
-  if (members.length === 0 && reason !== undefined) throw reason
-  return members
+/** @returns a finding for each record of `service` @throws if the service or an advertised host does not resolve */
+async function lookUp({ name, scheme }: Service, self: Self, resolver: Resolver): Promise<Finding[]> {
+  const socketOf = async (host: string, port: number): Promise<string> =>
+    hostPort(await resolver.address(host), port)
+  const advertised = new Map<string, string>()
+  for (const { hostname, port, text } of self.advertisePeerUrls)
+    advertised.set(await socketOf(hostname, port), text)
+  const records = await resolver.services(`_${name}._tcp.${self.discovery.srvDomain}`)
+  return Promise.all(
+    records.map(({ target, port }) =>
+      socketOf(target, port).then((socket) => {
+        // SRV targets end in a dot, which the URL omits.
+        const url = `${scheme}://${hostPort(target.replace(/\.$/, ''), port)}`
+        const own = advertised.get(socket)
+        if (own === undefined || own.startsWith(`${scheme}://`)) return { url, isSelf: own !== undefined }
+        return `bootstrap at ${url} from DNS for ${name} has scheme mismatch with expected peer ${own}`
+      }, messageOf),
+    ),
+  )
 }
 
-function joinHostPort(host: string, port: number): string {
-  return isIP(host) === 6
-    ? `[${new URL(`http://[${host}]`).hostname.slice(1, -1)}]:${port}`
-    : `${host}:${port}`
+/**
+ * Names the peers of one service. Its failures count only if it has no peer. Each service numbers its peers from 0, as
+ * in etcd: member IDs are computed from the URLs that share a name, and all members must arrive at the same ones.
+ */
+function summarize(
+  service: Service,
+  findings: readonly Finding[],
+  ownName: string,
+): { nodes: string[]; error?: string } {
+  const peers = findings.filter((finding) => typeof finding !== 'string')
+  const others = peers.filter((peer) => !peer.isSelf)
+  const nodes = peers.map((peer) => `${peer.isSelf ? ownName : others.indexOf(peer)}=${peer.url}`)
+  const failure = findings.findLast((finding) => typeof finding === 'string')
+  if (nodes.length > 0 || failure === undefined) return { nodes }
+  return { nodes, error: `error querying DNS SRV records for _${service.name} ${failure}` }
+}
+
+function hostPort(host: string, port: number): string {
+  return `${isIP(host) === 6 ? new URL(`http://[${host}]`).hostname : host}:${port}`
 }
