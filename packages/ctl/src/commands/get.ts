@@ -43,7 +43,11 @@ export const get: Command = {
       usage: 'l for a linearizable read, s for a serializable one',
     },
     { name: 'order', type: 'string', usage: 'order of the results: ASCEND or DESCEND' },
-    { name: 'sort-by', type: 'string', usage: 'sort target: CREATE, KEY, MODIFY, VALUE or VERSION' },
+    {
+      name: 'sort-by',
+      type: 'string',
+      usage: 'field to sort the results by: KEY, VALUE, VERSION, CREATE or MODIFY',
+    },
     { name: 'limit', type: 'int64', usage: 'maximum number of results; 0: no limit' },
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },
     { name: 'from-key', type: 'bool', usage: '<key> and all keys after it' },

@@ -76,7 +76,7 @@ function initialCluster(
 const remove = clientCommand({
   name: 'remove',
   use: 'remove <memberID>',
-  short: 'Removes a member from the cluster permanently',
+  short: 'Removes a member, which can never rejoin under the same ID',
   parse: ({ args }) => memberIdOf(args),
   async call({ client, session }, memberId) {
     const response = await client.cluster.memberRemove({ ID: memberId }, session)

@@ -11,7 +11,7 @@ const { MoveLeaderResponse } = etcdserverpb
 export const moveLeader: Command = {
   name: 'move-leader',
   use: 'move-leader <transferee-member-id>',
-  short: 'Transfers leadership to another member',
+  short: 'Makes the given member the leader',
   run,
 }
 

@@ -193,7 +193,7 @@ function userAndRole(args: readonly string[], message: string): { user: string; 
 const grantRole = clientCommand({
   name: 'grant-role',
   use: 'grant-role <user name> <role name>',
-  short: 'Grants a role to a user',
+  short: 'Gives a user the permissions of a role',
   parse: ({ args }) =>
     userAndRole(args, 'user grant command requires user name and role name as its argument'),
   async call({ client, session }, { user, role }) {
@@ -206,7 +206,7 @@ const grantRole = clientCommand({
 const revokeRole = clientCommand({
   name: 'revoke-role',
   use: 'revoke-role <user name> <role name>',
-  short: 'Revokes a role from a user',
+  short: "Takes one of a user's roles away",
   parse: ({ args }) => userAndRole(args, 'user revoke-role requires user name and role name as its argument'),
   async call({ client, session }, { user: name, role }) {
     const response = await client.auth.userRevokeRole({ name, role }, session)

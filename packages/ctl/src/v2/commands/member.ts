@@ -70,7 +70,7 @@ const add: Command = {
 
 const remove: Command = {
   name: 'remove',
-  usage: 'removes a member from the cluster',
+  usage: 'removes the member with the given ID',
   argsUsage: '<memberID>',
   async run(invocation) {
     const { globals, io } = invocation

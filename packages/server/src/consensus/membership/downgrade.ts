@@ -76,7 +76,7 @@ export class Downgrades {
       await proposer.proposeAndWait({ downgradeInfoSet: { enabled: true, ver } })
       return version
     } catch (error) {
-      logger.warn('reject downgrade request', { error: messageOf(error) })
+      logger.warn('cannot start the downgrade', { error: messageOf(error) })
       throw error
     }
   }

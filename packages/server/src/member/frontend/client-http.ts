@@ -97,12 +97,8 @@ export function rejectsHost(
     `
 etcd received your request, but the Host header was unrecognized.
 
-To fix this, choose one of the following options:
-- Enable TLS, then any HTTPS request will be allowed.
-- Add the hostname you want to use to the whitelist in settings.
-  - e.g. etcd --host-whitelist ${JSON.stringify(host)}
-
-This requirement has been added to help prevent "DNS Rebinding" attacks (CVE-2018-5702).
+Without TLS, this member serves only the hosts in --host-whitelist, as a defence against DNS rebinding.
+Use HTTPS, or add ${JSON.stringify(host)} to that flag.
 `,
   )
   return true

@@ -101,12 +101,11 @@ export class CompactionCheck {
         continue
       }
       skipped.push(hexId(member.id))
-      logger[isGated ? 'warn' : 'debug']("Skipped peer's hash", {
+      logger[isGated ? 'warn' : 'debug']('a peer has no comparable compaction hash', {
         'number-of-peers': peers.length,
         'leader-id': hexId(memberId),
         'peer-id': hexId(member.id),
-        reason:
-          typeof result === 'string' ? 'no response' : "the peer's CompactRevision doesn't match leader's",
+        reason: typeof result === 'string' ? 'no response' : 'its previous compaction differs',
       })
     }
     if (holders.size > 1) return this.#report(own, holders, peers.length + 1)
@@ -144,7 +143,7 @@ export class CompactionCheck {
     metrics.mvcc.hashChecks.compaction.mismatch++
     if (majority === undefined)
       logger.error(
-        'Detected compaction hash mismatch but cannot identify the corrupted members, so intentionally set the memberID as 0',
+        'Detected compaction hash mismatch; no hash has a majority, so the corrupt member is unknown',
         leader,
       )
     for (const [hash, ids] of others)

@@ -126,18 +126,19 @@ function explainDiscovery(error: unknown, config: ServerConfig, logger: Logger):
   const fields = { 'discovery-token': url === '' ? v3.token : url, error: messageOf(error) }
   const reason = error instanceof DiscoveryError ? error.reason : undefined
   if (reason === 'duplicateId') {
-    logger.warn('member has been registered with discovery service', { name: config.name, ...fields })
-    logger.warn('but could not find valid cluster configuration', { 'data-dir': config.dataDir })
-    logger.warn('check data dir if previous bootstrap succeeded')
+    const member = { name: config.name, 'data-dir': config.dataDir, ...fields }
+    logger.warn('the discovery service already lists this member, but its data directory is empty', member)
+    logger.warn('set --data-dir to the directory of its earlier start')
     logger.warn('or use a new discovery token if previous bootstrap failed')
-  } else if (reason === 'duplicateName') {
-    logger.warn('member with duplicated name has already been registered', fields)
-    logger.warn('cURL the discovery token URL for details')
-    logger.warn('do not reuse discovery token; generate a new one to bootstrap a cluster')
-  } else {
-    logger.warn('failed to bootstrap; discovery token was already used', fields)
-    logger.warn('do not reuse discovery token; generate a new one to bootstrap a cluster')
+    return
   }
+  logger.warn(
+    reason === 'duplicateName'
+      ? 'the discovery service already lists another member with this name'
+      : 'cannot form a cluster with this discovery token',
+    fields,
+  )
+  logger.warn('do not reuse discovery token; generate a new one to bootstrap a cluster')
 }
 
 async function startNew(

@@ -17,7 +17,7 @@ export function localAddressOf(
     .find((host) => isIP(host) !== 0 && !unsuitable.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4'))
   if (address !== undefined) logger.info('setting member local address', { LocalAddr: address })
   else
-    logger.warn('unable to set a member local address due to lack of suitable local addresses', {
+    logger.warn('no advertised peer URL has an IP address that can be the source of connections', {
       'advertise-peer-urls': advertisePeerUrls.map(({ text }) => text),
     })
   return address
