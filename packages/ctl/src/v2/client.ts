@@ -58,9 +58,8 @@ const REDIRECTS_MAX = 10
 
 export class Client {
   readonly #options: ClientOptions
+  /** In the order in which to try them. One that fails goes to the end. */
   #endpoints: readonly HttpUrl[]
-  /** The endpoint to try first: the one that responded last. */
-  #first = 0
 
   /** @throws Error if an endpoint is not a valid URL */
   constructor(options: ClientOptions) {
@@ -77,9 +76,7 @@ export class Client {
     const urls = clientUrls.map(parseUrl)
     if (urls.length === 0) throw new NoEndpointsError()
     const setOf = (some: readonly HttpUrl[]): string => some.map(urlText).toSorted().join()
-    if (setOf(urls) === setOf(this.#endpoints)) return
-    this.#endpoints = shuffled(urls)
-    this.#first = 0
+    if (setOf(urls) !== setOf(this.#endpoints)) this.#endpoints = shuffled(urls)
   }
 
   /**
@@ -89,18 +86,14 @@ export class Client {
    *   `action.once` is set
    */
   async do(action: Action, signal: AbortSignal): Promise<HttpResponse> {
-    const endpoints = this.#endpoints
     const errors: Error[] = []
-    for (let i = this.#first; i < this.#first + endpoints.length; i++) {
-      const at = i % endpoints.length
-      const endpoint = endpoints[at]!
+    for (const endpoint of this.#endpoints) {
       try {
-        const response = await this.#send(endpoint, action, signal)
-        this.#first = at
-        return response
+        return await this.#send(endpoint, action, signal)
       } catch (error) {
         if (signal.aborted || action.once === true) throw error
         errors.push(error as Error)
+        this.#endpoints = this.#endpoints.toSorted((a, b) => Number(a === endpoint) - Number(b === endpoint))
       }
     }
     throw new ClusterError(errors)

@@ -9,7 +9,7 @@ import type { PeerTransport } from '../../consensus/raft/transport.ts'
 import { messageSizeBound } from './append-stream.ts'
 import type { LocalIdentity } from './compatibility.ts'
 import { ProtocolError, isForwarded } from './message-check.ts'
-import { type DialLimits, HANDSHAKE_TIMEOUT_MS, type PeerTls, UrlPicker } from './peer-address.ts'
+import { type DialLimits, HANDSHAKE_TIMEOUT_MS, type PeerTls, PeerAddresses } from './peer-address.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
 import { type KnownMembers, PeerRequests } from './peer-requests.ts'
 import { Peer } from './peer.ts'
@@ -109,11 +109,11 @@ export class HttpPeerTransport implements PeerTransport {
     if (this.#isStopped || !this.#isOther(id) || this.#peers.has(id) || this.#remotes.has(id)) return
     if (this.#options.cluster.isRemoved(id) || this.#remotes.size >= REMOTES_MAX) return
     const { local, tls, limits, barrier, clock } = this.#context
-    const picker = new UrlPicker(peerUrls)
-    if (picker.pick() === undefined) return
+    const addresses = new PeerAddresses(peerUrls)
+    if (addresses.all[0] === undefined) return
     const pipeline = new Pipeline({
       local,
-      picker,
+      addresses,
       tls,
       limits,
       barrier,

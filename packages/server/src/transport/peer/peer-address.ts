@@ -89,32 +89,25 @@ export function dialPeer(
   return socket
 }
 
-/** Selects one of a peer's URLs, and fails over to the next when it stops working. */
-export class UrlPicker {
-  #addresses: readonly PeerAddress[] = []
-  #picked = 0
+/** A peer's addresses, ordered by how long ago each has failed. A request uses the first. */
+export class PeerAddresses {
+  #all: readonly PeerAddress[] = []
 
   constructor(urls: readonly string[]) {
-    this.update(urls)
+    this.replace(urls)
   }
 
-  /** Replaces the URLs, ignoring invalid ones, and selects the first in sorted order. */
-  update(urls: readonly string[]): void {
-    this.#addresses = [...urls].sort().flatMap((url) => splitPeerUrl(url)?.address ?? [])
-    this.#picked = 0
-  }
-
+  /** Invalid URLs are left out, so there may be no address. */
   get all(): readonly PeerAddress[] {
-    return this.#addresses
+    return this.#all
   }
 
-  /** The selected address, or undefined if the peer has no valid URL. */
-  pick(): PeerAddress | undefined {
-    return this.#addresses[this.#picked]
+  replace(urls: readonly string[]): void {
+    this.#all = urls.toSorted().flatMap((url) => splitPeerUrl(url)?.address ?? [])
   }
 
-  /** Selects the next address. No-op if `address` is no longer selected, so concurrent failures advance only once. */
+  /** Moves `address` to the end, so requests that fail together do not skip an address that has not been tried. */
   failed(address: PeerAddress): void {
-    if (this.pick() === address) this.#picked = (this.#picked + 1) % this.#addresses.length
+    this.#all = this.#all.toSorted((a, b) => Number(a === address) - Number(b === address))
   }
 }

@@ -13,7 +13,7 @@ import type { PeerContext } from './peer-context.ts'
 import { Pipeline } from './pipeline.ts'
 import { Prober } from './probing.ts'
 import { postSnapshot } from './snapshot-post.ts'
-import { UrlPicker } from './peer-address.ts'
+import { PeerAddresses } from './peer-address.ts'
 import type { PeerRelease } from '../../consensus/membership/peer-releases.ts'
 import type { PeerMetrics } from '../../common/metrics/index.ts'
 import { holdsV2Call } from '../../consensus/raft/v2-entries.ts'
@@ -31,7 +31,7 @@ export class Peer {
   readonly status: PeerStatus
   readonly metrics: PeerMetrics
   readonly #context: PeerContext
-  readonly #picker: UrlPicker
+  readonly #addresses: PeerAddresses
   readonly #pipeline: Pipeline
   readonly #readers: readonly StreamReader[]
   readonly #snapshotBackoff: Backoff
@@ -44,7 +44,7 @@ export class Peer {
   constructor(id: bigint, urls: readonly string[], context: PeerContext) {
     this.id = id
     this.#context = context
-    this.#picker = new UrlPicker(urls)
+    this.#addresses = new PeerAddresses(urls)
     this.#snapshotBackoff = new Backoff(context.clock)
     this.metrics = context.metricsOf(id)
     this.metrics.known = true
@@ -59,7 +59,7 @@ export class Peer {
     const onRemoved = (): void => context.removedFromCluster(id)
     const common = {
       local: context.local,
-      picker: this.#picker,
+      addresses: this.#addresses,
       status: this.status,
       tls: context.tls,
       limits: context.limits,
@@ -86,7 +86,7 @@ export class Peer {
 
   /** Replaces the peer's URLs. Existing connections stay open. */
   update(urls: readonly string[]): void {
-    this.#picker.update(urls)
+    this.#addresses.replace(urls)
     this.#prober.stop()
     this.#prober = this.#newProber()
     this.#resetBackoff()
@@ -201,7 +201,7 @@ export class Peer {
 
   async #postSnapshot(message: Message, database: DatabaseExport): Promise<boolean> {
     const { local, tls, limits, clock, logger } = this.#context
-    const address = this.#picker.pick()
+    const address = this.#addresses.all[0]
     const fields = {
       'snapshot-index': message.snapshot?.metadata.index,
       'remote-peer-id': hexId(this.id),
@@ -243,7 +243,7 @@ export class Peer {
       logger.warn('failed to send database snapshot', { ...fields, error })
       // The export has failed, which says nothing about the peer.
       if (error instanceof BackendError) return false
-      this.#picker.failed(address)
+      this.#addresses.failed(address)
       this.status.failed('post snapshot', error instanceof Error ? error.message : String(error))
       this.#context.reportUnreachable(this.id)
       return false
@@ -280,7 +280,7 @@ export class Peer {
     const { http, barrier, clock, logger } = this.#context
     return new Prober({
       id: hexId(this.id),
-      picker: this.#picker,
+      addresses: this.#addresses,
       metrics: this.metrics,
       http,
       barrier,

@@ -10,7 +10,13 @@ import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, peerErrorText, saysBadCertificate } from './dial-error.ts'
 import { FROM_REMOVED } from './message-check.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
-import { type DialLimits, type PeerAddress, type PeerTls, type UrlPicker, dialPeer } from './peer-address.ts'
+import {
+  type DialLimits,
+  type PeerAddress,
+  type PeerTls,
+  type PeerAddresses,
+  dialPeer,
+} from './peer-address.ts'
 import type { PeerStatus } from './peer-status.ts'
 import { readShortBody } from './bodies.ts'
 
@@ -27,7 +33,7 @@ export const KEPT_IDLE_MS = IDLE_TIMEOUT_MS - 1000
 
 export interface PipelineOptions {
   readonly local: LocalIdentity
-  readonly picker: UrlPicker
+  readonly addresses: PeerAddresses
   readonly tls: PeerTls | undefined
   readonly limits: DialLimits
   readonly barrier: Barrier
@@ -92,7 +98,7 @@ export class Pipeline {
 
   #postNext(): void {
     while (this.#posting.size < POSTERS && this.#queue.length > 0 && !this.#isStopped) {
-      const address = this.#options.picker.pick()
+      const address = this.#options.addresses.all[0]
       const post = this.#queue.shift()
       if (post === undefined) return
       this.#queuedBytes -= post.sizeBound
@@ -146,7 +152,7 @@ export class Pipeline {
         status?.postEnded()
       } else {
         request.destroy()
-        this.#options.picker.failed(address)
+        this.#options.addresses.failed(address)
         status?.postEnded(peerErrorText(error))
         this.#backoff.failed(error)
         this.#reportFailure(message)
@@ -167,7 +173,7 @@ export class Pipeline {
     let agent = this.#agents.get(address)
     if (agent === undefined) {
       for (const [other, outdated] of this.#agents) {
-        if (this.#options.picker.all.includes(other)) continue
+        if (this.#options.addresses.all.includes(other)) continue
         outdated.destroy()
         this.#agents.delete(other)
       }

@@ -5,7 +5,7 @@ import { silentLogger } from '../../common/log/index.ts'
 import { failingBarrier } from '../../common/log/testing/failing-barrier.ts'
 import type { PeerHttp } from '../../consensus/membership/peer-http.ts'
 import { createMetrics } from '../../common/metrics/index.ts'
-import { UrlPicker } from './peer-address.ts'
+import { PeerAddresses } from './peer-address.ts'
 import { Prober } from './probing.ts'
 
 for (const { name, requestMs, responseMs, aheadMs } of [
@@ -27,7 +27,7 @@ for (const { name, requestMs, responseMs, aheadMs } of [
     }
     const prober = new Prober({
       id: '2',
-      picker: new UrlPicker(['http://peer.test:2380']),
+      addresses: new PeerAddresses(['http://peer.test:2380']),
       http,
       barrier: failingBarrier,
       clock,

@@ -5,7 +5,7 @@ import type { PeerMetrics } from '../../common/metrics/index.ts'
 import { sendOk } from '../../api/http/responses.ts'
 import type { PeerHttp } from '../../consensus/membership/peer-http.ts'
 import { peerErrorText } from './dial-error.ts'
-import type { UrlPicker } from './peer-address.ts'
+import type { PeerAddresses } from './peer-address.ts'
 import { KEPT_IDLE_MS } from './pipeline.ts'
 
 export const PROBING_PATH = '/raft/probing'
@@ -25,7 +25,7 @@ export function serveProbe(response: ServerResponse, clock: Clock): void {
 
 export interface ProberOptions {
   readonly id: string
-  readonly picker: UrlPicker
+  readonly addresses: PeerAddresses
   readonly http: PeerHttp
   readonly barrier: Barrier
   readonly clock: Clock
@@ -53,7 +53,7 @@ export class Prober {
   #arm(): Timer {
     return this.#options.clock.setTimer(PROBE_INTERVAL_MS, () => {
       this.#timer = this.#arm()
-      for (const { url } of this.#options.picker.all) this.#options.barrier.watch(this.#probe(url))
+      for (const { url } of this.#options.addresses.all) this.#options.barrier.watch(this.#probe(url))
     })
   }
 

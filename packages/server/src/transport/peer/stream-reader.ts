@@ -18,7 +18,13 @@ import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, isConnectionRefused, peerErrorText, saysBadCertificate } from './dial-error.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
 import { ProtocolError } from './message-check.ts'
-import { type DialLimits, type PeerAddress, type PeerTls, type UrlPicker, dialPeer } from './peer-address.ts'
+import {
+  type DialLimits,
+  type PeerAddress,
+  type PeerTls,
+  type PeerAddresses,
+  dialPeer,
+} from './peer-address.ts'
 import type { PeerStatus } from './peer-status.ts'
 import { type ResponseHead, ResponseParser } from './response-parser.ts'
 
@@ -54,7 +60,7 @@ export interface StreamReaderOptions {
   readonly type: StreamType
   readonly local: LocalIdentity
   readonly remoteId: bigint
-  readonly picker: UrlPicker
+  readonly addresses: PeerAddresses
   readonly status: PeerStatus
   readonly tls: PeerTls | undefined
   readonly limits: DialLimits
@@ -120,10 +126,10 @@ export class StreamReader {
   }
 
   #connect(): void {
-    const { type, local, remoteId, picker, tls, limits, clock } = this.#options
+    const { type, local, remoteId, addresses, tls, limits, clock } = this.#options
     this.#timer = undefined
     this.#backoff.attempt()
-    const address = picker.pick()
+    const address = addresses.all[0]
     if (address === undefined) {
       this.#dialLater()
       return
@@ -142,7 +148,7 @@ export class StreamReader {
 
   /** Handles one connection attempt until it fails or its stream closes, then schedules the next. */
   #follow(socket: Socket, request: string, address: PeerAddress): void {
-    const { clock, picker, metrics, limits } = this.#options
+    const { clock, addresses, metrics, limits } = this.#options
     const attempt: Attempt = { isOver: false, establishedMs: undefined }
     let deadline: Deadline | undefined
     const fail = (error: unknown): void => {
@@ -162,7 +168,7 @@ export class StreamReader {
         this.#reportLoss(error)
         return
       }
-      picker.failed(address)
+      addresses.failed(address)
       this.#reportDial(peerErrorText(error))
       this.isRefused = isConnectionRefused(error)
       if (this.isRefused) this.#options.onRefused()
