@@ -12,7 +12,7 @@ const { PutResponse } = etcdserverpb
 
 export const put = clientCommand({
   name: 'put',
-  use: 'put [options] <key> [<value>]',
+  use: 'put [options] <key> <value> (<value> can also be given from stdin)',
   short: 'Writes a key',
   long: [
     'Writes <value> to <key>. If <value> is missing, all of standard input becomes the value, including a newline',
