@@ -13,6 +13,7 @@ export const EntryType = {
 } as const
 export type EntryType = (typeof EntryType)[keyof typeof EntryType]
 
+/** All of etcd's types. Those that members exchange are listed in `admission.ts`. */
 export const MessageType = {
   MsgHup: 0,
   MsgBeat: 1,
@@ -41,6 +42,22 @@ export const MessageType = {
 } as const
 export type MessageType = (typeof MessageType)[keyof typeof MessageType]
 
+export const ConfChangeType = {
+  ConfChangeAddNode: 0,
+  ConfChangeRemoveNode: 1,
+  ConfChangeUpdateNode: 2,
+  ConfChangeAddLearnerNode: 3,
+} as const
+export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType]
+
+/** The decoded `data` of an `EntryConfChange`. `id` identifies the proposal. A `nodeId` of 0n changes nothing. */
+export interface ConfChange {
+  id: bigint
+  type: ConfChangeType
+  nodeId: bigint
+  context: Uint8Array | undefined
+}
+
 /** A log entry. `data` is undefined in the empty entry that a leader appends at the start of its term. */
 export interface Entry {
   type: EntryType
@@ -56,7 +73,7 @@ export interface HardState {
   commit: number
 }
 
-/** The members of the group. `votersOutgoing` is empty except during a joint change. */
+/** The voters and learners. The other fields describe a joint configuration, which no etcd enters. */
 export interface ConfState {
   voters: bigint[]
   learners: bigint[]
@@ -77,7 +94,7 @@ export interface Snapshot {
   metadata: SnapshotMetadata
 }
 
-/** A message. Its `type` decides which fields are used. `vote` and `responses` are never sent to other members. */
+/** A message. Its `type` decides which fields are used. etcd uses `vote` and `responses` only within a process. */
 export interface Message {
   type: MessageType
   to: bigint
@@ -97,13 +114,6 @@ export interface Message {
 
 /** The id that means "no member". */
 export const NONE = 0n
-/** The target of `MsgStorageAppend`: the part of the driver that writes the log. */
-export const LOCAL_APPEND_THREAD = 0xffff_ffff_ffff_ffffn
-/** The target of `MsgStorageApply`: the part of the driver that applies entries to the state machine. */
-export const LOCAL_APPLY_THREAD = 0xffff_ffff_ffff_fffen
-
-/** A size or count without a limit. */
-export const NO_LIMIT = Infinity
 
 const noEntries: Entry[] = []
 const noResponses: Message[] = []
@@ -140,77 +150,11 @@ export function emptyConfState(): ConfState {
   return { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false }
 }
 
-export function emptySnapshot(): Snapshot {
-  return { data: undefined, metadata: { confState: emptyConfState(), index: 0, term: 0 } }
+export function messageTypeName(type: MessageType): string {
+  return Object.entries(MessageType).find(([, number]) => number === type)?.[0] ?? String(type)
 }
 
-export function isEmptySnapshot(snapshot: Snapshot): boolean {
-  return snapshot.metadata.index === 0
-}
-
-export function isEmptyHardState(state: HardState): boolean {
-  return state.term === 0 && state.vote === NONE && state.commit === 0
-}
-
-/** Types that a member sends to itself or its storage, never to a peer. */
-export function isLocalType(type: MessageType): boolean {
-  switch (type) {
-    case MessageType.MsgHup:
-    case MessageType.MsgBeat:
-    case MessageType.MsgUnreachable:
-    case MessageType.MsgSnapStatus:
-    case MessageType.MsgCheckQuorum:
-    case MessageType.MsgStorageAppend:
-    case MessageType.MsgStorageAppendResp:
-    case MessageType.MsgStorageApply:
-    case MessageType.MsgStorageApplyResp:
-      return true
-    default:
-      return false
-  }
-}
-
-/** Types that respond to a message from this member. */
-export function isResponseType(type: MessageType): boolean {
-  switch (type) {
-    case MessageType.MsgAppResp:
-    case MessageType.MsgVoteResp:
-    case MessageType.MsgHeartbeatResp:
-    case MessageType.MsgUnreachable:
-    case MessageType.MsgReadIndexResp:
-    case MessageType.MsgPreVoteResp:
-    case MessageType.MsgStorageAppendResp:
-    case MessageType.MsgStorageApplyResp:
-      return true
-    default:
-      return false
-  }
-}
-
-/** Types that may arrive without a term: forwarded requests, and snapshots, which hold only committed state. */
-export function mayLackTerm(type: MessageType): boolean {
-  switch (type) {
-    case MessageType.MsgProp:
-    case MessageType.MsgReadIndex:
-    case MessageType.MsgTransferLeader:
-    case MessageType.MsgForgetLeader:
-    case MessageType.MsgSnap:
-      return true
-    default:
-      return false
-  }
-}
-
-/** Vote and pre-vote requests. */
-export function isElectionType(type: MessageType): boolean {
-  return type === MessageType.MsgVote || type === MessageType.MsgPreVote
-}
-
-/** Types that only a leader sends. */
-export function isLeaderType(type: MessageType): boolean {
-  return type === MessageType.MsgApp || type === MessageType.MsgHeartbeat || type === MessageType.MsgSnap
-}
-
-export function isLocalTarget(id: bigint): boolean {
-  return id === LOCAL_APPEND_THREAD || id === LOCAL_APPLY_THREAD
+/** Compares a `context` or an entry's `data` with the bytes that are expected there. */
+export function isSameBytes(bytes: Uint8Array | undefined, expected: Uint8Array): boolean {
+  return bytes?.length === expected.length && expected.every((byte, at) => byte === bytes[at])
 }

@@ -1,80 +1,69 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { InvariantError } from './invariant.ts'
-import { type Entry, EntryType, type Message, MessageType, emptySnapshot, newMessage } from './messages.ts'
-import type { RawNode } from './raw-node.ts'
-import { CalmGroup } from './testing/calm-group.ts'
-import { SimRandom } from './simulation/sim-random.ts'
+import { SeededRandom, seeds, underSeed } from '@etcd-ts/testkit'
+import { InvariantError, type Message, MessageType, newMessage } from './index.ts'
+import { type TestMember, bytes, entries, ledByA, snapshotAt } from './testing/cluster.ts'
 
-const messageTypes = Object.values(MessageType)
-const entryTypes = Object.values(EntryType)
-
-/** A message that nobody would send, with numbers around those of a group of three in term 2. */
-function nonsense(random: SimRandom): Message {
-  const bytes = (): Uint8Array | undefined => {
-    return random.chance(30)
-      ? undefined
-      : Uint8Array.from({ length: random.below(20) }, () => random.below(256))
+/** Passes the checks of the server's peer port, but is otherwise nonsense. Its numbers are near the recipient's. */
+function hostileMessage(random: SeededRandom, { id, raft }: TestMember): Message {
+  const near = (value: number): number =>
+    random.chance(0.5) ? value : Math.max(0, value + random.between(-3, 2))
+  const anyIndex = (): number => (random.chance(0.03) ? 2 ** 40 : near(raft.log.lastIndex))
+  const term = near(raft.term)
+  const index = anyIndex()
+  const logTerm = near(raft.log.termAt(index) ?? term)
+  const terms =
+    logTerm > term ? [] : Array.from({ length: random.below(4) }, () => random.between(logTerm, term))
+  const log = terms
+    .sort((one, other) => one - other)
+    .map((one) => `${one}${random.pick(['', ':x', ':+d', ':?e'])}`)
+  const snapshot = snapshotAt(
+    index,
+    logTerm,
+    random.pick(['abc', 'ab', 'c', '']),
+    random.pick(['', '', 'd', 'a']),
+  )
+  return {
+    ...newMessage(random.pick(Object.values(MessageType)), id),
+    from: BigInt(random.between(1, 5)),
+    term,
+    index,
+    logTerm,
+    entries: entries(log.join(' '), index + 1),
+    commit: anyIndex(),
+    reject: random.chance(0.4),
+    rejectHint: anyIndex(),
+    context: random.pick([undefined, bytes(''), bytes('CampaignTransfer'), bytes('CampaignLeaderGone')]),
+    snapshot: random.chance(0.8) ? snapshot : undefined,
   }
-  const number = (): number => random.pick([0, 1, 2, 3, 4, 5, 6, 100, Number.MAX_SAFE_INTEGER])
-  const message = newMessage(random.pick(messageTypes), 1n)
-  message.from = random.pick([0n, 1n, 2n, 3n, 9n])
-  message.term = random.pick([0, 1, 2, 2, 2, 3])
-  message.logTerm = number()
-  message.index = number()
-  message.commit = random.pick([0, 1, 4, 5])
-  message.reject = random.chance(50)
-  message.rejectHint = number()
-  message.context = bytes()
-  message.entries = Array.from({ length: random.below(4) }, (_, at): Entry => {
-    const isPlausible = random.chance(70)
-    return {
-      type: random.pick(entryTypes),
-      term: random.pick([1, 2, 3]),
-      index: isPlausible ? message.index + 1 + at : number(),
-      data: bytes(),
-    }
-  })
-  if (random.chance(30)) {
-    message.snapshot = emptySnapshot()
-    const { metadata } = message.snapshot
-    metadata.index = number()
-    metadata.term = number()
-    metadata.confState.voters = [1n, 2n, 3n]
-    if (random.chance(20)) metadata.confState.learners = [2n]
-  }
-  return message
 }
 
-/** What a group of three can be asked to face: its leader, a follower, one that campaigns. */
-function open(seed: number): RawNode {
-  const group = new CalmGroup(3, { preVote: seed % 2 === 0, checkQuorum: seed % 3 === 0 })
-  group.elect(seed % 4 < 2 ? 1n : 2n)
-  if (seed % 4 === 3) group.node(1n).campaign()
-  return group.node(1n)
-}
-
-void test('no message makes a member fail but one that proves the cluster to be broken', () => {
-  let invariants = 0
-  for (let seed = 0; seed < 400; seed++) {
-    const random = new SimRandom(seed)
-    const node = open(seed)
+function run(seed: number): void {
+  const random = new SeededRandom(seed)
+  const limits = { messageBytes: 20, inflightMessages: 2 }
+  const { cluster, a, b, c } = ledByA({ preVote: random.chance(0.5), limits })
+  c.campaign().take()
+  for (let step = 0; step < 60; step++) {
+    const member = random.pick([a, a, b, c])
+    const { term, log } = member.raft
+    const { committed } = log
+    member.isDiskStalled = random.chance(0.3)
     try {
-      for (let i = 0; i < 60; i++) {
-        node.step(nonsense(random))
-        if (random.chance(20)) node.tick()
-        if (random.chance(20) && node.hasReady()) {
-          node.ready()
-          node.advance()
-        }
-      }
+      member.receive(hostileMessage(random, member))
     } catch (error) {
-      // Told that entries are committed which it does not have, or of a configuration that contradicts itself,
-      // a member does right to stop.
-      assert.ok(error instanceof InvariantError, `seed ${seed}: ${String(error)}`)
-      assert.match(error.message, /^tocommit|^unable to restore config/, `seed ${seed}`)
-      invariants++
+      // A member is right to stop at a snapshot whose membership contradicts itself.
+      if (error instanceof InvariantError && error.message.startsWith('the snapshot has')) return
+      throw error
     }
+    assert.ok(member.raft.term >= term && log.committed >= committed)
+    assert.ok(log.applied <= log.committed && log.committed <= log.lastIndex)
+    if (random.chance(0.2)) member.tick(random.below(12))
+    if (random.chance(0.2)) member.propose('y')
+    if (random.chance(0.1)) log.compact(log.applied)
+    if (random.chance(0.3)) cluster.deliver()
   }
-  assert.ok(invariants < 100)
+}
+
+void test('no well-formed message makes a member throw, except a snapshot with an invalid membership', async () => {
+  for (const seed of seeds({ ci: 1000, local: 300 })) await underSeed(seed, () => run(seed))
 })

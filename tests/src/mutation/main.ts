@@ -30,7 +30,7 @@ const TARGETS = [
     ),
   },
 ]
-const NOT_PRODUCT = /\.(test|bench)\.js$|\/(simulation|cases|testing)\/|\/describe/
+const NOT_PRODUCT = /\.(test|bench)\.js$|\/(simulation|testing)\//
 /** These test the simulations rather than the product. */
 const SELF_TESTS = /^found: |is found out|^the same seed/
 /** These take seconds whatever the number of seeds, so they run only with `--test`. */

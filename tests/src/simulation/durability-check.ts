@@ -11,15 +11,15 @@ export class DurabilityCheck {
 
   /** Call before the member sends anything. @param fail receives the violations @throws Violation */
   watch(process: SimProcess, { member }: RunningMember, fail: (error: unknown) => void): void {
-    const { transport, node } = member.parts
+    const { transport, raft } = member.parts
     let durable = durableLogOf(process)
-    this.#claims.restarted(node.raft, durable)
+    this.#claims.restarted(raft, durable)
     // Most claims repeat an earlier one, and reading the log for each would take most of the simulation's time.
     const isDurable = (claim: Claim): boolean =>
       supports(durable, claim) || supports((durable = durableLogOf(process)), claim)
     const check = (message: Message): void => {
       try {
-        if (process.isAlive) this.#claims.sent(message, node.raft, isDurable)
+        if (process.isAlive) this.#claims.sent(message, raft, isDurable)
       } catch (error) {
         fail(error)
       }

@@ -25,11 +25,10 @@ export class ExpiryCheck {
     const passedMs = clock.monotonicMs() - this.#checkedMs
     this.#checkedMs += passedMs
     if (leader === undefined) return
-    const { lessor, loop, node } = leader.parts
+    const { lessor, loop, log } = leader.parts
     if (loop.term !== this.#term) this.#idleMs = new Map()
     this.#term = loop.term
-    if (!lessor.isPrimary || leader.process?.isPaused === true || loop.appliedIndex < node.raft.log.lastIndex)
-      return
+    if (!lessor.isPrimary || leader.process?.isPaused === true || loop.appliedIndex < log.lastIndex) return
     for (const lease of lessor.list()) {
       if (lessor.remainingMs(lease) > 0) continue
       const idleMs = (this.#idleMs.get(lease) ?? 0) + passedMs

@@ -21,8 +21,8 @@ export class MembershipCheck {
    * its configuration.
    */
   checkIfChanged(node: Node): void {
-    const { log, tracker } = node.parts.node.raft
-    const now = [tracker.config, node.isReady, node.appliedIndex < log.firstIndex - 1]
+    const { log, membership } = node.parts.raft
+    const now = [membership, node.isReady, node.appliedIndex < log.firstIndex - 1]
     if (this.#seen.get(node)?.every((seen, i) => seen === now[i]) === true) return
     this.#seen.set(node, now)
     this.check(node, node.appliedIndex)
@@ -33,12 +33,12 @@ export class MembershipCheck {
    * configuration.
    */
   check(node: Node, index: number): void {
-    const { cluster, node: raftNode } = node.parts
-    const { log, tracker } = raftNode.raft
+    const { cluster, raft } = node.parts
+    const { log, membership } = raft
     // Raft adopts a snapshot's configuration before the snapshot is installed, and initial members know each other
     // from the start.
     if (index < log.firstIndex - 1 || index < this.#cluster.founders.length) return
-    const found = describe(tracker.config.voters.incoming, tracker.config.learners)
+    const found = describe(membership.voters, membership.learners)
     const known = this.#configurations.get(index) ?? found
     this.#configurations.set(index, known)
     if (found !== known)

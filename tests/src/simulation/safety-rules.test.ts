@@ -7,9 +7,9 @@ import { fileURLToPath } from 'node:url'
 
 type Edit = readonly [file: string, text: string, replacement: string]
 
-const earlyVotes: Edit = ['/raft.js', '!this.options.unsafeEarlyVoteRequests', 'false']
-const noOwnVote: Edit = ['/election.js', '!role.votes.has(raft.id)', 'false']
-const noImpliedCommit: Edit = ['/raft.js', 'log.committed === 0', 'true']
+const earlyVotes: Edit = ['/vote-request.js', 'member.sendWhenDurable(', 'member.send(']
+const noOwnVote: Edit = ['/tally.js', 'hasGranted(candidate)', 'true']
+const noImpliedCommit: Edit = ['/campaign.js', 'log.committed === 0', 'true']
 /** These checks would end the search before any harm is done. */
 const onlyConsequences: Edit[] = [
   ['/group.js', 'claim !== undefined', 'false'],
@@ -64,13 +64,13 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
   },
   {
     rule: 'a hint is no match',
-    edits: [['/progress.js', 'this.match = 0', 'this.match = hint']],
+    edits: [['/link.js', 'this.match = 0', 'this.match = hint']],
     run: [SEARCH, 'diskCopies'],
     finds: /which its disk lacks/,
   },
   {
     rule: "a heartbeat commits only a log of the leader's term",
-    edits: [['/follower.js', 'log.lastTerm === raft.term', 'true']],
+    edits: [['/follower.js', 'log.has(log.lastIndex, member.term)', 'true']],
     run: [SEARCH, 'diskCopies'],
     finds: /commits another entry/,
   },

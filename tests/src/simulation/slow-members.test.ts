@@ -146,11 +146,11 @@ void test('a connected follower that lags across snapshots catches up from the l
   })
   const slow = cluster.follower
   await slowDown(cluster, slow, 'datasync', 2000)
-  const { log, loop } = cluster.leader!.parts
+  const { log, loop, snapshots } = cluster.leader!.parts
   const { lastIndex } = slow.loop
   for (let i = 0; i < 20; i++) assert.equal(await cluster.ask(Put, { key }), '')
-  await cluster.until('a snapshot', () => log.snapshot().metadata.index > lastIndex + 5)
-  assert.ok(log.firstIndex() <= loop.matchOf(slow.parts.memberId)! + 1)
+  await cluster.until('a snapshot', () => snapshots.index > lastIndex + 5)
+  assert.ok(log.firstIndex <= loop.matchOf(slow.parts.memberId)! + 1)
 })
 
 void test('the only member needs one election, although a sync takes longer than its timeout', async () => {

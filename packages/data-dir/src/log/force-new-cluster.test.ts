@@ -1,20 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  type ConfState,
-  ConfChangeType,
-  type Entry,
-  EntryType,
-  decodeConfChange,
-  emptyConfState,
-  encodeConfChange,
-} from '@etcd-ts/raft'
+import { raftpb } from '@etcd-ts/api'
+import { type ConfState, ConfChangeType, type Entry, EntryType, emptyConfState } from '@etcd-ts/raft'
 import { forceNewCluster } from './force-new-cluster.ts'
 
 const SELF = 0xffffffffffffffffn
 
 function change(index: number, type: ConfChangeType, nodeId: bigint): Entry {
-  const data = encodeConfChange({ id: 7n, type, nodeId, context: undefined })
+  const data = raftpb.ConfChange.encode({ id: 7n, type, nodeId, context: undefined })
   return { type: EntryType.EntryConfChange, term: 3, index, data }
 }
 
@@ -44,7 +37,7 @@ function forced(commit: number, entries: readonly Entry[], confState: Partial<Co
     if (entry.type === EntryType.EntryNormal) return `${entry.index} ${entry.data === undefined ? '' : 'x'}`
     assert.equal(entry.term, 4)
     assert.equal(entry.type, EntryType.EntryConfChange)
-    const { id, type, nodeId, context } = decodeConfChange(entry.data ?? new Uint8Array())
+    const { id, type, nodeId, context } = raftpb.ConfChange.decode(entry.data ?? new Uint8Array())
     assert.equal(id, 0n)
     assert.ok(type === add || type === remove)
     const text = context === undefined ? '' : ` ${Buffer.from(context).toString('utf8')}`
@@ -94,11 +87,6 @@ void test('a learner is promoted first', () => {
     '8 +ffffffffffffffff {"id":18446744073709551615,"peerURLs":null,"isPromote":true}',
     '9 -5',
   ])
-})
-
-void test('both halves of a change that is under way leave', () => {
-  const confState = { voters: [SELF, 1n], votersOutgoing: [SELF, 2n], learnersNext: [2n], learners: [3n] }
-  assert.deepEqual(forced(7, [], confState), ['8 -1', '9 -2', '10 -3'])
 })
 
 void test('a member whose removal may have been rejected, as that of the last voter, is removed again', () => {

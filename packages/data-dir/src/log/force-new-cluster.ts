@@ -1,12 +1,11 @@
+import { raftpb } from '@etcd-ts/api'
 import {
-  type ConfState,
+  type ConfChange,
   ConfChangeType,
+  type ConfState,
   type Entry,
   EntryType,
   type HardState,
-  confChangeOf,
-  encodeConfChange,
-  toConfChangeV2,
 } from '@etcd-ts/raft'
 import { memberJson } from '../members/member.ts'
 
@@ -43,7 +42,7 @@ type Role = 'voter' | 'learner'
  *
  * A learner is promoted. (etcd adds it again, which has no effect, and the member cannot start.)
  *
- * @throws ConfChangeDecodeError if an entry cannot be decoded
+ * @throws DecodeError if an entry cannot be decoded
  */
 export function forceNewCluster(lost: LostCluster): ForcedLog {
   const { memberId, hardState, confState, entries, lastIndex } = lost
@@ -58,7 +57,7 @@ export function forceNewCluster(lost: LostCluster): ForcedLog {
   const vote = term === hardState.term ? hardState.vote : 0n
   let index = lastIndex
   const add = (type: ConfChangeType, nodeId: bigint, context?: string): void => {
-    const data = encodeConfChange({
+    const data = raftpb.ConfChange.encode({
       id: 0n,
       type,
       nodeId,
@@ -81,12 +80,11 @@ export function forceNewCluster(lost: LostCluster): ForcedLog {
 
 function removes(entry: Entry, memberId: bigint): boolean {
   const change = confChangeOf(entry)
-  return (
-    change !== undefined &&
-    toConfChangeV2(change).changes.some(
-      ({ type, nodeId }) => type === ConfChangeType.ConfChangeRemoveNode && nodeId === memberId,
-    )
-  )
+  return change?.type === ConfChangeType.ConfChangeRemoveNode && change.nodeId === memberId
+}
+
+function confChangeOf({ type, data }: Entry): ConfChange | undefined {
+  return type === EntryType.EntryConfChange ? raftpb.ConfChange.decode(data ?? new Uint8Array()) : undefined
 }
 
 function withoutEffect({ term, index }: Entry): Entry {
@@ -99,19 +97,13 @@ function withoutEffect({ term, index }: Entry): Entry {
  */
 function rolesAfter(confState: ConfState, entries: readonly Entry[], memberId: bigint): Map<bigint, Role> {
   const roles = new Map<bigint, Role>()
-  for (const id of [...confState.voters, ...confState.votersOutgoing]) roles.set(id, 'voter')
-  for (const id of [...confState.learners, ...confState.learnersNext]) {
-    if (!roles.has(id)) roles.set(id, 'learner')
-  }
-  for (const entry of entries) {
-    const change = confChangeOf(entry)
-    if (change === undefined) continue
-    for (const { type, nodeId } of toConfChangeV2(change).changes) {
-      if (type === ConfChangeType.ConfChangeAddNode) roles.set(nodeId, 'voter')
-      else if (type === ConfChangeType.ConfChangeAddLearnerNode) roles.set(nodeId, 'learner')
-      else if (type === ConfChangeType.ConfChangeRemoveNode && roles.get(memberId) === 'voter')
-        roles.delete(nodeId)
-    }
+  for (const id of confState.voters) roles.set(id, 'voter')
+  for (const id of confState.learners) roles.set(id, 'learner')
+  for (const { type, nodeId } of entries.flatMap((entry) => confChangeOf(entry) ?? [])) {
+    if (type === ConfChangeType.ConfChangeAddNode) roles.set(nodeId, 'voter')
+    else if (type === ConfChangeType.ConfChangeAddLearnerNode) roles.set(nodeId, 'learner')
+    else if (type === ConfChangeType.ConfChangeRemoveNode && roles.get(memberId) === 'voter')
+      roles.delete(nodeId)
   }
   return roles
 }

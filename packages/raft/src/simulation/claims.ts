@@ -1,8 +1,8 @@
 /** A member never claims what its disk does not hold. All simulations check that with these rules. */
-import { describeMessage } from '../cases/describe.ts'
+import type { LogPosition } from '../log/raft-log.ts'
 import { type Message, MessageType } from '../messages.ts'
 import type { Raft } from '../raft.ts'
-import { type LogPosition, TERM_UNKNOWN } from '../raft-log.ts'
+import { describeMessage } from './describe.ts'
 import { type StoredState, holdsEntry } from './member-store.ts'
 import { Violation } from './violation.ts'
 
@@ -20,8 +20,8 @@ export interface Claim {
 export function claimOf(message: Message, raft: Raft): Claim | undefined {
   const { type, from, to, term, index, logTerm, reject, snapshot } = message
   /** A leader may have replaced the entry while the message waited for the disk. */
-  const entryOf = (inTerm: number, entryTerm: number): LogPosition | undefined =>
-    index > 0 && raft.term === inTerm && entryTerm !== TERM_UNKNOWN && raft.log.term(index) === entryTerm
+  const entryOf = (inTerm: number, entryTerm: number | undefined): LogPosition | undefined =>
+    index > 0 && raft.term === inTerm && entryTerm !== undefined && raft.log.has(index, entryTerm)
       ? { index, term: entryTerm }
       : undefined
   switch (type) {
@@ -32,7 +32,7 @@ export function claimOf(message: Message, raft: Raft): Claim | undefined {
     case MessageType.MsgVoteResp:
       return reject ? { term } : { term, vote: to }
     case MessageType.MsgAppResp:
-      return reject ? { term } : { term, entry: entryOf(term, raft.log.term(index)) }
+      return reject ? { term } : { term, entry: entryOf(term, raft.log.termAt(index)) }
     case MessageType.MsgApp:
     case MessageType.MsgHeartbeat:
     case MessageType.MsgTimeoutNow:
@@ -69,7 +69,9 @@ export class Claims {
     const termBefore = this.#votes.get(raft.id)?.term ?? 0
     if (term > termBefore || (term === termBefore && vote !== undefined))
       this.#votes.set(raft.id, { term, vote })
-    if (raft.raftState === 'leader') this.#leaderTermMax = Math.max(this.#leaderTermMax, raft.term)
+    // An append can replace acknowledged entries even if its sender has stepped down since it was created.
+    if (message.type === MessageType.MsgApp) this.#leaderTermMax = Math.max(this.#leaderTermMax, term)
+    if (raft.role === 'leader') this.#leaderTermMax = Math.max(this.#leaderTermMax, raft.term)
     if (message.type !== MessageType.MsgAppResp || entry === undefined) return
     const before = this.#acknowledgements.get(raft.id)
     if (before?.term !== term || entry.index > before.entry!.index) this.#acknowledgements.set(raft.id, claim)
@@ -88,7 +90,7 @@ export class Claims {
     )
       throw new Violation(`member ${id} has lost entry ${acknowledged.entry!.index}, which it acknowledged`)
     // A member that has committed nothing has no configuration, and cannot campaign.
-    if (log.committed > 0 && log.confChangesIn(log.committed, log.lastIndex).length > 1)
+    if (log.committed > 0 && log.changes.filter((index) => index > log.committed).length > 1)
       throw new Violation(`member ${id} starts with a configuration that is two changes behind its log`)
   }
 }

@@ -10,7 +10,9 @@ export {
   isBlank,
 } from './member-store.ts'
 export { type Claim, Claims, claimOf, supports } from './claims.ts'
-export { describeMessage } from '../cases/describe.ts'
+export { type Change, changeOf, entryOfChange } from './changes.ts'
+export { describeLog, describeMessage } from './describe.ts'
+export { InspectedRaft } from './inspected-raft.ts'
 export { Violation } from './violation.ts'
 export type { Plant } from './plants.ts'
 export { SimRandom } from './sim-random.ts'

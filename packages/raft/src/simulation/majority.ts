@@ -1,4 +1,3 @@
-import { confChangeOf } from '../conf-change-codec.ts'
 import type { SimMember } from './sim-member.ts'
 import type { SimRandom } from './sim-random.ts'
 
@@ -10,26 +9,20 @@ import type { SimRandom } from './sim-random.ts'
  */
 export function someMajority(latest: readonly SimMember[], random: SimRandom): SimMember[] | undefined {
   if (latest.some((member) => !member.isUp || hasUnappliedChange(member))) return undefined
-  const votes = new Map<bigint, boolean>()
-  for (const id of latest.flatMap(({ raft }) => raft.tracker.ids)) votes.set(id, false)
-  for (const { id } of latest) votes.set(id, true)
-  const suffices = ({ raft }: SimMember): boolean => raft.tracker.tally(votes) === 'won'
-  if (!latest.every(suffices)) return undefined
   const chosen = new Set(latest)
+  const isChosen = (voter: bigint): boolean => [...chosen].some(({ id }) => id === voter)
+  const suffices = (): boolean => latest.every(({ raft }) => raft.membership.isQuorum(isChosen))
+  if (!suffices()) return undefined
   for (const member of shuffled(latest, random)) {
-    votes.set(member.id, false)
-    if (chosen.size > 1 && latest.every(suffices)) chosen.delete(member)
-    else votes.set(member.id, true)
+    chosen.delete(member)
+    if (!suffices()) chosen.add(member)
   }
   return [...chosen]
 }
 
 /** Whether the member's log has a configuration change that is not applied yet. */
 function hasUnappliedChange({ raft: { log }, applied }: SimMember): boolean {
-  if (log.unstable.snapshot !== undefined || applied + 1 < log.firstIndex) return true
-  return log
-    .slice(applied + 1, log.lastIndex + 1, Infinity)
-    .some((entry) => confChangeOf(entry) !== undefined)
+  return log.isInstalling || log.changes.some((index) => index > applied)
 }
 
 function shuffled<T>(things: readonly T[], random: SimRandom): T[] {

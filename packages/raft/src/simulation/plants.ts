@@ -6,7 +6,7 @@ export type Plant =
   | 'syncSkipped'
   /** The vote is left out of the hard state on disk. */
   | 'voteNotPersisted'
-  /** Leaders serve reads by their lease, and members pause for longer than the lease. */
+  /** Leaders confirm reads in the name of their followers, without waiting for a response. */
   | 'readWithoutQuorum'
   /** A response to any heartbeat confirms the newest read. */
   | 'wrongReadConfirmed'

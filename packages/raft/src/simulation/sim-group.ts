@@ -1,6 +1,6 @@
 /** The members of a simulated group, the network between them, and what each of them does in a round. */
-import { describeMessage } from '../cases/describe.ts'
 import { type Message, MessageType } from '../messages.ts'
+import { describeMessage } from './describe.ts'
 import { type MemberStore, StoreDamage } from './member-store.ts'
 import { MemoryStore } from './memory-store.ts'
 import type { Plant } from './plants.ts'
@@ -24,7 +24,7 @@ export interface GroupOptions {
   readonly focus?: Focus | undefined
   /** Receives each event. */
   readonly trace?: ((text: string) => void) | undefined
-  /** Makes the store of a member instead of one in memory: members then write asynchronously. */
+  /** Makes the store of a member instead of one in memory. */
   readonly openStore?: ((id: bigint, random: SimRandom) => MemberStore) | undefined
   /** See `TruthOptions.checksPromises`. */
   readonly checksPromises?: boolean | undefined
@@ -60,6 +60,7 @@ export class SimGroup {
   readonly #trace: ((text: string) => void) | undefined
   readonly #openStore: (id: bigint, random: SimRandom) => MemberStore
   readonly #reusesReadContexts: boolean
+  readonly #crashPercentAtWork: number
 
   constructor({ seed, plant, focus, trace, openStore, checksPromises = true }: GroupOptions) {
     const random = new SimRandom(seed)
@@ -69,8 +70,8 @@ export class SimGroup {
     this.#openStore = openStore ?? ((_, chance) => new MemoryStore(chance, plant))
     this.founders = chooseFounders(random, focus)
     this.weather = chooseWeather(random, focus)
-    const chosen = chooseMemberOptions(random, plant)
-    this.options = openStore === undefined ? chosen : { ...chosen, asyncStorageWrites: true }
+    this.options = chooseMemberOptions(random)
+    this.#crashPercentAtWork = random.chance(30) ? 1 : 0
     this.#reusesReadContexts = random.chance(40) || focus === 'reads'
     this.network = new SimNetwork(chooseNetwork(random, focus), random.fork(), (message) =>
       this.#lost(message),
@@ -87,10 +88,9 @@ export class SimGroup {
       random,
       truth: this.truth,
       plant: this.#plant,
-      founders: isFounder ? this.founders.map((founder) => ({ id: founder })) : undefined,
-      founderCount: this.founders.length,
+      founders: isFounder ? this.founders : undefined,
       reusesReadContexts: this.#reusesReadContexts,
-      crashesAtWork: () => !this.isRecovering && random.chance(1),
+      crashesAtWork: () => !this.isRecovering && random.chance(this.#crashPercentAtWork),
       send: (message) => this.network.send(message),
       trace: (text) => this.note(text),
     })
@@ -123,7 +123,7 @@ export class SimGroup {
   }
 
   leader(among: readonly SimMember[] = this.up()): SimMember | undefined {
-    const leaders = among.filter((member) => member.isUp && member.raft.role.kind === 'leader')
+    const leaders = among.filter((member) => member.isUp && member.raft.role === 'leader')
     return leaders.sort((a, b) => b.raft.term - a.raft.term)[0]
   }
 
@@ -132,7 +132,7 @@ export class SimGroup {
     for (const member of this.up()) {
       if (this.isPaused(member.id)) continue
       for (let ticks = this.#ticks(member.id); ticks > 0 && member.isUp; ticks--) {
-        this.act(member, () => member.node.tick())
+        this.act(member, () => member.raft.tick())
       }
       this.#work(member)
     }
@@ -143,7 +143,7 @@ export class SimGroup {
     this.round++
     for (const message of this.network.advance(() => false)) this.#deliver(message)
     for (const member of this.up()) {
-      this.act(member, () => member.node.tick())
+      this.act(member, () => member.raft.tick())
       while (this.#work(member));
     }
   }
@@ -178,13 +178,11 @@ export class SimGroup {
     }
     const { disk, apply } = this.weather
     const fault = this.diskFaults.get(member.id)?.kind
-    // A synchronous driver is blocked by its disk.
-    if (fault !== undefined && this.options.asyncStorageWrites !== true) return false
-    act(90, () => member.handleReady())
-    if (fault !== 'full') act(disk, () => member.runAppendThread())
+    act(90, () => member.takeEffects())
+    if (fault !== 'full') act(disk, () => member.write())
     if (fault === undefined) act(disk, () => member.finishSync())
-    act(apply, () => member.runApplyThread())
-    act(30, () => member.handleReady())
+    act(apply, () => member.apply())
+    act(30, () => member.takeEffects())
     return isBusy
   }
 
@@ -212,14 +210,14 @@ export class SimGroup {
     }
     const sender = this.members.get(message.from)
     if (sender?.isUp === true && this.random.chance(20)) {
-      this.act(sender, () => sender.node.reportUnreachable(message.to))
+      this.act(sender, () => sender.raft.reportUnreachable(message.to))
     }
   }
 
   #report(message: Message, isDelivered: boolean): void {
     const sender = this.members.get(message.from)
     if (sender?.isUp === true) {
-      this.act(sender, () => sender.node.reportSnapshot(message.to, isDelivered))
+      this.act(sender, () => sender.raft.reportSnapshot(message.to, isDelivered))
     }
   }
 
@@ -238,7 +236,7 @@ export class SimGroup {
     const { raft } = member
     this.truth.observe(member, [...this.members.values()], member.commitSeen, member.leaderTermSeen)
     member.commitSeen = raft.log.committed
-    const isLeader = raft.role.kind === 'leader'
+    const isLeader = raft.role === 'leader'
     if (isLeader && member.leaderTermSeen !== raft.term) {
       this.elections++
       this.note(`${member.id} leads in term ${raft.term}`)

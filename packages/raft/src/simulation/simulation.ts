@@ -1,6 +1,6 @@
-import { type AnyConfChange, ConfChangeTransition, ConfChangeType } from '../conf-change.ts'
-import { describeConfState } from '../describe-config.ts'
-import type { ConfState } from '../messages.ts'
+import { ConfChangeType, EntryType, NONE, newEntry } from '../messages.ts'
+import { entryOfChange } from './changes.ts'
+import { describeConfState, describeLog } from './describe.ts'
 import { someMajority } from './majority.ts'
 import { type GroupOptions, SimGroup } from './sim-group.ts'
 import type { SimMember } from './sim-member.ts'
@@ -19,8 +19,8 @@ export interface SimulationResult {
   readonly committed: number
   readonly elections: number
   readonly transfers: number
+  readonly stepDowns: number
   readonly confChanges: number
-  readonly joint: number
   readonly withLearners: number
   readonly snapshots: number
   readonly reads: number
@@ -40,7 +40,7 @@ const MEMBERS_MAX = 9
  * Runs one group through rounds of everything that can go wrong, then lets it recover, all of it chosen by `seed`:
  * messages that get lost, late, out of order, twice, in one direction only; partitions; crashes that lose what is not
  * synced; stalled and full disks; members that stand still; clocks of different speeds that jump; snapshots; membership changes; transfers of
- * leadership; reads. It recovers in two steps: a random majority without the others, then everybody.
+ * leadership; leaders that step down; reluctant members; reads. It recovers in two steps: a random majority without the others, then everybody.
  *
  * @throws Violation if a promise of raft is broken, at the moment when it is, or if the group does not recover
  */
@@ -59,6 +59,7 @@ export class Simulation {
   #proposals = 0
   readonly #focus: SimulationOptions['focus']
   #majorities = 0
+  #stepDowns = 0
 
   constructor(options: SimulationOptions) {
     this.#group = new SimGroup(options)
@@ -86,14 +87,14 @@ export class Simulation {
 
   result(): SimulationResult {
     const { truth, fingerprint, elections, transfers, snapshots, crashes } = this.#group
-    const { committed, confChanges, joint, withLearners, reads } = truth
+    const { committed, confChanges, withLearners, reads } = truth
     return {
       fingerprint,
       committed,
       elections,
       transfers,
+      stepDowns: this.#stepDowns,
       confChanges,
-      joint,
       withLearners,
       snapshots,
       reads,
@@ -189,7 +190,7 @@ export class Simulation {
     }
     this.#group.note(`the clock of ${id} jumps`)
     for (let ticks = this.#random.between(1, 25); ticks > 0 && member.isUp; ticks--) {
-      this.#group.act(member, () => member.node.tick())
+      this.#group.act(member, () => member.raft.tick())
     }
   }
 
@@ -212,24 +213,44 @@ export class Simulation {
     some(transfer, () => {
       const leader = this.#group.leader()
       const transferee = random.pick([...this.#group.members.keys()])
-      if (leader !== undefined) this.#group.act(leader, () => leader.node.transferLeader(transferee))
+      if (leader !== undefined) this.#group.act(leader, () => leader.raft.transferLeadership(transferee))
     })
     for (const [id, until] of this.#group.paused) {
       // Those who waited for it come first.
       const member = this.#group.members.get(id)!
       if (until === this.#group.round && member.isUp) this.#group.act(member, () => member.read())
     }
-    some(transfer / 2, (member) => member.node.campaign())
-    some(0.5, (member) => member.node.forgetLeader())
+    some(transfer / 2, (member) => member.raft.campaign())
+    some(transfer / 4, (member) =>
+      member.raft.transferLeadership(random.pick([...this.#group.members.keys()])),
+    )
+    some(transfer / 4, () => this.#stepDown())
+    some(transfer / 2, (member) => (member.raft.isReluctant = random.chance(30)))
+    some(5, (member) => member.raft.postponeQuorumCheck())
     for (const member of up) this.#missLeader(member)
+  }
+
+  /** The successor is any other member, even a learner or a removed one, or none. */
+  #stepDown(): void {
+    const leader = this.#group.leader()
+    if (leader === undefined) return
+    const others = [...this.#group.members.keys()].filter((id) => id !== leader.id)
+    const successor = this.#random.pick([NONE, ...others])
+    this.#group.note(`${leader.id} steps down for ${successor}`)
+    this.#stepDowns++
+    this.#group.act(leader, () => {
+      leader.raft.isReluctant = this.#random.chance(50)
+      leader.raft.stepDown(successor)
+    })
   }
 
   /** A member notices, after some delay, that its leader has exited. Occasionally it is a false alarm. */
   #missLeader(member: SimMember): void {
     if (!member.isUp || this.#group.isPaused(member.id)) return
-    const { lead } = member.raft
-    const hasEnded = this.#group.members.get(lead)?.isUp === false
-    if (this.#random.chance(hasEnded ? 30 : 0.3)) this.#group.act(member, () => member.node.reportGone(lead))
+    const { leader } = member.raft
+    const hasEnded = this.#group.members.get(leader)?.isUp === false
+    if (this.#random.chance(hasEnded ? 30 : 0.3))
+      this.#group.act(member, () => member.raft.reportGone(leader))
   }
 
   #propose(member: SimMember): void {
@@ -237,37 +258,26 @@ export class Simulation {
     const data = Uint8Array.from({ length: text.length + this.#random.below(40) }, (_, at) => {
       return at < text.length ? text.charCodeAt(at) : at
     })
-    member.node.propose(data)
+    member.raft.propose([newEntry(EntryType.EntryNormal, data)])
   }
 
   #proposeConfChange(member: SimMember): void {
     const random = this.#random
-    const { votersOutgoing } = member.confState
-    if (votersOutgoing.length > 0 && random.chance(70)) {
-      member.node.proposeConfChange(change(ConfChangeTransition.ConfChangeTransitionAuto, []))
-      return
-    }
-    const one = (): { type: ConfChangeType; nodeId: bigint } => ({
-      type: random.pick([
-        ConfChangeType.ConfChangeAddNode,
-        ConfChangeType.ConfChangeAddNode,
-        ConfChangeType.ConfChangeAddLearnerNode,
-        ConfChangeType.ConfChangeRemoveNode,
-        ConfChangeType.ConfChangeUpdateNode,
-      ]),
+    const type = random.pick([
+      ConfChangeType.ConfChangeAddNode,
+      ConfChangeType.ConfChangeAddNode,
+      ConfChangeType.ConfChangeAddLearnerNode,
+      ConfChangeType.ConfChangeRemoveNode,
+      ConfChangeType.ConfChangeUpdateNode,
+    ])
+    // Of several changes in one batch, the leader must ignore all but the first.
+    const changes = Array.from({ length: random.pick([1, 1, 1, 2]) }, () => ({
+      type,
       nodeId: BigInt(random.between(1, MEMBERS_MAX)),
-    })
-    if (random.chance(50)) {
-      const { type, nodeId } = one()
-      this.#ensureMember(nodeId)
-      this.#group.note(`${member.id} proposes change ${type} of ${nodeId}`)
-      member.node.proposeConfChange({ id: 0n, type, nodeId, context: undefined })
-      return
-    }
-    const changes = Array.from({ length: random.between(1, 3) }, one)
+    }))
     for (const { nodeId } of changes) this.#ensureMember(nodeId)
-    this.#group.note(`${member.id} proposes changes ${changes.map((c) => `${c.type}:${c.nodeId}`).join(' ')}`)
-    member.node.proposeConfChange(change(random.pick([0, 1, 2] as const), changes))
+    this.#group.note(`${member.id} proposes change ${type} of ${changes.map(({ nodeId }) => nodeId).join()}`)
+    member.raft.propose(changes.map(entryOfChange))
   }
 
   /** Starts a joining member with empty storage. */
@@ -286,12 +296,12 @@ export class Simulation {
     this.#group.paused.clear()
     this.#group.diskFaults.clear()
     for (const member of this.#group.members.values()) if (!member.isUp) this.#group.start(member)
+    // Without pre-vote, the others' hopeless campaigns raise the term, and so keep restarting a reluctant member's timer.
+    if (!this.#group.options.preVote) for (const { raft } of this.#group.up()) raft.isReluctant = false
     this.#group.network.clear()
     for (let rounds = 0; rounds < ROUNDS_TO_CALM_DOWN; rounds++) yield* this.#calmRound()
     if (!this.#canRecover()) return
-    // As in etcd's library, a follower with a higher term otherwise ignores the leader, and may be unable to campaign.
-    const { checkQuorum, preVote } = this.#group.options
-    const majority = checkQuorum || preVote ? someMajority(this.#latestMembers(), this.#random) : undefined
+    const majority = someMajority(this.#latestMembers(), this.#random)
     if (majority !== undefined) {
       const ids = majority.map(({ id }) => id)
       this.#group.note(`${ids.join(' ')} alone`)
@@ -312,9 +322,9 @@ export class Simulation {
   /** Whether the surviving members have a quorum. */
   #canRecover(): boolean {
     if (this.#group.damaged.size === 0) return true
-    const votes = new Map([...this.#group.members].map(([id, { isUp }]) => [id, isUp]))
-    const members = this.#group.up().filter(({ raft }) => raft.tracker.config.voters.incoming.length > 0)
-    return members.length > 0 && members.every(({ raft }) => raft.tracker.tally(votes) === 'won')
+    const isUp = (id: bigint): boolean => this.#group.members.get(id)?.isUp === true
+    const members = this.#group.up().filter(({ raft }) => raft.membership.voters.length > 0)
+    return members.length > 0 && members.every(({ raft }) => raft.membership.isQuorum(isUp))
   }
 
   /** @param alone the members that must converge without the others. Default: all. */
@@ -329,10 +339,11 @@ export class Simulation {
       if (leader === undefined) continue
       if (goal === 0) {
         // The next committed entry proves progress after the faults have stopped.
-        if (leader.node.propose(Uint8Array.of(1)) === undefined) goal = leader.raft.log.lastIndex
+        if (leader.raft.propose([newEntry(EntryType.EntryNormal, Uint8Array.of(1))]))
+          goal = leader.raft.log.lastIndex
         continue
       }
-      // Leaving a joint configuration may have removed some of them.
+      // A proposal that was still in flight may have removed some of them.
       const members = this.#latestMembers().filter((member) => alone?.includes(member) ?? true)
       if (hasConverged(members, goal)) return
       // A leader that was elected in between may have lost the entry.
@@ -370,7 +381,10 @@ export class Simulation {
       if (latest === undefined || member.applied > latest.applied) latest = member
     }
     const state = latest?.confState
-    const ids = state === undefined || state.voters.length === 0 ? this.#group.founders : membersOf(state)
+    const ids =
+      state === undefined || state.voters.length === 0
+        ? this.#group.founders
+        : [...state.voters, ...state.learners]
     return ids.filter((id) => !this.#group.damaged.has(id)).map((id) => this.#group.members.get(id)!)
   }
 
@@ -378,7 +392,7 @@ export class Simulation {
     return [...this.#group.members.values()]
       .map((member) => {
         const state = member.isUp
-          ? `${member.raft.role.kind} term ${member.raft.term} ${member.raft.log.describe()}`
+          ? `${member.raft.role} term ${member.raft.term} ${describeLog(member.raft.log)}`
           : 'down'
         return `${member.id}: ${state}, applied ${member.applied}, ${describeConfState(member.confState)}`
       })
@@ -391,22 +405,10 @@ function hasConverged(members: readonly SimMember[], goal: number): boolean {
   return (
     first !== undefined &&
     first.applied >= goal &&
-    !first.confState.autoLeave &&
     members.every(({ isUp, applied, digest }) => {
       return isUp && applied === first.applied && digest === first.digest
     })
   )
-}
-
-function change(
-  transition: ConfChangeTransition,
-  changes: { type: ConfChangeType; nodeId: bigint }[],
-): AnyConfChange {
-  return { transition, changes, context: undefined }
-}
-
-function membersOf({ voters, learners, votersOutgoing, learnersNext }: ConfState): bigint[] {
-  return [...new Set([...voters, ...learners, ...votersOutgoing, ...learnersNext])]
 }
 
 function replaceInfinity(_: string, value: unknown): unknown {

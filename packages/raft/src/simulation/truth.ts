@@ -1,8 +1,7 @@
-import { describeConfState } from '../describe-config.ts'
 import { type ConfState, type Entry, type Message, MessageType } from '../messages.ts'
-import type { Raft } from '../raft.ts'
-import { TERM_UNKNOWN } from '../raft-log.ts'
 import { Claims, supports } from './claims.ts'
+import { describeConfState, describeLog } from './describe.ts'
+import type { InspectedRaft } from './inspected-raft.ts'
 import { type StoredState, holdsEntry } from './member-store.ts'
 import { Violation } from './violation.ts'
 
@@ -16,7 +15,7 @@ interface Committed {
 /** A member as the checker sees it. */
 export interface Observed {
   readonly id: bigint
-  readonly raft: Raft
+  readonly raft: InspectedRaft
   /** What would survive any crash. */
   readonly durable: StoredState
 }
@@ -54,8 +53,7 @@ export class Truth {
   /** `#committed[i]` is the entry of index `i + 1`. */
   readonly #committed: Committed[] = []
   readonly #confStates = new Map<number, string>()
-  /** How many of them were joint, and how many had learners. */
-  joint = 0
+  /** How many of them had learners. */
   withLearners = 0
   reads = 0
 
@@ -68,9 +66,9 @@ export class Truth {
     return this.#committed.length
   }
 
-  /** How many membership changes have taken effect. */
+  /** How many membership changes have taken effect, without the founding ones. */
   get confChanges(): number {
-    return this.#confStates.size
+    return Math.max(0, this.#confStates.size - this.#options.founderCount)
   }
 
   /** `message` leaves a member. */
@@ -121,18 +119,23 @@ export class Truth {
     if (log.committed < previousCommit) {
       throw new Violation(`commit index of ${id} fell from ${previousCommit} to ${log.committed}`)
     }
-    if (log.applied > log.applying || log.applying > log.committed || log.committed > log.lastIndex) {
-      throw new Violation(`indexes of ${id} are out of order: ${log.describe()}, last=${log.lastIndex}`)
+    const { applied, committed, durable, submitted, lastIndex } = log
+    if (
+      applied > Math.min(committed, durable) ||
+      durable > submitted ||
+      Math.max(committed, submitted) > lastIndex
+    ) {
+      throw new Violation(`indexes of ${id} are out of order: ${describeLog(log)}`)
     }
-    const isLeader = raft.role.kind === 'leader'
+    const isLeader = raft.role === 'leader'
     if (isLeader && wasLeaderOf !== term) this.#elected(member)
     for (let index = Math.max(previousCommit + 1, log.firstIndex); index <= log.committed; index++) {
-      this.#commit(id, index, log.slice(index, index + 1, Infinity)[0]!, term)
+      this.#commit(id, index, log.read(index, index)[0]!, term)
     }
     if (!isLeader) return
     // Record new commits now: later checks need the entries, and a follower only learns what a leader committed.
     if (log.committed > previousCommit) {
-      if (wasLeaderOf === term && log.term(log.committed) !== term) {
+      if (wasLeaderOf === term && log.termAt(log.committed) !== term) {
         throw new Violation(
           `leader ${id} of term ${term} commits ${log.committed} of another term by counting`,
         )
@@ -142,11 +145,13 @@ export class Truth {
     this.#checkProgress(member, all)
   }
 
-  #checkProgress({ id, raft: { log, tracker, term: leaderTerm } }: Observed, all: readonly Observed[]): void {
+  #checkProgress({ id, raft }: Observed, all: readonly Observed[]): void {
+    const { log, term: leaderTerm } = raft
+    const leader = raft.leadership!
     for (const other of all) {
-      const progress = tracker.progress.get(other.id)
-      if (progress === undefined) continue
-      const { match, next } = progress
+      const match = leader.matchOf(other.id)
+      const flow = leader.links.get(other.id)?.flow
+      const next = flow !== undefined && 'next' in flow ? flow.next : Infinity
       if (match >= next || match > log.lastIndex) {
         throw new Violation(
           `leader ${id} has match ${match} and next ${next} of ${other.id}, last=${log.lastIndex}`,
@@ -155,8 +160,8 @@ export class Truth {
       // A later leader may have replaced it.
       const isOfLaterTerm = other.durable.hardState.term > leaderTerm
       if (match === 0 || isOfLaterTerm || !this.#options.checksPromises) continue
-      const term = log.term(match)
-      if (term === TERM_UNKNOWN || holdsEntry(other.durable, match, term)) continue
+      const term = log.termAt(match)
+      if (term === undefined || holdsEntry(other.durable, match, term)) continue
       throw new Violation(
         `leader ${id} takes ${other.id} to have ${match} of term ${term}, which its disk has not`,
       )
@@ -171,8 +176,7 @@ export class Truth {
       const committed = this.#committed[index - 1]!
       // Its votes may have been delayed, and a later leader may have committed entries in the meantime.
       if (committed.decidedIn >= term) break
-      const own = log.term(index)
-      if (own === TERM_UNKNOWN || own !== committed.term) {
+      if (!log.has(index, committed.term)) {
         throw new Violation(
           `${id} leads in term ${term} without entry ${index} of term ${committed.term}, which is committed`,
         )
@@ -213,10 +217,7 @@ export class Truth {
     if (known !== undefined && known !== text) {
       throw new Violation(`member ${id} has another configuration at ${index}: ${text}, others ${known}`)
     }
-    if (known === undefined) {
-      if (state.votersOutgoing.length > 0) this.joint++
-      if (state.learners.length > 0) this.withLearners++
-    }
+    if (known === undefined && state.learners.length > 0) this.withLearners++
     this.#confStates.set(index, text)
   }
 
@@ -231,9 +232,9 @@ export class Truth {
 
 function checkDurable({ id, raft }: Observed, all: readonly Observed[]): void {
   const index = raft.log.committed
-  const term = raft.log.term(index)
-  const votes = new Map(all.map((member) => [member.id, holdsEntry(member.durable, index, term)]))
-  if (raft.tracker.tally(votes) !== 'won') {
+  const term = raft.log.termAt(index)!
+  const holders = all.filter(({ durable }) => holdsEntry(durable, index, term)).map((member) => member.id)
+  if (!raft.membership.isQuorum((voter) => holders.includes(voter))) {
     throw new Violation(`leader ${id} commits ${index} of term ${term}, which is not on a quorum's disks`)
   }
 }

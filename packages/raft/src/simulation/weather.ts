@@ -1,5 +1,3 @@
-import { NO_LIMIT } from '../messages.ts'
-import type { Plant } from './plants.ts'
 import type { MemberOptions } from './sim-member.ts'
 import type { NetworkOptions } from './sim-network.ts'
 import type { SimRandom } from './sim-random.ts'
@@ -17,6 +15,7 @@ export interface Weather {
   readonly diskFault: number
   /** A clock gets another speed, or jumps ahead. */
   readonly skew: number
+  /** A leader transfers its leadership. Stepping down, campaigns and reluctance are in proportion. */
   readonly transfer: number
   readonly confChange: number
   readonly propose: number
@@ -116,23 +115,17 @@ export function chooseFounders(random: SimRandom, focus: Focus | undefined): big
   return [1n, 2n, 3n, 4n, 5n, 6n, 7n].slice(0, random.pick([1, 2, 3, 3, 3, 4, 5, 5, 7]))
 }
 
-export function chooseMemberOptions(random: SimRandom, plant: Plant | undefined): MemberOptions {
-  const checkQuorum = random.chance(60)
+export function chooseMemberOptions(random: SimRandom): MemberOptions {
   return {
     electionTicks: random.pick([4, 10, 10]),
-    heartbeatTicks: random.between(1, 3),
-    asyncStorageWrites: random.chance(70),
-    maxSizePerMessage: random.pick([0, 60, 300, NO_LIMIT]),
-    maxCommittedSizePerReady: random.pick([1, 100, NO_LIMIT]),
-    maxUncommittedSize: random.pick([200, NO_LIMIT]),
-    maxInflightMessages: random.pick([1, 3, 256]),
-    checkQuorum: checkQuorum || plant === 'readWithoutQuorum',
     preVote: random.chance(60),
-    readOnlyOption: plant === 'readWithoutQuorum' ? 'leaseBased' : 'safe',
-    stepDownOnRemoval: random.chance(50),
-    disableProposalForwarding: random.chance(10),
-    omitRedundantMessages: random.chance(80),
-    maxCatchUpBytes: random.pick([0, 2000, NO_LIMIT]),
+    limits: {
+      messageBytes: random.pick([1, 60, 300, Infinity]),
+      inflightMessages: random.pick([1, 3, 256]),
+      inflightBytes: random.pick([100, Infinity, Infinity]),
+      catchUpBytes: random.pick([0, 2000, Infinity]),
+      unappliedBytes: random.pick([200, Infinity]),
+    },
   }
 }
 

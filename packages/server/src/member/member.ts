@@ -37,7 +37,7 @@ const SAVE_TOKENS_MS = 10_000
 const QUORUM_CHECK_MS = 20
 
 /**
- * One cluster member: storage, Raft node, state machine and services. It owns no listeners.
+ * One cluster member: storage, Raft, state machine and services. It owns no listeners.
  *
  * Its supervisor calls `open`, `start`, `join` and `stop`. All of it runs on one thread.
  */
@@ -81,7 +81,7 @@ export class Member {
   }
 
   debugVars(): Readonly<Record<string, unknown>> {
-    return debugVars(this.parts.loop)
+    return debugVars(this.parts.raft)
   }
 
   /**
@@ -148,9 +148,7 @@ export class Member {
       if (config.features.InitialCorruptCheck && storage.isRestart)
         await during('corruptionCheck', () => parts.corruptionChecks.initialCheck())
       if (takeover !== undefined && !tasks.isStopped)
-        await during('storage', () =>
-          takeover.complete(parts.backend, parts.wal, parts.log.initialState().hardState),
-        )
+        await during('storage', () => takeover.complete(parts.backend, parts.wal, storage.hardState))
     } catch (error) {
       await takeover?.discard()
       throw error

@@ -1,8 +1,7 @@
 import { hexId } from '@etcd-ts/api'
-import { raftStateName } from '@etcd-ts/raft'
+import type { Raft } from '@etcd-ts/raft'
 import { alarmName } from '../state-machine/apply/alarms.ts'
 import { describeFeatures, withoutSecrets } from '../common/config/index.ts'
-import type { RaftLoop } from '../consensus/raft/raft-loop.ts'
 import type { MemberParts } from './parts.ts'
 
 /** Copies the member's state into its metrics once per scrape, so that the hot path need not update them. */
@@ -38,20 +37,34 @@ export function fillFromMember(parts: MemberParts): void {
   disk.watched = [parts.diskGuard.data, parts.diskGuard.wal]
 }
 
-export function debugVars(loop: Pick<RaftLoop, 'status'>): Readonly<Record<string, unknown>> {
-  const { id, hardState, raftState, applied, leadTransferee, lead } = loop.status()
+const STATE_NAMES = {
+  follower: 'StateFollower',
+  preCandidate: 'StatePreCandidate',
+  candidate: 'StateCandidate',
+  leader: 'StateLeader',
+}
+
+export function debugVars({
+  id,
+  term,
+  vote,
+  leader,
+  role,
+  log,
+  transferee,
+}: Raft): Readonly<Record<string, unknown>> {
   return {
     cmdline: withoutSecrets(process.argv),
     memstats: process.memoryUsage(),
     'raft.status': {
       id: hexId(id),
-      term: hardState.term,
-      vote: hexId(hardState.vote),
-      commit: hardState.commit,
-      lead: hexId(lead),
-      raftState: raftStateName(raftState),
-      applied,
-      leadtransferee: hexId(leadTransferee),
+      term,
+      vote: hexId(vote),
+      commit: log.committed,
+      lead: hexId(leader),
+      raftState: STATE_NAMES[role],
+      applied: log.applied,
+      leadtransferee: hexId(transferee),
     },
   }
 }

@@ -39,7 +39,7 @@ import { DiskGuard } from '../state-machine/quota/disk-guard.ts'
 import { Quota } from '../state-machine/quota/quota.ts'
 import { SPACE_CHECK_MS, SpaceAlarm } from '../state-machine/quota/space-alarm.ts'
 import { SpaceWarnings } from '../state-machine/quota/space-warnings.ts'
-import { newRawNode } from '../consensus/raft/new-raw-node.ts'
+import { newRaft } from '../consensus/raft/new-raft.ts'
 import { Proposals, proposalObserver } from '../consensus/raft/proposals.ts'
 import { Proposer } from '../consensus/raft/proposer.ts'
 import { RaftLoop } from '../consensus/raft/raft-loop.ts'
@@ -103,7 +103,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const diskGuard = new DiskGuard(base)
 
   // Raft: proposals in, committed entries out.
-  const node = newRawNode(base)
+  const raft = newRaft(base)
   const requestIds = new RequestIds(
     storage.memberId,
     ports.firstRequestCounter ?? ports.random.below(FIRST_COUNTER_LIMIT),
@@ -114,11 +114,11 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     proposalObserver({ ...base, budget }),
     budget.limitBytes / 2,
   )
-  const loop = new RaftLoop({ ...base, node, requestIds, proposals })
+  const loop = new RaftLoop({ ...base, raft, requestIds, proposals })
   const proposer = new Proposer({ ...base, diskGuard, loop, requestIds, proposals })
 
   const authStore = new AuthStore(storage.backend)
-  const bootstrapRecord = new BootstrapRecord({ ...base, node, authStore })
+  const bootstrapRecord = new BootstrapRecord({ ...base, authStore })
 
   // Peer transport.
   const removal = new Removal(base)
@@ -146,7 +146,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     ...base,
     ...auth,
     diskGuard,
-    node,
+    raft,
     requestIds,
     proposals,
     loop,

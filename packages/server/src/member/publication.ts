@@ -1,7 +1,7 @@
 import { hexId } from '@etcd-ts/api'
 import { attributesJson, isOfRestore } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
-import type { MemoryStorage } from '@etcd-ts/raft'
+import type { RaftLog } from '@etcd-ts/raft'
 import { MIN_CLUSTER_VERSION, type ServerConfig } from '../common/config/index.ts'
 import type { Cluster } from '../consensus/membership/cluster.ts'
 import type { VersionGate } from '../consensus/membership/cluster-version.ts'
@@ -68,11 +68,11 @@ export function hasBeenCurrent({
 }: {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'member'>
-  readonly log: Pick<MemoryStorage, 'snapshot'>
+  readonly log: Pick<RaftLog, 'base'>
   readonly loop: Pick<RaftLoop, 'appliedIndex'>
 }): boolean {
-  const { metadata } = log.snapshot()
-  if (isOfRestore(metadata) && loop.appliedIndex === metadata.index) return true
+  const { base } = log
+  if (isOfRestore(base) && loop.appliedIndex === base.index) return true
   return (cluster.member(memberId)?.clientUrls.length ?? 0) > 0
 }
 

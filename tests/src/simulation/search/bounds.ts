@@ -1,4 +1,5 @@
-import { type ConfChange, ConfChangeType } from '@etcd-ts/raft'
+import { ConfChangeType } from '@etcd-ts/raft'
+import type { Change } from '@etcd-ts/raft/simulation'
 
 /** How often each kind of event may still happen. Ending a fault is free. */
 export type Budget = Partial<
@@ -21,7 +22,7 @@ export interface Bounds {
   /** The first of them starts as the leader of term 2, with two entries. */
   readonly founders: number
   /** The membership changes, in the order in which they are proposed. */
-  readonly changes?: readonly ConfChange[]
+  readonly changes?: readonly Change[]
   readonly preVote?: boolean
   /** The only member whose disk, process and links have faults. Default: all. */
   readonly faulty?: number
@@ -30,7 +31,7 @@ export interface Bounds {
 
 const changeOf =
   (type: ConfChangeType) =>
-  (nodeId: bigint): ConfChange => ({ id: 0n, type, nodeId, context: undefined })
+  (nodeId: bigint): Change => ({ type, nodeId })
 const add = changeOf(ConfChangeType.ConfChangeAddNode)
 const remove = changeOf(ConfChangeType.ConfChangeRemoveNode)
 

@@ -1,22 +1,20 @@
+import { EntryType, type Message, MessageType, type Snapshot, newEntry } from '@etcd-ts/raft'
 import {
-  type ConfChange,
-  type ConfState,
-  LOCAL_APPEND_THREAD,
-  LOCAL_APPLY_THREAD,
-  MemoryStorage,
-  type Message,
-  MessageType,
-  NO_LIMIT,
-  RawNode,
-  confChangeOf,
-  describeProgress,
-} from '@etcd-ts/raft'
-import { type Claim, type StoreWrite, type StoredState, claimOf } from '@etcd-ts/raft/simulation'
+  type Change,
+  type Claim,
+  InspectedRaft,
+  type StoreWrite,
+  type StoredState,
+  changeOf,
+  claimOf,
+  describeLog,
+  entryOfChange,
+} from '@etcd-ts/raft/simulation'
 import { entryKey, writeKey } from './wal-state.ts'
 
 export type Input =
   | Message
-  | ConfChange
+  | Change
   | 'start'
   /** All writes so far are durable. */
   | 'synced'
@@ -31,128 +29,137 @@ export interface Output {
   readonly writes: StoreWrite[]
 }
 
-/** Drives the real Raft as the server does, but returns its messages and writes instead of performing them. */
-export class RaftProcess {
-  readonly node: RawNode
-  readonly #storage = new MemoryStorage()
-  #confState: ConfState
-  /** The responses that wait for a sync. A repeated one is dropped, as the network might do. */
-  readonly #waiting = new Map<string, Message>()
+const ELECTION_TICKS = 2
+const OPTIONS = {
+  electionTicks: ELECTION_TICKS,
+  electionTimeoutMs: 0,
+  random: { below: () => 0 },
+  limits: {
+    messageBytes: Infinity,
+    inflightMessages: Infinity,
+    inflightBytes: Infinity,
+    catchUpBytes: Infinity,
+    unappliedBytes: Infinity,
+  },
+}
 
-  constructor(id: bigint, { hardState, snapshot, entries }: StoredState, preVote: boolean) {
-    const storage = this.#storage
-    if (snapshot !== undefined) storage.applySnapshot(snapshot)
-    storage.setHardState(hardState)
-    storage.append(entries)
-    this.#confState = storage.initialState().confState
-    // Without `checkQuorum` no vote request is ignored, so time plays no part.
-    this.node = new RawNode({
-      id,
-      storage,
-      preVote,
-      electionTicks: 2,
-      heartbeatTicks: 1,
-      random: { below: () => 0 },
-      asyncStorageWrites: true,
-      omitRedundantMessages: true,
-    })
+/**
+ * Drives the real Raft as the server does, but returns its messages and writes instead of performing them. It sets the
+ * timer before each input, so that time plays no part: no vote request is ignored, and no leader checks its quorum.
+ */
+export class RaftProcess {
+  readonly raft: InspectedRaft
+
+  constructor(id: bigint, stored: StoredState, preVote: boolean) {
+    this.raft = new InspectedRaft({ ...OPTIONS, id, preVote }, stored)
   }
 
   get awaitsSync(): boolean {
-    return this.#waiting.size > 0
+    return this.raft.inside.writes.inFlight.length > 0
   }
 
   /** Everything on which the later behaviour depends. */
   get key(): string {
-    const { id, log, role, tracker, hardState, lead, options } = this.node.raft
-    const parts: unknown[] = [id, options.preVote, role.kind, lead, tracker.ids, writeKey({ hardState })]
-    parts.push(log.describe(), log.firstIndex, log.term(log.firstIndex - 1))
-    parts.push(log.entries(log.firstIndex, NO_LIMIT).map(entryKey), ...this.#waiting.keys())
-    if ('votes' in role) parts.push(tracker.ids.map((voter) => role.votes.get(voter)))
-    if ('election' in role)
-      parts.push(role.election && tracker.ids.map((voter) => role.election?.votes.get(voter)))
+    const { id, log, term, vote, leader, membership, inside } = this.raft
+    const { role } = inside
+    const parts: unknown[] = [id, inside.options.preVote, role.kind, leader, membership.ids, term, vote]
+    parts.push(
+      describeLog(log),
+      log.read(log.firstIndex, log.lastIndex).map(entryKey),
+      ...this.#waitingKeys(),
+    )
+    if (role.kind === 'candidate' || role.kind === 'preCandidate')
+      parts.push(membership.ids.map((voter) => role.tally.grants.get(voter)))
+    if (role.kind === 'preCandidate')
+      parts.push(role.election && membership.ids.map((voter) => role.election?.grants.get(voter)))
     if (role.kind === 'leader') {
-      parts.push(role.pendingConfIndex > log.applied && role.pendingConfIndex)
-      for (const progress of tracker.progress.values())
-        parts.push(describeProgress(progress), progress.canBumpCommit(log.committed))
+      parts.push(role.changeBarrier > log.applied && role.changeBarrier, role.ownMatch)
+      for (const { peer, match, isActive, announced, flow } of role.links.values()) {
+        parts.push(peer, match, isActive, flow.kind)
+        if (flow.kind === 'installing') parts.push(flow.index)
+        else parts.push(flow.next, flow.isWaiting, announced < Math.min(log.committed, flow.next - 1))
+        if (flow.kind === 'streaming') parts.push(flow.window.appends.length)
+      }
     }
     return parts.join('|')
   }
 
+  /** What the next sync will cause. */
+  #waitingKeys(): Set<string> {
+    const { raft } = this
+    const keys = new Set(raft.ownResponses(Infinity).map(messageKey))
+    for (const { term, last, waiting } of raft.inside.writes.inFlight) {
+      for (const message of waiting.messages) keys.add(messageKey(message))
+      if (last.index > raft.log.durable) keys.add(`durable ${term} ${last.index}/${last.term}`)
+      keys.add(writeKey({ snapshot: waiting.snapshot }))
+    }
+    return keys
+  }
+
   step(input: Input): Output {
+    const { raft } = this
     const output: Output = { sent: [], writes: [] }
     this.#take(input, output)
-    while (this.node.hasReady()) {
-      const { messages, hardState } = this.node.ready()
-      for (const message of messages) {
-        if (message.to === LOCAL_APPLY_THREAD) this.#apply(message)
-        else if (message.to !== LOCAL_APPEND_THREAD) this.#send(message, output)
-        else {
-          this.#append(message)
-          output.writes.push({ hardState, entries: message.entries, snapshot: message.snapshot })
-        }
-      }
+    for (let effects; (effects = raft.takeEffects()) !== undefined;) {
+      const { messages, write, committed } = effects
+      for (const message of input === 'synced' ? withoutRepeats(messages) : messages)
+        this.#send(message, output)
+      if (write !== undefined) output.writes.push(write)
+      for (const change of committed.map(changeOf)) if (change !== undefined) raft.changeMembership(change)
+      if (committed.length > 0) raft.applied(committed)
     }
     return output
   }
 
   #take(input: Input, output: Output): void {
-    const { node } = this
-    const { log, tracker } = node.raft
+    const { raft } = this
+    const { log } = raft
+    raft.inside.timer.ticks = input === 'heartbeat' ? 0 : ELECTION_TICKS
     switch (input) {
       case 'start':
         return
       case 'synced':
-        for (const response of this.#waiting.values()) this.#send(response, output)
-        return this.#waiting.clear()
+        for (const response of raft.ownResponses(Infinity)) this.#send(response, output)
+        return raft.synced(Infinity)
       case 'timeout':
-        return node.campaign()
+        return raft.campaign()
       case 'heartbeat':
-        // By now the transport has given up on what was in flight, so the responses make the leader probe again.
-        for (const id of tracker.ids.filter((other) => other !== node.raft.id)) {
-          node.reportSnapshot(id, false)
-          node.reportUnreachable(id)
+        // By now the transport has given up on what was in flight, so the responses make the leader search again.
+        for (const id of raft.membership.ids) {
+          raft.reportSnapshot(id, false)
+          raft.reportUnreachable(id)
         }
-        return node.tick()
+        return raft.tick()
       case 'proposal':
-        return void node.propose(Uint8Array.of(1))
+        return void raft.propose([newEntry(EntryType.EntryNormal, Uint8Array.of(1))])
       case 'compaction':
         if (log.applied < log.firstIndex) return
-        output.writes.push({
-          snapshot: this.#storage.createSnapshot(log.applied, this.#confState, undefined),
-        })
-        return this.#storage.compact(log.applied)
+        output.writes.push({ snapshot: this.#snapshot() })
+        return log.compact(log.applied)
       default:
-        if ('nodeId' in input) node.proposeConfChange(input)
-        else node.step({ ...input, entries: [...input.entries] })
+        if ('nodeId' in input) raft.propose([entryOfChange(input)])
+        else raft.receive(input)
     }
   }
 
-  #append({ entries, snapshot, responses }: Message): void {
-    if (snapshot !== undefined) {
-      this.#storage.applySnapshot(snapshot)
-      this.#confState = snapshot.metadata.confState
+  #snapshot(): Snapshot {
+    const { log, membership } = this.raft
+    const index = log.applied
+    return {
+      metadata: { index, term: log.termAt(index)!, confState: membership.toConfState() },
+      data: undefined,
     }
-    this.#storage.append(entries)
-    for (const response of responses) this.#waiting.set(messageKey(response), response)
-  }
-
-  #apply({ entries, responses }: Message): void {
-    for (const change of entries.map(confChangeOf))
-      if (change !== undefined) this.#confState = this.node.applyConfChange(change)
-    for (const response of responses) this.node.step(response)
   }
 
   #send(message: Message, output: Output): void {
-    const { raft } = this.node
-    if (message.type === MessageType.MsgSnap) {
-      const index = raft.log.applied
-      const metadata = { index, term: raft.log.term(index), confState: this.#confState }
-      message.snapshot = { metadata, data: undefined }
-    }
-    output.sent.push({ message, claim: claimOf(message, raft) })
-    if (message.to === raft.id) this.node.step(message)
+    if (message.type === MessageType.MsgSnap) message.snapshot = this.#snapshot()
+    output.sent.push({ message, claim: claimOf(message, this.raft) })
   }
+}
+
+/** A message that has waited twice for one sync is sent once, as if the network had lost the other. */
+function withoutRepeats(messages: readonly Message[]): Iterable<Message> {
+  return new Map(messages.map((message) => [messageKey(message), message])).values()
 }
 
 export function messageKey(message: Message): string {

@@ -1,5 +1,5 @@
 /** The states of a `RaftProcess`, as a graph that is built on demand. Many states of a group share each of them. */
-import { type Entry, type Message, NO_LIMIT } from '@etcd-ts/raft'
+import type { Entry, Message } from '@etcd-ts/raft'
 import type { StoreWrite } from '@etcd-ts/raft/simulation'
 import { intern } from './intern.ts'
 import { type Input, type Output, RaftProcess, messageKey } from './raft-process.ts'
@@ -28,14 +28,14 @@ export class RaftState {
   readonly #replay: () => RaftProcess
   readonly #transitions = new Map<Input, Transition>()
 
-  private constructor({ node, awaitsSync }: RaftProcess, replay: () => RaftProcess) {
-    const { log, term, raftState } = node.raft
+  private constructor({ raft, awaitsSync }: RaftProcess, replay: () => RaftProcess) {
+    const { log, term, role } = raft
     this.term = term
-    this.isLeader = raftState === 'leader'
+    this.isLeader = role === 'leader'
     this.committed = log.committed
     this.firstIndex = log.firstIndex
-    this.entries = log.entries(log.firstIndex, NO_LIMIT)
-    for (const [id, { match }] of node.status().progress) this.matches[Number(id) - 1] = match
+    this.entries = log.read(log.firstIndex, log.lastIndex)
+    for (const [id, match] of raft.matchIndexes()) this.matches[Number(id) - 1] = match
     this.awaitsSync = awaitsSync
     this.#replay = replay
   }

@@ -1,4 +1,4 @@
-import { type Entry, NO_LIMIT, type RawNode } from '@etcd-ts/raft'
+import type { Entry, RaftLog } from '@etcd-ts/raft'
 
 /**
  * Beyond this backlog, a follower drops appends, which the leader sends again. While apply waits for a slow disk or a
@@ -13,25 +13,24 @@ const ENTRY_BYTES = 200
  * an entry as soon as it is in the WAL. Entries are counted only on demand, so a member that keeps up pays nothing.
  */
 export class ApplyBacklog {
-  readonly #node: RawNode
+  readonly #log: RaftLog
   /** `#bytes` is the size of the unapplied entries through this index. */
   #countedIndex = 0
   #bytes = 0
 
-  constructor(node: RawNode) {
-    this.#node = node
+  constructor(log: RaftLog) {
+    this.#log = log
   }
 
   isFull(): boolean {
-    const { log } = this.#node.raft
+    const log = this.#log
     // A snapshot skips entries without applying them.
     const doneIndex = Math.max(log.applied, log.firstIndex - 1)
     if (this.#countedIndex <= doneIndex) {
       this.#countedIndex = doneIndex
       this.#bytes = 0
     }
-    for (const entry of log.slice(this.#countedIndex + 1, log.committed + 1, NO_LIMIT))
-      this.#bytes += sizeOf(entry)
+    for (const entry of log.read(this.#countedIndex + 1, log.committed)) this.#bytes += sizeOf(entry)
     this.#countedIndex = log.committed
     return this.#bytes > BACKLOG_BYTES_MAX
   }

@@ -1,14 +1,14 @@
 import type { Backend } from '@etcd-ts/backend'
 import type { Scheduler, Task } from '@etcd-ts/platform'
-import type { Entry, Message } from '@etcd-ts/raft'
+import type { Entry } from '@etcd-ts/raft'
 import type { EntryApplier } from './driven-parts.ts'
 
 export interface ApplyQueueOptions {
   readonly scheduler: Scheduler
   readonly applier: EntryApplier
   readonly backend: Pick<Backend, 'isBacklogged' | 'drained'>
-  /** Called when all entries of a message have been applied. */
-  applied(message: Message): void
+  /** Called when all entries of a batch have been applied. */
+  applied(batch: readonly Entry[]): void
   /** Called after `applied` if applying took more than one event-loop iteration. */
   resumed(): void
   failed(error: unknown): void
@@ -23,8 +23,8 @@ export class ApplyQueue {
   readonly #options: ApplyQueueOptions
   /** Set while a large entry is applied, or entries wait for other work. */
   #applying: Promise<void> | undefined
-  #held: (Message | Promise<void>)[] = []
-  /** The position of the next entry in the message that is being applied. */
+  #held: (readonly Entry[] | Promise<void>)[] = []
+  /** The position of the next entry in the batch that is being applied. */
   #next = 0
   /** Ends the wait for the backend or the WAL. */
   #stopWaiting: (() => void) | undefined
@@ -38,20 +38,19 @@ export class ApplyQueue {
     return this.#applying !== undefined
   }
 
-  add(message: Message): void {
+  add(entries: readonly Entry[]): void {
     if (this.#applying !== undefined) {
-      this.#held.push(message)
+      this.#held.push(entries)
       return
     }
     const { scheduler, applier } = this.#options
-    const { entries } = message
     this.#next = 0
     const task = applier.apply(this.#untilBacklogged(entries))
     const isDone = scheduler.runInline(task) !== undefined
-    if (isDone && this.#next === entries.length) this.#options.applied(message)
+    if (isDone && this.#next === entries.length) this.#options.applied(entries)
     else {
       const rest = this.#applyRest(entries, isDone ? undefined : task)
-      this.#applying = this.#finish(rest, () => this.#options.applied(message))
+      this.#applying = this.#finish(rest, () => this.#options.applied(entries))
     }
   }
 

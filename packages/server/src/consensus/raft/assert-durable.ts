@@ -1,4 +1,11 @@
-import { InvariantError, type Message, MessageType, messageTypeName } from '@etcd-ts/raft'
+import {
+  type Entry,
+  InvariantError,
+  type Message,
+  MessageType,
+  type Raft,
+  messageTypeName,
+} from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
 
 type Durable = Pick<Wal, 'durableState' | 'durableIndex'>
@@ -8,12 +15,24 @@ type Durable = Pick<Wal, 'durableState' | 'durableIndex'>
  *
  * @param currentTerm the sender's term now, which may be later than the message's
  * @throws InvariantError, after which the member must stop
- * @see docs/internals/raft-differences.md
+ * @see docs/internals/raft-rules.md, "Durability"
  */
 export function assertDurable(message: Message, wal: Durable, currentTerm: number): void {
   if (isDurable(message, wal, currentTerm)) return
   throw new InvariantError(
     `${messageTypeName(message.type)} of term ${message.term} and index ${message.index} is ahead of the WAL, which has synced term ${wal.durableState.term} and index ${wal.durableIndex}`,
+  )
+}
+
+/**
+ * The same for a leader's own share in the commit of its entries.
+ *
+ * @param last the last entry of a write that is about to be reported as synced
+ */
+export function assertOwnEntriesDurable(last: Entry | undefined, wal: Durable, raft: Raft): void {
+  if (raft.role !== 'leader' || last?.term !== raft.term || last.index <= wal.durableIndex) return
+  throw new InvariantError(
+    `entry ${last.index} is ahead of the WAL, which has synced index ${wal.durableIndex}`,
   )
 }
 

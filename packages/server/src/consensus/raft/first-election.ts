@@ -1,11 +1,11 @@
 import type { Clock } from '@etcd-ts/platform'
-import { NONE, type RawNode } from '@etcd-ts/raft'
+import { NONE, type Raft } from '@etcd-ts/raft'
 import type { RaftLoop } from './raft-loop.ts'
 import type { PeerTransport } from './transport.ts'
 
 export interface FirstElectionParts {
   readonly memberId: bigint
-  readonly node: RawNode
+  readonly raft: Raft
   readonly loop: RaftLoop
   readonly transport: PeerTransport
   readonly clock: Clock
@@ -21,11 +21,11 @@ const WAIT_MS_MAX = 5000
  * a heartbeat on every tick) or `signal` aborts.
  */
 export async function advanceFirstElection(parts: FirstElectionParts, signal: AbortSignal): Promise<void> {
-  const { memberId, node, loop, transport, clock, electionTicks } = parts
+  const { memberId, raft, loop, transport, clock, electionTicks } = parts
   const isConnected = (id: bigint): boolean => id !== memberId && transport.activeSinceMs(id) !== undefined
   const deadlineMs = clock.monotonicMs() + WAIT_MS_MAX
   while (loop.leader === NONE && clock.monotonicMs() < deadlineMs && !signal.aborted) {
-    if (node.raft.tracker.ids.filter(isConnected).length > 1) {
+    if (raft.membership.ids.filter(isConnected).length > 1) {
       loop.advanceTicks(Math.max(0, electionTicks - 2))
       return
     }

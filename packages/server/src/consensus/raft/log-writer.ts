@@ -1,61 +1,57 @@
 import type { Clock } from '@etcd-ts/platform'
-import type { HardState, MemoryStorage, Message, Snapshot } from '@etcd-ts/raft'
+import type { HardState, SnapshotMetadata, Write } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
 
 /**
- * Persists Raft's entries and hard state, in the in-memory log and in the WAL.
+ * Carries out Raft's writes on the WAL.
  *
  * The commit index need not be durable, so a change to it alone is deferred until the next append or tick.
  */
 export class LogWriter {
   syncsDone = 0
-  readonly #log: MemoryStorage
+  /** The latest that Raft has asked to write. */
+  hardState: HardState
   readonly #wal: Wal
   readonly #clock: Clock
-  #isCommitUnsaved = false
+  #isUnsaved = false
   /** Number of syncs in flight, and when they last made progress: the first one started, or any one completed. */
   #syncs = 0
   #syncProgressMs = 0
 
-  constructor(log: MemoryStorage, wal: Wal, clock: Clock) {
-    this.#log = log
+  constructor(hardState: HardState, wal: Wal, clock: Clock) {
+    this.hardState = hardState
     this.#wal = wal
     this.#clock = clock
   }
 
-  /** Writes the entries and hard state of a `MsgStorageAppend`. They are not durable until `sync` completes. */
-  append(message: Message): void {
-    const hardState = hardStateOf(message)
-    const previous = this.#log.initialState().hardState
-    if (hardState !== undefined) this.#log.setHardState(hardState)
-    this.#log.append(message.entries)
-    const isTermOrVoteChanged =
-      hardState !== undefined && (hardState.term !== previous.term || hardState.vote !== previous.vote)
-    if (message.entries.length === 0 && !isTermOrVoteChanged) {
-      this.#isCommitUnsaved ||= hardState !== undefined
-      return
+  /** Writes entries and a hard state. They are not durable until `sync` completes. */
+  append({ hardState, entries }: Pick<Write, 'hardState' | 'entries'>): void {
+    const { term, vote } = this.hardState
+    if (hardState !== undefined) {
+      this.hardState = hardState
+      this.#isUnsaved = true
     }
-    const isChanged = hardState !== undefined || this.#isCommitUnsaved
-    this.#wal.append(isChanged ? this.#log.initialState().hardState : undefined, message.entries)
-    this.#isCommitUnsaved = false
+    if (entries.length === 0 && term === this.hardState.term && vote === this.hardState.vote) return
+    this.#wal.append(this.#isUnsaved ? this.hardState : undefined, entries)
+    this.#isUnsaved = false
   }
 
-  /** Resets the log to the index and term of a received snapshot. Resolves once that is durable. */
-  async install(message: Message, snapshot: Snapshot): Promise<void> {
-    this.#log.applySnapshot(snapshot)
-    const hardState = hardStateOf(message)
-    if (hardState !== undefined) this.#log.setHardState(hardState)
-    this.#log.append(message.entries)
-    this.#wal.append(this.#log.initialState().hardState, message.entries, snapshot.metadata)
-    this.#isCommitUnsaved = false
+  /** Like `append`, but first resets the log to a received snapshot. Resolves once that is durable. */
+  async install(
+    { hardState = this.hardState, entries }: Pick<Write, 'hardState' | 'entries'>,
+    snapshot: SnapshotMetadata,
+  ): Promise<void> {
+    this.hardState = hardState
+    this.#wal.append(hardState, entries, snapshot)
+    this.#isUnsaved = false
     await this.#wal.sync()
   }
 
   /** Writes a deferred commit index. */
   saveCommit(): void {
-    if (!this.#isCommitUnsaved) return
-    this.#wal.append(this.#log.initialState().hardState, [])
-    this.#isCommitUnsaved = false
+    if (!this.#isUnsaved) return
+    this.#wal.append(this.hardState, [])
+    this.#isUnsaved = false
   }
 
   /** Calls `done` once the entries, term and vote are durable, or `failed` if the sync fails. */
@@ -82,7 +78,7 @@ export class LogWriter {
 
   #isDurable(): boolean {
     const { durableState, durableIndex, appendedIndex } = this.#wal
-    const { term, vote } = this.#log.initialState().hardState
+    const { term, vote } = this.hardState
     return durableIndex === appendedIndex && durableState.term === term && durableState.vote === vote
   }
 
@@ -90,9 +86,4 @@ export class LogWriter {
   stalledMs(): number {
     return this.#syncs === 0 ? 0 : this.#clock.monotonicMs() - this.#syncProgressMs
   }
-}
-
-/** The hard state carried by `message`. All zeros means that it is unchanged. */
-function hardStateOf({ term, vote, commit }: Message): HardState | undefined {
-  return term !== 0 || vote !== 0n || commit !== 0 ? { term, vote, commit } : undefined
 }

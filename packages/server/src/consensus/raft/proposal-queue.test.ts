@@ -3,15 +3,16 @@ import { test } from 'node:test'
 import { ApiError } from '@etcd-ts/api'
 import {
   EntryType,
-  MemoryStorage,
   type Message,
   MessageType,
-  RawNode,
+  RaftLog,
+  emptyConfState,
   newEntry,
   newMessage,
 } from '@etcd-ts/raft'
 import { SeededRandom, SimClock } from '@etcd-ts/testkit'
 import { silentLimitLog } from '../../common/log/testing/silent-limit-log.ts'
+import { newRaft } from './new-raft.ts'
 import { ForwardedProposals, LostProposals, ProposalQueue } from './proposal-queue.ts'
 import { Proposals } from './proposals.ts'
 import { failingBarrier } from '../../common/log/testing/failing-barrier.ts'
@@ -56,15 +57,17 @@ void test('the proposals that wait are bounded in bytes, and room comes back', (
 })
 
 void test('a proposal that waits for a leader stays queued when an earlier one is cancelled', () => {
-  const node = new RawNode({
-    id: 1n,
+  const raft = newRaft({
+    memberId: 1n,
     electionTicks: 10,
-    heartbeatTicks: 1,
-    storage: new MemoryStorage(),
+    config: { preVote: true, electionTimeoutMs: 1000 },
+    hardState: { term: 0, vote: 0n, commit: 0 },
+    confState: emptyConfState(),
+    log: new RaftLog(),
     random: new SeededRandom(1),
   })
   const proposals = new Proposals(failingBarrier, silentLimitLog)
-  const queue = new ProposalQueue(node, proposals, new SimClock(), 1000)
+  const queue = new ProposalQueue(raft, proposals, new SimClock(), 1000)
   for (const id of [1, 2]) {
     const data = Uint8Array.of(id)
     proposals.register(

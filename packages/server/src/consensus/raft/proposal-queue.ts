@@ -1,6 +1,6 @@
 import { ApiError } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
-import { type Entry, type Message, NONE, type RawNode } from '@etcd-ts/raft'
+import { type Entry, type Message, NONE, type Raft } from '@etcd-ts/raft'
 import type { Proposals } from './proposals.ts'
 import type { PeerTransport } from './transport.ts'
 
@@ -15,7 +15,7 @@ const FORWARDED_BYTES = 8 * 1024 * 1024
  * that leader has exited and is replaced. A leader that is only silent may be paused, and then passes the entry on.
  */
 export class ProposalQueue {
-  readonly #node: RawNode
+  readonly #raft: Raft
   readonly #proposals: Proposals
   readonly #forwarded: ForwardedProposals
   readonly #lost: LostProposals
@@ -25,8 +25,8 @@ export class ProposalQueue {
   /** Set when the batch had to wait for a leader, so some of its requests may have been cancelled. */
   #isWaiting = false
 
-  constructor(node: RawNode, proposals: Proposals, clock: Clock, requestTimeoutMs: number) {
-    this.#node = node
+  constructor(raft: Raft, proposals: Proposals, clock: Clock, requestTimeoutMs: number) {
+    this.#raft = raft
     this.#proposals = proposals
     this.#forwarded = new ForwardedProposals(clock, requestTimeoutMs)
     this.#lost = new LostProposals(proposals)
@@ -66,8 +66,8 @@ export class ProposalQueue {
       this.#isWaiting = true
       return
     }
-    const isLeader = this.#node.raft.role.kind === 'leader'
-    for (const message of this.#forwarded.take(isLeader)) this.#node.step(message)
+    const isLeader = this.#raft.role === 'leader'
+    for (const message of this.#forwarded.take(isLeader)) this.#raft.receive(message)
     if (this.#isWaiting) {
       this.#isWaiting = false
       this.dropAbandoned()
@@ -79,7 +79,7 @@ export class ProposalQueue {
     this.#entries = entries.splice(count)
     this.#requestIds = requestIds.splice(count)
     this.#isWaiting = this.#entries.length > 0
-    if (this.#node.proposeEntries(entries) === undefined) return
+    if (this.#raft.propose(entries)) return
     // This leader has been removed from the cluster. Keep the batch for the next one.
     this.#entries = entries.concat(this.#entries)
     this.#requestIds = requestIds.concat(this.#requestIds)
@@ -88,7 +88,7 @@ export class ProposalQueue {
 
   #batchLength(): number {
     const entries = this.#entries
-    if (this.#node.raft.role.kind === 'leader') return entries.length
+    if (this.#raft.role === 'leader') return entries.length
     let count = 0
     for (let bytes = 0; count < entries.length && bytes < FORWARDED_BYTES; count++)
       bytes += entries[count]!.data?.length ?? 0
@@ -108,9 +108,9 @@ export class ProposalQueue {
    * stream could drop the proposal, which Raft does not retransmit.
    */
   #canPropose(transport: PeerTransport): boolean {
-    const { role, lead } = this.#node.raft
-    if (role.kind === 'leader') return role.transferee === NONE
-    return lead !== NONE && transport.activeSinceMs(lead) !== undefined && !transport.isCongested(lead)
+    const { role, leader, transferee } = this.#raft
+    if (role === 'leader') return transferee === NONE
+    return leader !== NONE && transport.activeSinceMs(leader) !== undefined && !transport.isCongested(leader)
   }
 }
 

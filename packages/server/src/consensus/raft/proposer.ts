@@ -1,8 +1,8 @@
-import { ApiError, type Codec, etcdserverpb, type raftpb } from '@etcd-ts/api'
+import { ApiError, type Codec, etcdserverpb, raftpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Clock } from '@etcd-ts/platform'
-import { type ConfChange, EntryType, encodeConfChange } from '@etcd-ts/raft'
+import { type ConfChange, EntryType } from '@etcd-ts/raft'
 import type { ServerConfig } from '../../common/config/index.ts'
 import type { LimitLog } from '../../common/log/index.ts'
 import { type SentRequest, decodeSent, encodeProposal, wrapProposal } from './entry-codec.ts'
@@ -215,7 +215,7 @@ export class Proposer {
     const result = this.#lastConfChange.then(() => {
       if (clock.monotonicMs() >= deadlineMs) throw new ApiError('timeout')
       check?.()
-      const data = encodeConfChange({ ...change, id: requestIds.full(requestId) })
+      const data = raftpb.ConfChange.encode({ ...change, id: requestIds.full(requestId) })
       return this.#promise((waiter: Waiter<Result>) =>
         this.#submit(requestId, data, { ...waiter, deadlineMs }, EntryType.EntryConfChange),
       )

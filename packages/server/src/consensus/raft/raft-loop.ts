@@ -4,28 +4,26 @@ import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import {
   type Entry,
   EntryType,
-  LOCAL_APPEND_THREAD,
-  LOCAL_APPLY_THREAD,
-  type MemoryStorage,
+  type HardState,
   type Message,
   MessageType,
-  NO_LIMIT,
-  type RawNode,
+  type Raft,
   type Snapshot,
-  type Status,
+  type Write,
 } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
 import type { Logger } from '../../common/log/index.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import { ApplyBacklog } from './apply-backlog.ts'
 import { ApplyQueue } from './apply-queue.ts'
-import { assertDurable } from './assert-durable.ts'
+import { assertDurable, assertOwnEntriesDurable } from './assert-durable.ts'
 import { CommitProbe } from './commit-probe.ts'
 import type { DrivenParts } from './driven-parts.ts'
 import { LogWriter } from './log-writer.ts'
 import { PauseGuard } from './pause-guard.ts'
 import { ProposalQueue } from './proposal-queue.ts'
 import type { Proposals } from './proposals.ts'
+import { RaftLogger } from './raft-logger.ts'
 import type { RaftTracer } from './raft-tracer.ts'
 import { type Forwarder, type PendingRead, ReadIndex } from './read-index.ts'
 import type { RequestIds } from './request-id.ts'
@@ -35,8 +33,9 @@ import type { WaitingWrites } from './waiting-writes.ts'
 
 export interface RaftLoopOptions extends Timing {
   readonly memberId: bigint
-  readonly node: RawNode
-  readonly log: MemoryStorage
+  readonly raft: Raft
+  /** The one that Raft has started from. */
+  readonly hardState: HardState
   readonly wal: Wal
   readonly walWrites: Pick<WaitingWrites, 'error'>
   readonly backend: Pick<Backend, 'isBacklogged' | 'drained'>
@@ -62,21 +61,21 @@ const EXPIRY_SWEEP_MS = 100
 const UNWRITTEN_BYTES_MAX = 32 * 1024 * 1024
 
 /**
- * Drives the Raft node. All input that arrives in one event-loop iteration is processed as one batch:
+ * Drives Raft. All input that arrives in one event-loop iteration is processed as one batch:
  *
  *     proposals -> one Raft step -> one WAL write -> fdatasync (on another thread, shared by the batches
  *     that arrive during the previous one) -> acknowledgement -> committed entries -> apply -> responses
  *
- * Raft runs with asynchronous storage writes, so new batches are accepted during a sync. Invariant: a message that
- * implies durability is sent only after the sync that covers it; until then it is held in the `responses` of its
- * append.
+ * New batches are accepted during a sync. Raft keeps each message that implies durability until the loop has reported
+ * the sync that covers it.
  *
  * Before `start`, messages and requests are accepted but produce no output.
  */
 export class RaftLoop {
   readonly probe: CommitProbe
   readonly #options: RaftLoopOptions
-  readonly #node: RawNode
+  readonly #raft: Raft
+  readonly #raftLogger: RaftLogger
   readonly #writer: LogWriter
   readonly #reads: ReadIndex
   readonly #queue: ProposalQueue
@@ -93,7 +92,6 @@ export class RaftLoop {
   #lastTickMs = 0
   #leader = 0n
   #isLeader = false
-  #isFollower = true
   #leaderSinceMs = 0
   #leaderTerm = 0
   /** Until then reads wait without a round, so that an ordinary start does not count as a failed one. */
@@ -101,22 +99,23 @@ export class RaftLoop {
   #appliedIndex: number
   /** Set while a received snapshot is being persisted and installed. */
   #installing: Promise<void> | undefined
-  /** Appends that Raft issued during the installation. They must reach the WAL after the snapshot. */
-  #heldAppends: Message[] = []
+  /** Writes that Raft issued during the installation. They must reach the WAL after the snapshot. */
+  #heldWrites: Write[] = []
   /** The latest `MsgSnap` that arrived while entries were being applied. */
   #heldSnapshot: Message | undefined
   #isBetweenEntries = false
 
   constructor(options: RaftLoopOptions) {
-    const { node, log, wal, clock, requestIds, proposals, metrics } = options
+    const { raft, hardState, wal, clock, requestIds, proposals, metrics } = options
     this.#options = options
-    this.#node = node
+    this.#raft = raft
+    this.#raftLogger = new RaftLogger(raft, options.logger)
     this.probe = new CommitProbe(requestIds)
-    this.#writer = new LogWriter(log, wal, clock)
+    this.#writer = new LogWriter(hardState, wal, clock)
     this.#reads = new ReadIndex(requestIds, options.barrier, metrics.server.readIndexes)
-    this.#queue = new ProposalQueue(node, proposals, clock, options.requestTimeoutMs)
+    this.#queue = new ProposalQueue(raft, proposals, clock, options.requestTimeoutMs)
     this.#pauseGuard = new PauseGuard(this, clock, options.stallMs)
-    this.#backlog = new ApplyBacklog(node)
+    this.#backlog = new ApplyBacklog(raft.log)
     this.#appliedIndex = options.snapshotIndex
   }
 
@@ -143,7 +142,7 @@ export class RaftLoop {
 
   /** Whether this member leads, or has heard from its leader within half an election timeout. */
   get hearsLeader(): boolean {
-    const isRecent = 2 * this.#node.raft.electionElapsed <= this.#options.electionTicks
+    const isRecent = 2 * this.#raft.silentTicks <= this.#options.electionTicks
     return this.#isLeader || (this.#leader !== 0n && isRecent)
   }
 
@@ -160,22 +159,26 @@ export class RaftLoop {
     return this.#isLeader
   }
 
-  /** Reads Raft's own state, which is ahead of `isLeader` until the next Ready. */
+  /** Reads Raft's own state, which is ahead of `isLeader` until the next batch. */
   leadsIn(term: number): boolean {
-    const { raft } = this.#node
-    return raft.term === term && raft.raftState === 'leader'
+    return this.#raft.term === term && this.#raft.role === 'leader'
   }
 
   get term(): number {
-    return this.#node.raft.term
+    return this.#raft.term
   }
 
   get lastIndex(): number {
-    return this.#node.raft.log.lastIndex
+    return this.#raft.log.lastIndex
   }
 
   get committedIndex(): number {
-    return this.#node.raft.log.committed
+    return this.#raft.log.committed
+  }
+
+  /** The latest that was given to the WAL, or will be with the next tick. Raft's own may be ahead of it. */
+  get writtenState(): HardState {
+    return this.#writer.hardState
   }
 
   get appliedIndex(): number {
@@ -204,17 +207,12 @@ export class RaftLoop {
 
   /** The entries in `[from, to]`, committed or not. The log must contain the whole range. */
   logEntries(from: number, to: number): Entry[] {
-    return this.#node.raft.log.slice(from, to + 1, NO_LIMIT)
-  }
-
-  /** Raft's status. On the leader it includes the progress of every member. */
-  status(): Status {
-    return this.#node.status()
+    return this.#raft.log.read(from, to)
   }
 
   /** The highest index known to be replicated on `id`. Undefined on a non-leader, or for an unknown member. */
   matchOf(id: bigint): number | undefined {
-    return this.#node.status().progress.get(id)?.match
+    return this.#raft.matchIndexes().get(id)
   }
 
   // ---- lifecycle ----
@@ -226,7 +224,7 @@ export class RaftLoop {
       scheduler: this.#options.scheduler,
       applier: parts.applier,
       backend: this.#options.backend,
-      applied: (message) => this.#applied(message),
+      applied: (batch) => this.#applied(batch),
       resumed: () => this.#resume(),
       failed: this.#fail,
     })
@@ -240,7 +238,7 @@ export class RaftLoop {
 
   /** Fast-forwards Raft's logical clock, to shorten the first election. */
   advanceTicks(ticks: number): void {
-    for (let i = 0; i < ticks; i++) this.#node.tick()
+    for (let i = 0; i < ticks; i++) this.#raft.tick()
     this.wake()
   }
 
@@ -303,8 +301,7 @@ export class RaftLoop {
    * already have acknowledged to its client. If the wait fails, the proposal is lost, as it could be in the network.
    */
   #afterCommittedChange(propose: () => void): void {
-    const { role, log } = this.#node.raft
-    const index = role.kind === 'leader' ? role.pendingConfIndex : 0
+    const { changeBarrier: index, log } = this.#raft
     if (log.applied < index && index <= log.committed) this.catchUp().then(propose, () => {})
     else propose()
   }
@@ -315,7 +312,7 @@ export class RaftLoop {
    */
   proposeInTerm(requestId: number, entry: Entry, term: number): void {
     this.#input(() => {
-      if (this.leadsIn(term) && this.#node.proposeEntries([entry]) === undefined) return
+      if (this.leadsIn(term) && this.#raft.propose([entry])) return
       this.#options.proposals.fail(requestId, new ApiError('leaderChanged'))
     })
   }
@@ -328,7 +325,7 @@ export class RaftLoop {
    */
   read(read: PendingRead, forwarder?: Forwarder): void {
     if (this.#isStopped) throw new ApiError('stopped')
-    if (forwarder !== undefined && this.#node.isConfirmedBy(forwarder.memberId, forwarder.term))
+    if (forwarder !== undefined && this.#raft.isConfirmedBy(forwarder.memberId, forwarder.term))
       this.#reads.addConfirmed([read], this.committedIndex, this.#appliedIndex)
     else this.#reads.add(this.#options.tracer?.reading(read) ?? read)
     this.wake()
@@ -373,51 +370,50 @@ export class RaftLoop {
   readonly #step = (message: Message): void => {
     this.#input(() => {
       const pausedMs = message.type === MessageType.MsgProp ? this.#pauseGuard.heldMs : 0
-      if (pausedMs > 0 || this.#node.step(message) === 'proposalDropped') this.#queue.hold(message, pausedMs)
+      if (pausedMs > 0 || !this.#raft.receive(message)) this.#queue.hold(message, pausedMs)
     })
   }
 
   transferLeader(transferee: bigint): void {
-    this.#input(() => this.#node.transferLeader(transferee))
+    this.#input(() => this.#raft.transferLeadership(transferee))
   }
 
   /** @see Raft.stepDown */
   stepDown(successor: bigint): void {
-    this.#input(() => this.#node.raft.stepDown(successor))
+    this.#input(() => this.#raft.stepDown(successor))
   }
 
   /** Gives the followers one more heartbeat interval to respond, before this leader steps down. */
   postponeQuorumCheck(): void {
-    const { raft } = this.#node
-    if (raft.raftState === 'leader' && raft.electionElapsed > 0) raft.electionElapsed--
+    this.#raft.postponeQuorumCheck()
   }
 
   /** @see Raft.isReluctant */
   setReluctant(isReluctant: boolean): void {
-    this.#node.raft.isReluctant = isReluctant
+    this.#raft.isReluctant = isReluctant
   }
 
   /** Updates `probe`, at most once per `intervalMs`. */
   probeCommit(intervalMs: number): void {
     if (!this.hearsLeader) return
     const context = this.probe.start(this.#options.clock.monotonicMs(), intervalMs)
-    if (context !== undefined) this.#input(() => this.#node.readIndex(context))
+    if (context !== undefined) this.#input(() => this.#raft.readIndex(context))
   }
 
   reportUnreachable(id: bigint): void {
-    this.#input(() => this.#node.reportUnreachable(id))
+    this.#input(() => this.#raft.reportUnreachable(id))
   }
 
   /** A peer's process has exited. If it was the leader, an election starts without waiting for the timeout. */
   reportGone(id: bigint): void {
     this.#input(() => {
-      if (id === this.#node.raft.lead) this.#queue.leaderGone(this.term)
-      this.#node.reportGone(id)
+      if (id === this.#raft.leader) this.#queue.leaderGone(this.term)
+      this.#raft.reportGone(id)
     })
   }
 
   reportSnapshot(id: bigint, isDelivered: boolean): void {
-    this.#input(() => this.#node.reportSnapshot(id, isDelivered))
+    this.#input(() => this.#raft.reportSnapshot(id, isDelivered))
   }
 
   #input(step: () => void): void {
@@ -444,11 +440,10 @@ export class RaftLoop {
     if (this.#isStopped) return
     try {
       // This comes first, or the proposals for a new leader would count as sent to the old one.
-      const { lead, raftState } = this.#node.raft
-      this.#setLeader(lead, raftState === 'leader')
+      this.#observeLeader()
       this.#queue.propose(this.#driven.transport, this.#pauseGuard.heldMs > 0)
       if (this.#hasSeenLeader) this.#startReadRound()
-      this.#handleReady()
+      this.#handleEffects()
       this.#leadIfAlone()
     } catch (error) {
       this.#fail(error)
@@ -457,7 +452,7 @@ export class RaftLoop {
 
   #startReadRound(): void {
     const context = this.#reads.startRound(this.#options.clock.monotonicMs())
-    if (context !== undefined) this.#node.readIndex(context)
+    if (context !== undefined) this.#raft.readIndex(context)
   }
 
   #tick(): void {
@@ -465,23 +460,22 @@ export class RaftLoop {
     const nowMs = clock.monotonicMs()
     // A leader sends one heartbeat per peer on each tick. As in etcd, they count as late after twice the interval.
     if (this.#isLeader && nowMs - this.#lastTickMs > 2 * heartbeatMs)
-      metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
+      metrics.server.heartbeatSendFailures += this.#raft.membership.ids.length - 1
     this.#lastTickMs = nowMs
     if (!this.#isStopped) this.#pauseGuard.tick()
     // An election waits for the syncs of its candidate and voters. Another would discard them, for ever on a slow disk.
-    if (this.#node.raft.lead !== 0n || this.syncStalledMs === 0) this.#node.tick()
+    if (this.#raft.leader !== 0n || this.syncStalledMs === 0) this.#raft.tick()
     // Without this, the WAL of an idle member would not record that its last entries are committed.
     this.saveCommit()
-    if (this.#node.hasReady()) this.wake()
+    if (this.#raft.hasEffects || this.#raft.leader !== this.#leader) this.wake()
   }
 
   /** The only voter campaigns immediately: there can be no other leader to hear from during an election timeout. */
   #leadIfAlone(): void {
-    if (this.#leader !== 0n || !this.#isFollower) return
-    if (!this.#node.raft.tracker.isOnlyVoter(this.#options.memberId)) return
-    this.#isFollower = false
-    this.#node.campaign()
-    this.#handleReady()
+    const { id, role, leader, membership } = this.#raft
+    if (leader !== 0n || role !== 'follower' || !membership.isQuorum((voter) => voter === id)) return
+    this.#raft.campaign()
+    this.#handleEffects()
   }
 
   /** Fails the proposals and reads whose deadline has passed, and retries what is still waiting. */
@@ -507,43 +501,47 @@ export class RaftLoop {
   #timeoutError(deadlineMs: number): ApiError {
     const { memberId, electionTimeoutMs, requestTimeoutMs } = this.#options
     const { transport } = this.#driven
-    const voters = this.#node.raft.tracker.config.voters.incoming
+    const { voters } = this.#raft.membership
     const startedMs = deadlineMs - requestTimeoutMs
     return timeoutError({ memberId, electionTimeoutMs, loop: this, voters, transport }, startedMs)
   }
 
-  // ---- Ready handling ----
+  // ---- effects ----
 
-  #handleReady(): void {
-    const { memberId, wal, clock, heartbeatMs } = this.#options
-    const { snapshots, transport, v2Barrier } = this.#driven
-    while (this.#node.hasReady()) {
-      const ready = this.#node.ready()
-      if (ready.softState !== undefined) {
-        const { lead, raftState } = ready.softState
-        this.#isFollower = raftState === 'follower'
-        this.#setLeader(lead, raftState === 'leader')
-      }
-      for (const { requestCtx, index } of ready.readStates)
-        if (!this.probe.answer(requestCtx, index, clock.monotonicMs()))
-          this.#reads.confirm(requestCtx, index, this.#appliedIndex)
+  #handleEffects(): void {
+    const { clock, heartbeatMs } = this.#options
+    this.#raftLogger.observeRole()
+    this.#observeLeader()
+    for (let effects; (effects = this.#raft.takeEffects()) !== undefined;) {
+      const { messages, write, committed, reads, warnings } = effects
+      for (const warning of warnings) this.#raftLogger.warn(warning)
+      for (const { context, index } of reads)
+        if (!this.probe.answer(context, index, clock.monotonicMs()))
+          this.#reads.confirm(context, index, this.#appliedIndex)
       // Reads that arrived during the round need the next one, and no other event may come to start it.
-      if (ready.readStates.length > 0 && this.#reads.hasUnconfirmed) this.wake()
-      const outgoing: Message[] = []
-      for (const message of ready.messages) {
-        assertDurable(message, wal, this.term)
-        if (message.to === LOCAL_APPEND_THREAD) this.#append(message)
-        else if (message.to === LOCAL_APPLY_THREAD) this.#apply(message)
-        else if (message.to === memberId) this.#node.step(message)
-        else if (message.type === MessageType.MsgSnap) snapshots.send(message)
-        else if (v2Barrier.passes(message)) outgoing.push(message)
-      }
-      if (outgoing.length > 0) transport.send(outgoing)
+      if (reads.length > 0 && this.#reads.hasUnconfirmed) this.wake()
+      if (messages.length > 0) this.#send(messages)
+      if (write !== undefined) this.#write(write)
+      if (committed.length > 0) this.#apply(committed)
     }
     if (this.#applyQueue.isBusy || this.syncStalledMs > heartbeatMs) this.#reads.passUnapplied()
   }
 
-  #setLeader(leader: bigint, isLeader: boolean): void {
+  #send(messages: readonly Message[]): void {
+    const { snapshots, transport, v2Barrier } = this.#driven
+    const outgoing: Message[] = []
+    for (const message of messages) {
+      assertDurable(message, this.#options.wal, this.term)
+      this.#raftLogger.sending(message)
+      if (message.type === MessageType.MsgSnap) snapshots.send(message)
+      else if (v2Barrier.passes(message)) outgoing.push(message)
+    }
+    if (outgoing.length > 0) transport.send(outgoing)
+  }
+
+  #observeLeader(): void {
+    const { leader, role } = this.#raft
+    const isLeader = role === 'leader'
     if (leader === this.#leader && isLeader === this.#isLeader) return
     const { memberId, clock, logger, metrics } = this.#options
     if (leader !== 0n && leader !== this.#leader) this.#reads.leaderChanged()
@@ -568,22 +566,21 @@ export class RaftLoop {
     this.wake()
   }
 
-  /** Persists entries and hard state, and releases `message.responses` once they are durable. */
-  #append(message: Message): void {
+  #write(write: Write): void {
     if (this.#installing !== undefined) {
-      this.#heldAppends.push(message)
+      this.#heldWrites.push(write)
       return
     }
-    if (message.snapshot !== undefined) {
-      this.#installing = this.#install(message, message.snapshot)
+    if (write.snapshot !== undefined) {
+      this.#installing = this.#install(write, write.snapshot)
       return
     }
-    const synced = this.#options.tracer?.appending(message.entries)
-    this.#writer.append(message)
-    if (message.responses.length === 0) return
+    const synced = this.#options.tracer?.appending(write.entries)
+    this.#writer.append(write)
+    if (!write.isAwaited) return
     this.#writer.sync(() => {
       synced?.()
-      this.#acknowledge(message.responses)
+      this.#synced(write)
     }, this.#fail)
   }
 
@@ -592,47 +589,40 @@ export class RaftLoop {
    * snapshot and the hard state in the WAL, then switch to the received database, which is stored next to the old
    * one.
    */
-  async #install(message: Message, snapshot: Snapshot): Promise<void> {
+  async #install(write: Write, snapshot: Snapshot): Promise<void> {
     const { snapshots } = this.#driven
     try {
       await this.#applyQueue.idle()
       await snapshots.save(snapshot)
       if (this.#isStopped) return
-      await this.#writer.install(message, snapshot)
+      await this.#writer.install(write, snapshot.metadata)
       if (this.#isStopped) return
       await snapshots.install(snapshot)
       this.#appliedIndex = snapshot.metadata.index
       this.#installing = undefined
       if (this.#isStopped) return
       this.#reads.applied(this.#appliedIndex)
-      const held = this.#heldAppends
-      this.#heldAppends = []
-      for (const later of held) this.#append(later)
-      this.#acknowledge(message.responses)
+      for (const later of this.#heldWrites.splice(0)) this.#write(later)
+      this.#synced(write)
     } catch (error) {
       this.#fail(error)
     }
   }
 
-  #acknowledge(responses: readonly Message[]): void {
+  #synced({ sequence, entries }: Write): void {
     if (this.#isStopped) return
     try {
-      const outgoing: Message[] = []
-      for (const response of responses) {
-        assertDurable(response, this.#options.wal, this.term)
-        if (response.to === this.#options.memberId) this.#node.step(response)
-        else outgoing.push(response)
-      }
-      if (outgoing.length > 0) this.#driven.transport.send(outgoing)
-      this.#handleReady()
+      assertOwnEntriesDurable(entries.at(-1), this.#options.wal, this.#raft)
+      this.#raft.synced(sequence)
+      this.#handleEffects()
     } catch (error) {
       this.#fail(error)
     }
   }
 
-  #apply(message: Message): void {
-    const { index = 0 } = message.entries.findLast(isConfChange) ?? {}
-    const isLeftAlone = index > 0 && this.#removesLastPeer(message.entries)
+  #apply(entries: readonly Entry[]): void {
+    const { index = 0 } = entries.findLast(isConfChange) ?? {}
+    const isLeftAlone = index > 0 && this.#removesLastPeer(entries)
     // Without this commit index, a restart could need the vote of a member that has been removed and has exited.
     const isDurable = index <= this.#options.wal.durableState.commit
     if (!isDurable) {
@@ -641,7 +631,7 @@ export class RaftLoop {
       if (isLeftAlone) this.#applyQueue.holdUntil(synced)
       else synced.catch(this.#fail)
     }
-    this.#applyQueue.add(message)
+    this.#applyQueue.add(entries)
   }
 
   /** After any other removal, the voters that stay are also a quorum of the old configuration. */
@@ -653,7 +643,7 @@ export class RaftLoop {
     })
     for (const id of removed) this.#removedIds.add(id)
     const { memberId } = this.#options
-    const peers = [...this.#node.raft.tracker.config.voters.incoming].filter((id) => id !== memberId)
+    const peers = this.#raft.membership.voters.filter((id) => id !== memberId)
     return removed.length > 0 && peers.length > 0 && peers.every((id) => this.#removedIds.has(id))
   }
 
@@ -662,18 +652,16 @@ export class RaftLoop {
     const snapshot = this.#heldSnapshot
     this.#heldSnapshot = undefined
     if (snapshot !== undefined) this.receive(snapshot)
-    this.#handleReady()
+    this.#handleEffects()
   }
 
-  #applied({ entries, responses }: Message): void {
-    const last = entries[entries.length - 1]
-    if (last !== undefined) {
-      this.#appliedIndex = last.index
-      this.#backlog.applied(entries)
-      this.#queue.applied(last.term)
-      this.#driven.snapshots.applied(last)
-    }
-    for (const response of responses) this.#node.step(response)
+  #applied(batch: readonly Entry[]): void {
+    const last = batch[batch.length - 1]!
+    this.#raft.applied(batch)
+    this.#appliedIndex = last.index
+    this.#backlog.applied(batch)
+    this.#queue.applied(last.term)
+    this.#driven.snapshots.applied(last)
     this.#reads.applied(this.#appliedIndex)
   }
 

@@ -109,7 +109,7 @@ const POLL_MS = 2
  * waiting for an election timeout would only slow down the test.
  */
 async function campaignWhenConnected(parts: MemberParts): Promise<void> {
-  const { memberId, cluster, transport, node, loop, clock, tasks } = parts
+  const { memberId, cluster, transport, raft, loop, clock, tasks } = parts
   const isReached = (id: bigint): boolean => id === memberId || transport.activeSinceMs(id) !== undefined
   const isConnected = (): boolean => {
     const members = cluster.members()
@@ -117,6 +117,6 @@ async function campaignWhenConnected(parts: MemberParts): Promise<void> {
   }
   while (!isConnected()) if (!(await clock.sleep(POLL_MS, tasks.signal))) return
   if (loop.leader !== 0n) return
-  node.campaign()
+  raft.campaign()
   loop.wake()
 }

@@ -51,8 +51,7 @@ void test('a member that is behind the in-memory log catches up from a snapshot'
   const value = 'blue'.repeat(256 * 1024)
   for (let i = 0; i < 24; i++) await etcd.put(`color/${i}`, value)
   for (const member of cluster.members as readonly EmbeddedClusterMember[]) {
-    if (member !== killed)
-      assert.ok(member.activeParts!.log.firstIndex() > 5, `${member.name} keeps all of it`)
+    if (member !== killed) assert.ok(member.activeParts!.log.firstIndex > 5, `${member.name} keeps all of it`)
   }
   await Promise.all([once(log, 'applied snapshot', { signal: AbortSignal.timeout(60_000) }), killed.start()])
   for (const i of [0, 23]) assert.equal((await killed.client().get(`color/${i}`)).value, value)

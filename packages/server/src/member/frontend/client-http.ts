@@ -2,6 +2,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { Barrier } from '@etcd-ts/platform'
+import type { Raft } from '@etcd-ts/raft'
 import { type ClientRoute, clientRoutes, routeOf } from '../../state-machine/auth/access-table.ts'
 import { commonNameOf } from '../../state-machine/auth/common-name.ts'
 import {
@@ -29,7 +30,6 @@ import { isWebSocketUpgrade, rejectWebSocket, serveWithoutUpgrade } from '../../
 import { type VersionParts, handleVersion } from '../../api/http/version.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { MetricsPage } from '../../common/metrics/index.ts'
-import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { V2Http } from '../../api/v2/v2-http.ts'
 import { debugVars } from '../monitoring.ts'
 import { allowsAllOrigins, isDisallowedOrigin, isListed } from './origins.ts'
@@ -41,7 +41,7 @@ export interface ClientHttpParts {
     VersionParts & {
       readonly authStore: Pick<AuthStore, 'isEnabled'>
       readonly cluster: Pick<Cluster, 'members' | 'version'>
-      readonly loop: Pick<RaftLoop, 'status'>
+      readonly raft: Raft
     }
   readonly metrics: () => Promise<MetricsPage>
   /** Serves `/v3/...`; undefined with `--enable-grpc-gateway=false`. */
@@ -97,7 +97,7 @@ export function rejectsHost(
     `
 etcd received your request, but the Host header was unrecognized.
 
-Without TLS, this member serves only the hosts in --host-whitelist, as a defence against DNS rebinding.
+Without TLS, this member serves only the hosts in --host-whitelist, as a defence against DNS rebinding (CVE-2018-5702).
 Use HTTPS, or add ${JSON.stringify(host)} to that flag.
 `,
   )
@@ -202,18 +202,14 @@ function dispatch(
     case 'pprof':
       return parts.pprof !== undefined && handlePprof(parts.pprof, request, response).then(() => true)
     case 'debugVars':
-      return handleDebugVars(parts.member.loop, request, response)
+      return handleDebugVars(parts.member.raft, request, response)
   }
 }
 
-function handleDebugVars(
-  loop: Pick<RaftLoop, 'status'>,
-  request: HttpRequest,
-  response: HttpResponse,
-): boolean {
+function handleDebugVars(raft: Raft, request: HttpRequest, response: HttpResponse): boolean {
   if (targetOf(request).pathname !== '/debug/vars') return false
   if (rejectsMethod(request, response, ['GET'])) return true
-  const lines = Object.entries(debugVars(loop)).map(
+  const lines = Object.entries(debugVars(raft)).map(
     ([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`,
   )
   sendOk(response, 'application/json; charset=utf-8', `{\n${lines.join(',\n')}\n}\n`)

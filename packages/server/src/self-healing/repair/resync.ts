@@ -2,7 +2,6 @@ import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import { type Member } from '@etcd-ts/data-dir'
 import { type Clock, messageOf } from '@etcd-ts/platform'
-import type { MemoryStorage } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
 import type { CorruptionChecks } from '../../state-machine/corruption/corruption-checks.ts'
 import { clearSuspect, isSuspect, markSuspect } from '../../state-machine/corruption/suspect.ts'
@@ -25,7 +24,6 @@ export interface ResyncParts extends StateParts, StateRequestParts {
   readonly cluster: Cluster
   readonly backend: Backend
   readonly wal: Wal
-  readonly log: MemoryStorage
   readonly loop: RaftLoop
   readonly snapshotInbox: ReceivedSnapshots
   readonly corruptionChecks: Pick<CorruptionChecks, 'majority'>
@@ -119,7 +117,7 @@ export class Resync {
 
   async #replace(other: Member, signal: AbortSignal): Promise<boolean> {
     const parts = this.#parts
-    const { log, wal, clock, heartbeatMs, requestTimeoutMs, snapshotInbox } = parts
+    const { loop, wal, clock, heartbeatMs, requestTimeoutMs, snapshotInbox } = parts
     // With an index, a peer whose own data is in doubt refuses. Only a comparison of hashes may overrule that.
     const options = isSuspect(parts.backend)
       ? {}
@@ -132,7 +130,7 @@ export class Resync {
     // The database must never be ahead of the durable log. Raft's own commit index may cover entries that have yet to
     // replace those in the WAL.
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs
-    while (log.initialState().hardState.commit < last.index) {
+    while (loop.writtenState.commit < last.index) {
       if (clock.monotonicMs() > deadlineMs) throw new Error(`entry ${last.index} did not arrive in time`)
       await clock.sleep(heartbeatMs, signal)
       signal.throwIfAborted()

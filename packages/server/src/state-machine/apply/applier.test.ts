@@ -324,3 +324,22 @@ for (const { version, revision } of [
     assert.equal(world.store.revision, revision)
   })
 }
+
+const { EntryNormal, EntryConfChange, EntryConfChangeV2 } = raftpb.EntryType
+for (const { name, type, hex, problem } of [
+  { name: 'a joint change', type: EntryConfChangeV2, hex: '', problem: 'has unsupported type 2' },
+  {
+    name: 'a new member without a description',
+    type: EntryConfChange,
+    hex: '1807',
+    problem: 'cannot be decoded',
+  },
+  { name: 'bytes that are no request', type: EntryNormal, hex: 'ffffff', problem: 'cannot be decoded' },
+]) {
+  void test(`an entry with ${name} is fatal, with an error that names it and the remedy`, async (context) => {
+    const world = await World.open(context)
+    three(world)
+    const message = new RegExp(`^log entry 4 ${problem}.* restore the cluster from a snapshot$`)
+    assert.throws(() => world.apply(Buffer.from(hex, 'hex'), type), { message })
+  })
+}

@@ -12,8 +12,8 @@ import type { Requester } from '@etcd-ts/auth'
 import type { Backend, ConsistentIndex } from '@etcd-ts/backend'
 import type { Lease } from '@etcd-ts/lease'
 import type { DeleteRangeResult, PutResult, TxnResult } from '@etcd-ts/mvcc'
-import type { Task } from '@etcd-ts/platform'
-import type { ConfState, Entry, RawNode, SnapshotMetadata } from '@etcd-ts/raft'
+import { type Task, messageOf } from '@etcd-ts/platform'
+import type { ConfState, Entry, Raft, SnapshotMetadata } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
 import { markSuspect } from '../corruption/suspect.ts'
 import type { LeaseExpiry } from '../lease/lease-expiry.ts'
@@ -35,7 +35,7 @@ import type { RequestIds } from '../../consensus/raft/request-id.ts'
 import { alarmName } from './alarms.ts'
 import { AuthApplier, type AuthApplierParts, isAuthRead } from './auth-applier.ts'
 import { LeaseApplier, type LeaseApplierParts } from './lease-applier.ts'
-import { MembershipApplier, type MembershipApplierParts } from './membership-applier.ts'
+import { MembershipApplier, type MembershipApplierParts, decodeConfChange } from './membership-applier.ts'
 import type { AlarmOrigins } from '../quota/alarm-origins.ts'
 import { LEASE_GRANT_COST, type Quota, putCost, topLevelCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
@@ -54,7 +54,7 @@ export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, 
   readonly consistent: ConsistentIndex
   /** The Raft configuration in the latest snapshot. */
   readonly confState: ConfState
-  readonly node: Pick<RawNode, 'applyConfChange'>
+  readonly raft: Pick<Raft, 'changeMembership'>
   readonly quota: Pick<Quota, 'allows'>
   readonly spaceAlarm: Pick<SpaceAlarm, 'raise'>
   readonly alarmOrigins: Pick<AlarmOrigins, 'applying'>
@@ -150,7 +150,7 @@ export class Applier implements EntryApplier {
         const task = this.#applyNormal(entry, isNew)
         if (task !== undefined) yield* task
       } else if (entry.type === raftpb.EntryType.EntryConfChange) this.#applyConfChange(entry, isNew)
-      else throw new Error(`log entry ${entry.index} has unsupported type ${entry.type}`)
+      else throw cannotApply(entry, `has unsupported type ${entry.type}`)
       const endMs = slowApplies.applied(startMs, entry, this.#outcome)
       if (this.#operation !== undefined) this.#count(this.#operation, endMs - startMs)
       this.#outcome = undefined
@@ -188,7 +188,7 @@ export class Applier implements EntryApplier {
       this.#applyPut(requestId, data, envelope)
       return undefined
     }
-    const proposal = decodeProposal(data)
+    const proposal = decoded(entry, decodeProposal)
     alignV2Index(this.#parts.cluster, proposal, entry.index)
     if (proposal.kind === 'v2') {
       this.#operation = { version: 'v2', name: proposal.request.Method }
@@ -374,21 +374,37 @@ export class Applier implements EntryApplier {
   }
 
   #applyConfChange(entry: Entry, isNew: boolean): void {
-    const { cluster, node, proposals } = this.#parts
+    const { cluster, raft, proposals } = this.#parts
     const data = entry.data ?? new Uint8Array()
-    const confChange = raftpb.ConfChange.decode(data)
+    const confChange = decoded(entry, decodeConfChange)
     const requestId = this.#pendingIdOf(confChange.id, data)
     const rejected = this.#membership.validate(confChange, this.confState, { index: entry.index, isNew })
     if (rejected !== undefined) {
-      this.confState = node.applyConfChange({ ...confChange, nodeId: 0n })
+      this.confState = raft.changeMembership({ ...confChange, nodeId: 0n })
       proposals.reject(requestId, rejected)
       return
     }
-    this.confState = node.applyConfChange(confChange)
+    this.confState = raft.changeMembership(confChange)
     this.#membership.change(confChange, isNew)
     if (isNew) this.#membership.storeConfState(this.confState)
     proposals.resolve(requestId, cluster.members())
   }
+}
+
+function decoded<Content>(entry: Entry, decode: (data: Uint8Array) => Content): Content {
+  try {
+    return decode(entry.data ?? new Uint8Array())
+  } catch (error) {
+    throw cannotApply(entry, `cannot be decoded (${messageOf(error)})`)
+  }
+}
+
+/** Every member fails on the same entry, and again after a restart. */
+function cannotApply({ index }: Entry, problem: string): Error {
+  return new Error(
+    `log entry ${index} ${problem}. Neither etcd nor etcd-ts writes such an entry: ` +
+      'find out which other program can reach the peer port, and restore the cluster from a snapshot',
+  )
 }
 
 /** Whether the request also changes in-memory state, and so must be replayed after a restart. */

@@ -264,6 +264,13 @@ const confChangeError = {
   lastVoter: 'memberNotEnoughStarted',
 } as const
 
+/** @throws Error if `data` is not a change that etcd would write */
+export function decodeConfChange(data: Uint8Array): raftpb.ConfChange {
+  const confChange = raftpb.ConfChange.decode(data)
+  membershipChangeOf(confChange)
+  return confChange
+}
+
 /** @throws Error if the change is not one that etcd would write */
 export function membershipChangeOf(confChange: raftpb.ConfChange): MembershipChange {
   const context = Buffer.from(confChange.context ?? new Uint8Array()).toString('utf8')

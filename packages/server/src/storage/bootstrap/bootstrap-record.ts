@@ -11,7 +11,7 @@ import type { AuthStore } from '@etcd-ts/auth'
 import { isOfRestore } from '@etcd-ts/data-dir'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import { type Disk, crc32c, writeDurably } from '@etcd-ts/platform'
-import { type Message, MessageType, type RawNode } from '@etcd-ts/raft'
+import { type Message, MessageType } from '@etcd-ts/raft'
 import type { Tasks } from '../../consensus/raft/tasks.ts'
 import type { WaitingWrites } from '../../consensus/raft/waiting-writes.ts'
 import type { OpenStorage } from './open-storage.ts'
@@ -20,7 +20,6 @@ export interface BootstrapRecordParts extends Pick<
   OpenStorage,
   'memberId' | 'cluster' | 'backend' | 'log' | 'memberDirectory'
 > {
-  readonly node: RawNode
   readonly store: Pick<MvccStore, 'hashKv'>
   readonly authStore: Pick<AuthStore, 'revision' | 'isEnabled'>
   readonly disk: Disk
@@ -55,9 +54,9 @@ export class BootstrapRecord {
   /** Must finish before the member receives a message. */
   async load(): Promise<void> {
     const { log } = this.#parts
-    const start = log.snapshot().metadata
+    const start = log.base
     if (start.index > 0 && !isOfRestore(start)) return
-    if (start.index > 0 && log.term(log.lastIndex()) === start.term) {
+    if (start.index > 0 && log.last.term === start.term) {
       this.#text = await describeData(this.#parts)
       this.#isUnsaved = this.#text !== this.#read()
       return
@@ -93,9 +92,9 @@ export class BootstrapRecord {
     const own = this.#text
     if (type !== MessageType.MsgApp || own === undefined || theirs === undefined || theirs === own)
       return true
-    const { log } = this.#parts.node.raft
+    const { log } = this.#parts
     // An append that Raft rejects may lead to a snapshot, which makes the members agree.
-    if (log.hasPendingSnapshot || (index >= log.committed && !log.matchesTerm(index, logTerm))) return true
+    if (log.isInstalling || (index >= log.committed && !log.has(index, logTerm))) return true
     this.#parts.tasks.fail(
       new Error(
         `this member and its leader ${hexId(from)} started from different data: this member from [${own}], the leader from [${theirs}]. ` +

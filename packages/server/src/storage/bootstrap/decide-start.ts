@@ -125,17 +125,18 @@ function explainDiscovery(error: unknown, config: ServerConfig, logger: Logger):
   const { url, v3 } = config.discovery
   const fields = { 'discovery-token': url === '' ? v3.token : url, error: messageOf(error) }
   const reason = error instanceof DiscoveryError ? error.reason : undefined
+  // The first line of each case is etcd's, because operators search for it.
   if (reason === 'duplicateId') {
     const member = { name: config.name, 'data-dir': config.dataDir, ...fields }
-    logger.warn('the discovery service already lists this member, but its data directory is empty', member)
-    logger.warn('set --data-dir to the directory of its earlier start')
+    logger.warn('member has been registered with discovery service', member)
+    logger.warn('its data directory is empty: set --data-dir to the directory of its earlier start')
     logger.warn('or use a new discovery token if previous bootstrap failed')
     return
   }
   logger.warn(
     reason === 'duplicateName'
-      ? 'the discovery service already lists another member with this name'
-      : 'cannot form a cluster with this discovery token',
+      ? 'member with duplicated name has already been registered'
+      : 'failed to bootstrap; discovery token was already used',
     fields,
   )
   logger.warn('do not reuse discovery token; generate a new one to bootstrap a cluster')

@@ -17,8 +17,8 @@ export function checkNoOldLog(
   revision: number,
   disk: Disk,
 ): void {
-  const isBootstrap = (at: number): boolean => isOfRestore({ index: at, term: log.term(at) })
-  if (takeover === undefined || !isBootstrap(index) || isBootstrap(log.lastIndex())) return
+  const isRestored = isOfRestore({ index, term: log.termAt(index) ?? 0 })
+  if (takeover === undefined || !isRestored || isOfRestore(log.last)) return
   const [{ db, wal }, usual] = [dataPaths(dataDir, walDir), dataPaths(dataDir).wal]
   const hasUnusedWal = resolve(wal) !== resolve(usual) && Wal.exists(disk, usual)
   // Bootstrap entries write no keys.

@@ -33,7 +33,7 @@ import {
   type Scheduler,
   makeDurableDirectory,
 } from '@etcd-ts/platform'
-import { type ConfState, type Entry, MemoryStorage } from '@etcd-ts/raft'
+import { type Entry, type HardState, RaftLog, type SavedState, emptyConfState } from '@etcd-ts/raft'
 import { SnapshotStore, type Wal, type WalOptions } from '@etcd-ts/wal'
 import { BACKEND_PENDING_BYTES_MAX } from '../../state-machine/quota/space-alarm.ts'
 import { ConfigError, type ServerConfig, systemErrorText } from '../../common/config/index.ts'
@@ -57,7 +57,8 @@ export interface DiskWork {
 }
 
 /** An open data directory, either existing or newly created. */
-export interface OpenStorage {
+/** Its `SavedState` is from the latest snapshot and the WAL. */
+export interface OpenStorage extends SavedState {
   readonly memberId: bigint
   readonly cluster: Cluster
   readonly isRestart: boolean
@@ -71,13 +72,10 @@ export interface OpenStorage {
   readonly memberDirectory: string
   readonly backend: Backend
   readonly diskWork: DiskWork
-  /** The in-memory Raft log, rebuilt from the latest snapshot and the WAL. */
-  readonly log: MemoryStorage
   /** The index of the snapshot that `log` continues from, or 0. */
   readonly snapshotIndex: number
   /** That of the WAL. It differs only for a `Replay`. */
   readonly savedSnapshotIndex: number
-  readonly confState: ConfState
   readonly consistent: ConsistentIndex
   /** Set if the directory is still etcd's. The member must complete the takeover before it applies or sends anything. */
   readonly takeover: Takeover | undefined
@@ -189,7 +187,6 @@ async function openFiles(
   let absent = hasLog ? absentDatabase(paths, disk) : undefined
   const diskWork = { walSyncs: 0, commitMs: 0 }
   const backend = openDatabase(config, ports, takeover?.database ?? paths.db, diskWork)
-  const log = new MemoryStorage()
   let wal: Wal | undefined
   try {
     const { walFsyncSeconds, recentWalFsyncMs } = ports.metrics.disk
@@ -221,7 +218,7 @@ async function openFiles(
     wal = saved.wal
     await checkIdentity(config, saved, ports.peerHttp)
     const stored = from?.kind === 'replay' ? withoutSnapshot(saved, from) : saved
-    const opened = restore(stored, log, { nowNs: () => wallNs(clock) })
+    const opened = restore(stored, { nowNs: () => wallNs(clock) })
     if (takeover === undefined) {
       const received = pendingDatabase(backend, opened.snapshotIndex, paths, disk)
       if (received !== undefined) {
@@ -239,13 +236,14 @@ async function openFiles(
       reportSkippedSnapshot(saved, snapshots, logger)
     }
     const consistent = readConsistentIndex(backend)
-    raiseCommitIndex(log, consistent.index)
-    if (config.forceNewCluster && hasLog) await makeNewCluster(opened, log, logger, takeover)
+    let raftState = savedState(stored, consistent.index)
+    if (config.forceNewCluster && hasLog)
+      raftState = await makeNewCluster(opened, raftState, logger, takeover)
     await defragmentIfWorthwhile(config, backend, logger)
     logger.info(hasLog ? 'restarting local member' : 'starting local member', {
       'cluster-id': hexId(opened.cluster.id),
       'local-member-id': hexId(opened.memberId),
-      'commit-index': log.initialState().hardState.commit,
+      'commit-index': raftState.hardState.commit,
     })
     return {
       ...opened,
@@ -257,8 +255,7 @@ async function openFiles(
       memberDirectory: paths.member,
       backend,
       diskWork,
-      log,
-      confState: log.initialState().confState,
+      ...raftState,
       consistent,
       takeover,
       async close() {
@@ -317,25 +314,11 @@ interface OpenedLog {
 
 /** Rebuilds `log` and the membership from the WAL. */
 function restore(
-  {
-    wal,
-    memberId,
-    clusterId,
-    snapshot,
-    snapshotIndex,
-    hardState,
-    entries,
-  }: StoredLog & { readonly wal: Wal },
-  log: MemoryStorage,
+  { wal, memberId, clusterId, snapshot, snapshotIndex }: StoredLog & { readonly wal: Wal },
   clusterOptions: ClusterOptions,
 ): OpenedLog {
   const cluster = new Cluster(clusterId, clusterOptions)
-  if (snapshot !== undefined) {
-    log.applySnapshot(snapshot)
-    cluster.restoreV2(snapshot.data ?? new Uint8Array())
-  }
-  if (hardState !== undefined) log.setHardState(hardState)
-  log.append(entries)
+  if (snapshot !== undefined) cluster.restoreV2(snapshot.data ?? new Uint8Array())
   return { memberId, cluster, wal, snapshotIndex }
 }
 
@@ -378,13 +361,12 @@ async function defragmentIfWorthwhile(
 /** Implements `--force-new-cluster` by appending configuration changes that remove all other members. */
 async function makeNewCluster(
   opened: OpenedLog,
-  log: MemoryStorage,
+  { hardState, confState, log }: SavedState,
   logger: Logger,
   takeover: Takeover | undefined,
-): Promise<void> {
-  const { hardState, confState } = log.initialState()
-  const lastIndex = log.lastIndex()
-  const entries = log.entries(log.firstIndex(), lastIndex + 1, Infinity)
+): Promise<SavedState> {
+  const { lastIndex } = log
+  const entries = log.read(log.firstIndex, lastIndex)
   const forced = forceNewCluster({ memberId: opened.memberId, hardState, confState, entries, lastIndex })
   logger.info('forcing restart member', {
     'cluster-id': hexId(opened.cluster.id),
@@ -394,16 +376,20 @@ async function makeNewCluster(
   // Without their commit index, Raft would take all but the last of the removals for committed.
   if (takeover === undefined) await opened.wal.appendCommitted(forced.hardState, forced.append)
   else takeover.appendOnCompletion(forced.append)
-  log.append(forced.append)
-  log.setHardState(forced.hardState)
+  const kept = entries.filter(({ index }) => index < (forced.append[0]?.index ?? Infinity))
+  return { hardState: forced.hardState, confState, log: new RaftLog(log.base, kept.concat(forced.append)) }
 }
 
 /**
- * Raises the commit index to the backend's consistent index. Applied entries are committed, even if a power failure
- * kept the WAL from recording it. Otherwise a leader could wait for members that were already removed, and could not
- * send a snapshot.
+ * @param appliedIndex the backend's consistent index. Applied entries are committed, even if a power failure kept the
+ *   WAL from recording it. Otherwise a leader could wait for members that were already removed, and could not send a
+ *   snapshot.
  */
-function raiseCommitIndex(log: MemoryStorage, index: number): void {
-  const { hardState } = log.initialState()
-  if (index > hardState.commit) log.setHardState({ ...hardState, commit: index })
+function savedState({ snapshot, hardState, entries }: StoredLog, appliedIndex: number): SavedState {
+  const { term, vote, commit }: HardState = hardState ?? { term: 0, vote: 0n, commit: 0 }
+  return {
+    hardState: { term, vote, commit: Math.max(commit, appliedIndex) },
+    confState: snapshot?.metadata.confState ?? emptyConfState(),
+    log: new RaftLog(snapshot?.metadata, entries),
+  }
 }

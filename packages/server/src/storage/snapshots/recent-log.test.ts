@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { EntryType, MemoryStorage, emptySnapshot } from '@etcd-ts/raft'
-import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
+import { EntryType, RaftLog, emptyConfState } from '@etcd-ts/raft'
 import { RecentLog } from './recent-log.ts'
 
 const MIB = 1024 * 1024
@@ -26,15 +25,14 @@ for (const {
   { name: '1 GiB while a follower receives the state', entryBytes: MIB, isTransferring: true, kept: 1024 },
 ]) {
   void test(`the log in memory keeps ${name}`, () => {
-    const log = new MemoryStorage()
-    const progress = new Map([[2n, { match: follower === 'current' ? Infinity : 0, recentActive: false }]])
-    if (!isLeader) progress.clear()
+    const log = new RaftLog()
+    const matches = new Map([[2n, follower === 'current' ? Infinity : 0]])
+    if (!isLeader) matches.clear()
     const ids = Array.from({ length: voters }, (_, i) => BigInt(i + 1))
     const recent = new RecentLog({
-      log,
-      loop: { status: () => ({ progress }) as unknown as ReturnType<RaftLoop['status']> },
+      raft: { log, matchIndexes: () => matches },
       transport: { activeSinceMs: () => (follower === 'down' ? undefined : 0) },
-      applier: { confState: { ...emptySnapshot().metadata.confState, voters: ids } },
+      applier: { confState: { ...emptyConfState(), voters: ids } },
       config: { snapshotCatchupEntries: 5000 },
     })
     const data = new Uint8Array(entryBytes)
@@ -43,8 +41,10 @@ for (const {
     for (let index = 1; index <= 3 * wholeMax; index++) {
       const entry = { type: EntryType.EntryNormal, term: 1, index, data }
       log.append([entry])
+      log.commit(index)
+      log.markApplied(index)
       recent.applied(entry, isTransferring)
-      const length = index - log.firstIndex() + 1
+      const length = index - log.firstIndex + 1
       const expected = index <= wholeMax + (3 * MIB) / entryBytes ? wholeMax : kept
       assert.ok(
         (index >= wholeMax - 1 || length === index) &&

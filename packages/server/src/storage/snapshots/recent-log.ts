@@ -1,7 +1,6 @@
-import type { Entry, MemoryStorage } from '@etcd-ts/raft'
+import type { Entry, Raft } from '@etcd-ts/raft'
 import type { Applier } from '../../state-machine/apply/applier.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
-import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { PeerTransport } from '../../consensus/raft/transport.ts'
 
 const MIB = 1024 * 1024
@@ -22,8 +21,7 @@ const FOLLOWER_BYTES_MAX = 256 * MIB
 const TRANSFER_BYTES_MAX = 1024 * MIB
 
 export interface RecentLogParts {
-  readonly log: MemoryStorage
-  readonly loop: Pick<RaftLoop, 'status'>
+  readonly raft: Pick<Raft, 'log' | 'matchIndexes'>
   readonly transport: Pick<PeerTransport, 'activeSinceMs'>
   readonly applier: Pick<Applier, 'confState'>
   readonly config: Pick<ServerConfig, 'snapshotCatchupEntries'>
@@ -58,9 +56,9 @@ export class RecentLog {
    * @param isTransferring whether a follower is receiving a snapshot, or has just received one
    */
   applied(last: Entry, isTransferring: boolean): void {
-    const { log } = this.#parts
+    const { log } = this.#parts.raft
     const markedBefore = this.#markedBytes
-    const from = Math.max(this.#index + 1, log.firstIndex())
+    const from = Math.max(this.#index + 1, log.firstIndex)
     if (from > last.index) return
     for (let index = from; index <= last.index; index++) {
       this.#bytes += ENTRY_BYTES + log.pack(index)
@@ -69,33 +67,24 @@ export class RecentLog {
       this.#markedBytes = this.#bytes
     }
     this.#index = last.index
-    if (this.#markedBytes > markedBefore) this.#truncate(this.#lastOld(), last.index, isTransferring)
+    if (this.#markedBytes > markedBefore) this.#truncate(this.#lastOld(), isTransferring)
   }
 
   /** Drops all but `--snapshot-catchup-entries` entries before a new snapshot at `index`. */
   snapshotTaken(index: number, isTransferring: boolean): void {
-    this.#truncate(index - this.#parts.config.snapshotCatchupEntries, index, isTransferring)
+    this.#truncate(index - this.#parts.config.snapshotCatchupEntries, isTransferring)
   }
 
-  /**
-   * Drops the entries through `wanted`, except those that are about to be sent.
-   *
-   * @param appliedIndex an index at which the applier's configuration is the current one, or that has a snapshot
-   */
-  #truncate(wanted: number, appliedIndex: number, isTransferring: boolean): void {
-    const { log, loop, applier, transport } = this.#parts
+  /** Drops the entries through `wanted`, except those that are about to be sent. */
+  #truncate(wanted: number, isTransferring: boolean): void {
+    const { raft, transport } = this.#parts
     let index = isTransferring ? Math.min(wanted, this.#leaving(TRANSFER_BYTES_MAX)) : wanted
-    // Raft's `recentActive` is no substitute for the connection: every quorum check clears it until the next response.
-    for (const [id, { match }] of loop.status().progress)
+    // The connection tells whether a follower is up. Raft forgets that at every quorum check, until the next response.
+    for (const [id, match] of raft.matchIndexes())
       if (transport.activeSinceMs(id) !== undefined)
         index = Math.min(index, this.#lastUnneededBy(match, FOLLOWER_BYTES_MAX))
     while (this.#marks.length > 0 && this.#marks[0]!.index <= index) this.#marks.shift()
-    if (index < log.firstIndex()) return
-    // Raft needs snapshot metadata at or after the start of its log. The state itself is read only when a snapshot is
-    // sent.
-    if (appliedIndex > log.snapshot().metadata.index)
-      log.createSnapshot(appliedIndex, applier.confState, undefined)
-    log.compact(index)
+    raft.log.compact(index)
   }
 
   /**
@@ -105,13 +94,13 @@ export class RecentLog {
    * @returns the last entry before those
    */
   #lastOld(): number {
-    const { log, loop, applier } = this.#parts
+    const { raft, applier } = this.#parts
     const { voters, learners } = applier.confState
-    const { progress } = loop.status()
+    const matches = raft.matchIndexes()
     let index = this.#leaving(voters.length + learners.length > 1 ? KEPT_BYTES : KEPT_BYTES_ALONE)
     // Only a leader knows what the others lack. A new member lacks everything, so only a whole log is of use to it.
-    if (progress.size === 0 || log.firstIndex() === 1) index = Math.min(index, this.#lastBeforeCatchUp())
-    for (const { match } of progress.values())
+    if (matches.size === 0 || raft.log.firstIndex === 1) index = Math.min(index, this.#lastBeforeCatchUp())
+    for (const match of matches.values())
       index = Math.min(index, this.#lastUnneededBy(match, INACTIVE_FOLLOWER_BYTES_MAX))
     return index
   }

@@ -3,7 +3,7 @@ import { hexId, raftpb } from '@etcd-ts/api'
 import type { Backend, DatabaseExport } from '@etcd-ts/backend'
 import { holdsV2Data, receivedDatabaseName } from '@etcd-ts/data-dir'
 import type { Clock, Disk } from '@etcd-ts/platform'
-import { type Entry, type MemoryStorage, type Message, MessageType, type Snapshot } from '@etcd-ts/raft'
+import { type Entry, type Message, MessageType, type Raft, type RaftLog, type Snapshot } from '@etcd-ts/raft'
 import { encodeSnapshot } from '@etcd-ts/v2store'
 import type { SnapshotStore, Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../../common/config/index.ts'
@@ -36,7 +36,8 @@ export interface SnapshotsParts extends StateParts, DiscardedV2DataParts {
   readonly snapshotStore: SnapshotStore
   readonly wal: Wal
   readonly dataWrites: Pick<WaitingWrites, 'retry'>
-  readonly log: MemoryStorage
+  readonly raft: Raft
+  readonly log: RaftLog
   readonly backend: Backend
   readonly loop: RaftLoop
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
@@ -97,11 +98,13 @@ export class Snapshots implements SnapshotKeeper {
     await loop.betweenEntries(async () => {
       await this.#taking
       const index = loop.appliedIndex
-      if (index > this.#index && !tasks.isStopped) this.#startTaking({ index, term: log.term(index) })
+      // The term is unknown if the leader's snapshot has just replaced the log, which serves as well.
+      const term = log.termAt(index)
+      if (index > this.#index && term !== undefined && !tasks.isStopped) this.#startTaking({ index, term })
     })
     await this.#taking
     // Without the first entry, a new member is sent a snapshot. Followers that lag can still catch up from the log.
-    if (log.firstIndex() === 1 && !tasks.isStopped) log.compact(1)
+    if (!tasks.isStopped) log.compact(1)
   }
 
   #startTaking(last: Pick<Entry, 'index' | 'term'>): void {
@@ -129,7 +132,7 @@ export class Snapshots implements SnapshotKeeper {
 
   /** Takes a snapshot at an applied entry, so that the log before it can be truncated. */
   async #take({ index, term }: Pick<Entry, 'index' | 'term'>): Promise<void> {
-    const { backend, wal, log, logger, applier, clock, cluster } = this.#parts
+    const { backend, wal, loop, logger, applier, clock, cluster } = this.#parts
     const { confState } = applier
     const { bytesWritten } = wal
     const startMs = clock.monotonicMs()
@@ -143,10 +146,9 @@ export class Snapshots implements SnapshotKeeper {
     await backend.commit()
     await this.#saveFile({ data, metadata: { confState, index, term } }, encodingMs)
     // The hard state goes with the record, because a snapshot record counts only if its index is committed.
-    wal.append(log.initialState().hardState, [], { index, term, confState })
+    wal.append(loop.writtenState, [], { index, term, confState })
     await wal.sync()
     wal.releaseTo(index)
-    if (index > log.snapshot().metadata.index) log.createSnapshot(index, confState, undefined)
     this.#index = index
     this.#worthwhileAtBytes = data.length <= SMALL_BYTES ? 0 : bytesWritten + LOG_PER_SNAPSHOT * data.length
     logger.info('saved snapshot', { 'snapshot-index': index })
@@ -168,7 +170,7 @@ export class Snapshots implements SnapshotKeeper {
     return this.#sendingTo.size === 0 && this.#parts.clock.monotonicMs() >= this.#keepLogUntilMs
   }
 
-  /** Sends a follower the current state, which may be newer than the snapshot in `message`. */
+  /** Sends a follower the current state. */
   send(message: Message): void {
     const { loop } = this.#parts
     void this.#send(message).then((isDelivered) => loop.reportSnapshot(message.to, isDelivered))

@@ -1,8 +1,7 @@
 import { hexId } from '@etcd-ts/api'
 import { holdsV2Data } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
-import { type MemoryStorage, type Message, MessageType } from '@etcd-ts/raft'
-import type { Applier } from '../../state-machine/apply/applier.ts'
+import { type Message, MessageType, type RaftLog } from '@etcd-ts/raft'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { PeerReleases } from '../../consensus/membership/peer-releases.ts'
@@ -15,9 +14,8 @@ const ERROR_INTERVAL_MS = 10_000
 export interface V2BarrierParts {
   readonly cluster: Pick<Cluster, 'v2' | 'member'>
   readonly peerReleases: Pick<PeerReleases, 'withoutV2'>
-  readonly log: MemoryStorage
+  readonly log: RaftLog
   readonly loop: Pick<RaftLoop, 'appliedIndex'>
-  readonly applier: Pick<Applier, 'confState'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -37,7 +35,7 @@ export class V2Barrier implements OutgoingFilter {
   }
 
   passes({ type, to, entries }: Message): boolean {
-    const { cluster, peerReleases, loop } = this.#parts
+    const { cluster, peerReleases, log, loop } = this.#parts
     const isSnapshot = type === MessageType.MsgSnap
     if ((entries.length === 0 && !isSnapshot) || peerReleases.withoutV2(to) === undefined) return true
     if (type === MessageType.MsgProp) return !entries.some(holdsV2Call)
@@ -46,21 +44,14 @@ export class V2Barrier implements OutgoingFilter {
       ? undefined
       : entries.findLast((entry) => entry.index <= loop.appliedIndex && v2ProposalIn(entry) !== undefined)
     if (applied !== undefined) {
-      this.#cutLog(applied.index)
+      // Raft's next attempt is then a snapshot.
+      log.compact(applied.index)
       return false
     }
     // Attributes and versions that no snapshot can replace yet are sent: committing them may need this member.
     if (isSnapshot ? !hasData : !entries.some(holdsV2Call)) return true
     this.#logWithheld(to)
     return false
-  }
-
-  /** Discards the in-memory log through `index`, so that Raft's next attempt is a snapshot. */
-  #cutLog(index: number): void {
-    const { log, loop, applier } = this.#parts
-    if (loop.appliedIndex > log.snapshot().metadata.index)
-      log.createSnapshot(loop.appliedIndex, applier.confState, undefined)
-    if (index >= log.firstIndex()) log.compact(index)
   }
 
   #logWithheld(id: bigint): void {

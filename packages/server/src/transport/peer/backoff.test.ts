@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import test from 'node:test'
 import { raftpb } from '@etcd-ts/api'
 import { SimClock } from '@etcd-ts/platform'
-import { MessageType, emptySnapshot } from '@etcd-ts/raft'
+import { MessageType, emptyConfState } from '@etcd-ts/raft'
 import { systemPeerHttp } from './system-peer-http.ts'
 import { TestMember, listen, messageFrom, serveRaw } from './testing/test-member.ts'
 
@@ -69,7 +69,7 @@ void test('streams and snapshots to a member that closes its connections back of
   const a = await TestMember.start(t, 1n, { clock: attempts.clock, dialled: attempts.dialled })
   a.transport.addPeer(2n, [await serveRaw(t, (socket) => void socket.destroy())])
   const message = raftpb.Message.create({ type: MessageType.MsgSnap, from: 1n, to: 2n })
-  message.snapshot = emptySnapshot()
+  message.snapshot = { data: undefined, metadata: { confState: emptyConfState(), index: 0, term: 0 } }
   let sent = 0
   await attempts.assertSettlesAt(3, 1000, () => {
     if (sent > a.snapshotReports.length) return

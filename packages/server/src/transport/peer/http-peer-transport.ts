@@ -2,13 +2,13 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId } from '@etcd-ts/api'
 import type { DatabaseExport } from '@etcd-ts/backend'
 import type { Clock } from '@etcd-ts/platform'
-import { type Message, MessageType, NONE, isLocalTarget } from '@etcd-ts/raft'
+import { type Message, MessageType, NONE } from '@etcd-ts/raft'
 import { type Logger, guardedClock } from '../../common/log/index.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import type { PeerTransport } from '../../consensus/raft/transport.ts'
 import { messageSizeBound } from './append-stream.ts'
 import type { LocalIdentity } from './compatibility.ts'
-import { ProtocolError, isForwarded } from './message-check.ts'
+import { ProtocolError, isForwarded, isMemberId } from './message-check.ts'
 import { type DialLimits, HANDSHAKE_TIMEOUT_MS, type PeerTls, PeerAddresses } from './peer-address.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
 import { type KnownMembers, PeerRequests } from './peer-requests.ts'
@@ -207,7 +207,7 @@ export class HttpPeerTransport implements PeerTransport {
   }
 
   #isOther(id: bigint): boolean {
-    return id !== NONE && id !== this.#options.memberId && !isLocalTarget(id)
+    return isMemberId(id) && id !== this.#options.memberId
   }
 
   #receive(message: Message, remoteId: bigint, theirRecord: string | undefined): void {

@@ -1,7 +1,9 @@
 import type { ServerResponse } from 'node:http'
 import { DecodeError, raftpb } from '@etcd-ts/api'
-import { type Message, MessageType, NONE, isLocalTarget } from '@etcd-ts/raft'
+import { messageOf } from '@etcd-ts/platform'
+import { type Entry, EntryType, type Message, MessageType, NONE, isPeerMessage } from '@etcd-ts/raft'
 import { copyEntryData } from '../../consensus/raft/entry-codec.ts'
+import { decodeConfChange } from '../../state-machine/apply/membership-applier.ts'
 import type { TransportOptions } from './peer-context.ts'
 
 /** A longer message is rejected on its length prefix, before it is read. */
@@ -11,22 +13,12 @@ export class ProtocolError extends Error {
   override readonly name = 'ProtocolError'
 }
 
-/** The types allowed on streams and in the pipeline. `MsgSnap` has its own endpoint: a database follows it. */
-const wireTypes: ReadonlySet<number> = new Set([
-  MessageType.MsgProp,
-  MessageType.MsgApp,
-  MessageType.MsgAppResp,
-  MessageType.MsgVote,
-  MessageType.MsgVoteResp,
-  MessageType.MsgHeartbeat,
-  MessageType.MsgHeartbeatResp,
-  MessageType.MsgTransferLeader,
-  MessageType.MsgTimeoutNow,
-  MessageType.MsgReadIndex,
-  MessageType.MsgReadIndexResp,
-  MessageType.MsgPreVote,
-  MessageType.MsgPreVoteResp,
-])
+/** etcd reserves the two highest IDs for its own threads. */
+const MEMBER_ID_MAX = 0xffff_ffff_ffff_fffdn
+
+export function isMemberId(id: bigint): boolean {
+  return id !== NONE && id <= MEMBER_ID_MAX
+}
 
 /** Byte fields are views into `bytes`. @throws ProtocolError if malformed, or a term or index is out of range */
 export function decodeMessage(bytes: Uint8Array, start = 0, end = bytes.length): Message {
@@ -70,15 +62,17 @@ export function isLinkHeartbeat(message: Message): boolean {
 
 /** Raft trusts its input, so this must run before a step. @throws ProtocolError for what no correct peer sends */
 export function checkMessage(message: Message): void {
-  if (!wireTypes.has(message.type)) throw new ProtocolError(`message of type ${message.type}`)
+  const { type } = message
+  // `MsgSnap` has its own endpoint, because a database follows it.
+  if (!isPeerMessage(type) || type === MessageType.MsgSnap) throw new ProtocolError(`message of type ${type}`)
   checkSender(message)
-  if (message.type === MessageType.MsgApp) checkAppend(message)
+  if (type === MessageType.MsgApp) checkAppend(message)
+  else if (type === MessageType.MsgProp) message.entries.forEach(checkProposed)
 }
 
 /** The checks of `checkMessage` that also apply to `MsgSnap`. @throws ProtocolError */
 export function checkSender(message: Message): void {
-  if (message.from === NONE || isLocalTarget(message.from))
-    throw new ProtocolError('message without a valid sender')
+  if (!isMemberId(message.from)) throw new ProtocolError('message without a valid sender')
   if (message.vote !== NONE || message.responses.length > 0) {
     throw new ProtocolError('message with local storage fields')
   }
@@ -108,6 +102,17 @@ function checkAppend({ index, term, logTerm, entries }: Message): void {
     lastTerm = entry.term
   }
   if (index + entries.length > Number.MAX_SAFE_INTEGER) throw new ProtocolError('index out of range')
+}
+
+/** Once committed, a change that cannot be applied would stop every member. Decoding normal entries too would cost too much. */
+function checkProposed({ type, data }: Entry): void {
+  if (type === EntryType.EntryNormal) return
+  if (type !== EntryType.EntryConfChange) throw new ProtocolError(`proposal of type ${type}`)
+  try {
+    decodeConfChange(data ?? new Uint8Array())
+  } catch (error) {
+    throw new ProtocolError(`proposal of an invalid membership change: ${messageOf(error)}`, { cause: error })
+  }
 }
 
 export const FROM_REMOVED = 'cannot process message from removed member'

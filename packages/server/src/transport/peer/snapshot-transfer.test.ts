@@ -2,15 +2,14 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { raftpb } from '@etcd-ts/api'
 import { BackendError, type DatabaseExport } from '@etcd-ts/backend'
-import { type Message, MessageType, emptySnapshot } from '@etcd-ts/raft'
+import { type Message, MessageType, emptyConfState } from '@etcd-ts/raft'
 import { systemPeerHttp } from './system-peer-http.ts'
 import { TestMember, serveRaw, startPair } from './testing/test-member.ts'
 
 function snapshotMessage(from: bigint, to: bigint, dataBytes = 1000): Message {
   const message = raftpb.Message.create({ type: MessageType.MsgSnap, from, to, term: 3 })
-  message.snapshot = emptySnapshot()
-  message.snapshot.data = Buffer.alloc(dataBytes, 1)
-  message.snapshot.metadata = { ...message.snapshot.metadata, index: 100, term: 3 }
+  const metadata = { confState: emptyConfState(), index: 100, term: 3 }
+  message.snapshot = { data: Buffer.alloc(dataBytes, 1), metadata }
   return message
 }
 

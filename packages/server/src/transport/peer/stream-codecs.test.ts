@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { raftpb } from '@etcd-ts/api'
-import { type Entry, type Message, MessageType, newMessage } from '@etcd-ts/raft'
+import { type Entry, EntryType, type Message, MessageType, newEntry, newMessage } from '@etcd-ts/raft'
 import { SeededRandom } from '@etcd-ts/testkit'
 import { AppendDecoder, AppendEncoder, messageSizeBound } from './append-stream.ts'
 import { FrameBuffer } from './frame-buffer.ts'
@@ -288,3 +288,28 @@ void test('the context and entries of a message outlive the chunk that they arri
       raftpb.Message.encode(sent),
     )
 })
+
+const { EntryNormal, EntryConfChange, EntryConfChangeV2 } = EntryType
+for (const { name, type, hex, isAccepted } of [
+  { name: 'any bytes in a normal entry', type: EntryNormal, hex: 'ff', isAccepted: true },
+  { name: 'a change that removes a member', type: EntryConfChange, hex: '10011807', isAccepted: true },
+  {
+    name: 'a new learner without its description',
+    type: EntryConfChange,
+    hex: '10031807',
+    isAccepted: false,
+  },
+  { name: 'a change without data', type: EntryConfChange, hex: undefined, isAccepted: false },
+  { name: 'a change that does not decode', type: EntryConfChange, hex: 'ff', isAccepted: false },
+  { name: 'a change of an unknown kind', type: EntryConfChange, hex: '10041807', isAccepted: false },
+  { name: 'a joint change', type: EntryConfChangeV2, hex: '', isAccepted: false },
+  { name: 'an entry of an unknown type', type: 3 as EntryType, hex: '', isAccepted: false },
+]) {
+  void test(`a proposal with ${name} is ${isAccepted ? 'accepted' : 'rejected'}`, () => {
+    const data = hex === undefined ? undefined : Buffer.from(hex, 'hex')
+    const entries = [newEntry(EntryNormal, undefined), newEntry(type, data)]
+    const bytes = frame({ type: MessageType.MsgProp, entries }).subarray(1)
+    if (isAccepted) assert.equal(decodeMessages(bytes).length, 1)
+    else assert.throws(() => decodeMessages(bytes), ProtocolError)
+  })
+}

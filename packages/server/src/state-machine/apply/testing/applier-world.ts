@@ -93,7 +93,7 @@ export class World {
       }),
       consistent: { index: 0, term: 0 },
       confState: emptyConfState(),
-      node: { applyConfChange: (change) => this.#applyToRaft(change as ConfChange) },
+      raft: { changeMembership: (change) => this.#applyToRaft(change as ConfChange) },
       spaceAlarm: { raise: () => this.notifications.push('out of space') },
       alarmOrigins: { applying: () => undefined },
       leaseExpiry: { termStarted: () => this.notifications.push('term started') },
