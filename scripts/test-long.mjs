@@ -55,7 +55,10 @@ if (options.kubernetes)
 const firstSeed = Number(process.env.ETCD_TS_SEED || SEEDS_PER_ROUND + 1)
 for (let i = 0; i < ROUND.length || performance.now() < endMs; i++) {
   const round = Math.floor(i / ROUND.length)
-  runTests(ROUND[i % ROUND.length], { ETCD_TS_SEED: String(firstSeed + round * SEEDS_PER_ROUND) })
+  runTests(ROUND[i % ROUND.length], {
+    ...previous,
+    ETCD_TS_SEED: String(firstSeed + round * SEEDS_PER_ROUND),
+  })
 }
 for (const command of failedCommands) console.log(`Failed; to repeat it: ${command}`)
 console.log(`${runs - failedCommands.length} of ${runs} runs passed`)
