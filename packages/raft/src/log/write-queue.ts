@@ -83,8 +83,7 @@ export class WriteQueue {
     if (write === undefined || write.sequence > sequence) return undefined
     this.inFlight.shift()
     const { last, waiting } = write
-    // Across terms, an entry can be written, replaced and restored while all three writes are in flight. The first
-    // then proves nothing. The new term has a write of its own, which will move the cursor.
+    // A write from an earlier term does not move the cursor: see "Durability" in docs/internals/raft-rules.md.
     if (write.term === term && this.#log.has(last.index, last.term)) this.#log.markDurable(last.index)
     if (waiting.snapshot !== undefined) this.#log.markApplied(waiting.snapshot.metadata.index)
     return waiting
