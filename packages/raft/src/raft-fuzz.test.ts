@@ -64,6 +64,6 @@ function run(seed: number): void {
   }
 }
 
-void test('no well-formed message makes a member throw, except a snapshot with an invalid membership', async () => {
+void test('no seed finds a well-formed message that makes a member throw, except an invalid snapshot', async () => {
   for (const seed of seeds({ ci: 1000, local: 300 })) await underSeed(seed, () => run(seed))
 })

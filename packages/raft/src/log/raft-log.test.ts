@@ -76,7 +76,7 @@ function compareWithArray(random: SeededRandom): void {
   }
 }
 
-void test('a log behaves like an array, however it is merged, packed, compacted and reset', async () => {
+void test('on every seed, a log behaves like an array when it is merged, packed, compacted and reset', async () => {
   for (const seed of seeds({ ci: 40, local: 15 }))
     await underSeed(seed, () => compareWithArray(new SeededRandom(seed)))
 })
