@@ -500,7 +500,8 @@ void test('nor is the removal of the last peer, on a member that has not applied
   await cluster.pass(100)
   assert.equal(node.parts.cluster.members().length, 3)
   await cluster.pass(3000)
-  assert.equal(node.parts.cluster.members().length, 2)
+  // Both removals are in one batch, which waits as a whole.
+  assert.equal(node.parts.cluster.members().length, 3)
   await cluster.until('the removal', () => node.parts.cluster.isRemoved(ids[1]!))
 })
 
