@@ -1,5 +1,5 @@
 // Checks that the docs match the checkout: links and anchors, the paths, tests and npm scripts that a page names, and the pages
-// that source files refer to must exist, and the index must list every page.
+// that source files refer to must exist, and the index must list every page. Commands must survive a paste into zsh, the shell of macOS.
 // Usage: node scripts/check-docs.mjs [ROOT]
 import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { dirname, join, posix, resolve } from 'node:path'
@@ -89,11 +89,44 @@ function unlistedPages() {
   return pages.filter((page) => !listed.has(page))
 }
 
+const BLOCK = /^ *```(\w*).*\n([^]*?)^ *```$/gm
+/** A command of a transcript, with its continuation lines. */
+const PROMPTED = /(?<=^ *\$ )(?:.*\\\n)*.*/gm
+/** Text in which the shell expands no pattern: escapes, quotes, `${...}` and `$?`. */
+const QUOTED = /\\[^]|'[^']*'|"(?:\\[^]|[^"\\])*"|\$\{[^}]*\}|\$\?/g
+/**
+ * An interactive zsh has no comments, rejects a pattern that matches no file, and looks up `=word` as a program. A `*` counts only
+ * in a URL or in the value of a flag: elsewhere it is meant to match files.
+ */
+const BREAKS_IN_ZSH = /(?:^|\s)(?:#|=[^\s=])|\?|\[[^\s[]|[=:]\S*\*/
+
+/**
+ * The lines of a page's commands that bash runs as intended, and zsh does not. A block without a language counts as commands.
+ *
+ * @param {string} page
+ * @returns {string[]}
+ */
+function linesThatBreakInZsh(page) {
+  return [...readFileSync(join(root, page), 'utf8').matchAll(BLOCK)].flatMap(([, language, text]) => {
+    if (!['', 'sh', 'bash', 'shell', 'console'].includes(language)) return []
+    const commands = language === 'console' ? (text.match(PROMPTED) ?? []).join('\n') : text
+    const unquoted = commands.replace(QUOTED, (quoted) => quoted.replace(/./g, '_')).split('\n')
+    return commands.split('\n').filter((_, at) => BREAKS_IN_ZSH.test(unquoted[at]))
+  })
+}
+
 const problems = [
   ...paths
     .filter((path) => /\.(?:md|ts|mjs|js)$|^bin\/\w+$/.test(path) && !path.endsWith('check-docs.test.ts'))
     .flatMap((path) =>
       [...new Set(brokenReferences(path))].map((name) => `${path} names ${name}, which is not there`),
+    ),
+  ...paths
+    .filter((path) => path.endsWith('.md'))
+    .flatMap((page) =>
+      linesThatBreakInZsh(page).map(
+        (line) => `${page} has a comment or an unquoted pattern, which breaks in zsh: ${line.trim()}`,
+      ),
     ),
   ...unlistedPages().map((page) => `${page} is missing from docs/README.md`),
 ]

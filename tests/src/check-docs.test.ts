@@ -58,3 +58,29 @@ void test('the lint reports a page that is not in the index', (t) => {
   assert.equal(stderr, 'docs/more/unlisted.md is missing from docs/README.md\n')
   assert.equal(status, 1)
 })
+
+void test('the lint reports the commands that break when pasted into zsh', (t) => {
+  const broken = [
+    "npm start  # the member's log follows",
+    '# Then:',
+    'curl http://127.0.0.1:2379/health?serializable=true',
+    'etcdctl --endpoints=[::1]:2379 get a',
+    'etcd --cors=*',
+    'etcdctl put a =b',
+  ]
+  const sound = [
+    `curl 'http://[::1]:2379/health?serializable=true' -H "A: # b?" \\? a#b`,
+    '[ $? = 0 ] && mv etcd* ${PREFIX##*/}',
+  ]
+  const block = (language: string, text: string): string => `  \`\`\`${language}\n  ${text}\n  \`\`\`\n`
+  const { status, stderr } = check(t, {
+    'README.md': [
+      ...[...broken, ...sound].map((line) => block('sh', line)),
+      block('', 'ls # all'),
+      block('console', '$ ls \\\n  a?\n  # output?'),
+      block('yaml', 'a: [b] # c'),
+    ].join('\n'),
+  })
+  assert.deepEqual(stderr.match(/(?<=breaks in zsh: ).*/g), [...broken, 'ls # all', 'a?'])
+  assert.equal(status, 1)
+})

@@ -66,7 +66,6 @@ export const EXCLUDED: Readonly<Record<string, readonly string[]>> = {
     'helm: Recovering from a lost quorum',
     'helm: Recovering from a lost quorum 2',
   ],
-  'host names, not commands': ['helm: TLS'],
   'needs Docker; see docker-engine.test.ts': ['running: Containers', 'running: Containers 2'],
   'changes the system; see systemd.test.ts': ['running: systemd'],
   'takes fixed ports; see cluster-script.test.ts': ['clusters: A local cluster'],
