@@ -49,6 +49,10 @@ function adviceFor(cause) {
 }
 
 function describeSystem() {
+  // With the network, a report blocks on a reverse DNS lookup for each open socket.
+  const { excludeNetwork = false } = process.report
+  process.report.excludeNetwork = true
   const glibc = process.report.getReport().header.glibcVersionRuntime
+  process.report.excludeNetwork = excludeNetwork
   return process.platform + ' ' + process.arch + (glibc ? ' with glibc ' + glibc : '')
 }

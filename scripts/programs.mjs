@@ -58,7 +58,7 @@ export async function bundlePrograms(root) {
   const { build, stop } = await import('esbuild')
   const programs = await Promise.all([
     bundleAddons(build, root),
-    bundle(build, root, server, { plugins: [lazyEntryPoints, publishedClient] }),
+    bundle(build, root, server, { plugins: [lazyEntryPoints, publishedClient, withoutWsExtras] }),
     bundle(build, root, commandLines, {
       plugins: [lazyEntryPoints, separatePackages, loadedWhenUsed, lightClock],
     }),
@@ -110,6 +110,15 @@ const withoutLmdbExtras = {
     const namespace = 'unused'
     onResolve({ filter: /^(msgpackr|weak-lru-cache)$/ }, ({ path }) => ({ path, namespace }))
     onLoad({ filter: /.*/, namespace }, () => ({ contents: 'module.exports = {}' }))
+  },
+}
+
+/** `ws` would look for two optional addons whenever the server loads, and bin/system.js would build a report to explain each miss. */
+const withoutWsExtras = {
+  name: 'without-ws-extras',
+  setup({ initialOptions: { define } }) {
+    define['process.env.WS_NO_BUFFER_UTIL'] = 'true'
+    define['process.env.WS_NO_UTF_8_VALIDATE'] = 'true'
   },
 }
 

@@ -47,3 +47,18 @@ void test('a member without a native addon for its system names the supported sy
   assert.match(stderr, /glibc 2\.34 or later or with musl, or macOS/)
   assert.equal(status, 1)
 })
+
+// A report blocks on a reverse DNS lookup for each open socket, unless it excludes the network.
+void test('loading etcd-ts/testing builds no diagnostic report, and a member none with the network', () => {
+  const script = `
+    const { report } = process
+    const getReport = report.getReport.bind(report)
+    report.getReport = () => (console.log(report.excludeNetwork ? 'report' : 'report with DNS'), getReport())
+    const { startMember } = require('etcd-ts/testing')
+    console.log('loaded')
+    startMember().then((member) => member.close())`
+  const options = { cwd: repositoryRoot, encoding: 'utf8', timeout: 60_000 } as const
+  const { status, stdout, stderr } = spawnSync(process.execPath, ['--eval', script], options)
+  assert.equal(status, 0, stderr)
+  assert.match(stdout, /^loaded\n(report\n)*$/)
+})
