@@ -43,6 +43,12 @@ jobs:
         with:
           go-version: stable
           cache: false
+      # For the toolchain that compiles lmdb's addon.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/micromamba/micromamba
+          init-shell: none
+      - run: echo "$RUNNER_TEMP/micromamba" >> "$GITHUB_PATH"
       - id: names
         run: |
           echo "image=ghcr.io/${GITHUB_REPOSITORY,,}" >> "$GITHUB_OUTPUT"
@@ -52,6 +58,7 @@ jobs:
           IMAGE: ${{ steps.names.outputs.image }}
       # The command skips what its machine cannot build.
       - run: ls dist/release/*.{tar.gz,deb,rpm}
+      - run: dpkg-deb --field dist/release/*.deb Depends | grep -F 'libc6 (>= 2.28)'
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.artifact }}

@@ -1,10 +1,12 @@
 // `node scripts/dist/packaging/main.js DIRECTORY` writes the archive, the Debian package and the RPM of this built checkout, for this
-// machine's architecture. With `--tree`, DIRECTORY gets their common content instead.
+// machine's architecture. With `--tree`, DIRECTORY gets their common content instead, but with lmdb's prebuilt addon.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { hasMicromamba, useCompiledLmdb } from './lmdb-addon.ts'
+import { RHEL_8, RHEL_9, checkRunsOn } from './system-libraries.ts'
 import { copyInto, hasGlibc, makeTree, manifestIn, nodeLicence, root, setModes } from './tree.ts'
 
 const NFPM = 'github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2'
@@ -13,10 +15,18 @@ const { version } = manifestIn(root)
 /** As in the names of etcd's archives. */
 const arch = process.arch === 'x64' ? 'amd64' : process.arch
 const name = `etcd-ts-v${version}-${process.platform}-${arch}`
+const compilesLmdb = hasGlibc && hasMicromamba()
+const oldestSystem = compilesLmdb ? RHEL_8 : RHEL_9
 
 function packArchive(work: string, output: string): void {
   const tree = join(work, name)
   makeTree(tree)
+  if (compilesLmdb) useCompiledLmdb(tree)
+  else if (hasGlibc)
+    console.log(
+      `micromamba is not installed, so lmdb's addon was not compiled. The archive and the system packages need glibc ${RHEL_9.GLIBC} instead of ${RHEL_8.GLIBC}.`,
+    )
+  if (hasGlibc) checkRunsOn(oldestSystem, tree)
   // Log messages refer to the manual.
   for (const path of ['docs', 'examples', ...readdirSync(root).filter((file) => file.endsWith('.md'))])
     copyInto(tree, path)
@@ -39,7 +49,7 @@ function packSystemPackages(work: string, output: string): void {
       writeFileSync(join(work, `${program}.${shell}`), script)
     }
   setModes(work)
-  const env = { ...process.env, VERSION: version, ARCH: arch }
+  const env = { ...process.env, VERSION: version, ARCH: arch, GLIBC: oldestSystem.GLIBC }
   for (const format of ['deb', 'rpm']) {
     // The conventional names of a prerelease contain `~`, which GitHub would change after their checksums were written.
     const target = join(output, `${name}.${format}`)

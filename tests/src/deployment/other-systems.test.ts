@@ -1,9 +1,10 @@
-// A cluster on arm64 and on musl, from a Debian x64 host. Each test downloads its Node and the addons for it.
+// A cluster on arm64, on musl and on glibc 2.28, from a Debian x64 host. Each test downloads what it needs of the other system.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { ClusterProcess, findProgram, makeTempDir, ourServer, repositoryRoot, tier } from '@etcd-ts/testkit'
 import { exercise, tls } from './exercise.ts'
@@ -130,6 +131,31 @@ void test(
     const node = ['env', 'LIBC=musl', loader, '--library-path', libraries, executable]
     const glibc = 'process.report.getReport().header.glibcVersionRuntime'
     assert.equal(await run(root, ...node, '--print', glibc), 'undefined\n')
+    await runCluster(t, root, node)
+  },
+)
+
+const skipOldGlibc = skipUnless({ micromamba: findProgram('micromamba') })
+
+void test(
+  "a cluster with TLS runs and defragments on glibc 2.28, with the archive's addons",
+  { skip: skipOldGlibc, ...tier('long') },
+  async (t) => {
+    const root = join(makeTempDir(t, 'glibc'), 'tree')
+    const packaging = join(repositoryRoot, 'scripts', 'dist', 'packaging')
+    await run(repositoryRoot, process.execPath, join(packaging, 'main.js'), '--tree', root)
+    const { oldGlibcLoader, useCompiledLmdb } = (await import(
+      pathToFileURL(join(packaging, 'lmdb-addon.js')).href
+    )) as { oldGlibcLoader: () => string[]; useCompiledLmdb: (tree: string) => void }
+    const node = [...oldGlibcLoader(), join(root, 'runtime', 'node')]
+    const glibc = 'process.report.getReport().header.glibcVersionRuntime'
+    assert.equal(await run(root, ...node, '--print', glibc), '2.28\n')
+    const loadLmdb = [...node, '--eval', 'require("./dist/addons/lmdb")']
+    await assert.rejects(run(root, ...loadLmdb), /GLIBC_2\.3\d' not found/)
+
+    useCompiledLmdb(root)
+    // A function that this glibc lacks would otherwise be missed only when it is called.
+    await run(root, 'env', 'LD_BIND_NOW=1', ...loadLmdb)
     await runCluster(t, root, node)
   },
 )

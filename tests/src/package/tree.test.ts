@@ -4,6 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
 import { test } from 'node:test'
+import { pathToFileURL } from 'node:url'
 import { ServerProcess, makeTempDir, ourServer, repositoryRoot } from '@etcd-ts/testkit'
 
 void test('the tree that needs no Node', async (t) => {
@@ -51,6 +52,19 @@ void test('the tree that needs no Node', async (t) => {
       const release = `${name}@${(JSON.parse(manifest) as { version: string }).version}`
       assert.ok(notices.includes(release), `Check packaging/addon-notices.txt against ${release}`)
     }
+  })
+
+  await t.test('is rejected for a system whose glibc is too old for one of its files', async (t) => {
+    const { header } = process.report.getReport() as { header: object }
+    if (!('glibcVersionRuntime' in header)) return t.skip('needs glibc')
+    const { RHEL_8, RHEL_9, checkRunsOn } = (await import(
+      pathToFileURL(join(repositoryRoot, 'scripts/dist/packaging/system-libraries.js')).href
+    )) as { RHEL_8: object; RHEL_9: object; checkRunsOn: (system: object, tree: string) => void }
+    checkRunsOn(RHEL_9, tree)
+    assert.throws(
+      () => checkRunsOn(RHEL_8, tree),
+      /glibc 2\.28:(\nnode_modules\/@lmdb\/\S+ needs (?=.*GLIBC_2\.34)(?=.*GLIBCXX_3\.4\.29).*)+$/,
+    )
   })
 
   await t.test("has Node's licence, and only this platform's addons", () => {
