@@ -7,13 +7,20 @@ import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { hasMicromamba, useCompiledLmdb } from './lmdb-addon.ts'
 import { RHEL_8, RHEL_9, checkRunsOn } from './system-libraries.ts'
-import { copyInto, hasGlibc, makeTree, manifestIn, nodeLicence, root, setModes } from './tree.ts'
+import {
+  archiveArch as arch,
+  copyInto,
+  hasGlibc,
+  makeTree,
+  manifestIn,
+  nodeLicence,
+  root,
+  setModes,
+} from './tree.ts'
 
 const NFPM = 'github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2'
 
 const { version } = manifestIn(root)
-/** As in the names of etcd's archives. */
-const arch = process.arch === 'x64' ? 'amd64' : process.arch
 const name = `etcd-ts-v${version}-${process.platform}-${arch}`
 const compilesLmdb = hasGlibc && hasMicromamba()
 const oldestSystem = compilesLmdb ? RHEL_8 : RHEL_9

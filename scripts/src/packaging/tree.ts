@@ -5,6 +5,8 @@ import { fileURLToPath } from 'node:url'
 
 export const root = fileURLToPath(new URL('../../..', import.meta.url))
 const PROGRAMS = ['etcd', 'etcdctl', 'etcdutl']
+/** As in the names of etcd's archives. */
+export const archiveArch = process.arch === 'x64' ? 'amd64' : process.arch
 
 interface Manifest {
   readonly version: string
@@ -104,13 +106,29 @@ function isNeeded(path: string): boolean {
  * @param toTree the path from the program's directory to the tree
  */
 function withOwnNode(shell: string, name: string, toTree: string): string {
-  const advice = `${name} needs the other files of its archive. Keep the whole directory, and link to the program: ln -sf DIRECTORY/${name}`
+  const advice = adviceWhenMoved(name, toTree).map((line) => `"${line}"`)
   const locate = [
     'case $0 in */*) etcd_ts=$0 ;; *) etcd_ts=./$0 ;; esac',
     '[ ! -L "$0" ] || etcd_ts=$(PATH=/usr/bin:/bin:$PATH readlink -f -- "$0")',
     `etcd_ts=\${etcd_ts%/*}/${toTree}`,
-    `[ -f "$etcd_ts/runtime/node" ] || { echo "${advice} $0" >&2; exit 1; }`,
+    `[ -f "$etcd_ts/runtime/node" ] || { printf '%s\\n' ${advice.join(' ')} >&2; exit 1; }`,
   ]
   const [shebang, ...lines] = shell.replaceAll(' node ', ' "$etcd_ts/runtime/node" ').split('\n')
   return [shebang, ...locate.map((line) => `':' //; ${line}`), ...lines].join('\n')
+}
+
+/**
+ * The lines that a program prints if it was copied or moved out of the tree, for double quotes in a shell. The link leads to `bin`, which
+ * still has the program after the one at the top was moved. `ls` keeps a wrong directory from replacing the program with a broken link.
+ */
+function adviceWhenMoved(name: string, toTree: string): string[] {
+  const putBack = toTree === '.' ? '' : `cp -n '$0' DIRECTORY/bin/${name}; `
+  const standalone = `etcd-ts-v${manifestIn(root).version}-linux-${archiveArch}-standalone.tar.gz`
+  return [
+    `${name} needs the other files of its archive. Keep the whole directory, and link to the program, with the directory's absolute path as DIRECTORY:`,
+    `  ${putBack}ls DIRECTORY/bin/${name} && ln -sf DIRECTORY/bin/${name} '$0'`,
+    ...(hasGlibc && PROGRAMS.includes(name)
+      ? [`Or use the programs of ${standalone}, which can be copied.`]
+      : []),
+  ]
 }

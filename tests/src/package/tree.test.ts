@@ -1,8 +1,8 @@
 // The content of the archive, the system packages and the image.
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { basename, join, relative } from 'node:path'
+import { cpSync, mkdirSync, readFileSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join, relative } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { ServerProcess, makeTempDir, ourServer, repositoryRoot } from '@etcd-ts/testkit'
@@ -34,13 +34,26 @@ void test('the tree that needs no Node', async (t) => {
       )
   })
 
-  await t.test('a program that was copied out alone says what to do', (t) => {
-    const copy = join(makeTempDir(t), 'etcd')
-    cpSync(join(tree, 'etcd'), copy)
-    const { status, stderr } = spawnSync(copy, ['--version'], { encoding: 'utf8' })
-    assert.equal(status, 1)
-    assert.ok(stderr.endsWith(`link to the program: ln -sf DIRECTORY/etcd ${copy}\n`), stderr)
-  })
+  for (const path of ['etcdctl', 'bin/etcdctl'])
+    for (const [verb, take] of [
+      ['copied', cpSync],
+      ['moved', renameSync],
+    ] as const)
+      await t.test(`${path}, ${verb} out alone, prints a command that makes it work`, (t) => {
+        const program = join(makeTempDir(t), 'my programs', 'etcdctl')
+        const original = readFileSync(join(tree, path))
+        mkdirSync(dirname(program))
+        take(join(tree, path), program)
+        const { status, stderr } = spawnSync(program, ['version'], { encoding: 'utf8' })
+        assert.equal(status, 1)
+        assert.match(stderr, /^etcdctl needs the other files of its archive/)
+        const command = stderr.split('\n')[1]!
+        assert.notEqual(spawnSync('sh', ['-c', command]).status, 0)
+        assert.deepEqual(readFileSync(program), original)
+        execFileSync('sh', ['-c', command.replaceAll('DIRECTORY', `'${tree}'`)])
+        assert.match(execFileSync(program, ['version'], { encoding: 'utf8' }), /^etcdctl version/)
+        writeFileSync(join(tree, path), original, { mode: 0o755 })
+      })
 
   await t.test('credits etcd, and has the licences of the libraries in the installed addons', () => {
     assert.match(readFileSync(join(tree, 'NOTICE'), 'utf8'), /translation of etcd-io\/raft/)
