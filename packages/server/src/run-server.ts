@@ -9,6 +9,7 @@ import {
   systemClock,
   systemDisk,
 } from '@etcd-ts/platform'
+import { dataPaths } from '@etcd-ts/data-dir'
 import { allowsColor } from '@etcd-ts/platform/terminal'
 import { isHangupIgnored } from '@etcd-ts/platform/hangup'
 import { describeStartFailure } from './storage/bootstrap/start-failure.ts'
@@ -91,7 +92,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
     process.exit(1)
   }
   const failToStart = (error: unknown): never => {
-    const { message, advice } = describeStartFailure(error)
+    const { message, advice } = describeStartFailure(error, dataPaths(config.dataDir, config.walDir))
     // Logging an Error adds its stack trace, which only unexpected failures need.
     return fail(message, advice === undefined ? { error } : { error: messageOf(error), advice })
   }

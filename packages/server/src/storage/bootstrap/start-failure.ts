@@ -1,10 +1,11 @@
 /** Maps a start-up failure to a log message and advice for the operator. */
 import { getSystemErrorName } from 'node:util'
 import { BackendError } from '@etcd-ts/backend'
-import { LostSnapshotError } from '@etcd-ts/data-dir'
+import { type DataPaths, LostSnapshotError } from '@etcd-ts/data-dir'
 import { DamagedRowsError } from '@etcd-ts/mvcc'
 import { errorCode } from '@etcd-ts/platform'
 import { WalError } from '@etcd-ts/wal'
+import { ownerAdvice } from './owner-advice.ts'
 
 export interface StartFailure {
   /** The log message, without variable parts. */
@@ -90,20 +91,29 @@ export function during<T>(step: StartStep, work: () => T): T {
   }
 }
 
-export function describeStartFailure(error: unknown): StartFailure {
+export function describeStartFailure(error: unknown, paths: DataPaths): StartFailure {
   const step = error instanceof Error ? failedSteps.get(error) : undefined
   const { message, advice } =
     step === undefined ? { message: 'failed to start the member', advice: undefined } : steps[step]
-  return { message, advice: adviceFor(error) ?? advice }
+  return { message, advice: adviceFor(error, paths) ?? advice }
 }
 
-function adviceFor(error: unknown): string | undefined {
+function adviceFor(error: unknown, paths: DataPaths): string | undefined {
   if (!(error instanceof Error)) return undefined
   if (error instanceof BackendError && error.reason === 'noAddressSpace')
     return 'raise the limit on virtual memory (ulimit -v, LimitAS)'
   if (error instanceof LostSnapshotError) return `check --data-dir; if the file is lost, ${CORRUPTION_ADVICE}`
   if (isCorruption(error)) return CORRUPTION_ADVICE
-  return systemAdvice[errorCode(error) ?? lmdbCode(error) ?? ''] ?? adviceFor(error.cause)
+  const code = errorCode(error) ?? lmdbCode(error) ?? ''
+  const path = code === 'EACCES' ? pathOf(error, paths) : undefined
+  const remedies = path === undefined ? undefined : ownerAdvice(path, paths)
+  if (remedies !== undefined) return `${systemAdvice[code]}: ${remedies}`
+  return systemAdvice[code] ?? adviceFor(error.cause, paths)
+}
+
+function pathOf(error: Error, { db }: DataPaths): string | undefined {
+  if ('path' in error && typeof error.path === 'string') return error.path
+  return lmdbCode(error) === undefined ? undefined : db
 }
 
 /** LMDB reports a system error by its number. Its own codes are negative. */
