@@ -111,5 +111,5 @@ export { type Certainty, type RecoveryPlan, planRecovery } from './recovery/plan
 export { type RecoveryOptions, SKIPPED_REVISIONS, recoverCluster } from './recovery/recover-cluster.ts'
 export { type Survey, surveyDirectory } from './recovery/survey.ts'
 export type { Reporter } from './reporter.ts'
-export { checkDigest, withCheckedDigest } from './snapshot/check-digest.ts'
+export { checkDigest } from './snapshot/check-digest.ts'
 export { type RestoreOptions, checkFirstRevision, restoreSnapshot } from './snapshot/restore-snapshot.ts'

@@ -43,6 +43,9 @@ const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_TRUNC } = constants
 /** Freeing a file's blocks takes about 0.2 ms per megabyte, so larger files are freed in the libuv pool. */
 const SLOW_TO_FREE_BYTES = 1 << 20
 
+/** Windows rejects the sync of a directory that is open for reading, with EPERM. Only `etcdctl` writes files there. */
+const CAN_SYNC_DIRECTORIES = process.platform !== 'win32'
+
 const POSIX_FADV_DONTNEED = 4
 
 const OPEN_FLAGS = {
@@ -182,7 +185,7 @@ export class SystemDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    if (this.#syncs === undefined) return
+    if (this.#syncs === undefined || !CAN_SYNC_DIRECTORIES) return
     const descriptor = openSync(path, O_RDONLY)
     try {
       await this.offload('fsync', descriptor)
@@ -194,7 +197,7 @@ export class SystemDisk implements Disk {
   }
 
   syncDirectoryNow(path: string): void {
-    if (this.#syncs === undefined) return
+    if (this.#syncs === undefined || !CAN_SYNC_DIRECTORIES) return
     const descriptor = openSync(path, O_RDONLY)
     try {
       fsyncSync(descriptor)

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
+import { ServerProcess, makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
 
 /** Runs a program after a script that changes its surroundings. */
 function runAfter(t: TestContext, script: string, program: string, ...args: readonly string[]) {
@@ -35,14 +35,33 @@ void test('every program names the Node that it needs', (t) => {
   }
 })
 
-void test('a member without a native addon for its system names the supported systems', (t) => {
+/** Copies the programs without the packages that have their addons. @returns a function that runs Node there */
+function withoutAddons(t: TestContext) {
   const installed = makeTempDir(t)
   const filter = (path: string): boolean =>
     !/console|\.compiled-|\.map$/.test(path.slice(repositoryRoot.length))
   for (const name of ['bin', 'dist'])
     cpSync(join(repositoryRoot, name), join(installed, name), { recursive: true, filter })
   const options = { cwd: installed, encoding: 'utf8', timeout: 60_000 } as const
-  const { status, stderr } = spawnSync(process.execPath, [join('bin', 'etcd')], options)
+  return (args: readonly string[], env = {}) => spawnSync(process.execPath, args, { ...options, env })
+}
+
+void test('etcdctl needs no native addon for its help, its completion or a snapshot', async (t) => {
+  const run = withoutAddons(t)
+  const { endpoint } = await ServerProcess.start(t)
+  for (const [api, line] of [
+    ['2', '--help'],
+    ['3', '--help'],
+    ['3', 'completion powershell'],
+    ['3', `--endpoints=${endpoint} snapshot save backup.db`],
+  ] as const) {
+    const { status, stderr } = run([join('bin', 'etcdctl'), ...line.split(' ')], { ETCDCTL_API: api })
+    assert.equal(status, 0, stderr)
+  }
+})
+
+void test('a member without a native addon for its system names the supported systems', (t) => {
+  const { status, stderr } = withoutAddons(t)([join('bin', 'etcd')])
   assert.match(stderr, /etcd-ts cannot load the package \S+ on \w+ \w+.*No native build was found/)
   assert.match(stderr, /glibc 2\.34 or later or with musl, or macOS/)
   assert.equal(status, 1)

@@ -20,6 +20,7 @@ import {
 import { pem } from '../certificates/issue.ts'
 import { type SetUp, chainSetUps, nameSetUps, validSetUp } from '../certificates/set-ups.ts'
 import { type Accepted, acceptedByClient } from '../certificates/verdicts.ts'
+import { Wine, withWine } from '../common/wine.ts'
 
 type Command = readonly [string, ...string[]]
 
@@ -93,11 +94,18 @@ export function runtimesSuite(scope: Scope, project: string, tarballs: () => rea
     write('start.cjs', "require('./application.cjs').main()")
   }
   let prepared: Promise<void> | undefined
-  const testApplication = (how: string, options: object, start: () => string): void =>
+  const testApplication = (how: string, options: object, start: () => Promise<string> | string): void =>
     void test(`the application passes ${how}`, options, async () => {
       await (prepared ??= prepare())
-      assert.match(start(), /^ *passed$/m)
+      assert.match(await start(), /^ *passed$/m)
     })
+
+  testApplication('on Node for Windows', withWine, async () => {
+    const options = { cwd: project, env: { SETTINGS: env['SETTINGS'] } }
+    const { status, stdout, stderr } = await new Wine(scope).node(['start.mjs'], options)
+    assert.equal(status, 0, stderr)
+    return stdout
+  })
 
   for (const [format, extension] of [
     ['esm', 'mjs'],

@@ -12,7 +12,7 @@ import {
   directoryStore,
   replayChanges,
 } from '@etcd-ts/data-dir'
-import type { FlagSet, FlagSpec } from '../cli/flags.ts'
+import type { FlagSet } from '../cli/flags.ts'
 import { loggerOf } from '../connection/logger.ts'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
@@ -23,22 +23,6 @@ import { warnOfFaults } from './backup-faults.ts'
 
 const ATTEMPTS_MAX = 10
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i
-
-/** The flags of `snapshot restore` for point-in-time recovery. */
-export const pointInTimeFlags: readonly FlagSpec[] = [
-  {
-    name: 'rev',
-    type: 'int64',
-    newer: true,
-    usage: 'revision to restore from a continuous backup (`snapshot save --every`); default: the latest',
-  },
-  {
-    name: 'time',
-    type: 'string',
-    newer: true,
-    usage: 'point in time to restore from a continuous backup, such as 2026-12-20T04:15:00Z',
-  },
-]
 
 function isDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true

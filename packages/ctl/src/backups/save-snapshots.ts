@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ApiError } from '@etcd-ts/api'
-import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
+import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir/saving'
 import { systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'

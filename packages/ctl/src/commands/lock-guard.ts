@@ -6,7 +6,7 @@ import { exitSignals } from '@etcd-ts/platform/hangup'
 import { callErrorText } from '../connection/call-error.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { firstAborted } from '../process/interruption.ts'
-import { ownGroup, ProcessTree, sendSignal } from '../process/process-tree.ts'
+import { killWindowsTree, ownGroup, ProcessTree, sendSignal } from '../process/process-tree.ts'
 import type { ProgramFailure } from '../process/run-program.ts'
 import { SignalWitness } from '../process/signal-witness.ts'
 
@@ -17,6 +17,7 @@ const CLEAN_UP_MS = 30_000
 const RETRY_MS = 1000
 const TERMINATING: readonly NodeJS.Signals[] = [...exitSignals(), 'SIGQUIT']
 const FORWARDED: readonly NodeJS.Signals[] = [...TERMINATING, 'SIGUSR1', 'SIGUSR2']
+const IS_WINDOWS = process.platform === 'win32'
 const NOT_RENEWED = 'its lease could not be renewed in time'
 
 export interface HeldLock {
@@ -36,10 +37,11 @@ export async function runGuarded(
   variable: string,
   run: (onStarted: (pid: number) => void) => Promise<ProgramFailure | undefined>,
 ): Promise<ProgramFailure | undefined> {
-  const witness = new SignalWitness(FORWARDED)
-  await witness.ready
+  // The only signals of Windows are the events of a console, which reach the command too.
+  const witness = IS_WINDOWS ? undefined : new SignalWitness(FORWARDED)
+  await witness?.ready
   const { lease, marginMs } = await renewWithMargin(holder, interrupted).catch((error: unknown) => {
-    witness.close()
+    witness?.close()
     throw error
   })
   const over = new AbortController()
@@ -47,8 +49,8 @@ export async function runGuarded(
   let isSignalled = false
   let isGroupTerminated = false
   let hasExited = false
-  const passOn = async (signal: NodeJS.Signals, pid: number): Promise<void> => {
-    const isShared = await witness.hasReceived(signal)
+  const passOn = async (signal: NodeJS.Signals, pid: number, shared: Promise<boolean>): Promise<void> => {
+    const isShared = await shared
     pending.delete(signal)
     isGroupTerminated ||= isShared && signal === 'SIGTERM'
     // Many programs skip their clean-up at a second signal.
@@ -58,10 +60,15 @@ export async function runGuarded(
   }
   const pending = new Map<NodeJS.Signals, Promise<void>>()
   const forward = (signal: NodeJS.Signals): void => {
-    if (child === undefined || pending.has(signal)) return
+    if (witness === undefined || child === undefined || pending.has(signal)) return
     isSignalled ||= TERMINATING.includes(signal)
     child.tree.scan() // while its children still have their parent
-    pending.set(signal, passOn(signal, child.pid))
+    pending.set(signal, passOn(signal, child.pid, witness.hasReceived(signal)))
+  }
+  const terminate = async (): Promise<number[]> => {
+    if (child === undefined) return []
+    if (IS_WINDOWS) return hasExited ? [] : killWindowsTree(child.pid)
+    return child.tree.terminate(marginMs / 2)
   }
   for (const signal of FORWARDED) process.on(signal, forward)
   try {
@@ -82,7 +89,7 @@ export async function runGuarded(
     ])
     if (loss === undefined) return await exited
     over.abort()
-    const survivors = (await child?.tree.terminate(marginMs / 2)) ?? []
+    const survivors = await terminate()
     const outcome =
       survivors.length === 0
         ? 'the command was terminated'
@@ -90,7 +97,7 @@ export async function runGuarded(
     throw new ExitError(ExitCode.Error, `lock lost (${loss}); ${outcome}`)
   } finally {
     for (const signal of FORWARDED) process.off(signal, forward)
-    witness.close()
+    witness?.close()
     over.abort()
     lease.stop()
   }

@@ -32,6 +32,8 @@ export const lock: Command = {
     'SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1 and SIGUSR2 are passed on to the command, unless it has received them too',
     'as part of the process group, as with Ctrl-C. Processes that the command leaves behind after one of the first four',
     'get SIGTERM, and SIGKILL after 30s; the lock is held until then. Under nohup, etcdctl and the command ignore SIGHUP.',
+    '',
+    'Windows has no signals: there, the command and its child processes are killed when they would get SIGTERM.',
   ].join('\n'),
   flags: [
     {

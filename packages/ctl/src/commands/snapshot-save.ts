@@ -3,7 +3,7 @@ import { Socket } from 'node:net'
 import type { Writable } from 'node:stream'
 import { ApiError, milliseconds } from '@etcd-ts/api'
 import { type Client, statusText } from '@etcd-ts/client'
-import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir'
+import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir/saving'
 import {
   messageOf,
   collectShortLivedBuffers,

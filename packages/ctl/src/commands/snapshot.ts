@@ -14,18 +14,18 @@ export const snapshot: Command = {
 }
 
 async function loadRestore(): Promise<Command> {
-  const { restoreFlags, restoreFromFile } = await import('../files/snapshot-restore.ts')
+  const { restoreFlags } = await import('../files/snapshot-flags.ts')
   return {
     name: 'restore',
     use: 'restore <filename> [options]',
     short: 'Restores a snapshot or a continuous backup into a new data directory',
     flags: restoreFlags,
-    run: restoreFromFile,
+    run: async (invocation) => (await import('../files/snapshot-restore.ts')).restoreFromFile(invocation),
   }
 }
 
 async function loadStatus(): Promise<Command> {
-  const { printSnapshotStatus, statusFlags } = await import('../files/snapshot-status.ts')
+  const { statusFlags } = await import('../files/snapshot-flags.ts')
   return {
     name: 'status',
     use: 'status <filename>',
@@ -33,7 +33,7 @@ async function loadStatus(): Promise<Command> {
     flags: statusFlags,
     async run(invocation) {
       applyEnvironment(invocation.flags, invocation.globals, invocation.io)
-      await printSnapshotStatus(invocation)
+      await (await import('../files/snapshot-status.ts')).printSnapshotStatus(invocation)
     },
   }
 }

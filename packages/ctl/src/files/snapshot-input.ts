@@ -3,7 +3,6 @@ import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import type { Invocation } from '../cli/command.ts'
-import type { FlagSpec } from '../cli/flags.ts'
 import { onlyArgument } from '../connection/client-command.ts'
 import { logLine } from '../connection/environment.ts'
 import { humanSize } from '../output/size.ts'
@@ -31,20 +30,6 @@ const PACKINGS: Readonly<Record<string, RegExp>> = {
 }
 const HEAD_BYTES = 512
 const REPORT_EVERY_MS = 1000
-
-export const inputFlags: readonly FlagSpec[] = [
-  {
-    name: 'skip-hash-check',
-    type: 'bool',
-    usage: 'accept a file without a checksum, such as a database copied from a data directory',
-  },
-  {
-    name: 'stdin',
-    type: 'bool',
-    newer: true,
-    usage: 'read the snapshot from standard input instead of a file',
-  },
-]
 
 /** The file argument, or a name for standard input. @throws ExitError */
 export function inputName({ args, flags, command }: Invocation): string {

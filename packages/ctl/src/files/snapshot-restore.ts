@@ -10,60 +10,15 @@ import {
   verifyNew,
 } from '@etcd-ts/data-dir'
 import { systemClock } from '@etcd-ts/platform'
-import { pointInTimeFlags, withSource } from '../backups/backup-directory.ts'
+import { withSource } from '../backups/backup-directory.ts'
 import type { Invocation } from '../cli/command.ts'
-import type { FlagSet, FlagSpec } from '../cli/flags.ts'
+import type { FlagSet } from '../cli/flags.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
 import { warnOfLaterEntries } from './later-entries.ts'
-import { inputFlags, inputName, streamedInput } from './snapshot-input.ts'
+import { inputName, streamedInput } from './snapshot-input.ts'
 import { loggerOf } from '../connection/logger.ts'
-
-/** The flags of `snapshot restore` in both etcdctl and etcdutl. */
-export const restoreFlags: readonly FlagSpec[] = [
-  ...pointInTimeFlags,
-  { name: 'data-dir', type: 'string', usage: 'data directory to create (default: NAME.etcd)' },
-  { name: 'wal-dir', type: 'string', usage: 'WAL directory to create, if separate' },
-  {
-    name: 'initial-cluster',
-    type: 'string',
-    default: 'default=http://localhost:2380',
-    usage: 'all members of the new cluster, as NAME=PEER_URL,...',
-  },
-  {
-    name: 'initial-cluster-token',
-    type: 'string',
-    default: 'etcd-cluster',
-    usage: 'token that distinguishes the new cluster from others; choose a new one for each restore',
-  },
-  {
-    name: 'initial-advertise-peer-urls',
-    type: 'string',
-    default: 'http://localhost:2380',
-    usage: "this member's peer URLs",
-  },
-  { name: 'name', type: 'string', default: 'default', usage: "this member's name" },
-  ...inputFlags,
-  {
-    name: 'bump-revision',
-    type: 'uint',
-    newer: true,
-    usage: 'add this amount to the latest revision, so that clients never see the revision decrease',
-  },
-  {
-    name: 'mark-compacted',
-    type: 'bool',
-    newer: true,
-    usage: 'mark all earlier revisions as compacted, which cancels stale watches (requires --bump-revision)',
-  },
-  {
-    name: 'initial-memory-map-size',
-    type: 'uint',
-    newer: true,
-    usage: 'accepted for compatibility; the memory map grows automatically',
-  },
-]
 
 /**
  * Implements `snapshot restore` for both etcdctl and etcdutl.

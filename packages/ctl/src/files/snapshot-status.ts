@@ -13,7 +13,6 @@ import { messageOf } from '@etcd-ts/platform/error-texts'
 import { exitSignals } from '@etcd-ts/platform/hangup'
 import { printBackupStatus } from '../backups/backup-directory.ts'
 import type { Invocation } from '../cli/command.ts'
-import type { FlagSpec } from '../cli/flags.ts'
 import { logLine } from '../connection/environment.ts'
 import { display, formatOf } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
@@ -23,13 +22,11 @@ import { ExitCode, ExitError } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
 import { warnOfLaterEntries } from './later-entries.ts'
-import { inputFlags, inputName, streamedInput } from './snapshot-input.ts'
+import { inputName, streamedInput } from './snapshot-input.ts'
 
 const REPORT_EVERY_MS = 1000
 /** A database consists of whole sectors. A saved snapshot has a checksum after them. */
 const SECTOR_BYTES = 512
-
-export const statusFlags: readonly FlagSpec[] = inputFlags.map((flag) => ({ ...flag, newer: true }))
 
 /** Implements `snapshot status` for both etcdctl and etcdutl. @throws ExitError */
 export async function printSnapshotStatus(invocation: Invocation): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 const POLL_MS = 50
@@ -63,6 +64,27 @@ export class ProcessTree {
     }
     for (const pid of stopped) sendSignal(pid, 'SIGKILL')
     return this.scan().filter((pid) => !stopped.has(pid))
+  }
+}
+
+/**
+ * Kills a child process and its descendants on Windows, which has no signals and no quick way to list processes.
+ *
+ * @param pid must still be running, because its ID could otherwise belong to another process
+ * @returns `pid` if this user may not kill it
+ */
+export function killWindowsTree(pid: number): number[] {
+  // Windows would look for a bare name in the working directory first.
+  const taskkill = join(process.env['SystemRoot'] ?? 'C:\\Windows', 'System32', 'taskkill.exe')
+  // Its errors name the descendants that survive.
+  const { status } = spawnSync(taskkill, ['/f', '/t', '/pid', String(pid)], {
+    stdio: ['ignore', 'ignore', 'inherit'],
+  })
+  try {
+    if (status !== 0) process.kill(pid, 'SIGKILL')
+    return []
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ESRCH' ? [] : [pid]
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Command } from '../../cli/command.ts'
-import { restoreFlags, restoreFromFile } from '../../files/snapshot-restore.ts'
-import { printSnapshotStatus, statusFlags } from '../../files/snapshot-status.ts'
+import { restoreFlags, statusFlags } from '../../files/snapshot-flags.ts'
+import { restoreFromFile } from '../../files/snapshot-restore.ts'
+import { printSnapshotStatus } from '../../files/snapshot-status.ts'
 import { badArguments } from '../../process/exit.ts'
 
 export const snapshot: Command = {

@@ -1,4 +1,3 @@
-import { backUpMember, dataPaths } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Io } from '../../process/io.ts'
 import type { Command } from '../command.ts'
@@ -18,6 +17,8 @@ export const backup: Command = {
   async run({ flags, io }) {
     const note = (text: string): void => logLine(io, text)
     try {
+      // The help lists this command on systems that cannot load LMDB, too.
+      const { backUpMember, dataPaths } = await import('@etcd-ts/data-dir')
       await backUpMember({
         from: dataPaths(flags.text('data-dir'), flags.text('wal-dir')),
         to: dataPaths(flags.text('backup-dir'), flags.text('backup-wal-dir')),
