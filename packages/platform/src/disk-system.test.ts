@@ -35,7 +35,8 @@ void test('a folder is made with those above it; where none can be made, that is
   // Run in a child process, which can be killed if the call hangs.
   const script = `import { SystemDisk } from ${moduleUrl}; new SystemDisk().makeDirectory('/proc/nothing/here')`
   const made = runFile(process.execPath, ['--input-type=module', '--eval', script], { timeout: 120_000 })
-  await assert.rejects(made, (error: Error & { stderr?: string }) => /ENOENT/.test(error.stderr ?? ''))
+  // Without /proc, the directory would be made in the root, which is read-only on macOS.
+  await assert.rejects(made, (error: Error & { stderr?: string }) => /ENOENT|EROFS/.test(error.stderr ?? ''))
 })
 
 void test('a datasync of a file and of a folder resolves', async (context) => {

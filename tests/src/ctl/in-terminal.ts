@@ -9,7 +9,10 @@ import {
 } from '@etcd-ts/testkit'
 
 const python = findProgram('python3')
-export const skipWithoutTerminal = skipWithout(python, 'python3') ?? false
+export const skipWithoutTerminal =
+  process.platform === 'linux'
+    ? (skipWithout(python, 'python3') ?? false)
+    : 'the pty.spawn of Python 3.9, which macOS ships, returns only on Linux'
 
 const SPAWN = 'import os, pty, sys; sys.exit(os.WEXITSTATUS(pty.spawn(sys.argv[1:])))'
 

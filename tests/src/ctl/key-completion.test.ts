@@ -25,7 +25,9 @@ const CASES: readonly (readonly [keys: readonly string[], typed: string, word: s
   [['--prefix', '~/a', 'k'], '\t', 'k'],
 ]
 
-void test('bash completes a key to a single word that runs nothing', async (t) => {
+const skip = process.platform !== 'linux' && 'needs the C.UTF-8 locale, and a newer bash than that of macOS'
+
+void test('bash completes a key to a single word that runs nothing', { skip }, async (t) => {
   const { endpoint } = await ServerProcess.start(t)
   const client = await Client.connect({ endpoints: [endpoint] })
   freeAfter(t, () => client.close())

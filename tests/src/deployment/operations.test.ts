@@ -18,6 +18,7 @@ import {
   tier,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
+import { skipWithoutOpenssl } from './openssl.ts'
 import { EXCLUDED, blocks, stepsOf } from './operations-blocks.ts'
 import { forMember, repeat, startAs, startEach, translate, type } from './operations-shell.ts'
 
@@ -257,7 +258,7 @@ procedure(
     assert.equal(await paste('etcdctl --user root:new get key'), 'key\nvalue\n')
     await assert.rejects(paste('etcdctl --user root:lost get key'), /authentication failed/)
   },
-  { skip: skipWithout(findProgram('openssl'), 'openssl') ?? skip, ...tier('long') },
+  { skip: skipWithoutOpenssl ?? skip, ...tier('long') },
 )
 
 procedure(
@@ -373,7 +374,7 @@ procedure(
     startEach(t, start, folder, servers)
     await repeat(check, folder, servers)
   },
-  { skip: skipWithout(findProgram('openssl'), 'openssl') ?? skip, ...tier('long') },
+  { skip: skipWithoutOpenssl ?? skip, ...tier('long') },
 )
 
 procedure(

@@ -13,13 +13,16 @@ import {
 import { QUICK_PASSWORDS } from '../auth/users.ts'
 import { Guide, agrees } from './guide-transcripts.ts'
 import { Shell } from './guide-world.ts'
+import { skipWithoutOpenssl } from './openssl.ts'
 
-const programs = ['bash', 'curl', 'openssl']
+const programs = ['bash', 'curl']
 const skip =
   skipWithout(
     programs.every((name) => findProgram(name)),
     programs.join(' or '),
-  ) ?? false
+  ) ??
+  skipWithoutOpenssl ??
+  false
 
 void test('every command on the pages about security and TLS prints what they show', { skip }, async (t) => {
   const auditFolder = makeTempDir(t, 'audit')
