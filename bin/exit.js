@@ -8,13 +8,15 @@
  * Makes `process.exit` end with the C library's `_exit`, after the 'exit' listeners have run. Linux only.
  *
  * A process whose event loop runs empty still waits for V8's threads, so every program must end with `process.exit`.
+ *
+ * @param loadFfi returns the exports of the binary of ffi-rs
  */
-exports.exitWithoutWaiting = function exitWithoutWaiting() {
+exports.exitWithoutWaiting = function exitWithoutWaiting(loadFfi = loadInstalledFfi) {
   if (process.platform !== 'linux') return
   const { reallyExit } = process
   process.reallyExit = (code) => {
     try {
-      const call = openExecutable()
+      const call = openExecutable(loadFfi())
       // Node writes the results of --cpu-prof and the like before it signals itself. This signal has no other effect.
       process.kill(process.pid, 'SIGURG')
       // node::ResetStdio restores the terminal, and the blocking mode of pipes that other processes share.
@@ -28,8 +30,7 @@ exports.exitWithoutWaiting = function exitWithoutWaiting() {
 }
 
 /** @returns a function that calls a C function of Node or its libraries with `int` arguments */
-function openExecutable() {
-  const { DataType, load, open } = loadFfi()
+function openExecutable({ DataType, load, open }) {
   const library = 'etcd-ts-exit'
   open({ library, path: '' })
   return (funcName, ...paramsValue) => {
@@ -39,7 +40,7 @@ function openExecutable() {
 }
 
 /** Loads the binary of ffi-rs directly, because its own loader would add several milliseconds to every command. */
-function loadFfi() {
+function loadInstalledFfi() {
   const paths = [require.resolve('ffi-rs')]
   const binaryFor = (libc) =>
     require(require.resolve(`@yuuang/ffi-rs-linux-${process.arch}-${libc}`, { paths }))

@@ -6,16 +6,19 @@ const { readFileSync, renameSync, writeFileSync } = require('node:fs')
 const paths = require('node:path')
 const { Script } = require('node:vm')
 
+/** What a standalone executable has instead of dist/ (`packages/platform/src/standalone/assets.ts`). */
+const standalone = process[Symbol.for('etcd-ts.standalone')]
+
 /** Like `load`, for a program that owns the process. */
 exports.loadMain = function loadMain(name) {
   keepIgnoringHangup()
-  require('./exit.js').exitWithoutWaiting()
+  require('./exit.js').exitWithoutWaiting(standalone && (() => standalone.loadBinary('ffi')))
   process.on('uncaughtException', (error) => {
     if (error && error.code === 'ERR_UNSUPPORTED_SYSTEM') {
       console.error(error.message)
       process.exit(1)
     }
-    require('../dist/stack-trace.js').exitWithTrace(error)
+    exports.load('stack-trace').exitWithTrace(error)
   })
   return exports.load(name)
 }
@@ -34,6 +37,7 @@ function keepIgnoringHangup() {
 
 /** @returns the program's exports */
 exports.load = function load(name) {
+  if (standalone) return standalone.load(name)
   const path = paths.join(__dirname, '..', 'dist', `${name}.js`)
   const source = readIfThere(path)
   if (source === undefined) {

@@ -278,7 +278,7 @@ async function runOnce(root) {
   const etcdctl = (env, ...args) => spawnSync(process.execPath, args, { cwd: folder, env, stdio: 'ignore' })
   etcdctl({}, '--eval', calls, 'etcdctl', `--endpoints=${client}`, 'get', 'key')
   etcdctl({ ETCDCTL_API: '2' }, join(root, 'bin', 'etcdctl'), '--version')
-  etcdctl({}, join(root, 'bin', 'etcdutl'), 'version')
+  etcdctl({}, join(root, 'bin', 'etcdutl'), 'snapshot', 'status', 'none')
   server.stdin.end()
   await ended
   rmSync(folder, { recursive: true, force: true })

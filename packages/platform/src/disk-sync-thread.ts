@@ -1,5 +1,5 @@
-import { Worker } from 'node:worker_threads'
-import { workerWithoutPreloads } from './preloads.ts'
+import type { Worker } from 'node:worker_threads'
+import { programFiles } from './program-files.ts'
 
 /** The worker's reply: the request's sequence number, plus the message and fields of the error if it failed. */
 type Reply = number | [number: number, message: string, fields: object]
@@ -61,10 +61,9 @@ export class SyncThread {
       result: new Float64Array(new SharedArrayBuffer(8)),
       bytes: Buffer.from(new SharedArrayBuffer(REQUEST_BYTES_MAX)),
     }
-    const worker = new Worker(new URL('./disk-sync-worker.js', import.meta.url), {
+    const worker = programFiles().startThread(new URL('./disk-sync-worker.js', import.meta.url), {
       name: 'disk-sync',
       workerData: this.#shared,
-      ...workerWithoutPreloads(),
       // The files that the thread opens belong to the caller.
       trackUnmanagedFds: false,
       // Node alone fills 5 MiB. Near the limit, V8 would run full collections, each of which delays a sync by 20 ms.

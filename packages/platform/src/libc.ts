@@ -2,6 +2,7 @@
 import { createRequire } from 'node:module'
 import type * as Ffi from 'ffi-rs'
 import { messageOf } from './error-texts.ts'
+import { programFiles } from './program-files.ts'
 
 /** An `int`, a 64-bit integer, or a pointer. */
 type Argument = number | bigint | Buffer
@@ -49,11 +50,11 @@ function loadFfi(): typeof Ffi {
   const { excludeNetwork = false } = report
   report.excludeNetwork = true
   try {
-    const load = createRequire(import.meta.url)
-    const loaded = load('ffi-rs') as typeof Ffi
+    const loaded = programFiles().loadPackage('ffi-rs') as typeof Ffi
     // Node unloads an addon when the last worker that uses it exits, and this one then crashes the process. An extra
     // dlopen pins it.
-    const addon = Object.keys(load.cache).find((path) => /ffi-rs\.[\w-]+\.node$/.test(path))
+    const { cache } = createRequire(import.meta.url)
+    const addon = Object.keys(cache).find((path) => /ffi-rs\.[\w-]+\.node$/.test(path))
     if (addon !== undefined) loaded.open({ library: addon, path: addon })
     // An empty path opens the running executable with its loaded libraries, including libc.
     loaded.open({ library: LIBC, path: '' })

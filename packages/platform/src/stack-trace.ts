@@ -2,9 +2,11 @@
  * Maps stack traces from bundles back to source files. Node's `--enable-source-maps` would parse the map on every
  * start, so it is read here instead, only when a trace is printed.
  */
-import { readFileSync, writeSync } from 'node:fs'
+import { writeSync } from 'node:fs'
 import { SourceMap, type SourceMapPayload } from 'node:module'
+import { pathToFileURL } from 'node:url'
 import { inspect } from 'node:util'
+import { programFiles } from './program-files.ts'
 
 /** Matches the file, line and column at the end of a stack frame. */
 const POSITION = /(?<=^ +at (?:async )?(?:[^(\n]*\()?)(\/.*\.js):(\d+):(\d+)/gm
@@ -23,7 +25,8 @@ export function withSourcePositions(trace: string): string {
 
 function sourceMapOf(file: string): SourceMap | undefined {
   try {
-    return new SourceMap(JSON.parse(readFileSync(`${file}.map`, 'utf8')) as SourceMapPayload)
+    const text = programFiles().readSync(pathToFileURL(`${file}.map`)).toString()
+    return new SourceMap(JSON.parse(text) as SourceMapPayload)
   } catch {
     // The original error matters more than a missing map.
     return undefined

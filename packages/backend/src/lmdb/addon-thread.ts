@@ -1,5 +1,5 @@
-import { Worker, workerData } from 'node:worker_threads'
-import { workerWithoutPreloads } from '@etcd-ts/platform'
+import { type Worker, workerData } from 'node:worker_threads'
+import { programFiles } from '@etcd-ts/platform'
 import { freeAddressSpace, noAddressSpace } from './map.ts'
 
 interface Start {
@@ -37,8 +37,8 @@ export function startAddonThread(program: URL, name: string, task: unknown): Wor
   if (missingBytes > 0) throw noAddressSpace('to start a thread', missingBytes)
   const state = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
   const start: Start = { task, state }
-  const options = workerWithoutPreloads({ loadsPackages: true })
-  const worker = new Worker(program, { ...options, name, workerData: start, resourceLimits })
+  const options = { name, workerData: start, resourceLimits, loadsPackages: true }
+  const worker = programFiles().startThread(program, options)
   const leave = (): void => {
     Atomics.store(state, IS_EXITING, 1)
     // One wait suffices: the worker has left native code when it notifies, and does not re-enter once IS_EXITING is

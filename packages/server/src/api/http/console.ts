@@ -8,11 +8,7 @@
  *
  * This route is read-only. The console calls the JSON gateway like any other client.
  */
-// oxlint-disable-next-line no-restricted-imports -- the program's own files, not the member's
-import { existsSync } from 'node:fs'
-// oxlint-disable-next-line no-restricted-imports -- as above
-import { readFile } from 'node:fs/promises'
-import { errorCode } from '@etcd-ts/platform'
+import { errorCode, programFiles } from '@etcd-ts/platform'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { sendNotFound, rejectsMethod } from './responses.ts'
 import type { HttpRequest, StreamedResponse } from './messages.ts'
@@ -32,7 +28,12 @@ const TYPES: Readonly<Record<string, string>> = {
 }
 
 export function hasConsole(): boolean {
-  return existsSync(new URL(INDEX, DIRECTORY))
+  try {
+    programFiles().readSync(new URL(INDEX, DIRECTORY))
+    return true
+  } catch {
+    return false // built without it
+  }
 }
 
 /** @returns false, leaving the request untouched, for a path outside `/ui/` */
@@ -94,7 +95,8 @@ async function readSmallest(name: string, accepted: string): Promise<StoredFile 
   )
   for (const [encoding, extension] of [...forms, ['', '']]) {
     try {
-      return { bytes: await readFile(new URL(name + extension, DIRECTORY)), encoding: encoding! }
+      const bytes = await programFiles().read(new URL(name + extension, DIRECTORY))
+      return { bytes, encoding: encoding! }
     } catch (error) {
       if (errorCode(error) !== 'ENOENT') throw error
     }

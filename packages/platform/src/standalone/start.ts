@@ -1,0 +1,41 @@
+/** Starts a standalone executable: does what the shell lines at the top of the programs in bin/ do, and then runs the rest of one. */
+import { setFlagsFromString } from 'node:v8'
+import { memoryLimitBytes } from '../process-limit.ts'
+import { Assets, assetAt } from './assets.ts'
+import { type ProgramName, programNamed } from './program-name.ts'
+
+const MEBIBYTE = 1 << 20
+const SIG_IGN = 1n
+
+export function start(launchers: Readonly<Record<ProgramName, () => void>>): void {
+  const program = programNamed(process.argv0, process.execPath)
+  if (program === undefined) {
+    console.error(
+      `${process.argv0} is etcd, etcdctl and etcdutl in one file, and runs the one that its name contains. ` +
+        'Rename it, or make it a symbolic link to a file with such a name.',
+    )
+    process.exit(1)
+  }
+  // The executable's first instructions have saved the action for SIGHUP here (scripts/src/packaging/executable.ts).
+  if (assetAt('hangup').readBigUInt64LE() === SIG_IGN) process.env['ETCD_TS_NOHUP'] = '1'
+  if (program === 'etcd') correctHeapLimit()
+  // All three programs get the member's flag, which `bin/etcd` resets for the sake of the code caches.
+  else setFlagsFromString('--max-semi-space-size=0')
+  new Assets()
+  launchers[program]()
+}
+
+/**
+ * Node derives the heap size from the soft limit of cgroup v1, if there is one. The size cannot be changed afterwards, so the
+ * program then replaces itself, with the result of V8's rule for the real limit.
+ */
+function correctHeapLimit(): void {
+  const { NODE_OPTIONS = '' } = process.env
+  const mebibytes = Math.floor(memoryLimitBytes() / MEBIBYTE)
+  const assumed = Math.floor((process.constrainedMemory() || Infinity) / MEBIBYTE)
+  if (assumed >= mebibytes || /old.space|heap.size/.test(NODE_OPTIONS)) return
+  const heap = mebibytes >= 15360 ? 4096 : mebibytes > 4096 ? 2048 : Math.max(256, mebibytes >> 1)
+  const env = { ...process.env, NODE_OPTIONS: `${NODE_OPTIONS} --max-old-space-size=${heap}` }
+  const { execve } = process as unknown as { execve: (file: string, args: string[], env: object) => never }
+  execve(process.execPath, [process.argv0, ...process.argv.slice(2)], env)
+}
