@@ -57,7 +57,7 @@ async function makeRelease(work) {
   for (const directory of ['.', './dist/client'])
     run('npm', ['pack', directory, '--ignore-scripts=false', `--pack-destination=${files}`], source)
   packChart(source, chart, options.image)
-  console.log('Building the archive and the system packages ...')
+  console.log('Building the archives and the system packages ...')
   process.stdout.write(run(process.execPath, ['scripts/dist/packaging/main.js', files], source).stdout)
   const sbom = JSON.stringify(billOfMaterials(source), undefined, 2)
   writeFileSync(join(files, `etcd-ts-${version}.cdx.json`), `${sbom}\n`)

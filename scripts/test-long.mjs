@@ -1,6 +1,7 @@
 // `npm run test:long [-- --minutes N] [--kubernetes]`: the checks against the previous release, the long tier, the storage tests on
-// the compiled addon, then a round of all seeded tests with seeds that CI does not try. Those are high ones, and the low ones
-// that a test names with `lowMax`. It needs the programs that `.ci/run` installs, and micromamba.
+// the compiled addon, the tests of processes on the standalone executables, then a round of all seeded tests with seeds that CI
+// does not try. Those are high ones, and the low ones that a test names with `lowMax`.
+// It needs the programs that `.ci/run` installs, and micromamba.
 // Further rounds with new seeds start until N minutes have passed.
 // ETCD_TS_SEED sets the first seed, and ETCD_TS_SCALE multiplies the length.
 import { spawnSync } from 'node:child_process'
@@ -52,6 +53,7 @@ run({ CI: 'true' }, ['run', '--silent', 'test:previous'])
 const previous = existsSync(previousRoot) ? { ETCD_TS_PREVIOUS: join(previousRoot, 'bin', 'etcd') } : {}
 runTests({ scale: 1, args: ['--long-cases', '--unseeded'] }, previous)
 run({ CI: 'true', ETCD_TS_SCALE: '1' }, ['run', '--silent', 'test:compiled-addon'])
+run({ CI: 'true' }, ['run', '--silent', 'test:standalone'])
 if (options.kubernetes)
   for (const name of ['kubernetes', 'chart']) run({}, ['run', '--silent', `test:${name}`])
 const firstSeed = Number(process.env.ETCD_TS_SEED || SEEDS_PER_ROUND + 1)

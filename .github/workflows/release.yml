@@ -57,7 +57,7 @@ jobs:
         env:
           IMAGE: ${{ steps.names.outputs.image }}
       # The command skips what its machine cannot build.
-      - run: ls dist/release/*.{tar.gz,deb,rpm}
+      - run: ls dist/release/etcd-ts-v*.{tar.gz,deb,rpm} dist/release/etcd-ts-standalone-*
       - run: dpkg-deb --field dist/release/*.deb Depends | grep -F 'libc6 (>= 2.28)'
       - uses: actions/upload-artifact@v4
         with:

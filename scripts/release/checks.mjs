@@ -1,7 +1,7 @@
 // Checks the files of a release as their users get them. Each check throws an Error that says what is wrong.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { run } from './run.mjs'
@@ -16,7 +16,7 @@ export function checkNoLeaks(directory, { registry, buildDirectory }) {
   for (const name of readdirSync(directory)) {
     const bytes = readFileSync(join(directory, name))
     const content = /\.t?gz$/.test(name) ? gunzipSync(bytes) : bytes
-    // V8 records the path of a script in its code cache, which only the archive has.
+    // V8 records the path of a script in its code cache, which only the archives have.
     const texts = name.endsWith('.tar.gz') ? hosts : [buildDirectory, ...hosts]
     const leaked = texts.find((text) => content.includes(text))
     if (leaked !== undefined)
@@ -47,14 +47,13 @@ export async function checkInstallation(work, { version, whole, client }) {
 }
 
 /**
- * Unpacks the archive below `work`, and uses each program and addon with nothing else on the PATH.
+ * Unpacks an archive below `work`, and uses each program and addon with nothing else on the PATH.
  *
  * @param {string} work
  * @param {string} archive
  */
 export async function checkArchive(work, archive) {
-  const cwd = join(work, 'archive')
-  mkdirSync(cwd)
+  const cwd = mkdtempSync(join(work, 'archive-'))
   run('tar', ['-xzf', archive, '--strip-components=1'], cwd)
   const env = { PATH: cwd, ETCDCTL_ENDPOINTS: CLIENT_URL }
   await withMember(cwd, env, () => {

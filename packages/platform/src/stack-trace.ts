@@ -25,7 +25,9 @@ export function withSourcePositions(trace: string): string {
 
 function sourceMapOf(file: string): SourceMap | undefined {
   try {
-    const text = programFiles().readSync(pathToFileURL(`${file}.map`)).toString()
+    const text = programFiles()
+      .readSync(pathToFileURL(`${file}.map`))
+      .toString()
     return new SourceMap(JSON.parse(text) as SourceMapPayload)
   } catch {
     // The original error matters more than a missing map.

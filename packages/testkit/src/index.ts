@@ -14,6 +14,7 @@ export {
   findGoProgram,
   findProgram,
   ourCtlCommand,
+  ourPrograms,
   ourServer,
   ourUtlCommand,
   realServer,
@@ -21,6 +22,7 @@ export {
   sharedFolder,
   skipWithout,
   skipWithoutShared,
+  standalonePrograms,
 } from './processes/programs.ts'
 export { ManualScope, type Scope, freeAfter } from './base/scope.ts'
 export { SeededRandom } from './base/seeded-random.ts'

@@ -67,14 +67,20 @@ const PAGE_BYTES = 0x10000
  */
 export function makeExecutable(node: Buffer, blob: Buffer): Buffer {
   const code = ENTRY_CODE[node.readUInt16LE(E_MACHINE)]
-  assert.ok(node.toString('latin1', 0, 4) === '\x7fELF' && code, 'Node must be built for Linux on x64 or arm64')
+  assert.ok(
+    node.toString('latin1', 0, 4) === '\x7fELF' && code,
+    'Node must be built for Linux on x64 or arm64',
+  )
   const headers = Array.from({ length: node.readUInt16LE(E_PHNUM) }, (_, i) =>
     node.subarray(readNumber(node, E_PHOFF) + i * HEADER_BYTES).subarray(0, HEADER_BYTES),
   )
   const [first, last] = [headers.find(isLoaded)!, headers.findLast(isLoaded)!]
   // Before Linux 5.18, the table of program headers must be as far from the first segment in memory as in the file.
   const base = readNumber(first, 16) - readNumber(first, 8)
-  const tableAt = roundUp(Math.max(node.length, readNumber(last, 16) + readNumber(last, 40) - base), PAGE_BYTES)
+  const tableAt = roundUp(
+    Math.max(node.length, readNumber(last, 16) + readNumber(last, 40) - base),
+    PAGE_BYTES,
+  )
   const tableBytes = (headers.length + 3) * HEADER_BYTES
   const entryAt = tableAt + tableBytes + 16
   const noteAt = tableAt + PAGE_BYTES
@@ -94,7 +100,9 @@ export function makeExecutable(node: Buffer, blob: Buffer): Buffer {
     return bytes
   }
   Buffer.concat([
-    ...headers.map((old) => (old.readUInt32LE() === PT_PHDR ? header(PT_PHDR, PF_R, tableAt, tableBytes, 8) : old)),
+    ...headers.map((old) =>
+      old.readUInt32LE() === PT_PHDR ? header(PT_PHDR, PF_R, tableAt, tableBytes, 8) : old,
+    ),
     header(PT_LOAD, PF_R | PF_X, tableAt, PAGE_BYTES, PAGE_BYTES),
     header(PT_LOAD, PF_R | PF_W, noteAt, file.length - noteAt, PAGE_BYTES),
     header(PT_NOTE, PF_R, noteAt, file.length - noteAt, 4),

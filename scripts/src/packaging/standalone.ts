@@ -4,7 +4,16 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { cpSync, linkSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type BuildOptions, type Plugin, build } from 'esbuild'
@@ -31,6 +40,7 @@ export const canMakeStandalone = hasGlibc && parseInt(process.versions.node) >= 
 
 /** Writes the programs of `tree`, which `makeTree` has made, and their licences to the new directory `output`. */
 export async function makeStandalone(tree: string, output: string): Promise<void> {
+  assert.ok(canMakeStandalone, 'the standalone executables need Node 24 or later on Linux with glibc')
   const work = mkdtempSync(join(tmpdir(), 'etcd-ts-standalone-'))
   try {
     const blob = makeBlob(work, await mainScript(), await assetsOf(tree))
@@ -91,7 +101,10 @@ function withBinary(name: string): Plugin {
     setup({ onResolve, onLoad }) {
       const namespace = 'replaced'
       onResolve({ filter: /\.node$|^@yuuang\// }, () => ({ path: `${name}.node`, external: true }))
-      onResolve({ filter: /^(node-gyp-build|msgpackr|weak-lru-cache|bun:)/ }, ({ path }) => ({ path, namespace }))
+      onResolve({ filter: /^(node-gyp-build|msgpackr|weak-lru-cache|bun:)/ }, ({ path }) => ({
+        path,
+        namespace,
+      }))
       onLoad({ filter: /.*/, namespace }, ({ path }) => ({
         contents: `module.exports = ${path.startsWith('node-gyp-build') ? `() => require('${name}.node')` : '{}'}`,
       }))
@@ -125,7 +138,11 @@ function makeBlob(work: string, main: Uint8Array, assets: ReadonlyMap<string, Ui
     execArgv: NODE_FLAGS,
     assets: Object.fromEntries([...assets.keys()].map((name) => [name, name])),
   }
-  for (const [name, content] of [...assets, ['main.js', main], ['config.json', JSON.stringify(config)]] as const) {
+  for (const [name, content] of [
+    ...assets,
+    ['main.js', main],
+    ['config.json', JSON.stringify(config)],
+  ] as const) {
     mkdirSync(dirname(join(work, name)), { recursive: true })
     writeFileSync(join(work, name), content)
   }

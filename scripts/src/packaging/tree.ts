@@ -18,6 +18,9 @@ export function manifestIn(directory: string): Manifest {
   return JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest
 }
 
+/** Does not match `etcd-ts-v*`, by which scripts find the other archive. */
+export const standaloneName = `etcd-ts-standalone-v${manifestIn(root).version}-linux-${archiveArch}`
+
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } }
 export const hasGlibc = header.glibcVersionRuntime !== undefined
 
@@ -123,12 +126,11 @@ function withOwnNode(shell: string, name: string, toTree: string): string {
  */
 function adviceWhenMoved(name: string, toTree: string): string[] {
   const putBack = toTree === '.' ? '' : `cp -n '$0' DIRECTORY/bin/${name}; `
-  const standalone = `etcd-ts-v${manifestIn(root).version}-linux-${archiveArch}-standalone.tar.gz`
   return [
     `${name} needs the other files of its archive. Keep the whole directory, and link to the program, with the directory's absolute path as DIRECTORY:`,
     `  ${putBack}ls DIRECTORY/bin/${name} && ln -sf DIRECTORY/bin/${name} '$0'`,
     ...(hasGlibc && PROGRAMS.includes(name)
-      ? [`Or use the programs of ${standalone}, which can be copied.`]
+      ? [`Or use the programs of ${standaloneName}.tar.gz, which can be copied.`]
       : []),
   ]
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { eventually, freeAfter, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
+import { eventually, freeAfter, ourPrograms, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
 import { parse } from 'yaml'
 import { blocks } from './operations-blocks.ts'
 import { forMember } from './operations-shell.ts'
@@ -25,7 +25,6 @@ interface Output {
   readonly members: readonly { readonly responded: boolean }[]
 }
 
-const PROGRAMS = join(repositoryRoot, 'bin')
 /** What members that are starting, or a busy machine, may cause for a while. */
 const PASSING = new Set(['noLeader', 'unreachable', 'partitioned', 'brokenLink', 'lagging'])
 const OF_THIS_MACHINE = new Set(['frequentElections', 'diskSpace'])
@@ -138,7 +137,7 @@ for (const { name, hosts: commands, endpoint = '127.0.0.1:2379', isInCi } of DEP
     for (const host of hosts) {
       for (const command of [commands[host.name]!].flat()) {
         const words = ['env', 'ETCD_UNSAFE_NO_FSYNC=true', 'sh', '-c', translate(command)]
-        const program = host.start(t, PROGRAMS, words)
+        const program = host.start(t, ourPrograms, words)
         // SIGKILL would leave the members of `npm run cluster` behind.
         if (command.includes('cluster.mjs')) freeAfter(t, () => program.kill('SIGTERM'))
       }
@@ -146,7 +145,7 @@ for (const { name, hosts: commands, endpoint = '127.0.0.1:2379', isInCi } of DEP
     const doctor = ['etcdctl', `--endpoints=${translate(endpoint)}`, 'doctor', '--write-out=json']
     let output = ''
     const lasting = await eventually('doctor to check all members', 120_000, async () => {
-      output = (await hosts[0]!.run(PROGRAMS, doctor)).stdout
+      output = (await hosts[0]!.run(ourPrograms, doctor)).stdout
       const { verdict, findings, members } = JSON.parse(output) as Output
       const isSettled =
         members.every(({ responded }) => responded) && !findings.some(({ kind }) => PASSING.has(kind))

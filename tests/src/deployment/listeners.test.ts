@@ -16,7 +16,7 @@ import {
   freeAfter,
   makeTempDir,
   ourServer,
-  repositoryRoot,
+  ourPrograms,
   reservePort,
   skipWithout,
 } from '@etcd-ts/testkit'
@@ -33,8 +33,7 @@ const PATIENT = ['--dial-timeout=60s', '--command-timeout=60s']
 const TLS = [`--cert-file=${localhost.certFile}`, `--key-file=${localhost.keyFile}`]
 
 function makeHost(t: TestContext, directory = makeTempDir(t, 'listeners')): Promise<PrivateHost> {
-  const programs = join(repositoryRoot, 'bin')
-  return PrivateHost.make(t, { hosts: '127.0.0.1 localhost\n', ipv6: true, programs, directory })
+  return PrivateHost.make(t, { hosts: '127.0.0.1 localhost\n', ipv6: true, programs: ourPrograms, directory })
 }
 
 async function start(host: PrivateHost, ...words: readonly string[]): Promise<HostProgram> {

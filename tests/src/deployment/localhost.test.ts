@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { findProgram, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
+import { findProgram, ourPrograms, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
 import { PrivateHost, missingForPrivateHost } from './private-host.ts'
 import type { HostProgram } from './three-hosts.ts'
 
@@ -21,7 +21,7 @@ const PATIENT = ['--dial-timeout=60s', '--command-timeout=60s']
 const WAIT = { timeoutMs: 120_000 }
 
 function makeHost(t: TestContext, hosts = V6 + V4, ipv6 = true): Promise<PrivateHost> {
-  return PrivateHost.make(t, { hosts, ipv6, programs: join(repositoryRoot, 'bin') })
+  return PrivateHost.make(t, { hosts, ipv6, programs: ourPrograms })
 }
 
 async function startMember(host: PrivateHost, ...flags: readonly string[]): Promise<HostProgram> {

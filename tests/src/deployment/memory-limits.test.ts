@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
-import { ServerProcess, makeTempDir, ourServer, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
+import { ServerProcess, makeTempDir, ourServer, ourPrograms, skipWithout, tier } from '@etcd-ts/testkit'
 import { MEBIBYTE } from '../common/process-memory.ts'
 import { scrape } from '../hostile/gauges.ts'
 import { missingForPrivateHost } from './private-host.ts'
@@ -48,7 +48,7 @@ for (const [i, { name, own, mebibytes }] of [
       const label = file.endsWith('.stat') ? 'hierarchical_memory_limit ' : ''
       writeFileSync(join(root, file), `${label}${size * MEBIBYTE}\n`)
     }
-    const command = ['unshare', '--mount', 'sh', '-c', MOUNT, root, join(repositoryRoot, 'bin/etcd')]
+    const command = ['unshare', '--mount', 'sh', '-c', MOUNT, root, join(ourPrograms, 'etcd')]
     const server = await ServerProcess.start(t, { program: { ...ourServer(), command } })
     const metrics = await scrape({ port: server.clientPort, path: '/metrics' })
     // A quarter of the limit. A smaller heap would lower it too.

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { makeTempDir, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
+import { makeTempDir, ourPrograms, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
 import { PrivateHost, missingForPrivateHost } from './private-host.ts'
 
 const missing = missingForPrivateHost()
@@ -31,7 +31,7 @@ async function makeHost(t: TestContext, resolvConf: string, sources = 'files dns
   const host = await PrivateHost.make(t, {
     hosts,
     ipv6: true,
-    programs: join(repositoryRoot, 'bin'),
+    programs: ourPrograms,
     directory,
   })
   for (const [name, text] of Object.entries({

@@ -11,6 +11,7 @@ import {
   eventually,
   ourServer,
   realServer,
+  ourPrograms,
   repositoryRoot,
   skipWithout,
 } from '@etcd-ts/testkit'
@@ -18,7 +19,6 @@ import { type Finished, type Host, type HostProgram, makeHosts, missingForHosts 
 
 const names = ['etcd-node1', 'etcd-node2', 'etcd-node3']
 const memberIds = ['5b926f852fa1811', '9b3cd975d37c44ce', '9e13ad3ed0f8a26b']
-const ours = join(repositoryRoot, 'bin')
 const WAIT_MS = 120_000
 
 /** The command of member `i` as a list of words. */
@@ -51,7 +51,7 @@ function describeHosts(program: ServerProgram | undefined, title: string, folder
     function ctl(from: number, to: number | 'all', ...words: readonly string[]): Promise<Finished> {
       const endpoints = to === 'all' ? names : [names[to]!]
       const flag = `--endpoints=${endpoints.map((name) => `${name}:2379`).join(',')}`
-      return hosts[from]!.run(ours, ['etcdctl', flag, ...words])
+      return hosts[from]!.run(ourPrograms, ['etcdctl', flag, ...words])
     }
 
     /** Repeats the command until it prints `stdout`. */
@@ -166,4 +166,4 @@ function describeHosts(program: ServerProgram | undefined, title: string, folder
 
 const real = realServer()
 describeHosts(real, 'real etcd', dirname(real?.command[0] ?? ''))
-describeHosts(ourServer(), 'etcd-ts', ours)
+describeHosts(ourServer(), 'etcd-ts', ourPrograms)

@@ -3,19 +3,12 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import {
-  eventually,
-  freeAfter,
-  makeTempDir,
-  ourCtlCommand,
-  repositoryRoot,
-  reservePort,
-} from '@etcd-ts/testkit'
+import { eventually, freeAfter, makeTempDir, ourCtlCommand, ourPrograms, reservePort } from '@etcd-ts/testkit'
 import { inTerminal, skipWithoutTerminal } from '../ctl/in-terminal.ts'
 import { runWell } from '../ctl/run-tool.ts'
 import { RunningCtl } from '../ctl/running-ctl.ts'
 
-const bin = (name: string): string => join(repositoryRoot, 'bin', name)
+const bin = (name: string): string => join(ourPrograms, name)
 
 void test('nohup', { skip: process.platform !== 'linux' || skipWithoutTerminal }, async (t) => {
   const directory = makeTempDir(t)

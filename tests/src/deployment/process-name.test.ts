@@ -12,11 +12,12 @@ import {
   ServerProcess,
   findProgram,
   ourServer,
+  ourPrograms,
   repositoryRoot,
   skipWithout,
 } from '@etcd-ts/testkit'
 
-const program = join(repositoryRoot, 'bin', 'etcd')
+const program = join(ourPrograms, 'etcd')
 const nameOf = (pid: number | string): string => readFileSync(`/proc/${pid}/comm`, 'utf8').trim()
 
 function pidsFrom(command: string, ...args: string[]): string[] {
@@ -36,7 +37,7 @@ void describe('the names of processes', { skip: process.platform !== 'linux' }, 
 
   for (const [command, ...args] of [
     ['pgrep', '-x', 'etcd'],
-    ['pgrep', '-f', 'bin/etcd --name=m1 .*--tls-processes=1'],
+    ['pgrep', '-f', '/etcd --name=m1 .*--tls-processes=1'],
     ['pidof', 'etcd'],
   ] as const) {
     void test(
@@ -57,7 +58,7 @@ void describe('the names of processes', { skip: process.platform !== 'linux' }, 
 
   void test('etcdctl has its own name', async (t) => {
     const args = ['--endpoints', server.endpoint, 'lock', 'name']
-    const child = spawn(join(repositoryRoot, 'bin', 'etcdctl'), args, {
+    const child = spawn(join(ourPrograms, 'etcdctl'), args, {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
     t.after(() => child.kill('SIGKILL'))

@@ -4,13 +4,22 @@ import { spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { type Scope, ServerProcess, ourServer, repositoryRoot } from '@etcd-ts/testkit'
+import {
+  type Scope,
+  ServerProcess,
+  ourServer,
+  ourPrograms,
+  repositoryRoot,
+  standalonePrograms,
+} from '@etcd-ts/testkit'
 import { KILL, type Rule, failWith, filtered, skipWithoutSeccomp as skip } from './seccomp.ts'
 
 const { ENODEV, EPERM } = constants.errno
 const [PROT_WRITE, PROT_EXEC, MAP_SHARED] = [2, 4, 1]
 /** With the lines that the shell runs. */
-const ETCD = join(repositoryRoot, 'bin', 'etcd')
+const ETCD = join(ourPrograms, 'etcd')
+const skipIfStandalone =
+  standalonePrograms !== undefined && 'a standalone executable ends before it can say so'
 
 /** Returns the output of a member that does not start. */
 async function failedStart(scope: Scope, command: string[], env = {}): Promise<string> {
@@ -25,20 +34,24 @@ void test('a member starts under a filter that kills for changing a priority', {
   await ServerProcess.start(t, { program: { ...ourServer(), command } })
 })
 
-void test("a member under systemd's MemoryDenyWriteExecute names executable memory", { skip }, async (t) => {
-  const deny = (call: string, flags: number): Rule => ({
-    call,
-    action: failWith(EPERM),
-    when: [2, flags, flags],
-  })
-  const rules = [
-    deny('mmap', PROT_WRITE | PROT_EXEC),
-    deny('mprotect', PROT_EXEC),
-    deny('pkey_mprotect', PROT_EXEC),
-  ]
-  const output = await failedStart(t, filtered([ETCD], rules), { INVOCATION_ID: 'unit' })
-  assert.match(output, /^etcd-ts needs executable memory: remove MemoryDenyWriteExecute[^\n]*$/)
-})
+void test(
+  "a member under systemd's MemoryDenyWriteExecute names executable memory",
+  { skip: skip || skipIfStandalone },
+  async (t) => {
+    const deny = (call: string, flags: number): Rule => ({
+      call,
+      action: failWith(EPERM),
+      when: [2, flags, flags],
+    })
+    const rules = [
+      deny('mmap', PROT_WRITE | PROT_EXEC),
+      deny('mprotect', PROT_EXEC),
+      deny('pkey_mprotect', PROT_EXEC),
+    ]
+    const output = await failedStart(t, filtered([ETCD], rules), { INVOCATION_ID: 'unit' })
+    assert.match(output, /^etcd-ts needs executable memory: remove MemoryDenyWriteExecute[^\n]*$/)
+  },
+)
 
 void test('a member on a file system without shared mappings names them', { skip }, async (t) => {
   const rule: Rule = { call: 'mmap', action: failWith(ENODEV), when: [3, MAP_SHARED, MAP_SHARED] }
@@ -52,7 +65,7 @@ const canMount = spawnSync('unshare', [...withoutExecution, 'true']).status === 
 
 void test(
   'a member that is installed on a noexec file system names that',
-  { skip: !canMount && 'needs the privilege to mount' },
+  { skip: (!canMount && 'needs the privilege to mount') || skipIfStandalone },
   async (t) => {
     const output = await failedStart(t, ['unshare', ...withoutExecution, ...ourServer().command])
     assert.match(output, /cannot load the package.*\n.*not one that is mounted noexec/)

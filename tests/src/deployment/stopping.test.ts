@@ -5,7 +5,7 @@ import { createServer } from 'node:net'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { ClusterProcess, freeAfter, makeTempDir, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
+import { ClusterProcess, freeAfter, makeTempDir, ourPrograms, skipWithout } from '@etcd-ts/testkit'
 import { PrivateHost, missingForPrivateHost } from './private-host.ts'
 
 /** Twice the promised time, for busy machines. The waits that a stop must cut short take five seconds or more. */
@@ -28,7 +28,7 @@ for (const { name, command, line } of [
     const host = await PrivateHost.make(t, {
       hosts: '127.0.0.1 localhost\n',
       ipv6: true,
-      programs: join(repositoryRoot, 'bin'),
+      programs: ourPrograms,
       directory,
     })
     assert.equal((await host.run('mount', '--bind', 'resolv.conf', '/etc/resolv.conf')).code, 0)

@@ -11,12 +11,13 @@ import {
   freeAfter,
   makeTempDir,
   ourServer,
+  ourPrograms,
   repositoryRoot,
 } from '@etcd-ts/testkit'
 import { exercise, tls } from './exercise.ts'
 import { ALLOW, KILL, type Rule, filtered, skipWithoutSeccomp as skip } from './seccomp.ts'
 
-const ETCD = join(repositoryRoot, 'bin', 'etcd')
+const ETCD = join(ourPrograms, 'etcd')
 const unit = readFileSync(join(repositoryRoot, 'examples', 'etcd.service'), 'utf8')
 const FAMILIES: Readonly<Record<string, number>> = { AF_UNIX: 1, AF_INET: 2, AF_INET6: 10, AF_NETLINK: 16 }
 

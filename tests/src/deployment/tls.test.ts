@@ -22,7 +22,7 @@ import {
   freeAfter,
   makeTempDir,
   ourCtlCommand,
-  repositoryRoot,
+  ourPrograms,
   reservePort,
   skipWithout,
 } from '@etcd-ts/testkit'
@@ -137,7 +137,7 @@ const servesBoth =
     }
 
     for (const { how, program } of [
-      { how: 'by itself', program: [join(repositoryRoot, 'bin', 'etcdctl')] },
+      { how: 'by itself', program: [join(ourPrograms, 'etcdctl')] },
       { how: 'by Node', program: ourCtlCommand() },
     ]) {
       const etcdctl = (api: string, ...args: string[]): string => {

@@ -172,10 +172,14 @@ void test(
     files.push(`etcd-ts-client-${version}.tgz`)
     const arch = process.arch === 'x64' ? 'amd64' : process.arch
     files.push(...['deb', 'rpm', 'tar.gz'].map((format) => `etcd-ts-v${version}-linux-${arch}.${format}`))
+    const standalone = `etcd-ts-standalone-v${version}-linux-${arch}`
+    files.splice(-3, 0, `${standalone}.tar.gz`)
     assert.deepEqual(readdirSync(cwd).toSorted(), [...files, 'SHA256SUMS'].toSorted())
     const output = (command: string, ...args: string[]): string =>
       execFileSync(command, args, { cwd, encoding: 'utf8', env: { ...process.env, LC_ALL: 'C' } })
     assert.equal(output('sha256sum', '-c', 'SHA256SUMS'), files.map((name) => `${name}: OK\n`).join(''))
+    output('tar', '-xf', `${standalone}.tar.gz`, `${standalone}/etcdctl`)
+    assert.match(output(`${standalone}/etcdctl`, 'version'), /^etcdctl version/)
     assert.match(output('tar', '-xOf', chart, 'etcd-ts/values.yaml'), /repository: registry\.example\/etcd\n/)
 
     writeFileSync(join(root, 'new'), '')

@@ -103,8 +103,18 @@ void test('under systemd', async (t) => {
       systemctl daemon-reload
       systemctl restart etcd`),
   )
-  await step('the package replaces etcd-server', ours, async () => {
+  await step('the hardened unit runs a copied executable', '/usr/local/bin/etcd', async () => {
     await follow('Under an existing unit 2')
+    await follow('The standalone archive')
+    // As on a hardened host. The unit leaves the member only its own /tmp and /var/tmp.
+    await run(`mount -o remount,noexec /dev/shm
+      sed -i s,/opt/etcd/bin/etcd,/usr/local/bin/etcd, /run/systemd/system/etcd.service
+      systemctl daemon-reload
+      systemctl start etcd
+      /usr/local/bin/etcdctl defrag`)
+  })
+  await step('the package replaces etcd-server', ours, async () => {
+    await run('systemctl stop etcd; rm /usr/local/bin/etcd*')
     await run('rm /run/systemd/system/etcd.service')
     await follow("Replacing Debian's etcd-server")
   })

@@ -42,7 +42,13 @@ export class AddonFiles {
   #unpack(name: AddonName): string {
     const failures: string[] = []
     // /dev/shm is in memory, and cannot be frozen. Any of these may be read-only or mounted noexec.
-    for (const directory of new Set([process.env['TMPDIR'] || '/dev/shm', '/dev/shm', '/tmp', '/var/tmp', '.'])) {
+    for (const directory of new Set([
+      process.env['TMPDIR'] || '/dev/shm',
+      '/dev/shm',
+      '/tmp',
+      '/var/tmp',
+      '.',
+    ])) {
       try {
         return this.#unpackInto(directory, name)
       } catch (error) {

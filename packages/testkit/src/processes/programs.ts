@@ -30,6 +30,18 @@ function nodeFlags(launcher: string): string[] {
   return [...shellLines.join(' ').match(/--[\w-]+=\d+/g)!, ...tiering]
 }
 
+/** The directory with standalone executables that are tested instead of the checkout's programs, if any. */
+export const standalonePrograms = process.env['ETCD_TS_STANDALONE'] || undefined
+
+/** The directory with our programs, for a test that starts them as users do. */
+export const ourPrograms = standalonePrograms ?? join(repositoryRoot, 'bin')
+
+/** Leaves out the shell at the top of a program, which takes time. */
+function commandOf(name: string, flagsOf?: (launcher: string) => string[]): string[] {
+  const path = join(ourPrograms, name)
+  return standalonePrograms === undefined ? [process.execPath, ...(flagsOf?.(path) ?? []), path] : [path]
+}
+
 /** Our server, or the space-separated command in ETCD_TS_SERVER. */
 export function ourServer(): ServerProgram {
   const other = process.env['ETCD_TS_SERVER']
@@ -40,22 +52,21 @@ export function ourServer(): ServerProgram {
       readyLine: /enabled capabilities for version|ready to serve client requests/,
     }
   }
-  const launcher = join(repositoryRoot, 'bin', 'etcd')
   return {
     title: 'etcd-ts',
-    command: [process.execPath, ...nodeFlags(launcher), launcher],
+    command: commandOf('etcd', nodeFlags),
     readyLine: /ready to serve client requests/,
   }
 }
 
 /** Our etcdctl. */
 export function ourCtlCommand(): readonly string[] {
-  return [process.execPath, join(repositoryRoot, 'bin', 'etcdctl')]
+  return commandOf('etcdctl')
 }
 
 /** Our etcdutl. */
 export function ourUtlCommand(): readonly string[] {
-  return [process.execPath, join(repositoryRoot, 'bin', 'etcdutl')]
+  return commandOf('etcdutl')
 }
 
 /** The etcd that is installed on this machine, or undefined. */
