@@ -45,6 +45,7 @@ function adviceFor(cause) {
   return [
     'It needs Linux with glibc ' + GLIBC_MIN + ' or later or with musl, or macOS, on x64 or arm64.',
     'On such a system, install etcd-ts again on this machine, with its optional dependencies.',
+    'The archives and system packages of a release need only glibc 2.28.',
   ]
 }
 

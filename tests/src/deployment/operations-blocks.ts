@@ -67,6 +67,7 @@ export const EXCLUDED: Readonly<Record<string, readonly string[]>> = {
     'helm: Recovering from a lost quorum 2',
   ],
   'needs Docker; see docker-engine.test.ts': ['running: Containers', 'running: Containers 2'],
+  'needs Docker; directory-owners.test.ts changes the owner without it': ['migrating: Containers'],
   'changes the system; see systemd.test.ts': ['running: systemd'],
   'takes fixed ports; see cluster-script.test.ts': ['clusters: A local cluster'],
   'starts a single member on the default ports': ['running: Running a member', 'sizing: JavaScript heap'],

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { ServerProcess, makeTempDir } from '@etcd-ts/testkit'
+import { ServerProcess, makeTempDir, standalonePrograms } from '@etcd-ts/testkit'
 import { exercise, tls } from './exercise.ts'
 
 void test('preloads run in the main thread of a member, and in no other thread', async (t) => {
@@ -25,5 +25,7 @@ void test('preloads run in the main thread of a member, and in no other thread',
   const env = { NODE_OPTIONS: options.join(' ') }
   const server = await ServerProcess.start(t, { tls, env })
   await exercise(t, server)
-  assert.equal(readFileSync(journal, 'utf8'), `required ${server.pid} 0\nimported ${server.pid} 0\n`)
+  // Node ignores `--import` in a standalone executable.
+  const imported = standalonePrograms === undefined ? `imported ${server.pid} 0\n` : ''
+  assert.equal(readFileSync(journal, 'utf8'), `required ${server.pid} 0\n${imported}`)
 })

@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { fileURLToPath } from 'node:url'
+import { preloadOption } from './programs.ts'
 
 /**
  * The environment of a Node process whose wall clock jumps by an hour, forward or back, every `periodMs`. Timers and the
@@ -8,7 +9,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 export function clockStepsEnvironment(periodMs: number): Record<string, string> {
   const preload = join(dirname(fileURLToPath(import.meta.url)), 'clock-steps-preload.js')
   return {
-    NODE_OPTIONS: `--import ${pathToFileURL(preload).href}`,
+    NODE_OPTIONS: preloadOption(preload),
     TESTKIT_CLOCK_STEP_MS: String(periodMs),
   }
 }

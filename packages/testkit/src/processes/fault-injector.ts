@@ -1,8 +1,9 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync, existsSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { fileURLToPath } from 'node:url'
 import type { Scope } from '../base/scope.ts'
 import { makeTempDir } from '../base/temp-dir.ts'
+import { preloadOption } from './programs.ts'
 
 /** The file system calls that can be made to fail or wait. Each name covers the sync, callback and promise forms. */
 export type FaultCall =
@@ -53,7 +54,7 @@ export class FaultInjector {
 
   /** The environment variables that enable injection in a process. `nodeOptions` is kept in NODE_OPTIONS. */
   environment(nodeOptions = ''): Record<string, string> {
-    const preload = `--import ${pathToFileURL(this.preloadPath).href}`
+    const preload = preloadOption(this.preloadPath)
     return { NODE_OPTIONS: `${nodeOptions} ${preload}`.trim(), TESTKIT_FAULTS: this.folder }
   }
 

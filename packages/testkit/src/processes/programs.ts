@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { accessSync, constants, existsSync, readFileSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { inCi, isQuickRun } from '../base/settings.ts'
 
 /** The root of this repository. */
@@ -35,6 +35,13 @@ export const standalonePrograms = process.env['ETCD_TS_STANDALONE'] || undefined
 
 /** The directory with our programs, for a test that starts them as users do. */
 export const ourPrograms = standalonePrograms ?? join(repositoryRoot, 'bin')
+
+/** The words of NODE_OPTIONS that load an ES module before our program. A standalone executable ignores `--import`. */
+export function preloadOption(path: string): string {
+  return standalonePrograms === undefined
+    ? `--import ${pathToFileURL(path).href}`
+    : `--require ${JSON.stringify(path)}`
+}
 
 /** Leaves out the shell at the top of a program, which takes time. */
 function commandOf(name: string, flagsOf?: (launcher: string) => string[]): string[] {
