@@ -1,4 +1,4 @@
-// Loaded with `node --import` into a process under test, before the program; see clock-steps.ts.
+// Preloaded into a process under test, before the program; see clock-steps.ts.
 const periodMs = Number(process.env['TESTKIT_CLOCK_STEP_MS'])
 const HOUR_MS = 3_600_000
 const WallClock = Date

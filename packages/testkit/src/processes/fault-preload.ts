@@ -1,4 +1,4 @@
-// Loaded with `node --import` into a process under test, before the program. In every thread, it wraps the
+// Preloaded into a process under test, before the program. In every thread, it wraps the
 // functions of node:fs, and checks the directory TESTKIT_FAULTS before every call (see fault-injector.ts).
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
@@ -9,7 +9,7 @@ import type { Fault, FaultCall } from './fault-injector.ts'
 import { preloadInWorkers } from './preload-in-workers.ts'
 
 const folder = process.env['TESTKIT_FAULTS']
-if (folder !== undefined) await install(folder)
+if (folder !== undefined) install(folder)
 
 /** How often a stalled call checks whether its fault has been removed. */
 const LOOK_MS = 10
@@ -22,14 +22,11 @@ interface MetFault extends Fault {
 type Callback = (error: Error) => void
 type AnyFunction = (...args: unknown[]) => unknown
 
-async function install(root: string): Promise<void> {
+function install(root: string): void {
   preloadInWorkers(import.meta.url)
   const active = join(root, 'active')
   const journal = join(root, 'journal')
   const original = { ...fs }
-  const handle = await fs.promises.open(process.execPath)
-  const handlePrototype = Object.getPrototypeOf(handle) as object
-  await handle.close()
   const paths = new Map<number, string>()
   const waitCell = new Int32Array(new SharedArrayBuffer(4))
 
@@ -224,15 +221,24 @@ async function install(root: string): Promise<void> {
     wrapPromise(fs.promises, name, call, byPath)
   }
   const byHandle = (self: unknown): unknown => (self as { fd: number }).fd
-  for (const [name, call] of [
-    ['read', 'read'],
-    ['write', 'write'],
-    ['writev', 'write'],
-    ['datasync', 'fdatasync'],
-    ['sync', 'fsync'],
-    ['truncate', 'ftruncate'],
-  ] as const) {
-    wrapPromise(handlePrototype, name, call, byHandle)
+  // Only a handle leads to its class, and a module that is preloaded with `--require` cannot wait for one.
+  const { open } = fs.promises
+  let areHandlesWrapped = false
+  fs.promises.open = async (...args) => {
+    const handle = await open(...args)
+    if (areHandlesWrapped) return handle
+    areHandlesWrapped = true
+    for (const [name, call] of [
+      ['read', 'read'],
+      ['write', 'write'],
+      ['writev', 'write'],
+      ['datasync', 'fdatasync'],
+      ['sync', 'fsync'],
+      ['truncate', 'ftruncate'],
+    ] as const) {
+      wrapPromise(Object.getPrototypeOf(handle) as object, name, call, byHandle)
+    }
+    return handle
   }
   syncBuiltinESMExports()
 }
