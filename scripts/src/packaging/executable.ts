@@ -9,8 +9,14 @@
  */
 import assert from 'node:assert/strict'
 
-/** The content of the asset in which the program finds the action for SIGHUP that it has inherited: a `struct sigaction`. */
-export const HANGUP_PLACEHOLDER = 'the inherited action for SIGHUP is saved here'
+/**
+ * The initial content of the asset `executable`, in which the program finds facts about itself:
+ *
+ *     0   32 bytes   the action for SIGHUP that it has inherited, as Linux's `struct sigaction`
+ *     32  8 bytes    the address of the note's segment
+ *     40  8 bytes    its size, or 0 if Node is position-independent and the address therefore unknown
+ */
+export const PLACEHOLDER = 'this text is replaced with facts about the executable'
 
 /**
  * The new entry point, by ELF machine number. `nohup` starts a program with SIGHUP ignored, but Node resets all signals before it
@@ -53,7 +59,8 @@ const ENTRY_CODE: Readonly<Record<number, readonly string[]>> = {
 const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2:'
 const NOTE_NAME = 'NODE_SEA_BLOB\0'
 /** The offsets of fields in the ELF header. */
-const [E_MACHINE, E_ENTRY, E_PHOFF, E_PHNUM] = [18, 24, 32, 56]
+const [E_TYPE, E_MACHINE, E_ENTRY, E_PHOFF, E_PHNUM] = [16, 18, 24, 32, 56]
+const ET_EXEC = 2
 const [PT_LOAD, PT_NOTE, PT_PHDR] = [1, 4, 6]
 const [PF_X, PF_W, PF_R] = [1, 2, 4]
 const HEADER_BYTES = 56
@@ -62,7 +69,7 @@ const PAGE_BYTES = 0x10000
 
 /**
  * @param node Node for Linux on x64 or arm64
- * @param blob the result of `node --experimental-sea-config`, with HANGUP_PLACEHOLDER as an asset
+ * @param blob the result of `node --experimental-sea-config`, with PLACEHOLDER as an asset
  * @returns the content of the executable
  */
 export function makeExecutable(node: Buffer, blob: Buffer): Buffer {
@@ -108,14 +115,16 @@ export function makeExecutable(node: Buffer, blob: Buffer): Buffer {
     header(PT_NOTE, PF_R, noteAt, file.length - noteAt, 4),
   ]).copy(file, tableAt)
 
-  const hangupAt = blobAt + onlyPlaceOf(HANGUP_PLACEHOLDER, blob)
-  writeNumbers(file, entryAt - 16, hangupAt - entryAt, readNumber(node, E_ENTRY) - base - entryAt)
+  const placeholderAt = blobAt + onlyPlaceOf(PLACEHOLDER, blob)
+  writeNumbers(file, entryAt - 16, placeholderAt - entryAt, readNumber(node, E_ENTRY) - base - entryAt)
   file.write(code.join('').replaceAll(' ', ''), entryAt, 'hex')
 
   file.writeUInt32LE(NOTE_NAME.length, noteAt)
   file.writeUInt32LE(blob.length, noteAt + 4)
   file.write(NOTE_NAME, noteAt + 12)
   blob.copy(file, blobAt)
+  const hasFixedAddress = node.readUInt16LE(E_TYPE) === ET_EXEC
+  writeNumbers(file, placeholderAt + 32, base + noteAt, hasFixedAddress ? file.length - noteAt : 0)
   return file
 }
 

@@ -17,7 +17,7 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type BuildOptions, type Plugin, build } from 'esbuild'
-import { HANGUP_PLACEHOLDER, makeExecutable } from './executable.ts'
+import { PLACEHOLDER, makeExecutable } from './executable.ts'
 import { hasGlibc, root } from './tree.ts'
 
 /** In the order of the archive. The others are hard links to the first, which tar can therefore extract alone. */
@@ -65,7 +65,7 @@ function mainScript(): Promise<Uint8Array> {
 
 async function assetsOf(tree: string): Promise<Map<string, Uint8Array | string>> {
   const assets = new Map<string, Uint8Array | string>([
-    ['hangup', HANGUP_PLACEHOLDER],
+    ['executable', PLACEHOLDER],
     ['thread.js', await bundle({ entryPoints: [join(LOADER, 'thread.js')] })],
   ])
   const paths = readdirSync(tree, { recursive: true, encoding: 'utf8' }).toSorted()

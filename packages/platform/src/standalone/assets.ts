@@ -7,6 +7,7 @@
  *     addons/NAME.js, .node   a package with a native addon, and its binary
  *     console/NAME            the web console
  *     thread.js               what every worker thread starts with
+ *     executable              facts that `start.ts` needs
  */
 import { Script } from 'node:vm'
 import { type ProgramFiles, STANDALONE, environmentOfThreads } from '../program-files.ts'

@@ -1,11 +1,13 @@
 /** Starts a standalone executable: does what the shell lines at the top of the programs in bin/ do, and then runs the rest of one. */
 import { setFlagsFromString } from 'node:v8'
+import { callLibc } from '../libc.ts'
 import { memoryLimitBytes } from '../process-limit.ts'
 import { Assets, assetAt } from './assets.ts'
 import { type ProgramName, programNamed } from './program-name.ts'
 
 const MEBIBYTE = 1 << 20
 const SIG_IGN = 1n
+const MADV_DONTNEED = 4
 
 export function start(launchers: Readonly<Record<ProgramName, () => void>>): void {
   const program = programNamed(process.argv0, process.execPath)
@@ -16,13 +18,17 @@ export function start(launchers: Readonly<Record<ProgramName, () => void>>): voi
     )
     process.exit(1)
   }
-  // The executable's first instructions have saved the action for SIGHUP here (scripts/src/packaging/executable.ts).
-  if (assetAt('hangup').readBigUInt64LE() === SIG_IGN) process.env['ETCD_TS_NOHUP'] = '1'
+  // scripts/src/packaging/executable.ts has the layout.
+  const facts = assetAt('executable')
+  if (facts.readBigUInt64LE(0) === SIG_IGN) process.env['ETCD_TS_NOHUP'] = '1'
   if (program === 'etcd') correctHeapLimit()
   // All three programs get the member's flag, which `bin/etcd` resets for the sake of the code caches.
   else setFlagsFromString('--max-semi-space-size=0')
   new Assets()
   launchers[program]()
+  // The assets that the member has just read would stay in its resident memory. Linux maps a page again if it is needed.
+  if (program === 'etcd')
+    callLibc('madvise', facts.readBigInt64LE(32), facts.readBigInt64LE(40), MADV_DONTNEED)
 }
 
 /**
