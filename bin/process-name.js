@@ -1,5 +1,5 @@
 const { closeSync, openSync, readFileSync, writeSync } = require('node:fs')
-const { basename } = require('node:path')
+const paths = require('node:path')
 
 /**
  * Sets the name by which pgrep, pkill, killall and start-stop-daemon find this process. Linux only.
@@ -17,7 +17,7 @@ exports.nameProcess = function nameProcess(name, { hidesNode = false } = {}) {
     // A standalone executable has its own command line and name, which only Node's name for the main thread has replaced.
     const isStandalone = Symbol.for('etcd-ts.standalone') in process
     if (hidesNode && !isStandalone) process.title = typedCommand()
-    writeSync(comm, isStandalone ? basename(process.argv0) : name)
+    writeSync(comm, isStandalone ? paths.basename(process.argv0) : name)
     closeSync(comm)
   } catch {
     // Without a writable /proc the process keeps Node's name.

@@ -98,14 +98,14 @@ function cacheIn(file: Buffer, source: Buffer): Buffer | undefined {
 function withBinary(name: string): Plugin {
   return {
     name: 'with-binary',
-    setup({ onResolve, onLoad }) {
+    setup(builder) {
       const namespace = 'replaced'
-      onResolve({ filter: /\.node$|^@yuuang\// }, () => ({ path: `${name}.node`, external: true }))
-      onResolve({ filter: /^(node-gyp-build|msgpackr|weak-lru-cache|bun:)/ }, ({ path }) => ({
+      builder.onResolve({ filter: /\.node$|^@yuuang\// }, () => ({ path: `${name}.node`, external: true }))
+      builder.onResolve({ filter: /^(node-gyp-build|msgpackr|weak-lru-cache|bun:)/ }, ({ path }) => ({
         path,
         namespace,
       }))
-      onLoad({ filter: /.*/, namespace }, ({ path }) => ({
+      builder.onLoad({ filter: /.*/, namespace }, ({ path }) => ({
         contents: `module.exports = ${path.startsWith('node-gyp-build') ? `() => require('${name}.node')` : '{}'}`,
       }))
     },

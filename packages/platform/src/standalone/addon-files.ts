@@ -16,7 +16,7 @@ export class AddonFiles {
   readonly #bytesOf: (name: AddonName) => Buffer
   readonly #exports = new Map<AddonName, unknown>()
 
-  constructor(bytesOf: (name: AddonName) => Buffer, paths: Readonly<Record<string, string>> = {}) {
+  constructor(bytesOf: (name: AddonName) => Buffer, paths: Readonly<Record<string, string>>) {
     this.#bytesOf = bytesOf
     this.paths = { ...paths }
   }

@@ -21,10 +21,15 @@ export class Assets implements ProgramFiles {
   readonly #addons: AddonFiles
   readonly #modules = new Map<string, unknown>()
 
-  /** Becomes the `programFiles()` of this thread. @param addonPaths those that the main thread has unpacked */
-  constructor(addonPaths?: Readonly<Record<string, string>>) {
-    this.#addons = new AddonFiles((name) => assetAt(`addons/${name}.node`), addonPaths)
-    Reflect.set(process, Symbol.for(STANDALONE), this)
+  /** Makes the assets the `programFiles()` of this thread. @param addonPaths those that the main thread has unpacked */
+  static install(addonPaths: Readonly<Record<string, string>> = {}): Assets {
+    const assets = new Assets(new AddonFiles((name) => assetAt(`addons/${name}.node`), addonPaths))
+    Reflect.set(process, Symbol.for(STANDALONE), assets)
+    return assets
+  }
+
+  private constructor(addons: AddonFiles) {
+    this.#addons = addons
   }
 
   async read(file: URL): Promise<Buffer> {

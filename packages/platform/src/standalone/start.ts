@@ -24,7 +24,7 @@ export function start(launchers: Readonly<Record<ProgramName, () => void>>): voi
   if (program === 'etcd') correctHeapLimit()
   // All three programs get the member's flag, which `bin/etcd` resets for the sake of the code caches.
   else setFlagsFromString('--max-semi-space-size=0')
-  new Assets()
+  Assets.install()
   launchers[program]()
   // The assets that the member has just read would stay in its resident memory. Linux maps a page again if it is needed.
   if (program === 'etcd')

@@ -2,4 +2,4 @@
 import { Assets } from './assets.ts'
 
 const [script, addonPaths] = process.argv.splice(-2) as [string, string]
-new Assets(JSON.parse(addonPaths) as Record<string, string>).load(script)
+Assets.install(JSON.parse(addonPaths) as Record<string, string>).load(script)
