@@ -1069,6 +1069,8 @@ interface ReportResponseInit {
   isStalled?: boolean | undefined;
   mismatchRevision?: number | undefined;
   mismatchedMembers?: readonly bigint[] | undefined;
+  prefixQuotas?: readonly PrefixQuotaInit[] | undefined;
+  prefixRules?: readonly Uint8Array[] | undefined;
 }
 interface ReportResponse {
   header: ResponseHeader | undefined;
@@ -1101,6 +1103,8 @@ interface ReportResponse {
   isStalled?: boolean;
   mismatchRevision?: number;
   mismatchedMembers?: bigint[];
+  prefixQuotas?: PrefixQuota[];
+  prefixRules?: Uint8Array[];
 }
 declare const ReportResponse: Codec$1<ReportResponse, ReportResponseInit>;
 interface ReportedDiskInit {
@@ -1172,6 +1176,19 @@ interface UsageRow {
   nameTruncated: boolean;
 }
 declare const UsageRow: Codec$1<UsageRow, UsageRowInit>;
+interface PrefixQuotaInit {
+  prefix?: Uint8Array | undefined;
+  usedBytes?: number | undefined;
+  limitBytes?: number | undefined;
+  isShared?: boolean | undefined;
+}
+interface PrefixQuota {
+  prefix: Uint8Array;
+  usedBytes: number;
+  limitBytes: number;
+  isShared: boolean;
+}
+declare const PrefixQuota: Codec$1<PrefixQuota, PrefixQuotaInit>;
 interface UsageResponseInit {
   header?: ResponseHeaderInit | undefined;
   total?: UsageRowInit | undefined;
@@ -1181,6 +1198,7 @@ interface UsageResponseInit {
   keysOmitted?: number | undefined;
   restricted?: boolean | undefined;
   historyUnknown?: boolean | undefined;
+  quotas?: readonly PrefixQuotaInit[] | undefined;
 }
 interface UsageResponse {
   header: ResponseHeader | undefined;
@@ -1191,6 +1209,7 @@ interface UsageResponse {
   keysOmitted: number;
   restricted: boolean;
   historyUnknown: boolean;
+  quotas: PrefixQuota[];
 }
 declare const UsageResponse: Codec$1<UsageResponse, UsageResponseInit>;
 interface LeaderKeyInit {
@@ -2680,7 +2699,7 @@ declare const optionTable: readonly (((FlagDefinition<"force-new-cluster", "bool
   readonly group: HelpGroup;
 }) | ((FlagDefinition<"auto-tls", "bool"> | FlagDefinition<"cert-file", "string"> | FlagDefinition<"cipher-suites", "strings"> | FlagDefinition<"client-cert-allowed-hostname", "set"> | FlagDefinition<"client-cert-auth", "bool"> | FlagDefinition<"client-cert-file", "string"> | FlagDefinition<"client-crl-file", "string"> | FlagDefinition<"client-key-file", "string"> | FlagDefinition<"cors", "origins"> | FlagDefinition<"host-whitelist", "set"> | FlagDefinition<"key-file", "string"> | FlagDefinition<"peer-auto-tls", "bool"> | FlagDefinition<"peer-cert-allowed-cn", "set"> | FlagDefinition<"peer-cert-allowed-hostname", "set"> | FlagDefinition<"peer-cert-file", "string"> | FlagDefinition<"peer-client-cert-auth", "bool"> | FlagDefinition<"peer-client-cert-file", "string"> | FlagDefinition<"peer-client-key-file", "string"> | FlagDefinition<"peer-crl-file", "string"> | FlagDefinition<"peer-key-file", "string"> | FlagDefinition<"peer-skip-client-san-verification", "bool"> | FlagDefinition<"peer-trusted-ca-file", "string"> | FlagDefinition<"self-signed-cert-validity", "uint"> | FlagDefinition<"tls-max-version", "string"> | FlagDefinition<"tls-min-version", "string"> | FlagDefinition<"trusted-ca-file", "string">) & {
   readonly group: HelpGroup;
-}) | ((FlagDefinition<"auto-defrag", "bool"> | FlagDefinition<"auto-disarm-nospace", "bool"> | FlagDefinition<"auto-repair", "bool"> | FlagDefinition<"auto-step-aside", "bool"> | FlagDefinition<"backend-batch-interval", "duration"> | FlagDefinition<"backend-batch-limit", "int"> | FlagDefinition<"backend-bbolt-freelist-type", "string"> | FlagDefinition<"data-dir", "string"> | FlagDefinition<"disk-reserve-bytes", "int64"> | FlagDefinition<"election-timeout", "uint"> | FlagDefinition<"grpc-keepalive-interval", "duration"> | FlagDefinition<"grpc-keepalive-min-time", "duration"> | FlagDefinition<"grpc-keepalive-timeout", "duration"> | FlagDefinition<"heartbeat-interval", "uint"> | FlagDefinition<"initial-election-tick-advance", "bool"> | FlagDefinition<"listen-client-http-urls", "urls"> | FlagDefinition<"listen-client-urls", "urls"> | FlagDefinition<"listen-peer-urls", "urls"> | FlagDefinition<"max-client-memory-bytes", "uint64"> | FlagDefinition<"max-concurrent-streams", "uint32"> | FlagDefinition<"max-request-bytes", "uint"> | FlagDefinition<"max-snapshots", "uint"> | FlagDefinition<"max-txn-ops", "uint"> | FlagDefinition<"max-unread-response-bytes", "uint64"> | FlagDefinition<"max-wals", "uint"> | FlagDefinition<"name", "string"> | FlagDefinition<"quota-backend-bytes", "int64"> | FlagDefinition<"quota-warnings", "bool"> | FlagDefinition<"raft-read-timeout", "duration"> | FlagDefinition<"raft-write-timeout", "duration"> | FlagDefinition<"snapshot-catchup-entries", "uint64"> | FlagDefinition<"snapshot-count", "uint64"> | FlagDefinition<"socket-reuse-address", "bool"> | FlagDefinition<"socket-reuse-port", "bool"> | FlagDefinition<"wal-dir", "string">) & {
+}) | ((FlagDefinition<"auto-defrag", "bool"> | FlagDefinition<"auto-disarm-nospace", "bool"> | FlagDefinition<"auto-repair", "bool"> | FlagDefinition<"auto-step-aside", "bool"> | FlagDefinition<"backend-batch-interval", "duration"> | FlagDefinition<"backend-batch-limit", "int"> | FlagDefinition<"backend-bbolt-freelist-type", "string"> | FlagDefinition<"data-dir", "string"> | FlagDefinition<"disk-reserve-bytes", "int64"> | FlagDefinition<"election-timeout", "uint"> | FlagDefinition<"grpc-keepalive-interval", "duration"> | FlagDefinition<"grpc-keepalive-min-time", "duration"> | FlagDefinition<"grpc-keepalive-timeout", "duration"> | FlagDefinition<"heartbeat-interval", "uint"> | FlagDefinition<"initial-election-tick-advance", "bool"> | FlagDefinition<"listen-client-http-urls", "urls"> | FlagDefinition<"listen-client-urls", "urls"> | FlagDefinition<"listen-peer-urls", "urls"> | FlagDefinition<"max-client-memory-bytes", "uint64"> | FlagDefinition<"max-concurrent-streams", "uint32"> | FlagDefinition<"max-request-bytes", "uint"> | FlagDefinition<"max-snapshots", "uint"> | FlagDefinition<"max-txn-ops", "uint"> | FlagDefinition<"max-unread-response-bytes", "uint64"> | FlagDefinition<"max-wals", "uint"> | FlagDefinition<"name", "string"> | FlagDefinition<"quota-backend-bytes", "int64"> | FlagDefinition<"quota-prefix-bytes", "strings"> | FlagDefinition<"quota-warnings", "bool"> | FlagDefinition<"raft-read-timeout", "duration"> | FlagDefinition<"raft-write-timeout", "duration"> | FlagDefinition<"snapshot-catchup-entries", "uint64"> | FlagDefinition<"snapshot-count", "uint64"> | FlagDefinition<"socket-reuse-address", "bool"> | FlagDefinition<"socket-reuse-port", "bool"> | FlagDefinition<"wal-dir", "string">) & {
   readonly group: HelpGroup;
 }) | (FlagDefinition<"max-unread-answer-bytes", "uint64"> & {
   readonly group: HelpGroup;

@@ -178,6 +178,7 @@ export const errorTable = {
 /** The errors of gRPC and of etcd-ts that have no reason of their own. `text` is how the message begins. */
 export const statusTable = {
   diskFull: rejection(code.resourceExhausted, 'etcdserver: the disk of member'),
+  prefixQuotaExceeded: rejection(code.resourceExhausted, 'etcdserver: prefix quota exceeded'),
   steppedAside: rejection(code.unavailable, 'etcdserver: this member cannot make progress'),
   noConnection: rejection(code.unavailable, 'there is no connection available'),
   evictedBeforeStart: rejection(code.resourceExhausted, 'etcdserver: clients hold too much memory'),

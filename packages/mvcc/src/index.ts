@@ -1,6 +1,8 @@
 export { checkDeleteRange, checkPut, checkRange, checkTxn } from './write/checks.ts'
 export { type PairSink, type RangeEnding, hasFilter, isInKeyOrder } from './read/range.ts'
 export type { KeyRange } from './index/leaf-ranges.ts'
+export { type PrefixRule, patternOf } from './index/prefix-rules.ts'
+export type { PrefixAccount } from './index/prefix-usage.ts'
 export type { LeaseIndex } from './lease-index.ts'
 export { PackedPairs } from './rows/packed-pairs.ts'
 export { isTombstoneKey } from './rows/revision-key.ts'

@@ -1,5 +1,6 @@
 import type { Backend } from '@etcd-ts/backend'
 import type { Clock, Random, Scheduler } from '@etcd-ts/platform'
+import type { PrefixRule } from './index/prefix-rules.ts'
 import type { LeaseIndex } from './lease-index.ts'
 import type { OperationCounts } from './write/operation-counts.ts'
 
@@ -15,6 +16,8 @@ export interface MvccStoreOptions {
   /** The number of rows that a compaction removes between two pauses. */
   readonly compactionBatchRows?: number
   readonly compactionPauseMs?: number
+  /** The prefixes whose usage the store sums. It enforces no limit. */
+  readonly prefixRules?: readonly PrefixRule[]
   readonly cacheBytes?: number
   readonly counts?: OperationCounts
   onHashed?(of: 'backend' | 'history', tookMs: number): void

@@ -11,6 +11,7 @@ import {
   isWorthDeferring,
   singleKey,
 } from './index/leaf-ranges.ts'
+import type { PrefixAccount } from './index/prefix-usage.ts'
 import { type LeaseIndex, noLeases } from './lease-index.ts'
 import { Compactions } from './maintenance/compaction.ts'
 import { hashBackend, hashHistory } from './maintenance/hash.ts'
@@ -37,6 +38,7 @@ import {
   readRange,
   sendSmallRange,
 } from './read/range.ts'
+import { type PrefixCost, prefixCostOf } from './read/prefix-cost.ts'
 import { RangeCursor } from './read/range-cursor.ts'
 import { readSizes } from './read/sizes.ts'
 import type {
@@ -96,7 +98,7 @@ export class MvccStore {
   static async open(options: MvccStoreOptions): Promise<MvccStore> {
     const { backend, clock, random, leases = noLeases, scheduler = new Scheduler(clock) } = options
     const { limits } = scheduler
-    const index = new KeyIndex(random.bytes(8))
+    const index = new KeyIndex(random.bytes(8), options.prefixRules)
     const restored = await scheduler.run(restoreRows(backend, index, limits), {
       priority: 'raft',
       inline: true,
@@ -149,7 +151,7 @@ export class MvccStore {
     readLeases?: (rows: RowReader) => Task<LeaseIndex>,
   ): Promise<void> {
     const options = { priority: 'raft', signal: this.#lifetime.signal, inline: true } as const
-    const index = new KeyIndex(this.#options.random.bytes(8))
+    const index = new KeyIndex(this.#options.random.bytes(8), this.#options.prefixRules)
     const replacement = this.#backend.openReplacement(path)
     try {
       const restored = await this.#scheduler.run(restoreRows(replacement, index, this.#limits), options)
@@ -240,6 +242,21 @@ export class MvccStore {
    */
   get keptTombstoneBytes(): number {
     return this.#compactions.keptTombstoneBytes
+  }
+
+  /** The usage of the prefixes in `prefixRules`. It falls in the last phase of a compaction. */
+  prefixAccounts(): PrefixAccount[] {
+    return this.#rows.index.usage?.list() ?? []
+  }
+
+  /** @returns undefined for a directory without keys */
+  prefixAccount(name: string): PrefixAccount | undefined {
+    return this.#rows.index.usage?.named(name)
+  }
+
+  /** What a put would add to its prefix. @returns undefined if no rule matches its key */
+  prefixCostOf(put: etcdserverpb.PutRequest): PrefixCost | undefined {
+    return prefixCostOf(put, this.#rows.index, this.#revision + 1)
   }
 
   /** Whether a compaction has been requested that has not finished removing its rows. */

@@ -2888,6 +2888,10 @@ export interface ReportResponse {
   mismatchRevision?: number
   /** The members outside the majority at that compaction or, without a majority, all that were compared. */
   mismatchedMembers?: bigint[]
+  /** The ten fullest prefixes under --quota-prefix-bytes, of those whose keys the user may all read. */
+  prefixQuotas?: PrefixQuota[]
+  /** The rules of that flag whose keys the user may all read, as PREFIX=BYTES, sorted. They should be equal on all members. */
+  prefixRules?: Uint8Array[]
 }
 /** `ReportResponse` with every field optional. */
 export interface ReportResponseInit {
@@ -2921,6 +2925,8 @@ export interface ReportResponseInit {
   isStalled?: boolean | undefined
   mismatchRevision?: number | undefined
   mismatchedMembers?: readonly bigint[] | undefined
+  prefixQuotas?: readonly PrefixQuotaInit[] | undefined
+  prefixRules?: readonly Uint8Array[] | undefined
 }
 
 function newReportResponse(): ReportResponse {
@@ -2955,6 +2961,8 @@ function newReportResponse(): ReportResponse {
     isStalled: false,
     mismatchRevision: 0,
     mismatchedMembers: [],
+    prefixQuotas: [],
+    prefixRules: [],
   }
 }
 
@@ -3132,12 +3140,24 @@ function mergeReportResponse(
         if (at !== stop) throw truncated('etcdts.ReportResponse')
         break
       }
+      case 250: {
+        const stop = readLength(bytes, at, end)
+        const value = newPrefixQuota()
+        mergePrefixQuota(value, bytes, next, stop, depth + 1)
+        ;(message.prefixQuotas ??= []).push(value)
+        at = stop
+        break
+      }
+      case 258:
+        ;(message.prefixRules ??= []).push(readBytes(bytes, at, end))
+        at = next
+        break
       default:
         at = skipField(
           'etcdts.ReportResponse',
           [
             1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27,
-            28, 29, 30,
+            28, 29, 30, 31, 32,
           ],
           tag,
           bytes,
@@ -3284,6 +3304,18 @@ function sizeOfReportResponse(message: ReportResponseInit): number {
   if (mismatchedMembers !== undefined) {
     for (let i = 0; i < mismatchedMembers.length; i++) {
       size += 2 + sizeOfVarint64(mismatchedMembers[i]!)
+    }
+  }
+  const prefixQuotas = message.prefixQuotas
+  if (prefixQuotas !== undefined) {
+    for (let i = 0; i < prefixQuotas.length; i++) {
+      size += 2 + sizeOfPayload(sizeOfPrefixQuota(prefixQuotas[i]!))
+    }
+  }
+  const prefixRules = message.prefixRules
+  if (prefixRules !== undefined) {
+    for (let i = 0; i < prefixRules.length; i++) {
+      size += 2 + sizeOfPayload(prefixRules[i]!.length)
     }
   }
   return size
@@ -3477,6 +3509,24 @@ function writeReportResponse(message: ReportResponseInit, out: Uint8Array, at: n
       out[at++] = 240
       out[at++] = 1
       at = writeVarint64(out, at, mismatchedMembers[i]!)
+    }
+  }
+  const prefixQuotas = message.prefixQuotas
+  if (prefixQuotas !== undefined) {
+    for (let i = 0; i < prefixQuotas.length; i++) {
+      const item = prefixQuotas[i]!
+      out[at++] = 250
+      out[at++] = 1
+      at = writeVarint(out, at, sizeOfPrefixQuota(item))
+      at = writePrefixQuota(item, out, at)
+    }
+  }
+  const prefixRules = message.prefixRules
+  if (prefixRules !== undefined) {
+    for (let i = 0; i < prefixRules.length; i++) {
+      out[at++] = 130
+      out[at++] = 2
+      at = writeBytes(out, at, prefixRules[i]!)
     }
   }
   return at
@@ -3722,6 +3772,23 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
         kind: 'uint64',
         label: 'repeated',
       },
+      {
+        number: 31,
+        name: 'prefix_quotas',
+        property: 'prefixQuotas',
+        type: 'etcdts.PrefixQuota',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => PrefixQuota,
+      },
+      {
+        number: 32,
+        name: 'prefix_rules',
+        property: 'prefixRules',
+        type: 'bytes',
+        kind: 'bytes',
+        label: 'repeated',
+      },
     ])
   },
   create(init) {
@@ -3757,6 +3824,8 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
       isStalled: init.isStalled ?? false,
       mismatchRevision: init.mismatchRevision ?? 0,
       mismatchedMembers: init.mismatchedMembers?.slice() ?? [],
+      prefixQuotas: init.prefixQuotas?.map((value) => PrefixQuota.create(value)) ?? [],
+      prefixRules: init.prefixRules?.slice() ?? [],
     }
   },
   decode(bytes, start = 0, end = bytes.length) {
@@ -4749,6 +4818,167 @@ export const UsageRow: Codec<UsageRow, UsageRowInit> = {
   },
 }
 
+/** A prefix that --quota-prefix-bytes limits. New keys are rejected from 80% of the limit, and all puts from 100%. */
+export interface PrefixQuota {
+  /** The prefix of a rule, or one directory of a rule that ends with a star and a slash. */
+  prefix: Uint8Array
+  /** Live and history bytes, without the keys that a longer prefix limits. A compaction lowers it once it has finished. */
+  usedBytes: number
+  limitBytes: number
+  /** `prefix` is such a rule itself, and stands for its directories beyond the first 10,000. */
+  isShared: boolean
+}
+/** `PrefixQuota` with every field optional. */
+export interface PrefixQuotaInit {
+  prefix?: Uint8Array | undefined
+  usedBytes?: number | undefined
+  limitBytes?: number | undefined
+  isShared?: boolean | undefined
+}
+
+function newPrefixQuota(): PrefixQuota {
+  return { prefix: EMPTY, usedBytes: 0, limitBytes: 0, isShared: false }
+}
+
+function mergePrefixQuota(
+  message: PrefixQuota,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10:
+        message.prefix = readBytes(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.usedBytes = readUint(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.limitBytes = readUint(bytes, at, end)
+        at = next
+        break
+      case 32:
+        message.isShared = readBool(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.PrefixQuota', [1, 2, 3, 4], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.PrefixQuota')
+}
+
+function sizeOfPrefixQuota(message: PrefixQuotaInit): number {
+  let size = 0
+  const prefix = message.prefix
+  if (prefix !== undefined && prefix.length !== 0) {
+    size += 1 + sizeOfPayload(prefix.length)
+  }
+  const usedBytes = message.usedBytes
+  if (usedBytes !== undefined && usedBytes !== 0) {
+    size += 1 + sizeOfVarint(usedBytes)
+  }
+  const limitBytes = message.limitBytes
+  if (limitBytes !== undefined && limitBytes !== 0) {
+    size += 1 + sizeOfVarint(limitBytes)
+  }
+  const isShared = message.isShared
+  if (isShared !== undefined && isShared) {
+    size += 1 + 1
+  }
+  return size
+}
+function writePrefixQuota(message: PrefixQuotaInit, out: Uint8Array, at: number): number {
+  const prefix = message.prefix
+  if (prefix !== undefined && prefix.length !== 0) {
+    out[at++] = 10
+    at = writeBytes(out, at, prefix)
+  }
+  const usedBytes = message.usedBytes
+  if (usedBytes !== undefined && usedBytes !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, usedBytes)
+  }
+  const limitBytes = message.limitBytes
+  if (limitBytes !== undefined && limitBytes !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, limitBytes)
+  }
+  const isShared = message.isShared
+  if (isShared !== undefined && isShared) {
+    out[at++] = 32
+    out[at++] = 1
+  }
+  return at
+}
+
+let fieldsOfPrefixQuota: readonly Field[] | undefined
+/** A prefix that --quota-prefix-bytes limits. New keys are rejected from 80% of the limit, and all puts from 100%. */
+export const PrefixQuota: Codec<PrefixQuota, PrefixQuotaInit> = {
+  name: 'etcdts.PrefixQuota',
+  get fields() {
+    return (fieldsOfPrefixQuota ??= [
+      { number: 1, name: 'prefix', property: 'prefix', type: 'bytes', kind: 'bytes', label: 'singular' },
+      {
+        number: 2,
+        name: 'used_bytes',
+        property: 'usedBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 3,
+        name: 'limit_bytes',
+        property: 'limitBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      { number: 4, name: 'is_shared', property: 'isShared', type: 'bool', kind: 'bool', label: 'singular' },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newPrefixQuota()
+    return {
+      prefix: init.prefix ?? EMPTY,
+      usedBytes: init.usedBytes ?? 0,
+      limitBytes: init.limitBytes ?? 0,
+      isShared: init.isShared ?? false,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newPrefixQuota()
+    mergePrefixQuota(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergePrefixQuota,
+  encode(message) {
+    const bytes = allocate(sizeOfPrefixQuota(message))
+    writePrefixQuota(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfPrefixQuota,
+  write: writePrefixQuota,
+  toJson(message) {
+    return toJson(PrefixQuota, message)
+  },
+  fromJson(value) {
+    return fromJson(PrefixQuota, value)
+  },
+}
+
 export interface UsageResponse {
   /** All figures are as of its revision. */
   header: etcdserverpb.ResponseHeader | undefined
@@ -4764,6 +4994,11 @@ export interface UsageResponse {
   restricted: boolean
   /** Set by a client that has computed the response from ordinary reads. No row then has history bytes. */
   historyUnknown: boolean
+  /**
+   * The limited prefixes that start with the requested one, or that it starts with, if the user may read all of their keys.
+   * The fullest 5,000, in descending order, as of the response and whatever `compact_revision` says.
+   */
+  quotas: PrefixQuota[]
 }
 /** `UsageResponse` with every field optional. */
 export interface UsageResponseInit {
@@ -4775,6 +5010,7 @@ export interface UsageResponseInit {
   keysOmitted?: number | undefined
   restricted?: boolean | undefined
   historyUnknown?: boolean | undefined
+  quotas?: readonly PrefixQuotaInit[] | undefined
 }
 
 function newUsageResponse(): UsageResponse {
@@ -4787,6 +5023,7 @@ function newUsageResponse(): UsageResponse {
     keysOmitted: 0,
     restricted: false,
     historyUnknown: false,
+    quotas: [],
   }
 }
 
@@ -4855,8 +5092,16 @@ function mergeUsageResponse(
         message.historyUnknown = readBool(bytes, at, end)
         at = next
         break
+      case 74: {
+        const stop = readLength(bytes, at, end)
+        const value = newPrefixQuota()
+        mergePrefixQuota(value, bytes, next, stop, depth + 1)
+        message.quotas.push(value)
+        at = stop
+        break
+      }
       default:
-        at = skipField('etcdts.UsageResponse', [1, 2, 3, 4, 5, 6, 7, 8], tag, bytes, at, end)
+        at = skipField('etcdts.UsageResponse', [1, 2, 3, 4, 5, 6, 7, 8, 9], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdts.UsageResponse')
@@ -4899,6 +5144,12 @@ function sizeOfUsageResponse(message: UsageResponseInit): number {
   const historyUnknown = message.historyUnknown
   if (historyUnknown !== undefined && historyUnknown) {
     size += 1 + 1
+  }
+  const quotas = message.quotas
+  if (quotas !== undefined) {
+    for (let i = 0; i < quotas.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfPrefixQuota(quotas[i]!))
+    }
   }
   return size
 }
@@ -4952,6 +5203,15 @@ function writeUsageResponse(message: UsageResponseInit, out: Uint8Array, at: num
   if (historyUnknown !== undefined && historyUnknown) {
     out[at++] = 64
     out[at++] = 1
+  }
+  const quotas = message.quotas
+  if (quotas !== undefined) {
+    for (let i = 0; i < quotas.length; i++) {
+      const item = quotas[i]!
+      out[at++] = 74
+      at = writeVarint(out, at, sizeOfPrefixQuota(item))
+      at = writePrefixQuota(item, out, at)
+    }
   }
   return at
 }
@@ -5031,6 +5291,15 @@ export const UsageResponse: Codec<UsageResponse, UsageResponseInit> = {
         kind: 'bool',
         label: 'singular',
       },
+      {
+        number: 9,
+        name: 'quotas',
+        property: 'quotas',
+        type: 'etcdts.PrefixQuota',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => PrefixQuota,
+      },
     ])
   },
   create(init) {
@@ -5044,6 +5313,7 @@ export const UsageResponse: Codec<UsageResponse, UsageResponseInit> = {
       keysOmitted: init.keysOmitted ?? 0,
       restricted: init.restricted ?? false,
       historyUnknown: init.historyUnknown ?? false,
+      quotas: init.quotas?.map((value) => PrefixQuota.create(value)) ?? [],
     }
   },
   decode(bytes, start = 0, end = bytes.length) {

@@ -5,6 +5,8 @@ import { KeyHasher } from './key-hash.ts'
 import { KeyOrder } from './key-order.ts'
 import { CREATED, HISTORY, KEY, KeyTable, LEAF, MAIN, ROW, ROW_LENGTH, SUB, VERSION } from './key-table.ts'
 import { type LeafDeletion, LeafDeletions } from './leaf-deletions.ts'
+import type { PrefixRule } from './prefix-rules.ts'
+import { PrefixUsage } from './prefix-usage.ts'
 import { RevisionHistory, type RevisionTest, TOMBSTONE_BIT } from './revision-history.ts'
 import { pairBytes, tombstoneBytes } from './row-sizes.ts'
 
@@ -33,6 +35,8 @@ export class KeyIndex {
   readonly order: KeyOrder
   readonly #history = new RevisionHistory()
   readonly deletions = new LeafDeletions()
+  /** Undefined if no prefix has a limit. */
+  readonly usage: PrefixUsage | undefined
   liveKeys = 0
   /** The `rowBytes` of the latest rows of live keys. A pending leaf deletion has not been subtracted yet. */
   liveBytes = 0
@@ -47,9 +51,10 @@ export class KeyIndex {
   subs: number[] = []
 
   /** @param secret eight random bytes */
-  constructor(secret: Uint8Array) {
+  constructor(secret: Uint8Array, prefixRules: readonly PrefixRule[] = []) {
     this.table = new KeyTable(new KeyHasher(secret))
     this.order = new KeyOrder(this.table)
+    this.usage = prefixRules.length === 0 ? undefined : new PrefixUsage(prefixRules)
   }
 
   get byteLength(): number {
@@ -68,6 +73,7 @@ export class KeyIndex {
     if (this.deletions.hasPending) this.#completeDeletion(this.order.leafFor(bytes, start, length))
     const id = this.table.add(bytes, start, length)
     this.order.insert(id)
+    this.usage?.keyAdded(id, bytes, start, start + length)
     return id
   }
 
@@ -79,6 +85,7 @@ export class KeyIndex {
     if (found !== 0) return found
     const id = table.add(bytes, start, length, hash)
     this.order.insert(id)
+    this.usage?.keyAdded(id, bytes, start, start + length)
     return id
   }
 
@@ -134,6 +141,7 @@ export class KeyIndex {
     this.#push(id, main, sub, 1)
     this.table.setWord(id, ROW_LENGTH, rowLength)
     this.liveBytes += pairBytes(rowLength)
+    this.usage?.charge(id, pairBytes(rowLength))
     this.table.setFloat(id, CREATED, created)
     this.table.setFloat(id, VERSION, version)
     const leaf = this.table.word(id, LEAF)
@@ -144,6 +152,23 @@ export class KeyIndex {
 
   tombstone(id: number, main: number, sub: number): void {
     this.#push(id, main, (sub | TOMBSTONE_BIT) >>> 0, 0)
+    if (this.usage !== undefined && this.table.word(id, HISTORY) !== 0)
+      this.usage.charge(id, this.#latestBytes(id))
+  }
+
+  /**
+   * What a key counts against the limit of its prefix: all of its rows, except a tombstone that a compaction has left as the first.
+   * Removing that takes a later revision, which a prefix that such tombstones fill could never make.
+   */
+  chargedBytes(id: number): number {
+    const history = this.table.word(id, HISTORY)
+    if (history === 0 && !this.table.isLive(id)) return 0
+    return this.#history.bytesFromFirstPut(history) + this.#latestBytes(id)
+  }
+
+  /** The size of the key's current row, or 0 if it is deleted. */
+  liveBytesOf(id: number): number {
+    return this.table.isLive(id) ? this.#latestBytes(id) : 0
   }
 
   #latestBytes(id: number): number {
@@ -450,23 +475,24 @@ export class KeyIndex {
    * @returns the id to continue from, or 0 when all keys are done
    */
   compact(id: number, keysMax: number, atMain: number): number {
-    const { table } = this
+    const { table, usage } = this
     const end = Math.min(id + keysMax, table.idEnd)
     for (; id < end; id++) {
       if (table.word(id, KEY) === 0 || table.float(id, MAIN) === 0) continue
       const history = table.word(id, HISTORY)
+      const charged = history !== 0 && usage?.of(id) !== undefined ? this.chargedBytes(id) : 0
       if (table.float(id, MAIN) > atMain) {
         if (history !== 0) table.setWord(id, HISTORY, this.#history.compact(history, atMain))
       } else {
         this.#history.free(history)
         table.setWord(id, HISTORY, 0)
-        if (table.word(id, SUB) >= TOMBSTONE_BIT && table.float(id, MAIN) < atMain) {
-          this.order.remove(id)
-          table.remove(id)
-          continue
-        }
       }
-      this.#moveIfSparse(id)
+      if (charged > 0) usage!.charge(id, this.chargedBytes(id) - charged)
+      if (table.word(id, SUB) >= TOMBSTONE_BIT && table.float(id, MAIN) < atMain) {
+        usage?.keyRemoved(id)
+        this.order.remove(id)
+        table.remove(id)
+      } else this.#moveIfSparse(id)
     }
     return id < table.idEnd ? id : 0
   }
@@ -522,5 +548,6 @@ export class KeyIndex {
     )
     deletions.checkInvariants((leaf) => this.#liveRecordsOf(leaf).length)
     invariant(liveBytes === this.liveBytes, 'the index counts the bytes of its live keys')
+    this.usage?.checkInvariants(ids.map((id) => ({ id, key: this.keyOf(id), bytes: this.chargedBytes(id) })))
   }
 }

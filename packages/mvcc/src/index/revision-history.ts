@@ -187,6 +187,16 @@ export class RevisionHistory {
     return later
   }
 
+  /** The size of all rows of a history, except that of a tombstone at its start. */
+  bytesFromFirstPut(history: number): number {
+    let bytes = 0
+    for (let block = history; block !== 0; block = this.#older(block)) {
+      const skipsFirst = this.#older(block) === 0 && this.#sub(block + 1) >= TOMBSTONE_BIT
+      bytes += this.#total(block + this.#count(block)) - this.#total(skipsFirst ? block + 1 : block)
+    }
+    return bytes
+  }
+
   /** Loads the start of a history into the CPU cache. @returns a meaningless number */
   prefetch(history: number): number {
     return this.#count(history)

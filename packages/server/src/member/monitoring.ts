@@ -1,12 +1,17 @@
 import { hexId } from '@etcd-ts/api'
 import type { Raft } from '@etcd-ts/raft'
 import { alarmName } from '../state-machine/apply/alarms.ts'
+import { labelOf } from '../state-machine/quota/prefix-quotas.ts'
 import { describeFeatures, withoutSecrets } from '../common/config/index.ts'
 import type { MemberParts } from './parts.ts'
+
+/** Clients choose the names of directories, so the number of series needs a bound. */
+const PREFIXES_MAX = 100
 
 /** Copies the member's state into its metrics once per scrape, so that the hot path need not update them. */
 export function fillFromMember(parts: MemberParts): void {
   const { memberId, cluster, store, watches, wal, loop, proposals, quota, alarms, authStore, config } = parts
+  const { prefixQuotas } = parts
   const { server, mvcc, disk, auth, v2store } = parts.metrics
   server.id = hexId(memberId)
   server.clusterVersion = cluster.version?.replace(/\.0$/, '') ?? ''
@@ -17,6 +22,10 @@ export function fillFromMember(parts: MemberParts): void {
   server.proposalsApplied = loop.appliedIndex
   server.proposalsPending = proposals.size
   server.quotaBackendBytes = quota.limitBytes
+  server.prefixes = (prefixQuotas?.fullestFirst() ?? [])
+    .slice(0, PREFIXES_MAX)
+    .map(({ name, bytes, rule }) => ({ prefix: labelOf(name), bytes, limitBytes: rule.limitBytes }))
+  server.prefixRejections = prefixQuotas?.rejections() ?? []
   server.alarms = alarms
     .list()
     .map(({ memberID, alarm }) => ({ memberId: hexId(memberID), type: alarmName(alarm) }))

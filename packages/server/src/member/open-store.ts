@@ -29,6 +29,7 @@ export function openStore(config: ServerConfig, parts: StoreParts): Promise<Mvcc
     scheduler,
     compactionBatchRows: config.compactionBatchLimit,
     compactionPauseMs: config.compactionSleepIntervalMs,
+    prefixRules: config.quotaPrefixRules,
     counts: metrics.mvcc,
     onHashed: (of, tookMs) =>
       (of === 'backend' ? metrics.mvcc.hashSeconds : metrics.mvcc.hashRevSeconds).observe(tookMs / 1000),

@@ -36,6 +36,7 @@ import { rejectsRequests, stallError } from '../api/condition.ts'
 import { AlarmOrigins } from '../state-machine/quota/alarm-origins.ts'
 import { Defragmenter } from '../state-machine/quota/defragmenter.ts'
 import { DiskGuard } from '../state-machine/quota/disk-guard.ts'
+import { PrefixQuotas } from '../state-machine/quota/prefix-quotas.ts'
 import { Quota } from '../state-machine/quota/quota.ts'
 import { SPACE_CHECK_MS, SpaceAlarm } from '../state-machine/quota/space-alarm.ts'
 import { SpaceWarnings } from '../state-machine/quota/space-warnings.ts'
@@ -187,6 +188,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const v2Barrier = new V2Barrier(state)
   const snapshots = new Snapshots({ ...state, v2Barrier })
   const defragmenter = new Defragmenter(member)
+  const prefixQuotas = config.quotaPrefixRules.length === 0 ? undefined : new PrefixQuotas(member)
   const spaceWarnings = new SpaceWarnings({ ...member, quota })
 
   const activity = new Activity(member)
@@ -226,6 +228,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     watches,
     snapshots,
     defragmenter,
+    prefixQuotas,
     spaceWarnings,
     budget,
     responseBudget: budget.responses,

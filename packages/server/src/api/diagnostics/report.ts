@@ -1,11 +1,13 @@
 import { etcdserverpb, etcdts } from '@etcd-ts/api'
+import type { Requester } from '@etcd-ts/auth'
 import { parseInitialCluster } from '@etcd-ts/data-dir'
 import type { Method } from '@etcd-ts/grpc'
 import type { Lessor } from '@etcd-ts/lease'
-import type { MvccStore } from '@etcd-ts/mvcc'
+import { type MvccStore, patternOf } from '@etcd-ts/mvcc'
 import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
 import type { Alarms } from '../../state-machine/apply/alarms.ts'
+import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
 import type { CorruptionChecks } from '../../state-machine/corruption/corruption-checks.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
@@ -18,11 +20,13 @@ import { memberMessage } from '../rpc/cluster.ts'
 import { type HeaderSource, fullHeader } from '../rpc/header.ts'
 import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
 import { hasWeakerPeerPort } from './peer-port.ts'
+import { type ReadableQuotasParts, mayReadAll, readableQuotas } from './readable-quotas.ts'
 import type { SelfHealingState } from '../self-healing-state.ts'
 
-export interface ReportParts extends HeaderSource, Pick<WantedParts, 'peerReleases'> {
+export interface ReportParts extends HeaderSource, ReadableQuotasParts, Pick<WantedParts, 'peerReleases'> {
   readonly config: ServerConfig
   readonly cluster: Cluster
+  readonly requesters: Pick<Requesters, 'of'>
   readonly loop: Pick<RaftLoop, 'term' | 'leader' | 'committedIndex' | 'appliedIndex' | 'syncStalledMs'>
   readonly store: MvccStore
   readonly lessor: Pick<Lessor, 'size' | 'countWithoutKeys'>
@@ -38,17 +42,21 @@ export interface ReportParts extends HeaderSource, Pick<WantedParts, 'peerReleas
 }
 
 const LEADER_CHANGES_MS = 600_000
+const PREFIX_QUOTAS_MAX = 10
 const SYNCS_MS = 300_000
 /** A sync that has been in progress for this long says more about the disk than those before it. */
 const STALLED_MS = 1000
 
 export function reportMethod(parts: ReportParts): [path: string, method: Method] {
   return unaryAsync(etcdts.DiagnosticsService.Report, (_, call) =>
-    parts.scheduler.run(report(parts), onBehalfOf(call)),
+    parts.scheduler.run(
+      report(parts, () => parts.requesters.of(call)),
+      onBehalfOf(call),
+    ),
   )
 }
 
-function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
+function* report(parts: ReportParts, requesterNow: () => Requester | undefined): Task<etcdts.ReportResponse> {
   const { config, cluster, loop, store, quota, diskGuard, alarms, selfHealing, metrics, clock } = parts
   const leasesWithoutKeys = yield* parts.lessor.countWithoutKeys()
   const [mostWatchers] = yield* parts.activity.watchersByClient()
@@ -56,6 +64,7 @@ function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
   metrics.beforeRender()
   const { certificates, v2State, recentLeaderTerms } = metrics.server
   const { mismatch } = parts.corruptionChecks
+  const requester = parts.prefixQuotas && requesterNow()
   const hasFixedPort = config.listenPeerUrls.every(({ text }) => !text.endsWith(':0'))
   return {
     header: fullHeader(parts),
@@ -98,6 +107,12 @@ function* report(parts: ReportParts): Task<etcdts.ReportResponse> {
       file,
       expiryMs: expirySeconds * 1000,
     })),
+    prefixQuotas: readableQuotas(parts, requester, PREFIX_QUOTAS_MAX),
+    prefixRules: config.quotaPrefixRules
+      .filter(({ prefix }) => mayReadAll(parts.authStore, requester, prefix))
+      .map((rule) => `${patternOf(rule)}=${rule.limitBytes}`)
+      .sort()
+      .map((text) => Buffer.from(text, 'latin1')),
     v2State,
     leases: parts.lessor.size,
     leasesWithoutKeys,

@@ -4,13 +4,14 @@ import { prefixEnd } from '@etcd-ts/client'
 import { UsageTally } from '@etcd-ts/client/usage-tally'
 import type { Method, ResponseBudget, UnaryCall } from '@etcd-ts/grpc'
 import type { KeyRange, MvccStore } from '@etcd-ts/mvcc'
-import type { Scheduler, Task } from '@etcd-ts/platform'
+import { type Scheduler, type Task, latin1 } from '@etcd-ts/platform'
 import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { LimitLog } from '../../common/log/index.ts'
 import { type HeaderSource, fullHeader } from '../rpc/header.ts'
 import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
+import { type ReadableQuotasParts, readableQuotas } from './readable-quotas.ts'
 
-export interface UsageParts extends HeaderSource {
+export interface UsageParts extends HeaderSource, ReadableQuotasParts {
   readonly store: Pick<MvccStore, 'revision' | 'sizesInSteps'>
   readonly authStore: Pick<AuthStore, 'readableParts' | 'checkRead'>
   readonly requesters: Pick<Requesters, 'of'>
@@ -21,6 +22,7 @@ export interface UsageParts extends HeaderSource {
 
 /** Each scan holds its rows in memory and delays compactions. Those that finish inline do not count. */
 const SCANS_MAX = 16
+const QUOTAS_MAX = 5000
 const FIRST_KEY = Uint8Array.of(0)
 
 /** Sums the sizes in the key index, over the parts of the prefix that the caller may read. */
@@ -55,7 +57,10 @@ export function usageMethod(parts: UsageParts): [path: string, method: Method] {
     const requester = requesters.of(call)
     for (const { key, rangeEnd } of ranges) authStore.checkRead(requester, key, rangeEnd)
     const restricted = !ranges.some((range) => isSame(range, whole))
-    return { ...sink.finish(), header: fullHeader(parts, revision), restricted }
+    const asked = latin1(prefix)
+    const overlaps = (start: string): boolean => start.startsWith(asked) || asked.startsWith(start)
+    const quotas = readableQuotas(parts, requester, QUOTAS_MAX, overlaps)
+    return { ...sink.finish(), header: fullHeader(parts, revision), restricted, quotas }
   })
 }
 

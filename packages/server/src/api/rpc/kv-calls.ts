@@ -12,7 +12,7 @@ import { unnestRanges } from '../../common/compat/txn-revisions.ts'
 import type { Access } from '../../state-machine/auth/access.ts'
 import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { Counters } from '../../common/metrics/index.ts'
-import type { Waiter } from '../../consensus/raft/proposals.ts'
+import type { Reservation, Waiter } from '../../consensus/raft/proposals.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { PendingRead } from '../../consensus/raft/read-index.ts'
 import type { RangeResponder } from './range-responder.ts'
@@ -57,6 +57,7 @@ abstract class PendingCall<Request> {
 
 abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request> implements Waiter<Result> {
   entry: Uint8Array | undefined
+  reservation: Reservation | undefined
 
   abstract applied(result: Result): void
 

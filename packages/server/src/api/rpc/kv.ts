@@ -8,6 +8,7 @@ import { nestRanges, readsAtRevision } from '../../common/compat/txn-revisions.t
 import type { Access } from '../../state-machine/auth/access.ts'
 import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import { putCost, topLevelCost, txnCost } from '../../state-machine/quota/quota.ts'
+import type { PrefixQuotas } from '../../state-machine/quota/prefix-quotas.ts'
 import type { SpaceAlarm } from '../../state-machine/quota/space-alarm.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
@@ -38,6 +39,7 @@ export interface KvParts extends RangeParts {
   readonly proposer: Proposer
   readonly alarms: Alarms
   readonly spaceAlarm: SpaceAlarm
+  readonly prefixQuotas: PrefixQuotas | undefined
   readonly config: Pick<ServerConfig, 'maxTxnOps' | 'maxRequestBytes'>
   readonly requestTimeoutMs: number
 }
@@ -64,7 +66,7 @@ export function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
 /** The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. */
 export function kvService(parts: KvParts): [path: string, method: Method][] {
   const { memberId, cluster, access, requesters, loop, proposer, alarms, spaceAlarm, config } = parts
-  const { activity, scheduler } = parts
+  const { activity, prefixQuotas, scheduler } = parts
   const writer = new ResponseWriter(cluster.id, memberId)
   const ranges = new RangeResponder(parts, writer)
   const callParts: CallParts = { ...parts, writer, ranges }
@@ -86,8 +88,16 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     checkPut(request)
     activity.countKey(request.key, true)
     const requester = requesters.of(call)
+    const claims = prefixQuotas?.claimsOfPut(request)
+    const rejection = claims && prefixQuotas!.rejectionOf(claims)
+    if (rejection !== undefined) {
+      access.put(requester, request)
+      throw rejection()
+    }
     spaceAlarm.checkRoom(putCost(request))
-    proposer.propose(sent, new PutCall(call, callParts, sent.kept), requester)
+    const waiter = new PutCall(call, callParts, sent.kept)
+    waiter.reservation = claims && prefixQuotas!.reservation(claims)
+    proposer.propose(sent, waiter, requester)
   })
 
   const deleteRange = unary((call, bytes) => {
@@ -101,14 +111,23 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     const requester = requesters.of(call)
     const isRewritten = requester !== undefined && (yield* access.normalizeEmptyRanges(requester, request))
     yield* access.proposedTxn(requester, request)
-    spaceAlarm.checkRoom(cost)
+    const claims = prefixQuotas && cost > 0 ? yield* prefixQuotas.claimsOfTxn(request) : undefined
     const guarded = access.guardReads(requester, request)
-    if (sent !== undefined && !isRewritten && guarded === request && !readsAtRevision(request)) {
-      proposer.propose(sent, new TxnCall(call, callParts, sent.kept), requester)
-      return
+    const isAsSent = sent !== undefined && !isRewritten && guarded === request && !readsAtRevision(request)
+    const nested = isAsSent ? undefined : yield* encodeInSteps(etcdserverpb.TxnRequest, nestRanges(guarded))
+    // A txn that passes does not pause from here to its proposal.
+    const rejection = claims && prefixQuotas!.rejectionOf(claims)
+    if (rejection !== undefined) {
+      yield* access.txn(requester, request)
+      throw rejection()
     }
-    const nested = yield* encodeInSteps(etcdserverpb.TxnRequest, nestRanges(guarded))
-    proposer.proposeEncoded(ProposalField.txn, nested, new NestedTxnCall(call, callParts, request), requester)
+    spaceAlarm.checkRoom(cost)
+    const waiter = isAsSent
+      ? new TxnCall(call, callParts, sent.kept)
+      : new NestedTxnCall(call, callParts, request)
+    waiter.reservation = claims && prefixQuotas!.reservation(claims)
+    if (isAsSent) proposer.propose(sent, waiter, requester)
+    else proposer.proposeEncoded(ProposalField.txn, nested!, waiter, requester)
   }
 
   /**

@@ -14,6 +14,7 @@ import {
 import { flagTable } from './flag-table.ts'
 import type { FlagValues } from './flag-values.ts'
 import { readLogSettings } from './log-settings.ts'
+import { parsePrefixRules } from './prefix-rules.ts'
 import type { DiscoveryConfig, ServerConfig, TlsConfig } from './server-config.ts'
 import { opensslCiphers, tlsVersions } from './tls-protocol.ts'
 
@@ -29,7 +30,7 @@ export interface Addresses {
   readonly initialCluster: string
 }
 
-/** @throws ConfigError for what etcd checks only at startup: compaction retention, cipher suites, auth token */
+/** @throws ConfigError for what etcd checks only at startup: compaction retention, cipher suites, auth token; and prefix rules */
 export function buildConfig(values: FlagValues, addresses: Addresses): ServerConfig {
   const name = values.get('name')
   const quota = values.get('quota-backend-bytes')
@@ -66,6 +67,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     forceNewCluster: values.get('force-new-cluster'),
     discovery: discoveryOf(values),
     quotaBackendBytes: quota === 0 ? QUOTA_BYTES_DEFAULT : quota,
+    quotaPrefixRules: parsePrefixRules(values.get('quota-prefix-bytes')),
     diskReserveBytes: values.get('disk-reserve-bytes'),
     quotaWarnings: values.get('quota-warnings'),
     autoDisarmNospace: values.get('auto-disarm-nospace'),

@@ -3,6 +3,7 @@ import type { AutoCompaction } from './auto-compaction.ts'
 import type { Features } from './feature-gates.ts'
 import type { LogSettings } from './log-settings.ts'
 import type { EndpointUrl } from '@etcd-ts/data-dir'
+import type { PrefixRule } from '@etcd-ts/mvcc'
 
 /** TLS settings for client or peer traffic. Paths are empty if not set. */
 export interface TlsConfig {
@@ -121,6 +122,7 @@ export interface ServerConfig {
 
   /** Negative means no quota. */
   readonly quotaBackendBytes: number
+  readonly quotaPrefixRules: readonly PrefixRule[]
   /** 0 means a share of the file system, and negative means no reserve. */
   readonly diskReserveBytes: number
   readonly quotaWarnings: boolean

@@ -20,6 +20,10 @@ const limits = {
   'pending writes': { reason: 'tooManyRequests' },
   'memory for pending writes': { reason: 'tooManyRequests', flag: '--max-client-memory-bytes' },
   'writes not yet committed to the database': { reason: 'tooManyRequests' },
+  'writes to a limited prefix that have timed out': {
+    reason: 'tooManyRequests',
+    flag: '--quota-prefix-bytes',
+  },
   'pending v2 writes': { reason: 'tooManyRequests' },
   'pending membership changes': { reason: 'tooManyRequests' },
   'pending password checks': { reason: 'tooManyRequests' },

@@ -73,6 +73,9 @@ class MemberMetrics {
   readonly learnerPromoteFailures = new LabelledValues(['Reason'])
   snapshotApplyInProgress = false
   quotaBackendBytes = 0
+  /** The fullest prefixes under `--quota-prefix-bytes`. */
+  prefixes: readonly { prefix: string; bytes: number; limitBytes: number }[] = []
+  prefixRejections: readonly { rule: string; total: number }[] = []
   /** The certificate files in use, each with the Unix time of its earliest expiry. */
   certificates: readonly { flag: string; file: string; expirySeconds: number }[] = []
   /** The active alarms, with member IDs in hexadecimal. */

@@ -149,6 +149,24 @@ const server: readonly Family[] = [
   ),
   labelled(
     'gauge',
+    'etcd_ts_prefix_bytes',
+    'Size of a prefix under --quota-prefix-bytes, history included. Only the 100 fullest are listed.',
+    (m) => m.server.prefixes.map(({ prefix, bytes }) => ({ labels: { prefix }, value: bytes })),
+  ),
+  labelled(
+    'gauge',
+    'etcd_ts_prefix_quota_bytes',
+    'Limit of that prefix. New keys are rejected from 80% of it.',
+    (m) => m.server.prefixes.map(({ prefix, limitBytes }) => ({ labels: { prefix }, value: limitBytes })),
+  ),
+  labelled(
+    'counter',
+    'etcd_ts_prefix_quota_rejections_total',
+    'Requests that this member has rejected under a rule of --quota-prefix-bytes.',
+    (m) => m.server.prefixRejections.map(({ rule, total }) => ({ labels: { rule }, value: total })),
+  ),
+  labelled(
+    'gauge',
     'etcd_ts_certificate_expiry_timestamp_seconds',
     'Unix time of the earliest expiry among the certificates in a file.',
     (m) =>

@@ -20,10 +20,18 @@ export interface Waiter<Result = unknown> {
   readonly request?: unknown
   /** True once the client has cancelled. An entry that is still queued is then not proposed. */
   readonly ended: boolean
+  readonly reservation?: Reservation | undefined
   applied(result: Result): void
   failed(error: unknown): void
   /** Called before `applied` or `failed`, with the time since the request arrived. */
   timed?(tookMs: number): void
+}
+
+/** Something that a proposal holds for as long as it is pending. */
+export interface Reservation {
+  hold(): void
+  /** @param isApplied false if the entry has not been applied here, although it may still be */
+  release(isApplied: boolean): void
 }
 
 /** Called when a proposal completes or fails, before its waiter is notified. */
@@ -80,6 +88,7 @@ export class Proposals {
     waiter.entry = entry
     this.#bytes += entry.length
     this.#waiting.add(requestId, waiter)
+    waiter.reservation?.hold()
   }
 
   /**
@@ -136,6 +145,7 @@ export class Proposals {
     if (waiter === undefined) return
     this.#bytes -= waiter.entry!.length
     try {
+      waiter.reservation?.release(outcome !== 'unapplied')
       this.#observe?.(waiter, outcome !== 'unapplied')
       if (outcome === 'applied') waiter.applied(value)
       else waiter.failed(value)

@@ -1,0 +1,212 @@
+import { type etcdserverpb, quote, statusTable } from '@etcd-ts/api'
+import { GrpcError } from '@etcd-ts/grpc'
+import { type MvccStore, type PrefixAccount, type PrefixRule, patternOf } from '@etcd-ts/mvcc'
+import { type Clock, type Recursion, type Task, inSteps } from '@etcd-ts/platform'
+import type { ServerConfig } from '../../common/config/index.ts'
+import type { LimitLog, Logger } from '../../common/log/index.ts'
+import type { Cluster } from '../../consensus/membership/cluster.ts'
+import type { Reservation } from '../../consensus/raft/proposals.ts'
+import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
+
+/** Above this share of its limit, a prefix accepts only updates. Applications need those to delete their objects. */
+const NEW_KEYS_SHARE = 0.8
+/** A key with more history than this share of the limit is taken for a loop, and may not use the rest. */
+const LOOP_SHARE = 0.01
+const LOG_INTERVAL_MS = 10_000
+/** Bounds `#inDoubt` while the member cannot catch up. */
+const IN_DOUBT_PREFIXES_MAX = 10_000
+const ADVICE =
+  "find the keys with 'etcdctl du', delete them and run 'etcdctl compaction REVISION'; or raise the limit"
+
+export interface PrefixQuotasParts {
+  readonly config: Pick<ServerConfig, 'quotaPrefixRules'>
+  readonly store: Pick<MvccStore, 'prefixAccounts' | 'prefixAccount' | 'prefixCostOf'>
+  readonly cluster: Pick<Cluster, 'size'>
+  readonly loop: Pick<RaftLoop, 'catchUp'>
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly logger: Logger
+  readonly limitLog: LimitLog
+}
+
+/** What one request would add to one prefix. */
+interface Claim {
+  readonly name: string
+  readonly rule: PrefixRule
+  bytes: number
+  /** Why it may not pass `NEW_KEYS_SHARE`, if it may not. */
+  barred: 'new keys' | 'a key with this much history' | undefined
+}
+
+export type Claims = readonly Claim[]
+
+/**
+ * The limits of `--quota-prefix-bytes`. The member that receives a write decides before the proposal, so apply knows nothing of
+ * them, and no alarm is raised.
+ *
+ * @see docs/internals/decisions/0033-prefix-quotas.md
+ */
+export class PrefixQuotas {
+  readonly #parts: PrefixQuotasParts
+  /** The bytes of this member's pending proposals, by the name of their account. */
+  readonly #inFlight = new Map<string, number>()
+  /** Likewise, of those that have failed but may still be applied. They count until this member has caught up. */
+  readonly #inDoubt = new Map<string, number>()
+  #isCatchingUp = false
+  readonly #rejections: Map<PrefixRule, { total: number; loggedAtMs: number }>
+
+  constructor(parts: PrefixQuotasParts) {
+    this.#parts = parts
+    const rules = parts.config.quotaPrefixRules
+    this.#rejections = new Map(rules.map((rule) => [rule, { total: 0, loggedAtMs: -Infinity }]))
+  }
+
+  /** @returns undefined if the key has no limit */
+  claimsOfPut(put: etcdserverpb.PutRequest): Claims | undefined {
+    const claim = this.#claimOf(put)
+    return claim && [claim]
+  }
+
+  /** Counts the puts of all branches, because apply decides which of them run. @returns undefined if no key has a limit */
+  *claimsOfTxn(txn: etcdserverpb.TxnRequest): Task<Claims | undefined> {
+    const claims = new Map<string, Claim>()
+    yield* inSteps(this.#collect(txn, claims))
+    return claims.size === 0 ? undefined : [...claims.values()]
+  }
+
+  *#collect({ success, failure }: etcdserverpb.TxnRequest, claims: Map<string, Claim>): Recursion {
+    for (const operations of [success, failure])
+      for (const { request } of operations) {
+        if (request?.case === 'requestTxn') yield this.#collect(request.value, claims)
+        const claim = request?.case === 'requestPut' ? this.#claimOf(request.value) : undefined
+        if (claim === undefined) continue
+        const earlier = claims.get(claim.name)
+        claim.bytes += earlier?.bytes ?? 0
+        claim.barred ??= earlier?.barred
+        claims.set(claim.name, claim)
+        yield
+      }
+  }
+
+  #claimOf(put: etcdserverpb.PutRequest): Claim | undefined {
+    const cost = this.#parts.store.prefixCostOf(put)
+    if (cost === undefined) return undefined
+    const { account, bytes, historyBytes } = cost
+    const { name, rule } = account
+    if (historyBytes === undefined) return { name, rule, bytes, barred: 'new keys' }
+    const isLooping = historyBytes > LOOP_SHARE * rule.limitBytes
+    return { name, rule, bytes, barred: isLooping ? 'a key with this much history' : undefined }
+  }
+
+  /**
+   * Decides on a request. If it passes, it must be proposed with its `reservation` before anything else runs.
+   *
+   * @returns undefined if it passes. Otherwise a function that counts the rejection and returns its error. That tells the usage, so
+   *   check the caller's permission first. It is `tooManyRequests` if only writes with an unknown outcome leave no room
+   */
+  rejectionOf(claims: Claims): (() => Error) | undefined {
+    const { store, cluster, limitLog } = this.#parts
+    if (this.#inDoubt.size > 0) this.#catchUp()
+    let isInDoubt = this.#inDoubt.size >= IN_DOUBT_PREFIXES_MAX
+    for (const claim of claims) {
+      const { name, rule, bytes, barred } = claim
+      const usedBytes = store.prefixAccount(name)?.bytes ?? 0
+      // The other members are probably admitting as much, and this one cannot know.
+      const pendingBytes = cluster.size * (this.#inFlight.get(name) ?? 0)
+      const roomBytes = (barred === undefined ? 1 : NEW_KEYS_SHARE) * rule.limitBytes - usedBytes - bytes
+      if (pendingBytes > roomBytes)
+        return () => this.#reject(claim, usedBytes, roomBytes >= 0 ? pendingBytes : 0)
+      isInDoubt ||= pendingBytes + cluster.size * (this.#inDoubt.get(name) ?? 0) > roomBytes
+    }
+    return isInDoubt ? () => limitLog.exceeded('writes to a limited prefix that have timed out') : undefined
+  }
+
+  /** Counts the bytes of a request while its proposal is pending. */
+  reservation(claims: Claims): Reservation {
+    return {
+      hold: () => addAll(this.#inFlight, claims, 1),
+      release: (isApplied) => {
+        addAll(this.#inFlight, claims, -1)
+        if (isApplied) return
+        addAll(this.#inDoubt, claims, 1)
+        this.#catchUp()
+      },
+    }
+  }
+
+  /** Whatever was committed before a linearizable read is in the store's sums after it. The next write repeats a failed attempt. */
+  #catchUp(): void {
+    if (this.#isCatchingUp) return
+    this.#isCatchingUp = true
+    const settled = [...this.#inDoubt].map(([name, bytes]) => ({ name, bytes }))
+    const finish = (): void => void (this.#isCatchingUp = false)
+    this.#parts.loop.catchUp().then(() => {
+      addAll(this.#inDoubt, settled, -1)
+      finish()
+      if (this.#inDoubt.size > 0) this.#catchUp()
+    }, finish)
+  }
+
+  #reject({ name, rule, bytes, barred }: Claim, usedBytes: number, pendingBytes: number): GrpcError {
+    const { clock, logger } = this.#parts
+    const what = barred !== undefined && usedBytes + bytes <= rule.limitBytes ? barred : `${bytes} more`
+    const message =
+      `${statusTable.prefixQuotaExceeded.text}: "${labelOf(name)}" uses ${usedBytes} of ${rule.limitBytes} bytes, history included, ` +
+      (pendingBytes > 0
+        ? `and the writes in flight may take ${pendingBytes} more; retry with fewer at a time`
+        : `and has no room for ${what}`)
+    const rejections = this.#rejections.get(rule)!
+    const total = ++rejections.total
+    const nowMs = clock.monotonicMs()
+    if (nowMs - rejections.loggedAtMs >= LOG_INTERVAL_MS) {
+      rejections.loggedAtMs = nowMs
+      logger.warn('rejected a write at a prefix quota', {
+        prefix: labelOf(name),
+        total,
+        error: message,
+        advice: ADVICE,
+      })
+    }
+    return new GrpcError(statusTable.prefixQuotaExceeded.code, message)
+  }
+
+  /** The accounts, in descending order of the share of their limit that they use. */
+  fullestFirst(): PrefixAccount[] {
+    const shareOf = ({ bytes, rule }: PrefixAccount): number => bytes / rule.limitBytes
+    return this.#parts.store
+      .prefixAccounts()
+      .sort((a, b) => shareOf(b) - shareOf(a) || (a.name < b.name ? -1 : 1))
+  }
+
+  /** How many requests each rule has rejected. */
+  rejections(): { readonly rule: string; readonly total: number }[] {
+    return [...this.#rejections].map(([rule, { total }]) => ({ rule: labelOf(patternOf(rule)), total }))
+  }
+
+  /** A limit may be new, or lower than before the start. */
+  warnIfFull(): void {
+    const full = this.fullestFirst().filter(({ bytes, rule }) => bytes >= NEW_KEYS_SHARE * rule.limitBytes)
+    if (full.length === 0) return
+    this.#parts.logger.warn('prefixes have no room for new keys under --quota-prefix-bytes', {
+      count: full.length,
+      fullest: full.slice(0, 10).map(({ name }) => labelOf(name)),
+      advice: ADVICE,
+    })
+  }
+}
+
+/** An account's name as text. Clients choose the names of directories, so what is not printable is escaped, as Go quotes it. */
+export function labelOf(name: string): string {
+  return quote(Buffer.from(name, 'latin1')).slice(1, -1)
+}
+
+function addAll(
+  sums: Map<string, number>,
+  claims: readonly Pick<Claim, 'name' | 'bytes'>[],
+  sign: 1 | -1,
+): void {
+  for (const { name, bytes } of claims) {
+    const sum = (sums.get(name) ?? 0) + sign * bytes
+    if (sum === 0) sums.delete(name)
+    else sums.set(name, sum)
+  }
+}
