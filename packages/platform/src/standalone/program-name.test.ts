@@ -11,6 +11,8 @@ for (const [command, executable, program] of [
   ['etcdctl-3.7', '/usr/bin/etcdctl-3.7', 'etcdctl'],
   ['etcd-utl', '/usr/bin/etcd-utl', 'etcdutl'],
   ['etcd-cli', '/usr/bin/etcdctl', 'etcdctl'],
+  ['snapctl', '/usr/bin/etcdutl', 'etcdutl'],
+  ['etcd-outlet', '/usr/bin/etcd', 'etcd'],
   ['store', '/usr/bin/etcd', 'etcd'],
   ['store', '/opt/etcd/store', undefined],
 ] as const)

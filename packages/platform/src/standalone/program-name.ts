@@ -11,9 +11,12 @@ export type ProgramName = (typeof PROGRAM_NAMES)[number]
  * @param executable the path of the file, without symbolic links
  */
 export function programNamed(command: string, executable: string): ProgramName | undefined {
-  const names = [command, executable].map((path) => basename(path).toLowerCase())
-  const hasPart = (part: string): boolean => names.some((name) => name.includes(part))
-  const exact = PROGRAM_NAMES.find((program) => program === names[0])
-  if (exact !== undefined) return exact
-  return hasPart('ctl') ? 'etcdctl' : hasPart('utl') ? 'etcdutl' : hasPart('etcd') ? 'etcd' : undefined
+  const [typed, file] = [command, executable].map((path) => basename(path).toLowerCase()) as [string, string]
+  return PROGRAM_NAMES.find((program) => program === typed) ?? programIn(file) ?? programIn(typed)
+}
+
+function programIn(name: string): ProgramName | undefined {
+  if (name.includes('ctl')) return 'etcdctl'
+  if (name.includes('utl')) return 'etcdutl'
+  return name.includes('etcd') ? 'etcd' : undefined
 }
