@@ -10,9 +10,7 @@ function sampleCounters() {
   const counters = new Counters(true)
   const { server, requests } = counters
   server.id = server.clusterVersion = server.v2State = 'sample'
-  server.certificates = server.prefixes = [{ prefix: '/app/', bytes: 1, limitBytes: 2 }]
-  server.certificates = server.prefixRejections = [{ rule: '/app/', total: 1 }]
-  server.certificates = server.alarms = server.features = [{}]
+  server.certificates = server.alarms = server.features = server.prefixes = server.prefixRejections = [{}]
   for (const values of [
     server.learnerPromoteFailures,
     server.clientRequests,
