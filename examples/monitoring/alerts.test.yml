@@ -164,6 +164,26 @@ tests:
         eval_time: 11m
         exp_samples: [{ labels: '{alertname="EtcdQuotaNearlyFull"}', value: 1 }]
 
+  - name: EtcdPrefixQuotaNearlyFull
+    interval: 1m
+    input_series:
+      - series: etcd_ts_prefix_bytes{job="etcd", instance="m1", prefix="/a/"}
+        values: '700x30'
+      - series: etcd_ts_prefix_quota_bytes{job="etcd", instance="m1", prefix="/a/"}
+        values: '1000x30'
+      - series: etcd_ts_prefix_bytes{job="etcd", instance="m2", prefix="/a/"}
+        values: '700x30'
+      - series: etcd_ts_prefix_quota_bytes{job="etcd", instance="m2", prefix="/a/"}
+        values: '1000x30'
+      - series: etcd_ts_prefix_bytes{job="etcd", instance="m1", prefix="/b/"}
+        values: '690x30'
+      - series: etcd_ts_prefix_quota_bytes{job="etcd", instance="m1", prefix="/b/"}
+        values: '1000x30'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{alertname="EtcdPrefixQuotaNearlyFull"}', value: 1 }]
+
   - name: EtcdOutOfSpace
     interval: 1m
     input_series:

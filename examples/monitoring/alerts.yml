@@ -90,6 +90,15 @@ groups:
         annotations:
           summary: 'The database of {{ $labels.instance }} uses more than 80% of its quota.'
 
+      # New keys are rejected from 80%. One alert for each prefix, not for each member.
+      - alert: EtcdPrefixQuotaNearlyFull
+        expr: max by (job, prefix) (etcd_ts_prefix_bytes / etcd_ts_prefix_quota_bytes) >= 0.7
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The prefix {{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its limit. New keys must fit into 80%.'
+
       - alert: EtcdOutOfSpace
         expr: max by (job, server_id) (etcd_debugging_server_alarms{alarm_type="NOSPACE"}) == 1
         labels:
