@@ -1562,7 +1562,7 @@ interface Missing {
   readonly version: 0;
   readonly lease: 0n;
 }
-type Reason = ErrorReason | Uncapitalize<keyof typeof Code> | "conflict" | "lost" | "invalidValue" | "closed";
+type Reason = ErrorReason | Uncapitalize<keyof typeof Code> | "prefixQuotaExceeded" | "conflict" | "lost" | "invalidValue" | "closed";
 type Outcome = "failed" | "unknown";
 interface EtcdErrorOptions {
   readonly code?: number;
@@ -1995,6 +1995,11 @@ interface SpaceFigures {
   readonly historyBytes: number | undefined;
   readonly cause: "liveKeys" | "history" | "leases" | "freePages" | "unknown" | "none";
 }
+interface LimitedPrefix {
+  readonly prefix: string;
+  readonly usedBytes: number;
+  readonly limitBytes: number;
+}
 interface ExpiringCertificate extends CertificateFacts {
   readonly member: ExaminedMember | undefined;
 }
@@ -2034,6 +2039,13 @@ type Problem = {
   readonly kind: "noSpace";
   readonly clearsItself: boolean;
 } & SpaceFigures) | {
+  readonly kind: "prefixFillingUp" | "prefixFull";
+  readonly prefixes: readonly LimitedPrefix[];
+} | {
+  readonly kind: "prefixRulesDiffer";
+} | {
+  readonly kind: "prefixRulesUnenforced";
+} | {
   readonly kind: "neverCompacted";
   readonly revision: number;
   readonly historyBytes: number | undefined;
@@ -2589,7 +2601,7 @@ declare namespace index_d$3 {
 }
 declare namespace index_d$2 {
   export { FILLING_UP_SHARE, diagnose, leaseHolders, loadHistory, mergeActivity, usageOf };
-  export type { Activity, BusyClient, CertificateFacts, ClientCount, ClientIdentity, ClusterFacts, DiagnoseOptions, Diagnosis, ExaminedMember, ExpiringCertificate, FetchPage, Finding, HotKey, HotPrefix, HttpPage, LeaseHolder, Load, MemberFacts, MemberLoad, Problem, Remedy, SkippedCheck, SlowRequest, SpaceFigures, Timing, UsageOptions, WatchingClient };
+  export type { Activity, BusyClient, CertificateFacts, ClientCount, ClientIdentity, ClusterFacts, DiagnoseOptions, Diagnosis, ExaminedMember, ExpiringCertificate, FetchPage, Finding, HotKey, HotPrefix, HttpPage, LeaseHolder, LimitedPrefix, Load, MemberFacts, MemberLoad, Problem, Remedy, SkippedCheck, SlowRequest, SpaceFigures, Timing, UsageOptions, WatchingClient };
 }
 interface InstrumentOptions {
   readonly recordKeys?: boolean | undefined;

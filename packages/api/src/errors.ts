@@ -197,6 +197,8 @@ export const statusTable = {
 export function outcomeOf(status: { readonly code: number; readonly message: string }): ErrorRow['outcome'] {
   const reason = errorReason(status.message)
   if (reason !== undefined) return errorTable[reason].outcome
+  // The lock and election services pass the text on with the code Unknown.
+  if (status.message.startsWith(statusTable.prefixQuotaExceeded.text)) return 'failed'
   const matches = ({ code, text }: ErrorRow): boolean =>
     code === status.code && status.message.startsWith(text)
   return Object.values(statusTable).find(matches)?.outcome ?? 'unknown'

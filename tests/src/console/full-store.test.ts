@@ -71,6 +71,29 @@ test(
   },
 )
 
+test(
+  'the space page shows the limits of prefixes, and which is full',
+  { skip: withoutBrowser },
+  async (t) => {
+    const { clientUrl: url } = await ServerProcess.start(t, {
+      flags: ['--quota-prefix-bytes=/apps/*/=1010000'],
+    })
+    const etcd = new Etcd(url)
+    freeAfter(t, () => etcd.close())
+    await etcd.put('/apps/<b>\u202e/key', VALUE)
+    for (let index = 0; index < 8; index++) await etcd.put('/apps/logs/last', VALUE)
+    const { page } = await openConsole(t, { url, path: '#/space' })
+    await page.getByRole('heading', { name: /"\/apps\/logs\/" uses 79% of its limit, and writes/ }).waitFor()
+    const limits = page.getByRole('region', { name: 'Limits per prefix' })
+    await limits.locator('.warn').getByRole('meter', { name: '/apps/logs/' }).waitFor()
+    await limits.getByRole('link', { name: '/apps/<b>' }).locator('.escape').waitFor()
+    await assertReadable(page)
+    await confirm(page.getByRole('listitem').filter({ hasText: 'Compact the history' }), 'Compact')
+    await page.getByRole('heading', { name: 'Every member has room.' }).waitFor()
+    await etcd.put('/apps/logs/last', VALUE)
+  },
+)
+
 const real = findEtcd('3.7')?.server
 
 test(

@@ -16,6 +16,15 @@ test('a build for browsers has nothing of Node', () => {
   assert.deepEqual(script.match(/\b(?:Buffer|require|setImmediate|node:\w+)\b/g), null)
 })
 
+test('the browser client reports a full prefix as a definite failure', async (t) => {
+  const server = await ServerProcess.start(t, { flags: ['--quota-prefix-bytes=/full/=10'] })
+  const etcd = connect(t, { endpoints: [server.clientUrl] })
+  const rejection = { reason: 'prefixQuotaExceeded', outcome: 'failed' }
+  await assert.rejects(etcd.put('/full/key', 'value'), rejection)
+  await assert.rejects(etcd.lock('/full/lock'), rejection)
+  await assert.rejects(etcd.campaign('/full/leader', 'me'), rejection)
+})
+
 test('the browser client supports keys, watches, leases and locks', async (t) => {
   const server = await ServerProcess.start(t)
   const etcd = connect(t, { endpoints: [server.clientUrl] })

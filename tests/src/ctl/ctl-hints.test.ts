@@ -227,3 +227,9 @@ void describe('the cause of a failure', { concurrency: 3 }, () => {
     await assertShows(t, put, 1, /^Error: .*space exceeded\netcdctl: .*etcdctl doctor.*etcdctl du.*$/)
   })
 })
+
+void test('a full prefix has a hint', { skip }, async (t) => {
+  const { endpoint } = await ServerProcess.start(t, { flags: ['--quota-prefix-bytes=/full/=10'] })
+  const put = `--endpoints=${endpoint} --dial-timeout=60s --command-timeout=60s put /full/key value`
+  await assertShows(t, put, 1, /was not applied. Run 'etcdctl du PREFIX'/)
+})

@@ -31,6 +31,8 @@ export interface Details {
   readonly leases?: LeaseCounts | undefined
   /** How many revisions a compaction can keep and still free enough. */
   readonly keptRevisions?: number | undefined
+  /** Likewise for the fullest limited prefix. Undefined if a compaction would free little of it. */
+  readonly prefixKeptRevisions?: number | undefined
   readonly activities?: readonly etcdts.ActivityResponse[]
 }
 

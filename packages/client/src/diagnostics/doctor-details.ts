@@ -1,14 +1,18 @@
 /** The requests that make findings precise, but cost too much for a caller that polls. */
+import { bytesOf } from '@etcd-ts/api'
 import { ClusterView, type Details, type LeaseCounts } from './cluster-view.ts'
 import type { Visitor } from './doctor-visit.ts'
 import type { ClusterFacts, Finding } from './finding-types.ts'
-import { excessShare } from './findings-space.ts'
+import { crowdedPrefixes } from './findings-prefixes.ts'
+import { excessShare, WORTH_FREEING_SHARE } from './findings-space.ts'
 
 const LEASES_SAMPLED = 100
 /** Fewer leases neither are a leak nor fill a store. */
 const LEASES_MIN = 1000
 /** Each step of the search scans the key index, so it ends when its bounds are within this factor. */
 const PRECISION = 1.1
+/** A compaction for a prefix keeps as much history as fits into this share of its limit. */
+const COMPACTED_PREFIX_SHARE = 0.6
 
 /** Leaves out whatever a member denies or does not deliver in time. */
 export async function detailsOf(
@@ -32,7 +36,8 @@ export async function detailsOf(
   const keptRevisions = needsRoom
     ? await measureKeptRevisions(visitor, view).catch(() => undefined)
     : undefined
-  return { activities: activities.flat(), keptRevisions }
+  const prefixKeptRevisions = await measurePrefix(visitor, view).catch(() => undefined)
+  return { activities: activities.flat(), keptRevisions, prefixKeptRevisions }
 }
 
 async function sampleLeases({ client, timeoutMs }: Visitor): Promise<LeaseCounts | undefined> {
@@ -48,24 +53,46 @@ async function sampleLeases({ client, timeoutMs }: Visitor): Promise<LeaseCounts
   return { leases: leases.length, leasesWithoutKeys: Math.round(share * leases.length) }
 }
 
-/** Bisects on a logarithmic scale, because each of the latest revisions matters more than a thousand old ones. */
-async function measureKeptRevisions(
-  { client, timeoutMs }: Visitor,
-  view: ClusterView,
-): Promise<number | undefined> {
-  const { inUseBytes, compactRevision } = view.report!
-  const { revision } = view.working[0]!.facts
-  const usageAfter = (at: number) => client.diagnostics.usage({ compactRevision: at }, { timeoutMs })
-  const now = await usageAfter(0)
+async function measureKeptRevisions(visitor: Visitor, view: ClusterView): Promise<number | undefined> {
+  const { client, timeoutMs } = visitor
+  const { inUseBytes } = view.report!
+  const now = await client.diagnostics.usage({}, { timeoutMs })
   if (now.restricted) return undefined
   const { liveBytes, historyBytes } = now.total!
   // Just after a large deletion, the report does not count all its tombstones yet.
   const uncountedBytes = Math.max(0, liveBytes + historyBytes - inUseBytes)
-  const historyBytesMax = historyBytes - uncountedBytes - excessShare(view) * inUseBytes
-  let [fitting, tooMany] = [0, historyBytesMax > 0 ? revision - compactRevision : 0]
+  return revisionsWithin(visitor, view, '', historyBytes - uncountedBytes - excessShare(view) * inUseBytes)
+}
+
+async function measurePrefix(visitor: Visitor, view: ClusterView): Promise<number | undefined> {
+  const { client, timeoutMs } = visitor
+  const [fullest] = crowdedPrefixes(view)
+  if (fullest === undefined) return undefined
+  const { prefix, usedBytes, limitBytes } = fullest
+  // This includes the keys that a longer prefix limits, so the history is never overestimated.
+  const { liveBytes, historyBytes } = (
+    await client.diagnostics.usage({ prefix: bytesOf(prefix) }, { timeoutMs })
+  ).total!
+  if (Math.min(historyBytes, usedBytes - liveBytes) < WORTH_FREEING_SHARE * limitBytes) return undefined
+  return revisionsWithin(visitor, view, prefix, COMPACTED_PREFIX_SHARE * limitBytes - liveBytes)
+}
+
+/**
+ * How many revisions a compaction can keep, if the history of `prefix` may take `historyBytesMax`. Bisects on a
+ * logarithmic scale, because each of the latest revisions matters more than a thousand old ones.
+ */
+async function revisionsWithin(
+  { client, timeoutMs }: Visitor,
+  view: ClusterView,
+  prefix: string,
+  historyBytesMax: number,
+): Promise<number> {
+  const { revision } = view.working[0]!.facts
+  let [fitting, tooMany] = [0, historyBytesMax > 0 ? revision - view.report!.compactRevision : 0]
   while (tooMany > fitting * PRECISION + 1) {
     const kept = Math.floor(Math.sqrt((fitting + 1) * tooMany))
-    const { total } = await usageAfter(revision - kept)
+    const request = { prefix: bytesOf(prefix), compactRevision: revision - kept }
+    const { total } = await client.diagnostics.usage(request, { timeoutMs })
     if (total!.historyBytes <= historyBytesMax) fitting = kept
     else tooMany = kept
   }

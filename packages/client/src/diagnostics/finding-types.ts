@@ -72,6 +72,16 @@ export interface SpaceFigures {
   readonly cause: 'liveKeys' | 'history' | 'leases' | 'freePages' | 'unknown' | 'none'
 }
 
+/** A prefix that `--quota-prefix-bytes` limits. */
+export interface LimitedPrefix {
+  /** Chosen by a client, so escape it for display. */
+  readonly prefix: string
+  /** Its live keys and their history. */
+  readonly usedBytes: number
+  /** Its limit. */
+  readonly limitBytes: number
+}
+
 /** A certificate that has expired or is about to. */
 export interface ExpiringCertificate extends CertificateFacts {
   /** The member that uses it; undefined if the client does. */
@@ -117,6 +127,15 @@ export type Problem =
   | ({ readonly kind: 'fillingUp' } & SpaceFigures)
   /** The NOSPACE alarm is active, so puts are rejected. `members` has the fullest member. */
   | ({ readonly kind: 'noSpace'; readonly clearsItself: boolean } & SpaceFigures)
+  /**
+   * `prefixes` have used 70% of their limits: at most ten, the fullest first. `prefixFull`: that one rejects new keys.
+   * Both are warnings, because other prefixes are not affected. `members` is empty.
+   */
+  | { readonly kind: 'prefixFillingUp' | 'prefixFull'; readonly prefixes: readonly LimitedPrefix[] }
+  /** `members`, which are all that run etcd-ts, do not all have the same `--quota-prefix-bytes`. */
+  | { readonly kind: 'prefixRulesDiffer' }
+  /** `members` run etcd, and so do not enforce the `--quota-prefix-bytes` of the others. */
+  | { readonly kind: 'prefixRulesUnenforced' }
   /** The history has never been compacted, so it grows with every write. `members` is empty. */
   | { readonly kind: 'neverCompacted'; readonly revision: number; readonly historyBytes: number | undefined }
   /**

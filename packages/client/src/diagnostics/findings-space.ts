@@ -9,7 +9,7 @@ const { NOSPACE, CORRUPT } = etcdserverpb.AlarmType
 /** The share of its quota from which a member is reported as filling up. */
 export const FILLING_UP_SHARE = 0.8
 /** The share of the quota from which it is worth freeing history, or the free pages of etcd. */
-const WORTH_FREEING_SHARE = 0.1
+export const WORTH_FREEING_SHARE = 0.1
 /** The number of past revisions from which it is worth compacting, however small they are. */
 const WORTH_FREEING_REVISIONS = 10_000
 /** A suggested compaction keeps as much history as fits into this share of the quota. */
@@ -111,7 +111,7 @@ function estimateKeptRevisions(view: ClusterView): number {
   return Math.max(0, Math.floor((revision - compactRevision) * (1 - excessShare(view) / historyShare)))
 }
 
-function compact(view: ClusterView, keptRevisions: number): Remedy[] {
+export function compact(view: ClusterView, keptRevisions: number): Remedy[] {
   const { revision = 0, compactRevision = 0 } = view.working[0]?.facts ?? {}
   if (revision - keptRevisions <= compactRevision) return []
   return view

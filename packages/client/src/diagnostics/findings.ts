@@ -7,6 +7,7 @@ import { diskSpace } from './findings-disk.ts'
 import { leakedLeases, leakedWatchers } from './findings-leaks.ts'
 import { brokenLink } from './findings-links.ts'
 import { peerUrlFindings } from './findings-peer-urls.ts'
+import { prefixRuleFindings, prefixSpace } from './findings-prefixes.ts'
 import { storeFindings } from './findings-space.ts'
 
 const SLOW_SYNC_MS = 100
@@ -35,6 +36,8 @@ export function findingsOf(facts: ClusterFacts, details?: Details): Finding[] {
     ...brokenLink(view, [...wrongUrls, ...lag]),
     ...diskSpace(view),
     ...store,
+    ...prefixSpace(view, store),
+    ...prefixRuleFindings(view),
     ...leakedLeases(view),
     ...leakedWatchers(view),
     ...slowDisk(view, slow),

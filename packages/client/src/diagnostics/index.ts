@@ -5,7 +5,7 @@ export type { ClientCount, HotKey, MemberLoad, SlowRequest, WatchingClient } fro
 export { diagnose, type DiagnoseOptions, type Diagnosis } from './doctor.ts'
 export type { FetchPage } from './doctor-visit.ts'
 export type { ClusterFacts, ExaminedMember, ExpiringCertificate } from './finding-types.ts'
-export type { Finding, Problem, Remedy, SkippedCheck, SpaceFigures } from './finding-types.ts'
+export type { Finding, LimitedPrefix, Problem, Remedy, SkippedCheck, SpaceFigures } from './finding-types.ts'
 export { FILLING_UP_SHARE } from './findings-space.ts'
 export type { CertificateFacts, HttpPage, MemberFacts } from './member-facts.ts'
 export { type Load, loadHistory, type Timing } from './history.ts'

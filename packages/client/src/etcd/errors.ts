@@ -1,4 +1,4 @@
-import { ApiError, type ErrorReason, outcomeOf } from '@etcd-ts/api'
+import { ApiError, type ErrorReason, outcomeOf, statusTable } from '@etcd-ts/api'
 import { Code, GrpcError } from '@etcd-ts/grpc/call'
 import { RpcError } from '../core/errors.ts'
 import type { UnavailableEndpoint } from '../core/sockets/endpoint-problem.ts'
@@ -10,6 +10,7 @@ import type { Entry, Missing } from './entry.ts'
  * - the name of an etcd error, such as `compacted`, `permissionDenied` or `noSpace`;
  * - the name of the gRPC status, such as `unavailable`, if etcd has no specific error;
  * - `unavailable` or `noLeader` instead of `contextDeadlineExceeded` if no endpoint could serve the call in time;
+ * - `prefixQuotaExceeded`: the write does not fit into the limit that `--quota-prefix-bytes` sets for its prefix;
  * - `conflict`: the key did not have the revision in `ifRevision`;
  * - `lost`: a lease, lock or leadership is no longer held;
  * - `invalidValue`: a codec rejected a value;
@@ -18,6 +19,7 @@ import type { Entry, Missing } from './entry.ts'
 export type Reason =
   | ErrorReason
   | Uncapitalize<keyof typeof Code>
+  | 'prefixQuotaExceeded'
   | 'conflict'
   | 'lost'
   | 'invalidValue'
@@ -137,12 +139,18 @@ export function errorOf(error: unknown, changes: boolean, signal: AbortSignal | 
     return new EtcdError('internal', message, { code: Code.Internal, outcome, cause: error })
   }
   const { code } = error
-  const reason = error instanceof ApiError ? error.reason : (statusReasons.get(code) ?? 'unknown')
+  const reason = reasonOf(error)
   const outcome = changes && !isRejection(error) ? 'unknown' : 'failed'
   // The low-level error adds no information, so it is not kept as the cause.
   const cause: unknown = reason === 'contextCanceled' ? signal?.reason : undefined
   const endpoint = error.cause instanceof GrpcError ? error.cause.authority : undefined
   return new EtcdError(reason, textOf(error), { code, endpoint, outcome, cause })
+}
+
+function reasonOf(error: ApiError | RpcError): Reason {
+  if (error instanceof ApiError) return error.reason
+  if (error.detail.startsWith(statusTable.prefixQuotaExceeded.text)) return 'prefixQuotaExceeded'
+  return statusReasons.get(error.code) ?? 'unknown'
 }
 
 function isRejection({ cause }: ApiError | RpcError): boolean {

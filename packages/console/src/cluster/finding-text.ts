@@ -1,3 +1,4 @@
+import { bytesOf, quote } from '@etcd-ts/api'
 import type { Finding } from '@etcd-ts/client/web'
 import { count, day, duration, percent, size } from '../words/amounts.ts'
 import { words } from '../words/words.ts'
@@ -29,6 +30,8 @@ export function findingText(finding: Finding): FindingText {
     case 'corruptDatabase':
     case 'diverged':
     case 'peerUrlMismatch':
+    case 'prefixRulesDiffer':
+    case 'prefixRulesUnenforced':
     case 'openV2':
     case 'weakPeerPort':
       return texts[finding.kind](names)
@@ -52,6 +55,12 @@ export function findingText(finding: Finding): FindingText {
       }
     case 'noSpace':
       return { title: texts.noSpace, advice: texts.causes[finding.cause] }
+    case 'prefixFillingUp':
+    case 'prefixFull': {
+      const { prefix, usedBytes, limitBytes } = finding.prefixes[0]!
+      const title = texts[finding.kind](quote(bytesOf(prefix)), percent(usedBytes / limitBytes))
+      return { title, advice: texts.prefixAdvice }
+    }
     case 'neverCompacted':
       return texts.neverCompacted(finding.historyBytes === undefined ? undefined : size(finding.historyBytes))
     case 'leakedLeases':

@@ -97,8 +97,8 @@ function Remedies({ finding }: { readonly finding: Finding }): VNode {
   )
 }
 
-function isAboutSpace({ kind }: Finding): boolean {
-  return kind === 'noSpace' || kind === 'fillingUp'
+export function isAboutSpace({ kind }: Finding): boolean {
+  return kind === 'noSpace' || kind === 'fillingUp' || kind === 'prefixFull' || kind === 'prefixFillingUp'
 }
 
 /** Advice that is not urgent enough to follow the user to every page. */
@@ -107,6 +107,8 @@ const QUIET: ReadonlySet<Finding['kind']> = new Set([
   'missingVoters',
   'peerUrlMismatch',
   'neverCompacted',
+  'prefixRulesDiffer',
+  'prefixRulesUnenforced',
 ])
 
 /** The most severe finding, on all other pages. Empty while the cluster is healthy. */

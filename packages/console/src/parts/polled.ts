@@ -19,6 +19,11 @@ export class Polled<Value> {
     this.#periodMs = periodMs
   }
 
+  /** For a component that leaves the polling to another. */
+  get value(): Value | undefined {
+    return this.#state.value.value
+  }
+
   /** Polls immediately. Call it after an action that changes the value. */
   async refresh(): Promise<void> {
     const round = ++this.#round

@@ -1,10 +1,11 @@
 /** The English wording of findings. */
-import { hexId } from '@etcd-ts/api'
+import { bytesOf, hexId, quote } from '@etcd-ts/api'
 import type {
   ClientCount,
   ExaminedMember,
   ExpiringCertificate,
   Finding,
+  LimitedPrefix,
   Remedy,
   SpaceFigures,
 } from '@etcd-ts/client/diagnostics'
@@ -177,6 +178,30 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
           ? 'The alarm clears itself a few seconds after all members are reachable and have room.'
           : 'The alarm will not clear itself.',
       )
+    case 'prefixFillingUp':
+    case 'prefixFull': {
+      const [fullest, ...others] = finding.prefixes.map(prefixText)
+      return text(
+        `A prefix is ${finding.kind === 'prefixFull' ? 'full, and writes to it are rejected' : 'filling up'}: ${fullest}.`,
+        ...others.map((other) => `Also, ${other}.`),
+        'New keys must fit into 80 % of the limit, and updates into 100 %. History counts. Other prefixes are not affected.',
+        'Delete keys and run doctor again, or restart the members with a larger limit in --quota-prefix-bytes.',
+      )
+    }
+    case 'prefixRulesDiffer':
+      return text(
+        'The members have different rules in --quota-prefix-bytes.',
+        ...members.map(
+          (member) =>
+            `${namesOf([member])}: ${member.facts?.report?.prefixRules?.map((rule) => quote(rule)).join(', ') || 'none'}`,
+        ),
+        'Each member applies its own rules to the writes that it receives. Restart them with the same value.',
+      )
+    case 'prefixRulesUnenforced':
+      return text(
+        `${names} ${members.length === 1 ? 'runs' : 'run'} etcd, which does not enforce --quota-prefix-bytes.`,
+        `Writes through ${it} are counted, but never rejected. Replace ${it} with etcd-ts, or point clients at the other members.`,
+      )
     case 'neverCompacted':
       return text(
         `The store has never been compacted, and keeps ${finding.revision} revisions${finding.historyBytes === undefined ? '' : ` with ${humanSize(finding.historyBytes)} of history`}.`,
@@ -270,10 +295,17 @@ function holderText({ address, user, count }: ClientCount, noun: string): string
   return `${address}${user && ` (user ${user})`} holds ${counted(count, noun)}.`
 }
 
-function usageText({ countedBytes, quotaBytes }: SpaceFigures, name: string): string {
+function usageText(
+  { countedBytes, quotaBytes }: Pick<SpaceFigures, 'countedBytes' | 'quotaBytes'>,
+  name: string,
+): string {
   const used = `${name} uses ${humanSize(countedBytes)}`
   if (quotaBytes === Infinity) return used
   return `${used} of ${humanSize(quotaBytes)} (${Math.round((100 * countedBytes) / quotaBytes)} %)`
+}
+
+function prefixText({ prefix, usedBytes, limitBytes }: LimitedPrefix): string {
+  return usageText({ countedBytes: usedBytes, quotaBytes: limitBytes }, quote(bytesOf(prefix)))
 }
 
 function spaceAdvice({ cause, historyBytes = 0 }: SpaceFigures): string[] {

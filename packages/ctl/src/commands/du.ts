@@ -20,7 +20,8 @@ export const du: Command = {
   short: 'Shows which prefixes and keys use the most space',
   notes:
     'LIVE is the size of the current values. HISTORY is the size of older values and deleted keys, which a compaction\n' +
-    'frees. Only keys that the user may read are counted. With etcd, it reads all values, and the history is unknown.',
+    'frees. Only keys that the user may read are counted. With etcd, it reads all values, and the history is unknown.\n' +
+    'The limits of --quota-prefix-bytes follow, if there are any. USED is LIVE plus HISTORY.',
   flags: [
     {
       name: 'depth',
@@ -62,7 +63,7 @@ async function run(invocation: Invocation): Promise<void> {
   const usage = await usageOf(client, request, { timeoutMs, onProgress })
     .catch(explain)
     .finally(() => progress?.erase())
-  display(io, session.format, usageViews(usage, session))
+  display(io, session.format, usageViews(usage, session, request.prefixesMax))
 }
 
 function countOf(flags: FlagSet, name: string): number {

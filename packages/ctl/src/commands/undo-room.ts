@@ -11,6 +11,7 @@ import { expiryCheck, isAsWanted, restoreKeys } from '@etcd-ts/client/key-tools'
 import { callErrorText } from '../connection/call-error.ts'
 import type { Connected } from '../connection/client-command.ts'
 import { pageFetcher } from '../connection/http-page.ts'
+import { isPrefixFull } from '../hints/prefix-full.ts'
 import { counted } from '../output/counted.ts'
 import { humanSize } from '../output/size.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
@@ -24,6 +25,9 @@ const ROW_BYTES = 45
 const FULL_SHARE = 0.95
 const BATCH_KEYS = 100
 const LARGER_QUOTA = 'Delete other keys, or restart the members with a larger --quota-backend-bytes.'
+const LARGER_LIMIT =
+  "The undo is incomplete: the rejected transaction wrote nothing. To make room in that prefix, run 'etcdctl compaction\n" +
+  "REVISION --physical', which permanently discards the history of ALL keys, or raise the limit in --quota-prefix-bytes."
 
 interface Plan {
   readonly changes: () => AsyncIterable<KeyChange>
@@ -59,6 +63,7 @@ export async function undoMakingRoom(
     const lines = [
       callErrorText(error),
       ...(isNoSpace(error) ? [LARGER_QUOTA] : []),
+      ...(isPrefixFull(error) ? [LARGER_LIMIT] : []),
       ...(error instanceof ApiError && error.reason === 'permissionDenied'
         ? ['--make-room requires the root role.']
         : []),

@@ -6,6 +6,7 @@ import { callErrorText } from '../connection/call-error.ts'
 import type { Connected } from '../connection/client-command.ts'
 import { commandLine } from '../connection/command-line.ts'
 import { openSession } from '../connection/session.ts'
+import { isPrefixFull } from '../hints/prefix-full.ts'
 import { allOf, changeViews } from '../output/changes.ts'
 import { counted } from '../output/counted.ts'
 import { checkFormat, display } from '../output/display.ts'
@@ -100,6 +101,7 @@ async function apply(connected: Connected, range: KeyRange, from: bigint): Promi
     report.print(connected, error)
     const cause = callErrorOf(error)
     if (isNoSpace(cause)) throw noSpaceAdvice(cause, connected, from)
+    if (isPrefixFull(cause)) throw prefixFullAdvice(cause, connected, from)
     if (report.keys === 0 && !(error instanceof WriteError)) throw cause
     const text = `${callErrorText(cause)}\nThe undo is incomplete. Without --apply, it lists the keys that remain.`
     throw new ExitError(ExitCode.Error, text, { cause })
@@ -140,6 +142,18 @@ function noSpaceAdvice(error: Error, connected: Connected, from: bigint): ExitEr
     'Either restart the members with a larger --quota-backend-bytes, or run the command below. It saves the values to a',
     `file, permanently discards the history of ALL keys before revision ${from} (or all history, if that frees too little),`,
     'defragments members of etcd, clears the alarm and restores the keys:',
+    `  ${undoCommand(connected, `--rev=${from}`, '--apply', `--make-room=undo-${from}.jsonl`)}`,
+  ]
+  return new ExitError(ExitCode.Error, lines.join('\n'))
+}
+
+function prefixFullAdvice(error: Error, connected: Connected, from: bigint): ExitError {
+  const lines = [
+    error.message,
+    'The undo is incomplete: the rejected transaction wrote nothing. Without --apply, it lists the keys that remain.',
+    `Do not compact beyond revision ${from} yet: that would discard the values to restore.`,
+    'Either restart the members with a larger limit in --quota-prefix-bytes, or save the values to a file with the',
+    'command below. After that you can compact, and run it again to restore the keys:',
     `  ${undoCommand(connected, `--rev=${from}`, '--apply', `--make-room=undo-${from}.jsonl`)}`,
   ]
   return new ExitError(ExitCode.Error, lines.join('\n'))

@@ -4,6 +4,7 @@ import type { ClientOptions, EndpointProblem, TlsOptions } from '@etcd-ts/client
 import { printable } from '@etcd-ts/platform/terminal'
 import type { Io } from '../process/io.ts'
 import { type Diagnosis, EndpointMonitor } from './endpoint-monitor.ts'
+import { isPrefixFull } from './prefix-full.ts'
 import { type ProblemText, problemText } from './problem-text.ts'
 
 /** Many commands wait forever for a connection or a leader, so the cause is printed once they have waited this long. */
@@ -22,6 +23,12 @@ const ERROR_TEXTS: Readonly<Record<string, ProblemText>> = {
   },
   userEmpty: NO_CREDENTIALS,
   adminUserEmpty: NO_CREDENTIALS,
+}
+
+const PREFIX_FULL: ProblemText = {
+  cause: 'the write does not fit into the limit of its prefix, and was not applied',
+  advice:
+    "Run 'etcdctl du PREFIX' to see what fills it. Delete keys and compact, or raise the limit in --quota-prefix-bytes.",
 }
 
 const TOO_SLOW: ProblemText = {
@@ -78,6 +85,7 @@ export class Hints {
   async explain(error: unknown): Promise<void> {
     const errors = chainOf(error)
     const reasons = errors.flatMap((each) => (each instanceof ApiError ? [each.reason] : []))
+    if (errors.some(isPrefixFull)) return this.#printText(PREFIX_FULL)
     const isTimeout = reasons.some((reason) => /^(contextDeadlineExceeded|timeout)/.test(reason))
     if (isTimeout || reasons.includes('noLeader') || errors.some(({ name }) => name === 'RpcError')) {
       const isEach = errors.some((each) => each instanceof AggregateError)

@@ -9,11 +9,16 @@ import { defaultStyle } from './style.ts'
 /** Lays out rows whose last cell is a name. */
 type Layout = (headings: readonly string[], rows: readonly (readonly string[])[]) => string
 
-export function usageViews(usage: etcdts.UsageResponse, { hex }: { readonly hex: boolean }): Views {
+/** @param quotasMax how many limited prefixes the text lists */
+export function usageViews(
+  usage: etcdts.UsageResponse,
+  { hex }: { readonly hex: boolean },
+  quotasMax: number,
+): Views {
   return {
     ...messageViews(etcdts.UsageResponse, usage),
-    simple: () => usageText(usage, columns, hex),
-    table: () => usageText(usage, table, hex),
+    simple: () => usageText(usage, columns, hex) + quotasText(usage.quotas, columns, hex, quotasMax),
+    table: () => usageText(usage, table, hex) + quotasText(usage.quotas, table, hex, quotasMax),
     fields: () => usageFields(usage),
   }
 }
@@ -35,6 +40,27 @@ function usageText(usage: etcdts.UsageResponse, layout: Layout, hex: boolean): s
   if (usage.restricted) text += '\nOnly the keys that this user may read are counted.\n'
   if (usage.historyUnknown) text += '\nThis server does not report the size of its history.\n'
   return text
+}
+
+function quotasText(
+  quotas: readonly etcdts.PrefixQuota[],
+  layout: Layout,
+  hex: boolean,
+  countMax: number,
+): string {
+  if (quotas.length === 0) return ''
+  const rows = quotas
+    .slice(0, countMax)
+    .map(({ prefix, usedBytes, limitBytes, isShared }) => [
+      humanSize(usedBytes),
+      humanSize(limitBytes),
+      `${Math.round((100 * usedBytes) / limitBytes)}%`,
+      (hex ? textOf(hexBytes(prefix)) : pastable(prefix, layout === table)) + (isShared ? ' (shared)' : ''),
+    ])
+  let text = `\n${layout(['used', 'limit', 'use%', 'limited prefix'], rows)}`
+  if (quotas.length > countMax)
+    text += `Emptier prefixes not shown: ${quotas.length - countMax} (see --limit)\n`
+  return `${text}New keys must fit into 80% of a limit.\n`
 }
 
 function nameOf({ name, nameTruncated, keys }: etcdts.UsageRow, hex: boolean, wraps: boolean): string {
@@ -69,6 +95,11 @@ function usageFields(usage: etcdts.UsageResponse): string {
     fieldLine('Keys', row.keys) +
     fieldLine('LiveBytes', row.liveBytes) +
     (historyUnknown ? '' : fieldLine('HistoryBytes', row.historyBytes))
+  const quotaFields = ({ prefix, usedBytes, limitBytes, isShared }: etcdts.PrefixQuota): string =>
+    `\n${fieldLine('LimitedPrefix', prefix)}` +
+    (isShared ? fieldLine('IsShared', true) : '') +
+    fieldLine('UsedBytes', usedBytes) +
+    fieldLine('LimitBytes', limitBytes)
   return (
     headerFields(usage.header, defaultStyle) +
     fieldLine('PrefixesOmitted', usage.prefixesOmitted) +
@@ -77,6 +108,7 @@ function usageFields(usage: etcdts.UsageResponse): string {
     fieldLine('HistoryUnknown', historyUnknown) +
     rowFields('Total', total) +
     usage.prefixes.map((row) => rowFields('Prefix', row)).join('') +
-    usage.keys.map((row) => rowFields('Key', row)).join('')
+    usage.keys.map((row) => rowFields('Key', row)).join('') +
+    usage.quotas.map(quotaFields).join('')
   )
 }

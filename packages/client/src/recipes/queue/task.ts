@@ -36,6 +36,7 @@ const SURVIVED_REASONS: ReadonlySet<Reason> = new Set([
   'lost',
   'conflict',
   'noSpace',
+  'prefixQuotaExceeded',
   'leaseNotFound',
   'closed',
 ])

@@ -11,11 +11,12 @@ import { words } from '../../words/words.ts'
 import { ClearAlarm } from '../clear-alarm.tsx'
 import { type Cluster, cluster, clusterFailure, readCluster } from '../cluster.ts'
 import { findingText } from '../finding-text.ts'
-import { Title } from '../headline.tsx'
+import { isAboutSpace, Title } from '../headline.tsx'
 import { Compact, Defragment, targetOf } from '../maintenance.tsx'
 import type { MemberView } from '../member-views.ts'
 import { Largest, largest } from './largest.tsx'
 import { planOf, shareOf, type SpacePlan, type Step } from './plan.ts'
+import { PrefixLimits } from './prefix-limits.tsx'
 import { SpaceBar, SpaceLegend } from './space-bar.tsx'
 
 export function SpacePage(): VNode {
@@ -29,6 +30,7 @@ export function SpacePage(): VNode {
       <div class="dashboard">
         <div class="side">
           <Members {...plan} />
+          <PrefixLimits />
         </div>
         <div class="wide">
           {isRoot === false && <p class="note warn">{words.space.rootOnly}</p>}
@@ -46,7 +48,7 @@ export function SpacePage(): VNode {
 
 function Verdict({ plan, findings }: { readonly plan: SpacePlan } & Pick<Cluster, 'findings'>): VNode {
   if (clusterFailure.value !== undefined) return <Title tone="bad" {...words.health.unreachable} />
-  const finding = findings.find(({ kind }) => kind === 'noSpace' || kind === 'fillingUp')
+  const finding = findings.find(isAboutSpace)
   if (finding) return <Title tone={finding.kind === 'noSpace' ? 'bad' : 'warn'} {...findingText(finding)} />
   const [fullest] = plan.known
   if (plan.unknown.length > 0 || fullest === undefined)

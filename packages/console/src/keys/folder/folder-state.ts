@@ -74,7 +74,9 @@ export async function revertFolder(path: string, from: number, to?: number): Pro
     if (!isWrite && restored === 0) throw error
     const stopped = words.undoStopped(isWrite && error.cause.outcome === 'unknown' ? error.edits.length : 0)
     const why = failureText(isWrite ? error.cause : error)
-    throw new Error(`${words.restoredKeys(restored, skipped)} ${stopped} ${why}`, { cause: error })
+    const isFull = isWrite && error.cause.reason === 'prefixQuotaExceeded'
+    const caution = isFull ? ` ${words.keepHistory(from)}` : ''
+    throw new Error(`${words.restoredKeys(restored, skipped)} ${stopped} ${why}${caution}`, { cause: error })
   }
 }
 

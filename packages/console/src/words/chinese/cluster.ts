@@ -107,6 +107,18 @@ export const cluster: typeof english = {
       unknown: '请压缩历史；如果仍然不够，请删除不需要的键。',
       none: '有响应的成员已有可用空间，但告警尚未解除。',
     },
+    prefixFillingUp: (prefix, share) => `前缀 ${prefix} 已使用限额的 ${share}。`,
+    prefixFull: (prefix, share) => `前缀 ${prefix} 已使用限额的 ${share}，对它的写入会被拒绝。`,
+    prefixAdvice:
+      '新增的键最多只能用到限额的 80%。请删除不需要的键并压缩历史，或调大 --quota-prefix-bytes 中的限额。其他前缀不受影响。',
+    prefixRulesDiffer: (names) => ({
+      title: `${members(names)} 的 --quota-prefix-bytes 规则不一致。`,
+      advice: '每个成员只按自己的规则处理写入。请运行 etcdctl doctor 查看各自的规则，并用相同的值重启成员。',
+    }),
+    prefixRulesUnenforced: (names) => ({
+      title: `--quota-prefix-bytes 的限额在 ${members(names)} 上不生效。`,
+      advice: '经 etcd 成员的写入会计入用量，但不会被拒绝。请将其替换为 etcd-ts，或让客户端连接其他成员。',
+    }),
     neverCompacted: (history) => ({
       title: '历史版本从未压缩过。',
       advice: `历史版本${history ? `已占用 ${history}，且` : ''}随每次写入增长。请立即压缩，并设置 --auto-compaction-retention。`,
@@ -261,6 +273,9 @@ export const cluster: typeof english = {
     steps: { delete: '删除不再需要的键', compact: '压缩历史', defragment: '碎片整理', disarm: '解除告警' },
     deleteHow: '删除的键会成为历史版本，其空间在压缩历史后释放。',
     largest: '占用最多',
+    prefixLimits: '前缀限额',
+    limitsHow: '历史版本也计入用量。新增的键最多用到限额的 80%，更新最多用到 100%。',
+    moreLimits: (prefixes) => `另有 ${prefixes} 个使用率更低的前缀未显示`,
     browse: '按大小浏览键',
     compactHow: (history) => `永久清除旧值和已删除的键，可释放${history ? ` ${history}` : '空间'}。`,
     noHistory: '目前没有可压缩的历史版本。',

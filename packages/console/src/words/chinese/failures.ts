@@ -9,6 +9,8 @@ export const failures: typeof english = {
   compacted: '该修订版本已被压缩。',
   futureRevision: '该修订版本尚不存在。',
   noSpace: '已超出存储配额。请在“集群”页面释放空间。',
+  prefixQuotaExceeded:
+    '此次写入超出了所在前缀的限额，未被执行。请在“集群”页面释放空间，或调大 --quota-prefix-bytes 中的限额。',
   requestTooLarge: '请求大小超出集群的限制。',
   learnerNotReady: '该 Learner 的日志尚未追上 Leader，请稍后重试。',
   tooManyLearners: 'Learner 数量已达上限。请先提升或移除现有的 Learner。',

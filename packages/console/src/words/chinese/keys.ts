@@ -84,6 +84,7 @@ export const keys: typeof english = {
   wasDeleted: { certainly: '导出后被删除', possibly: '新增，或导出后被删除' },
   recreatesDeleted: (_keys, text) => `新增的键中有 ${text} 个是导出后被删除的。`,
   mayBeStale: '键读取自单个成员，未经多数成员确认，可能已过时。',
+  keepHistory: (revision) => `压缩历史时不要超过修订版本 ${revision}，否则待恢复的值会被清除。`,
   undoStopped: (unknown) => `撤销未完成。${unknown > 0 ? `另有 ${unknown} 个键可能已恢复。` : ''}`,
   writeKeys: (_keys, text) => `导入 ${text} 个键`,
   fileWritten: (_keys, text, changed, expired, denied, tooLarge) =>

@@ -122,6 +122,21 @@ export const cluster = {
       unknown: 'Compact the history, and delete unused keys if that is not enough.',
       none: 'The members that respond have room again, but the alarm is still active.',
     },
+    prefixFillingUp: (prefix: string, share: string) => `The prefix ${prefix} uses ${share} of its limit.`,
+    prefixFull: (prefix: string, share: string) =>
+      `The prefix ${prefix} uses ${share} of its limit, and writes to it are rejected.`,
+    prefixAdvice:
+      'New keys must fit into 80% of the limit. Delete unused keys and compact, or raise the limit in --quota-prefix-bytes. Other prefixes are not affected.',
+    prefixRulesDiffer: (names: readonly string[]) => ({
+      title: `The rules of --quota-prefix-bytes differ among ${members(names)}.`,
+      advice:
+        'Each member applies its own rules. Run etcdctl doctor to list them, and restart the members with the same value.',
+    }),
+    prefixRulesUnenforced: (names: readonly string[]) => ({
+      title: `The limits of --quota-prefix-bytes are not enforced on ${members(names)}.`,
+      advice:
+        'Writes through a member of etcd are counted, but never rejected. Replace it with etcd-ts, or point clients at the other members.',
+    }),
     neverCompacted: (history: string | undefined) => ({
       title: 'The history has never been compacted.',
       advice: `${history ? `It takes ${history}, and` : 'It'} grows with every write. Compact it now, and set --auto-compaction-retention.`,
@@ -288,6 +303,9 @@ export const cluster = {
     },
     deleteHow: 'Deleted keys become history, so their space is freed by the next step.',
     largest: 'Largest',
+    prefixLimits: 'Limits per prefix',
+    limitsHow: 'History counts. New keys must fit into 80% of a limit, and updates into 100%.',
+    moreLimits: (prefixes: string) => `Emptier prefixes not shown: ${prefixes}`,
     browse: 'Browse keys by size',
     compactHow: (history: string | undefined) =>
       `This frees ${history ?? 'space'} by discarding old values and deleted keys for good.`,

@@ -8,6 +8,8 @@ export const failures = {
   compacted: 'This revision has been compacted.',
   futureRevision: 'This revision does not exist yet.',
   noSpace: 'The storage quota is exceeded. Free up space on the Cluster page.',
+  prefixQuotaExceeded:
+    'The write does not fit into the limit of its prefix, and was not applied. Free up space on the Cluster page, or raise the limit in --quota-prefix-bytes.',
   requestTooLarge: "The request exceeds the cluster's size limit.",
   learnerNotReady: 'The learner has not caught up yet. Try again shortly.',
   tooManyLearners: 'The cluster has the maximum number of learners. Promote or remove one first.',

@@ -89,6 +89,8 @@ export const keys = {
   recreatesDeleted: (keys: number, text: string) =>
     `${text} of the new keys ${keys === 1 ? 'was' : 'were'} deleted after the export.`,
   mayBeStale: 'Keys are read from one member without a quorum, and may be stale.',
+  keepHistory: (revision: number) =>
+    `Do not compact beyond revision ${revision}: that would discard the values to restore.`,
   undoStopped: (unknown: number) =>
     `The undo is incomplete.${unknown > 0 ? ` ${unknown} more may have been restored.` : ''}`,
   writeKeys: (keys: number, text: string) => (keys === 1 ? 'Import 1 key' : `Import ${text} keys`),

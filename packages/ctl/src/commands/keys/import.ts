@@ -30,6 +30,9 @@ const DELETION_NOTES = {
   possibly: ' (new, or deleted after the export)',
 }
 const SAMPLE_BYTES = 40
+const PREFIX_ADVICE =
+  'Raise the limit in --quota-prefix-bytes, or delete keys of that prefix and compact. A compaction discards the\n' +
+  'history that an undo needs, and requires a new plan, without --rev.'
 
 export const importCommand: Command = {
   name: 'import',
@@ -156,6 +159,7 @@ async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
       error === signal.reason ? 'interrupted' : failureText(error),
       'The import is incomplete: only the listed changes were made.',
       unknown.length > 0 && `Of the ${unknown.length} marked with ?, either all or none were made.`,
+      error instanceof WriteError && error.cause.reason === 'prefixQuotaExceeded' && PREFIX_ADVICE,
       !isCompacted(error) && resume,
     ]
     throw new ExitError(ExitCode.Error, text.filter(Boolean).join('\n'), { cause: error })
