@@ -147,7 +147,7 @@ void describe('limits per prefix', { concurrency: true }, () => {
     cluster.block(leader, lagging!)
     const put = (key: string): Promise<unknown> => lagging!.grpc.call(Put, pair(key, 0.45 * LIMIT))
     await assert.rejects(put('/t/a/first'), /timed out/)
-    await assert.rejects(put('/t/a/second'), /too many requests/)
+    await assert.rejects(put('/t/a/second'), /no leader|too many requests/)
     cluster.heal()
     await cluster.settled()
     assert.ok((await usedBytes(leader.grpc)) < 0.8 * LIMIT)

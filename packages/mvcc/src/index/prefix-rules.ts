@@ -15,9 +15,9 @@ export function patternOf({ prefix, isPerDirectory }: PrefixRule): string {
 
 const SLASH = 0x2f
 
-/** Finds the rule with the longest match for a key, without allocating. */
+/** Finds the rule with the longest prefix that matches a key, without allocating. */
 export class PrefixRules {
-  /** In the order of their prefixes. */
+  /** In the order of their prefixes. Of two with the same prefix, that for its directories is the later one. */
   readonly #rules: readonly PrefixRule[]
   /** For each rule, the last one before it whose prefix also starts its own, or -1. */
   readonly #parents: number[] = []
@@ -25,12 +25,12 @@ export class PrefixRules {
   matchedLength = 0
 
   constructor(rules: readonly PrefixRule[]) {
-    this.#rules = rules.toSorted((a, b) => Buffer.compare(a.prefix, b.prefix))
+    this.#rules = rules.toSorted((a, b) => Buffer.compare(a.prefix, b.prefix) || (a.isPerDirectory ? 1 : -1))
     for (const [i, { prefix }] of this.#rules.entries())
       this.#parents.push(this.#enclosing(i - 1, prefix, 0, prefix.length))
   }
 
-  /** Matches the key `bytes[start, end)`. A rule that names a directory wins over one for all directories. */
+  /** Matches the key `bytes[start, end)`. */
   match(bytes: Uint8Array, start: number, end: number): PrefixRule | undefined {
     let low = -1
     for (let high = this.#rules.length; high - low > 1;) {
@@ -38,8 +38,6 @@ export class PrefixRules {
       if (compareStart(this.#rules[middle]!.prefix, bytes, start, end) <= 0) low = middle
       else high = middle
     }
-    let best: PrefixRule | undefined
-    this.matchedLength = 0
     // Every prefix of the key is a prefix of the last rule that sorts before the key.
     for (let i = this.#enclosing(low, bytes, start, end); i >= 0; i = this.#parents[i]!) {
       const rule = this.#rules[i]!
@@ -48,11 +46,10 @@ export class PrefixRules {
         while (at < end && bytes[at] !== SLASH) at++
         if (at++ === end) continue
       }
-      if (at - start <= this.matchedLength) continue
       this.matchedLength = at - start
-      best = rule
+      return rule
     }
-    return best
+    return undefined
   }
 
   /** @returns the first of rule `i` and its parents whose prefix starts the key, or -1 */

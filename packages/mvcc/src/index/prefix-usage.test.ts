@@ -25,7 +25,7 @@ for (const [key, patterns, name] of [
   ['/t/k', ['/t/*/'], undefined],
   ['/t/k', ['/t/*/', '/t/'], '/t/'],
   ['/t/a/k', ['/t/*/', '/t/'], '/t/a/'],
-  ['/t/large/k', ['/t/*/', '/t/la'], '/t/large/'],
+  ['/t/large/k', ['/t/*/', '/t/la'], '/t/la'],
   ['/t/a/b/k', ['/t/*/', '/t/a/b'], '/t/a/b'],
   ['/t/a/k', ['/t/*/', '/t/a/*/'], '/t/a/'],
   ['/t/z/k', ['/', '/t/a/', '/t/b/', '/u/'], '/'],
@@ -47,15 +47,15 @@ test('a rule that names a directory wins over the one for all directories', asyn
 /** Sums the rows of the backend by the longest match, which it finds by trying every rule. */
 function recount({ backend }: TestStore, patterns: readonly string[]): Map<string, number> {
   const [sums, seen] = [new Map<string, number>(), new Set<string>()]
+  const lengthOf = (pattern: string): number => pattern.length - (pattern.endsWith('*/') ? 1.5 : 0)
+  const longestFirst = patterns.toSorted((a, b) => lengthOf(b) - lengthOf(a))
   const row = backend.allRows('key')
   while (row.next()) {
     const key = fromBytes(mvccpb.KeyValue.decode(row.bytes.subarray(row.valueAt, row.end)).key)
     if (!seen.has(key) && isTombstoneKey(row.bytes.subarray(row.keyAt, row.valueAt))) continue
     seen.add(key)
-    const matches = patterns.map(
-      (pattern) => new RegExp(`^${pattern.replace('*', '[^/]*')}`).exec(key)?.[0] ?? '',
-    )
-    const name = matches.toSorted((a, b) => b.length - a.length)[0]!
+    const matches = longestFirst.map((pattern) => new RegExp(`^${pattern.replace('*', '[^/]*')}`).exec(key))
+    const name = matches.find((match) => match !== null)?.[0] ?? ''
     if (name !== '')
       sums.set(name, (sums.get(name) ?? 0) + rowBytes(row.valueAt - row.keyAt, row.end - row.valueAt))
   }

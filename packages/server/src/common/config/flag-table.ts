@@ -27,7 +27,7 @@ const member = group('Member', [
   flag('uint', 'max-snapshots', '5', 'Number of snapshot files to keep; 0 keeps all.'),
   flag('uint', 'max-wals', '5', 'Number of WAL files to keep; 0 keeps all.'),
   flag('int64', 'quota-backend-bytes', '0', 'Size of the data, history included, at which the NOSPACE alarm is raised and writes are rejected, in bytes; 0 means 2 GiB, negative means no limit.'),
-  flag('strings', 'quota-prefix-bytes', '', 'Limits on the size of prefixes, history included, as PREFIX=SIZE; a final */ gives each directory its own limit, as in /registry/*/=512MiB. Set it alike on all members.'),
+  flag('strings', 'quota-prefix-bytes', '', 'Limits on the size of prefixes, history included, as one comma-separated list of PREFIX=SIZE; a final */ gives each directory its own limit, as in /registry/*/=512MiB. Set it alike on all members.'),
   flag('int64', 'disk-reserve-bytes', '0', 'Free disk space below which this member rejects writes that add data, in bytes; 0 means up to 5% of the file system, within 16 to 256 MiB, negative means none.'),
   flag('bool', 'quota-warnings', 'true', 'Log a warning when the database reaches 80% and 90% of its quota.'),
   flag('bool', 'auto-disarm-nospace', 'true', 'Disarm a NOSPACE alarm that the quota raised once all members have room again; false on any member keeps it.'),

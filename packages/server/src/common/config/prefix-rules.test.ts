@@ -14,6 +14,7 @@ for (const [text, rules] of [
   ['/a/=1000,/b/*/=512MiB', '/a/ 1000,/b/*/ 536870912'],
   ['a=1Ki,b=1.5GB,c=2 kb,d=7B,*/=1Ti', 'a 1024,b 1500000000,c 2000,d 7,*/ 1099511627776'],
   [' /a/ = 1,\r\n/b/=2,', '/a/ 1,/b/ 2'],
+  ['/a/=1\r\n/b/=2\n', '/a/ 1,/b/ 2'],
   ['/env=prod/=5', '/env=prod/ 5'],
 ] as const)
   test(`the rules ${JSON.stringify(text)} are accepted`, () => assert.equal(read(text), rules))
@@ -25,6 +26,8 @@ for (const [rule, problem] of [
   ['/b*/=5', 'a star must be'],
   ['/*/b/=5', 'a star must be'],
   ["'/b/=5", 'remove the quotes'],
+  ['/b/=1MiB /c/=5', 'separate the rules'],
+  ['/b/=1;/c/=5', 'separate the rules'],
   ['/b/=0', 'the size must be'],
   ['/b/=-1', 'the size must be'],
   ['/b/=', 'the size must be'],

@@ -13,14 +13,17 @@ const SIZE = /^(\d+(?:\.\d+)?) ?(?:([KMGT])(i)?)?B?$/i
  */
 export function parsePrefixRules(items: readonly string[]): PrefixRule[] {
   const patterns = new Set<string>()
-  // Lists are written with a space or a line break after each comma, and templates leave empty items.
-  const texts = items.map((item) => item.trim()).filter((text) => text !== '')
+  // Lists are written with a space after each comma, or as a block of lines, and templates leave empty items.
+  const texts = items
+    .flatMap((item) => item.split('\n').map((line) => line.trim()))
+    .filter((text) => text !== '')
   return texts.map((text) => {
     const wrong = (problem: string): ConfigError =>
       new ConfigError(`invalid rule ${quote(text)} in --quota-prefix-bytes: ${problem}`)
     const at = text.lastIndexOf('=')
     if (at <= 0) throw wrong('expected PREFIX=SIZE, such as /app/=512MiB')
     const pattern = text.slice(0, at).trimEnd()
+    if (/=\s*\d[\w.]*[\s;]/.test(pattern)) throw wrong('separate the rules with commas')
     const isPerDirectory = pattern === PER_DIRECTORY || pattern.endsWith(`/${PER_DIRECTORY}`)
     const prefix = isPerDirectory ? pattern.slice(0, -PER_DIRECTORY.length) : pattern
     if (prefix.includes('*')) throw wrong('a star must be the whole last directory, as in /app/*/')

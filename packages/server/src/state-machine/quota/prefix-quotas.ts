@@ -1,4 +1,4 @@
-import { type etcdserverpb, quote, statusTable } from '@etcd-ts/api'
+import { ApiError, type etcdserverpb, quote, statusTable } from '@etcd-ts/api'
 import { GrpcError } from '@etcd-ts/grpc'
 import { type MvccStore, type PrefixAccount, type PrefixRule, patternOf } from '@etcd-ts/mvcc'
 import { type Clock, type Recursion, type Task, inSteps } from '@etcd-ts/platform'
@@ -22,7 +22,7 @@ export interface PrefixQuotasParts {
   readonly config: Pick<ServerConfig, 'quotaPrefixRules'>
   readonly store: Pick<MvccStore, 'prefixAccounts' | 'prefixAccount' | 'prefixCostOf'>
   readonly cluster: Pick<Cluster, 'size'>
-  readonly loop: Pick<RaftLoop, 'catchUp'>
+  readonly loop: Pick<RaftLoop, 'catchUp' | 'leader'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly logger: Logger
   readonly limitLog: LimitLog
@@ -101,23 +101,27 @@ export class PrefixQuotas {
    * Decides on a request. If it passes, it must be proposed with its `reservation` before anything else runs.
    *
    * @returns undefined if it passes. Otherwise a function that counts the rejection and returns its error. That tells the usage, so
-   *   check the caller's permission first. It is `tooManyRequests` if only writes with an unknown outcome leave no room
+   *   check the caller's permission first
    */
   rejectionOf(claims: Claims): (() => Error) | undefined {
-    const { store, cluster, limitLog } = this.#parts
+    const { store, cluster, loop, limitLog } = this.#parts
     if (this.#inDoubt.size > 0) this.#catchUp()
-    let isInDoubt = this.#inDoubt.size >= IN_DOUBT_PREFIXES_MAX
+    let isCrowded = this.#inDoubt.size >= IN_DOUBT_PREFIXES_MAX
+    let ofBurst: (() => Error) | undefined
     for (const claim of claims) {
       const { name, rule, bytes, barred } = claim
       const usedBytes = store.prefixAccount(name)?.bytes ?? 0
+      const roomBytes = (barred === undefined ? 1 : NEW_KEYS_SHARE) * rule.limitBytes - usedBytes - bytes
+      if (roomBytes < 0) return () => this.#reject(claim, usedBytes, 0)
       // The other members are probably admitting as much, and this one cannot know.
       const pendingBytes = cluster.size * (this.#inFlight.get(name) ?? 0)
-      const roomBytes = (barred === undefined ? 1 : NEW_KEYS_SHARE) * rule.limitBytes - usedBytes - bytes
-      if (pendingBytes > roomBytes)
-        return () => this.#reject(claim, usedBytes, roomBytes >= 0 ? pendingBytes : 0)
-      isInDoubt ||= pendingBytes + cluster.size * (this.#inDoubt.get(name) ?? 0) > roomBytes
+      if (pendingBytes > roomBytes) ofBurst = () => this.#reject(claim, usedBytes, pendingBytes)
+      isCrowded ||= pendingBytes + cluster.size * (this.#inDoubt.get(name) ?? 0) > roomBytes
     }
-    return isInDoubt ? () => limitLog.exceeded('writes to a limited prefix that have timed out') : undefined
+    if (!isCrowded) return undefined
+    // The write would fit. If the others pile up because of an outage, the client should hear of that, and try another member.
+    if (loop.leader === 0n) return () => new ApiError('noLeader')
+    return ofBurst ?? (() => limitLog.exceeded('writes to a limited prefix that have timed out'))
   }
 
   /** Counts the bytes of a request while its proposal is pending. */
@@ -163,7 +167,7 @@ export class PrefixQuotas {
         prefix: labelOf(name),
         total,
         error: message,
-        advice: ADVICE,
+        advice: pendingBytes > 0 ? undefined : ADVICE,
       })
     }
     return new GrpcError(statusTable.prefixQuotaExceeded.code, message)
