@@ -26,7 +26,7 @@ interface Finding {
 }
 
 void test('a member with limits', async (t) => {
-  const flags = ['--unsafe-no-fsync', '--quota-prefix-bytes=/apps/*/=101000,/none/=10']
+  const flags = ['--unsafe-no-fsync', '--quota-prefix-bytes=/apps/*/=101000,/none/=10,/apps/loop/inner/=1MB']
   const { clientUrl } = await ServerProcess.start(t, { flags })
   const warnings: string[] = []
   const etcd = new Etcd({
@@ -93,6 +93,8 @@ void test('a member with limits', async (t) => {
   })
 
   await t.test("doctor's commands free a prefix that is full of history, and keep the latest", async () => {
+    // These have a limit of their own, and must not hide the history.
+    await fill('/apps/loop/inner/', 20)
     for (let i = 0; i < 8; i++) await fill('/apps/loop/', 1)
     await assert.rejects(fill('/apps/loop/', 1), REJECTION)
     const { kind, remedies } = await doctor()

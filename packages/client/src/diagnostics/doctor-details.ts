@@ -1,5 +1,5 @@
 /** The requests that make findings precise, but cost too much for a caller that polls. */
-import { bytesOf } from '@etcd-ts/api'
+import { bytesOf, textOf } from '@etcd-ts/api'
 import { ClusterView, type Details, type LeaseCounts } from './cluster-view.ts'
 import type { Visitor } from './doctor-visit.ts'
 import type { ClusterFacts, Finding } from './finding-types.ts'
@@ -13,6 +13,8 @@ const LEASES_MIN = 1000
 const PRECISION = 1.1
 /** A compaction for a prefix keeps as much history as fits into this share of its limit. */
 const COMPACTED_PREFIX_SHARE = 0.6
+/** How many of the limited prefixes inside another one are measured. */
+const NESTED_MAX = 20
 
 /** Leaves out whatever a member denies or does not deliver in time. */
 export async function detailsOf(
@@ -69,11 +71,17 @@ async function measurePrefix(visitor: Visitor, view: ClusterView): Promise<numbe
   const [fullest] = crowdedPrefixes(view)
   if (fullest === undefined) return undefined
   const { prefix, usedBytes, limitBytes } = fullest
-  // This includes the keys that a longer prefix limits, so the history is never overestimated.
-  const { liveBytes, historyBytes } = (
-    await client.diagnostics.usage({ prefix: bytesOf(prefix) }, { timeoutMs })
-  ).total!
-  if (Math.min(historyBytes, usedBytes - liveBytes) < WORTH_FREEING_SHARE * limitBytes) return undefined
+  const usageOf = (start: string) => client.diagnostics.usage({ prefix: bytesOf(start) }, { timeoutMs })
+  const { total, quotas } = await usageOf(prefix)
+  let { liveBytes } = total!
+  // The total includes the keys that a longer prefix limits. Those that are left in only make the history seem smaller.
+  const nested = quotas.map((quota) => textOf(quota.prefix)).filter((name) => name.length > prefix.length)
+  const outermost = nested
+    .slice(0, NESTED_MAX)
+    .filter((name) => !nested.some((other) => other !== name && name.startsWith(other)))
+  for (const name of outermost) liveBytes -= (await usageOf(name)).total!.liveBytes
+  if (Math.min(total!.historyBytes, usedBytes - liveBytes) < WORTH_FREEING_SHARE * limitBytes)
+    return undefined
   return revisionsWithin(visitor, view, prefix, COMPACTED_PREFIX_SHARE * limitBytes - liveBytes)
 }
 

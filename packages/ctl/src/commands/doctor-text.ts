@@ -184,7 +184,7 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
       return text(
         `A prefix is ${finding.kind === 'prefixFull' ? 'full, and writes to it are rejected' : 'filling up'}: ${fullest}.`,
         ...others.map((other) => `Also, ${other}.`),
-        'New keys must fit into 80 % of the limit, and updates into 100 %. History counts. Other prefixes are not affected.',
+        'New keys must fit into 80 % of the limit, and updates into 100 %. History counts. Keys outside this limit are not affected.',
         'Delete keys and run doctor again, or restart the members with a larger limit in --quota-prefix-bytes.',
       )
     }
