@@ -1,7 +1,7 @@
 // `npm run test:chart`: Helm installs the chart on a real API server with real controllers, and `PodRunner` runs the pods.
 // ETCD_TS_TRACE=1 prints the last lines of each container.
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, readdirSync, utimesSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, readdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
@@ -92,6 +92,28 @@ scenario('only the snapshots of the schedule expire', async (t) => {
     await run(command.map((word) => (word === '/backups' ? backups : word)))
     assert.deepEqual(readdirSync(backups).toSorted(), kept)
   }
+})
+
+scenario('a release has the limits per prefix that the manual passes in extraArgs', async (t) => {
+  const page = readFileSync(join(repositoryRoot, 'docs/operations/helm.md'), 'utf8')
+  const values = `--set-json=${/--set-json '(extraArgs=.*?)'/.exec(page)![1]!}`
+  const manifest = await run(['helm', 'template', CHART, values, '--show-only=templates/members.yaml'])
+  assert.ok(manifest.includes('- "--quota-prefix-bytes=/apps/*/=256MiB,/jobs/=1GiB"\n'))
+
+  const { pods, helm, etcdctl, rolledOut } = await prepareRelease(t)
+  await helm('install', 'etcd', CHART, '--set=replicaCount=1', values)
+  await rolledOut(1)
+  await etcdctl('etcd-0', 'put', '/apps/a/key', 'value')
+  const metrics = await pods.exec('etcd-0', 'curl', '--fail', 'http://127.0.0.1:2381/metrics')
+  assert.deepEqual(
+    metrics
+      .match(/^etcd_ts_prefix_quota_bytes.*/gm)
+      ?.map((line) => [line.split('"')[1], Number(line.split(' ')[1])]),
+    [
+      ['/apps/a/', 2 ** 28],
+      ['/jobs/', 2 ** 30],
+    ],
+  )
 })
 
 scenario('a release keeps its data through scaling and a lost volume', async (t) => {
