@@ -11,6 +11,8 @@ import { HostProgram } from '../deployment/three-hosts.ts'
 
 export const WAIT_MS = 120_000
 
+type Flags = Readonly<Record<string, string>>
+
 export class ApiServer {
   /** The path of a kubeconfig file for the administrator. */
   readonly kubeconfig: string
@@ -19,7 +21,13 @@ export class ApiServer {
   readonly #agent: Agent
   readonly #token = randomUUID()
 
-  private constructor(scope: Scope, pki: string, etcdUrls: readonly string[], port: number) {
+  private constructor(
+    scope: Scope,
+    pki: string,
+    etcdUrls: readonly string[],
+    port: number,
+    overrides: Flags,
+  ) {
     const directory = makeTempDir(scope, 'apiserver')
     const cluster = {
       server: `https://127.0.0.1:${port}`,
@@ -59,6 +67,7 @@ export class ApiServer {
       'etcd-compaction-interval': '20s',
       'event-ttl': '2s',
       'lease-reuse-duration-seconds': 1,
+      ...overrides,
     }
     const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`)
     this.#program = new HostProgram(spawn('kube-apiserver', words, { env: { PATH: process.env['PATH'] } }))
@@ -68,8 +77,13 @@ export class ApiServer {
   }
 
   /** Starts an API server with kubeadm's certificates in `pki`, and waits until it is ready. */
-  static async start(scope: Scope, pki: string, etcdUrls: readonly string[]): Promise<ApiServer> {
-    const server = new ApiServer(scope, pki, etcdUrls, await reservePort(scope))
+  static async start(
+    scope: Scope,
+    pki: string,
+    etcdUrls: readonly string[],
+    flags: Flags = {},
+  ): Promise<ApiServer> {
+    const server = new ApiServer(scope, pki, etcdUrls, await reservePort(scope), flags)
     await server.#program.log.waitFor(/Serving securely/, { timeoutMs: WAIT_MS })
     for (const path of ['/readyz', '/api/v1/namespaces/default']) {
       await eventually(
@@ -79,6 +93,10 @@ export class ApiServer {
       )
     }
     return server
+  }
+
+  get logLines(): readonly string[] {
+    return this.#program.log.lines
   }
 
   /** Resolves when the response begins. */
