@@ -21,6 +21,7 @@ import { DurabilityCheck } from './durability-check.ts'
 import { ExpiryCheck } from './expiry-check.ts'
 import { type Feature, chooseFeatures, lengthFor, optionsFor } from './features.ts'
 import { MembershipCheck } from './membership-check.ts'
+import { PrefixCheck } from './prefix-check.ts'
 import type { RunningMember } from './running-member.ts'
 import { CLOCK_SPEED_MAX, type ClusterOptions, SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
@@ -39,6 +40,8 @@ export interface SimulationOptions extends Pick<
 > {
   /** Overrides the features that the seed would choose. */
   readonly features?: readonly Feature[] | undefined
+  /** Enabled in addition. */
+  readonly moreFeatures?: readonly Feature[]
 }
 
 export class ClusterSimulation {
@@ -52,6 +55,7 @@ export class ClusterSimulation {
   readonly #watchers: SimWatchers
   readonly #membership: MembershipCheck
   readonly #expiry: ExpiryCheck
+  readonly #prefixes: PrefixCheck | undefined
   /** Undefined with a planted bug, which has to be found by its consequences. */
   readonly #durability: DurabilityCheck | undefined
   readonly #checked = new Map<Node, CheckedMember>()
@@ -64,13 +68,14 @@ export class ClusterSimulation {
     this.#random = random
     this.#trace = options.trace
     const chosen = chooseFeatures(random)
-    this.features = new Set(options.features ?? chosen)
+    this.features = new Set([...(options.features ?? chosen), ...(options.moreFeatures ?? [])])
+    this.#prefixes = this.features.has('prefixQuotas') ? new PrefixCheck(random.fork()) : undefined
     const settings = optionsFor(this.features, random)
     this.cluster = new SimCluster(random.uint32(), {
       members: random.pick([3, 3, 3, 3, 3, 5]),
       ...settings,
       ...options,
-      flags: [...(settings.flags ?? []), ...(options.flags ?? [])],
+      flags: [...(settings.flags ?? []), ...(this.#prefixes?.flags ?? []), ...(options.flags ?? [])],
       opened: (node, running) => this.#opened(node, running),
       check: () => this.#checkMembers(),
     })
@@ -79,6 +84,7 @@ export class ClusterSimulation {
       clock,
       clockSpeedMax: CLOCK_SPEED_MAX,
       hasQuota: this.features.has('quota'),
+      hasPrefixQuotas: this.features.has('prefixQuotas'),
       isVersion34: this.features.has('version34'),
     })
     this.#generator = new ServiceGenerator(random.fork(), this.features)
@@ -157,6 +163,7 @@ export class ClusterSimulation {
     ])
     await cluster.settle('the state of all members', Promise.all(reads))
     this.count('watch events', await this.#watchers.check(nodes))
+    if (this.#prefixes !== undefined) await this.#checkRoomReturns(this.#prefixes)
     history.finish()
     this.count('entries', history.log.lastIndex)
     this.count('crashes', cluster.counts.crashes)
@@ -166,6 +173,24 @@ export class ClusterSimulation {
       'members added',
       cluster.nodes.filter(({ process }) => process).length - cluster.founders.length,
     )
+  }
+
+  /** After a delete and a compaction, every member has all the room of every prefix, whatever became of earlier writes. */
+  async #checkRoomReturns(prefixes: PrefixCheck): Promise<void> {
+    const { cluster, history } = this
+    await cluster.until('a response to each call', () => this.#waitingCalls === 0)
+    await cluster.rejoin()
+    const leader = cluster.leader!
+    await this.#insist(leader, { kind: 'deleteRange', key: '\0', rangeEnd: '\0' })
+    await this.#insist(leader, { kind: 'compact', revision: BigInt(history.state.revision) }, 'compacted')
+    await cluster.until('empty prefixes', () =>
+      this.#memberNodes().every((node) =>
+        node.running?.member.store.prefixAccounts().every(({ bytes }) => bytes === 0),
+      ),
+    )
+    // The quota of the whole store is checked after those of the prefixes.
+    for (const node of this.#memberNodes())
+      await this.#insist(node, prefixes.probe(node), 'database space exceeded')
   }
 
   #memberNodes(): Node[] {
@@ -194,6 +219,7 @@ export class ClusterSimulation {
     for (const node of this.cluster.serving) {
       if (this.features.has('indexChecks')) node.parts.store.checkInvariants()
       if (!node.loop.isApplying) this.#membership.checkIfChanged(node)
+      if (this.#prefixes?.recount(node)) this.count('recounts of prefixes')
     }
     this.#expiry.check()
   }
@@ -212,7 +238,10 @@ export class ClusterSimulation {
       if (features.has('watchers') && random.chance(0.3)) this.#watchers.act(node)
       for (let left = random.between(1, BURST_CALLS_MAX); left > 0; left--) {
         if (random.chance(0.4)) node = random.pick(serving)
-        const call = this.#generator.next(history.state)
+        const call =
+          this.#prefixes && random.chance(0.3)
+            ? this.#prefixes.nextCall()
+            : this.#generator.next(history.state)
         if (features.has('collidingIds') && !this.#isUnique(call)) continue
         const send = features.has('client') && random.chance(0.5) ? throughClient(cluster, call) : undefined
         this.call(node, call, this.#generator.userFor(call), send).catch((error: unknown) =>
@@ -244,24 +273,26 @@ export class ClusterSimulation {
     const answer = await this.#checked.get(node)?.call(call, user, send)
     this.#waitingCalls--
     if (answer === undefined) return undefined
-    this.count(answer.kind === 'error' ? answer.message : call.kind)
+    this.count(
+      answer.kind === 'error' ? answer.message.replace(/(?<=prefix quota exceeded).*/, '') : call.kind,
+    )
     this.cluster.note(
       `${node.name} ${call.kind}: ${answer.kind === 'error' ? answer.message : answer.revision}`,
     )
     return answer
   }
 
-  /** Retries a call until it succeeds, unless the member is a learner or has been removed. */
-  async #insist(node: Node, call: ServiceCall): Promise<void> {
+  /** Retries a call until it succeeds or its error contains `harmless`, unless the member is a learner or has been removed. */
+  async #insist(node: Node, call: ServiceCall, harmless = 'already exists'): Promise<void> {
     const { cluster } = this
+    let answer: ServiceAnswer | undefined
     for (let tries = 0; tries < TRIES_MAX; tries++) {
-      const answer = await cluster.settle(`a response of ${node.name}`, this.call(node, call))
-      if (answer !== undefined && (answer.kind !== 'error' || answer.message.includes('already exists')))
-        return
+      answer = await cluster.settle(`a response of ${node.name}`, this.call(node, call))
+      if (answer !== undefined && (answer.kind !== 'error' || answer.message.includes(harmless))) return
       if (!cluster.members().some((member) => cluster.nodeOf(member) === node && !member.isLearner)) return
       // A member that was added late fails to join if the membership changes during its start. An operator restarts it.
       await (node.failure === undefined ? cluster.pass(100) : cluster.rejoin())
     }
-    throw new HistoryError(`${node.name} takes no write: ${cluster.describe()}`)
+    throw new HistoryError(`${node.name} takes no write (${show(answer)}): ${cluster.describe()}`)
   }
 }

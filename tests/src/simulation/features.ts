@@ -33,7 +33,10 @@ export const allFeatures = [
   /** Snapshots have etcd's format, which the receiver imports. */
   'bboltSnapshots',
 ] as const
-export type Feature = (typeof allFeatures)[number]
+export type Feature =
+  | (typeof allFeatures)[number]
+  /** Prefixes have limits, some of which are reached. A test has to ask for it, because it rejects many of a seed's writes. */
+  | 'prefixQuotas'
 
 /** The probability that a seed enables a feature. Default: one half. */
 const CHANCES: Partial<Record<Feature, number>> = {

@@ -17,6 +17,7 @@ const onlyConsequences: Edit[] = [
 ]
 const SEARCH = 'search/search.test.js'
 const WHOLE = 'whole/whole-simulation.test.js'
+const PREFIXES = 'prefix-quotas.test.js'
 const RAFT_SIMULATION = '../../../packages/raft/dist/simulation/simulation.test.js'
 
 const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: string]; finds: RegExp }[] = [
@@ -115,6 +116,30 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
     run: [WHOLE, 'in trouble'],
     finds: /did not come.* removed/,
   },
+  {
+    rule: 'a snapshot keeps the limits of prefixes',
+    edits: [['/mvcc/dist/store.js', ', this.#options.prefixRules)', ')']],
+    run: [PREFIXES, 'clusters with .* in trouble'],
+    finds: /but its rows add up to/,
+  },
+  {
+    rule: 'the usage of a prefix includes the whole of a tombstone',
+    edits: [['/row-sizes.js', 'REVISION_KEY_BYTES + 1', 'REVISION_KEY_BYTES']],
+    run: [PREFIXES, 'clusters with .* in trouble'],
+    finds: /but its rows add up to/,
+  },
+  {
+    rule: 'a failed write releases its bytes',
+    edits: [
+      [
+        '/prefix-quotas.js',
+        'addAll(this.#inFlight, claims, -1)',
+        'if (isApplied) addAll(this.#inFlight, claims, -1)',
+      ],
+    ],
+    run: [PREFIXES, 'clusters with .* in trouble'],
+    finds: /takes no write.*writes in flight/,
+  },
 ]
 
 const moduleOf = (source: string): string => `data:text/javascript,${encodeURIComponent(source)}`
@@ -138,7 +163,7 @@ for (const { rule, edits, run, finds } of cases) {
   void test(`${file.split('/').at(-1)} fails unless ${rule}`, (t) => {
     const { NODE_TEST_CONTEXT: _, ETCD_TS_SEED: __, ...env } = process.env
     // It stops at the first seed that fails.
-    if (file === WHOLE) env['ETCD_TS_SCALE'] = '30'
+    if (file === WHOLE || file === PREFIXES) env['ETCD_TS_SCALE'] = '30'
     const args = [
       `--import=${new URL('../../../scripts/testing/simulation-process.mjs', import.meta.url).href}`,
       `--import=${preloadOf(edits)}`,

@@ -3,14 +3,15 @@ import { test } from 'node:test'
 import { firstSeed, trace, underSeed } from '@etcd-ts/testkit'
 import type { ClusterSimulation, SimulationOptions } from './cluster-simulation-run.ts'
 
-type Constructor = new (seed: number, options: Pick<SimulationOptions, 'trace'>) => ClusterSimulation
+type Options = Pick<SimulationOptions, 'trace' | 'moreFeatures'>
+type Constructor = new (seed: number, options: Options) => ClusterSimulation
 
 /** A long run prints each failure at once, and goes on. */
 const keepsGoing = process.env['ETCD_TS_KEEP_GOING'] === '1'
 
-function survivor(Simulation: Constructor, seed: number): Promise<ClusterSimulation> {
+function survivor(Simulation: Constructor, seed: number, options: Options): Promise<ClusterSimulation> {
   return underSeed(seed, async () => {
-    const simulation = new Simulation(seed, { trace })
+    const simulation = new Simulation(seed, { trace, ...options })
     await simulation.survive().catch((cause: unknown) => {
       throw new Error(`with ${[...simulation.features].join(', ')}`, { cause })
     })
@@ -23,13 +24,18 @@ function messagesOf(error: unknown): string[] {
   return error instanceof Error ? [error.message, ...messagesOf(error.cause)] : []
 }
 
-export function testSeeds(what: string, tried: readonly number[], Simulation: Constructor): void {
+export function testSeeds(
+  what: string,
+  tried: readonly number[],
+  Simulation: Constructor,
+  options: Options = {},
+): void {
   void test(`${tried.length} ${what} in trouble give the responses of the model, for each seed`, async (context) => {
     const total = new Map<string, number>()
     const failed: number[] = []
     for (const seed of tried) {
       try {
-        const { counts } = await survivor(Simulation, seed)
+        const { counts } = await survivor(Simulation, seed, options)
         for (const [name, times] of counts) total.set(name, (total.get(name) ?? 0) + times)
       } catch (error) {
         if (!keepsGoing) throw error
@@ -42,7 +48,10 @@ export function testSeeds(what: string, tried: readonly number[], Simulation: Co
   })
 
   void test('the same seed gives the same history', async () => {
-    const [first, second] = [await survivor(Simulation, firstSeed), await survivor(Simulation, firstSeed)]
+    const [first, second] = [
+      await survivor(Simulation, firstSeed, options),
+      await survivor(Simulation, firstSeed, options),
+    ]
     assert.deepEqual(second.cluster.journal, first.cluster.journal)
   })
 }

@@ -25,6 +25,8 @@ export interface LogHistoryOptions {
   readonly clockSpeedMax?: number
   /** Whether members can exceed their quota. The model has no sizes: a member may then reject a write, and raise or disarm its own alarm, at any time. */
   readonly hasQuota?: boolean
+  /** Whether prefixes have limits. A member may then reject a write at any time, and must not apply it. */
+  readonly hasPrefixQuotas?: boolean
   /** Whether the cluster has the version 3.4. The model does not know its more lenient checks of permissions. */
   readonly isVersion34?: boolean
 }
@@ -69,6 +71,7 @@ const TURNED_AWAY: readonly (ErrorReason | undefined)[] = [
   'tooManyRequests',
 ]
 const DISK_FULL = /^etcdserver: the disk of member \w+ is full/
+const PREFIX_FULL = /^etcdserver: prefix quota exceeded/
 
 /**
  * Checks the requests and responses of a cluster's clients against the log that its members apply.
@@ -213,7 +216,10 @@ export class LogHistory {
     const { call, text } = begun
     if (answer.kind === 'error') {
       const reason = errorReason(answer.message)
-      const isFull = reason === 'noSpace' && this.#options.hasQuota === true && costsSpace(call)
+      const { hasQuota = false, hasPrefixQuotas = false } = this.#options
+      const isFull =
+        (reason === 'noSpace' ? hasQuota : hasPrefixQuotas && PREFIX_FULL.test(answer.message)) &&
+        costsSpace(call)
       const isTurnedAway = isFull || DISK_FULL.test(answer.message) || TURNED_AWAY.includes(reason)
       if (!isTurnedAway && UNKNOWN_OUTCOMES.includes(answer.code)) return
       if (text !== undefined) this.#errors.set(text, answer)

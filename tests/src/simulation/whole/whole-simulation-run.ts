@@ -43,11 +43,11 @@ export class WholeSimulation extends ClusterSimulation {
   #hasFaults = false
   #keys = 0
 
-  constructor(seed: number, { trace }: Pick<SimulationOptions, 'trace'> = {}) {
+  constructor(seed: number, options: Pick<SimulationOptions, 'trace' | 'moreFeatures'> = {}) {
     const random = new SeededRandom(seed).fork()
     const corrupts = random.chance(0.35)
     super(seed, {
-      trace,
+      ...options,
       members: random.chance(0.1) ? 5 : 3,
       features: chooseFeatures(random).filter((feature) => !LEFT_OUT.includes(feature) && random.chance(0.7)),
       flags: [
