@@ -89,14 +89,11 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     activity.countKey(request.key, true)
     const requester = requesters.of(call)
     const claims = prefixQuotas?.claimsOfPut(request)
-    const rejection = claims && prefixQuotas!.rejectionOf(claims)
-    if (rejection !== undefined) {
-      access.put(requester, request)
-      throw rejection()
-    }
+    // Apply will deny a caller without permission, who must neither learn the usage of a prefix nor take its room meanwhile.
+    const reservation = claims && access.mayPut(requester, request) ? prefixQuotas!.admit(claims) : undefined
     spaceAlarm.checkRoom(putCost(request))
     const waiter = new PutCall(call, callParts, sent.kept)
-    waiter.reservation = claims && prefixQuotas!.reservation(claims)
+    waiter.reservation = reservation
     proposer.propose(sent, waiter, requester)
   })
 
@@ -112,20 +109,17 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     const isRewritten = requester !== undefined && (yield* access.normalizeEmptyRanges(requester, request))
     yield* access.proposedTxn(requester, request)
     const claims = prefixQuotas && cost > 0 ? yield* prefixQuotas.claimsOfTxn(request) : undefined
+    const isLimited = claims !== undefined && (yield* access.mayTxn(requester, request))
     const guarded = access.guardReads(requester, request)
     const isAsSent = sent !== undefined && !isRewritten && guarded === request && !readsAtRevision(request)
     const nested = isAsSent ? undefined : yield* encodeInSteps(etcdserverpb.TxnRequest, nestRanges(guarded))
-    // A txn that passes does not pause from here to its proposal.
-    const rejection = claims && prefixQuotas!.rejectionOf(claims)
-    if (rejection !== undefined) {
-      yield* access.txn(requester, request)
-      throw rejection()
-    }
+    // The txn must not pause between its admission and its proposal.
+    const reservation = isLimited ? prefixQuotas!.admit(claims) : undefined
     spaceAlarm.checkRoom(cost)
     const waiter = isAsSent
       ? new TxnCall(call, callParts, sent.kept)
       : new NestedTxnCall(call, callParts, request)
-    waiter.reservation = claims && prefixQuotas!.reservation(claims)
+    waiter.reservation = reservation
     if (isAsSent) proposer.propose(sent, waiter, requester)
     else proposer.proposeEncoded(ProposalField.txn, nested!, waiter, requester)
   }

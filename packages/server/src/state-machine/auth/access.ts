@@ -42,6 +42,24 @@ export class Access {
     if (prevKv) authStore.checkRead(requester, key)
   }
 
+  /** Whether `put` passes now. Apply has the last word, because this member's permissions may be stale. */
+  mayPut(requester: Requester | undefined, request: etcdserverpb.PutRequest): boolean {
+    return (
+      !this.#parts.authStore.isEnabled || allows(() => this.put(requester, request), request.key, undefined)
+    )
+  }
+
+  /** Like `mayPut`. */
+  *mayTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): Task<boolean> {
+    try {
+      yield* this.txn(requester, request)
+      return true
+    } catch (error) {
+      if (error instanceof ApiError) return false
+      throw error
+    }
+  }
+
   deleteRange(
     requester: Requester | undefined,
     { key, rangeEnd, prevKv }: etcdserverpb.DeleteRangeRequest,

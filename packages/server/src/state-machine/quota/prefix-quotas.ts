@@ -98,34 +98,29 @@ export class PrefixQuotas {
   }
 
   /**
-   * Decides on a request. If it passes, it must be proposed with its `reservation` before anything else runs.
+   * Decides on a request, which must then be proposed before anything else runs.
    *
-   * @returns undefined if it passes. Otherwise a function that counts the rejection and returns its error. That tells the usage, so
-   *   check the caller's permission first
+   * @returns what counts its bytes while its proposal is pending
+   * @throws GrpcError ResourceExhausted; ApiError `noLeader` or `tooManyRequests` if an outage has left it no room
    */
-  rejectionOf(claims: Claims): (() => Error) | undefined {
+  admit(claims: Claims): Reservation {
     const { store, cluster, loop, limitLog } = this.#parts
     if (this.#inDoubt.size > 0) this.#catchUp()
-    let isCrowded = this.#inDoubt.size >= IN_DOUBT_PREFIXES_MAX
-    let ofBurst: (() => Error) | undefined
     for (const claim of claims) {
       const { name, rule, bytes, barred } = claim
       const usedBytes = store.prefixAccount(name)?.bytes ?? 0
       const roomBytes = (barred === undefined ? 1 : NEW_KEYS_SHARE) * rule.limitBytes - usedBytes - bytes
-      if (roomBytes < 0) return () => this.#reject(claim, usedBytes, 0)
+      if (roomBytes < 0) throw this.#reject(claim, usedBytes, 0)
       // The other members are probably admitting as much, and this one cannot know.
       const pendingBytes = cluster.size * (this.#inFlight.get(name) ?? 0)
-      if (pendingBytes > roomBytes) ofBurst = () => this.#reject(claim, usedBytes, pendingBytes)
-      isCrowded ||= pendingBytes + cluster.size * (this.#inDoubt.get(name) ?? 0) > roomBytes
+      const inDoubtBytes =
+        this.#inDoubt.size < IN_DOUBT_PREFIXES_MAX ? (this.#inDoubt.get(name) ?? 0) : Infinity
+      if (pendingBytes + cluster.size * inDoubtBytes <= roomBytes) continue
+      // The write would fit. If the others pile up because of an outage, the client should hear of that, and try another member.
+      if (loop.leader === 0n) throw new ApiError('noLeader')
+      if (pendingBytes > roomBytes) throw this.#reject(claim, usedBytes, pendingBytes)
+      throw limitLog.exceeded('writes to a limited prefix that have timed out')
     }
-    if (!isCrowded) return undefined
-    // The write would fit. If the others pile up because of an outage, the client should hear of that, and try another member.
-    if (loop.leader === 0n) return () => new ApiError('noLeader')
-    return ofBurst ?? (() => limitLog.exceeded('writes to a limited prefix that have timed out'))
-  }
-
-  /** Counts the bytes of a request while its proposal is pending. */
-  reservation(claims: Claims): Reservation {
     return {
       hold: () => addAll(this.#inFlight, claims, 1),
       release: (isApplied) => {
