@@ -1,8 +1,8 @@
 // @ts-check
 // `node benchmarks/prefix-quotas.mjs [OTHER_BUILD...]`: what --quota-prefix-bytes costs, and how far a burst passes a limit.
 //
-// The servers take turns, and each figure is the median of its rounds. Every key is in one of 200 directories: half of them have a rule
-// of their own, and a rule for all directories limits the others.
+// The servers run at the same time, so that a noisy machine affects them alike, and each figure is the median of its rounds.
+// Every key is in one of 200 directories: half of them have a rule of their own, and a rule for all directories limits the others.
 import { fileURLToPath } from 'node:url'
 import { etcdserverpb, etcdts } from '@etcd-ts/api'
 import { inParallel } from './fill.mjs'
@@ -12,8 +12,9 @@ import { started } from './started.mjs'
 
 const { Put, Range, Txn } = etcdserverpb.KVService
 const { Usage } = etcdts.DiagnosticsService
-const ROUNDS = 9
-const PUTS = 30_000
+const PUT_ROUNDS = 21
+const START_ROUNDS = 5
+const PUTS = 15_000
 const KEYS = 1_000_000
 const BURST_LIMIT_BYTES = 8 * 2 ** 20
 const BURST_VALUE = Buffer.alloc(16 * 1024)
@@ -30,12 +31,12 @@ const servers = [
 ]
 started.push(...servers)
 
-/** @param {(server: Server, round: number) => Promise<number>} measure @returns {Promise<number[]>} a median for each server */
-async function medians(measure) {
-  const results = servers.map(() => /** @type {number[]} */ ([]))
-  for (let round = 0; round < ROUNDS; round++)
-    for (const [i, server] of servers.entries()) results[i]?.push(await measure(server, round))
-  return results.map(medianOf)
+/** @param {number} rounds @param {(server: Server, round: number) => Promise<number>} measure @returns {Promise<number[]>} a median for each server */
+async function medians(rounds, measure) {
+  const results = /** @type {number[][]} */ ([])
+  for (let round = 0; round < rounds; round++)
+    results.push(await Promise.all(servers.map((server) => measure(server, round))))
+  return servers.map((_, i) => medianOf(results.map((ofRound) => ofRound[i])))
 }
 
 /** Puts the keys from `first` on, 64 at a time. @param {Server} server @param {number} first @returns the CPU seconds per put */
@@ -95,22 +96,21 @@ async function burstShares(size) {
 }
 
 for (const server of servers) await server.start()
-const putSeconds = await medians((server, round) => putKeys(server, round * PUTS))
-for (const server of servers) {
-  await fillUp(server, ROUNDS * PUTS)
-  await server.stop()
-}
-const startSeconds = await medians(async (server) => {
+const putSeconds = await medians(PUT_ROUNDS, (server, round) => putKeys(server, round * PUTS))
+await Promise.all(servers.map((server) => fillUp(server, PUT_ROUNDS * PUTS).then(() => server.stop())))
+const startSeconds = await medians(START_ROUNDS, async (server) => {
   await server.start()
   const seconds = server.cpuSeconds()
   await server.stop()
   return seconds
 })
+for (const server of servers) await server.start()
+const updateSeconds = await medians(PUT_ROUNDS, (server, round) => putKeys(server, round * PUTS))
+for (const server of servers) await server.stop()
 for (const [i, { name }] of servers.entries()) {
-  const [put = 0, start = 0] = [putSeconds[i], startSeconds[i]]
-  console.log(
-    `${name}: CPU time ${(put * 1e6).toFixed(1)} µs per put, ${start.toFixed(2)} s for a start with a million keys`,
-  )
+  const [put, update] = [putSeconds[i], updateSeconds[i]].map((seconds = 0) => (seconds * 1e6).toFixed(1))
+  const start = `${startSeconds[i]?.toFixed(2)} s for a start with a million keys`
+  console.log(`${name}: CPU time ${put} µs per new key, ${update} µs per update, ${start}`)
 }
 for (const size of [3, 5]) {
   const percents = (await burstShares(size)).map((share) => `${Math.round(100 * share)}%`)

@@ -133,8 +133,8 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
     edits: [
       [
         '/prefix-quotas.js',
-        'addAll(this.#inFlight, claims, -1)',
-        'if (isApplied) addAll(this.#inFlight, claims, -1)',
+        'pendings[i].inFlight -= claims[i].bytes',
+        'if (isApplied) pendings[i].inFlight -= claims[i].bytes',
       ],
     ],
     run: [PREFIXES, 'clusters with .* in trouble'],

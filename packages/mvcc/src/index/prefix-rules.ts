@@ -15,56 +15,72 @@ export function patternOf({ prefix, isPerDirectory }: PrefixRule): string {
 
 const SLASH = 0x2f
 
-/** Finds the rule with the longest prefix that matches a key, without allocating. */
+/** Finds the rule with the longest prefix that matches a key, in a trie. It reads each byte once, and allocates nothing. */
 export class PrefixRules {
-  /** In the order of their prefixes. Of two with the same prefix, that for its directories is the later one. */
-  readonly #rules: readonly PrefixRule[]
-  /** For each rule, the last one before it whose prefix also starts its own, or -1. */
-  readonly #parents: number[] = []
+  /** For each byte, its column in `#children`. All bytes that are in no prefix have column 0. */
+  readonly #columns = new Uint16Array(256)
+  readonly #width: number
+  /** A row for each node, of which 0 is the root. 0 also means that there is no child. */
+  readonly #children: Uint32Array
+  /** By node: the rules for that prefix, if any. One for its directories comes first. */
+  readonly #rulesAt: (PrefixRule[] | undefined)[] = [undefined]
   /** The result of `match`: how many bytes of the key have matched, including the name of the directory. */
   matchedLength = 0
 
   constructor(rules: readonly PrefixRule[]) {
-    this.#rules = rules.toSorted((a, b) => Buffer.compare(a.prefix, b.prefix) || (a.isPerDirectory ? 1 : -1))
-    for (const [i, { prefix }] of this.#rules.entries())
-      this.#parents.push(this.#enclosing(i - 1, prefix, 0, prefix.length))
+    const allBytes = rules.flatMap(({ prefix }) => [...prefix])
+    let width = 1
+    for (const byte of new Set(allBytes)) this.#columns[byte] = width++
+    this.#width = width
+    this.#children = new Uint32Array((allBytes.length + 1) * width)
+    for (const rule of rules) {
+      let node = 0
+      for (const byte of rule.prefix) {
+        const cell = node * width + this.#columns[byte]!
+        if (this.#children[cell] === 0) this.#children[cell] = this.#rulesAt.push(undefined) - 1
+        node = this.#children[cell]!
+      }
+      const others = this.#rulesAt[node] ?? []
+      this.#rulesAt[node] = rule.isPerDirectory ? [rule, ...others] : [...others, rule]
+    }
   }
 
   /** Matches the key `bytes[start, end)`. */
   match(bytes: Uint8Array, start: number, end: number): PrefixRule | undefined {
-    let low = -1
-    for (let high = this.#rules.length; high - low > 1;) {
-      const middle = (low + high) >> 1
-      if (compareStart(this.#rules[middle]!.prefix, bytes, start, end) <= 0) low = middle
-      else high = middle
+    const rulesAt = this.#rulesAt
+    const children = this.#children
+    const columns = this.#columns
+    const width = this.#width
+    let found: PrefixRule | undefined
+    for (let at = start, node = 0; ; at++) {
+      const rules = rulesAt[node]
+      if (rules !== undefined) found = this.#firstMatch(rules, bytes, start, at, end) ?? found
+      if (at === end) return found
+      node = children[node * width + columns[bytes[at]!]!]!
+      if (node === 0) return found
     }
-    // Every prefix of the key is a prefix of the last rule that sorts before the key.
-    for (let i = this.#enclosing(low, bytes, start, end); i >= 0; i = this.#parents[i]!) {
-      const rule = this.#rules[i]!
-      let at = start + rule.prefix.length
-      if (rule.isPerDirectory) {
-        while (at < end && bytes[at] !== SLASH) at++
-        if (at++ === end) continue
-      }
-      this.matchedLength = at - start
+  }
+
+  /** @param rules whose prefix ends at `at` */
+  #firstMatch(
+    rules: PrefixRule[],
+    bytes: Uint8Array,
+    start: number,
+    at: number,
+    end: number,
+  ): PrefixRule | undefined {
+    for (const rule of rules) {
+      const matchedEnd = rule.isPerDirectory ? nextSlash(bytes, at, end) + 1 : at
+      if (matchedEnd > end) continue
+      this.matchedLength = matchedEnd - start
       return rule
     }
     return undefined
   }
-
-  /** @returns the first of rule `i` and its parents whose prefix starts the key, or -1 */
-  #enclosing(i: number, bytes: Uint8Array, start: number, end: number): number {
-    while (i >= 0 && compareStart(this.#rules[i]!.prefix, bytes, start, end) !== 0) i = this.#parents[i]!
-    return i
-  }
 }
 
-/** @returns 0 if the key `bytes[start, end)` starts with `prefix`, and otherwise the sign of their order */
-function compareStart(prefix: Uint8Array, bytes: Uint8Array, start: number, end: number): number {
-  for (let i = 0; i < prefix.length; i++) {
-    if (start + i === end) return 1
-    const difference = prefix[i]! - bytes[start + i]!
-    if (difference !== 0) return difference
-  }
-  return 0
+/** @returns `end` if there is none */
+function nextSlash(bytes: Uint8Array, at: number, end: number): number {
+  while (at < end && bytes[at] !== SLASH) at++
+  return at
 }

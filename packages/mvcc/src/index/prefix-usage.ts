@@ -31,8 +31,8 @@ const NAME_BYTES_MAX = 512
  */
 export class PrefixUsage {
   readonly #rules: PrefixRules
-  /** For each rule: its name, as `PrefixAccount.name` has it, and how many directories have an account of their own. */
-  readonly #ofRule = new Map<PrefixRule, { readonly name: string; directories: number }>()
+  /** For each rule: its own account, which its further directories share, and how many of them have another. */
+  readonly #ofRule = new Map<PrefixRule, { readonly own: Account; directories: number }>()
   readonly #byName = new Map<string, Account>()
   /** The number 0 stands for no account. */
   readonly #accounts: (Account | undefined)[] = [undefined]
@@ -42,11 +42,8 @@ export class PrefixUsage {
 
   constructor(rules: readonly PrefixRule[]) {
     this.#rules = new PrefixRules(rules)
-    for (const rule of rules) {
-      const name = patternOf(rule)
-      this.#ofRule.set(rule, { name, directories: 0 })
-      this.#open(name, rule)
-    }
+    for (const rule of rules)
+      this.#ofRule.set(rule, { own: this.#open(patternOf(rule), rule), directories: 0 })
   }
 
   /** The prefixes that a rule names, and the directories that have keys. In no particular order. */
@@ -67,12 +64,11 @@ export class PrefixUsage {
   forNewKey(bytes: Uint8Array, start: number, end: number): PrefixAccount | undefined {
     const rule = this.#rules.match(bytes, start, end)
     if (rule === undefined) return undefined
-    const { name: ofRule, directories } = this.#ofRule.get(rule)!
+    const { own, directories } = this.#ofRule.get(rule)!
     const length = this.#rules.matchedLength
-    const name =
-      rule.isPerDirectory && length <= NAME_BYTES_MAX ? latin1(bytes, start, start + length) : ofRule
-    const account = this.#byName.get(name)
-    return account ?? (directories < DIRECTORIES_MAX ? { name, rule, bytes: 0 } : this.#byName.get(ofRule))
+    if (!rule.isPerDirectory || length > NAME_BYTES_MAX) return own
+    const name = latin1(bytes, start, start + length)
+    return this.#byName.get(name) ?? (directories < DIRECTORIES_MAX ? { name, rule, bytes: 0 } : own)
   }
 
   keyAdded(id: number, bytes: Uint8Array, start: number, end: number): void {
@@ -84,6 +80,7 @@ export class PrefixUsage {
     const found = this.forNewKey(bytes, start, end)
     if (found === undefined) return
     const account = 'number' in found ? (found as Account) : this.#open(found.name, found.rule)
+    if (account !== found) this.#ofRule.get(found.rule)!.directories++
     account.keys++
     this.#numbers[id] = account.number
   }
@@ -100,7 +97,7 @@ export class PrefixUsage {
     this.#numbers[id] = 0
     if (account === undefined || --account.keys > 0) return
     const ofRule = this.#ofRule.get(account.rule)!
-    if (account.name === ofRule.name) return
+    if (account === ofRule.own) return
     ofRule.directories--
     this.#byName.delete(account.name)
     this.#accounts[account.number] = undefined
@@ -117,8 +114,6 @@ export class PrefixUsage {
     }
     this.#accounts[account.number] = account
     this.#byName.set(name, account)
-    const ofRule = this.#ofRule.get(rule)!
-    if (name !== ofRule.name) ofRule.directories++
     return account
   }
 
@@ -135,7 +130,7 @@ export class PrefixUsage {
         id,
       )
       if (account === undefined) continue
-      const names = [latin1(key, 0, this.#rules.matchedLength), this.#ofRule.get(account.rule)!.name]
+      const names = [latin1(key, 0, this.#rules.matchedLength), patternOf(account.rule)]
       invariant(names.includes(account.name), 'a key has the account of its directory, or the shared one', id)
       sums.get(account)!.keys++
       sums.get(account)!.bytes += bytes

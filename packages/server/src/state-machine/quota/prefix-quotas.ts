@@ -13,8 +13,8 @@ const NEW_KEYS_SHARE = 0.8
 /** A key with more history than this share of the limit is taken for a loop, and may not use the rest. */
 const LOOP_SHARE = 0.01
 const LOG_INTERVAL_MS = 10_000
-/** Bounds `#inDoubt` while the member cannot catch up. */
-const IN_DOUBT_PREFIXES_MAX = 10_000
+/** Clients choose the names of directories, so `#pending` needs a bound. */
+const PENDING_PREFIXES_MAX = 20_000
 const ADVICE =
   "find the keys with 'etcdctl du', delete them and run 'etcdctl compaction REVISION'; or raise the limit"
 
@@ -37,6 +37,13 @@ interface Claim {
   barred: 'new keys' | 'a key with this much history' | undefined
 }
 
+/** The bytes of this member's proposals for one prefix. */
+interface Pending {
+  inFlight: number
+  /** Of proposals that have failed but may still be applied. They count until this member has caught up. */
+  inDoubt: number
+}
+
 export type Claims = readonly Claim[]
 
 /**
@@ -47,10 +54,9 @@ export type Claims = readonly Claim[]
  */
 export class PrefixQuotas {
   readonly #parts: PrefixQuotasParts
-  /** The bytes of this member's pending proposals, by the name of their account. */
-  readonly #inFlight = new Map<string, number>()
-  /** Likewise, of those that have failed but may still be applied. They count until this member has caught up. */
-  readonly #inDoubt = new Map<string, number>()
+  /** By the name of the account, which outlasts the account if a snapshot replaces the index. */
+  readonly #pending = new Map<string, Pending>()
+  #hasDoubts = false
   #isCatchingUp = false
   readonly #rejections: Map<PrefixRule, { total: number; loggedAtMs: number }>
 
@@ -104,45 +110,69 @@ export class PrefixQuotas {
    * @throws GrpcError ResourceExhausted; ApiError `noLeader` or `tooManyRequests` if an outage has left it no room
    */
   admit(claims: Claims): Reservation {
-    const { store, cluster, loop, limitLog } = this.#parts
-    if (this.#inDoubt.size > 0) this.#catchUp()
-    for (const claim of claims) {
-      const { name, rule, bytes, barred } = claim
-      const usedBytes = store.prefixAccount(name)?.bytes ?? 0
-      const roomBytes = (barred === undefined ? 1 : NEW_KEYS_SHARE) * rule.limitBytes - usedBytes - bytes
-      if (roomBytes < 0) throw this.#reject(claim, usedBytes, 0)
-      // The other members are probably admitting as much, and this one cannot know.
-      const pendingBytes = cluster.size * (this.#inFlight.get(name) ?? 0)
-      const inDoubtBytes =
-        this.#inDoubt.size < IN_DOUBT_PREFIXES_MAX ? (this.#inDoubt.get(name) ?? 0) : Infinity
-      if (pendingBytes + cluster.size * inDoubtBytes <= roomBytes) continue
-      // The write would fit. If the others pile up because of an outage, the client should hear of that, and try another member.
-      if (loop.leader === 0n) throw new ApiError('noLeader')
-      if (pendingBytes > roomBytes) throw this.#reject(claim, usedBytes, pendingBytes)
-      throw limitLog.exceeded('writes to a limited prefix that have timed out')
-    }
+    if (this.#hasDoubts) this.#catchUp()
+    if (this.#pending.size >= PENDING_PREFIXES_MAX) this.#sweep()
+    const pendings = claims.map((claim) => this.#check(claim))
     return {
-      hold: () => addAll(this.#inFlight, claims, 1),
+      hold() {
+        for (let i = 0; i < claims.length; i++) pendings[i]!.inFlight += claims[i]!.bytes
+      },
       release: (isApplied) => {
-        addAll(this.#inFlight, claims, -1)
+        for (let i = 0; i < claims.length; i++) {
+          pendings[i]!.inFlight -= claims[i]!.bytes
+          if (!isApplied) pendings[i]!.inDoubt += claims[i]!.bytes
+        }
         if (isApplied) return
-        addAll(this.#inDoubt, claims, 1)
+        this.#hasDoubts = true
         this.#catchUp()
       },
     }
+  }
+
+  #check(claim: Claim): Pending {
+    const { store, cluster, loop, limitLog } = this.#parts
+    const { name, rule, bytes, barred } = claim
+    const usedBytes = store.prefixAccount(name)?.bytes ?? 0
+    const roomBytes = (barred === undefined ? 1 : NEW_KEYS_SHARE) * rule.limitBytes - usedBytes - bytes
+    if (roomBytes < 0) throw this.#reject(claim, usedBytes, 0)
+    let pending = this.#pending.get(name)
+    if (pending === undefined) this.#pending.set(name, (pending = { inFlight: 0, inDoubt: 0 }))
+    // The other members are probably admitting as much, and this one cannot know.
+    if (cluster.size * (pending.inFlight + pending.inDoubt) <= roomBytes) return pending
+    // The write would fit. If the others pile up because of an outage, the client should hear of that, and try another member.
+    if (loop.leader === 0n) throw new ApiError('noLeader')
+    const burstBytes = cluster.size * pending.inFlight
+    if (burstBytes > roomBytes) throw this.#reject(claim, usedBytes, burstBytes)
+    throw limitLog.exceeded('writes to a limited prefix that have timed out')
+  }
+
+  /** Forgets the prefixes without pending bytes. If most have some, it forgets the oldest too, whose limits are then less exact. */
+  #sweep(): void {
+    for (const [name, { inFlight, inDoubt }] of this.#pending)
+      if (inFlight + inDoubt === 0) this.#pending.delete(name)
+    for (const name of this.#pending.keys())
+      if (this.#pending.size > PENDING_PREFIXES_MAX / 2) this.#pending.delete(name)
   }
 
   /** Whatever was committed before a linearizable read is in the store's sums after it. The next write repeats a failed attempt. */
   #catchUp(): void {
     if (this.#isCatchingUp) return
     this.#isCatchingUp = true
-    const settled = [...this.#inDoubt].map(([name, bytes]) => ({ name, bytes }))
-    const finish = (): void => void (this.#isCatchingUp = false)
-    this.#parts.loop.catchUp().then(() => {
-      addAll(this.#inDoubt, settled, -1)
-      finish()
-      if (this.#inDoubt.size > 0) this.#catchUp()
-    }, finish)
+    this.#hasDoubts = false
+    const doubts = [...this.#pending.values()]
+      .filter(({ inDoubt }) => inDoubt > 0)
+      .map((pending) => ({ pending, bytes: pending.inDoubt }))
+    this.#parts.loop.catchUp().then(
+      () => {
+        for (const { pending, bytes } of doubts) pending.inDoubt -= bytes
+        this.#isCatchingUp = false
+        if (this.#hasDoubts) this.#catchUp()
+      },
+      () => {
+        this.#isCatchingUp = false
+        this.#hasDoubts = true
+      },
+    )
   }
 
   #reject({ name, rule, bytes, barred }: Claim, usedBytes: number, pendingBytes: number): GrpcError {
@@ -196,16 +226,4 @@ export class PrefixQuotas {
 /** An account's name as text. Clients choose the names of directories, so what is not printable is escaped, as Go quotes it. */
 export function labelOf(name: string): string {
   return quote(Buffer.from(name, 'latin1')).slice(1, -1)
-}
-
-function addAll(
-  sums: Map<string, number>,
-  claims: readonly Pick<Claim, 'name' | 'bytes'>[],
-  sign: 1 | -1,
-): void {
-  for (const { name, bytes } of claims) {
-    const sum = (sums.get(name) ?? 0) + sign * bytes
-    if (sum === 0) sums.delete(name)
-    else sums.set(name, sum)
-  }
 }
