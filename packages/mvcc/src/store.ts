@@ -259,6 +259,13 @@ export class MvccStore {
     return prefixCostOf(put, this.#rows.index, this.#revision + 1)
   }
 
+  /** What the older values and tombstones of a key count against its prefix; undefined if it has no row at all. */
+  historyBytesOf(key: Uint8Array): number | undefined {
+    const { index } = this.#rows
+    const id = index.find(key)
+    return id === 0 ? undefined : index.chargedBytes(id) - index.liveBytesOf(id)
+  }
+
   /** Whether a compaction has been requested that has not finished removing its rows. */
   get isCompacting(): boolean {
     return !this.#compactions.isDone

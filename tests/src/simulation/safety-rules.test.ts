@@ -133,8 +133,8 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
     edits: [
       [
         '/prefix-quotas.js',
-        'pendings[i].inFlight -= claims[i].bytes',
-        'if (isApplied) pendings[i].inFlight -= claims[i].bytes',
+        'pendings[i].inFlight -= sizes[i]',
+        'if (isApplied) pendings[i].inFlight -= sizes[i]',
       ],
     ],
     run: [PREFIXES, 'clusters with .* in trouble'],

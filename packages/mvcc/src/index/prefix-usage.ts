@@ -60,6 +60,11 @@ export class PrefixUsage {
     return this.#accounts[this.#numbers[id]!]
   }
 
+  /** Whether a key of this rule may have another account than `forNewKey` returns, because its directory came too late for one. */
+  hasSharedKeys(rule: PrefixRule): boolean {
+    return rule.isPerDirectory && this.#ofRule.get(rule)!.own.keys > 0
+  }
+
   /** The account that the key `bytes[start, end)` would get if it were added now. That of a new directory is not kept. */
   forNewKey(bytes: Uint8Array, start: number, end: number): PrefixAccount | undefined {
     const rule = this.#rules.match(bytes, start, end)

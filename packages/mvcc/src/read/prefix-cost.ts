@@ -8,8 +8,6 @@ export interface PrefixCost {
   readonly account: PrefixAccount
   /** The `rowBytes` of the new row, to within a few bytes. */
   readonly bytes: number
-  /** The size of the key's older values and tombstones; undefined if it is not in the index. */
-  readonly historyBytes: number | undefined
 }
 
 /** See `MvccStore.prefixCostOf`. @param main the revision that the put would get */
@@ -19,15 +17,14 @@ export function prefixCostOf(
   main: number,
 ): PrefixCost | undefined {
   const { key, value, lease, ignoreValue } = put
-  const id = index.find(key)
-  const account = id === 0 ? index.usage?.forNewKey(key, 0, key.length) : index.usage?.of(id)
-  if (account === undefined) return undefined
+  const matched = index.usage?.forNewKey(key, 0, key.length)
+  if (matched === undefined) return undefined
   const bytes = pairBytes(keyValueSize(key.length, main, main, main, value.length, lease))
-  if (id === 0) return { account, bytes, historyBytes: undefined }
-  const liveBytes = index.liveBytesOf(id)
+  // In a large index, finding the key costs more than all else that a limit adds to a put.
+  const id = ignoreValue || index.usage!.hasSharedKeys(matched.rule) ? index.find(key) : 0
+  if (id === 0) return { account: matched, bytes }
   return {
-    account,
-    bytes: ignoreValue ? Math.max(bytes, liveBytes) : bytes,
-    historyBytes: index.chargedBytes(id) - liveBytes,
+    account: index.usage!.of(id)!,
+    bytes: ignoreValue ? Math.max(bytes, index.liveBytesOf(id)) : bytes,
   }
 }

@@ -20,7 +20,7 @@ const ADVICE =
 
 export interface PrefixQuotasParts {
   readonly config: Pick<ServerConfig, 'quotaPrefixRules'>
-  readonly store: Pick<MvccStore, 'prefixAccounts' | 'prefixAccount' | 'prefixCostOf'>
+  readonly store: Pick<MvccStore, 'prefixAccounts' | 'prefixAccount' | 'prefixCostOf' | 'historyBytesOf'>
   readonly cluster: Pick<Cluster, 'size'>
   readonly loop: Pick<RaftLoop, 'catchUp' | 'leader'>
   readonly clock: Pick<Clock, 'monotonicMs'>
@@ -33,8 +33,7 @@ interface Claim {
   readonly name: string
   readonly rule: PrefixRule
   bytes: number
-  /** Why it may not pass `NEW_KEYS_SHARE`, if it may not. */
-  barred: 'new keys' | 'a key with this much history' | undefined
+  readonly keys: Uint8Array[]
 }
 
 /** The bytes of this member's proposals for one prefix. */
@@ -86,21 +85,18 @@ export class PrefixQuotas {
         const claim = request?.case === 'requestPut' ? this.#claimOf(request.value) : undefined
         if (claim === undefined) continue
         const earlier = claims.get(claim.name)
-        claim.bytes += earlier?.bytes ?? 0
-        claim.barred ??= earlier?.barred
-        claims.set(claim.name, claim)
+        if (earlier === undefined) claims.set(claim.name, claim)
+        else {
+          earlier.bytes += claim.bytes
+          earlier.keys.push(...claim.keys)
+        }
         yield
       }
   }
 
   #claimOf(put: etcdserverpb.PutRequest): Claim | undefined {
     const cost = this.#parts.store.prefixCostOf(put)
-    if (cost === undefined) return undefined
-    const { account, bytes, historyBytes } = cost
-    const { name, rule } = account
-    if (historyBytes === undefined) return { name, rule, bytes, barred: 'new keys' }
-    const isLooping = historyBytes > LOOP_SHARE * rule.limitBytes
-    return { name, rule, bytes, barred: isLooping ? 'a key with this much history' : undefined }
+    return cost && { name: cost.account.name, rule: cost.account.rule, bytes: cost.bytes, keys: [put.key] }
   }
 
   /**
@@ -113,14 +109,15 @@ export class PrefixQuotas {
     if (this.#hasDoubts) this.#catchUp()
     if (this.#pending.size >= PENDING_PREFIXES_MAX) this.#sweep()
     const pendings = claims.map((claim) => this.#check(claim))
+    const sizes = claims.map(({ bytes }) => bytes)
     return {
       hold() {
-        for (let i = 0; i < claims.length; i++) pendings[i]!.inFlight += claims[i]!.bytes
+        for (let i = 0; i < sizes.length; i++) pendings[i]!.inFlight += sizes[i]!
       },
       release: (isApplied) => {
-        for (let i = 0; i < claims.length; i++) {
-          pendings[i]!.inFlight -= claims[i]!.bytes
-          if (!isApplied) pendings[i]!.inDoubt += claims[i]!.bytes
+        for (let i = 0; i < sizes.length; i++) {
+          pendings[i]!.inFlight -= sizes[i]!
+          if (!isApplied) pendings[i]!.inDoubt += sizes[i]!
         }
         if (isApplied) return
         this.#hasDoubts = true
@@ -131,19 +128,38 @@ export class PrefixQuotas {
 
   #check(claim: Claim): Pending {
     const { store, cluster, loop, limitLog } = this.#parts
-    const { name, rule, bytes, barred } = claim
-    const usedBytes = store.prefixAccount(name)?.bytes ?? 0
-    const roomBytes = (barred === undefined ? 1 : NEW_KEYS_SHARE) * rule.limitBytes - usedBytes - bytes
-    if (roomBytes < 0) throw this.#reject(claim, usedBytes, 0)
+    const { name, rule, bytes } = claim
     let pending = this.#pending.get(name)
     if (pending === undefined) this.#pending.set(name, (pending = { inFlight: 0, inDoubt: 0 }))
     // The other members are probably admitting as much, and this one cannot know.
-    if (cluster.size * (pending.inFlight + pending.inDoubt) <= roomBytes) return pending
+    const pendingBytes = cluster.size * (pending.inFlight + pending.inDoubt)
+    const usedBytes = store.prefixAccount(name)?.bytes ?? 0
+    if (usedBytes + pendingBytes + bytes <= NEW_KEYS_SHARE * rule.limitBytes) return pending
+    const barred = usedBytes + bytes <= rule.limitBytes ? this.#barredIn(claim) : undefined
+    const roomBytes = (barred === undefined ? 1 : NEW_KEYS_SHARE) * rule.limitBytes - usedBytes - bytes
+    if (roomBytes < 0)
+      throw this.#reject(claim, usedBytes, `has no room for ${barred ?? `${bytes} more`}`, ADVICE)
+    if (pendingBytes <= roomBytes) return pending
     // The write would fit. If the others pile up because of an outage, the client should hear of that, and try another member.
     if (loop.leader === 0n) throw new ApiError('noLeader')
     const burstBytes = cluster.size * pending.inFlight
-    if (burstBytes > roomBytes) throw this.#reject(claim, usedBytes, burstBytes)
+    if (burstBytes > roomBytes)
+      throw this.#reject(
+        claim,
+        usedBytes,
+        `the writes in flight may take ${burstBytes} more; retry with fewer at a time`,
+      )
     throw limitLog.exceeded('writes to a limited prefix that have timed out')
+  }
+
+  /** @returns what keeps a claim from passing `NEW_KEYS_SHARE`, if anything */
+  #barredIn({ keys, rule }: Claim): string | undefined {
+    for (const key of keys) {
+      const historyBytes = this.#parts.store.historyBytesOf(key)
+      if (historyBytes === undefined) return 'new keys'
+      if (historyBytes > LOOP_SHARE * rule.limitBytes) return 'a key with this much history'
+    }
+    return undefined
   }
 
   /** Forgets the prefixes without pending bytes. If most have some, it forgets the oldest too, whose limits are then less exact. */
@@ -175,14 +191,10 @@ export class PrefixQuotas {
     )
   }
 
-  #reject({ name, rule, bytes, barred }: Claim, usedBytes: number, pendingBytes: number): GrpcError {
+  #reject({ name, rule }: Claim, usedBytes: number, reason: string, advice?: string): GrpcError {
     const { clock, logger } = this.#parts
-    const what = barred !== undefined && usedBytes + bytes <= rule.limitBytes ? barred : `${bytes} more`
-    const message =
-      `${statusTable.prefixQuotaExceeded.text}: "${labelOf(name)}" uses ${usedBytes} of ${rule.limitBytes} bytes, history included, ` +
-      (pendingBytes > 0
-        ? `and the writes in flight may take ${pendingBytes} more; retry with fewer at a time`
-        : `and has no room for ${what}`)
+    const usage = `"${labelOf(name)}" uses ${usedBytes} of ${rule.limitBytes} bytes, history included`
+    const message = `${statusTable.prefixQuotaExceeded.text}: ${usage}, and ${reason}`
     const rejections = this.#rejections.get(rule)!
     const total = ++rejections.total
     const nowMs = clock.monotonicMs()
@@ -192,7 +204,7 @@ export class PrefixQuotas {
         prefix: labelOf(name),
         total,
         error: message,
-        advice: pendingBytes > 0 ? undefined : ADVICE,
+        advice,
       })
     }
     return new GrpcError(statusTable.prefixQuotaExceeded.code, message)
