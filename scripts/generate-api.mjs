@@ -23,7 +23,10 @@ const OPTIONS_FILE = 'etcdts/options.proto'
  * The last field number that a public message had when it was released. Later fields are optional in TypeScript, so that
  * programs which construct the message still compile.
  */
-const LAST_REQUIRED_FIELD = new Map([['.etcdts.ReportResponse', 25]])
+const LAST_REQUIRED_FIELD = new Map([
+  ['.etcdts.ReportResponse', 25],
+  ['.etcdts.UsageResponse', 8],
+])
 
 const WIRE_TYPE = { uint64: 0, int64: 0, uint32: 0, bool: 0, enum: 0, string: 2, bytes: 2, message: 2 }
 

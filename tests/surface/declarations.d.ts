@@ -1209,7 +1209,7 @@ interface UsageResponse {
   keysOmitted: number;
   restricted: boolean;
   historyUnknown: boolean;
-  quotas: PrefixQuota[];
+  quotas?: PrefixQuota[];
 }
 declare const UsageResponse: Codec$1<UsageResponse, UsageResponseInit>;
 interface LeaderKeyInit {

@@ -4998,7 +4998,7 @@ export interface UsageResponse {
    * The limited prefixes that start with the requested one, or that it starts with, if the user may read all of their keys.
    * The fullest 5,000, in descending order, as of the response and whatever `compact_revision` says.
    */
-  quotas: PrefixQuota[]
+  quotas?: PrefixQuota[]
 }
 /** `UsageResponse` with every field optional. */
 export interface UsageResponseInit {
@@ -5096,7 +5096,7 @@ function mergeUsageResponse(
         const stop = readLength(bytes, at, end)
         const value = newPrefixQuota()
         mergePrefixQuota(value, bytes, next, stop, depth + 1)
-        message.quotas.push(value)
+        ;(message.quotas ??= []).push(value)
         at = stop
         break
       }

@@ -72,7 +72,7 @@ async function measurePrefix(visitor: Visitor, view: ClusterView): Promise<numbe
   if (fullest === undefined) return undefined
   const { prefix, usedBytes, limitBytes } = fullest
   const usageOf = (start: string) => client.diagnostics.usage({ prefix: bytesOf(start) }, { timeoutMs })
-  const { total, quotas } = await usageOf(prefix)
+  const { total, quotas = [] } = await usageOf(prefix)
   let { liveBytes } = total!
   // The total includes the keys that a longer prefix limits. Those that are left in only make the history seem smaller.
   const nested = quotas.map((quota) => textOf(quota.prefix)).filter((name) => name.length > prefix.length)

@@ -15,10 +15,11 @@ export function usageViews(
   { hex }: { readonly hex: boolean },
   quotasMax: number,
 ): Views {
+  const { quotas = [] } = usage
   return {
     ...messageViews(etcdts.UsageResponse, usage),
-    simple: () => usageText(usage, columns, hex) + quotasText(usage.quotas, columns, hex, quotasMax),
-    table: () => usageText(usage, table, hex) + quotasText(usage.quotas, table, hex, quotasMax),
+    simple: () => usageText(usage, columns, hex) + quotasText(quotas, columns, hex, quotasMax),
+    table: () => usageText(usage, table, hex) + quotasText(quotas, table, hex, quotasMax),
     fields: () => usageFields(usage),
   }
 }
@@ -109,6 +110,6 @@ function usageFields(usage: etcdts.UsageResponse): string {
     rowFields('Total', total) +
     usage.prefixes.map((row) => rowFields('Prefix', row)).join('') +
     usage.keys.map((row) => rowFields('Key', row)).join('') +
-    usage.quotas.map(quotaFields).join('')
+    (usage.quotas ?? []).map(quotaFields).join('')
   )
 }

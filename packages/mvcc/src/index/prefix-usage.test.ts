@@ -66,7 +66,8 @@ function recount({ backend }: TestStore, patterns: readonly string[]): Map<strin
 for (const seed of seeds({ local: 2, ci: 4 }))
   test(`the sums equal a recount of the rows after compactions, crashes and snapshots (seed ${seed})`, async (t) => {
     const random = new SeededRandom(seed)
-    const word = (length: number): string => Array.from({ length }, () => random.pick([...'ab//'])).join('')
+    const word = (length: number): string =>
+      Array.from({ length }, () => random.pick(['a', 'b', '/', '/'])).join('')
     const patterns = [
       ...new Set(Array.from({ length: 6 }, () => word(1 + random.below(3)) + random.pick(['', '/*/']))),
     ]
