@@ -37,6 +37,8 @@ const MAY_REST = anyOf(
   /^etcd_ts_(internal_errors_total|client_memory_(limit_bytes|evictions_total))$/,
   // They need a small or corrupt disk: see crash/full-disk.test.ts and corruption/.
   /^etcd_ts_disk_/,
+  // They need a flag that etcd lacks: see requests/prefix-quotas.test.ts.
+  /^etcd_ts_prefix_/,
   // Its first check comes after a minute: see ctl/ctl-doctor.test.ts.
   /^etcd_ts_hash_checks_total$/,
   // It needs periodic progress notifications: see rpc/watch-stream.test.ts of the server.
