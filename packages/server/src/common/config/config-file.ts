@@ -107,7 +107,7 @@ function mapOf(value: YamlValue): YamlMap {
 
 const listKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'strings', 'set'])
 /** Kinds for which an empty string keeps the default. */
-const optionalKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'choice', 'set'])
+const optionalKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'choice', 'set', 'strings'])
 
 /** @returns undefined if the default applies */
 function readValue(row: FlagRow, value: Exclude<YamlValue, null>): FlagValue | undefined {
