@@ -2,6 +2,7 @@
 // `node benchmarks/prefix-quotas.mjs [OTHER_BUILD...]`: what --quota-prefix-bytes costs, and how far a burst passes a limit.
 //
 // The servers run at the same time, so that a noisy machine affects them alike, and each figure is the median of its rounds.
+// A round has new processes, because V8 does not compile two of them alike.
 // Every key is in one of 200 directories: half of them have a rule of their own, and a rule for all directories limits the others.
 import { fileURLToPath } from 'node:url'
 import { etcdserverpb, etcdts } from '@etcd-ts/api'
@@ -9,12 +10,15 @@ import { inParallel } from './fill.mjs'
 import { medianOf, value } from './loads.mjs'
 import { ClusterServer, Server } from './servers.mjs'
 import { started } from './started.mjs'
+import { time } from './table.mjs'
 
 const { Put, Range, Txn } = etcdserverpb.KVService
 const { Usage } = etcdts.DiagnosticsService
-const PUT_ROUNDS = 21
-const START_ROUNDS = 5
-const PUTS = 15_000
+const ROUNDS = 5
+const BATCH = 64
+const PUTS = 400 * BATCH
+/** Those of the typical loads, and of the cheapest puts that the benchmarks have. */
+const VALUE_BYTES = [2048, 256]
 const KEYS = 1_000_000
 const BURST_LIMIT_BYTES = 8 * 2 ** 20
 const BURST_VALUE = Buffer.alloc(16 * 1024)
@@ -25,39 +29,54 @@ const keyOf = (/** @type {number} */ i) => Buffer.from(`${directoryOf(i)}default
 const rules = ['/registry/*/', ...Array.from({ length: 99 }, (_, i) => directoryOf(i))]
 
 const servers = [
-  ...process.argv.slice(2).map((other, i) => new Server(`build ${i + 1}`, [other])),
   new Server('no rules', [ours]),
   new Server('100 rules', [ours, `--quota-prefix-bytes=${rules.map((rule) => `${rule}=1GiB`).join()}`]),
+  ...process.argv.slice(2).map((other, i) => new Server(`build ${i + 1}`, [other])),
 ]
 started.push(...servers)
 
-/** @param {number} rounds @param {(server: Server, round: number) => Promise<number>} measure @returns {Promise<number[]>} a median for each server */
-async function medians(rounds, measure) {
-  const results = /** @type {number[][]} */ ([])
-  for (let round = 0; round < rounds; round++)
-    results.push(await Promise.all(servers.map((server) => measure(server, round))))
-  return servers.map((_, i) => medianOf(results.map((ofRound) => ofRound[i])))
+/**
+ * Puts `PUTS` keys from `first` on. The CPU time of a put depends on how many arrive together, so the servers take turns, and each
+ * gets the same batches.
+ *
+ * @param {number} first
+ * @param {number} valueBytes
+ * @returns {Promise<number[]>} the CPU seconds per put of each server
+ */
+async function putKeys(first, valueBytes) {
+  const value = Buffer.alloc(valueBytes, 'v')
+  const clients = servers.map((server) => server.client())
+  const before = servers.map((server) => server.cpuSeconds())
+  for (let next = first; next < first + PUTS; next += BATCH) {
+    const batch = Array.from({ length: BATCH }, (_, i) => Put.request.encode({ key: keyOf(next + i), value }))
+    for (const client of clients) await Promise.all(batch.map((put) => client.unary(Put.path, put)))
+    clients.push(...clients.splice(0, 1))
+  }
+  for (const client of clients) client.close()
+  return servers.map((server, i) => (server.cpuSeconds() - (before[i] ?? NaN)) / PUTS)
 }
 
-/** Puts the keys from `first` on, 64 at a time. @param {Server} server @param {number} first @returns the CPU seconds per put */
-async function putKeys(server, first) {
-  const client = server.client()
-  const before = server.cpuSeconds()
-  await inParallel(PUTS, 64, (/** @type {number} */ i) =>
-    client.unary(Put.path, Put.request.encode({ key: keyOf(first + i), value })),
-  )
-  client.close()
-  return (server.cpuSeconds() - before) / PUTS
+/** @param {string} title @param {number[][]} rounds the CPU seconds of each server */
+function report(title, rounds) {
+  console.log(title)
+  for (const [i, { name }] of servers.entries()) {
+    const ratios = rounds.map((round) => (round[i] ?? NaN) / (round[0] ?? NaN))
+    const [median, least, most] = [medianOf(ratios), Math.min(...ratios), Math.max(...ratios)].map((ratio) =>
+      ratio.toFixed(3),
+    )
+    const took = time(1e6 * medianOf(rounds.map((round) => round[i])))
+    console.log(`  ${name}: ${took}${i === 0 ? '' : `, ratio ${median} (${least} to ${most})`}`)
+  }
 }
 
-/** @param {Server} server @param {number} first */
-async function fillUp(server, first) {
+/** @param {Server} server */
+async function fillUp(server) {
   const client = server.client()
-  await inParallel((KEYS - first) / 100, 8, (/** @type {number} */ i) => {
+  await inParallel(KEYS / 100, 8, (/** @type {number} */ i) => {
     const success = Array.from({ length: 100 }, (_, k) => ({
       request: {
         case: /** @type {const} */ ('requestPut'),
-        value: { key: keyOf(first + 100 * i + k), value },
+        value: { key: keyOf(100 * i + k), value },
       },
     }))
     return client.unary(Txn.path, Txn.request.encode({ success }))
@@ -95,23 +114,33 @@ async function burstShares(size) {
   return shares
 }
 
-for (const server of servers) await server.start()
-const putSeconds = await medians(PUT_ROUNDS, (server, round) => putKeys(server, round * PUTS))
-await Promise.all(servers.map((server) => fillUp(server, PUT_ROUNDS * PUTS).then(() => server.stop())))
-const startSeconds = await medians(START_ROUNDS, async (server) => {
-  await server.start()
-  const seconds = server.cpuSeconds()
-  await server.stop()
-  return seconds
-})
-for (const server of servers) await server.start()
-const updateSeconds = await medians(PUT_ROUNDS, (server, round) => putKeys(server, round * PUTS))
-for (const server of servers) await server.stop()
-for (const [i, { name }] of servers.entries()) {
-  const [put, update] = [putSeconds[i], updateSeconds[i]].map((seconds = 0) => (seconds * 1e6).toFixed(1))
-  const start = `${startSeconds[i]?.toFixed(2)} s for a start with a million keys`
-  console.log(`${name}: CPU time ${put} µs per new key, ${update} µs per update, ${start}`)
+/** @type {Map<string, number[][]>} */
+const results = new Map()
+/** @param {string} title @param {number[]} seconds */
+const record = (title, seconds) => results.set(title, [...(results.get(title) ?? []), seconds])
+const startAll = () => Promise.all(servers.map((server) => server.start().then(() => server.cpuSeconds())))
+const stopAll = () => Promise.all(servers.map((server) => server.stop()))
+
+for (let round = 1; round <= ROUNDS; round++) {
+  process.stderr.write(`puts: round ${round} of ${ROUNDS} ...\n`)
+  await startAll()
+  // The warm-up has new keys, updates and both sizes.
+  for (const valueBytes of VALUE_BYTES) await putKeys(0, valueBytes)
+  for (const [i, valueBytes] of VALUE_BYTES.entries())
+    for (const kind of ['new key', 'update'])
+      record(`${kind}, ${valueBytes} bytes`, await putKeys((i + 1) * PUTS, valueBytes))
+  await stopAll()
+  for (const server of servers) server.remove()
 }
+process.stderr.write('starts ...\n')
+await startAll()
+await Promise.all(servers.map(fillUp))
+await stopAll()
+for (let round = 1; round <= ROUNDS; round++) {
+  record('start with a million keys', await startAll())
+  await stopAll()
+}
+for (const [title, rounds] of results) report(`CPU time: ${title}`, rounds)
 for (const size of [3, 5]) {
   const percents = (await burstShares(size)).map((share) => `${Math.round(100 * share)}%`)
   console.log(`${size} members: bursts stopped at ${percents.join(', ')} of the limit`)

@@ -133,8 +133,8 @@ const cases: readonly { rule: string; edits: Edit[]; run: [file: string, name: s
     edits: [
       [
         '/prefix-quotas.js',
-        'pendings[i].inFlight -= sizes[i]',
-        'if (isApplied) pendings[i].inFlight -= sizes[i]',
+        'held.pending.inFlight -= held.bytes',
+        'if (isApplied) held.pending.inFlight -= held.bytes',
       ],
     ],
     run: [PREFIXES, 'clusters with .* in trouble'],

@@ -16,18 +16,19 @@ export function patternOf({ prefix, isPerDirectory }: PrefixRule): string {
 const SLASH = 0x2f
 
 /** Finds the rule with the longest prefix that matches a key, in a trie. It reads each byte once, and allocates nothing. */
-export class PrefixRules {
+export class PrefixRules<Rule extends Pick<PrefixRule, 'prefix' | 'isPerDirectory'>> {
   /** For each byte, its column in `#children`. All bytes that are in no prefix have column 0. */
   readonly #columns = new Uint16Array(256)
   readonly #width: number
   /** A row for each node, of which 0 is the root. 0 also means that there is no child. */
   readonly #children: Uint32Array
-  /** By node: the rules for that prefix, if any. One for its directories comes first. */
-  readonly #rulesAt: (PrefixRule[] | undefined)[] = [undefined]
+  /** By node: the rule for that prefix, and the one for its directories, which takes precedence. */
+  readonly #plainRules: (Rule | undefined)[] = [undefined]
+  readonly #directoryRules: (Rule | undefined)[] = [undefined]
   /** The result of `match`: how many bytes of the key have matched, including the name of the directory. */
   matchedLength = 0
 
-  constructor(rules: readonly PrefixRule[]) {
+  constructor(rules: readonly Rule[]) {
     const allBytes = rules.flatMap(({ prefix }) => [...prefix])
     let width = 1
     for (const byte of new Set(allBytes)) this.#columns[byte] = width++
@@ -37,45 +38,38 @@ export class PrefixRules {
       let node = 0
       for (const byte of rule.prefix) {
         const cell = node * width + this.#columns[byte]!
-        if (this.#children[cell] === 0) this.#children[cell] = this.#rulesAt.push(undefined) - 1
+        if (this.#children[cell] === 0) {
+          this.#children[cell] = this.#plainRules.push(undefined) - 1
+          this.#directoryRules.push(undefined)
+        }
         node = this.#children[cell]!
       }
-      const others = this.#rulesAt[node] ?? []
-      this.#rulesAt[node] = rule.isPerDirectory ? [rule, ...others] : [...others, rule]
+      if (rule.isPerDirectory) this.#directoryRules[node] = rule
+      else this.#plainRules[node] = rule
     }
   }
 
   /** Matches the key `bytes[start, end)`. */
-  match(bytes: Uint8Array, start: number, end: number): PrefixRule | undefined {
-    const rulesAt = this.#rulesAt
+  match(bytes: Uint8Array, start: number, end: number): Rule | undefined {
+    const plainRules = this.#plainRules
+    const directoryRules = this.#directoryRules
     const children = this.#children
     const columns = this.#columns
     const width = this.#width
-    let found: PrefixRule | undefined
+    let found: Rule | undefined
     for (let at = start, node = 0; ; at++) {
-      const rules = rulesAt[node]
-      if (rules !== undefined) found = this.#firstMatch(rules, bytes, start, at, end) ?? found
+      const slash = directoryRules[node] === undefined ? end : nextSlash(bytes, at, end)
+      if (slash < end) {
+        found = directoryRules[node]
+        this.matchedLength = slash + 1 - start
+      } else if (plainRules[node] !== undefined) {
+        found = plainRules[node]
+        this.matchedLength = at - start
+      }
       if (at === end) return found
       node = children[node * width + columns[bytes[at]!]!]!
       if (node === 0) return found
     }
-  }
-
-  /** @param rules whose prefix ends at `at` */
-  #firstMatch(
-    rules: PrefixRule[],
-    bytes: Uint8Array,
-    start: number,
-    at: number,
-    end: number,
-  ): PrefixRule | undefined {
-    for (const rule of rules) {
-      const matchedEnd = rule.isPerDirectory ? nextSlash(bytes, at, end) + 1 : at
-      if (matchedEnd > end) continue
-      this.matchedLength = matchedEnd - start
-      return rule
-    }
-    return undefined
   }
 }
 

@@ -44,6 +44,23 @@ test('a rule that names a directory wins over the one for all directories', asyn
   assert.equal(store.prefixCostOf(putRequest('/t/a/k'))?.account.rule, prefixRules[0])
 })
 
+test('directories whose names have the same hash keep separate accounts', async (t) => {
+  const { store } = await TestStore.open(t, { prefixRules: rulesOf('/t/*/', '/u/*/') })
+  const names = ['/t/Aa/', '/t/BB/', '/u/BB/']
+  for (const name of names) store.put(putRequest(`${name}k`))
+  for (const name of names) assert.equal(store.prefixCostOf(putRequest(`${name}k`))?.account.name, name)
+})
+
+test('a directory that was emptied gets a new account', async (t) => {
+  const { store } = await TestStore.open(t, { prefixRules: rulesOf('/t/*/') })
+  for (const key of ['/t/a/1', '/t/a/2']) store.put(putRequest(key))
+  for (const key of ['/t/a/1', '/t/a/2']) store.deleteRange(deleteRequest(key))
+  await store.compact(BigInt(store.put(putRequest('other')).revision))
+  assert.equal(store.prefixAccount('/t/a/'), undefined)
+  store.put(putRequest('/t/a/1'))
+  assert.ok(store.prefixAccount('/t/a/')!.bytes > 0)
+})
+
 /** Sums the rows of the backend by the longest match, which it finds by trying every rule. */
 function recount({ backend }: TestStore, patterns: readonly string[]): Map<string, number> {
   const [sums, seen] = [new Map<string, number>(), new Set<string>()]

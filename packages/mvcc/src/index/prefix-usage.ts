@@ -19,9 +19,18 @@ interface Account extends PrefixAccount {
   readonly number: number
 }
 
+interface RuleUsage extends Pick<PrefixRule, 'prefix' | 'isPerDirectory'> {
+  /** The rule's own account, which its further directories share. */
+  readonly own: Account
+  /** How many directories have another. */
+  directories: number
+}
+
 /** A rule's further directories, and those with longer prefixes, share one account. Both bound the memory of the accounts. */
 export const DIRECTORIES_MAX = 10_000
 const NAME_BYTES_MAX = 512
+/** A power of two. */
+const CACHED_DIRECTORIES = 1024
 
 /**
  * The space that each limited prefix uses. `KeyIndex` reports every change, also while it is built from the rows, so the sums are
@@ -30,10 +39,11 @@ const NAME_BYTES_MAX = 512
  * A key keeps its account for as long as it is in the index, so only a new key has to be matched.
  */
 export class PrefixUsage {
-  readonly #rules: PrefixRules
-  /** For each rule: its own account, which its further directories share, and how many of them have another. */
-  readonly #ofRule = new Map<PrefixRule, { readonly own: Account; directories: number }>()
+  readonly #rules: PrefixRules<RuleUsage>
+  readonly #ofRule = new Map<PrefixRule, RuleUsage>()
   readonly #byName = new Map<string, Account>()
+  /** Directories by a hash of their name. It saves most puts the string that `#byName` needs. */
+  readonly #cached = Array.from({ length: CACHED_DIRECTORIES }, (): Account | undefined => undefined)
   /** The number 0 stands for no account. */
   readonly #accounts: (Account | undefined)[] = [undefined]
   readonly #freeNumbers: number[] = []
@@ -41,9 +51,16 @@ export class PrefixUsage {
   #numbers = new Uint32Array(1024)
 
   constructor(rules: readonly PrefixRule[]) {
-    this.#rules = new PrefixRules(rules)
-    for (const rule of rules)
-      this.#ofRule.set(rule, { own: this.#open(patternOf(rule), rule), directories: 0 })
+    for (const rule of rules) {
+      const { prefix, isPerDirectory } = rule
+      this.#ofRule.set(rule, {
+        prefix,
+        isPerDirectory,
+        own: this.#open(patternOf(rule), rule),
+        directories: 0,
+      })
+    }
+    this.#rules = new PrefixRules([...this.#ofRule.values()])
   }
 
   /** The prefixes that a rule names, and the directories that have keys. In no particular order. */
@@ -67,13 +84,18 @@ export class PrefixUsage {
 
   /** The account that the key `bytes[start, end)` would get if it were added now. That of a new directory is not kept. */
   forNewKey(bytes: Uint8Array, start: number, end: number): PrefixAccount | undefined {
-    const rule = this.#rules.match(bytes, start, end)
-    if (rule === undefined) return undefined
-    const { own, directories } = this.#ofRule.get(rule)!
+    const matched = this.#rules.match(bytes, start, end)
     const length = this.#rules.matchedLength
-    if (!rule.isPerDirectory || length > NAME_BYTES_MAX) return own
+    if (matched?.isPerDirectory !== true || length > NAME_BYTES_MAX) return matched?.own
+    const { prefix, own, directories } = matched
+    const { rule } = own
+    const slot = hashOf(bytes, start + prefix.length, start + length) & (CACHED_DIRECTORIES - 1)
+    const cached = this.#cached[slot]
+    // An account without keys has been closed.
+    if (cached?.rule === rule && cached.keys > 0 && isDirectoryOf(cached, bytes, start, length)) return cached
     const name = latin1(bytes, start, start + length)
-    return this.#byName.get(name) ?? (directories < DIRECTORIES_MAX ? { name, rule, bytes: 0 } : own)
+    const account = (this.#cached[slot] = this.#byName.get(name))
+    return account ?? (directories < DIRECTORIES_MAX ? { name, rule, bytes: 0 } : own)
   }
 
   keyAdded(id: number, bytes: Uint8Array, start: number, end: number): void {
@@ -130,7 +152,7 @@ export class PrefixUsage {
     for (const { id, key, bytes } of keys) {
       const account = this.#accounts[this.#numbers[id]!]
       invariant(
-        account?.rule === this.#rules.match(key, 0, key.length),
+        account?.rule === this.#rules.match(key, 0, key.length)?.own.rule,
         'a key has an account of its rule',
         id,
       )
@@ -147,4 +169,17 @@ export class PrefixUsage {
         account.number,
       )
   }
+}
+
+function hashOf(bytes: Uint8Array, start: number, end: number): number {
+  let hash = 0
+  for (let at = start; at < end; at++) hash = (Math.imul(hash, 31) + bytes[at]!) | 0
+  return hash
+}
+
+/** Whether an account is named `bytes[start, start + length)`, which begins with the prefix of its rule. */
+function isDirectoryOf({ name, rule }: Account, bytes: Uint8Array, start: number, length: number): boolean {
+  if (name.length !== length) return false
+  for (let i = rule.prefix.length; i < length; i++) if (name.charCodeAt(i) !== bytes[start + i]) return false
+  return true
 }

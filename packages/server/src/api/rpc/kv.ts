@@ -88,9 +88,9 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     checkPut(request)
     activity.countKey(request.key, true)
     const requester = requesters.of(call)
-    const claims = prefixQuotas?.claimsOfPut(request)
+    const claim = prefixQuotas?.claimOfPut(request)
     // Apply will deny a caller without permission, who must neither learn the usage of a prefix nor take its room meanwhile.
-    const reservation = claims && access.mayPut(requester, request) ? prefixQuotas!.admit(claims) : undefined
+    const reservation = claim && access.mayPut(requester, request) ? prefixQuotas!.admitPut(claim) : undefined
     spaceAlarm.checkRoom(putCost(request))
     const waiter = new PutCall(call, callParts, sent.kept)
     waiter.reservation = reservation
@@ -114,7 +114,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     const isAsSent = sent !== undefined && !isRewritten && guarded === request && !readsAtRevision(request)
     const nested = isAsSent ? undefined : yield* encodeInSteps(etcdserverpb.TxnRequest, nestRanges(guarded))
     // The txn must not pause between its admission and its proposal.
-    const reservation = isLimited ? prefixQuotas!.admit(claims) : undefined
+    const reservation = isLimited ? prefixQuotas!.admitTxn(claims) : undefined
     spaceAlarm.checkRoom(cost)
     const waiter = isAsSent
       ? new TxnCall(call, callParts, sent.kept)

@@ -30,8 +30,7 @@ export interface PrefixQuotasParts {
 
 /** What one request would add to one prefix. */
 interface Claim {
-  readonly name: string
-  readonly rule: PrefixRule
+  readonly account: PrefixAccount
   bytes: number
   readonly keys: Uint8Array[]
 }
@@ -44,6 +43,38 @@ interface Pending {
 }
 
 export type Claims = readonly Claim[]
+
+/** What a proposal holds of one prefix. A list takes a single small object in the usual case, where an array would take three. */
+interface Held {
+  readonly pending: Pending
+  readonly bytes: number
+  readonly next: Held | undefined
+}
+
+class PrefixReservation implements Reservation {
+  #first: Held | undefined
+  readonly #onDoubt: () => void
+
+  constructor(onDoubt: () => void) {
+    this.#onDoubt = onDoubt
+  }
+
+  add(pending: Pending, bytes: number): void {
+    this.#first = { pending, bytes, next: this.#first }
+  }
+
+  hold(): void {
+    for (let held = this.#first; held !== undefined; held = held.next) held.pending.inFlight += held.bytes
+  }
+
+  release(isApplied: boolean): void {
+    for (let held = this.#first; held !== undefined; held = held.next) {
+      held.pending.inFlight -= held.bytes
+      if (!isApplied) held.pending.inDoubt += held.bytes
+    }
+    if (!isApplied) this.#onDoubt()
+  }
+}
 
 /**
  * The limits of `--quota-prefix-bytes`. The member that receives a write decides before the proposal, so apply knows nothing of
@@ -66,9 +97,9 @@ export class PrefixQuotas {
   }
 
   /** @returns undefined if the key has no limit */
-  claimsOfPut(put: etcdserverpb.PutRequest): Claims | undefined {
-    const claim = this.#claimOf(put)
-    return claim && [claim]
+  claimOfPut(put: etcdserverpb.PutRequest): Claim | undefined {
+    const cost = this.#parts.store.prefixCostOf(put)
+    return cost && { account: cost.account, bytes: cost.bytes, keys: [put.key] }
   }
 
   /** Counts the puts of all branches, because apply decides which of them run. @returns undefined if no key has a limit */
@@ -82,10 +113,10 @@ export class PrefixQuotas {
     for (const operations of [success, failure])
       for (const { request } of operations) {
         if (request?.case === 'requestTxn') yield this.#collect(request.value, claims)
-        const claim = request?.case === 'requestPut' ? this.#claimOf(request.value) : undefined
+        const claim = request?.case === 'requestPut' ? this.claimOfPut(request.value) : undefined
         if (claim === undefined) continue
-        const earlier = claims.get(claim.name)
-        if (earlier === undefined) claims.set(claim.name, claim)
+        const earlier = claims.get(claim.account.name)
+        if (earlier === undefined) claims.set(claim.account.name, claim)
         else {
           earlier.bytes += claim.bytes
           earlier.keys.push(...claim.keys)
@@ -94,46 +125,49 @@ export class PrefixQuotas {
       }
   }
 
-  #claimOf(put: etcdserverpb.PutRequest): Claim | undefined {
-    const cost = this.#parts.store.prefixCostOf(put)
-    return cost && { name: cost.account.name, rule: cost.account.rule, bytes: cost.bytes, keys: [put.key] }
-  }
-
   /**
-   * Decides on a request, which must then be proposed before anything else runs.
+   * Decides on a put. Nothing else may run between its claim and its proposal.
    *
    * @returns what counts its bytes while its proposal is pending
    * @throws GrpcError ResourceExhausted; ApiError `noLeader` or `tooManyRequests` if an outage has left it no room
    */
-  admit(claims: Claims): Reservation {
-    if (this.#hasDoubts) this.#catchUp()
-    if (this.#pending.size >= PENDING_PREFIXES_MAX) this.#sweep()
-    const pendings = claims.map((claim) => this.#check(claim))
-    const sizes = claims.map(({ bytes }) => bytes)
-    return {
-      hold() {
-        for (let i = 0; i < sizes.length; i++) pendings[i]!.inFlight += sizes[i]!
-      },
-      release: (isApplied) => {
-        for (let i = 0; i < sizes.length; i++) {
-          pendings[i]!.inFlight -= sizes[i]!
-          if (!isApplied) pendings[i]!.inDoubt += sizes[i]!
-        }
-        if (isApplied) return
-        this.#hasDoubts = true
-        this.#catchUp()
-      },
-    }
+  admitPut(claim: Claim): Reservation {
+    const reservation = this.#newReservation()
+    reservation.add(this.#check(claim, claim.account.bytes), claim.bytes)
+    return reservation
   }
 
-  #check(claim: Claim): Pending {
-    const { store, cluster, loop, limitLog } = this.#parts
-    const { name, rule, bytes } = claim
+  /** Like `admitPut`, but the txn may have paused since its claims, so their accounts are looked up again. */
+  admitTxn(claims: Claims): Reservation {
+    const reservation = this.#newReservation()
+    for (const claim of claims) {
+      const usedBytes = this.#parts.store.prefixAccount(claim.account.name)?.bytes ?? 0
+      reservation.add(this.#check(claim, usedBytes), claim.bytes)
+    }
+    return reservation
+  }
+
+  #newReservation(): PrefixReservation {
+    if (this.#hasDoubts) this.#catchUp()
+    if (this.#pending.size >= PENDING_PREFIXES_MAX) this.#sweep()
+    return new PrefixReservation(this.#onDoubt)
+  }
+
+  readonly #onDoubt = (): void => {
+    this.#hasDoubts = true
+    this.#catchUp()
+  }
+
+  #check(claim: Claim, usedBytes: number): Pending {
+    const { cluster, loop, limitLog } = this.#parts
+    const {
+      account: { name, rule },
+      bytes,
+    } = claim
     let pending = this.#pending.get(name)
     if (pending === undefined) this.#pending.set(name, (pending = { inFlight: 0, inDoubt: 0 }))
     // The other members are probably admitting as much, and this one cannot know.
     const pendingBytes = cluster.size * (pending.inFlight + pending.inDoubt)
-    const usedBytes = store.prefixAccount(name)?.bytes ?? 0
     if (usedBytes + pendingBytes + bytes <= NEW_KEYS_SHARE * rule.limitBytes) return pending
     const barred = usedBytes + bytes <= rule.limitBytes ? this.#barredIn(claim) : undefined
     const roomBytes = (barred === undefined ? 1 : NEW_KEYS_SHARE) * rule.limitBytes - usedBytes - bytes
@@ -153,7 +187,7 @@ export class PrefixQuotas {
   }
 
   /** @returns what keeps a claim from passing `NEW_KEYS_SHARE`, if anything */
-  #barredIn({ keys, rule }: Claim): string | undefined {
+  #barredIn({ keys, account: { rule } }: Claim): string | undefined {
     for (const key of keys) {
       const historyBytes = this.#parts.store.historyBytesOf(key)
       if (historyBytes === undefined) return 'new keys'
@@ -191,7 +225,7 @@ export class PrefixQuotas {
     )
   }
 
-  #reject({ name, rule }: Claim, usedBytes: number, reason: string, advice?: string): GrpcError {
+  #reject({ account: { name, rule } }: Claim, usedBytes: number, reason: string, advice?: string): GrpcError {
     const { clock, logger } = this.#parts
     const usage = `"${labelOf(name)}" uses ${usedBytes} of ${rule.limitBytes} bytes, history included`
     const message = `${statusTable.prefixQuotaExceeded.text}: ${usage}, and ${reason}`
