@@ -36,10 +36,28 @@ function messageField({ fields }: AnyCodec, tag: number): Field | undefined {
   return undefined
 }
 
+/** The fields of a message that are messages themselves, by tag. Every txn is checked against these, on every member. */
+type Nesting = ReadonlyMap<number, Nesting>
+
+const nestings = new Map<AnyCodec, Nesting>()
+
+function nestingOf(codec: AnyCodec): Nesting {
+  const known = nestings.get(codec)
+  if (known !== undefined) return known
+  const nesting = new Map<number, Nesting>()
+  // This comes first, because a message can contain itself.
+  nestings.set(codec, nesting)
+  for (const field of codec.fields)
+    if (field.codec !== undefined) nesting.set(8 * field.number + LENGTH_DELIMITED, nestingOf(field.codec()))
+  return nesting
+}
+
 /** Whether an encoded message is complex. It takes bounded time, and so does `codec.decode` if the result is false. */
 export function isComplex(codec: AnyCodec, bytes: Uint8Array, start = 0, end = bytes.length): boolean {
   try {
-    return end - start > PART_BYTES && fieldsLeft(codec, bytes, start, end, SIMPLE_FIELDS_MAX, 1) < 0
+    return (
+      end - start > PART_BYTES && fieldsLeft(nestingOf(codec), bytes, start, end, SIMPLE_FIELDS_MAX, 1) < 0
+    )
   } catch (error) {
     if (error instanceof DecodeError) return false // the decoder gets no further either
     throw error
@@ -47,7 +65,7 @@ export function isComplex(codec: AnyCodec, bytes: Uint8Array, start = 0, end = b
 }
 
 function fieldsLeft(
-  codec: AnyCodec,
+  nesting: Nesting,
   bytes: Uint8Array,
   at: number,
   end: number,
@@ -57,11 +75,11 @@ function fieldsLeft(
   if (depth > SIMPLE_DEPTH_MAX) return -1
   while (at < end && --left >= 0) {
     const tag = readLongTag(bytes, at, end)
-    const field = messageField(codec, tag)
-    if (field === undefined) at = skipField(codec.name, NO_FIELDS, tag, bytes, next, end)
+    const inner = nesting.get(tag)
+    if (inner === undefined) at = skipField('', NO_FIELDS, tag, bytes, next, end)
     else {
       at = readLength(bytes, next, end)
-      left = fieldsLeft(field.codec!(), bytes, next, at, left, depth + 1)
+      left = fieldsLeft(inner, bytes, next, at, left, depth + 1)
     }
   }
   return left

@@ -41,8 +41,14 @@ export function* checkTxn(request: etcdserverpb.TxnRequest, opsMax: number): Tas
   if (mayOverlap(request.success) || mayOverlap(request.failure)) yield* checkOverlaps(request)
 }
 
+/** A conflict takes two writes in one branch. */
 function mayOverlap(operations: readonly etcdserverpb.RequestOp[]): boolean {
-  return operations.length > 1 || operations[0]?.request?.case === 'requestTxn'
+  let writes = 0
+  for (const { request } of operations) {
+    if (request?.case === 'requestTxn') return true
+    if (request?.case !== 'requestRange' && ++writes > 1) return true
+  }
+  return false
 }
 
 function* checkShape(

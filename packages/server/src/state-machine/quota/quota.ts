@@ -31,8 +31,13 @@ export function putCost(put: etcdserverpb.PutRequest): number {
 }
 
 /** The cost of the more expensive branch, since only one of them runs. */
-export function txnCost(txn: etcdserverpb.TxnRequest): Task<number> {
-  return inSteps(nestedCost(txn))
+export function* txnCost(txn: etcdserverpb.TxnRequest): Task<number> {
+  const isFlat = !txn.success.some(isTxn) && !txn.failure.some(isTxn)
+  return isFlat ? topLevelCost(txn) : yield* inSteps(nestedCost(txn))
+}
+
+function isTxn({ request }: etcdserverpb.RequestOp): boolean {
+  return request?.case === 'requestTxn'
 }
 
 function* nestedCost({ success, failure }: etcdserverpb.TxnRequest): Recursion<number> {
