@@ -52,6 +52,10 @@ for (const { text, error } of [
   { text: OK + 'a: b\r\n'.repeat(3000), error: /too long/ },
   { text: `${OK}Content-Length: -1\r\n\r\n`, error: /invalid Content-Length/ },
   { text: `${CHUNKED}-1\r\n`, error: /invalid chunk size/ },
+  ...['', ';a', '1 1', '1\r1', '1g', '1`', '1:', '1'.repeat(13)].map((size) => ({
+    text: `${CHUNKED}${size}\r\n`,
+    error: /invalid chunk size/,
+  })),
   { text: CHUNKED + '0'.repeat(20_000), error: /too long/ },
   { text: `${CHUNKED}1\r\nab\r\n`, error: /longer than its size/ },
 ]) {

@@ -6,6 +6,7 @@ import { ProtocolError } from './message-check.ts'
 
 /** Bounds the head, and the line before each chunk. */
 const TEXT_BYTES_MAX = 16 * 1024
+const SIZE_DIGITS_MAX = 12
 const LF = 10
 
 export interface ResponseHead {
@@ -31,6 +32,8 @@ export class ResponseParser {
   #isChunked = false
   /** What is left of the chunk or the body. Infinity if the body ends with the connection. */
   #missingBytes = 0
+  /** The digits of a chunk's size go straight into `#missingBytes`, because nearly every message is a chunk. */
+  #sizeDigits = 0
   #line = ''
   #textBytes = 0
 
@@ -54,7 +57,11 @@ export class ResponseParser {
       }
       if (++this.#textBytes > TEXT_BYTES_MAX) throw malformed('the headers are too long')
       const byte = bytes[at++]!
-      if (byte === LF) this.#takeLine()
+      const digit = this.#expected === 'chunkSize' && this.#line === '' ? hexDigit(byte) : -1
+      if (digit >= 0 && this.#sizeDigits < SIZE_DIGITS_MAX) {
+        this.#sizeDigits++
+        this.#missingBytes = 16 * this.#missingBytes + digit
+      } else if (byte === LF) this.#takeLine()
       else this.#line += String.fromCharCode(byte)
     }
   }
@@ -66,7 +73,7 @@ export class ResponseParser {
   }
 
   #takeLine(): void {
-    const line = this.#line.trimEnd()
+    const line = this.#line === '\r' ? '' : this.#line.trimEnd()
     this.#line = ''
     if (this.#expected === 'chunkSize') this.#takeChunkSize(line)
     else if (this.#expected === 'status') this.#takeStatus(line)
@@ -107,9 +114,11 @@ export class ResponseParser {
     if (!this.#isChunked && this.#missingBytes === 0) this.#end()
   }
 
-  #takeChunkSize(line: string): void {
-    if (!/^[\da-f]{1,12}(?:;|$)/i.test(line)) throw malformed('invalid chunk size')
-    this.#missingBytes = Number.parseInt(line, 16)
+  /** @param rest what follows the digits */
+  #takeChunkSize(rest: string): void {
+    if (this.#sizeDigits === 0 || (rest !== '' && !rest.startsWith(';')))
+      throw malformed('invalid chunk size')
+    this.#sizeDigits = 0
     this.#textBytes = 0
     if (this.#missingBytes === 0) this.#end()
     else this.#expected = 'body'
@@ -120,6 +129,13 @@ export class ResponseParser {
     this.#missingBytes = 0
     this.#listener.onEnd()
   }
+}
+
+/** @returns -1 if `byte` is no hexadecimal digit */
+function hexDigit(byte: number): number {
+  if (byte >= 0x30 && byte <= 0x39) return byte - 0x30
+  const lowerCase = byte | 0x20
+  return lowerCase >= 0x61 && lowerCase <= 0x66 ? lowerCase - 0x61 + 10 : -1
 }
 
 function malformed(reason: string): ProtocolError {

@@ -19,6 +19,13 @@ const CHUNK_BYTES = 128 * 1024
 
 const LAST_CHUNK = '0\r\n\r\n'
 
+const RESOLVED = Promise.resolve()
+
+/** Like `queueMicrotask`, for which Node creates an `AsyncResource` each time. */
+function inMicrotask(run: () => void): void {
+  void RESOLVED.then(run)
+}
+
 export interface FrameEncoder {
   linkHeartbeat(out: FrameBuffer): void
   encode(message: Message, out: FrameBuffer): void
@@ -86,7 +93,7 @@ export class StreamWriter {
     }
     this.#queue.push(message)
     this.#queuedBytes += sizeBound
-    this.#schedule(queueMicrotask)
+    this.#schedule(inMicrotask)
     return true
   }
 
@@ -131,7 +138,7 @@ export class StreamWriter {
       // A heartbeat behind a blocked write would only lengthen the queue.
       if (this.#isWriting) return
       encoder.linkHeartbeat(this.#buffer)
-      this.#schedule(queueMicrotask)
+      this.#schedule(inMicrotask)
     })
   }
 
@@ -172,10 +179,11 @@ export class StreamWriter {
     const socket = this.#socket
     const segments = this.#takeSegments()
     const last = segments.pop()
-    socket.cork()
+    // Corking would take a single segment through the stream's queue for nothing.
+    if (segments.length > 0) socket.cork()
     for (const segment of segments) socket.write(segment)
     if (last !== undefined) socket.write(last, this.#onWritten)
-    socket.uncork()
+    if (segments.length > 0) socket.uncork()
   }
 
   /** Takes as many segments as fit in one write, or a prefix of the first if it is too large. */
