@@ -16,6 +16,8 @@ const USAGE = `npm run bench [-- OPTIONS]
   --etcd ETCD     the etcd to compare with: a command, a path, or a version from 3.5.0 on, such as 3.7.4, which is then
                   built with Go (default etcd)
   --baseline PATH bin/etcd of another build of etcd-ts, with which the typical loads are compared too
+  --beside OTHER  only the CPU time at 200 requests per second, while OTHER serves the same load at the same time: bin/etcd
+                  of any build, or an etcd as for --etcd. This build's own bin/etcd shows the error of the method
   --rounds N      rounds per load; the median is reported (default 7)
   --seconds S     approximate length of a round (default 1)
   --only TEXT     only the loads, rows of --fair or runs of --scale, --containers and --faults whose name
@@ -43,13 +45,13 @@ const USAGE = `npm run bench [-- OPTIONS]
   --faults        only what a fault of one member costs the clients; needs root, see docs/reference/faults.md
   --mild-only, --severe-only
                   with --faults: only that table
-  --runs N        runs of each mild fault with each server (default 3)
+  --runs N        runs of each mild fault with each server, or of --beside (default 3)
   --pairs N       clusters of each server that run mild faults side by side (default 4, which suits two cores)
   --saturation    with --faults: count the false alarms of a saturated cluster instead
   --minutes N     length of --saturation (default 10)
   --docs          write the results to docs/reference and benchmarks/results, or with --readme to README.md
 
-The typical loads, --containers and --faults need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
+The typical loads, --beside, --containers and --faults need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
 `
 
 const { values: options } = parseOptions({
@@ -57,6 +59,7 @@ const { values: options } = parseOptions({
     help: { type: 'boolean', short: 'h', default: false },
     etcd: { type: 'string' },
     baseline: { type: 'string' },
+    beside: { type: 'string' },
     rounds: { type: 'string', default: '7' },
     seconds: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
@@ -220,11 +223,20 @@ async function measureWithoutLeader(clusters) {
 }
 
 if (
-  !['typical-only', 'readme', 'scale', 'containers', 'faults'].some((mode) => options[mode]) &&
+  !['typical-only', 'readme', 'beside', 'scale', 'containers', 'faults'].some((mode) => options[mode]) &&
   !isInstalled('h2load')
 )
   fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
 const ours = new Server('etcd-ts', [join(root, 'bin', 'etcd')])
+
+if (options.beside !== undefined) {
+  const { measureSideBySide } = await import('./side-by-side.mjs')
+  const other = { name: 'other', command: [programOf('--beside', options.beside)] }
+  const generator = buildGoClient('workload') ?? fail('--beside needs Go')
+  process.stdout.write(`${await measureSideBySide(other, ours, generator, { runs, rounds, seconds })}\n`)
+  process.exit(0)
+}
+
 const etcd = theirEtcd()
 const theirs = etcd === undefined ? undefined : new Server('etcd', [etcd])
 const servers = theirs === undefined ? [ours] : [theirs, ours]
@@ -431,10 +443,14 @@ function theirEtcd() {
     process.stderr.write('etcd is not installed: measuring etcd-ts alone\n')
     return undefined
   }
+  return programOf('--etcd', options.etcd ?? 'etcd')
+}
+
+function programOf(flag, wanted) {
   try {
-    return findEtcd(options.etcd ?? 'etcd')
+    return findEtcd(wanted)
   } catch (error) {
-    return fail(`--etcd: ${error.message}`)
+    return fail(`${flag}: ${error.message}`)
   }
 }
 

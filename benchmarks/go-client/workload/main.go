@@ -35,6 +35,7 @@ var (
 	valueBytes = flag.Int("value-bytes", 2048, "size of a value")
 	inFlight   = flag.Int("in-flight", 64, "concurrent requests, unless -rate is given")
 	rate       = flag.Int("rate", 0, "requests per second, sent whether or not earlier ones have completed")
+	requests   = flag.Int("requests", 0, "ends a round without -rate after this many requests, instead of after -seconds")
 	seconds    = flag.Float64("seconds", 5, "length of the round; fill ends when every key is written")
 )
 
@@ -201,6 +202,8 @@ func main() {
 		atRate(request, &took, length)
 	case *load == "fill":
 		saturating(request, &took, func(n int) bool { return n >= *keys })
+	case *requests > 0:
+		saturating(request, &took, func(n int) bool { return n >= *requests })
 	default:
 		saturating(request, &took, func(int) bool { return time.Since(began) > length })
 	}
