@@ -463,6 +463,18 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
     assert.doesNotMatch(gaps, /Logging in/)
   })
 
+  void test('a login may take longer than the default --dial-timeout', async (t) => {
+    const cluster = await startCluster({ members: 1, bcryptCost: 4, electionTimeout: 50_000 })
+    freeAfter(t, () => cluster.close())
+    await enableAuth(connect(t, cluster.endpoints))
+    const root = new Operator([`--endpoints=${cluster.endpoints[0]}`, '--user=root:secret'])
+    // A login goes through the log, and so waits for a sync.
+    cluster.members[0]!.slowDisk(2100)
+    const { notChecked } = await root.doctor('--command-timeout=30s')
+    cluster.members[0]!.slowDisk(0)
+    assert.deepEqual(notChecked, [])
+  })
+
   void test('restarts, a slow disk and elections', tier('long'), async (t) => {
     const cluster = await startCluster({ heartbeatInterval: 100, electionTimeout: 3000 })
     freeAfter(t, () => cluster.close())

@@ -27,7 +27,7 @@ export const doctor: Command = {
   use: 'doctor',
   short: 'Checks all members, and says what is wrong and what to run',
   notes: [
-    'Works without a quorum, and changes no data. Each request may take 2s, unless --command-timeout is set.',
+    'Works without a quorum, and changes no data. Each request may take 2s, or 5s with --user, unless --command-timeout is set.',
     "It compares the members' hashes, which takes longer for a large store and requires the root role.",
     'Without that role, or with a learner, the summary says whose data was not compared.',
     'Exits with 0 if the cluster is healthy, 6 for warnings, 7 for a critical finding, and 2 if it could not check.',
@@ -52,8 +52,14 @@ async function run(invocation: Invocation): Promise<void> {
   if (args.length > 0) throw badArguments('doctor command accepts no arguments')
   const session = await openSession(invocation)
   checkFormat(session.format, { simple: String, json: String })
-  const timeoutMs = flags.changed('command-timeout') ? session.timeoutMs : TIMEOUT_MS
-  const client = await session.connect(undefined, { warns: false, defersLogin: true })
+  const logsIn = flags.text('user') !== ''
+  // The first request includes the login, which waits for bcrypt and for a commit.
+  const timeoutMs = logsIn || flags.changed('command-timeout') ? session.timeoutMs : TIMEOUT_MS
+  const client = await session.connect(undefined, {
+    warns: false,
+    defersLogin: true,
+    dialTimeoutMsMin: logsIn ? timeoutMs : 0,
+  })
   const diagnosis = await diagnose(client, {
     timeoutMs,
     fetchPage: pageFetcher(session.tls),
@@ -63,7 +69,7 @@ async function run(invocation: Invocation): Promise<void> {
   })
   const problems = await probeFailures(diagnosis, session, client.endpoints)
   const wording: Wording = {
-    gaps: gapsOf(diagnosis, session, problems, timeoutText(diagnosis, session, flags.text('user') !== '')),
+    gaps: gapsOf(diagnosis, session, problems, timeoutText(diagnosis, session, logsIn)),
     textOf: (finding) => findingText(finding, diagnosis.nowMs, problems),
     commandOf: ({ args, endpoint }) => commandLine(args, [endpoint], invocation),
   }

@@ -29,6 +29,8 @@ export interface ConnectOptions {
   readonly warns?: boolean
   /** Leaves logging in to the first request, for a command that goes on if that fails. Default: false */
   readonly defersLogin?: boolean
+  /** Raises the default of `--dial-timeout`, which also limits each attempt to log in. Default: 0 */
+  readonly dialTimeoutMsMin?: number
 }
 
 export interface Access {
@@ -80,13 +82,16 @@ export async function openSession(invocation: Invocation, options?: SessionOptio
     tls,
     async connect(
       chosen = endpoints,
-      { access = { tls, credentials }, warns = true, defersLogin = false } = {},
+      { access = { tls, credentials }, warns = true, defersLogin = false, dialTimeoutMsMin = 0 } = {},
     ) {
       const { Client } = await import('@etcd-ts/client')
       const { openTunnel } = await import('./tunnel.ts')
       try {
         return await Client[defersLogin ? 'create' : 'connect']({
           ...base,
+          ...(!flags.changed('dial-timeout') && {
+            dialTimeoutMs: Math.max(base.dialTimeoutMs ?? 0, dialTimeoutMsMin),
+          }),
           healthChecks: chosen.length > 1,
           logger: NO_LOGGER,
           openTunnel,
