@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { bundleIfChanged } from './bundle-state.mjs'
 import { INSTALL_ARGUMENTS, missingPackages } from './dependencies.mjs'
 import { writeNotices } from './notices.mjs'
 import { removeStaleOutput } from './stale-output.mjs'
@@ -61,10 +62,19 @@ export async function setup(options = {}) {
   const isFirst = !existsSync(join(root, 'packages', 'platform', 'dist'))
   const title = isFirst ? 'Building (the first time, up to a minute) ...' : 'Building ...'
   run(title, process.execPath, [join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-b'])
+  const hasConsole = !options.withoutConsole
+  const settings = { hasConsole, node: process.version, arch: process.arch }
+  await bundleIfChanged(root, settings, () => bundle(hasConsole))
+}
+
+/** @returns the paths of the bundled files */
+async function bundle(hasConsole) {
   const { publishConsole } = await import('./console.mjs')
-  const ofConsole = await publishConsole(root, { isWanted: !options.withoutConsole })
+  const ofConsole = await publishConsole(root, { isWanted: hasConsole })
   const { bundlePrograms } = await import('./programs.mjs')
-  writeNotices(root, [...ofConsole, ...(await bundlePrograms(root))])
+  const inputs = [...ofConsole, ...(await bundlePrograms(root))]
+  writeNotices(root, inputs)
+  return inputs
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href)

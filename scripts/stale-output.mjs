@@ -1,5 +1,6 @@
 // @ts-check
 // `tsc -b` trusts its .tsbuildinfo files: it neither removes the output of a deleted source, nor notices that output is missing.
+// It also overlooks a source that was replaced by a file with an older mtime, as `mv` and `cp -p` do.
 import { existsSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -26,9 +27,13 @@ export function removeStaleOutput(workspace) {
 
   const unbuilt = [...sources].filter(([name]) => !OUTPUT_EXTENSIONS.every((end) => outputs.has(name + end)))
   for (const name of readdirSync(workspace).filter((file) => file.endsWith('.tsbuildinfo'))) {
-    const builtMs = statSync(join(workspace, name)).mtimeMs
+    const built = statSync(join(workspace, name))
     // A source that was added since then needs no full build.
-    if (unbuilt.some(([, source]) => statSync(source).mtimeMs <= builtMs)) rmSync(join(workspace, name))
+    const lacksOutput = unbuilt.some(([, source]) => statSync(source).mtimeMs <= built.mtimeMs)
+    const hasRestoredSource = [...sources.values()]
+      .map((source) => statSync(source))
+      .some(({ mtimeMs, ctimeMs }) => mtimeMs <= built.mtimeMs && ctimeMs > built.ctimeMs)
+    if (lacksOutput || hasRestoredSource) rmSync(join(workspace, name))
   }
 }
 

@@ -1,6 +1,6 @@
 // What `npm start` and `npm test` make of the files that an earlier attempt or an earlier commit has left.
 import assert from 'node:assert/strict'
-import { mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { type Scope, makeTempDir } from '@etcd-ts/testkit'
@@ -68,3 +68,80 @@ for (const { name, files, removed } of [
       removed,
     )
   })
+
+/** Changes only a file's ctime, like `cp -p` from a copy of the same size. That clock is coarse, so it repeats until it is past that of `after`. */
+function restore(path: string, after = path): void {
+  const [{ atime, mtime }, { ctimeMs }] = [statSync(path), statSync(after)]
+  while (statSync(path).ctimeMs <= ctimeMs) utimesSync(path, atime, mtime)
+}
+
+void test('a source that is restored with its old mtime is compiled again', async (t) => {
+  const { removeStaleOutput } = await load<{ removeStaleOutput: (at: string) => void }>('stale-output.mjs')
+  const root = checkout(t, Object.fromEntries(['src/a.ts', ...OUTPUT, INFO].map((file) => [file, ''])))
+  restore(join(root, 'src/a.ts'), join(root, INFO))
+  removeStaleOutput(root)
+  assert.ok(!existsSync(join(root, INFO)))
+})
+
+const [MODULE, DEPENDENCY] = ['packages/a/dist/a.js', 'node_modules/b/index.js']
+const [BUNDLE, PAGE] = ['dist/server.js', 'packages/console/dist/site/index.html']
+
+function edit(path: string): void {
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, 'edited')
+}
+
+/** A checkout that has been bundled once. `build` resolves to whether it has bundled again. */
+async function bundledCheckout(scope: Scope) {
+  const { bundleIfChanged } = await load<{
+    bundleIfChanged: (root: string, settings: object, bundle: () => Promise<string[]>) => Promise<void>
+  }>('bundle-state.mjs')
+  const root = checkout(scope, { [MODULE]: '', [DEPENDENCY]: '', [BUNDLE]: '', [PAGE]: '' })
+  async function build(settings = {}, meanwhile?: () => void): Promise<boolean> {
+    let hasBundled = false
+    await bundleIfChanged(root, settings, () => {
+      hasBundled = true
+      for (const output of [BUNDLE, PAGE]) writeFileSync(join(root, output), 'bundled')
+      meanwhile?.()
+      return Promise.resolve([MODULE, DEPENDENCY].map((input) => join(root, input)))
+    })
+    return hasBundled
+  }
+  assert.ok(await build())
+  return { root, build }
+}
+
+for (const { name, file, change = edit, bundles = true } of [
+  { name: 'an edited test', file: 'packages/a/dist/a.test.js', bundles: false },
+  { name: 'a new code cache', file: `${BUNDLE}.compiled-v24.0.0-x64`, bundles: false },
+  { name: 'an edited module', file: MODULE },
+  { name: 'a deleted module', file: MODULE, change: rmSync },
+  { name: 'a module that is restored with its old mtime', file: MODULE, change: restore },
+  { name: 'a new style sheet', file: 'packages/console/src/a.css' },
+  { name: 'an edited build script', file: 'scripts/programs.mjs' },
+  { name: 'an edited dependency', file: DEPENDENCY },
+  { name: 'a deleted bundle', file: BUNDLE, change: rmSync },
+  { name: 'a deleted page of the console', file: PAGE, change: rmSync },
+  { name: 'a corrupt state file', file: 'dist/bundle-state.json' },
+])
+  void test(`the build ${bundles ? 'bundles once' : 'does not bundle'} after ${name}`, async (t) => {
+    const { root, build } = await bundledCheckout(t)
+    change(join(root, file))
+    assert.deepEqual([await build(), await build()], [bundles, false])
+  })
+
+void test('the build bundles on another Node, and again if a module was edited meanwhile', async (t) => {
+  const { root, build } = await bundledCheckout(t)
+  assert.ok(await build({ node: 'v26.0.0' }, () => edit(join(root, MODULE))))
+  assert.ok(await build({ node: 'v26.0.0' }))
+})
+
+void test('the output of an interrupted build is not taken for that of the last complete one', async (t) => {
+  const { root, build } = await bundledCheckout(t)
+  const interrupted = build({ hasConsole: false }, () => {
+    edit(join(root, BUNDLE))
+    throw new Error('interrupted')
+  })
+  await assert.rejects(interrupted, /interrupted/)
+  assert.ok(await build())
+})
