@@ -7,7 +7,7 @@ import type { Proposer } from '../consensus/raft/proposer.ts'
 import type { RaftLoop } from '../consensus/raft/raft-loop.ts'
 import { QUOTA_REQUESTER, changesNoSpace } from '../state-machine/quota/alarm-origins.ts'
 import { type OwnSpaceParts, ownSpace } from './own-space.ts'
-import { type PeerSpace, type PeerSpaceParts, peersSpace } from './peer-view.ts'
+import { type PeerReport, type PeerReportParts, peersSpace } from './peer-view.ts'
 
 const { AlarmAction, AlarmType } = etcdserverpb
 
@@ -47,7 +47,7 @@ interface Obstacle {
   readonly memberId: bigint
 }
 
-export interface AutoDisarmParts extends OwnSpaceParts, PeerSpaceParts {
+export interface AutoDisarmParts extends OwnSpaceParts, PeerReportParts {
   readonly alarms: { readonly noSpace: boolean; list(type: number): etcdserverpb.AlarmMember[] }
   readonly loop: Pick<RaftLoop, 'isLeader' | 'term' | 'appliedIndex' | 'lastIndex' | 'logEntries'>
   readonly proposer: Pick<Proposer, 'proposeAsLeader'>
@@ -108,11 +108,11 @@ export class AutoDisarm {
     if (this.#checksWithRoom >= CHECKS_WITH_ROOM) await this.#disarm()
   }
 
-  #findObstacle(members: readonly PeerSpace[]): Obstacle | undefined {
+  #findObstacle(members: readonly PeerReport[]): Obstacle | undefined {
     const { alarms, alarmOrigins } = this.#parts
     if (alarmOrigins.byQuota.size === 0)
       return { kind: 'notByQuota', memberId: alarms.list(AlarmType.NOSPACE)[0]!.memberID }
-    const kindOf = ({ space }: PeerSpace): Obstacle['kind'] | undefined => {
+    const kindOf = ({ space }: PeerReport): Obstacle['kind'] | undefined => {
       if (typeof space === 'string') return space
       if (!space.allowsDisarm) return 'turnedOff'
       // It has yet to apply the writes that led to the alarm.

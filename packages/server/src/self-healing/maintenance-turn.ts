@@ -1,4 +1,4 @@
-import { type PeerSpaceParts, type PeerState, peerStates } from './peer-view.ts'
+import { type PeerReportParts, type PeerState, peerStates } from './peer-view.ts'
 
 export type Maintenance = 'defragmentation' | 'repair'
 
@@ -10,10 +10,10 @@ export type Maintenance = 'defragmentation' | 'repair'
  * no claims, and start no maintenance by themselves.
  */
 export class MaintenanceTurn {
-  readonly #parts: PeerSpaceParts
+  readonly #parts: PeerReportParts
   readonly #claims = new Set<Maintenance>()
 
-  constructor(parts: PeerSpaceParts) {
+  constructor(parts: PeerReportParts) {
     this.#parts = parts
   }
 

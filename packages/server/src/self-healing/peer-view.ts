@@ -34,7 +34,7 @@ export interface PeerProgress {
   readonly electionTimeoutMs?: number | undefined
 }
 
-export interface PeerSpace {
+export interface PeerReport {
   readonly id: bigint
   /** `unsupported`: it runs etcd, or an earlier release of etcd-ts. */
   readonly space: MemberSpace | 'unsupported' | 'unreachable'
@@ -52,7 +52,7 @@ export interface PeerState {
   readonly repairState: string | undefined
 }
 
-export interface PeerSpaceParts {
+export interface PeerReportParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'id' | 'othersThan'>
   readonly peerHttp: PeerHttp
@@ -64,21 +64,21 @@ export function spaceJson(memberId: bigint, space: MemberSpace): string {
 
 /** Asks members concurrently: by default all others, including learners. */
 export function peersSpace(
-  parts: PeerSpaceParts,
+  parts: PeerReportParts,
   peers = parts.cluster.othersThan(parts.memberId),
   timeoutMs = TIMEOUT_MS,
-): Promise<PeerSpace[]> {
+): Promise<PeerReport[]> {
   return Promise.all(
     peers.map(async (peer) => ({ id: peer.id, space: await spaceOf(peer, parts, timeoutMs) })),
   )
 }
 
 /** Asks all other members concurrently, including learners. */
-export function peerStates(parts: PeerSpaceParts): Promise<PeerState[]> {
+export function peerStates(parts: PeerReportParts): Promise<PeerState[]> {
   return Promise.all(parts.cluster.othersThan(parts.memberId).map((peer) => stateOf(peer, parts)))
 }
 
-async function stateOf(member: Member, parts: PeerSpaceParts): Promise<PeerState> {
+async function stateOf(member: Member, parts: PeerReportParts): Promise<PeerState> {
   // Only `/members` shows that etcd is running, and earlier releases announce their repairs only there.
   const listed = askPeer(parts.peerHttp, member, {
     path: '/members',
@@ -105,11 +105,11 @@ async function stateOf(member: Member, parts: PeerSpaceParts): Promise<PeerState
 
 function spaceOf(
   peer: Member,
-  { cluster, peerHttp }: PeerSpaceParts,
+  { cluster, peerHttp }: PeerReportParts,
   timeoutMs: number,
-): Promise<PeerSpace['space']> {
+): Promise<PeerReport['space']> {
   // The caller logs what it does without this peer, and the transport logs why a peer is unreachable.
-  return askPeer<PeerSpace['space']>(peerHttp, peer, {
+  return askPeer<PeerReport['space']>(peerHttp, peer, {
     path: SPACE_PATH,
     clusterId: cluster.id,
     timeoutMs,

@@ -12,12 +12,12 @@ import { LostRows, type LostRowsParts } from './repair/lost-rows.ts'
 import { Resync, type ResyncParts } from './repair/resync.ts'
 import { RowRepair, type RowRepairParts } from './repair/row-repair.ts'
 import { type ScrubParts, runScrubs } from './scrub.ts'
-import { Progress, type ProgressParts } from './step-aside/progress.ts'
+import { StepAside, type StepAsideParts } from './step-aside/progress.ts'
 
 type RepairParts = CorruptionReportsParts & RowRepairParts & ResyncParts & LostRowsParts
 
 export type SelfHealingParts = Omit<
-  ProgressParts & RepairParts & ScrubParts & AutoDefragParts & AutoDisarmParts,
+  StepAsideParts & RepairParts & ScrubParts & AutoDefragParts & AutoDisarmParts,
   'turn' | 'resync' | 'rowRepair'
 >
 
@@ -29,7 +29,7 @@ export type SelfHealingParts = Omit<
  */
 export class SelfHealing implements SelfHealingState {
   // The simulations drive these directly.
-  readonly progress: Progress
+  readonly stepAside: StepAside
   readonly resync: Resync
   readonly rowRepair: RowRepair
 
@@ -40,7 +40,7 @@ export class SelfHealing implements SelfHealingState {
 
   constructor(core: SelfHealingParts) {
     const parts = (this.#parts = { ...core, turn: new MaintenanceTurn(core) })
-    this.progress = new Progress(parts)
+    this.stepAside = new StepAside(parts)
     this.resync = new Resync(parts)
     this.rowRepair = new RowRepair({ ...parts, resync: this.resync })
     this.#corruptionReports = new CorruptionReports({ ...parts, rowRepair: this.rowRepair })
@@ -51,7 +51,7 @@ export class SelfHealing implements SelfHealingState {
   /** Call it once Raft runs. Everything ends with the member's tasks. */
   start(): void {
     const { tasks } = this.#parts
-    this.progress.start()
+    this.stepAside.start()
     tasks.track(this.resync.run(tasks.signal))
     void runScrubs({ ...this.#parts, rowRepair: this.rowRepair }, tasks.signal)
   }
@@ -61,7 +61,7 @@ export class SelfHealing implements SelfHealingState {
     const { tasks } = this.#parts
     tasks.track(this.#autoDisarm.run(tasks.signal))
     tasks.track(new AutoDefrag(this.#parts).run(tasks.signal))
-    this.progress.joined()
+    this.stepAside.joined()
   }
 
   /** Called by the backend, during the read that has failed. */
@@ -75,11 +75,11 @@ export class SelfHealing implements SelfHealingState {
   }
 
   get condition(): Condition {
-    return this.progress.condition
+    return this.stepAside.condition
   }
 
   onChange(listener: () => void): () => void {
-    return this.progress.onChange(listener)
+    return this.stepAside.onChange(listener)
   }
 
   get repairState(): SelfHealingState['repairState'] {
@@ -92,6 +92,6 @@ export class SelfHealing implements SelfHealingState {
   }
 
   peerReport(): string {
-    return spaceJson(this.#parts.memberId, { ...ownSpace(this.#parts), progress: this.progress.report() })
+    return spaceJson(this.#parts.memberId, { ...ownSpace(this.#parts), progress: this.stepAside.report() })
   }
 }

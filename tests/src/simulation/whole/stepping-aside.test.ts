@@ -296,7 +296,7 @@ for (const role of ['leader', 'follower'] as const)
     const { cluster } = world
     cluster.end(cluster.follower, 'kill')
     // One kill in five leaves half-open connections. Until they time out, a peer seems able to form another quorum.
-    while (cluster.serving.some(({ parts }) => parts.selfHealing.progress.report().connected > 1))
+    while (cluster.serving.some(({ parts }) => parts.selfHealing.stepAside.report().connected > 1))
       await cluster.pass(100)
     const node = cluster[role]!
     const { term } = node.loop

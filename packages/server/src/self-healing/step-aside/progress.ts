@@ -4,7 +4,7 @@ import type { LeaseClock } from '../../state-machine/lease/lease-clock.ts'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { type PeerReleases, includesEtcd } from '../../consensus/membership/peer-releases.ts'
-import { type PeerProgress, type PeerSpace, type PeerSpaceParts, peersSpace } from '../peer-view.ts'
+import { type PeerProgress, type PeerReport, type PeerReportParts, peersSpace } from '../peer-view.ts'
 import type { Tasks } from '../../consensus/raft/tasks.ts'
 import { diskFullTimeout } from '../../consensus/raft/timeouts.ts'
 import type { PeerTransport } from '../../consensus/raft/transport.ts'
@@ -37,7 +37,7 @@ const actions: Record<Exclude<Condition['is'], 'joining' | 'serving'>, string> =
   outOfSpace: 'sending its clients to other members',
 }
 
-export interface ProgressParts extends WaitsParts, PeerSpaceParts, Settings {
+export interface StepAsideParts extends WaitsParts, PeerReportParts, Settings {
   readonly cluster: Pick<Cluster, 'id' | 'othersThan' | 'voters'>
   readonly transport: Pick<PeerTransport, 'activeSinceMs' | 'largeReads' | 'postedProposal'>
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
@@ -50,8 +50,8 @@ export interface ProgressParts extends WaitsParts, PeerSpaceParts, Settings {
  * Keeps the member's `condition`: it passes samples and the responses of the peers to `decide`, and carries out the result.
  * The member votes and appends in every condition, so no quorum depends on this.
  */
-export class Progress {
-  readonly #parts: ProgressParts
+export class StepAside {
+  readonly #parts: StepAsideParts
   readonly #waits: Waits
   readonly #listeners = new Set<() => void>()
   #condition: Condition = { is: 'joining' }
@@ -61,7 +61,7 @@ export class Progress {
   /** Infinity while the peers are being asked. */
   #surveyedMs = -Infinity
 
-  constructor(parts: ProgressParts) {
+  constructor(parts: StepAsideParts) {
     this.#parts = parts
     this.#waits = new Waits(parts)
   }
@@ -214,10 +214,10 @@ export class Progress {
   }
 
   /** @param needsOne once a voter says that it serves, the others are waited for only briefly: a slow sync would be over by then */
-  async #ask(needsOne: boolean): Promise<PeerSpace[]> {
+  async #ask(needsOne: boolean): Promise<PeerReport[]> {
     const { clock, stallMs, heartbeatMs } = this.#parts
     const voters = this.#connected()
-    const peers = voters.map(({ id }): PeerSpace => ({ id, space: 'unreachable' }))
+    const peers = voters.map(({ id }): PeerReport => ({ id, space: 'unreachable' }))
     await new Promise((resolve, reject) => {
       const responses = voters.map(async (voter, at) => {
         peers[at] = (await peersSpace(this.#parts, [voter], stallMs))[0]!

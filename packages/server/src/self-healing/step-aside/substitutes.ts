@@ -1,5 +1,5 @@
 /** Decides whether other members can serve the clients of a stalled one. If they cannot, stepping aside would only add errors. */
-import type { PeerProgress, PeerSpace } from '../peer-view.ts'
+import type { PeerProgress, PeerReport } from '../peer-view.ts'
 import { type Sample, type Stall, isDisk } from './waits.ts'
 
 /** A peer whose own work is less than this many times faster has the same problem, such as a slow disk or heavy load. */
@@ -10,7 +10,7 @@ const FASTER = 4
  */
 export const ETCD_SYNC = 5
 
-export interface Peer extends PeerSpace {
+export interface Peer extends PeerReport {
   /** On the leader, the highest index that the peer has acknowledged. */
   readonly match: number
   /** For how long it has been connected. */
@@ -50,7 +50,7 @@ function betterConnected(stall: Stall, { peers, quorum }: Survey): Peer[] {
   return fast.filter((peer) => fast.length + progressOf(peer)!.connected - peers.length >= quorum)
 }
 
-export function progressOf({ space }: PeerSpace): PeerProgress | undefined {
+export function progressOf({ space }: PeerReport): PeerProgress | undefined {
   return typeof space === 'string' ? undefined : space.progress
 }
 
@@ -72,7 +72,7 @@ function isAble(
 }
 
 /** Whether a member that has stepped aside must return, because all peers that respond say that they cannot serve either. */
-export function isAmongTheLast(peers: readonly PeerSpace[]): boolean {
+export function isAmongTheLast(peers: readonly PeerReport[]): boolean {
   const responding = peers.filter(({ space }) => space !== 'unreachable')
   return responding.length > 0 && responding.every((peer) => progressOf(peer)?.isServing === false)
 }
