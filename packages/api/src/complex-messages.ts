@@ -22,7 +22,7 @@ const SIMPLE_FIELDS_MAX = 8192
 const SIMPLE_DEPTH_MAX = 16
 /** A field or a level takes at least two bytes, so a part of this size is neither slow nor too deep to decode. */
 const PART_BYTES = 512
-/** The deepest nesting that etcd 3.7 decodes. Earlier releases have no limit. */
+/** The deepest nesting that etcd 3.7 decodes. Earlier releases of etcd have no limit. */
 const ETCD_DEPTH_MAX = 10_000
 const LENGTH_DELIMITED = 2
 const NO_FIELDS: readonly number[] = []

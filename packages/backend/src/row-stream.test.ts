@@ -34,7 +34,7 @@ async function* inChunks(stream: Buffer, sizes: readonly number[] = [65_536]): A
   for (let at = 0, i = 0; at < stream.length; i++) yield stream.subarray(at, (at += sizes[i % sizes.length]!))
 }
 
-/** In the format of earlier releases, which has no checksums. */
+/** In the format of development builds, which has no checksums. */
 function row(bucket: number, key: string, value = '', valueLength = value.length): Buffer {
   const header = Buffer.alloc(7, bucket)
   header.writeUInt16BE(key.length, 1)

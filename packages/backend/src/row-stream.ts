@@ -8,7 +8,7 @@
  *     end      0xff, 6 zeros, CRC-32C of the headers of all rows (4)
  *
  * A row's checksum is the one in the sender's file, and finds changed bytes. The CRC at the end finds rows that are lost, extra,
- * or split elsewhere into key and value. Earlier releases send neither, and no start.
+ * or split elsewhere into key and value. Development builds send neither, and no start.
  *
  * Members of different releases read it, so a change to it or to the buckets needs a new name in the peer protocol.
  */

@@ -49,7 +49,7 @@ export class LeaseTable {
     const lease = new Lease(ID, Math.max(Number(TTL), minTtlSeconds))
     lease.mayHaveCheckpoint = checkpointIntervalMs > 0 && lease.ttl * 1000 > checkpointIntervalMs
     lease.hasStoredCheckpoint = RemainingTTL > 0
-    // etcd and earlier builds leave a cleared checkpoint in its row unless they persist checkpoints.
+    // etcd and development builds leave a cleared checkpoint in its row unless they persist checkpoints.
     if (hasCheckpoints) lease.remainingTtl = Number(RemainingTTL)
     this.leases.set(ID, lease)
   }

@@ -1,5 +1,5 @@
 /**
- * Interoperates with earlier releases, which neither take nor check the kernel lock. They rely on a marker file,
+ * Interoperates with development builds, which neither take nor check the kernel lock. They rely on a marker file,
  * which is named after its process and contains its own inode number, so that a copy is not mistaken for it. It is
  * touched once per second for observers that cannot look up the process.
  */

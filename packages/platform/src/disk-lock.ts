@@ -7,7 +7,7 @@
  *
  *     .lock-<pid>-<start>-<boot>-<namespace>-<random>
  *
- * The name extends the one that earlier releases recognize (disk-lock-legacy.ts) with a random part.
+ * The name extends the one that development builds recognize (disk-lock-legacy.ts) with a random part.
  */
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, rmSync } from 'node:fs'

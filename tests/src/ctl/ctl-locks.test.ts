@@ -126,7 +126,7 @@ function commands(leaseIds: readonly string[]): readonly (readonly string[])[] {
   return rows
 }
 
-/** Exit codes that etcdctl propagates since 3.5. Earlier releases exit with 1. */
+/** Exit codes that etcdctl propagates since 3.5. Its earlier releases exit with 1. */
 const PASSED_ON = new Map([
   ['exit 7', 7],
   ['kill -9 $$', 255],

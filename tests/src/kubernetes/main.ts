@@ -132,7 +132,7 @@ async function startUnderLoad(t: TestContext, options: ClusterOptions) {
   return { plane, cluster, pods, server, loads, progress, stopAndCheck }
 }
 
-// Earlier releases lack flags that kubeadm passes.
+// Earlier releases of etcd lack flags that kubeadm passes.
 for (const release of ['3.7', '3.6'] as const) {
   void test(`kube-apiserver moves from etcd ${release} to etcd-ts and back`, async (t) => {
     const etcd = findEtcd(release)?.server

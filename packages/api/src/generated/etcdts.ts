@@ -2862,14 +2862,14 @@ export interface ReportResponse {
   certificates: ReportedCertificate[]
   /** `closed`, `unprotected` or `protected`. Empty if v3 authentication or the v2 API is disabled. */
   v2State: string
-  /** The data directory, then the WAL. Empty for an earlier release. */
+  /** The data directory, then the WAL. Empty for a development build. */
   disks: ReportedDisk[]
   leases: number
   leasesWithoutKeys: number
   /** The most watchers that one user on one host has on this member. */
   clientWatchersMax: number
   /**
-   * Its --initial-advertise-peer-urls, which may differ from the stored ones in `members`. Empty for an earlier release,
+   * Its --initial-advertise-peer-urls, which may differ from the stored ones in `members`. Empty for a development build,
    * and if the system chooses the port.
    */
   configuredPeerUrls: string[]

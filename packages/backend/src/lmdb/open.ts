@@ -80,7 +80,7 @@ export class LmdbFile implements StoreReader {
   readonly root: RootDatabase<Uint8Array, Uint8Array>
   readonly tables: readonly Table[]
   readonly mapBytes: number
-  /** False for a file that an earlier release created. */
+  /** False for a file that a development build created. */
   readonly hasChecksums: boolean
   /** Must be updated when the file is renamed. */
   path: string
@@ -172,7 +172,7 @@ export class LmdbFile implements StoreReader {
   async besideReaders(commit: () => Promise<void>): Promise<void> {
     this.#readersPin ??= this.#pin()
     await commit()
-    // The tools of LMDB and of earlier builds lock the lock file instead.
+    // The tools of LMDB and of development builds lock the lock file instead.
     if (this.#lockDescriptor !== undefined && hasForeignLocks(this.#lockDescriptor)) return
     if (!hasReaders(this.descriptor)) this.#releaseReaders()
   }
@@ -190,7 +190,7 @@ export class LmdbFile implements StoreReader {
   /**
    * Dirties a few pages so that the free list is not empty. With an empty free list, lmdb-js 3.5.9 crashes in a
    * commit that frees more pages than one free-list entry holds: it searches for free pages in the entry that it is
-   * about to write. Only files of earlier releases have an empty free list.
+   * about to write. Only files of development builds have an empty free list.
    */
   seedFreeList(): void {
     const { free } = this.#statsOf(this.root)

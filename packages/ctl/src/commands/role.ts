@@ -10,7 +10,7 @@ import { permissionKeys, permissionRange, rangeFlags, rangeText } from './permis
 const { PermissionType } = authpb
 const types: ReadonlyMap<string, authpb.PermissionType> = new Map(Object.entries(authpb.PermissionType))
 const typeNames = new Map(Object.entries(PermissionType).map(([name, type]) => [type, name]))
-/** What the role `root` may do. Members of older releases do not list it. */
+/** What the role `root` may do. Older releases of etcd do not list it. */
 const EVERYTHING = authpb.Permission.create({ permType: PermissionType.READWRITE, rangeEnd: Buffer.of(0) })
 
 const add = clientCommand({

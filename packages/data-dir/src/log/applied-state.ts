@@ -83,7 +83,7 @@ export function readMatchingLog(disk: Disk, paths: DataPaths, rows: Rows): Store
   return log
 }
 
-/** Earlier releases leave stale rows in the backend. Later ones write snapshots that can be ahead of their index. */
+/** Earlier releases of etcd leave stale rows in the backend. Later ones write snapshots that can be ahead of their index. */
 function hasMembership(rows: Rows): boolean {
   return minorOf(readClusterVersion(rows)) >= MINOR_WITH_VERSION
 }

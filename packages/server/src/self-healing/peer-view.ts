@@ -19,7 +19,7 @@ export interface MemberSpace {
   readonly isDefragmenting: boolean
   /** Whether it rejects writes for lack of disk space. */
   readonly isDiskFull: boolean
-  /** Undefined for an earlier build. */
+  /** Undefined for a development build. */
   readonly progress?: PeerProgress | undefined
 }
 
@@ -30,13 +30,13 @@ export interface PeerProgress {
   readonly slowestWorkMs: number
   /** The number of other voters to which it is connected. */
   readonly connected: number
-  /** Undefined for an earlier build. */
+  /** Undefined for a development build. */
   readonly electionTimeoutMs?: number | undefined
 }
 
 export interface PeerReport {
   readonly id: bigint
-  /** `unsupported`: it runs etcd, or an earlier release of etcd-ts. */
+  /** `unsupported`: it runs etcd, or a development build. */
   readonly space: MemberSpace | 'unsupported' | 'unreachable'
 }
 
@@ -79,7 +79,7 @@ export function peerStates(parts: PeerReportParts): Promise<PeerState[]> {
 }
 
 async function stateOf(member: Member, parts: PeerReportParts): Promise<PeerState> {
-  // Only `/members` shows that etcd is running, and earlier releases announce their repairs only there.
+  // Only `/members` shows that etcd is running, and development builds announce their repairs only there.
   const listed = askPeer(parts.peerHttp, member, {
     path: '/members',
     clusterId: parts.cluster.id,

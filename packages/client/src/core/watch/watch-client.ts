@@ -4,7 +4,7 @@ import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
 const BUFFER_BYTES = 1024 * 1024
 /**
- * Further watchers get another stream, because earlier releases of etcd-ts reject more than twice this number on one.
+ * Further watchers get another stream, because development builds reject more than twice this number on one.
  */
 const WATCHERS_PER_STREAM = 5_000
 

@@ -159,7 +159,7 @@ async function authenticateUser(
   }
 }
 
-/** Longer names are applied, but not proposed: members of an earlier build would reject the committed entry. */
+/** Longer names are applied, but not proposed: members of a development build would reject the committed entry. */
 function isTooLong(name: string): boolean {
   return Buffer.byteLength(name) > KEY_BYTES_MAX
 }

@@ -10,7 +10,7 @@ interface Rule {
   readonly since: number
   /** What happens while it holds. */
   readonly what: string
-  /** What earlier releases do, which is why it cannot hold earlier. */
+  /** What earlier releases of etcd do, which is why it cannot hold earlier. */
   readonly why: string
 }
 

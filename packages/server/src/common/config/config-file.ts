@@ -26,7 +26,7 @@ const sections = new Set(
 /** The keys that set a flag. etcd's comes last. */
 function keysOf({ name, yaml = [name] }: FlagRow): string[] {
   if (yaml === null) return []
-  // Earlier builds read the discovery settings under their flag names.
+  // Development builds read the discovery settings under their flag names.
   return yaml[0] === 'discovery-config' ? [`discovery-config.${name}`, yaml.join('.')] : [yaml.join('.')]
 }
 

@@ -222,7 +222,7 @@ export class Newcomer {
   }
 }
 
-/** etcd and earlier releases send neither digest. */
+/** etcd and development builds send neither digest. */
 function differ(one: string | undefined, other: string | undefined): boolean {
   return one !== undefined && other !== undefined && one !== other
 }

@@ -36,7 +36,7 @@ interface Claim {
   readonly failures: number
   /** The clusters that its data is of, or has replaced. */
   readonly replacedIds?: readonly string[]
-  /** The first revision of the latest complete restore for which it has given up its cluster, or 0. Earlier releases omit it. */
+  /** The first revision of the latest complete restore for which it has given up its cluster, or 0. Development builds omit it. */
   readonly agreedRevision?: number
 }
 
@@ -140,7 +140,7 @@ export class Restorer extends Newcomer {
     if (![...survey.values()].every((each) => each.state === 'waiting' && each.settings === this.settings))
       return
     const claims = claimsIn(survey)
-    // An earlier release waits for no agreement.
+    // A development build waits for no agreement.
     if (claims.some(({ agreedRevision, position }) => agreedRevision === undefined && position !== undefined))
       await this.#giveUp({ mayBeUnrecorded: true })
     const revision = Math.max(...claims.map(({ agreedRevision = 0 }) => agreedRevision))

@@ -127,7 +127,7 @@ export function checkSuccessor(
     ({ replacedIds, revision }) =>
       replacedIds.includes(clusterId) || (mayBeUnrecorded && revision >= SKIPPED_REVISIONS),
   )
-  // Earlier releases record no replacement. The data of a member that has left, or asks for a backup, is not needed.
+  // Development builds record no replacement. The data of a member that has left, or asks for a backup, is not needed.
   const isDispensable = hasLeft || (source !== undefined && source !== FROM_MEMBERS)
   if (!isSuccessor && !(isDispensable && isWanted))
     throw new Error(

@@ -59,11 +59,11 @@ export interface Replacement {
   readonly clusterId: bigint
   /** `--restore-from`. Undefined if the member has only learned of the restore afterwards. */
   readonly source?: string | undefined
-  /** Whether an earlier release may do the restore, which does not record the cluster that it replaces. */
+  /** Whether a development build may do the restore, which does not record the cluster that it replaces. */
   readonly mayBeUnrecorded?: boolean
 }
 
-/** Like `giveUpIdentity`, and earlier releases take it for that, but the files remain as a source for a recovery. */
+/** Like `giveUpIdentity`, and development builds take it for that, but the files remain as a source for a recovery. */
 export async function giveUpCluster(
   { member }: DataPaths,
   disk: Disk,

@@ -107,7 +107,7 @@ export function alignV2Index(
   const isDowngrade = version !== undefined && !rulesAt(version).alignsV2Index
   if (!(isDowngrade || isV2Call(proposal)) || !cluster.rules.alignsV2Index) return
   if (!holdsV2Data(cluster.v2)) cluster.v2.skipTo(2 * entryIndex)
-  // Older releases find an event by its distance from the oldest one, so they must not inherit a history with gaps.
+  // Older releases of etcd find an event by its distance from the oldest one, so they must not inherit a history with gaps.
   if (isDowngrade) cluster.v2.clearHistory()
 }
 

@@ -25,7 +25,7 @@ const HEADER_TAG = [0xa2, 0x06] as const
  * Makes every member apply `RoleGrantPermission` alike.
  *
  * etcd replaces a permission only if it is the role's first with that start key, and otherwise keeps both. Which one is first
- * depends on an unstable sort, and so on the Go release. Apply cannot follow it, because earlier releases of etcd-ts sort
+ * depends on an unstable sort, and so on the Go release. Apply cannot follow it, because development builds sort
  * stably, and must get the same state from the same log. Instead, such a grant follows a revocation of its range, which leaves
  * nothing to replace. The revocation has no effect if the role does not have the range.
  *

@@ -119,7 +119,7 @@ async function renewMany(
   return LeaseCheckpointRequest.encode({ checkpoints })
 }
 
-/** Undefined for earlier releases, which send neither header. */
+/** Undefined for development builds, which send neither header. */
 function forwarderOf({ headers }: IncomingMessage): Forwarder | undefined {
   const memberId = parseHexId(headerOf(headers, 'x-server-from'))
   return memberId === undefined ? undefined : { memberId, term: Number(headerOf(headers, TERM_HEADER)) }
