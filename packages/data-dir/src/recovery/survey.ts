@@ -39,6 +39,7 @@ export interface SurveyedDatabase {
   readonly corruptIds: readonly bigint[]
 }
 
+/** What can still be read from a stopped member's data directory. */
 export interface Survey {
   readonly paths: DataPaths
   /** Undefined if it is unusable. */

@@ -34,6 +34,7 @@ export interface PeerProgress {
   readonly electionTimeoutMs?: number | undefined
 }
 
+/** A peer's response about its space and its health, or why there is none. */
 export interface PeerReport {
   readonly id: bigint
   /** `unsupported`: it runs etcd, or a development build. */

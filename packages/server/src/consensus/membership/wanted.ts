@@ -16,6 +16,7 @@ import type { PeerReleases } from './peer-releases.ts'
 
 const WANTED = '/0/wanted'
 
+/** Whether an `auto` member of this name may join the cluster. `etcdctl member leave` records that it may not. */
 export interface Wanted {
   readonly isWanted: boolean
   /** Of two members' records, the one with the higher index is current. */

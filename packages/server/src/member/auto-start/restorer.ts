@@ -40,6 +40,7 @@ interface Claim {
   readonly agreedRevision?: number
 }
 
+/** What this member has on disk when a restore in place begins. */
 interface Holdings {
   readonly paths: DataPaths
   /** The cluster of its files. It is not the one to replace if the member never finished an earlier restore. */

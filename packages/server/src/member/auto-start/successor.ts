@@ -1,4 +1,4 @@
-/** Decides what becomes of a member whose identity was removed, or whose cluster was replaced. */
+/** Decides what becomes of a member whose identity was removed, or whose cluster a restore has replaced by a new one, its successor. */
 import { hexId } from '@etcd-ts/api'
 import { SKIPPED_REVISIONS } from '@etcd-ts/data-dir'
 import { hasListed, listedIn } from '../../storage/bootstrap/identity.ts'

@@ -92,11 +92,12 @@ export function saveRestoreRevision({ member }: DataPaths, disk: Disk, revision:
   return writeDurably(disk, join(member, RESTORE_REVISION), Buffer.from(String(revision)))
 }
 
+/** Whether the files belong to a removed member or a replaced cluster, and must not be run again. */
 export function isGivenUp({ member }: DataPaths, disk: Disk): boolean {
   return disk.exists(join(member, GIVEN_UP))
 }
 
-/** Whether a crash has left one of the first two entries above. */
+/** Whether a change of identity is unfinished: `founding-id` or `given-up/` still exists. */
 export function isUnsettled(paths: DataPaths, disk: Disk): boolean {
   return isGivenUp(paths, disk) || disk.exists(join(paths.member, FOUNDING_ID))
 }

@@ -53,6 +53,7 @@ export interface Waiting {
   readonly nameDigest: string | undefined
 }
 
+/** What a request to a member's peer URLs has found: a running member, one that waits for a cluster, or neither. */
 export type Sighting = Running | Waiting | { readonly state: 'unknown'; readonly error: string }
 
 /** Asks all URLs of one member concurrently. A running member outweighs any other response. Never rejects. */
