@@ -32,9 +32,12 @@ export async function bundleIfChanged(root, settings, bundle) {
   // Taken first, so that the next build notices an edit during this one.
   const inputs = JSON.stringify(settings) + fingerprint(root, INPUTS)
   const last = readState(root)
-  if (last?.inputs === inputs && last.outputs === fingerprint(root, [...OUTPUTS, ...last.dependencies])) return
+  if (last?.inputs === inputs && last.outputs === fingerprint(root, [...OUTPUTS, ...last.dependencies]))
+    return
   // All of node_modules would take too long to list.
-  const dependencies = (await bundle()).map((path) => relative(root, path)).filter((path) => path.includes('node_modules'))
+  const dependencies = (await bundle())
+    .map((path) => relative(root, path))
+    .filter((path) => path.includes('node_modules'))
   /** @type {State} */
   const state = { inputs, outputs: fingerprint(root, [...OUTPUTS, ...dependencies]), dependencies }
   writeFileSync(join(root, STATE), JSON.stringify(state))

@@ -11,5 +11,8 @@ const EXEMPT = [etcdserverpb.LeaseService.LeaseKeepAlive.path]
 void test('every method that needs permissions on keys is confined to the namespace, or exempt', () => {
   const rewritings = namespaced(Buffer.from('tenant/'))
   const unconfined = [...methodTable].filter(([path, { needs }]) => needs === 'keys' && !rewritings.has(path))
-  assert.deepEqual(unconfined.map(([path]) => path), EXEMPT)
+  assert.deepEqual(
+    unconfined.map(([path]) => path),
+    EXEMPT,
+  )
 })
