@@ -4,7 +4,7 @@
 #   docker run -p 2379:2379 -v etcd-data:/var/lib/etcd etcd-ts
 #
 # compose.yaml runs three members. tests/src/deployment/docker-engine.test.ts builds and runs both.
-FROM node:24-slim AS build
+FROM node:24.24.0-slim AS build
 WORKDIR /src
 COPY . .
 # The tree of the archive. The base image has the same Node already.
@@ -13,7 +13,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund \
  && node scripts/dist/packaging/main.js --tree /opt/etcd \
  && ln -sf /usr/local/bin/node /opt/etcd/runtime/node
 
-FROM node:24-slim
+FROM node:24.24.0-slim
 ENV NODE_ENV=production
 COPY --from=build /opt/etcd /opt/etcd
 RUN ln -s /opt/etcd/etcd /opt/etcd/etcdctl /opt/etcd/etcdutl /usr/local/bin/ \
