@@ -1,6 +1,6 @@
 #!/bin/sh
 # Usage: make-base.sh ARCHIVE
-# Writes a stand-in for the image node:24-slim, for machines that cannot pull it: a minimal Debian, the user `node`,
+# Writes a stand-in for the Dockerfile's base image, for machines that cannot pull it: a minimal Debian, the user `node`,
 # and the Node and npm on PATH.
 set -eu
 root=$(mktemp -d)

@@ -9,7 +9,7 @@ import { WAIT_MS } from './guest.ts'
 
 export const PAUSE_IMAGE = 'registry.k8s.io/pause:3.10.1'
 const PATH = 'PATH=/usr/local/bin:/usr/bin:/bin'
-/** What Node, its addons, the launchers and the tests use of node:24-slim. */
+/** What Node, its addons, the launchers and the tests use of the Dockerfile's base image. */
 const MAKE_SYSTEM = `programs='/bin/sh /bin/cat /bin/readlink /bin/sleep'
   cp -L --parents /lib/x86_64-linux-gnu/librt.so.1 $programs $(ldd $programs "$1" | grep -o '/[^ ]*[.]so[^ ]*' | sort -u) .
   mkdir -m 1777 tmp
