@@ -23,7 +23,8 @@ const RESOLVED = Promise.resolve()
 
 /** Like `queueMicrotask`, for which Node creates an `AsyncResource` each time. */
 function inMicrotask(run: () => void): void {
-  void RESOLVED.then(run)
+  // oxlint-disable-next-line typescript/no-floating-promises -- `#schedule` catches what `run` throws
+  RESOLVED.then(run)
 }
 
 export interface FrameEncoder {
