@@ -177,6 +177,36 @@ void describe('limits per prefix', { concurrency: true }, () => {
     }
     assert.deepEqual(await seenBy(tenant), [['/t/b/'], ['/t/b/'], []])
     assert.deepEqual(await seenBy(grpc), [['/t/a/', '/t/b/'], ['/t/a/', '/t/b/'], ['/t/*/=100000']])
+    const metrics = await scrape({ port: server.clientPort, path: '/metrics' })
+    const fullestBytes = await usedBytes(grpc)
+    assert.equal(metrics.sum('etcd_ts_prefix_bytes', 'prefix="/t/*/"'), fullestBytes)
+    assert.equal(metrics.sum('etcd_ts_prefix_bytes'), fullestBytes)
+  })
+
+  void test('a write that becomes permitted on its way is still limited', async (t) => {
+    const { server, grpc } = await start(t)
+    await fillA(grpc)
+    await addRole(grpc, 'a', [['READWRITE', '/t/a/', '/t/a0']])
+    await addUser(grpc, 'a', 'a')
+    await enableAuth(grpc)
+    const [rootToken, tenantToken] = [grpc.token, await signIn(connect(t, server), 'a')]
+    const { ID: lease } = await grpc.call(etcdserverpb.LeaseService.LeaseGrant, { TTL: 600n })
+    const value = { ...pair('/t/a/a-new-key'), lease }
+    for (let i = 0; i < 10; i++) {
+      // The tenant may use the lease only once this key is gone. One connection sends the three requests together.
+      grpc.token = rootToken
+      await grpc.call(Put, { ...pair('/other'), lease })
+      const deleted = grpc.call(DeleteRange, pair('/other'))
+      grpc.token = tenantToken
+      const writes = [
+        grpc.call(Put, value),
+        grpc.call(Txn, { success: [{ request: { case: 'requestPut', value } }] }),
+      ]
+      await Promise.all([
+        deleted,
+        ...writes.map((write) => assert.rejects(write, /permission denied|prefix quota exceeded/)),
+      ])
+    }
   })
 
   void test("a directory's name stays text in the error, the log and the metrics", async (t) => {

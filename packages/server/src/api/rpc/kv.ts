@@ -8,7 +8,7 @@ import { nestRanges, readsAtRevision } from '../../common/compat/txn-revisions.t
 import type { Access } from '../../state-machine/auth/access.ts'
 import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import { putCost, topLevelCost, txnCost } from '../../state-machine/quota/quota.ts'
-import type { PrefixQuotas } from '../../state-machine/quota/prefix-quotas.ts'
+import type { Claims, PrefixQuotas } from '../../state-machine/quota/prefix-quotas.ts'
 import type { SpaceAlarm } from '../../state-machine/quota/space-alarm.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
@@ -53,6 +53,8 @@ export interface TxnMethod extends UnaryMethod {
 interface WritingTxn {
   readonly request: etcdserverpb.TxnRequest
   readonly cost: number
+  /** Undefined if none of its keys has a limit. */
+  readonly claims: Claims | undefined
   /** Undefined if the txn is complex. Apply decodes that again, because it takes too much memory to keep. */
   readonly sent: SentRequest<etcdserverpb.TxnRequest> | undefined
 }
@@ -84,18 +86,36 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
 
   const put = unary((call, bytes) => {
     const sent = proposer.decode(ProposalField.put, etcdserverpb.PutRequest, bytes)
+    checkPut(sent.request)
+    activity.countKey(sent.request.key, true)
+    proposePut(call, sent)
+  })
+
+  function proposePut(call: UnaryCall, sent: SentRequest<etcdserverpb.PutRequest>): void {
     const { request } = sent
-    checkPut(request)
-    activity.countKey(request.key, true)
     const requester = requesters.of(call)
     const claim = prefixQuotas?.claimOfPut(request)
-    // Apply will deny a caller without permission, who must neither learn the usage of a prefix nor take its room meanwhile.
-    const reservation = claim && access.mayPut(requester, request) ? prefixQuotas!.admitPut(claim) : undefined
+    if (claim !== undefined && !access.mayPut(requester, request))
+      return failOnRejection(call, proposePutWhenCurrent(call, sent))
+    const reservation = claim && prefixQuotas!.admitPut(claim)
     spaceAlarm.checkRoom(putCost(request))
     const waiter = new PutCall(call, callParts, sent.kept)
     waiter.reservation = reservation
     proposer.propose(sent, waiter, requester)
-  })
+  }
+
+  /**
+   * A caller without permission must neither learn the usage of a prefix nor take its room. Apply cannot be left to deny the write,
+   * because it may be permitted by then, and would escape the limit. So this member catches up, and decides itself.
+   */
+  async function proposePutWhenCurrent(
+    call: UnaryCall,
+    sent: SentRequest<etcdserverpb.PutRequest>,
+  ): Promise<void> {
+    await loop.catchUp()
+    access.put(requesters.of(call), sent.request)
+    if (!call.ended) proposePut(call, sent)
+  }
 
   const deleteRange = unary((call, bytes) => {
     const sent = proposer.decode(ProposalField.deleteRange, etcdserverpb.DeleteRangeRequest, bytes)
@@ -104,17 +124,15 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     proposer.propose(sent, new DeleteRangeCall(call, callParts, sent.kept), requesters.of(call))
   })
 
-  function* proposeTxn(call: UnaryCall, { request, cost, sent }: WritingTxn): Task<void> {
+  function* proposeTxn(call: UnaryCall, { request, cost, claims, sent }: WritingTxn): Task<void> {
     const requester = requesters.of(call)
     const isRewritten = requester !== undefined && (yield* access.normalizeEmptyRanges(requester, request))
     yield* access.proposedTxn(requester, request)
-    const claims = prefixQuotas && cost > 0 ? yield* prefixQuotas.claimsOfTxn(request) : undefined
-    const isLimited = claims !== undefined && (yield* access.mayTxn(requester, request))
     const guarded = access.guardReads(requester, request)
     const isAsSent = sent !== undefined && !isRewritten && guarded === request && !readsAtRevision(request)
     const nested = isAsSent ? undefined : yield* encodeInSteps(etcdserverpb.TxnRequest, nestRanges(guarded))
     // The txn must not pause between its admission and its proposal.
-    const reservation = isLimited ? prefixQuotas!.admitTxn(claims) : undefined
+    const reservation = claims && prefixQuotas!.admitTxn(claims)
     spaceAlarm.checkRoom(cost)
     const waiter = isAsSent
       ? new TxnCall(call, callParts, sent.kept)
@@ -125,10 +143,10 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
   }
 
   /**
-   * If all puts are nested, older etcd members would apply the txn despite a NOSPACE alarm, so reject it before the proposal.
-   * Catch up first: the alarm may have been disarmed through another member.
+   * Like `proposePutWhenCurrent`. It also serves a txn whose puts are all nested, which older etcd members would apply despite a
+   * NOSPACE alarm. That alarm may have been disarmed through another member.
    */
-  async function proposeUnlessFull(call: UnaryCall, txn: WritingTxn): Promise<void> {
+  async function proposeTxnWhenCurrent(call: UnaryCall, txn: WritingTxn): Promise<void> {
     const options = { ...onBehalfOf(call), inline: true }
     await loop.catchUp()
     await scheduler.run(access.txn(requesters.of(call), txn.request), options)
@@ -151,8 +169,12 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
       else loop.read(read)
       return undefined
     }
-    const txn = { request, sent, cost: yield* txnCost(request) }
-    if (alarms.noSpace && txn.cost > 0 && topLevelCost(request) === 0) return proposeUnlessFull(call, txn)
+    const cost = yield* txnCost(request)
+    const claims = prefixQuotas && cost > 0 ? yield* prefixQuotas.claimsOfTxn(request) : undefined
+    const txn = { request, sent, cost, claims }
+    if (alarms.noSpace && cost > 0 && topLevelCost(request) === 0) return proposeTxnWhenCurrent(call, txn)
+    if (claims !== undefined && !(yield* access.mayTxn(requesters.of(call), request)))
+      return proposeTxnWhenCurrent(call, txn)
     yield* proposeTxn(call, txn)
     return undefined
   }

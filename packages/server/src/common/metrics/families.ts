@@ -150,7 +150,7 @@ const server: readonly Family[] = [
   labelled(
     'gauge',
     'etcd_ts_prefix_bytes',
-    'Size of a prefix under --quota-prefix-bytes, history included. Only the 100 fullest are listed.',
+    'Size of a prefix under --quota-prefix-bytes, history included. Only the 100 fullest are listed. With authentication, each rule stands for its fullest directory.',
     (m) => m.server.prefixes.map(({ prefix, bytes }) => ({ labels: { prefix }, value: bytes })),
   ),
   labelled(

@@ -42,7 +42,7 @@ export class Access {
     if (prevKv) authStore.checkRead(requester, key)
   }
 
-  /** Whether `put` passes now. Apply has the last word, because this member's permissions may be stale. */
+  /** Whether `put` passes now. This member's permissions may be stale. */
   mayPut(requester: Requester | undefined, request: etcdserverpb.PutRequest): boolean {
     return (
       !this.#parts.authStore.isEnabled || allows(() => this.put(requester, request), request.key, undefined)
