@@ -108,7 +108,7 @@ function LeaseView({ lease, known }: { readonly lease: HeldLease; readonly known
         <span>{words.leftOf(left, granted)}</span>
         <span class="aside">{id.toString(16)}</span>
         {isOurs && (
-          <DialogButton text={words.revokeLease} isQuiet>
+          <DialogButton text={words.revokeLease}>
             {(onEnd) => <RevokeLease lease={lease} onEnd={onEnd} />}
           </DialogButton>
         )}
