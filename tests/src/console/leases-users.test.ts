@@ -18,7 +18,9 @@ test('a lock shows its waiters, and revoking the lease hands it to the next one'
   const queue = page.getByRole('region', { name: '/jobs/nightly' }).getByRole('listitem')
   await queue.filter({ hasText: 'waiting (#1)' }).waitFor()
   await assertReadable(page)
-  const border = await page.evaluate('getComputedStyle(document.querySelector(".lease > button")).borderColor')
+  const border = await page.evaluate(
+    'getComputedStyle(document.querySelector(".lease > button")).borderColor',
+  )
   assert.notEqual(border, 'rgba(0, 0, 0, 0)', 'Revoke has the border of a button')
   await page
     .getByRole('listitem')

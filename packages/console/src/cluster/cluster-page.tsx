@@ -3,7 +3,7 @@ import { RecentChanges } from '../feed/recent-changes.tsx'
 import { words } from '../words/words.ts'
 import { ActivityTables } from './activity-tables.tsx'
 import { ClusterCharts } from './charts/history-charts.tsx'
-import { cluster } from './cluster.ts'
+import { cluster, clusterFailure } from './cluster.ts'
 import { Headline } from './headline.tsx'
 import { MemberList } from './member-list.tsx'
 import { StoragePanel } from './space/storage-panel.tsx'
@@ -22,7 +22,7 @@ export function ClusterPage(): VNode {
       {now && (
         <div class="dashboard">
           <section class="block" aria-labelledby="now">
-            <h2 id="now">{words.currentState}</h2>
+            <h2 id="now">{clusterFailure.value === undefined ? words.currentState : words.lastKnownState}</h2>
             <div class="side">
               <MemberList members={now.members} />
               <StoragePanel {...now} />

@@ -4,7 +4,6 @@ import type { Finding } from '@etcd-ts/client/web'
 import { remedyCommand } from '../commands/cluster-commands.ts'
 import { live } from '../feed/live.ts'
 import { Command } from '../parts/equivalent-commands.tsx'
-import { route } from '../route/location.ts'
 import { addressOf } from '../route/route.ts'
 import { commandTarget } from '../session/session.ts'
 import { words } from '../words/words.ts'
@@ -12,7 +11,7 @@ import { ClearAlarm } from './clear-alarm.tsx'
 import { cluster, clusterFailure } from './cluster.ts'
 import { type FindingText, findingText } from './finding-text.ts'
 
-const tones = { warning: 'warn', critical: 'bad' } as const
+export const tones = { warning: 'warn', critical: 'bad' } as const
 
 /** The most severe finding as the page's title, and the others below it. */
 export function Headline(): VNode {
@@ -99,39 +98,4 @@ function Remedies({ finding }: { readonly finding: Finding }): VNode {
 
 export function isAboutSpace({ kind }: Finding): boolean {
   return kind === 'noSpace' || kind === 'fillingUp' || kind === 'prefixFull' || kind === 'prefixFillingUp'
-}
-
-/** Advice that is not urgent enough to follow the user to every page. */
-const QUIET: ReadonlySet<Finding['kind']> = new Set([
-  'evenVoters',
-  'missingVoters',
-  'peerUrlMismatch',
-  'neverCompacted',
-  'prefixRulesDiffer',
-  'prefixRulesUnenforced',
-])
-
-/** The most severe finding, on all other pages. Empty while the cluster is healthy. */
-export function HealthBanner(): VNode {
-  const isGuided = route.value.page === 'space'
-  const finding = cluster.value?.findings.find(
-    (one) => !QUIET.has(one.kind) && !(isGuided && isAboutSpace(one)),
-  )
-  const link = (tone: string, page: 'cluster' | 'space', text: string): VNode => (
-    <a class={`trouble ${tone}`} href={addressOf({ page })}>
-      {text}
-    </a>
-  )
-  return (
-    <div role="status">
-      {clusterFailure.value === undefined
-        ? finding &&
-          link(
-            tones[finding.severity],
-            isAboutSpace(finding) ? 'space' : 'cluster',
-            findingText(finding).title,
-          )
-        : link('bad', 'cluster', words.health.unreachable.title)}
-    </div>
-  )
 }

@@ -8,7 +8,7 @@ import { count, size } from '../words/amounts.ts'
 import { words } from '../words/words.ts'
 import { ActivityTables } from './activity-tables.tsx'
 import { MemberCharts } from './charts/history-charts.tsx'
-import { type Cluster, cluster } from './cluster.ts'
+import { type Cluster, cluster, clusterFailure } from './cluster.ts'
 import { Findings } from './headline.tsx'
 import { Defragment } from './maintenance.tsx'
 import { MemberActionDialog, type MemberAction } from './member-actions.tsx'
@@ -48,7 +48,7 @@ function Overview(props: MemberProps): VNode {
       <Findings findings={findings.filter(({ members }) => members.some(isConcerned))} />
       <div class="dashboard">
         <section class="block" aria-labelledby="now">
-          <h2 id="now">{words.currentState}</h2>
+          <h2 id="now">{clusterFailure.value === undefined ? words.currentState : words.lastKnownState}</h2>
           <div class="side">
             <Details {...props} />
             <Storage {...props} />

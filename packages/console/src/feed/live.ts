@@ -42,13 +42,13 @@ async function follow(current: Session): Promise<void> {
       // If this triggers a sign-in, the new session starts its own feed and this loop ends.
       const access = await request((etcd) => accessOf(etcd, user))
       if (isStale()) break
+      liveFailure.value = undefined
       if (followed === JSON.stringify(access)) continue
       feed?.stop()
       const next = new Feed(etcd)
       feed = next
       followed = JSON.stringify(access)
       live.value = { feed, access }
-      liveFailure.value = undefined
       request(() => next.run(access.read)).catch((error: unknown) => {
         if (isStale() || feed !== next) return
         liveFailure.value = error

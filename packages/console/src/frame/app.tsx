@@ -2,9 +2,7 @@ import { useEffect } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { MemberPage } from '../cluster/member-page.tsx'
 import { KeysPage } from '../keys/keys-page.tsx'
-import { mayBeStale } from '../keys/staleness.ts'
 import { ClusterPage } from '../cluster/cluster-page.tsx'
-import { HealthBanner } from '../cluster/headline.tsx'
 import { SpacePage } from '../cluster/space/space-page.tsx'
 import { LeasesPage } from '../leases/leases-page.tsx'
 import { route } from '../route/location.ts'
@@ -28,12 +26,6 @@ export function App(): VNode {
   return (
     <>
       <Header />
-      {place.page !== 'cluster' && <HealthBanner />}
-      {place.page === 'keys' && mayBeStale.value && (
-        <p class="trouble" role="status">
-          {words.mayBeStale}
-        </p>
-      )}
       {place.page === 'cluster' && <ClusterPage />}
       {place.page === 'space' && <SpacePage />}
       {place.page === 'member' && <MemberPage id={place.id} />}

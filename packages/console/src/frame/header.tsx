@@ -5,6 +5,7 @@ import { keysRoute, route } from '../route/location.ts'
 import { addressOf, type Route } from '../route/route.ts'
 import { session, signOut } from '../session/session.ts'
 import { words } from '../words/words.ts'
+import { Banner } from './banner.tsx'
 
 /** Maps each detail page to its navigation tab. */
 const partOf: Partial<Record<Route['page'], Route['page']>> = {
@@ -39,6 +40,7 @@ export function Header(): VNode {
           )
         })}
       </nav>
+      <Banner page={page} />
       {user !== undefined && (
         <div class="user">
           <a href={addressOf({ page: 'user', name: user })} title={words.yourPermissions}>

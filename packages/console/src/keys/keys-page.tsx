@@ -1,4 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact'
+import { live, liveFailure } from '../feed/live.ts'
+import { useRefreshFailure } from '../parts/refresh-failures.ts'
 import { keysRoute } from '../route/location.ts'
 import { words } from '../words/words.ts'
 import { FolderPage } from './folder/folder-page.tsx'
@@ -10,6 +12,8 @@ import { KeyPage } from './value/key-page.tsx'
 export function KeysPage({ children }: { readonly children?: ComponentChildren }): VNode {
   const { find, folder, key, revision } = keysRoute()
   const isTreeAlone = key === undefined && folder === undefined
+  // The tree and the values are refreshed by the events of the feed.
+  useRefreshFailure(live.value, liveFailure.value)
   return (
     <div class={`keys-page${isTreeAlone ? '' : ' has-key'}`}>
       <TreePane>{children}</TreePane>

@@ -23,7 +23,7 @@ export function LeasesPage(): VNode {
   return (
     <main class="cluster">
       <h1 class="unseen">{words.leases}</h1>
-      {error !== undefined && (
+      {value === undefined && error !== undefined && (
         <p class="note">{isDenied(error) ? words.leasesAreHidden : failureText(error)}</p>
       )}
       {value === undefined && error === undefined && <p class="aside">{words.reading}</p>}

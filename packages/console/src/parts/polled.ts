@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
+import { useRefreshFailure } from './refresh-failures.ts'
 
 /** The last value that was read successfully, and the error of the latest attempt if it failed. */
 interface State<Value> {
@@ -43,7 +44,9 @@ export class Polled<Value> {
       void this.#follow(abort.signal)
       return () => abort.abort()
     }, [])
-    return this.#state.value
+    const state = this.#state.value
+    useRefreshFailure(state.value, state.error)
+    return state
   }
 
   async #follow(signal: AbortSignal): Promise<void> {

@@ -31,7 +31,7 @@ function AllUsers({ place }: UsersPagesProps): VNode {
   const { value, error } = users.use()
   return (
     <>
-      {error !== undefined && <p class="failure">{failureText(error)}</p>}
+      {value === undefined && error !== undefined && <p class="failure">{failureText(error)}</p>}
       {value === undefined && error === undefined && <p class="aside">{words.reading}</p>}
       {value && place.page === 'user' && <UserPage key={place.name} name={place.name} all={value} />}
       {value && place.page === 'role' && <RolePage key={place.name} name={place.name} all={value} />}

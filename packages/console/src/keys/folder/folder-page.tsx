@@ -54,7 +54,7 @@ export function FolderPage({ path }: { readonly path: string }): VNode {
       <div class="folder-columns">
         <div>
           <section class="panel" aria-label={words.sizes.title}>
-            {error !== undefined && <p class="failure">{failureText(error)}</p>}
+            {usage === undefined && error !== undefined && <p class="failure">{failureText(error)}</p>}
             {usage === undefined && error === undefined && <p class="aside">{words.reading}</p>}
             {usage && <SizeTable path={path} usage={usage} />}
             {usage?.restricted && <p class="note">{words.sizes.restricted}</p>}

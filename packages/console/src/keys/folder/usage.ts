@@ -2,6 +2,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { bytesOf, type etcdts } from '@etcd-ts/api'
 import { usageOf } from '@etcd-ts/client/web'
 import { live } from '../../feed/live.ts'
+import { useRefreshFailure } from '../../parts/refresh-failures.ts'
 import { throttled } from '../../parts/throttled.ts'
 import { request } from '../../session/session.ts'
 
@@ -51,6 +52,7 @@ export function useUsage(path: string): State {
       stop()
     }
   }, [path, feed])
+  useRefreshFailure(state.usage, state.error)
   return state
 }
 

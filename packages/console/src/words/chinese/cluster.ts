@@ -196,6 +196,7 @@ export const cluster: typeof english = {
 
   // ---- charts
   currentState: '当前状态',
+  lastKnownState: '最后已知状态',
   lastHour: '最近一小时',
   charts: {
     requests: '请求',

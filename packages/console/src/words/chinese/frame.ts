@@ -13,6 +13,7 @@ export const frame: typeof english = {
     role: '用户',
   },
   keys: '键',
+  staleData: '显示的数据可能已过时。',
   signIn: '登录',
   whySignIn: '此集群已启用认证。',
   whySignInAgain: '会话已过期。未保存的内容仍然保留。',

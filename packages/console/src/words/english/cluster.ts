@@ -217,6 +217,7 @@ export const cluster = {
 
   // ---- charts
   currentState: 'Now',
+  lastKnownState: 'Last known state',
   lastHour: 'Last hour',
   charts: {
     requests: 'Requests',

@@ -11,6 +11,7 @@ export const frame = {
     role: 'Users',
   },
   keys: 'Keys',
+  staleData: 'The data shown may be stale.',
   signIn: 'Sign in',
   whySignIn: 'This cluster requires authentication.',
   whySignInAgain: 'Your session has expired. Your unsaved input has been kept.',
