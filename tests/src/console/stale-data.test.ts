@@ -17,13 +17,15 @@ test(
   async (t) => {
     const server = await ServerProcess.start(t)
     const url = server.clientUrl
-    const { page, expect } = await openConsole(t, { url })
+    // At this width, the headline of an outage takes more lines.
+    const { page, expect } = await openConsole(t, { url, width: 360 })
     const phone = await openConsole(t, { url, path: '#/users', language: 'zh-CN', width: 360 })
     for (const allow of [expect, phone.expect]) allow(/ERR_|WebSocket|status of 50/)
     const member = page.getByRole('region', { name: 'Members' }).getByRole('link')
     const rows = [member, phone.page.getByRole('main').getByRole('button').first()]
     const positions = (): Promise<unknown> => Promise.all(rows.map((row) => row.boundingBox()))
     await page.getByRole('button', { name: 'Add member' }).waitFor()
+    await member.hover()
     const before = await positions()
     const green = await page.evaluate(DOT_COLOR)
 
@@ -36,6 +38,8 @@ test(
     await assertReadable(phone.page)
     await page.getByRole('heading', { name: 'Last known state' }).waitFor()
     await page.getByText(STALE).waitFor()
+    await page.mouse.move(0, 0)
+    assert.notDeepEqual(await positions(), before, 'the headline grows once the pointer has left')
     await member.click()
     await page.getByRole('region', { name: 'Last known state' }).getByText('Peer URLs').waitFor()
     await page.getByText(STALE).waitFor()

@@ -9,6 +9,7 @@ import { MemberList } from './member-list.tsx'
 import { StoragePanel } from './space/storage-panel.tsx'
 import { putCommands } from '../commands/key-commands.ts'
 import { EquivalentCommands } from '../parts/equivalent-commands.tsx'
+import { SteadyHeight } from '../parts/steady-height.tsx'
 import { addressOf } from '../route/route.ts'
 import { commandTarget } from '../session/session.ts'
 
@@ -18,7 +19,9 @@ export function ClusterPage(): VNode {
   const isEmpty = now?.members.some(({ facts }) => facts?.keys === 0 && facts.revision === 1)
   return (
     <main class="cluster">
-      <Headline />
+      <SteadyHeight>
+        <Headline />
+      </SteadyHeight>
       {now && (
         <div class="dashboard">
           <section class="block" aria-labelledby="now">

@@ -3,6 +3,7 @@ import type { VNode } from 'preact'
 import { live } from '../feed/live.ts'
 import { DialogButton } from '../parts/dialog-button.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
+import { SteadyHeight } from '../parts/steady-height.tsx'
 import { session } from '../session/session.ts'
 import { count, size } from '../words/amounts.ts'
 import { words } from '../words/words.ts'
@@ -37,15 +38,17 @@ function Overview(props: MemberProps): VNode {
   const isConcerned = ({ id }: { readonly id: bigint }): boolean => id === member.id
   return (
     <>
-      <div class={`headline ${tones[member.state]}`}>
-        <div>
-          <h1>
-            <PlainText text={member.label} />
-          </h1>
-          <p>{member.phase ? <PlainText text={member.phase} /> : words.memberStates[member.state]}</p>
+      <SteadyHeight>
+        <div class={`headline ${tones[member.state]}`}>
+          <div>
+            <h1>
+              <PlainText text={member.label} />
+            </h1>
+            <p>{member.phase ? <PlainText text={member.phase} /> : words.memberStates[member.state]}</p>
+          </div>
         </div>
-      </div>
-      <Findings findings={findings.filter(({ members }) => members.some(isConcerned))} />
+        <Findings findings={findings.filter(({ members }) => members.some(isConcerned))} />
+      </SteadyHeight>
       <div class="dashboard">
         <section class="block" aria-labelledby="now">
           <h2 id="now">{clusterFailure.value === undefined ? words.currentState : words.lastKnownState}</h2>

@@ -85,9 +85,12 @@ async function readLeases(): Promise<Leases> {
 
 async function readClients(): Promise<ReadonlyMap<bigint, LeaseHolder>> {
   if (shownIds.length === 0 || live.peek()?.access.isRoot !== true) return new Map()
-  return request((_, { core }) =>
+  const holders = await request((_, { core }) =>
     leaseHolders(core, core.endpoints, shownIds, { timeoutMs: CLIENTS_PERIOD_MS }),
   )
+  // An unreachable member reports no clients, and rows that lost that line would move the rows below them.
+  const earlier = [...(clients.value ?? [])].filter(([id]) => shownIds.includes(id))
+  return new Map([...earlier, ...holders])
 }
 
 async function readLease(id: bigint): Promise<KnownLease | undefined> {

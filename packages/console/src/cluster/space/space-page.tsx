@@ -4,6 +4,7 @@ import { defragmentCommands, disarmCommands, statusCommand } from '../../command
 import { live } from '../../feed/live.ts'
 import { Command } from '../../parts/equivalent-commands.tsx'
 import { Icon } from '../../parts/icon.tsx'
+import { SteadyHeight } from '../../parts/steady-height.tsx'
 import { addressOf } from '../../route/route.ts'
 import { commandTarget } from '../../session/session.ts'
 import { percent, size } from '../../words/amounts.ts'
@@ -26,7 +27,9 @@ export function SpacePage(): VNode {
   const isRoot = live.value?.access.isRoot
   return (
     <main class="cluster">
-      <Verdict plan={plan} findings={now.findings} />
+      <SteadyHeight>
+        <Verdict plan={plan} findings={now.findings} />
+      </SteadyHeight>
       <div class="dashboard">
         <div class="side">
           <Members {...plan} />
