@@ -15,16 +15,24 @@ export function patternOf({ prefix, isPerDirectory }: PrefixRule): string {
 
 const SLASH = 0x2f
 
-/** Finds the rule with the longest prefix that matches a key, in a trie. It reads each byte once, and allocates nothing. */
+/** A rule whose prefix a key has. It fails to match only if it is per directory, and the key is in none. */
+interface Candidate<Rule> {
+  readonly rule: Rule
+  readonly prefixLength: number
+  readonly isPerDirectory: boolean
+  /** The candidate to try if this one fails. */
+  readonly next: Candidate<Rule> | undefined
+}
+
+/** Finds the rule with the longest prefix that matches a key, in a trie. It allocates nothing. */
 export class PrefixRules<Rule extends Pick<PrefixRule, 'prefix' | 'isPerDirectory'>> {
   /** For each byte, its column in `#children`. All bytes that are in no prefix have column 0. */
   readonly #columns = new Uint16Array(256)
   readonly #width: number
-  /** A row for each node, of which 0 is the root. 0 also means that there is no child. */
-  readonly #children: Uint32Array
-  /** By node: the rule for that prefix, and the one for its directories, which takes precedence. */
-  readonly #plainRules: (Rule | undefined)[] = [undefined]
-  readonly #directoryRules: (Rule | undefined)[] = [undefined]
+  /** A row for each node. A cell has the offset of a child's row, or that of the root, 0, if there is no child. */
+  readonly #children: Int32Array
+  /** By node: the best candidate for a key that leaves the trie there. */
+  readonly #candidates: (Candidate<Rule> | undefined)[] = [undefined]
   /** The result of `match`: how many bytes of the key have matched, including the name of the directory. */
   matchedLength = 0
 
@@ -33,43 +41,40 @@ export class PrefixRules<Rule extends Pick<PrefixRule, 'prefix' | 'isPerDirector
     let width = 1
     for (const byte of new Set(allBytes)) this.#columns[byte] = width++
     this.#width = width
-    this.#children = new Uint32Array((allBytes.length + 1) * width)
-    for (const rule of rules) {
+    const children = (this.#children = new Int32Array((allBytes.length + 1) * width))
+    const candidates = this.#candidates
+    // In this order, a node has all its candidates before a child inherits them, and a later rule takes precedence.
+    const rankOf = ({ prefix, isPerDirectory }: Rule): number => 2 * prefix.length + Number(isPerDirectory)
+    for (const rule of rules.toSorted((a, b) => rankOf(a) - rankOf(b))) {
+      const { prefix, isPerDirectory } = rule
       let node = 0
-      for (const byte of rule.prefix) {
+      for (const byte of prefix) {
         const cell = node * width + this.#columns[byte]!
-        if (this.#children[cell] === 0) {
-          this.#children[cell] = this.#plainRules.push(undefined) - 1
-          this.#directoryRules.push(undefined)
-        }
-        node = this.#children[cell]!
+        children[cell] ||= (candidates.push(candidates[node]) - 1) * width
+        node = children[cell] / width
       }
-      if (rule.isPerDirectory) this.#directoryRules[node] = rule
-      else this.#plainRules[node] = rule
+      candidates[node] = { rule, prefixLength: prefix.length, isPerDirectory, next: candidates[node] }
     }
   }
 
   /** Matches the key `bytes[start, end)`. */
   match(bytes: Uint8Array, start: number, end: number): Rule | undefined {
-    const plainRules = this.#plainRules
-    const directoryRules = this.#directoryRules
     const children = this.#children
     const columns = this.#columns
-    const width = this.#width
-    let found: Rule | undefined
-    for (let at = start, node = 0; ; at++) {
-      const slash = directoryRules[node] === undefined ? end : nextSlash(bytes, at, end)
-      if (slash < end) {
-        found = directoryRules[node]
-        this.matchedLength = slash + 1 - start
-      } else if (plainRules[node] !== undefined) {
-        found = plainRules[node]
-        this.matchedLength = at - start
-      }
-      if (at === end) return found
-      node = children[node * width + columns[bytes[at]!]!]!
-      if (node === 0) return found
+    let row = 0
+    for (let at = start; at < end; at++) {
+      const child = children[row + columns[bytes[at]!]!]!
+      if (child === 0) break
+      row = child
     }
+    for (let each = this.#candidates[row / this.#width]; each !== undefined; each = each.next) {
+      const prefixEnd = start + each.prefixLength
+      const matchEnd = each.isPerDirectory ? nextSlash(bytes, prefixEnd, end) + 1 : prefixEnd
+      if (matchEnd > end) continue
+      this.matchedLength = matchEnd - start
+      return each.rule
+    }
+    return undefined
   }
 }
 
