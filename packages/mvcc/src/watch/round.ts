@@ -37,9 +37,15 @@ export function* encodeFirstBatch(
     batchesOf(round, watcher)[0] ??= yield* encodeBatchInSteps(events, from, wants, revision, readPrevKv)
 }
 
-export function revisionsIn({ events }: Round): number {
-  let revisions = 1
-  for (let i = 1; i < events.length; i++) if (events[i]!.revision !== events[i - 1]!.revision) revisions++
+/** How many revisions from `from` on have events in the round. */
+export function revisionsIn({ events }: Round, from: number): number {
+  let revisions = 0
+  let next = from
+  for (const { revision } of events) {
+    if (revision < next) continue
+    revisions++
+    next = revision + 1
+  }
   return revisions
 }
 

@@ -409,6 +409,23 @@ void describe('watchers that are behind', () => {
       assert.equal(counts.length < revisions, isMerged)
     })
 
+  void test('by a few spans still get a response per revision if the receiver keeps filling up', async (context) => {
+    const { store, hub, clock, receiver, watch } = await open(context)
+    watch('a')
+    receiver.isFull = true
+    for (let i = 0; i < 100; i++) store.put(putRequest('a', 'x'.repeat(i % 10 === 0 ? 50_000 : 0)))
+    clock.turn()
+    while (receiver.isFull) {
+      receiver.room = 1
+      hub.resume(receiver)
+      while (clock.turn());
+    }
+    assert.deepEqual(
+      receiver.batches.flatMap(({ parts, count }) => parts?.map((part) => part.count) ?? [count]),
+      Array<number>(100).fill(1),
+    )
+  })
+
   void test('by many spans get merged revisions, although each span has few of theirs', async (context) => {
     const { hub, clock, receiver, watch, put } = await open(context)
     const keys = Array.from({ length: 20 }, (_, i) => `key${i}`)

@@ -404,7 +404,10 @@ export class WatchHub {
       const round = rounds.get(group)
       let header: number | undefined
       if (round !== undefined) {
-        if (watcher.keepsUp && to <= revision) watcher.lateRevisions += revisionsIn(round)
+        if (watcher.keepsUp && to <= revision) {
+          watcher.lateRevisions += revisionsIn(round, Math.max(watcher.next, watcher.lateUntil))
+          watcher.lateUntil = Math.max(to, watcher.lateUntil)
+        }
         if (!watcher.keepsUp) header = round.completeUntil ??= this.#completeUntil(group, to - 1, revision)
         yield* encodeFirstBatch(round, watcher, header, this.#readPrevKv)
       }

@@ -55,6 +55,8 @@ export class Watcher {
   graceMs = 0
   /** Since it was last synced: its revisions that were read while it was more than a span of history behind. */
   lateRevisions = 0
+  /** The revisions before this one have been counted there. What a full receiver has left is read again, and counts only once. */
+  lateUntil = 0
   /** While it is waiting: the number of the span of history during which it was queued or last served. */
   waitsSinceSpan = 0
   /** While this equals `next`, the watcher has more events outstanding, or is likely to. */
