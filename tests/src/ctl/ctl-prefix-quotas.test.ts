@@ -122,6 +122,16 @@ void test('a member with limits', async (t) => {
     await compact()
     assert.equal((await paste(command, directory)).stdout, '6 keys restored\n')
   })
+
+  await t.test('import gives its advice if not even one key fits', async () => {
+    await clear()
+    await fill('/apps/full/old', 1)
+    const file = join(directory, 'one.json')
+    writeFileSync(file, await runWell(ctl, 'export', '/apps/full/'))
+    await clear()
+    await assert.rejects(fill('/apps/full/', 100), REJECTION)
+    assert.match((await runTool(ctl, 'import', file, '--apply')).stderr, /were made.\nRaise the limit/)
+  })
 })
 
 void test('doctor finds different rules, and members of etcd', { skip: skipWithoutReal }, async (t) => {

@@ -1,4 +1,5 @@
 import { quote } from '@etcd-ts/api'
+import { EtcdError } from '@etcd-ts/client'
 import {
   applyImport,
   type Change,
@@ -155,11 +156,13 @@ async function apply(plan: Plan, session: Session, io: Io): Promise<void> {
       unknown = (error as WriteError<Change>).edits
     lines.push(...unknown.map(({ key }) => `? ${shownKey(key, session)}\n`))
     print()
+    // The trial of the largest put fails with the bare error.
+    const cause = error instanceof WriteError ? error.cause : error
     const text = [
       error === signal.reason ? 'interrupted' : failureText(error),
       'The import is incomplete: only the listed changes were made.',
       unknown.length > 0 && `Of the ${unknown.length} marked with ?, either all or none were made.`,
-      error instanceof WriteError && error.cause.reason === 'prefixQuotaExceeded' && PREFIX_ADVICE,
+      cause instanceof EtcdError && cause.reason === 'prefixQuotaExceeded' && PREFIX_ADVICE,
       !isCompacted(error) && resume,
     ]
     throw new ExitError(ExitCode.Error, text.filter(Boolean).join('\n'), { cause: error })
