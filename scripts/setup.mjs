@@ -7,7 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { bundleIfChanged } from './bundle-state.mjs'
 import { INSTALL_ARGUMENTS, missingPackages } from './dependencies.mjs'
 import { writeNotices } from './notices.mjs'
-import { removeStaleOutput } from './stale-output.mjs'
+import { buildInfosOf, forgetBuildIfEdited, removeStaleOutput } from './stale-output.mjs'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
@@ -37,10 +37,20 @@ function clean() {
   rmSync(join(root, 'dist'), { recursive: true, force: true })
   for (const folder of workspaceFolders()) {
     rmSync(join(folder, 'dist'), { recursive: true, force: true })
-    for (const name of readdirSync(folder)) {
-      if (name.endsWith('.tsbuildinfo')) rmSync(join(folder, name))
-    }
+    for (const path of buildInfosOf(folder)) rmSync(path)
   }
+}
+
+function compile() {
+  const isFirst = !existsSync(join(root, 'packages', 'platform', 'dist'))
+  const title = isFirst ? 'Building (the first time, up to a minute) ...' : 'Building ...'
+  const startMs = Date.now()
+  const noteEdits = () => workspaceFolders().forEach((folder) => forgetBuildIfEdited(folder, startMs))
+  // `run` exits if one workspace fails to build, but the others have recorded their builds by then.
+  process.once('exit', noteEdits)
+  run(title, process.execPath, [join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-b'])
+  process.off('exit', noteEdits)
+  noteEdits()
 }
 
 /**
@@ -59,9 +69,7 @@ export async function setup(options = {}) {
     clean()
   } else if (options.clean) clean()
   else workspaceFolders().forEach(removeStaleOutput)
-  const isFirst = !existsSync(join(root, 'packages', 'platform', 'dist'))
-  const title = isFirst ? 'Building (the first time, up to a minute) ...' : 'Building ...'
-  run(title, process.execPath, [join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-b'])
+  compile()
   const hasConsole = !options.withoutConsole
   const settings = { hasConsole, node: process.version, arch: process.arch }
   await bundleIfChanged(root, settings, () => bundle(hasConsole))

@@ -26,15 +26,35 @@ export function removeStaleOutput(workspace) {
   }
 
   const unbuilt = [...sources].filter(([name]) => !OUTPUT_EXTENSIONS.every((end) => outputs.has(name + end)))
-  for (const name of readdirSync(workspace).filter((file) => file.endsWith('.tsbuildinfo'))) {
-    const built = statSync(join(workspace, name))
+  for (const path of buildInfosOf(workspace)) {
+    const built = statSync(path)
     // A source that was added since then needs no full build.
     const lacksOutput = unbuilt.some(([, source]) => statSync(source).mtimeMs <= built.mtimeMs)
     const hasRestoredSource = [...sources.values()]
       .map((source) => statSync(source))
       .some(({ mtimeMs, ctimeMs }) => mtimeMs <= built.mtimeMs && ctimeMs > built.ctimeMs)
-    if (lacksOutput || hasRestoredSource) rmSync(join(workspace, name))
+    if (lacksOutput || hasRestoredSource) rmSync(path)
   }
+}
+
+/**
+ * A source that is saved while the compiler runs is older than the .tsbuildinfo, so no later build would notice the edit.
+ *
+ * @param {string} workspace
+ * @param {number} sinceMs when the compiler was started
+ */
+export function forgetBuildIfEdited(workspace, sinceMs) {
+  const src = join(workspace, 'src')
+  const isEdited = (/** @type {string} */ file) =>
+    /\.tsx?$/.test(file) && (statSync(join(src, file), { throwIfNoEntry: false })?.ctimeMs ?? 0) > sinceMs
+  if (filesIn(src).some(isEdited)) buildInfosOf(workspace).forEach((path) => rmSync(path))
+}
+
+/** @param {string} workspace @returns the paths of its .tsbuildinfo files */
+export function buildInfosOf(workspace) {
+  return readdirSync(workspace).flatMap((name) =>
+    name.endsWith('.tsbuildinfo') ? join(workspace, name) : [],
+  )
 }
 
 /** @param {string} directory */

@@ -83,6 +83,18 @@ void test('a source that is restored with its old mtime is compiled again', asyn
   assert.ok(!existsSync(join(root, INFO)))
 })
 
+void test('a source that is saved while the compiler runs is compiled again', async (t) => {
+  const { forgetBuildIfEdited } = await load<{ forgetBuildIfEdited: (at: string, sinceMs: number) => void }>(
+    'stale-output.mjs',
+  )
+  const root = checkout(t, { 'src/a.ts': '', [INFO]: '' })
+  const savedMs = statSync(join(root, 'src/a.ts')).ctimeMs
+  forgetBuildIfEdited(root, savedMs + 1)
+  assert.ok(existsSync(join(root, INFO)))
+  forgetBuildIfEdited(root, savedMs - 1)
+  assert.ok(!existsSync(join(root, INFO)))
+})
+
 const [MODULE, DEPENDENCY] = ['packages/a/dist/a.js', 'node_modules/b/index.js']
 const [BUNDLE, PAGE] = ['dist/server.js', 'packages/console/dist/site/index.html']
 
