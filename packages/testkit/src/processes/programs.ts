@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { accessSync, constants, existsSync, readFileSync } from 'node:fs'
-import { delimiter, dirname, join, resolve } from 'node:path'
+import { delimiter, dirname, join, resolve, sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { inCi, isQuickRun } from '../base/settings.ts'
 
@@ -126,7 +126,7 @@ export function findProgram(name: string): string | undefined {
   if (isQuickRun) return undefined
   for (const folder of (process.env['PATH'] ?? '').split(delimiter)) {
     const path = join(folder, name)
-    if (folder === '' || !existsSync(path) || resolve(path).startsWith(repositoryRoot)) continue
+    if (folder === '' || !existsSync(path) || resolve(path).startsWith(repositoryRoot + sep)) continue
     try {
       accessSync(path, constants.X_OK)
       return path
