@@ -2,7 +2,7 @@
 // `node benchmarks/prefix-quotas.mjs [OTHER_BUILD...]`: what --quota-prefix-bytes costs, and how far a burst passes a limit.
 //
 // The servers run at the same time, so that a noisy machine affects them alike, and each figure is the median of its rounds.
-// A round has new processes, because V8 does not compile two of them alike.
+// A round has new processes, because V8 does not compile two of them alike. With bin/etcd as OTHER_BUILD, its ratio is that error.
 // Every key is in one of 200 directories: half of them have a rule of their own, and a rule for all directories limits the others.
 import { fileURLToPath } from 'node:url'
 import { etcdserverpb, etcdts } from '@etcd-ts/api'
@@ -14,7 +14,8 @@ import { time } from './table.mjs'
 
 const { Put, Range, Txn } = etcdserverpb.KVService
 const { Usage } = etcdts.DiagnosticsService
-const ROUNDS = 5
+const PUT_ROUNDS = 11
+const START_ROUNDS = 5
 const BATCH = 64
 const PUTS = 400 * BATCH
 /** Those of the typical loads, and of the cheapest puts that the benchmarks have. */
@@ -121,8 +122,8 @@ const record = (title, seconds) => results.set(title, [...(results.get(title) ??
 const startAll = () => Promise.all(servers.map((server) => server.start().then(() => server.cpuSeconds())))
 const stopAll = () => Promise.all(servers.map((server) => server.stop()))
 
-for (let round = 1; round <= ROUNDS; round++) {
-  process.stderr.write(`puts: round ${round} of ${ROUNDS} ...\n`)
+for (let round = 1; round <= PUT_ROUNDS; round++) {
+  process.stderr.write(`puts: round ${round} of ${PUT_ROUNDS} ...\n`)
   await startAll()
   // The warm-up has new keys, updates and both sizes.
   for (const valueBytes of VALUE_BYTES) await putKeys(0, valueBytes)
@@ -136,7 +137,7 @@ process.stderr.write('starts ...\n')
 await startAll()
 await Promise.all(servers.map(fillUp))
 await stopAll()
-for (let round = 1; round <= ROUNDS; round++) {
+for (let round = 1; round <= START_ROUNDS; round++) {
   record('start with a million keys', await startAll())
   await stopAll()
 }
