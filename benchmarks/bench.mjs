@@ -1,19 +1,17 @@
 // `npm run bench [-- options]`: compares etcd (if installed) and etcd-ts with the same flags, disk and load. Their
 // rounds alternate, so that noise on the machine affects both.
 import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
 import { cpus, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { root, setup } from '../scripts/setup.mjs'
-import { chartOf } from './chart.mjs'
 import { buildGoClient } from './go-client.mjs'
 import { replaceTable } from './replace-table.mjs'
-import { ceilingsOf, detailsOf, headlinesOf, summaryOf, tableOf, withoutNoise } from './table.mjs'
+import { ceilingsOf, failoverOf, headlinesOf, tableOf, typicalOf } from './table.mjs'
 
 const USAGE = `npm run bench [-- OPTIONS]
 
-  --etcd ETCD     the etcd to compare with: a command, a path, or a version from 3.5.0 on, such as 3.7.4, which is then
+  --etcd ETCD     the etcd to compare with: a command, a path, or a version from 3.5.0 on, such as 3.7.5, which is then
                   built with Go (default etcd)
   --baseline PATH bin/etcd of another build of etcd-ts, with which the typical loads are compared too
   --beside OTHER  only the CPU time at 200 requests per second, while OTHER serves the same load at the same time: bin/etcd
@@ -22,7 +20,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --seconds S     approximate length of a round (default 1)
   --only TEXT     only the loads, rows of --fair or runs of --scale, --containers and --faults whose name
                   contains TEXT
-  --typical-only  only the typical loads of etcd's Go client, which take about 15 minutes (at most three rounds, of at
+  --typical-only  only the typical loads of etcd's Go client, which take about 25 minutes (at most three rounds, of at
                   least 5 s)
   --readme        only the typical loads in the README's table, which take about four minutes
   --no-typical    without the typical loads
@@ -49,7 +47,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --pairs N       clusters of each server that run mild faults side by side (default 4, which suits two cores)
   --saturation    with --faults: count the false alarms of a saturated cluster instead
   --minutes N     length of --saturation (default 10)
-  --docs          write the results to docs/reference and benchmarks/results, or with --readme to README.md
+  --docs          write the results that the manual has to docs/reference and README.md
 
 The typical loads, --beside, --containers and --faults need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
 `
@@ -404,19 +402,13 @@ function reportBaseline(rows) {
   }
 }
 
-/** The typical loads and the others may come from separate runs: the part that was not measured now is kept. */
+/** Of this report, the manual has the typical loads and the failover. What was not measured now is kept. */
 function writeDocs() {
-  const results = join(root, 'benchmarks', 'results')
-  const previous = JSON.parse(readFileSync(join(results, 'latest.json'), 'utf8'))
-  const all = {
-    ...(options['typical-only'] ? previous : report),
-    typical: report.typical ?? previous.typical,
-  }
-  writeFileSync(join(results, 'latest.json'), `${JSON.stringify(all, null, 2)}\n`)
-  writeFileSync(join(results, 'chart.svg'), chartOf(withoutNoise(all)))
-  replaceTable(join(root, 'docs', 'reference', 'performance.md'), summaryOf(all))
-  replaceTable(join(root, 'docs', 'reference', 'performance.md'), ceilingsOf(all), 'ceilings')
-  replaceTable(join(root, 'docs', 'reference', 'measurements.md'), detailsOf(withoutNoise(all)))
+  const page = (name) => join(root, 'docs', 'reference', name)
+  replaceTable(page('measurements.md'), typicalOf(report))
+  replaceTable(page('performance.md'), ceilingsOf(report), 'ceilings')
+  replaceTable(page('performance.md'), failoverOf(report))
+  if (report.typical) replaceTable(join(root, 'README.md'), headlinesOf(report.typical))
 }
 
 /** Returns the etcd to compare the v2 API with: `server` if it has that API, otherwise the installed one. */

@@ -279,40 +279,20 @@ const SECTIONS = [
   authentication,
   nodeClients,
 ]
-/** The sections of the performance page. */
-const SUMMARY_SECTIONS = [failover, largeStore]
-
-function markdownOf(report, sections) {
-  const others = sections.flatMap((section) => section(report))
-  if (others.length > 0) others.splice(1, 0, conditions(report))
-  return [...typicalLoads(report), ...others].join('\n\n')
-}
 
 /** Returns the whole report as Markdown. */
-export const tableOf = (report) =>
-  [markdownOf(report, SECTIONS), ceilingsOf(report) ?? []].flat().join('\n\n')
-
-/** Returns the tables of the performance page. */
-export function summaryOf(report) {
-  const others = SUMMARY_SECTIONS.flatMap((section) => section(report))
-  if (others.length > 0) others.push(`Failover and a million keys were measured on ${setupOf(report)}.`)
-  return others.join('\n\n')
+export function tableOf(report) {
+  const others = SECTIONS.flatMap((section) => section(report))
+  if (others.length > 0) others.splice(1, 0, conditions(report))
+  return [...typicalLoads(report), ...others, ceilingsOf(report) ?? []].flat().join('\n\n')
 }
 
-/** Returns the tables of the page with all other measurements. */
-export function detailsOf(report) {
-  return markdownOf(
-    report,
-    SECTIONS.filter((section) => !SUMMARY_SECTIONS.includes(section)),
-  )
-}
+/** Returns the section on the typical loads, or undefined if they were not measured. */
+export const typicalOf = (report) => report.typical && typicalLoads(report).join('\n\n')
 
-/** Drops the loads with one request in flight if the rounds were short: their order then depends on chance. */
-export function withoutNoise(report) {
-  if (report.seconds >= 2) return report
-  const steady = (loads) => loads?.filter(({ inFlight }) => inFlight !== 1)
-  return { ...report, loads: steady(report.loads), streams: steady(report.streams) }
-}
+/** Returns the section on failover, or undefined if it was not measured. */
+export const failoverOf = (report) =>
+  report.withoutLeader && [...failover(report), `Measured on ${setupOf(report)}.`].join('\n\n')
 
 /** Returns the README's summary as Markdown, or undefined if the report compares none of its figures. */
 export function headlinesOf({ warm, machine, etcd }) {
@@ -326,7 +306,7 @@ export function headlinesOf({ warm, machine, etcd }) {
     ['gets per second, 64 in flight', 'get, 64 in flight', 'rate', count],
     ['puts of 2 KiB per second, 64 in flight', 'put of 2 KiB, 64 in flight', 'rate', count],
   ].flatMap(([title, load, field, format]) => {
-    const results = warm.find((row) => row.name === load)?.results
+    const results = warm.find((row) => row.name === load && row.setup === 'three members')?.results
     return results?.etcd ? [[title, format(results.etcd[field]), format(results['etcd-ts'][field])]] : []
   })
   return rows.length === 0 ? undefined : table([machine, nameOf(etcd), 'etcd-ts'], rows)
