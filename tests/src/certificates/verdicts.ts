@@ -1,8 +1,8 @@
 /** Presents the certificates of each set-up to a program, and reports which it accepts. */
 import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
+import { createServer } from 'node:net'
 import { type SecureContext, TLSSocket, connect, createSecureContext } from 'node:tls'
-import { ManualScope, type Scope, freeAfter } from '@etcd-ts/testkit'
+import { ManualScope, type Scope, freeAfter, reservePorts } from '@etcd-ts/testkit'
 import type { SetUp } from './set-ups.ts'
 
 /** The names of the set-ups that were accepted. */
@@ -76,7 +76,9 @@ export async function acceptedByClient(
 ): Promise<Accepted> {
   const scope = new ManualScope()
   try {
-    const servers = setUps.map(() => createServer().listen(0, '127.0.0.1'))
+    // The first connection decides. On an ephemeral port, it could come from a client of the port's previous owner.
+    const ports = await reservePorts(scope, setUps.length)
+    const servers = ports.map((port) => createServer().listen(port, '127.0.0.1'))
     freeAfter(scope, () => servers.forEach((server) => server.close()))
     await Promise.all(servers.map((server) => once(server, 'listening')))
     const verdicts = servers.map(
@@ -101,7 +103,7 @@ export async function acceptedByClient(
     )
     await start(
       scope,
-      servers.map((server) => `https://${host}:${(server.address() as AddressInfo).port}`),
+      ports.map((port) => `https://${host}:${port}`),
     )
     return acceptedOf(setUps, await Promise.all(verdicts))
   } finally {
