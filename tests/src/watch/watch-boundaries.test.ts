@@ -150,19 +150,77 @@ for (const [side, program] of [
       assert.deepEqual(await watch.responses(eventsIn(expected)), expected)
     })
 
-    void test("a client that resumes after a header's revision misses nothing of the history", async (t) => {
-      const put = async (key: string, bytes: number): Promise<number> =>
-        (await client.call(Put, { key: Buffer.from(key), value: Buffer.alloc(bytes) })).header!.revision
-      await Promise.all(Array.from({ length: 100 }, (_, i) => put(`d/${i}`, 10_000)))
-      const newest = await put('other', 0)
-      const stream = new RawWatchStream(t, server.endpoint)
-      stream.send(watchCreate({ key: 'd/', rangeEnd: 'd0', startRevision: 1 }))
-      await stream.until('all events', () => stream.eventsOf(0n).length === 100)
-      const [, ...responses] = stream.of(0n)
-      assert.deepEqual(
-        responses.map(({ revision }) => revision),
-        [...responses.slice(1).map(({ events }) => events[0]!.kv.modRevision - 1), newest],
+    /** Makes a revision for each item, with a put of each of its keys. @returns the last revision */
+    async function fill(items: readonly (readonly string[])[], bytes: number): Promise<number> {
+      let last = 0
+      for (let at = 0; at < items.length; at += 100) {
+        const writes = items.slice(at, at + 100).map(async (keys) => {
+          const success = keys.map((key) => ({
+            request: {
+              case: 'requestPut',
+              value: { key: Buffer.from(key), value: Buffer.alloc(bytes) },
+            } as const,
+          }))
+          last = Math.max((await client.call(Txn, { success })).header!.revision, last)
+        })
+        await Promise.all(writes)
+      }
+      return last
+    }
+
+    // One client stops at the event that has the header's revision. Another resumes after the header's revision.
+    void test("a replay comes in responses of 1,000 revisions, each with the store's revision", async (t) => {
+      const first = (await fill([['other']], 0)) + 1
+      await fill(
+        Array.from({ length: 300 }, (_, i) => [`large/${i}`, `rare/${i}`, `rare/${i}/`]),
+        2048,
       )
+      const later =
+        (await fill(
+          Array.from({ length: 300 }, () => ['many/a', 'many/b']),
+          300,
+        )) + 1
+      const others = Array.from({ length: 100 }, (_, i) => `other/${i}`)
+      await fill(
+        Array.from({ length: 70 }, () => others),
+        0,
+      )
+      await fill(
+        Array.from({ length: 1800 }, () => ['many/a', 'many/b']),
+        300,
+      )
+      await fill([['rare/last']], 0)
+      const newest = await fill([['other']], 0)
+      const watchers = [
+        { prefix: 'large', startRevision: first, sizes: [300] },
+        { prefix: 'rare', startRevision: first, sizes: [601] },
+        { prefix: 'many', startRevision: first, sizes: [2000, 2000, 200] },
+        { prefix: 'many', startRevision: later, sizes: [2000, 1600] },
+      ].map((watcher) => ({
+        ...watcher,
+        expected: watcher.sizes.map((size): [number, number] => [newest, size]),
+      }))
+
+      for (const endpoint of [
+        server.endpoint,
+        ...(side === 'ours' ? [await startGrpcProxy(t, [server])] : []),
+      ]) {
+        const stream = new RawWatchStream(t, endpoint)
+        for (const { prefix, startRevision } of watchers)
+          stream.send(watchCreate({ key: `${prefix}/`, rangeEnd: `${prefix}0`, startRevision }))
+        for (const [i, { expected }] of watchers.entries()) {
+          await stream.until('all events', () => stream.eventsOf(BigInt(i)).length === eventsIn(expected))
+          const [, ...responses] = stream.of(BigInt(i))
+          assert.deepEqual(
+            responses.map(({ revision, events }) => [revision, events.length]),
+            expected,
+          )
+        }
+      }
+      for (const { prefix, startRevision, expected } of watchers) {
+        const watch = new WireWatch(t, server.clientPort, watchRequest(prefix, { startRevision }))
+        assert.deepEqual(await watch.responses(eventsIn(expected)), expected)
+      }
     })
 
     void test('a large response is one WebSocket frame, also while the client sends pings', async (t) => {

@@ -64,9 +64,11 @@ export interface BatchPart {
   readonly end: number
 }
 
-/** The events of whole revisions, shared by all watchers of the same keys. They are one response, unless it has `parts`. */
+/** The events of whole revisions, shared by all watchers of the same keys. */
 export interface WatchBatch {
-  /** For the header. The watcher then has all its events up to it, because some clients resume after that revision. */
+  /** Whether its revisions may share a response, also with those of other batches. Otherwise each is a response of its own. */
+  readonly isCatchUp: boolean
+  /** For the header: the store's revision if `isCatchUp`, and otherwise `lastRevision`. */
   readonly revision: number
   /** That of the last event, if there is one. */
   readonly lastRevision: number
@@ -77,8 +79,8 @@ export interface WatchBatch {
    * For a large revision, the same events in chunks of whole events. The receiver may keep them, and should avoid
    * `bytes`, which would concatenate them.
    */
-  readonly chunks?: readonly Uint8Array[]
-  /** For a watcher that keeps up, if the batch has several revisions. Each is a response, with that revision in its header. */
+  readonly chunks?: readonly Uint8Array[] | undefined
+  /** Undefined unless the batch has several revisions. */
   readonly parts?: readonly BatchPart[] | undefined
   /** The index of the round's first event that is not in this batch. */
   readonly to: number
@@ -86,7 +88,7 @@ export interface WatchBatch {
 
 /** A batch that reaches this size ends after the current revision. */
 const BATCH_BYTES = 256 * 1024
-/** The most that a batch with parts takes, if each is given BATCH_HEAD_BYTES. */
+/** The most that a batch with a response per revision takes, if each is given BATCH_HEAD_BYTES. */
 const PARTS_BYTES_MAX = 16 * 1024
 /** gRPC's maximum message size. Deleting a large store with `prev_kv` can exceed it. */
 export const MESSAGE_BYTES_MAX = 2 ** 31 - 1
@@ -100,7 +102,7 @@ export function encodeBatch(...parameters: Parameters<typeof encodeBatchInSteps>
 /**
  * Encodes one batch of whole revisions from `events[from, ...)`, filtered by `wants`.
  *
- * @param revision up to which `events` are complete, if revisions may be merged; undefined for one response per revision
+ * @param revision the store's, if revisions may be merged; undefined for one response per revision
  * @returns undefined if a revision is too large to be sent
  */
 export function* encodeBatchInSteps(
@@ -114,6 +116,7 @@ export function* encodeBatchInSteps(
     (wants & (event.deleted ? Wants.noDelete : Wants.noPut)) === 0
   const prevKvOf = (event: WatchEvent): Uint8Array | undefined =>
     (wants & Wants.prevKv) === 0 ? undefined : event.prevKv(readPrevKv)
+  const isCatchUp = revision !== undefined
   const parts: BatchPart[] = []
   let count = 0
   let lastRevision = 0
@@ -131,10 +134,10 @@ export function* encodeBatchInSteps(
       added++
       end += 1 + sizeOfPayload(eventSize(event, prevKvOf(event)))
     }
-    if (parts.length > 0 && end + parts.length * BATCH_HEAD_BYTES > PARTS_BYTES_MAX) break
+    if (!isCatchUp && parts.length > 0 && end + parts.length * BATCH_HEAD_BYTES > PARTS_BYTES_MAX) break
     to = next
     if (added === 0) continue
-    if (revision === undefined) parts.push({ revision: current, count: added, end })
+    parts.push({ revision: current, count: added, end })
     count += added
     lastRevision = current
     size = end
@@ -148,7 +151,8 @@ export function* encodeBatchInSteps(
     if (isWanted(event)) at = writeEvent(bytes, at, event, prevKvOf(event))
   }
   return {
-    revision: (to === events.length ? revision : undefined) ?? lastRevision,
+    isCatchUp,
+    revision: revision ?? lastRevision,
     lastRevision,
     count,
     bytes,
@@ -185,8 +189,6 @@ export interface Round {
   readonly events: WatchEvent[]
   readonly batches: ((WatchBatch | undefined)[] | undefined)[]
   late?: LateBatches | undefined
-  /** For a round from the history: the group has no further events up to this revision. */
-  completeUntil?: number
 }
 
 /** The batches of the latest watcher that needed only the end of a round. Its neighbours often fell behind with it. */

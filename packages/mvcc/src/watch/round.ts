@@ -54,6 +54,7 @@ const OTHER_BATCHES_BYTES_MAX = 64 * 1024 * 1024
 
 /** The events of a large revision, for the watchers of a group that have the same filters. */
 export class LargeBatch implements WatchBatch {
+  readonly isCatchUp: boolean
   readonly revision: number
   /** Bits of `Wants`. */
   readonly wants: number
@@ -65,8 +66,9 @@ export class LargeBatch implements WatchBatch {
   /** Set if the events exceed the maximum message size. The chunks are then discarded. */
   isTooLarge = false
 
-  constructor(revision: number, wants: number) {
-    this.revision = revision
+  constructor({ keepsUp, wants }: Watcher, revision: number, storeRevision: number) {
+    this.isCatchUp = !keepsUp
+    this.revision = keepsUp ? revision : storeRevision
     this.wants = wants
   }
 
@@ -101,15 +103,13 @@ export class LargeRound {
   readonly #first: LargeBatch | undefined
   #otherBytes = 0
 
-  /** @param headerOf the revision for a group's header, if its watchers may get merged revisions */
-  constructor(revision: number, watchers: readonly Watcher[], headerOf: (group: WatchGroup) => number) {
+  constructor(revision: number, watchers: readonly Watcher[], storeRevision: number) {
     this.revision = revision
     for (const watcher of watchers) {
-      const { group, wants, batchKind, next } = watcher
+      const { group, batchKind, next } = watcher
       if (group === undefined || next > revision) continue
       const batches = this.#batches.get(group) ?? new Map<number, LargeBatch>()
-      if (!batches.has(batchKind))
-        batches.set(batchKind, new LargeBatch(watcher.keepsUp ? revision : headerOf(group), wants))
+      if (!batches.has(batchKind)) batches.set(batchKind, new LargeBatch(watcher, revision, storeRevision))
       this.#first ??= batches.get(batchKind)
       this.#batches.set(group, batches)
     }

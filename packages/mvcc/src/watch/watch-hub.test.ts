@@ -210,6 +210,10 @@ void describe('synced watchers', () => {
   })
 })
 
+function eventsPerResponse({ isCatchUp, parts, count }: WatchBatch): number[] {
+  return isCatchUp || parts === undefined ? [count] : parts.map((part) => part.count)
+}
+
 void describe('watchers that are behind', () => {
   void test('read history, all of those in one place at once', async (context) => {
     const { store, hub, clock, watch, put } = await open(context)
@@ -226,10 +230,10 @@ void describe('watchers that are behind', () => {
     while (clock.turn());
     assert.equal(reads, 3)
     for (const { batches } of receivers) {
-      assert.deepEqual(batches.map(({ count, revision }) => ({ count, revision })).slice(1), [
-        { count: 1000, revision: 2001 },
-        { count: 500, revision: 2501 },
-      ])
+      assert.deepEqual(
+        batches.map(({ count, revision }) => ({ count, revision })).slice(1),
+        [1000, 500].map((count) => ({ count, revision: 2501 })),
+      )
     }
     assert.equal(hub.behind, 0)
     put('a')
@@ -399,9 +403,7 @@ void describe('watchers that are behind', () => {
       receiver.room = Infinity
       hub.resume(receiver)
       while (clock.turn());
-      const counts = receiver.batches.flatMap(
-        ({ parts, count }) => parts?.map((part) => part.count) ?? [count],
-      )
+      const counts = receiver.batches.flatMap(eventsPerResponse)
       assert.equal(
         counts.reduce((sum, count) => sum + count),
         revisions,
@@ -420,10 +422,7 @@ void describe('watchers that are behind', () => {
       hub.resume(receiver)
       while (clock.turn());
     }
-    assert.deepEqual(
-      receiver.batches.flatMap(({ parts, count }) => parts?.map((part) => part.count) ?? [count]),
-      Array<number>(100).fill(1),
-    )
+    assert.deepEqual(receiver.batches.flatMap(eventsPerResponse), Array<number>(100).fill(1))
   })
 
   void test('by many spans get merged revisions, although each span has few of theirs', async (context) => {
@@ -435,11 +434,9 @@ void describe('watchers that are behind', () => {
     clock.turn()
     hub.resume(receiver)
     while (clock.turn());
-    const responses = receiver.batches.flatMap(
-      (batch): readonly { count: number }[] => batch.parts ?? [batch],
-    )
+    const responses = receiver.batches.flatMap(eventsPerResponse)
     assert.equal(
-      responses.reduce((sum, { count }) => sum + count, 0),
+      responses.reduce((sum, count) => sum + count, 0),
       20 * 500,
     )
     assert.ok(responses.length < 20 * 150, `${responses.length} responses`)

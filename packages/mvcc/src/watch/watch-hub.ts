@@ -340,8 +340,8 @@ export class WatchHub {
       let left: number | undefined
       if (round === undefined) left = watcher.next
       else if (round.events.length > 0) left = this.#send(watcher, group, round, revision)
-      if (!this.#added.delete(watcher)) continue // its receiver has removed it
-      watcher.next = left ?? revision + 1
+      if (!advance(watcher, left ?? revision + 1)) continue
+      this.#added.delete(watcher)
       if (left === undefined) this.#sync(watcher)
       else if (round === undefined) this.#gathered.add(watcher)
       else this.#hold(watcher)
@@ -388,11 +388,7 @@ export class WatchHub {
     const visit = (at: number, made: readonly Change[]): unknown => found.push({ at, made })
     const to = yield* this.#store.readChanges(from, STEP_LIMITS, this.#isReadFor, visit, {
       changesMax: this.#scheduler.limits.largeRows / 2, // an event may carry two key-value pairs
-      take: (at, made) =>
-        this.#addPart(
-          made,
-          (large ??= new LargeRound(at, readers, (group) => this.#completeUntil(group, at, revision))),
-        ),
+      take: (at, made) => this.#addPart(made, (large ??= new LargeRound(at, readers, revision))),
     })
     const rounds = new Map<WatchGroup, Round>()
     for (const { at, made } of found) yield* this.#matchHistory(at, made, rounds)
@@ -408,7 +404,7 @@ export class WatchHub {
           watcher.lateRevisions += revisionsIn(round, Math.max(watcher.next, watcher.lateUntil))
           watcher.lateUntil = Math.max(to, watcher.lateUntil)
         }
-        if (!watcher.keepsUp) header = round.completeUntil ??= this.#completeUntil(group, to - 1, revision)
+        if (!watcher.keepsUp) header = revision
         yield* encodeFirstBatch(round, watcher, header, this.#readPrevKv)
       }
       // The only possible change during the yields is that the watcher was removed.
@@ -416,8 +412,7 @@ export class WatchHub {
       let left: number | undefined
       if (large !== undefined) left = this.#sendLarge(watcher, group, large)
       else if (round !== undefined) left = this.#send(watcher, group, round, header)
-      if (watcher.group === undefined) continue
-      watcher.next = left ?? to
+      if (!advance(watcher, left ?? to)) continue
       if (round !== undefined && round.events.length >= EVENTS_PER_STEP) watcher.busyAt = to
       watcher.waitsSinceSpan = this.#span
       this.#pin.moved()
@@ -428,11 +423,6 @@ export class WatchHub {
         this.#sync(watcher)
       }
     }
-  }
-
-  /** As in etcd, the response that completes a watcher's history has the store's revision. Earlier ones have `last`. */
-  #completeUntil(group: WatchGroup, last: number, storeRevision: number): number {
-    return last >= storeRevision || this.#store.mayHaveChanged(group.range, last + 1) ? last : storeRevision
   }
 
   /** Selects the waiting watchers that the span starting at `from` serves, and marks their groups. */
@@ -515,7 +505,7 @@ export class WatchHub {
         this.remove(watcher)
         watcher.receiver.compacted(watcher, compactedRevision)
       } else if (watcher.next > revision) {
-        this.#sync(watcher)
+        if (advance(watcher, watcher.next)) this.#sync(watcher)
       } else if (watcher.receiver.isFull && watcher.busyAt === watcher.next) {
         this.#removeWaiting(watcher)
         this.#hold(watcher)
@@ -674,6 +664,13 @@ function* byReceiver(watchers: readonly Watcher[], to: number): Task<Watcher[]> 
     else list.push(watcher)
   }
   return [...lists.values()].flat()
+}
+
+/** @returns false if the watcher's receiver has removed it, now or when it was sent its events */
+function advance(watcher: Watcher, next: number): boolean {
+  watcher.next = next
+  if (watcher.group !== undefined) watcher.receiver.advanced?.(watcher)
+  return watcher.group !== undefined
 }
 
 function isReadyFor(receiver: WatchReceiver, batch: WatchBatch): boolean {

@@ -227,7 +227,8 @@ class TestReceiver extends WatchReceiver {
       })
     }
     assert.ok(revision >= watcher.lastRevision && revision <= store.revision)
-    watcher.check(history, revision, 'up to the revision in the header')
+    assert.ok(batch.isCatchUp || revision === watcher.lastRevision)
+    watcher.check(history, watcher.lastRevision, 'up to the last event')
     if (isInGrace && events[0]!.kv!.modRevision < store.compactedRevision) counts.sentAfterCompaction++
     if (random.chance(0.01)) {
       this.#run.close(this)

@@ -33,6 +33,8 @@ export abstract class WatchReceiver {
    * otherwise be read once for each of its watchers.
    */
   takesAgain?(batch: WatchBatch): boolean
+  /** Called when a watcher has read more of the history, with or without events, and before it is synced. */
+  advanced?(watcher: Watcher): void
   /** Called when `behind` drops to 0. It must not call the hub synchronously. */
   caughtUp?(): void
 }

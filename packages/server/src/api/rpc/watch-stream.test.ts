@@ -94,7 +94,7 @@ class Fixture {
   readonly hub: WatchHub
   readonly parts: WatchStreamParts
 
-  private constructor(store: MvccStore) {
+  private constructor(store: MvccStore, budgetBytes: number) {
     const { clock, metrics } = this
     this.store = store
     this.hub = new WatchHub({ store, clock, onFailed: rethrow })
@@ -104,7 +104,7 @@ class Fixture {
       ...auth,
       activity: new Activity({ ...auth, clock, config: { warningApplyDurationMs: 100 } }),
       watches: this.hub,
-      responseBudget: new MemoryBudget(Infinity, BUDGET_BYTES).responses,
+      responseBudget: new MemoryBudget(Infinity, budgetBytes).responses,
       writer: new WatchWriter(source),
       clock,
       random: new SeededRandom(1),
@@ -114,11 +114,12 @@ class Fixture {
     }
   }
 
-  static async open(): Promise<Fixture> {
+  static async open(budgetBytes = BUDGET_BYTES): Promise<Fixture> {
     const clock = systemClock
     const backend = new SimBackendFile().open({ clock, onWriteFailed: rethrow })
     return new Fixture(
       await MvccStore.open({ backend, clock, random: new SeededRandom(1), onFailed: rethrow }),
+      budgetBytes,
     )
   }
 
@@ -317,6 +318,134 @@ void describe('what is too much', () => {
   }
 })
 
+void describe('a watcher that catches up', () => {
+  const MIB = 1024 * 1024
+  const replay = { key: bytes('k'), startRevision: 1n }
+  const sizesOf = (call: TestCall): number[] =>
+    call.received.flatMap(({ events }) => (events.length > 0 ? [events.length] : []))
+
+  /** Each revision has a value of 100,000 bytes. */
+  async function withHistory(revisions: number): Promise<Fixture> {
+    const fixture = await Fixture.open(256 * MIB)
+    for (let i = 0; i < revisions; i++) fixture.put('k', 'v'.repeat(100_000))
+    return fixture
+  }
+
+  function takeMemory({ parts }: Fixture, mebibytes: number): void {
+    for (let i = 0; i < 2 * mebibytes; i++) parts.responseBudget.unsent.count({ heldBytes: 0 }, MIB / 2)
+  }
+
+  /** Leaves a response that is not complete on a full stream. */
+  async function stalled(fixture: Fixture): Promise<TestCall> {
+    const call = fixture.stream()
+    call.create(replay)
+    call.accepts = false
+    await fixture.turn()
+    assert.deepEqual(sizesOf(call), [41])
+    assert.ok(fixture.parts.responseBudget.unsent.totalBytes > 0)
+    call.accepts = true
+    return call
+  }
+
+  for (const [prevKv, sizes] of [
+    [false, [41, 41, 18]],
+    [true, [21, 20, 20, 20, 19]],
+  ] as const) {
+    void test(`gets responses below 4 MiB ${prevKv ? 'with' : 'without'} the previous values`, async () => {
+      const fixture = await withHistory(100)
+      const call = fixture.stream()
+      call.create({ ...replay, prevKv })
+      await fixture.turn()
+      assert.deepEqual(sizesOf(call), sizes)
+      assert.deepEqual(new Set(call.received.map(({ header }) => header!.revision)), new Set([101]))
+      assert.equal(fixture.parts.responseBudget.unsent.totalBytes, 0)
+    })
+  }
+
+  void test('gets a response of exactly the size that clients accept, and no larger one', async () => {
+    for (const [extraBytes, sizes] of [
+      [0, [2]],
+      [200, [1, 1]],
+    ] as const) {
+      const fixture = await withHistory(0)
+      fixture.put('k', 'v'.repeat(2 * MIB - 150))
+      fixture.put('k', 'v'.repeat(2 * MIB + extraBytes))
+      const call = fixture.stream()
+      call.create({ ...replay, watchId: -2n })
+      await fixture.turn()
+      assert.deepEqual(sizesOf(call), sizes)
+      assert.ok(Math.max(...call.sizes) <= 4 * MIB)
+    }
+  })
+
+  void test('gets smaller responses while memory is short', async () => {
+    const fixture = await withHistory(12)
+    takeMemory(fixture, 128)
+    const call = fixture.stream()
+    call.create(replay)
+    await fixture.turn()
+    assert.deepEqual(sizesOf(call), [3, 3, 3, 3])
+  })
+
+  void test('gets what was collected for it if it has to wait for memory', async () => {
+    const fixture = await withHistory(60)
+    const call = await stalled(fixture)
+    takeMemory(fixture, 512)
+    call.onDrain!()
+    await fixture.turn()
+    assert.deepEqual(sizesOf(call), [41, 1])
+    assert.equal(fixture.parts.responseBudget.unsent.totalBytes, 512 * MIB)
+  })
+
+  void test('gets its history although new revisions keep it behind', async () => {
+    const fixture = await withHistory(45)
+    const call = await stalled(fixture)
+    for (let i = 0; i < 9; i++) fixture.put('k', 'v'.repeat(100_000))
+    call.onDrain!()
+    await fixture.turn()
+    assert.deepEqual(
+      call.received.slice(1).map(({ header, events }) => [header!.revision, events.length]),
+      [
+        [46, 41],
+        [46, 4],
+        [55, 9],
+      ],
+    )
+  })
+
+  for (const [name, end] of Object.entries({
+    'is cancelled': (call) => call.ask({ requestUnion: { case: 'cancelRequest', value: { watchId: 0n } } }),
+    'loses its stream': (call) => call.onCancel!('disconnected'),
+    'is compacted': (_, { store }) => void store.compact(61n),
+  } satisfies Record<string, (call: TestCall, fixture: Fixture) => void>)) {
+    void test(`holds no memory once it ${name}`, async () => {
+      const fixture = await withHistory(60)
+      const call = await stalled(fixture)
+      call.isPaused = false
+      end(call, fixture)
+      call.onDrain!()
+      await fixture.turn()
+      assert.deepEqual(sizesOf(call), [41])
+      assert.equal(fixture.parts.responseBudget.unsent.totalBytes, 0)
+    })
+  }
+
+  void test('shares 16 MiB with the others of its stream', async () => {
+    const fixture = await withHistory(30)
+    const call = fixture.stream()
+    for (let i = 0; i < 8; i++) call.create(replay)
+    await fixture.turn()
+    assert.ok(sizesOf(call).length > 8)
+    for (let id = 0n; id < 8n; id++) {
+      const events = call.received.flatMap((response) => (response.watchId === id ? response.events : []))
+      assert.deepEqual(
+        events.map(({ kv }) => kv!.modRevision),
+        Array.from({ length: 30 }, (_, i) => i + 2),
+      )
+    }
+  })
+})
+
 void describe('a revision with thousands of events', () => {
   const names = Array.from({ length: 3000 }, (_, i) => `k${String(i).padStart(4, '0')}`)
   const all = { key: bytes('k'), rangeEnd: bytes('l') }
@@ -351,14 +480,14 @@ void describe('a revision with thousands of events', () => {
       return call.received
     })
     await caughtUp(fixture)
-    const whole = [['k2999'], names, ['k0001']]
+    const whole = [['k2999', ...names, 'k0001']]
     assert.deepEqual(
       told.map((responses) => responses.map(keysOf)),
-      [whole, whole, [['k2999'], ['k0001']], [['k0001']], [['k0001', 'k0001']]],
+      [whole, whole, [['k2999', 'k0001']], [['k0001']], [['k0001', 'k0001']]],
     )
-    assert.ok(told[0]![1]!.events.every(({ prevKv }) => prevKv === undefined))
+    assert.ok(told[0]![0]!.events.every(({ prevKv }) => prevKv === undefined))
     assert.deepEqual(
-      told[1]![1]!.events.map(({ prevKv }) => text(prevKv!.key)),
+      told[1]![0]!.events.slice(1, -1).map(({ prevKv }) => text(prevKv!.key)),
       names,
     )
   })
@@ -393,11 +522,11 @@ void describe('a revision with thousands of events', () => {
     call.take()
     call.accepts = false
     while (call.received.length === 0) await fixture.turn()
-    assert.deepEqual(call.take().map(keysOf), [names])
+    assert.deepEqual(call.take().map(keysOf), [[...names, 'k0001']])
     call.accepts = true
     call.onDrain?.()
     await caughtUp(fixture)
-    assert.deepEqual(call.received.filter(({ watchId }) => watchId === 2n).map(keysOf), [names, ['k0001']])
+    assert.deepEqual(call.received.filter(({ watchId }) => watchId === 2n).map(keysOf), [[...names, 'k0001']])
   })
 
   void test('comes in fragments that are as full as they may be', async () => {
@@ -406,8 +535,8 @@ void describe('a revision with thousands of events', () => {
     call.create({ ...all, startRevision: startRevision + 1n, prevKv: true, fragment: true })
     call.received.length = call.sizes.length = 0
     await caughtUp(fixture)
-    const fragments = call.received.slice(0, -1)
-    assert.deepEqual(fragments.flatMap(keysOf), names)
+    const fragments = call.received
+    assert.deepEqual(fragments.flatMap(keysOf), [...names, 'k0001'])
     for (const [i, { events, fragment }] of fragments.entries()) {
       assert.equal(fragment, i < fragments.length - 1)
       assert.ok(call.sizes[i]! < 2000 || events.length === 1)

@@ -12,7 +12,8 @@ import type { Admitted, Rechecks } from '../../state-machine/auth/rechecks.ts'
 import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import { statusOf } from './respond.ts'
-import { type WatchId, type WatchWriter, sharedEvents, watchIdOf } from './watch-writer.ts'
+import { CatchUpResponses } from './watch-catch-up.ts'
+import { type WatchEvents, type WatchId, type WatchWriter, sharedEvents, watchIdOf } from './watch-writer.ts'
 
 export interface WatchStreamParts {
   readonly watches: WatchHub
@@ -115,11 +116,13 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   #blocked: { readonly eventCount: number; readonly sinceMs: number } | undefined
   /** The batch of that response, if the stream refers to its buffer. */
   #queued: WatchBatch | undefined
+  readonly #catchUps: CatchUpResponses<StreamWatcher>
 
   constructor(call: StreamCall, parts: WatchStreamParts) {
     super()
     this.#call = call
     this.#parts = parts
+    this.#catchUps = new CatchUpResponses(parts.responseBudget, this.#respond.bind(this))
     this.client = parts.activity.identityOf(call)
     parts.activity.watchStreams.add(this)
     parts.metrics.mvcc.watchStreams++
@@ -182,6 +185,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#progressTimer?.cancel()
     for (const watcher of this.#watchers.values()) this.#parts.watches.remove(watcher)
     this.#watchers.clear()
+    this.#catchUps.clear()
     for (const watcher of this.#unconfirmed) this.#parts.rechecks.delete(watcher)
     this.#unconfirmed.clear()
   }
@@ -267,6 +271,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   #forget(watcher: StreamWatcher): void {
     this.#watchers.delete(watcher.id)
     this.#unstarted.delete(watcher)
+    this.#catchUps.take(watcher)
     this.#settle(watcher)
     if (this.#lagging === watcher) this.#lagging = undefined
     this.#call.hold(-watcher.heldBytes)
@@ -426,24 +431,33 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   // ---- callbacks from the hub
 
   override send(watcher: StreamWatcher, batch: WatchBatch): boolean {
+    if (batch.isCatchUp) this.#catchUps.add(watcher, batch)
+    else this.#respond(watcher, batch, batch)
+    return !this.isFull
+  }
+
+  /** @param batch the latest from which the events come. Further watchers of this stream may be about to get it */
+  #respond(watcher: StreamWatcher, events: WatchEvents, batch: WatchBatch): void {
     const { writer, fragmentBytes, metrics } = this.#parts
     const { id, fragment } = watcher
-    watcher.resumeRevision = batch.lastRevision + 1
+    watcher.resumeRevision = events.lastRevision + 1
     try {
-      const { parts } = batch
+      const { parts, count } = events
       let accepts: boolean
       if (parts !== undefined) {
-        accepts = writer.parts(this.#call, id, batch, parts)
+        accepts = writer.parts(this.#call, id, events, parts)
         metrics.watchSends.observeImmediate(parts.length - 1)
-      } else if (fragment && batch.count > 1) accepts = writer.fragments(this.#call, id, batch, fragmentBytes)
-      else accepts = writer.batch(this.#call, id, batch)
-      this.#count(parts?.at(-1)!.count ?? batch.count, accepts)
-      if (!accepts && batch.chunks === undefined && sharedEvents(batch) !== undefined) this.#queued = batch
-      return accepts || this.#pause()
+      } else if (fragment && count > 1) accepts = writer.fragments(this.#call, id, events, fragmentBytes)
+      else accepts = writer.batch(this.#call, id, events)
+      if (!accepts && batch.chunks === undefined && sharedEvents(events) !== undefined) this.#queued = batch
+      this.#written(accepts, parts?.at(-1)!.count ?? count)
     } catch (error) {
       this.#end(statusOf(error))
-      return true
     }
+  }
+
+  override advanced(watcher: StreamWatcher): void {
+    this.#catchUps.advanced(watcher, this.#parts.watches.revision)
   }
 
   override takesAgain(batch: WatchBatch): boolean {
@@ -458,7 +472,10 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     const { responseBudget } = this.#parts
     const shared = sharedEvents(batch)
     const bytes = shared === undefined ? batch.bytes.length : responseBudget.unsent.costOf(shared)
-    return responseBudget.admits(this.#call.reader, bytes, this.#retry, this.#isCatchingUp)
+    if (responseBudget.admits(this.#call.reader, bytes, this.#retry, this.#isCatchingUp)) return true
+    // What the stream has collected may be the memory that it is waiting for.
+    if (!this.#catchUps.isEmpty) this.#parts.clock.soon(() => this.#catchUps.sendAll())
+    return false
   }
 
   readonly #isCatchingUp = (): boolean => this.behind > 0 && !this.isFull
@@ -494,22 +511,13 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#written(this.#parts.writer.control(this.#call, response, headerRevision))
   }
 
-  #written(acceptsMore: boolean): void {
-    this.#count(0, acceptsMore)
-    if (acceptsMore) return
-    this.isFull = true
-    this.#pause()
-  }
-
-  #count(eventCount: number, acceptsMore: boolean): void {
+  #written(acceptsMore: boolean, eventCount = 0): void {
     const { clock, metrics } = this.#parts
     if (acceptsMore || this.#blocked !== undefined) metrics.watchSends.observe(eventCount, 0)
     else this.#blocked = { eventCount, sinceMs: clock.monotonicMs() }
-  }
-
-  /** Stops reading requests from a client that is not reading its responses. */
-  #pause(): false {
+    if (acceptsMore) return
+    this.isFull = true
+    // A client that does not read its responses must not cause more of them.
     this.#call.pause(true)
-    return false
   }
 }

@@ -16,11 +16,14 @@ export function watchIdOf(id: bigint): WatchId {
   return id >= 0n && id <= Number.MAX_SAFE_INTEGER ? Number(id) : id
 }
 
+/** The events of one response, or of one for each of the `parts`. */
+export type WatchEvents = Omit<WatchBatch, 'isCatchUp' | 'to'>
+
 /** Events up to this size are copied for each watcher, which is faster than queuing a reference to them. */
-const COPIED_BYTES_MAX = 64 * 1024
+export const COPIED_BYTES_MAX = 64 * 1024
 
 /** The events of a batch if streams queue them by reference, and undefined if they copy them. */
-export function sharedEvents(batch: WatchBatch): readonly Uint8Array[] | undefined {
+export function sharedEvents(batch: WatchEvents): readonly Uint8Array[] | undefined {
   return (
     batch.chunks ??
     (batch.bytes.length > COPIED_BYTES_MAX ? [batch.bytes.subarray(BATCH_HEAD_BYTES)] : undefined)
@@ -86,7 +89,7 @@ export class WatchWriter {
   }
 
   /** Sends a batch in one response. @returns the result of `StreamCall.write` */
-  batch(call: StreamCall, watchId: WatchId, batch: WatchBatch): boolean {
+  batch(call: StreamCall, watchId: WatchId, batch: WatchEvents): boolean {
     const shared = sharedEvents(batch)
     if (shared !== undefined) return writeChunked(call, [this.#head(watchId, batch, false), ...shared])
     const { bytes, revision } = batch
@@ -97,7 +100,7 @@ export class WatchWriter {
   }
 
   /** Sends a response for each part of a batch. */
-  parts(call: StreamCall, watchId: WatchId, { bytes }: WatchBatch, parts: readonly BatchPart[]): boolean {
+  parts(call: StreamCall, watchId: WatchId, { bytes }: WatchEvents, parts: readonly BatchPart[]): boolean {
     if (parts !== this.#framedParts) this.#framed = []
     this.#framedParts = parts
     const idSize = sizeOfIdField(watchId)
@@ -124,7 +127,7 @@ export class WatchWriter {
   }
 
   /** Sends a batch in responses below `bytesMax`, unless a single event is larger. They all refer to the batch. */
-  fragments(call: StreamCall, watchId: WatchId, batch: WatchBatch, bytesMax: number): boolean {
+  fragments(call: StreamCall, watchId: WatchId, batch: WatchEvents, bytesMax: number): boolean {
     const { chunks } = batch
     if (chunks === undefined && batch.bytes.length < bytesMax) return this.batch(call, watchId, batch)
     const fragments = fragmentsOf(
@@ -140,7 +143,7 @@ export class WatchWriter {
   }
 
   /** Returns the fields that precede the events of a response. */
-  #head(watchId: WatchId, { revision }: WatchBatch, isFragment: boolean): Uint8Array {
+  #head(watchId: WatchId, { revision }: WatchEvents, isFragment: boolean): Uint8Array {
     const out = new Uint8Array(BATCH_HEAD_BYTES)
     const end = isFragment ? BATCH_HEAD_BYTES - FRAGMENT.length : BATCH_HEAD_BYTES
     if (isFragment) out.set(FRAGMENT, end)

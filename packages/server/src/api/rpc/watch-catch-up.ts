@@ -1,0 +1,163 @@
+import { type ResponseBudget, UnsentChunks } from '@etcd-ts/grpc'
+import { BATCH_HEAD_BYTES, type WatchBatch, type Watcher } from '@etcd-ts/mvcc'
+import { COPIED_BYTES_MAX, type WatchEvents } from './watch-writer.ts'
+
+/** etcd splits a watcher's history after this many of its revisions. */
+const REVISIONS_MAX = 1000
+/** With its header, a response stays within the 4 MiB that gRPC clients accept by default. etcd has no such limit. */
+const EVENT_BYTES_MAX = 4 * 1024 * 1024 - BATCH_HEAD_BYTES
+/** For all watchers of a stream, whose later responses have to wait behind them. */
+const COLLECTED_BYTES_MAX = 16 * 1024 * 1024
+
+const HEADROOM = new Uint8Array(BATCH_HEAD_BYTES)
+
+/**
+ * The responses that a stream is collecting for its watchers that catch up, from the small batches in which the hub reads the history.
+ *
+ * As in etcd, their headers have the store's revision, so a client that resumes after that revision skips the responses that are
+ * still to come. It works with etcd if its history fits into one response, so ours end no sooner than etcd's, unless memory is short.
+ */
+export class CatchUpResponses<W extends Watcher> {
+  readonly #budget: ResponseBudget
+  readonly #respond: (watcher: W, events: WatchEvents, batch: WatchBatch) => void
+  readonly #responses = new Map<W, CatchUpResponse>()
+  #sizeBytes = 0
+
+  /** @param respond sends the events, of which the last come from `batch`. It may remove watchers, but must not throw */
+  constructor(budget: ResponseBudget, respond: (watcher: W, events: WatchEvents, batch: WatchBatch) => void) {
+    this.#budget = budget
+    this.#respond = respond
+  }
+
+  get isEmpty(): boolean {
+    return this.#responses.size === 0
+  }
+
+  /** Adds a batch to the watcher's next response, and sends those that it fills. `advanced` must follow. */
+  add(watcher: W, batch: WatchBatch): void {
+    let response = this.take(watcher) ?? new CatchUpResponse(batch)
+    for (let left = response.add(batch, 0); left !== undefined; left = response.add(batch, left)) {
+      this.#respond(watcher, response, batch)
+      if (watcher.state === 'gone') return
+      response = new CatchUpResponse(batch)
+    }
+    this.#responses.set(watcher, response)
+    this.#sizeBytes += response.sizeBytes
+  }
+
+  /** Sends the watcher's response if it is complete, or if there is no memory to keep it. */
+  advanced(watcher: W, storeRevision: number): void {
+    const response = this.#responses.get(watcher)
+    if (response === undefined) return
+    // A resync can lower the store's revision.
+    const isComplete = watcher.next > Math.min(response.untilRevision, storeRevision)
+    if (isComplete) response.revision = watcher.next - 1
+    if (isComplete || this.#budget.isTight || this.#sizeBytes > COLLECTED_BYTES_MAX) this.#send(watcher)
+    else response.retain(this.#budget)
+  }
+
+  sendAll(): void {
+    for (const watcher of this.#responses.keys()) this.#send(watcher)
+  }
+
+  #send(watcher: W): void {
+    const response = this.take(watcher)!
+    this.#respond(watcher, response, response.batch)
+  }
+
+  /** Removes the watcher's response, if it has one, without sending it. */
+  take(watcher: W): CatchUpResponse | undefined {
+    const response = this.#responses.get(watcher)
+    if (response === undefined) return undefined
+    this.#responses.delete(watcher)
+    this.#sizeBytes -= response.sizeBytes
+    response.release()
+    return response
+  }
+
+  clear(): void {
+    for (const watcher of this.#responses.keys()) this.take(watcher)
+  }
+}
+
+class CatchUpResponse implements WatchEvents {
+  /** The response is complete once its watcher has passed this revision, which the store had when it was begun. */
+  readonly untilRevision: number
+  revision: number
+  lastRevision = 0
+  count = 0
+  sizeBytes = 0
+  /** The latest that it was offered. */
+  batch: WatchBatch
+  #revisions = 0
+  /** Views of the batches, which other watchers share. */
+  readonly #chunks: Uint8Array[] = []
+  #retained: UnsentChunks | undefined
+  #retainedCount = 0
+
+  /** Creates an empty response. */
+  constructor(batch: WatchBatch) {
+    this.batch = batch
+    this.untilRevision = batch.revision
+    this.revision = batch.revision
+  }
+
+  get chunks(): readonly Uint8Array[] | undefined {
+    return this.sizeBytes > COPIED_BYTES_MAX ? this.#chunks : undefined
+  }
+
+  get bytes(): Uint8Array {
+    return Buffer.concat([HEADROOM, ...this.#chunks])
+  }
+
+  /**
+   * Adds as many revisions of a batch as fit. One always fits into an empty response.
+   *
+   * @param from the index of the first of them in the batch
+   * @returns the index of the first one that is left, if any
+   */
+  add(batch: WatchBatch, from: number): number | undefined {
+    this.batch = batch
+    this.revision = batch.revision
+    const { parts } = batch
+    if (parts === undefined) {
+      const chunks = batch.chunks ?? [batch.bytes.subarray(BATCH_HEAD_BYTES)]
+      const bytes = chunks.reduce((sum, { length }) => sum + length, 0)
+      if (!this.#take(batch.lastRevision, batch.count, bytes)) return 0
+      for (const chunk of chunks) this.#chunks.push(chunk)
+      return undefined
+    }
+    const start = parts[from - 1]?.end ?? BATCH_HEAD_BYTES
+    let at = start
+    let next = from
+    for (; next < parts.length; next++) {
+      const { revision, count, end } = parts[next]!
+      if (!this.#take(revision, count, end - at)) break
+      at = end
+    }
+    if (at > start) this.#chunks.push(batch.bytes.subarray(start, at))
+    return next < parts.length ? next : undefined
+  }
+
+  /** Counts a revision, if it fits. */
+  #take(revision: number, count: number, bytes: number): boolean {
+    const isFull = this.#revisions === REVISIONS_MAX || this.sizeBytes + bytes > EVENT_BYTES_MAX
+    if (isFull && this.#revisions > 0) return false
+    this.#revisions++
+    this.lastRevision = revision
+    this.count += count
+    this.sizeBytes += bytes
+    return true
+  }
+
+  /** Charges the budget with the events so far, until `release`. */
+  retain({ unsent }: ResponseBudget): void {
+    this.#retained ??= new UnsentChunks(unsent)
+    while (this.#retainedCount < this.#chunks.length)
+      this.#retained.push(this.#chunks[this.#retainedCount++]!)
+  }
+
+  release(): void {
+    this.#retained?.clear()
+  }
+}
