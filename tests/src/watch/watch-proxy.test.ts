@@ -168,6 +168,26 @@ for (const [title, program, watchers] of [
   })
 }
 
+void test('watchers that join or ask for progress during a burst get every event in order', async (t) => {
+  const server = await ServerProcess.start(t)
+  const address = await startGrpcProxy(t, [server])
+  const grpc = new GrpcClient(server.endpoint)
+  freeAfter(t, () => grpc.close())
+  const ask = { key: 'k', startRevision: (await put(grpc, 'other')) + 1 }
+  const join = (): Stream => new Stream(clientOf(t, address), [ask, ask, ask])
+  const streams = Array.from({ length: 20 }, join)
+  const revisions: number[] = []
+  for (let round = 0; round < 10; round++) {
+    const puts = Array.from({ length: 100 }, () => put(grpc, 'k', 'v'.repeat(round === 5 ? 15_000 : 100)))
+    revisions.push(...(await Promise.all(puts)).toSorted((a, b) => a - b))
+    streams[round]!.send({ requestUnion: { case: 'progressRequest', value: {} } })
+    streams.push(join())
+  }
+  await assertEvents(streams, 90, revisions)
+  await until('one watcher at the member', async () => (await watchersAt(server)) === 1)
+  await assertEvents(streams, 90, [...revisions, await put(grpc, 'k')])
+})
+
 void test('a member checks the credentials of every watcher, although users share watchers', async (t) => {
   const member = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS] })
   const client = clientOf(t, await startGrpcProxy(t, [member]))

@@ -8,10 +8,11 @@ import {
   type Status,
   type TransportStream,
 } from '@etcd-ts/grpc'
-import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
+import type { Barrier, Clock, Task, Timer } from '@etcd-ts/platform'
 import type { Counters } from '../../common/metrics/index.ts'
 import type { Rewriting } from '../namespace.ts'
 import { Batch } from './batch.ts'
+import { Inbox, type Inboxes } from './inbox.ts'
 import { ProgressRequests } from './progress-requests.ts'
 import type { Source, Subscriber } from './subscriber.ts'
 
@@ -29,6 +30,7 @@ export interface FeedParts {
 export interface FeedRegistry {
   /** By topic, the feed into which the others merge. It has caught up with its member. */
   readonly shared: Map<string, Feed>
+  readonly inboxes: Inboxes
   /** Gives a detached subscriber a new feed. */
   attach(subscriber: Subscriber): void
 }
@@ -233,7 +235,7 @@ export class Feed implements Source {
 
   /** Opens a stream, and resolves when it has ended: with its error, unless another member may do better. */
   #serve(): Promise<Status | undefined> {
-    const { members, rewriting } = this.#parts
+    const { members } = this.#parts
     return new Promise((resolve, reject) => {
       let isOver = false
       const onEnd = (status: Status | undefined): void => {
@@ -246,15 +248,16 @@ export class Feed implements Source {
         resolve(isRefused && members.avoid(stream, AVOID_REFUSING_MS) ? undefined : status)
       }
       const fail = (error: unknown): void => (error instanceof GrpcError ? onEnd(error) : reject(error))
-      const onMessage = (bytes: Uint8Array): void => {
-        try {
-          // Copied, because fragments outlive the callback.
-          this.#receive(WatchResponse.decode(rewriting.response(Buffer.from(bytes))))
-        } catch (error) {
-          fail(error)
-        }
+      const inbox = new Inbox(this.#registry.inboxes, {
+        handle: (responses) => this.#handle(responses),
+        fail,
+        pause: (paused) => this.#stream?.pause(paused),
+      })
+      const listener = {
+        onMessage: (bytes: Uint8Array) => inbox.add(bytes),
+        onEnd: (status: Status | undefined) => inbox.end(() => onEnd(status)),
+        onDrain: () => undefined,
       }
-      const listener = { onMessage, onEnd, onDrain: () => undefined }
       const options = { metadata: this.#metadata, movable: true, signal: this.#closed.signal }
       members
         .stream(WatchService.Watch.path, listener, options)
@@ -296,19 +299,33 @@ export class Feed implements Source {
 
   // ---- responses
 
-  #receive(response: WatchResponse): void {
-    const { created, canceled, watchId, events, fragment, header = ResponseHeader.create() } = response
+  *#handle(responses: readonly Uint8Array[]): Task<void> {
+    const batches: Batch[] = []
+    for (const bytes of responses) {
+      if (this.#stream === undefined) return
+      const response = WatchResponse.decode(this.#parts.rewriting.response(bytes))
+      const { watchId, events, fragment, header = ResponseHeader.create() } = response
+      if (events.length === 0) {
+        yield* this.#deliver(batches.splice(0))
+        this.#receive(response, header)
+      } else if (watchId === this.#watchId) {
+        this.#fragments.push(events)
+        if (!fragment) batches.push(new Batch(header, this.#fragments.splice(0)))
+      }
+    }
+    yield* this.#deliver(batches)
+  }
+
+  /** Handles a response without events. */
+  #receive(response: WatchResponse, header: ResponseHeader): void {
+    const { created, canceled, watchId } = response
     if (this.#stream === undefined) return
     if (created) this.#onCreated(response, header)
     else if (watchId === NO_WATCHER && this.#watchId === undefined) this.#isProgressEarly = true
     else if (watchId === NO_WATCHER) this.#onProgress(header)
     else if (watchId !== this.#watchId) return
     else if (canceled) this.#onCanceled(response)
-    else if (events.length === 0) this.#onIdle(header)
-    else {
-      this.#fragments.push(events)
-      if (!fragment) this.#onEvents(new Batch(header, this.#fragments.splice(0)))
-    }
+    else this.#onIdle(header)
   }
 
   #onCreated(response: WatchResponse, { revision }: ResponseHeader): void {
@@ -334,12 +351,19 @@ export class Feed implements Source {
     this.#planProgress()
   }
 
-  #onEvents(batch: Batch): void {
-    this.#parts.metrics.eventsCoalescing += this.#subscribers.size - 1
-    for (const subscriber of this.#subscribers)
-      if (subscriber.next <= batch.lastRevision) subscriber.receiver.onEvents(subscriber, batch)
+  /** Subscribers that join in between are served too, because the feed's revision advances only afterwards. */
+  *#deliver(batches: readonly Batch[]): Task<void> {
+    if (batches.length === 0) return
+    this.#parts.metrics.eventsCoalescing += batches.length * (this.#subscribers.size - 1)
+    for (const subscriber of this.#subscribers) {
+      for (const batch of batches) {
+        if (subscriber.source !== this) break
+        if (subscriber.next <= batch.lastRevision) subscriber.receiver.onEvents(subscriber, batch)
+      }
+      yield
+    }
     // Not the header's revision: for a watcher that is behind, that is the store's.
-    this.#advance(batch.lastRevision)
+    this.#advance(batches.at(-1)!.lastRevision)
     this.#share()
   }
 

@@ -1,14 +1,17 @@
 import { Feed, type FeedParts, type FeedRegistry } from './feed.ts'
+import { Inboxes } from './inbox.ts'
 import type { Subscriber } from './subscriber.ts'
 
 /** The proxy's watchers at the members. */
 export class Feeds implements FeedRegistry {
   readonly shared = new Map<string, Feed>()
+  readonly inboxes: Inboxes
   readonly #parts: FeedParts
   /** Feeds that have not sent their create request yet. Its response is therefore current for all who join them. */
   readonly #opening = new Map<string, Feed>()
 
   constructor(parts: FeedParts) {
+    this.inboxes = new Inboxes(parts.clock)
     this.#parts = parts
   }
 
