@@ -48,4 +48,6 @@ export interface V2Reading {
   readonly text: string
   /** The chunks that follow `text`; undefined if `text` is complete. */
   readonly rest: Iterator<string> | undefined
+  /** Formats the same JSON again, from its start. It may be called later only if there is a `rest`. */
+  readonly again: () => Iterator<string>
 }

@@ -140,13 +140,15 @@ export class V2Store {
     return this.#counted(recursive ? 'getRecursive' : 'get', () => {
       const names = namesOf(path)
       const options = { recursive, sorted, nowNs: this.#nowNs() }
-      const node = listNode(pathOf(names), this.#find(names), options)
-      const texts = eventChunks({ action: 'get', node }, prefix)
+      const found = this.#find(names)
+      const again = (): Generator<string> =>
+        eventChunks({ action: 'get', node: listNode(pathOf(names), found, options) }, prefix)
+      const texts = again()
       const text = texts.next().value as string
       const next = texts.next()
-      if (next.done === true) return { index: this.#index, text, rest: undefined }
+      if (next.done === true) return { index: this.#index, text, rest: undefined, again }
       this.#tree.freeze()
-      return { index: this.#index, text: text + next.value, rest: texts }
+      return { index: this.#index, text: text + next.value, rest: texts, again }
     })
   }
 

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type AnyCodec, etcdserverpb, formatJson } from '@etcd-ts/api'
+import { runToCompletion } from '@etcd-ts/platform'
 import { ChunkedJson } from './chunked-json.ts'
+import { jsonSizeOf } from './json-size.ts'
 
 /** The offsets of all field boundaries, including nested ones. Assumes single-byte tags and lengths. */
 function* cuts(codec: AnyCodec, bytes: Uint8Array, at: number, end: number): Generator<number> {
@@ -37,6 +39,7 @@ void test('a message that is cut anywhere between two fields has the JSON that i
       const json = new ChunkedJson(codec)
       const pieces = [bytes.subarray(0, first), bytes.subarray(first, second), bytes.subarray(second)]
       assert.equal(pieces.flatMap((piece) => [...json.add(piece)]).join('') + json.end(), expected)
+      assert.equal(runToCompletion(jsonSizeOf(codec, pieces)), expected.length)
     }
   }
   assert.equal(new ChunkedJson(codec).end(), '{}')

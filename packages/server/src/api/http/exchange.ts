@@ -51,11 +51,12 @@ export interface Exchange {
   /** Sends one response of a stream, without line breaks. @returns false if the caller should wait for `onDrain` */
   write(json: string, metadata: Pairs): boolean
   /**
-   * Must precede the parts of a stream's response. Undefined if the client cannot see where a part ends.
+   * Must precede the parts of a response. Undefined if the client cannot see where a part ends.
    *
    * @param bytes the size of the whole JSON in UTF-8
+   * @param lastPart the method that will send the last part
    */
-  readonly announce?: ((bytes: number, metadata: Pairs) => void) | undefined
+  readonly announce?: ((bytes: number, metadata: Pairs, lastPart: 'write' | 'end') => void) | undefined
   /** Like `write`, for a part of a large response. The last part goes through `write` or `end`. */
   writePart(text: string, metadata: Pairs): boolean
   end(ending: Ending): void

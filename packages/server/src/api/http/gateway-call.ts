@@ -6,6 +6,7 @@ import type { Barrier, Scheduler, Task } from '@etcd-ts/platform'
 import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
 import { ChunkedJson } from './chunked-json.ts'
+import { jsonSizeOf } from './json-size.ts'
 
 export interface GatewayCallOptions extends Omit<LocalCallOptions, 'path'> {
   /** Converts large messages to JSON without blocking the event loop. */
@@ -142,38 +143,43 @@ export class GatewayCall implements LocalCaller {
 
   onChunkedMessage(chunks: readonly Uint8Array[]): void {
     const count = this.#queue(chunks)
-    if (this.#exchange.announce !== undefined) this.#announceLater(this.#measure(chunks))
     this.#sendLater(async () => {
       const rest = await this.#sendChunks(RESULT_OPENING, count)
       if (rest !== undefined) this.#exchange.write(`${rest}}`, this.call.headers)
     })
   }
 
+  /**
+   * Queues the chunks of one message, and the announcement of its size.
+   *
+   * @returns their number. A closure over the chunks themselves would keep those alive that have been sent
+   */
+  #queue(chunks: readonly Uint8Array[]): number {
+    for (const chunk of chunks) this.#unsent.push(chunk)
+    if (this.#exchange.announce !== undefined) this.#announceLater(this.#measure(chunks))
+    return chunks.length
+  }
+
   #announceLater(measuring: Task<number>): void {
     this.#sendLater(async () => {
       const bytes = await this.#scheduler.run(measuring, { priority: 'request' })
-      if (!this.#isGone) this.#exchange.announce!(`${RESULT_OPENING}}`.length + bytes, this.call.headers)
+      if (this.#isGone) return
+      const { headers } = this.call
+      if (this.#method.serverStreaming)
+        this.#exchange.announce!(`${RESULT_OPENING}}`.length + bytes, headers, 'write')
+      // A shorter response has no parts, and may get a Content-Length.
+      else if (bytes >= PART_CHARS_MIN) this.#exchange.announce!(bytes, headers, 'end')
     })
   }
 
-  /** Returns the size of a message's JSON. Converting it twice takes no memory, whereas each client's copy would. */
+  /** Stops when the client has disconnected, because the budget then no longer counts the chunks. */
   *#measure(chunks: readonly Uint8Array[]): Task<number> {
-    const json = new ChunkedJson(this.#method.response)
-    let bytes = 0
-    for (const chunk of chunks) {
-      for (const text of json.add(chunk)) {
-        if (this.#isGone) return bytes
-        bytes += Buffer.byteLength(text)
-        yield
-      }
+    const sizing = jsonSizeOf(this.#method.response, chunks)
+    for (; !this.#isGone; yield) {
+      const step = sizing.next()
+      if (step.done === true) return step.value
     }
-    return bytes + json.end().length
-  }
-
-  /** @returns their number. A closure over the chunks themselves would keep those alive that have been sent */
-  #queue(chunks: readonly Uint8Array[]): number {
-    for (const chunk of chunks) this.#unsent.push(chunk)
-    return chunks.length
+    return 0
   }
 
   /** Queues `send` behind all earlier sends. The service is resumed when the queue is empty and the client has read it. */
@@ -231,6 +237,7 @@ export class GatewayCall implements LocalCaller {
   }
 
   #end(status: Status, byService: boolean): void {
+    if (this.#isGone) return this.#done()
     const { headers, trailers } = this.call
     const { code } = status
     if (this.#method.serverStreaming && this.#started) {

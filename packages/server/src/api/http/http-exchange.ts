@@ -1,11 +1,10 @@
-import type { OutgoingHttpHeaders } from 'node:http'
-import { CHUNK_END, chunkStart, writeChunk, writeUnframed } from './chunks.ts'
+import { LongChunk, writeChunk } from './chunks.ts'
 import type { Ending, Exchange, ExchangeLimits, Pairs } from './exchange.ts'
 import { BodyValues, type ValueSink } from './json-body.ts'
 import { collectBody } from './whole-body.ts'
 import { METADATA_PREFIX, TRAILER_PREFIX, canonicalHeader } from './json-metadata.ts'
 import type { StreamedRequest, StreamedResponse } from './messages.ts'
-import { sendInternalError } from './responses.ts'
+import { cancelOnHalfClose, sendInternalError } from './responses.ts'
 
 /** etcd's gateway copies this gRPC header into every response. In a trailers-only response it is a trailer. */
 const GRPC_CONTENT_TYPE = ['content-type', 'application/grpc'] as const
@@ -21,15 +20,20 @@ export class HttpExchange implements Exchange {
   readonly #response: StreamedResponse
   readonly #limits: ExchangeLimits
   #values: BodyValues | undefined
-  /** What the announced chunk still lacks. */
-  #chunkBytesLeft: number | undefined
+  #announced: LongChunk | undefined
 
   constructor(request: StreamedRequest, response: StreamedResponse, limits: ExchangeLimits) {
     this.head = request
     this.#response = response
     this.#limits = limits
-    if ('chunkedEncoding' in response)
-      this.announce = (bytes, metadata) => this.#beginChunk(bytes + '\n'.length, metadata)
+    if ('chunkedEncoding' in response) {
+      this.announce = (bytes, metadata, lastPart) => {
+        this.#writeHead(metadata)
+        this.#announced = new LongChunk(response, lastPart === 'write' ? bytes + '\n'.length : bytes)
+      }
+    }
+    // etcd cancels the call too.
+    cancelOnHalfClose(response)
     const { socket } = request
     // The timeout fires on any idle socket, but an idle watch is legitimate: disconnect only if output is pending.
     response.setTimeout?.(limits.stallTimeoutMs, () => {
@@ -65,29 +69,18 @@ export class HttpExchange implements Exchange {
   write(json: string, metadata: Pairs): boolean {
     this.#writeHead(metadata)
     const line = `${json}\n`
-    if (this.#chunkBytesLeft === undefined) return writeChunk(this.#response, line)
-    if (this.#chunkBytesLeft !== Buffer.byteLength(line))
-      throw new Error('a response does not have its announced size')
-    this.#chunkBytesLeft = undefined
-    return writeUnframed(this.#response, line + CHUNK_END)
+    const announced = this.#announced
+    this.#announced = undefined
+    return announced === undefined ? writeChunk(this.#response, line) : announced.end(line)
   }
 
   writePart(text: string, metadata: Pairs): boolean {
     this.#writeHead(metadata)
-    if (this.#chunkBytesLeft === undefined) return this.#response.write(text)
-    this.#chunkBytesLeft -= Buffer.byteLength(text)
-    return writeUnframed(this.#response, text)
+    return (this.#announced ?? this.#response).write(text)
   }
 
   #writeHead(metadata: Pairs): void {
     if (!this.#response.headersSent) this.#response.writeHead(200, headersOf(metadata))
-  }
-
-  #beginChunk(bytes: number, metadata: Pairs): void {
-    this.#writeHead(metadata)
-    if (this.#response.chunkedEncoding !== true) return // HTTP/1.0
-    writeUnframed(this.#response, chunkStart(bytes))
-    this.#chunkBytesLeft = bytes
   }
 
   end(ending: Ending): void {
@@ -97,14 +90,15 @@ export class HttpExchange implements Exchange {
       if (isLast) response.setHeader('Connection', 'close')
       const headers = metadata === undefined ? JSON_TYPE : headersOf(metadata)
       const trailers = this.#wantsTrailers() ? trailersOf(ending) : []
+      response.statusCode = status
+      for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
       if (trailers.length > 0) {
-        response.writeHead(status, { ...headers, Trailer: [...new Set(trailers.map(([name]) => name))] })
+        response.setHeader('Trailer', [...new Set(trailers.map(([name]) => name))])
         response.addTrailers(trailers)
-      } else {
-        response.writeHead(status, { ...headers, 'Content-Length': Buffer.byteLength(body) })
       }
     }
-    response.end(body)
+    this.#announced?.end(body)
+    response.end(this.#announced === undefined ? body : '')
     // Discard the unread part of the body, which would block the next request on this connection.
     this.head.resume()
   }
@@ -118,7 +112,7 @@ export class HttpExchange implements Exchange {
   }
 }
 
-function headersOf(metadata: Pairs): OutgoingHttpHeaders {
+function headersOf(metadata: Pairs): Record<string, string | string[]> {
   const headers: Record<string, string | string[]> = { ...JSON_TYPE }
   for (const [name, value] of [GRPC_CONTENT_TYPE, ...metadata]) {
     const header = canonicalHeader(METADATA_PREFIX + name)

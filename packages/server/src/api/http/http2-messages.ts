@@ -68,6 +68,9 @@ function headersOf(fields: HttpHead['fields']): IncomingHttpHeaders {
 /** Connection-specific headers, which HTTP/2 forbids (RFC 9113, 8.2.2). */
 const CONNECTION_FIELDS: ReadonlySet<string> = new Set(['connection', 'keep-alive', 'transfer-encoding'])
 
+/** As in Go's server, a longer body has no `content-length`. */
+const SIZED_BODY_BYTES_MAX = 4096
+
 class Http2Response extends EventEmitter implements StreamedResponse {
   statusCode = 200
   headersSent = false
@@ -125,7 +128,8 @@ class Http2Response extends EventEmitter implements StreamedResponse {
     const bytes = this.#hasBody ? whole : Buffer.alloc(0)
     const hasTrailers = this.#trailers.length > 0
     if (!this.headersSent) {
-      if (!hasTrailers && !this.#fields.has('content-length') && this.statusCode !== 204)
+      const isSized = !hasTrailers && whole.length <= SIZED_BODY_BYTES_MAX && this.statusCode !== 204
+      if (isSized && !this.#fields.has('content-length'))
         this.setHeader('content-length', whole.length)
       const isWhole = bytes.length === 0 && !hasTrailers
       this.#sendHead(isWhole)

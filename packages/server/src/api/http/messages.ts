@@ -18,13 +18,15 @@ export interface HttpResponse {
   readonly headersSent: boolean
   readonly destroyed: boolean
   readonly writableNeedDrain: boolean
-  /** Whether node:http frames the body as chunks. Other implementations lack it. */
+  /** Whether `write` frames the body as chunks. HTTP/2 lacks it. */
   chunkedEncoding?: boolean
   setHeader(name: string, value: string | number): unknown
   flushHeaders(): void
   write(chunk: string): boolean
   end(body?: string): unknown
   destroy(): unknown
+  /** See `cancelOnHalfClose` in responses.ts. HTTP/2 lacks it. */
+  cancelOnHalfClose?(): void
   on(event: 'close', listener: () => void): unknown
   once(event: 'drain', listener: () => void): unknown
 }
@@ -42,6 +44,7 @@ export interface StreamedRequest extends HttpRequest {
 export interface StreamedResponse extends HttpResponse {
   readonly writableLength: number
   end(body?: string | Uint8Array): unknown
+  setHeader(name: string, value: string | number | readonly string[]): unknown
   writeHead(status: number, headers: OutgoingHttpHeaders): unknown
   addTrailers(trailers: readonly [name: string, value: string][]): void
   on(event: 'close' | 'drain', listener: () => void): unknown

@@ -2,8 +2,11 @@ import { type IncomingMessage, type Server, type ServerResponse, createServer } 
 import type { Socket } from 'node:net'
 import type { MemoryBudget } from '@etcd-ts/grpc'
 import type { Barrier } from '@etcd-ts/platform'
+import { correctBareNewlines, hadBareNewline, hasBody } from './bare-newlines.ts'
 import { MeteredConnection } from './metered-connection.ts'
+import { NodeResponse } from './node-response.ts'
 import { sendInternalError } from './responses.ts'
+import { sendBadRequest } from './target.ts'
 
 const HEADERS_TIMEOUT_MS = 10_000
 /** Large, because a v2 client may send a whole value in the query string. */
@@ -25,12 +28,16 @@ export function createHttpServer(
   { barrier, budget }: HttpServerParts,
 ): Server {
   const server = createServer({
+    ServerResponse: NodeResponse as typeof ServerResponse,
     headersTimeout: HEADERS_TIMEOUT_MS,
     maxHeaderSize: HEADERS_BYTES_MAX,
     connectionsCheckingInterval: HEADERS_TIMEOUT_MS / 4,
     requestTimeout: 0,
     keepAliveTimeout: IDLE_TIMEOUT_MS,
   })
+  // Without this, node:http closes a connection whose client has closed its sending side before the response is ready.
+  Object.assign(server, { httpAllowHalfOpen: true })
+  server.on('connection', correctBareNewlines)
   if (budget !== undefined)
     server.on('connection', (socket: Socket) => MeteredConnection.attach(socket, budget))
   server.on('request', (request, response) => {
@@ -40,6 +47,10 @@ export function createHttpServer(
     const end = (): void => sendInternalError(response)
     barrier.guardEvents(request, end)
     barrier.guardEvents(response, end)
+    if (hadBareNewline(socket)) {
+      if (hasBody(request)) return sendBadRequest(response)
+      response.shouldKeepAlive = false
+    }
     const serve = (): void => {
       if (!socket.destroyed) barrier.run(() => handle(Object.assign(request, { memory }), response), end)
     }

@@ -80,8 +80,8 @@ function addField(headers: IncomingHttpHeaders, line: string): boolean {
   const colon = line.indexOf(':')
   const name = line.slice(0, Math.max(colon, 0)).toLowerCase()
   if (!NAME.test(name) || NOT_PLAIN.has(name)) return false
+  if (BAD_VALUE.test(line)) return false
   const value = line.slice(colon + 1).trim()
-  if (BAD_VALUE.test(value)) return false
   if (headers[name] === undefined) headers[name] = value
   else if (SINGLE.has(name)) return false
   return true

@@ -91,12 +91,12 @@ class PlainConnection {
     else if (this.#held.length > HELD_BYTES_MAX) this.#socket.pause()
   }
 
-  /** After a half-close the client still gets its pending response, but a watch that is already streaming is closed. */
+  /** After a half-close the client still gets its pending response, but a watch is closed. */
   readonly #onEnd = (): void => {
     this.#isLast = true
     this.#output.flush()
     if (this.#response === undefined) this.#socket.end()
-    else if (this.#response.headersSent) this.close()
+    else if (this.#response.needsInput) this.close()
   }
 
   readonly #onError = (): void => this.close()

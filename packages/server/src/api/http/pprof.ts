@@ -3,7 +3,7 @@ import type { Clock } from '@etcd-ts/platform'
 import { type HttpRequesterParts, httpRequester } from '../../state-machine/auth/http-requester.ts'
 import type * as profiler from '../profiles/profiler.ts'
 import type { HttpRequest, StreamedResponse } from './messages.ts'
-import { rejectsMethod, sendError, sendOk, targetOf } from './responses.ts'
+import { cancelOnHalfClose, rejectsMethod, sendError, sendOk, targetOf } from './responses.ts'
 
 export type Profiler = typeof profiler
 
@@ -37,6 +37,7 @@ export async function handlePprof(
   const seconds = Number(searchParams.get('seconds') ?? SECONDS_DEFAULT)
   if (!(seconds > 0 && seconds <= SECONDS_MAX))
     return sendError(response, 400, `seconds must be above 0 and at most ${SECONDS_MAX}`)
+  cancelOnHalfClose(response)
   const profile = await parts.profiler.cpuProfile(() => parts.clock.sleep(seconds * 1000, closed.signal))
   if (profile === undefined)
     sendError(response, 409, 'Could not enable CPU profiling: cpu profiling already in use')

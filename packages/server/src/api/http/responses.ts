@@ -30,6 +30,14 @@ export function sendOk(response: HttpResponse, contentType: string, body: string
   response.end(body)
 }
 
+/**
+ * Closes the connection when its client has closed the sending side. Otherwise such a client still gets its response, as a
+ * probe with `nc -N` expects. A client that has left looks the same, so every request that can wait for long must call this.
+ */
+export function cancelOnHalfClose(response: HttpResponse): void {
+  response.cancelOnHalfClose?.()
+}
+
 /** Stands in for a request target that cannot be parsed. No route matches its path. */
 const NO_TARGET = 'http://member/%'
 

@@ -85,7 +85,7 @@ const HTML_ESCAPES: Readonly<Record<string, string>> = {
   "'": '&#39;',
 }
 
-export function sendBadTarget(response: HttpResponse): void {
+export function sendBadRequest(response: HttpResponse): void {
   response.statusCode = 400
   response.setHeader('Content-Type', 'text/plain; charset=utf-8')
   response.setHeader('Connection', 'close')

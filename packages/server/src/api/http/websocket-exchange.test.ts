@@ -12,7 +12,7 @@ import { GatewayWebSockets } from './websocket-exchange.ts'
 const HANDSHAKE =
   'GET / HTTP/1.1\r\nHost: h\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
   'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n'
-const [TEXT, UNFINISHED_TEXT, CONTINUATION, PONG] = [0x81, 0x01, 0x00, 0x8a]
+const [TEXT, UNFINISHED_TEXT, CONTINUATION, PING, PONG] = [0x81, 0x01, 0x00, 0x89, 0x8a]
 
 /** A short client frame with a mask of zeros. */
 const frame = (firstByte: number, text = ''): Buffer =>
@@ -47,7 +47,7 @@ async function open(t: TestContext, serve = (exchange: Exchange): void => exchan
     while (!isRead()) await nextTurn()
   }
   await send(Buffer.from(HANDSHAKE))
-  return { budget, send, accepted: accepted! }
+  return { budget, send, socket, accepted: accepted! }
 }
 
 void test('control frames leave no charge, however they are split', async (t) => {
@@ -65,6 +65,18 @@ void test('control frames do not release the chunks of an unfinished message', a
   const chunk = Buffer.concat([frame(CONTINUATION, ' '), ...Array.from({ length: 1000 }, () => frame(PONG))])
   for (let i = 0; i < 10; i++) await send(chunk)
   assert.ok(budget.usedBytes > idleBytes + 10 * chunk.length)
+})
+
+void test('a client that pings without reading stays connected, holds little, and gets its last pong', async (t) => {
+  let exchange: Exchange | undefined
+  const { send, socket, accepted } = await open(t, (opened) => (exchange = opened))
+  exchange!.write('a'.repeat(16 * 1024 * 1024), [])
+  const backlogBytes = accepted.writableLength
+  await send(Buffer.concat([...Array.from({ length: 10_000 }, () => frame(PING, 'ping')), frame(PING, 'last')]))
+  assert.ok(!accepted.destroyed && accepted.writableLength < backlogBytes + 1024)
+  let tail = ''
+  for await (const chunk of socket) if ((tail = (tail + String(chunk)).slice(-4)) === 'last') break
+  assert.equal(tail, 'last')
 })
 
 void test("a call that ends while it is paused goes on to read the client's close frame", async (t) => {

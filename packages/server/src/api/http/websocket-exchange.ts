@@ -7,6 +7,7 @@ import type { CallHead, Ending, Exchange, ExchangeLimits } from './exchange.ts'
 import type { ValueSink } from './json-body.ts'
 import { JsonSplitter } from './json-splitter.ts'
 import { MeteredConnection } from './metered-connection.ts'
+import { respondToPings } from './pongs.ts'
 import { serveUnarySocket } from './unary-socket.ts'
 import { rejectWebSocket } from './upgrade.ts'
 
@@ -29,7 +30,7 @@ function frameHeader(bytes: number): Buffer {
 
 /**
  * A gateway call over a WebSocket. Each client message holds one or more requests, and each response is one message.
- * A stream's message is one frame, as in etcd, because some clients do not join fragments. `ws` needs a whole frame in
+ * A message is one frame, as in etcd, because some clients do not join fragments. `ws` needs a whole frame in
  * memory, so a large one is written past it.
  */
 export class WebSocketExchange implements Exchange {
@@ -152,7 +153,7 @@ export class WebSocketExchange implements Exchange {
   }
 
   end({ body }: Ending): void {
-    if (body !== '') this.#webSocket.send(body)
+    if (body !== '') this.write(body)
     this.#close(NORMAL_CLOSURE)
   }
 
@@ -221,6 +222,7 @@ export class GatewayWebSockets {
       noServer: true,
       maxPayload: limits.requestBytesMax,
       perMessageDeflate: false,
+      autoPong: false,
       handleProtocols: (_names, request) => subprotocolOf(request.headers) ?? false,
     })
     this.#server.on('wsClientError', (_error, socket, { method }) =>
@@ -232,6 +234,7 @@ export class GatewayWebSockets {
     this.#server.handleUpgrade(request, request.socket, head, (webSocket) => {
       this.#barrier.guardEvents(webSocket, () => webSocket.close(INTERNAL_ERROR))
       webSocket.on('error', () => undefined) // `close` follows
+      respondToPings(webSocket)
       const callHead = { ...headOf(request), memory: meter(webSocket, request) }
       if (webSocket.protocol === UNARY_SUBPROTOCOL)
         serveUnarySocket(webSocket, request, callHead, { ...this.#limits, barrier: this.#barrier }, onCall)

@@ -3,6 +3,7 @@ import { type V2Event, type V2Watcher, eventText } from '@etcd-ts/v2store'
 import type { Admitted } from '../../state-machine/auth/rechecks.ts'
 import { writeChunk } from '../http/chunks.ts'
 import type { HttpResponse } from '../http/messages.ts'
+import { cancelOnHalfClose } from '../http/responses.ts'
 import { rejectsRequests } from '../condition.ts'
 import { setStoreHeaders } from './responses.ts'
 import { KEYS_ROOT, type KeysRequest } from './keys-request.ts'
@@ -66,6 +67,7 @@ export class KeyWatches {
     })
     setStoreHeaders(response, watcher.startIndex, loop)
     response.flushHeaders()
+    cancelOnHalfClose(response)
     watcher.onReady = () => this.#schedule(watch)
     this.#schedule(watch)
   }

@@ -6,7 +6,7 @@ import { rejectsRequests } from '../condition.ts'
 import { rejectsMethod } from '../http/responses.ts'
 import { collectBody } from '../http/whole-body.ts'
 import { onBehalfOf } from '../rpc/respond.ts'
-import { endWith, sendKeyError, setStoreHeaders, whenResolved } from './responses.ts'
+import { sendKeyError, setStoreHeaders, whenResolved } from './responses.ts'
 import { failing } from './failures.ts'
 import { FORM_BYTES_MAX, type Form, FormError, isForm, parseForm } from './form.ts'
 import type { V2Gate } from './v2-gate.ts'
@@ -95,7 +95,7 @@ export class Keys {
     reader = new V2Reader(response),
   ): void {
     const { path, recursive, sorted } = parsed
-    const { index, text, rest } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
+    const { index, text, rest, again } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
     const retry = (): void => {
       try {
         this.#ifAllowed(response, check, () => this.#sendNode(response, parsed, check, reader))
@@ -105,8 +105,8 @@ export class Keys {
     }
     if (!this.#parts.responseBudget.admits(reader, text.length, retry)) return
     setStoreHeaders(response, index, this.#parts.loop)
-    if (rest === undefined) endWith(response, `${text}\n`)
-    else writeListing(this.#parts, response, text, rest)
+    if (rest === undefined) response.end(`${text}\n`)
+    else writeListing(this.#parts, response, { text, rest, again })
   }
 
   #proposal(method: string, parsed: KeysRequest): etcdserverpb.RequestInit {
@@ -139,7 +139,7 @@ export class Keys {
     response.statusCode = isCreated ? 201 : 200
     setStoreHeaders(response, event.index, this.#parts.loop)
     const isShort = noValue && SHORTENED.includes(action)
-    endWith(response, isShort ? `{"action":"${action}"}\n` : `${eventText(event, KEYS_ROOT)}\n`)
+    response.end(isShort ? `{"action":"${action}"}\n` : `${eventText(event, KEYS_ROOT)}\n`)
   }
 }
 

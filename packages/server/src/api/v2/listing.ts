@@ -1,45 +1,64 @@
 import type { Task } from '@etcd-ts/platform'
+import { LongChunk } from '../http/chunks.ts'
 import type { HttpResponse } from '../http/messages.ts'
 import { failing } from './failures.ts'
-import { endWith } from './responses.ts'
 import type { V2Parts } from './v2-parts.ts'
 
 type ListingParts = Pick<V2Parts, 'scheduler' | 'barrier'>
 
-/** Larger responses are written in chunks of about this size. */
-const CHUNK_CHARS = 64 * 1024
-
-/** Streams `text`, `rest` and a newline as a scheduler task, and pauses under backpressure. */
-export function writeListing(
-  parts: ListingParts,
-  response: HttpResponse,
-  text: string,
-  rest: Iterator<string>,
-): void {
-  parts.scheduler
-    .run(write(parts, response, text, rest), { priority: 'request' })
-    .catch(failing(parts.barrier, response))
+interface Listing {
+  readonly text: string
+  /** What follows `text`. */
+  readonly rest: Iterator<string>
+  /** Formats the whole listing again. Without it the size is unknown, so each part is an HTTP chunk of its own. */
+  readonly again?: () => Iterator<string>
 }
 
-function* write(
-  parts: ListingParts,
-  response: HttpResponse,
-  text: string,
-  rest: Iterator<string>,
-): Task<void> {
+/** Larger responses are written in parts of about this size. */
+const PART_CHARS = 64 * 1024
+
+/** Sends a listing and a newline as one HTTP chunk, like etcd. It runs as a scheduler task, and pauses under backpressure. */
+export function writeListing(parts: ListingParts, response: HttpResponse, listing: Listing): void {
+  schedule(parts, response, begin(parts, response, listing))
+}
+
+function schedule({ scheduler, barrier }: ListingParts, response: HttpResponse, task: Task<void>): void {
+  scheduler.run(task, { priority: 'request' }).catch(failing(barrier, response))
+}
+
+/** A large listing is formatted twice, first only for its size. That takes no memory, whereas each client's copy would. */
+function* begin(parts: ListingParts, response: HttpResponse, { text, rest, again }: Listing): Task<void> {
+  for (; text.length < PART_CHARS; yield) {
+    const next = rest.next()
+    if (next.done === true) return void response.end(`${text}\n`)
+    text += next.value
+  }
+  if (again === undefined) return yield* write(parts, response, { text, rest })
+  let bytes = Buffer.byteLength(text) + '\n'.length
+  text = ''
+  for (let next = rest.next(); next.done !== true; next = rest.next()) {
+    if (response.destroyed) return
+    bytes += Buffer.byteLength(next.value)
+    yield
+  }
+  response.flushHeaders()
+  yield* write(parts, response, { text: '', rest: again() }, new LongChunk(response, bytes))
+}
+
+function* write(parts: ListingParts, response: HttpResponse, { text, rest }: Listing, chunk?: LongChunk): Task<void> {
   for (let next = rest.next(); next.done !== true; next = rest.next()) {
     if (response.destroyed) return
     text += next.value
-    if (text.length >= CHUNK_CHARS) {
-      if (!response.write(text)) {
+    if (text.length >= PART_CHARS) {
+      if (!(chunk ?? response).write(text)) {
         // Reschedule instead of continuing: with a fast client, `drain` fires within the same event-loop iteration.
-        response.once('drain', () => writeListing(parts, response, '', rest))
+        response.once('drain', () => schedule(parts, response, write(parts, response, { text: '', rest }, chunk)))
         return
       }
       text = ''
     }
     yield
   }
-  if (response.headersSent) response.end(`${text}\n`)
-  else endWith(response, `${text}\n`)
+  chunk?.end(`${text}\n`)
+  response.end(chunk === undefined ? `${text}\n` : '')
 }

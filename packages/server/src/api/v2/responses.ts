@@ -8,11 +8,6 @@ import { KEYS_ROOT } from './keys-request.ts'
 export function sendJson(response: HttpResponse, status: number, body: string): void {
   response.statusCode = status
   response.setHeader('Content-Type', 'application/json')
-  endWith(response, body)
-}
-
-export function endWith(response: HttpResponse, body: string): void {
-  response.setHeader('Content-Length', Buffer.byteLength(body))
   response.end(body)
 }
 

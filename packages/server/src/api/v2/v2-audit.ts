@@ -107,6 +107,9 @@ class AuditedResponse implements HttpResponse {
   write(chunk: string): boolean {
     return this.#response.write(chunk)
   }
+  cancelOnHalfClose(): void {
+    this.#response.cancelOnHalfClose?.()
+  }
   destroy(): void {
     this.#response.destroy()
   }

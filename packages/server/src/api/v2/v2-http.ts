@@ -118,7 +118,6 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits' | 'admitsKeys'> = V2Gate>
   #machines(response: HttpResponse): void {
     const urls = this.#parts.cluster.members().flatMap(({ clientUrls }) => clientUrls)
     const text = urls.sort().join(', ')
-    response.setHeader('Content-Length', Buffer.byteLength(text))
     sendOk(response, 'text/plain; charset=utf-8', text)
   }
 }

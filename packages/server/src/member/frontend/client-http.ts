@@ -25,7 +25,7 @@ import type {
 } from '../../api/http/messages.ts'
 import { sendMetrics } from '../../api/http/metrics-page.ts'
 import { type PprofParts, handlePprof } from '../../api/http/pprof.ts'
-import { type RequestTarget, sendBadTarget, parseTarget, redirectsToClean } from '../../api/http/target.ts'
+import { type RequestTarget, sendBadRequest, parseTarget, redirectsToClean } from '../../api/http/target.ts'
 import { isWebSocketUpgrade, rejectWebSocket, serveWithoutUpgrade } from '../../api/http/upgrade.ts'
 import { type VersionParts, handleVersion } from '../../api/http/version.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
@@ -140,7 +140,7 @@ function targetToServe(
 ): RequestTarget | undefined {
   const target = parseTarget(request.url ?? '/')
   if (target === undefined) {
-    sendBadTarget(response)
+    sendBadRequest(response)
     return undefined
   }
   if (rejectsHost(parts, request, response)) return undefined

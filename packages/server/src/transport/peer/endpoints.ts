@@ -9,7 +9,7 @@ import {
   COMPACTION_HASH_PATH,
   HASH_KV_PATH,
 } from '../../state-machine/corruption/peer-hashes.ts'
-import { sendOk, sendError, rejectsMethod, targetOf } from '../../api/http/responses.ts'
+import { cancelOnHalfClose, sendOk, sendError, rejectsMethod, targetOf } from '../../api/http/responses.ts'
 import { type VersionParts, handleVersion } from '../../api/http/version.ts'
 import { readBody } from '../../api/http/whole-body.ts'
 import type { Logger } from '../../common/log/index.ts'
@@ -243,6 +243,7 @@ async function serveHash(
   if (revision === undefined) return
   const gone = new AbortController()
   response.once('close', () => gone.abort(CALLER_GONE))
+  cancelOnHalfClose(response)
   try {
     const result = await hashes.run(() => store.hashKv(revision), gone.signal)
     setClusterId(parts, response)

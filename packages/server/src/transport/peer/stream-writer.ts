@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Barrier, Clock, Timer } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
+import { cancelOnHalfClose } from '../../api/http/responses.ts'
 import type { PeerMetrics } from '../../common/metrics/index.ts'
 import { messageSizeBound } from './append-stream.ts'
 import { FrameBuffer } from './frame-buffer.ts'
@@ -71,6 +72,7 @@ export class StreamWriter {
     this.#socket = socket
     response.writeHead(200)
     response.flushHeaders()
+    cancelOnHalfClose(response)
     response.on('close', () => this.#closed('the connection was closed'))
     response.on('error', () => socket.destroy())
     this.#timer = this.#armHeartbeat()

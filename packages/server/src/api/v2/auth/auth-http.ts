@@ -99,7 +99,7 @@ export class V2AuthHttp {
   /** A user is listed with the content of each role, so a listing can be far larger than the store. */
   #list(response: HttpResponse, json: Iterator<string>): void {
     response.setHeader('Content-Type', 'application/json')
-    writeListing(this.#parts, response, '', json)
+    writeListing(this.#parts, response, { text: '', rest: json })
   }
 
   // ---- users
