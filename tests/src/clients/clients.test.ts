@@ -188,8 +188,8 @@ void describe('clients of etcd', () => {
       await call('/v3/kv/put', '{bad'),
       /"error":"invalid character 'b' looking for beginning of object key string".* 400$/,
     )
-    assert.equal(await call('/v3/kv/put'), 'Method Not Allowed\n 405')
-    assert.equal(await call('/v3/kv/none', '{}'), 'Not Found\n 404')
+    assert.match(await call('/v3/kv/put'), /"code":12,"message":"Method Not Allowed"} 501$/)
+    assert.match(await call('/v3/kv/none', '{}'), /"code":5,"message":"Not Found"} 404$/)
     assert.equal(await call('/none'), '404 page not found\n 404')
     assert.match(
       await call('/version'),

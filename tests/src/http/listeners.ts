@@ -11,7 +11,11 @@ export async function startListeners(
   hasTls: boolean,
   flags: readonly string[] = [],
 ): Promise<Listeners> {
-  const [client, metrics, peer] = [await reservePort(scope), await reservePort(scope), await reservePort(scope)]
+  const [client, metrics, peer] = [
+    await reservePort(scope),
+    await reservePort(scope),
+    await reservePort(scope),
+  ]
   const urlOf = (port: number): string => `${hasTls ? 'https' : 'http'}://127.0.0.1:${port}`
   const tlsFlags = ['', 'peer-'].flatMap((prefix) => [
     `--${prefix}cert-file=${localhost.certFile}`,
@@ -30,5 +34,9 @@ export async function startListeners(
       ...flags,
     ],
   })
-  return { client: { port: client, hasTls }, metrics: { port: metrics, hasTls }, peer: { port: peer, hasTls } }
+  return {
+    client: { port: client, hasTls },
+    metrics: { port: metrics, hasTls },
+    peer: { port: peer, hasTls },
+  }
 }

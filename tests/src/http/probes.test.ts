@@ -34,7 +34,12 @@ const withBody = (start: string, body: string, more = ''): string =>
   `${start} HTTP/1.1\r\nHost: a\r\n${more}Content-Length: ${body.length}\r\n\r\n${body}`
 
 /** Sends the parts one by one. @returns the status, or 0 if there is no response */
-async function statusOf(scope: Scope, address: Address, parts: Iterable<string>, halfCloses = false): Promise<number> {
+async function statusOf(
+  scope: Scope,
+  address: Address,
+  parts: Iterable<string>,
+  halfCloses = false,
+): Promise<number> {
   const client = new RawHttp(scope, address)
   for (const part of parts) await client.send(part)
   if (halfCloses) client.socket.end()
@@ -58,7 +63,11 @@ for (const hasTls of [false, true]) {
         `--metrics-addr=${scheme}://127.0.0.1:${port}`,
         ...(hasTls ? [`--cacert=${certFile}`, `--cert-file=${certFile}`, `--key-file=${keyFile}`] : []),
       ])
-      addresses = { ...member, proxy: { port: Number(address.split(':')[1]), hasTls }, proxyMetrics: { port, hasTls } }
+      addresses = {
+        ...member,
+        proxy: { port: Number(address.split(':')[1]), hasTls },
+        proxyMetrics: { port, hasTls },
+      }
     })
     after(() => scope.end())
 
@@ -83,7 +92,10 @@ for (const hasTls of [false, true]) {
       void test(`the ${listener} listener responds after a half-close, and then closes`, async (t) => {
         const requests = [
           ...ENDINGS.map((ending) => `GET ${first}${ending}`),
-          ...others.flatMap((path) => [`GET ${path} HTTP/1.0\n\n`, `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`]),
+          ...others.flatMap((path) => [
+            `GET ${path} HTTP/1.0\n\n`,
+            `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`,
+          ]),
         ]
         for (const request of requests)
           assert.equal(await statusOf(t, addresses[listener], [request], true), 200, JSON.stringify(request))
@@ -97,7 +109,10 @@ for (const hasTls of [false, true]) {
           const put = withBody(`PUT /v2/keys/dir${i}/${name}`, `value=${'v'.repeat(bytes)}`, form)
           assert.equal(await statusOf(t, addresses.client, [put], true), 201)
         }
-        assert.equal(await statusOf(t, addresses.client, [withBody(`GET /v2/keys/dir${i}`, '', more)], true), 200)
+        assert.equal(
+          await statusOf(t, addresses.client, [withBody(`GET /v2/keys/dir${i}`, '', more)], true),
+          200,
+        )
       }
     })
 
@@ -155,7 +170,9 @@ for (const hasTls of [false, true]) {
     /** The watchers of both APIs. A Lock call that waits has one. */
     async function countWaiting(t: Scope): Promise<number> {
       const page = await bodyOf(t, withBody('GET /metrics', ''))
-      const { watchers } = JSON.parse(await bodyOf(t, withBody('GET /v2/stats/store', ''))) as { watchers: number }
+      const { watchers } = JSON.parse(await bodyOf(t, withBody('GET /v2/stats/store', ''))) as {
+        watchers: number
+      }
       return watchers + Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(page)![1])
     }
   })

@@ -4,7 +4,15 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type IncomingHttpHeaders, connect } from 'node:http2'
 import { type TestContext, test } from 'node:test'
-import { ManualScope, type ServerProgram, eventually, findEtcd, ourServer, skipWithout, tier } from '@etcd-ts/testkit'
+import {
+  ManualScope,
+  type ServerProgram,
+  eventually,
+  findEtcd,
+  ourServer,
+  skipWithout,
+  tier,
+} from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { type Listeners, startListeners } from './listeners.ts'
 import { type Address, type Field, RawHttp, ca } from './raw-http.ts'
@@ -19,7 +27,62 @@ interface Difference {
 }
 
 /** docs/reference/differences/protocols.md lists these too. The order of headers is not compared. */
-const differences: readonly Difference[] = []
+const differences: readonly Difference[] = [
+  {
+    reason: 'the line break stays in the chunk of a large message too, so that every chunk is JSON',
+    requests: /watch of a large event/,
+    etcd: /^chunks JSON line, JSON, newline$/,
+    ours: /^chunks JSON line, JSON line$/,
+  },
+  {
+    reason: "etcd's chunks end wherever a buffer is full, so no client can rely on them",
+    requests: /\/metrics/,
+    etcd: /^chunks text(, text)+$/,
+    ours: /^chunks text$/,
+  },
+  {
+    reason: 'a cache must not give a compressed page to others',
+    requests: /\/metrics/,
+    ours: /^header Vary/i,
+  },
+  {
+    reason: "the page is short, because it lacks Go's memory statistics",
+    requests: /\/debug\/vars/,
+    etcd: /^(header Transfer-Encoding|chunks|body|next closed)/,
+    ours: /^(header (Content-Length|Connection: keep-alive)|body|next HTTP)/i,
+  },
+  {
+    reason: 'members of etcd-ts tell each other more',
+    requests: /^peer: GET \/members/,
+    ours: /^header x-etcd-ts-/,
+  },
+  {
+    reason: 'HTTP/1.0 has no trailers, so the request for them is ignored',
+    requests: /with trailers \(HTTP\/1\.0/,
+    etcd: /^(header Trailer|next closed)/,
+    ours: /^(header (Content-Length|Connection: keep-alive)|next HTTP)/,
+  },
+  {
+    reason:
+      'with TLS, etcd leaks the headers of its internal gRPC call; the response here is the same as without TLS',
+    requests: /^gateway.*TLS\)$/,
+    etcd: /^header Grpc-Metadata-(Access-Control-|Trailer|Content-Type)/i,
+    ours: /^(header Trailer: |trailer )Grpc-Trailer-Content-Type/i,
+  },
+  {
+    reason:
+      'the headers of a stream or of a response with trailers are sent before the body is known, in every version',
+    requests: /(trailers|stream).*\(HTTP\/2/,
+    etcd: /^header content-length$/,
+  },
+  { reason: 'this is an ordinary response here', requests: /%zz/, ours: /^header (Date|Content-Length)$/ },
+  {
+    reason: 'node:http rejects a malformed request with 400 and no body, where etcd sends a text or nothing',
+    requests: /\/a b/,
+    etcd: /^(no response|header Content-Type|body text)/,
+    ours: /^(status HTTP\/1\.1 400|header Connection: close|body nothing|next closed)/,
+  },
+]
 
 interface Dialect {
   readonly version: '1.0' | '1.1' | '2'
@@ -70,7 +133,9 @@ async function http1Facts(address: Address, request: ShapeRequest, dialect: Dial
     const facts = [
       `status ${interim === undefined ? '' : `${interim.statusLine}, `}${response.statusLine}`,
       ...fieldFacts('header', response.headers),
-      response.chunks.length > 0 ? `chunks ${response.chunks.map(kindOf).join(', ')}` : `body ${kindOf(response.body)}`,
+      response.chunks.length > 0
+        ? `chunks ${response.chunks.map(kindOf).join(', ')}`
+        : `body ${kindOf(response.body)}`,
       ...fieldFacts('trailer', response.trailers),
     ]
     if (lines !== undefined) return facts
@@ -82,13 +147,24 @@ async function http1Facts(address: Address, request: ShapeRequest, dialect: Dial
 }
 
 /** No client sees where a DATA frame ends. */
-async function http2Facts({ port }: Address, { method, path, body, headers }: ShapeRequest): Promise<string[]> {
+async function http2Facts(
+  { port }: Address,
+  { method, path, body, headers }: ShapeRequest,
+): Promise<string[]> {
   const session = connect(`https://127.0.0.1:${port}`, { ca })
   try {
-    const stream = session.request({ ':method': method, ':path': path, ...headers }, { endStream: body === undefined })
+    const stream = session.request(
+      { ':method': method, ':path': path, ...headers },
+      { endStream: body === undefined },
+    )
     const facts: string[] = []
     const note = (kind: string) => (fields: IncomingHttpHeaders) =>
-      facts.push(...fieldFacts(kind, Object.entries(fields).map(([name, value]) => [name, String(value)])))
+      facts.push(
+        ...fieldFacts(
+          kind,
+          Object.entries(fields).map(([name, value]) => [name, String(value)]),
+        ),
+      )
     let text = ''
     stream.on('response', note('header')).on('trailers', note('trailer'))
     stream.setEncoding('latin1').on('data', (part: string) => (text += part))
@@ -101,7 +177,10 @@ async function http2Facts({ port }: Address, { method, path, body, headers }: Sh
 }
 
 /** @returns the facts of each response, by the name of its request */
-async function shapesOf(listeners: Listeners, requests: readonly ShapeRequest[]): Promise<Map<string, string[]>> {
+async function shapesOf(
+  listeners: Listeners,
+  requests: readonly ShapeRequest[],
+): Promise<Map<string, string[]>> {
   const shapes = new Map<string, string[]>()
   for (const request of requests) {
     const address = listeners[request.listener ?? 'client']
@@ -109,14 +188,23 @@ async function shapesOf(listeners: Listeners, requests: readonly ShapeRequest[])
     const dialects: readonly Dialect[] = hasHttp2 ? [...HTTP_1, { version: '2' }] : HTTP_1
     for (const dialect of dialects.slice(0, request.isOnce === true ? 1 : undefined)) {
       if (request.lines !== undefined && dialect.version !== '1.1') continue
-      const facts = dialect.version === '2' ? http2Facts(address, request) : http1Facts(address, request, dialect)
-      shapes.set(`${request.name} (HTTP/${Object.values(dialect).join(', ')})`, await facts)
+      const facts =
+        dialect.version === '2' ? http2Facts(address, request) : http1Facts(address, request, dialect)
+      shapes.set(
+        `${request.name} (HTTP/${Object.values(dialect).join(', ')}${address.hasTls ? ', TLS' : ''})`,
+        await facts,
+      )
     }
   }
   return shapes
 }
 
-async function start(t: TestContext, program: ServerProgram, hasTls: boolean, flags: string[]): Promise<Listeners> {
+async function start(
+  t: TestContext,
+  program: ServerProgram,
+  hasTls: boolean,
+  flags: string[],
+): Promise<Listeners> {
   const listeners = await startListeners(t, program, hasTls, flags)
   // etcd 3.5 serves the v2 API only once it has a cluster version.
   await eventually('a cluster version', SOON_MS, async () => {
@@ -134,7 +222,7 @@ for (const { api, release, requests, flags } of [
   const etcd = findEtcd(release)
   for (const hasTls of [false, true]) {
     const title = `responses of ${api} have the shape of etcd ${release}'s, ${hasTls ? 'with' : 'without'} TLS`
-    void test(title, { skip: skipWithout(etcd, `etcd ${release}`), ...tier('long', hasTls && release === '3.5') }, async (t) => {
+    void test(title, { skip: skipWithout(etcd, `etcd ${release}`), ...tier('long', hasTls) }, async (t) => {
       const run = async (program: ServerProgram): Promise<Map<string, string[]>> =>
         shapesOf(await start(t, program, hasTls, [...flags]), requests)
       const [ours, theirs] = await Promise.all([run(ourServer()), run(etcd!.server)])
@@ -144,9 +232,15 @@ for (const { api, release, requests, flags } of [
           facts
             .filter((fact) => !others.includes(fact) && !listed.some((each) => each[side]?.test(fact)))
             .map((fact) => `${name}: ${side}: ${fact}`)
-        return [...only('etcd', theirs.get(name)!, ours.get(name)!), ...only('ours', ours.get(name)!, theirs.get(name)!)]
+        return [
+          ...only('etcd', theirs.get(name)!, ours.get(name)!),
+          ...only('ours', ours.get(name)!, theirs.get(name)!),
+        ]
       })
-      assert.ok(unlisted.length === 0, `${unlisted.length} differences are not listed:\n${unlisted.join('\n')}`)
+      assert.ok(
+        unlisted.length === 0,
+        `${unlisted.length} differences are not listed:\n${unlisted.join('\n')}`,
+      )
     })
   }
 }

@@ -42,7 +42,8 @@ export class LongChunk {
   /** Writes the last part. @throws Error if the parts do not add up to the chunk's size */
   end(text: string): boolean {
     if (this.#response.chunkedEncoding !== true) return this.#response.write(text)
-    if (this.#bytesLeft !== Buffer.byteLength(text)) throw new Error('a response does not have its announced size')
+    if (this.#bytesLeft !== Buffer.byteLength(text))
+      throw new Error('a response does not have its announced size')
     return writeUnframed(this.#response, text + CHUNK_END)
   }
 }

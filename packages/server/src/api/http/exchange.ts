@@ -21,6 +21,10 @@ export interface Ending {
   readonly metadata?: Pairs
   /** Trailing metadata; present only if the service ended the call. */
   readonly trailers?: Pairs
+  /** For `Www-Authenticate`, in which etcd repeats the message of an authentication error. */
+  readonly challenge?: string
+  /** Whether this ends a stream: the body is a line, and has no Content-Length even without a message before it. */
+  readonly isStream?: boolean
   /** Closes the connection too, instead of reading the rest of the request. */
   readonly isLast?: boolean
 }

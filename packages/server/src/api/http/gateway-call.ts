@@ -242,7 +242,7 @@ export class GatewayCall implements LocalCaller {
     const { code } = status
     if (this.#method.serverStreaming && this.#started) {
       const body = code === Code.Ok ? '' : streamErrorBody(status)
-      this.#exchange.end({ status: httpStatusOf(code), body })
+      this.#exchange.end({ status: httpStatusOf(code), body, isStream: true })
     } else if (code !== Code.Ok) {
       this.#exchange.end({ ...errorEnding(status), ...(byService && { trailers }) })
     } else {

@@ -85,16 +85,22 @@ export class HttpExchange implements Exchange {
 
   end(ending: Ending): void {
     const response = this.#response
-    const { status, body, metadata, isLast = false } = ending
+    const { status, metadata, challenge, isLast = false, isStream = false } = ending
+    const body = isStream && ending.body !== '' ? `${ending.body}\n` : ending.body
     if (!response.headersSent) {
       if (isLast) response.setHeader('Connection', 'close')
+      if (challenge !== undefined) response.setHeader('Www-Authenticate', challenge.replace(/[^ -~]/g, ' '))
       const headers = metadata === undefined ? JSON_TYPE : headersOf(metadata)
-      const trailers = this.#wantsTrailers() ? trailersOf(ending) : []
-      response.statusCode = status
-      for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-      if (trailers.length > 0) {
-        response.setHeader('Trailer', [...new Set(trailers.map(([name]) => name))])
+      if (isStream) response.writeHead(status, body === '' ? {} : headers)
+      else if (this.#wantsTrailers()) {
+        const trailers = trailersOf(ending)
+        const names = [...new Set(trailers.map(([name]) => name))]
+        response.writeHead(status, { ...headers, ...(names.length > 0 && { Trailer: names }) })
         response.addTrailers(trailers)
+      } else {
+        // The response decides on a Content-Length when it gets the body.
+        response.statusCode = status
+        for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
       }
     }
     this.#announced?.end(body)
@@ -107,8 +113,9 @@ export class HttpExchange implements Exchange {
     sendInternalError(this.#response)
   }
 
+  /** HTTP/1.0 has none, and node:http would throw. */
   #wantsTrailers(): boolean {
-    return /trailers/i.test(String(this.head.headers['te']))
+    return this.head.httpVersion !== '1.0' && /trailers/i.test(String(this.head.headers['te']))
   }
 }
 

@@ -129,8 +129,7 @@ class Http2Response extends EventEmitter implements StreamedResponse {
     const hasTrailers = this.#trailers.length > 0
     if (!this.headersSent) {
       const isSized = !hasTrailers && whole.length <= SIZED_BODY_BYTES_MAX && this.statusCode !== 204
-      if (isSized && !this.#fields.has('content-length'))
-        this.setHeader('content-length', whole.length)
+      if (isSized && !this.#fields.has('content-length')) this.setHeader('content-length', whole.length)
       const isWhole = bytes.length === 0 && !hasTrailers
       this.#sendHead(isWhole)
       if (isWhole) return

@@ -288,17 +288,16 @@ void describe('errors', () => {
     for (const path of ['/v3/kv/nope', '/v3/', '/v3/kv/put/', '/v3/kv/put:x', '/v3/%ff']) {
       const answer = await ask('{}', { path })
       assert.equal(answer.status, 404)
-      assert.equal(answer.body, 'Not Found\n')
-      assert.equal(answer.headers['content-type'], 'text/plain; charset=utf-8')
-      assert.equal(answer.headers['x-content-type-options'], 'nosniff')
+      assert.equal(answer.body, '{"error":"Not Found","code":5,"message":"Not Found"}')
+      assert.equal(answer.headers['content-type'], 'application/json')
     }
   })
 
   void test('/v3 is sent on to /v3/', async () => {
     const answer = await ask('', { path: '/v3?a=b', method: 'GET' })
-    assert.equal(answer.status, 301)
+    assert.equal(answer.status, 307)
     assert.equal(answer.headers.location, '/v3/?a=b')
-    assert.equal(answer.body, '<a href="/v3/?a=b">Moved Permanently</a>.\n\n')
+    assert.equal(answer.body, '<a href="/v3/?a=b">Temporary Redirect</a>.\n\n')
   })
 
   void test('paths of others are left alone', async () => {
@@ -310,13 +309,13 @@ void describe('errors', () => {
   void test('other methods', async () => {
     for (const method of ['GET', 'PUT', 'DELETE']) {
       const answer = await ask('', { method })
-      assert.equal(answer.status, 405)
-      assert.equal(answer.body, 'Method Not Allowed\n')
+      assert.equal(answer.status, 501)
+      assert.equal(answer.body, '{"error":"Method Not Allowed","code":12,"message":"Method Not Allowed"}')
     }
     const form = { 'Content-Type': 'application/x-www-form-urlencoded' }
     put = answerPut
     assert.equal((await ask('{}', { headers: form })).status, 200)
-    assert.equal((await ask('{}', { headers: { ...form, 'X-HTTP-Method-Override': 'get' } })).status, 405)
+    assert.equal((await ask('{}', { headers: { ...form, 'X-HTTP-Method-Override': 'get' } })).status, 501)
   })
 
   void test('methods that the member does not have', async () => {
@@ -518,7 +517,7 @@ void describe('a stream of answers', () => {
     assert.equal(
       answer.body,
       '{"result":{"remaining_bytes":"5","blob":"Zm9v"}}\n' +
-        '{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: no leader","http_status":"Service Unavailable","code":14}}',
+        '{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: no leader","http_status":"Service Unavailable","code":14}}\n',
     )
   })
 
@@ -528,7 +527,7 @@ void describe('a stream of answers', () => {
     assert.equal(answer.status, 403)
     assert.equal(
       answer.body,
-      '{"error":{"grpc_code":7,"http_code":403,"message":"etcdserver: permission denied","http_status":"Forbidden","code":7}}',
+      '{"error":{"grpc_code":7,"http_code":403,"message":"etcdserver: permission denied","http_status":"Forbidden","code":7}}\n',
     )
   })
 

@@ -1,5 +1,5 @@
 /**
- * The v3 API as JSON over HTTP, compatible with the gateway of etcd 3.5.
+ * The v3 API as JSON over HTTP, compatible with the gateway of etcd 3.7. Errors also have the fields of 3.5.
  *
  *     POST /v3/...   body: one request, or for a stream a sequence of JSON values
  *                    200: the response, or for a stream one {"result":...} line per response,
@@ -26,7 +26,7 @@ import { Conversions } from '../rpc/conversions.ts'
 import { classOf } from '../rpc/method-table.ts'
 import { CALLER_GONE } from '../rpc/respond.ts'
 import { Slots } from '../../common/slots.ts'
-import { sendError, targetOf } from './responses.ts'
+import { targetOf } from './responses.ts'
 import type { Exchange, ExchangeLimits } from './exchange.ts'
 import { GatewayCall } from './gateway-call.ts'
 import { InvalidHeaderError, metadataOf, timeoutOf } from './json-metadata.ts'
@@ -70,6 +70,9 @@ const OLD_PREFIX = '/v3beta/'
 
 const FORM_TYPE = 'application/x-www-form-urlencoded'
 
+const NOT_FOUND: Status = { code: Code.NotFound, message: 'Not Found' }
+const NOT_ALLOWED: Status = { code: Code.Unimplemented, message: 'Method Not Allowed' }
+
 export class JsonGateway {
   readonly #services: ServiceTable
   readonly #serviceNames: ReadonlySet<string>
@@ -105,11 +108,11 @@ export class JsonGateway {
     const path = gatewayPathOf(request)
     if (path === undefined) return redirectsToPrefix(request, response)
     const method = gatewayMethods.get(path)
-    if (method === undefined) sendError(response, 404, 'Not Found')
+    if (method === undefined) sendStatus(response, NOT_FOUND)
     else if (request.method === 'GET' && request.url?.endsWith(`?${UNARY_SUBPROTOCOL}`) === true) {
       response.writeHead(204, { 'Cache-Control': 'no-store' })
       response.end()
-    } else if (httpMethodOf(request) !== 'POST') sendError(response, 405, 'Method Not Allowed')
+    } else if (httpMethodOf(request) !== 'POST') sendStatus(response, NOT_ALLOWED)
     else this.#call(method, new HttpExchange(request, response, this.#limits))
     return true
   }
@@ -127,7 +130,7 @@ export class JsonGateway {
     const isUnary = method?.clientStreaming === false && !method.serverStreaming
     if (!isUnary && subprotocolOf(request.headers) === UNARY_SUBPROTOCOL) return false
     this.#webSockets.accept(request, head, (exchange) => {
-      if (method === undefined) exchange.end({ status: 404, body: 'Not Found' })
+      if (method === undefined) exchange.end(errorEnding(NOT_FOUND))
       else this.#call(method, exchange)
     })
     return true
@@ -337,6 +340,14 @@ export class JsonGateway {
     if (!this.#serviceNames.has(service)) return `unknown service ${service}`
     return `unknown method ${path.slice(service.length + 2)} for service ${service}`
   }
+}
+
+/** Rejects a request that is no call. */
+function sendStatus(response: StreamedResponse, error: Status): void {
+  const { status, body } = errorEnding(error)
+  response.statusCode = status
+  response.setHeader('Content-Type', 'application/json')
+  response.end(body)
 }
 
 /** Encodes the first JSON value of `text`, or an empty request if there is none. Anything after that value is ignored. */

@@ -40,7 +40,8 @@ function messageOf(codec: AnyCodec, n: number, depth = 0): unknown {
     if (field.label === 'repeated')
       message[field.property] = Array.from({ length: at % 4 }, (_, i) => sampleOf(field, at + i, depth))
     else if (field.oneof === undefined) message[field.property] = sampleOf(field, at, depth)
-    else if (at % 3 === 0) message[field.oneof.property] = { case: field.property, value: sampleOf(field, at, depth) }
+    else if (at % 3 === 0)
+      message[field.oneof.property] = { case: field.property, value: sampleOf(field, at, depth) }
   }
   return message
 }
@@ -52,7 +53,11 @@ void test('every response of the gateway has the size of its JSON', () => {
   for (const codec of new Set(Array.from(gatewayMethods.values(), ({ response }) => response))) {
     for (let n = 0; n < 3 * NUMBERS.length; n++) {
       const bytes = codec.encode(messageOf(codec, n))
-      assert.equal(runToCompletion(jsonSizeOf(codec, [bytes])), sizeOfText(codec, bytes), `${codec.name} ${n}`)
+      assert.equal(
+        runToCompletion(jsonSizeOf(codec, [bytes])),
+        sizeOfText(codec, bytes),
+        `${codec.name} ${n}`,
+      )
     }
   }
 })

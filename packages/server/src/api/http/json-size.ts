@@ -104,11 +104,19 @@ function prefixSize(message: OpenMessage, field: Field): number {
 }
 
 /** Sizes the field in `chunk[at, end)` by converting it: texts, enums, and zeros, which JSON may omit. */
-function convertedSize(message: OpenMessage, field: Field, chunk: Uint8Array, at: number, end: number): number {
+function convertedSize(
+  message: OpenMessage,
+  field: Field,
+  chunk: Uint8Array,
+  at: number,
+  end: number,
+): number {
   const { codec } = message
   const value = (codec.toJson(codec.decode(chunk, at, end)) as Record<string, JsonValue>)[field.name]
   if (value === undefined) return 0
-  return prefixSize(message, field) + Buffer.byteLength(formatJson(value)) - (Array.isArray(value) ? BRACKETS : 0)
+  return (
+    prefixSize(message, field) + Buffer.byteLength(formatJson(value)) - (Array.isArray(value) ? BRACKETS : 0)
+  )
 }
 
 function varintEnd(bytes: Uint8Array, at: number): number {

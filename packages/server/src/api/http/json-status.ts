@@ -32,7 +32,7 @@ export function errorEnding({ code, message }: Status): Ending {
     ...(code !== 0 && { code }),
     ...(message !== '' && { message }),
   })
-  return { status: httpStatusOf(code), body }
+  return { status: httpStatusOf(code), body, ...(code === Code.Unauthenticated && { challenge: message }) }
 }
 
 /** The last line of a failed stream. It has the fields of etcd 3.5, and the `code` of later releases. */

@@ -153,7 +153,7 @@ void describe('one request, one answer', () => {
       '{"error":"unexpected EOF","code":3,"message":"unexpected EOF"}',
     ],
     ['a path of etcd 3.3', '/v3beta/kv/put', '{"key":"Zm9v"}', '{"prev_kv":{"key":"Zm9v"}}'],
-    ['an unknown path', '/v3/kv/get', '', 'Not Found'],
+    ['an unknown path', '/v3/kv/get', '', '{"error":"Not Found","code":5,"message":"Not Found"}'],
   ] as const) {
     void test(name, async () => {
       const client = new Client(path)

@@ -34,6 +34,8 @@ export interface HttpResponse {
 /** A request whose body supports backpressure. */
 export interface StreamedRequest extends HttpRequest {
   readonly rawHeaders: string[]
+  /** Absent for HTTP/2. */
+  readonly httpVersion?: string
   /** Undefined if the connection is not charged to a budget. */
   readonly memory?: RequestMemory | undefined
   pause(): unknown

@@ -13,7 +13,8 @@ export class NodeResponse extends ServerResponse implements HttpResponse {
 
   override writeHead(status: number, reason?: string | Headers, headers?: Headers): this {
     const isHttp10 = this.req.httpVersion === '1.0'
-    if (this._last || (isHttp10 && !this.hasHeader('Content-Length'))) this.shouldKeepAlive = false
+    const isSized = this.hasHeader('Content-Length') || this.req.method === 'HEAD' || status === 204
+    if (this._last || (isHttp10 && !isSized)) this.shouldKeepAlive = false
     // The header appears only where the connection departs from the default of its version.
     if (!this.hasHeader('Connection')) {
       if (this.shouldKeepAlive !== isHttp10) this.removeHeader('Connection')
@@ -28,7 +29,7 @@ export class NodeResponse extends ServerResponse implements HttpResponse {
     if (!this.headersSent && !this.hasHeader('Content-Length') && this.statusCode !== 204) {
       const bytes = typeof body === 'string' || body instanceof Uint8Array ? Buffer.byteLength(body) : 0
       // Removing the header keeps node:http from adding it.
-      if (bytes > SIZED_BODY_BYTES_MAX || this.hasHeader('Trailer')) this.removeHeader('Content-Length')
+      if (bytes > SIZED_BODY_BYTES_MAX) this.removeHeader('Content-Length')
       else if (bytes > 0 || this.req.method !== 'HEAD') this.setHeader('Content-Length', bytes)
     }
     return super.end(body, ...(rest as []))

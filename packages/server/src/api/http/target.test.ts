@@ -56,6 +56,6 @@ for (const { target, location } of [
 }
 
 void test('a redirect has a body where one is read', () => {
-  assert.equal(redirected('//a?b&c="').body, '<a href="/a?b&amp;c=&#34;">Moved Permanently</a>.\n\n')
+  assert.equal(redirected('//a?b&c="').body, '<a href="/a?b&amp;c=&#34;">Temporary Redirect</a>.\n\n')
   assert.equal(redirected('//a', 'PUT').body, undefined)
 })

@@ -1,3 +1,4 @@
+import { STATUS_CODES } from 'node:http'
 import { bytesOf, textOf } from '@etcd-ts/api'
 import { type Task, runToCompletion } from '@etcd-ts/platform'
 import type { HttpRequest, HttpResponse } from './messages.ts'
@@ -105,13 +106,13 @@ export function redirectsToClean(
   return true
 }
 
-/** Sends a 301 with the headers and body of Go's `http.Redirect`. */
+/** Sends the headers and body of Go's `http.Redirect`. The status is 307 in etcd 3.7, and 301 in the releases with a v2 API. */
 export function redirect(request: HttpRequest, response: HttpResponse, { path, query }: RequestTarget): void {
   const location = `${escapePath(path)}${query === '' ? '' : `?${query}`}`
-  response.statusCode = 301
+  response.statusCode = /^\/v2(\/|$)/.test(path) ? 301 : 307
   response.setHeader('Location', location)
   const hasBody = request.method === 'GET' || request.method === 'HEAD'
   if (hasBody) response.setHeader('Content-Type', 'text/html; charset=utf-8')
   const href = location.replace(/[&<>"']/g, (character) => HTML_ESCAPES[character] ?? character)
-  response.end(hasBody ? `<a href="${href}">Moved Permanently</a>.\n\n` : undefined)
+  response.end(hasBody ? `<a href="${href}">${STATUS_CODES[response.statusCode]}</a>.\n\n` : undefined)
 }

@@ -72,7 +72,9 @@ void test('a client that pings without reading stays connected, holds little, an
   const { send, socket, accepted } = await open(t, (opened) => (exchange = opened))
   exchange!.write('a'.repeat(16 * 1024 * 1024), [])
   const backlogBytes = accepted.writableLength
-  await send(Buffer.concat([...Array.from({ length: 10_000 }, () => frame(PING, 'ping')), frame(PING, 'last')]))
+  await send(
+    Buffer.concat([...Array.from({ length: 10_000 }, () => frame(PING, 'ping')), frame(PING, 'last')]),
+  )
   assert.ok(!accepted.destroyed && accepted.writableLength < backlogBytes + 1024)
   let tail = ''
   for await (const chunk of socket) if ((tail = (tail + String(chunk)).slice(-4)) === 'last') break

@@ -45,14 +45,21 @@ function* begin(parts: ListingParts, response: HttpResponse, { text, rest, again
   yield* write(parts, response, { text: '', rest: again() }, new LongChunk(response, bytes))
 }
 
-function* write(parts: ListingParts, response: HttpResponse, { text, rest }: Listing, chunk?: LongChunk): Task<void> {
+function* write(
+  parts: ListingParts,
+  response: HttpResponse,
+  { text, rest }: Listing,
+  chunk?: LongChunk,
+): Task<void> {
   for (let next = rest.next(); next.done !== true; next = rest.next()) {
     if (response.destroyed) return
     text += next.value
     if (text.length >= PART_CHARS) {
       if (!(chunk ?? response).write(text)) {
         // Reschedule instead of continuing: with a fast client, `drain` fires within the same event-loop iteration.
-        response.once('drain', () => schedule(parts, response, write(parts, response, { text: '', rest }, chunk)))
+        response.once('drain', () =>
+          schedule(parts, response, write(parts, response, { text: '', rest }, chunk)),
+        )
         return
       }
       text = ''

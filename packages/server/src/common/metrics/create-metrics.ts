@@ -48,7 +48,7 @@ async function render(metrics: Counters, registry: Registry, scheduler: Schedule
   try {
     const body = await textOf(registry, scheduler)
     metrics.scrapes.total.add(1, '200')
-    return { contentType: registry.contentType, body }
+    return { contentType: `${registry.contentType}; escaping=underscores`, body }
   } catch (error) {
     metrics.scrapes.total.add(1, '500')
     throw error

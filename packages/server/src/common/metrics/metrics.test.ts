@@ -133,7 +133,10 @@ void test('answers to scrapes are counted, this one as being in flight', async (
   assert.equal(await valueOf(metrics, 'promhttp_metric_handler_requests_in_flight'), 1)
   assert.equal(await valueOf(metrics, 'promhttp_metric_handler_requests_total{code="200"}'), 1)
   assert.equal(metrics.scrapes.inFlight, 0)
-  assert.equal((await metrics.render()).contentType, 'text/plain; version=0.0.4; charset=utf-8')
+  assert.equal(
+    (await metrics.render()).contentType,
+    'text/plain; version=0.0.4; charset=utf-8; escaping=underscores',
+  )
 })
 
 void test('a bound belongs to its bucket, and what is above the last has a bucket of its own', () => {
