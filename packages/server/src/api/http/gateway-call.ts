@@ -1,4 +1,4 @@
-import { type ServiceMethod, formatJson } from '@etcd-ts/api'
+import type { ServiceMethod } from '@etcd-ts/api'
 import { type Account, Code, type Status, UnsentChunks } from '@etcd-ts/grpc'
 import { LocalCall, type LocalCallOptions, type LocalCaller } from '../rpc/local-call.ts'
 import { CALLER_GONE } from '../rpc/respond.ts'
@@ -7,6 +7,7 @@ import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
 import { ChunkedJson } from './chunked-json.ts'
 import { jsonSizeOf } from './json-size.ts'
+import { jsonOf } from './message-json.ts'
 
 export interface GatewayCallOptions extends Omit<LocalCallOptions, 'path'> {
   /** Converts large messages to JSON without blocking the event loop. */
@@ -124,7 +125,7 @@ export class GatewayCall implements LocalCaller {
 
   /** @returns false if the service should wait until the client has read more */
   #send(message: Uint8Array): boolean {
-    const json = formatJson(this.#method.response.toJson(this.#method.response.decode(message)))
+    const json = jsonOf(this.#method.response, message)
     if (this.#method.serverStreaming)
       return this.#exchange.write(`${RESULT_OPENING}${json}}`, this.call.headers)
     this.#body = json

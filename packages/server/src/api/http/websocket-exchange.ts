@@ -123,6 +123,11 @@ export class WebSocketExchange implements Exchange {
   }
 
   write(json: string): boolean {
+    // As in node:http, the responses of one tick share a system call.
+    if (this.#socket.writableCorked === 0) {
+      this.#socket.cork()
+      process.nextTick(() => this.#socket.uncork())
+    }
     if (this.#frameBytesLeft === undefined) this.#webSocket.send(json)
     else this.#endFrame(json)
     return !this.#socket.writableNeedDrain
