@@ -11,28 +11,17 @@ const standalone = process[Symbol.for('etcd-ts.standalone')]
 
 /** Like `load`, for a program that owns the process. */
 exports.loadMain = function loadMain(name) {
-  keepIgnoringHangup()
-  require('./exit.js').exitWithoutWaiting(standalone && (() => standalone.loadBinary('ffi')))
+  const { dieWithoutReset, handleSignalsLikeGo } = require('./signals.js')
+  handleSignalsLikeGo()
+  // Our programs leave the standard streams as they are (`keepStreamFlags` in `platform`), but a preload may have changed them.
+  const resetsStreams = process.getActiveResourcesInfo().some((kind) => /^(Pipe|TCPSocket)Wrap$/.test(kind))
+  if (!resetsStreams) dieWithoutReset()
+  require('./exit.js').exitWithoutWaiting({ resetsStreams })
   process.on('uncaughtException', (error) => {
-    if (error && error.code === 'ERR_UNSUPPORTED_SYSTEM') {
-      console.error(error.message)
-      process.exit(1)
-    }
+    if (error && error.code === 'ERR_UNSUPPORTED_SYSTEM') exitWith(error.message)
     exports.load('stack-trace').exitWithTrace(error)
   })
   return exports.load(name)
-}
-
-/**
- * `nohup` starts a program with SIGHUP ignored, but Node resets all signals before it runs a script. So the shell at the
- * top of each program tests whether a child survives SIGHUP, and sets ETCD_TS_NOHUP if it does. The packages get the
- * result from `isHangupIgnored` in `platform`.
- */
-function keepIgnoringHangup() {
-  if (!process.env.ETCD_TS_NOHUP) return
-  delete process.env.ETCD_TS_NOHUP
-  process.on('SIGHUP', () => {})
-  process[Symbol.for('etcd-ts.nohup')] = true
 }
 
 /** @returns the program's exports */
@@ -40,10 +29,7 @@ exports.load = function load(name) {
   if (standalone) return standalone.load(name)
   const path = paths.join(__dirname, '..', 'dist', `${name}.js`)
   const source = readIfThere(path)
-  if (source === undefined) {
-    console.error(`${name} is not built yet: run \`npm run build\` in its directory`)
-    process.exit(1)
-  }
+  if (source === undefined) exitWith(`${name} is not built yet: run \`npm run build\` in its directory`)
   const compiledPath = `${path}.compiled-${process.version}-${process.arch}`
   const cachedData = compiledOf(source, readIfThere(compiledPath))
   // esbuild escapes non-ASCII characters, so Latin-1 is a valid and fast decoding.
@@ -63,6 +49,15 @@ exports.load = function load(name) {
  */
 exports.forgetHeapFlag = function forgetHeapFlag() {
   require('node:v8').setFlagsFromString('--max-semi-space-size=0')
+}
+
+/** `console.error` would make a pipe non-blocking. */
+function exitWith(message) {
+  try {
+    writeFileSync(2, `${message}\n`)
+  } finally {
+    process.exit(1)
+  }
 }
 
 function readIfThere(path) {

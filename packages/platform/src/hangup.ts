@@ -1,6 +1,6 @@
 /** The convention of `nohup`. A separate entry point, like `error-texts.ts`. */
 
-/** Whether the program was started with SIGHUP ignored. Only its launcher can tell (`bin/program.js`). */
+/** Whether the program was started with SIGHUP ignored. Only its launcher can tell (`bin/signals.js`). */
 export function isHangupIgnored(): boolean {
   return Symbol.for('etcd-ts.nohup') in process
 }

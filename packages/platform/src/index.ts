@@ -53,4 +53,5 @@ export { certificatesIn, chainOf, derIn, privateKeyIn, validFromMs, validToMs } 
 export type { FileCall } from './disk-sync-thread.ts'
 export { HintFile } from './hint-file.ts'
 export { makeMapPrivate } from './private-map.ts'
+export { type SharedOutput, WITHOUT_WAITING, openSharedOutput, sharedOutputStream } from './shared-output.ts'
 export { sendUnixDatagram } from './unix-datagram.ts'

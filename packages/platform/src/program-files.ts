@@ -37,7 +37,7 @@ const installedFiles: ProgramFiles = {
   startThread(script, { loadsPackages = false, ...options }) {
     const needsYarn = loadsPackages && process.versions['pnp'] !== undefined
     const execArgv = needsYarn ? ['--require', createRequire(import.meta.url).resolve('pnpapi')] : []
-    return new Worker(script, { ...options, env: environmentOfThreads(), execArgv })
+    return new Worker(script, { ...options, ...isolationOfThreads(), execArgv })
   },
   loadPackage: (name) => createRequire(import.meta.url)(name),
 }
@@ -45,8 +45,11 @@ const installedFiles: ProgramFiles = {
 /**
  * Keeps the preloads of NODE_OPTIONS, which monitoring agents and package managers set, out of our threads.
  * Node would run them again in each, where they cost time and memory, and can exceed a thread's heap limit.
+ *
+ * Also keeps Node from connecting their standard output, which they do not use, to `process.stdout`. In an application that
+ * embeds a member, that would make a pipe non-blocking.
  */
-export function environmentOfThreads(): NodeJS.ProcessEnv {
+export function isolationOfThreads(): WorkerOptions {
   const { NODE_OPTIONS: _, ...env } = process.env
-  return env
+  return { env, stdout: true }
 }

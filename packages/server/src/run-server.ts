@@ -2,16 +2,19 @@ import {
   type SchedulerOptions,
   collectShortLivedBuffers,
   decodeText,
+  errorCode,
   messageOf,
   releaseMemoryPeriodically,
   sendUnixDatagram,
   setV8Flags,
+  sharedOutputStream,
   systemClock,
   systemDisk,
 } from '@etcd-ts/platform'
 import { dataPaths } from '@etcd-ts/data-dir'
 import { allowsColor } from '@etcd-ts/platform/terminal'
 import { isHangupIgnored } from '@etcd-ts/platform/hangup'
+import { exitByBrokenPipe, keepStreamFlags } from '@etcd-ts/platform/standard-streams'
 import { describeStartFailure } from './storage/bootstrap/start-failure.ts'
 import {
   type ServerConfig,
@@ -45,6 +48,7 @@ export async function runServer(
   env: Readonly<Record<string, string | undefined>>,
   options: RunServerOptions = {},
 ): Promise<void> {
+  keepStreamFlags(sharedOutputStream)
   // A proxy never reports that it is ready, and a member with much data or without a quorum takes long.
   systemClock.setTimer(1000, () => setV8Flags('server'))
   const proxy = parseProxyArguments(argv)
@@ -57,8 +61,8 @@ export async function runServer(
     const logger = createLogger(defaultLogSettings, systemClock, 'etcdmain')
     writeNotes(logger, parsed.notes)
     logger.close()
-    process.stdout.write(parsed.stdout)
-    process.stderr.write(parsed.stderr)
+    process.stdout.on('error', exitUnwritten).write(parsed.stdout)
+    process.stderr.on('error', exitUnwritten).write(parsed.stderr)
     return exitWhenFlushed(parsed.code)
   }
   let logger: RootLogger
@@ -82,6 +86,11 @@ export async function runServer(
     options.onReady?.(addresses, consoleUrl)
   }
   await runMember(parsed.config, logger, { ...options, onReady })
+}
+
+function exitUnwritten(error: Error): never {
+  if (errorCode(error) === 'EPIPE') exitByBrokenPipe()
+  throw error
 }
 
 /** Runs a member until it is signalled, is removed from the cluster, or fails. */

@@ -1,6 +1,8 @@
 /** `etcd-test-cluster`: a cluster for tests in other languages, which exits together with its parent process. */
 import { parseArgs } from 'node:util'
+import { sharedOutputStream } from '@etcd-ts/platform'
 import { exitSignals } from '@etcd-ts/platform/hangup'
+import { keepStreamFlags } from '@etcd-ts/platform/standard-streams'
 import { startCluster } from './member/embedded/start-cluster.ts'
 import { exitWhenFlushed } from './exit.ts'
 
@@ -19,6 +21,7 @@ Start it with a pipe as its standard input: the pipe closes when your process ex
 `
 
 export async function runTestCluster(argv: readonly string[]): Promise<never> {
+  keepStreamFlags(sharedOutputStream)
   try {
     const { members, help } = readArguments(argv)
     if (help) process.stdout.write(HELP)

@@ -23,8 +23,8 @@ import { hasGlibc, root } from './tree.ts'
 /** In the order of the archive. The others are hard links to the first, which tar can therefore extract alone. */
 export const STANDALONE_PROGRAMS = ['etcdctl', 'etcd', 'etcdutl'] as const
 
-/** The shell lines of bin/etcd pass the same. */
-const NODE_FLAGS = ['--v8-pool-size=1', '--max-semi-space-size=8']
+/** The shell lines of bin/etcd pass the same, except for the flag that bin/signals.js explains. */
+const NODE_FLAGS = ['--v8-pool-size=1', '--max-semi-space-size=8', '--disable-sigusr1', '--']
 const LOADER = join(root, 'packages', 'platform', 'dist', 'standalone')
 
 /** For each addon, its binary in the tree, and the JavaScript around it, if the programs use that. */

@@ -10,6 +10,7 @@ import {
   setV8Flags,
   releaseMemoryPeriodically,
   renameDurably,
+  sharedOutputStream,
   shortLivedChunks,
   systemDisk,
 } from '@etcd-ts/platform'
@@ -79,7 +80,7 @@ async function run(invocation: Invocation): Promise<void> {
   }
   if (/^\/(dev\/stdout|(dev|proc\/self)\/fd\/1)$/.test(path)) {
     if (process.stdout.isTTY) throw badArguments('a snapshot is binary: redirect it to a pipe or a file')
-    return stream(invocation, path, () => process.stdout)
+    return stream(invocation, path, () => sharedOutputStream(1))
   }
   if (systemDisk.stat(path)?.kind === 'directory') {
     const text = `${path} is a directory: specify a file, or add --every=1h for a continuous backup`

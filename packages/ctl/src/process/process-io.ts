@@ -1,5 +1,6 @@
 import { fstatSync, writeSync } from 'node:fs'
 import { textOf } from '@etcd-ts/api'
+import { exitByBrokenPipe } from '@etcd-ts/platform/standard-streams'
 import type { Input } from './input.ts'
 import type { Io } from './io.ts'
 
@@ -49,12 +50,12 @@ export class ProcessIo implements Io {
   async readSecret(prompt: string, stream: 'out' | 'err' = 'out'): Promise<string> {
     const { stdin } = process
     // Disable echo before printing the prompt, since input may follow it immediately.
-    if (stdin.isTTY) stdin.setRawMode(true)
+    const showTyping = stdin.isTTY ? hideTyping(stdin) : undefined
     try {
       this[stream](prompt)
       return (stdin.isTTY ? await readKeys() : ((await this.readLine()) ?? '')).trim()
     } finally {
-      if (stdin.isTTY) stdin.setRawMode(false)
+      showTyping?.()
       this[stream]('\n')
     }
   }
@@ -92,21 +93,32 @@ class Output {
       while (written < bytes.length) written += writeSync(this.#descriptor, bytes, written)
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
-      if (code === 'EPIPE') endWithoutReader()
+      if (code === 'EPIPE') exitByBrokenPipe()
       if (code !== 'EAGAIN') throw error
     }
     return written
   }
 
   #use(): NodeJS.WriteStream {
-    this.#stream ??= this.#open().on('error', endWithoutReader)
+    this.#stream ??= this.#open().on('error', exitByBrokenPipe)
     return this.#stream
   }
 }
 
-/** Exits when the reader has closed the output pipe. */
-function endWithoutReader(): never {
-  process.exit(1)
+/** Turns off a terminal's echo until the returned function is called, or a signal ends the process. */
+function hideTyping(terminal: NodeJS.ReadStream): () => void {
+  const show = (): void => {
+    terminal.setRawMode(false)
+    for (const signal of signals) process.off(signal, onSignal)
+  }
+  const onSignal = (signal: NodeJS.Signals): void => {
+    show()
+    process.kill(process.pid, signal)
+  }
+  const signals = ['SIGINT', 'SIGTERM'] as const
+  for (const signal of signals) process.on(signal, onSignal)
+  terminal.setRawMode(true)
+  return show
 }
 
 /** Reads the next chunk of standard input, or undefined at EOF. @throws Error if the read fails */

@@ -1,4 +1,5 @@
 import { textOf } from '@etcd-ts/api'
+import { keepStreamFlags } from '@etcd-ts/platform/standard-streams'
 import type { Io } from './io.ts'
 import { ProcessIo } from './process-io.ts'
 
@@ -7,6 +8,7 @@ export async function runProcess(
   program: string,
   run: (args: readonly string[], io: Io) => Promise<number>,
 ): Promise<never> {
+  keepStreamFlags()
   const args = await rawArguments(process.argv.slice(2))
   const io = new ProcessIo(program)
   const code = await run(args, io)

@@ -10,13 +10,13 @@
  *     executable              facts that `start.ts` needs
  */
 import { Script } from 'node:vm'
-import { type ProgramFiles, STANDALONE, environmentOfThreads } from '../program-files.ts'
+import { type ProgramFiles, STANDALONE, isolationOfThreads } from '../program-files.ts'
 import { type AddonName, AddonFiles } from './addon-files.ts'
 
 /** Where the assets appear to be, in `import.meta.url` and in stack traces. Nothing reads this directory. */
 const ROOT = '/etcd-ts/'
 
-/** Also what `bin/program.js` and `bin/exit.js` need. */
+/** Also what `bin/program.js` and `bin/libc.js` need. */
 export class Assets implements ProgramFiles {
   readonly #addons: AddonFiles
   readonly #modules = new Map<string, unknown>()
@@ -44,7 +44,7 @@ export class Assets implements ProgramFiles {
     const { Worker } = process.getBuiltinModule('node:worker_threads')
     const argv = [pathname.slice(ROOT.length, -'.js'.length), JSON.stringify(this.#addons.paths)]
     const source = assetAt('thread.js').toString('latin1')
-    return new Worker(source, { ...options, eval: true, argv, env: environmentOfThreads(), execArgv: [] })
+    return new Worker(source, { ...options, ...isolationOfThreads(), eval: true, argv, execArgv: [] })
   }
 
   loadPackage(name: 'ffi-rs' | '@node-rs/crc32'): unknown {

@@ -1,8 +1,7 @@
 // oxlint-disable-next-line no-restricted-imports -- the log is not part of the member's state
-import { closeSync, constants, openSync, statSync, writeSync } from 'node:fs'
+import { closeSync, openSync, statSync, writeSync } from 'node:fs'
+import { WITHOUT_WAITING } from '@etcd-ts/platform'
 import { cannotOpen } from './file-sink.ts'
-
-export const WITHOUT_WAITING = constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY
 
 /** A pipe or a terminal, such as `/dev/stdout`. Neither opening it nor writing to it ever waits for its reader. */
 export class SpecialFile {

@@ -1,11 +1,6 @@
-// oxlint-disable-next-line no-restricted-imports -- streams of the process, not files of the member
-import { closeSync, fstatSync, openSync, writeSync } from 'node:fs'
-import { isatty } from 'node:tty'
-import type { Clock, Timer } from '@etcd-ts/platform'
+import { type Clock, type SharedOutput, type Timer, openSharedOutput } from '@etcd-ts/platform'
 import type { Sink } from './sink.ts'
-import { type SpecialFile, WITHOUT_WAITING, awaitsReader } from './special-file.ts'
-
-type Output = Pick<SpecialFile, 'write' | 'close'>
+import { type SpecialFile, awaitsReader } from './special-file.ts'
 
 /** Limit on output queued for a slow reader. Further lines are dropped and counted. */
 const QUEUED_BYTES_MAX = 1024 * 1024
@@ -19,7 +14,7 @@ const FLUSH_PAUSE_MS = 5
  * slow, lines are queued instead of blocking the event loop.
  */
 export class StreamSink implements Sink {
-  readonly #output: Output
+  readonly #output: SharedOutput
   readonly #clock: Clock
   readonly #onDropped: (lines: number) => void
   #queue: Buffer[] = []
@@ -31,7 +26,7 @@ export class StreamSink implements Sink {
 
   /** @param onDropped receives the number of dropped lines once the reader has caught up */
   constructor(target: number | SpecialFile, clock: Clock, onDropped: (lines: number) => void) {
-    this.#output = typeof target === 'number' ? withoutWaiting(target) : target
+    this.#output = typeof target === 'number' ? openSharedOutput(target) : target
     this.#clock = clock
     this.#onDropped = onDropped
   }
@@ -99,26 +94,8 @@ export class StreamSink implements Sink {
   }
 }
 
-/**
- * Makes a write to stdout or stderr fail instead of blocking. A pipe or terminal is reopened for that, because other
- * processes may share the mode of the original descriptor.
- */
-function withoutWaiting(fd: number): Output {
-  try {
-    if (fstatSync(fd).isFIFO() || isatty(fd)) {
-      const own = openSync(`/proc/self/fd/${fd}`, WITHOUT_WAITING)
-      return { write: (bytes) => writeSync(own, bytes), close: () => closeSync(own) }
-    }
-    // A socket, such as journald's, cannot be reopened. Node makes it non-blocking when it creates the stream.
-    if (fstatSync(fd).isSocket()) void (fd === 1 ? process.stdout : process.stderr)
-  } catch {
-    // There is no /proc, or the descriptor is closed: writes may block or fail.
-  }
-  return { write: (bytes) => writeSync(fd, bytes), close: () => undefined }
-}
-
 /** @returns the part that could not be written yet */
-function writeSome(output: Output, bytes: Buffer): Buffer {
+function writeSome(output: SharedOutput, bytes: Buffer): Buffer {
   let rest = bytes
   try {
     while (rest.length > 0) rest = rest.subarray(output.write(rest))

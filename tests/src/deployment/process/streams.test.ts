@@ -1,0 +1,103 @@
+// Other processes share a program's standard streams, and with them their flags and terminal settings.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { after, before, describe, test } from 'node:test'
+import { ManualScope, eventually, repositoryRoot, reservePort, tier } from '@etcd-ts/testkit'
+import { runWell } from '../../ctl/run-tool.ts'
+import { Neighbour, WAIT } from './neighbour.ts'
+import { type Stage, memberFlags, ours, startStage, subjects, subjectsOf, theirs, visit } from './subjects.ts'
+
+const KINDS = ['pipe', 'foreign pipe', 'socket', 'terminal'] as const
+const IN_CI = ['member, pipe', 'gateway, socket', 'etcdctl watch -i, pipe', 'etcdctl lock, terminal']
+
+for (const product of [ours, theirs]) {
+  void describe(`the standard streams of ${product.title}`, { skip: product.skip }, () => {
+    const scope = new ManualScope()
+    after(() => scope.end())
+    let stage: Stage
+    before(async () => void (stage = await startStage(scope, product)))
+
+    for (const subject of subjectsOf(product))
+      for (const kind of KINDS)
+        for (const mode of ['blocking', 'non-blocking'] as const) {
+          // etcd's reads fail on an input that becomes non-blocking.
+          const isChanged = product === ours || subject !== 'etcdctl watch -i'
+          const isInCi = product === ours && mode === 'blocking' && IN_CI.includes(`${subject}, ${kind}`)
+          void test(`${subject} leaves a ${mode} ${kind} as it is`, tier('long', !isInCi), async (t) => {
+            const program = await subjects[subject](t, stage, { kind, mode })
+            assert.equal(await program.ask('look'), await program.initialState(), 'while it runs')
+            const changed = await program.ask(isChanged ? 'change' : 'look')
+            await program.signal('SIGTERM')
+            await program.exit()
+            assert.equal(await program.ask('look'), changed, "a neighbour's change outlasts it")
+          })
+        }
+  })
+}
+
+void describe('the standard streams', { skip: ours.skip }, () => {
+  for (const kind of KINDS)
+    void test(
+      `a member serves and stops while nobody reads its ${kind}`,
+      tier('long', kind === 'terminal' || kind === 'pipe'),
+      async (t) => {
+        const port = await reservePort(t)
+        const program = new Neighbour(t, [ours.etcd, ...(await memberFlags(t, port))], { kind })
+        await program.output.waitFor(/ready to serve client/, WAIT)
+        const state = await program.ask('stall')
+        await program.signal('SIGHUP') // which it logs
+        await runWell(
+          [ours.etcdctl],
+          `--endpoints=127.0.0.1:${port}`,
+          '--command-timeout=2m',
+          'put',
+          'k',
+          'v',
+        )
+        await visit(port)
+        assert.equal(await program.ask('look'), state)
+        await program.signal('SIGTERM')
+        assert.equal(await program.exit(), -15)
+      },
+    )
+
+  void test('a signal during a password prompt turns the echo on again', async (t) => {
+    const line = [ours.etcdctl, `--endpoints=127.0.0.1:${await reservePort(t)}`, '--user=root', 'get', 'key']
+    const program = new Neighbour(t, line, { kind: 'terminal' })
+    const initial = await program.initialState()
+    await eventually(
+      'the prompt',
+      WAIT.timeoutMs,
+      async () => (await program.ask('look')) !== initial || undefined,
+    )
+    await program.signal('SIGTERM')
+    assert.equal(await program.exit(), -15)
+    assert.equal(await program.ask('look'), initial)
+  })
+
+  void test("an embedded member leaves its host's signals and streams alone", async (t) => {
+    const host = `
+      const assert = require('node:assert/strict')
+      const { readFileSync } = require('node:fs')
+      const streams = () => ['stdin', 'stdout', 'stderr'].map((name) => Object.getOwnPropertyDescriptor(process, name))
+      const state = () => ({
+        streams: streams(),
+        flags: [0, 1].map((fd) => /^flags.*/m.exec(readFileSync('/proc/self/fdinfo/' + fd, 'latin1'))[0]),
+        signals: readFileSync('/proc/self/status', 'latin1').match(/^Sig[BIC].*/gm),
+        listeners: process.eventNames().filter((name) => /^SIG/.test(String(name))),
+        exit: process.reallyExit,
+      })
+      const original = state()
+      require(process.argv[1]).startMember().then(async (member) => {
+        await member.client().put('key', 'value')
+        assert.deepEqual(state(), original)
+        await member.close()
+        assert.deepEqual(state(), original)
+      })`
+    // Standard error gets a pipe of its own: in any program, Node creates that stream whenever a socket closes.
+    const script = 'exec 3>&1; { "$@" 2>&1 >&3; echo "status $?"; } | cat'
+    const embedded = join(repositoryRoot, 'bin', 'embedded.js')
+    const program = new Neighbour(t, ['sh', '-c', script, 'sh', process.execPath, '-e', host, embedded])
+    assert.equal(await program.output.waitFor(/^status/, WAIT), 'status 0', program.output.tail(60))
+  })
+})
