@@ -52,7 +52,9 @@ function isAtRisk(fd: number): boolean {
     const [, flags] = /^flags:\s+(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'latin1'))!
     return (parseInt(flags!, 8) & constants.O_NONBLOCK) === 0
   } catch {
-    return true // without /proc, assume the usual mode
+    // Without /proc, assume the usual mode, unless a preload has made Node create the stream already.
+    const { _getActiveHandles: handles } = process as { _getActiveHandles?: () => { fd?: number }[] }
+    return !handles?.().some((handle) => handle.fd === fd)
   }
 }
 

@@ -61,8 +61,9 @@ export async function runServer(
     const logger = createLogger(defaultLogSettings, systemClock, 'etcdmain')
     writeNotes(logger, parsed.notes)
     logger.close()
-    process.stdout.on('error', exitUnwritten).write(parsed.stdout)
-    process.stderr.on('error', exitUnwritten).write(parsed.stderr)
+    for (const stream of [process.stdout, process.stderr]) stream.on('error', exitUnwritten)
+    process.stdout.write(parsed.stdout)
+    process.stderr.write(parsed.stderr)
     return exitWhenFlushed(parsed.code)
   }
   let logger: RootLogger

@@ -58,9 +58,10 @@ void describe("Node's flags are unknown flags", { skip: theirs.skip }, () => {
 
     void test(`to ${name}, one at a time`, tier('long'), (t) => {
       const run = trap(t)
+      const expected = run(reference, UNKNOWN, 'variables')
       // Some single letters are the programs' own.
       for (const flag of flagsOfNode().filter((each) => each.startsWith('--')))
-        assert.equal(run(program, flag, 'variables'), run(reference, flag, 'variables'), flag)
+        assert.equal(run(program, flag, 'variables'), expected, flag)
     })
   }
 })

@@ -1,8 +1,9 @@
 // Other processes share a program's standard streams, and with them their flags and terminal settings.
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { ManualScope, eventually, repositoryRoot, reservePort, tier } from '@etcd-ts/testkit'
+import { ManualScope, eventually, makeTempDir, repositoryRoot, reservePort, tier } from '@etcd-ts/testkit'
 import { runWell } from '../../ctl/run-tool.ts'
 import { Neighbour, WAIT } from './neighbour.ts'
 import { type Stage, memberFlags, ours, startStage, subjects, subjectsOf, theirs, visit } from './subjects.ts'
@@ -32,6 +33,30 @@ for (const product of [ours, theirs]) {
             assert.equal(await program.ask('look'), changed, "a neighbour's change outlasts it")
           })
         }
+
+    const commands = {
+      'etcd --version': '"$0" --version',
+      'etcdctl get': '"$1" --endpoints="$3" get key',
+      'etcdctl with a refused connection': '! "$1" --endpoints="$4" --command-timeout=100ms get key',
+      'etcdctl lock with a command': '"$1" --endpoints="$3" lock name true',
+      'etcdutl snapshot restore':
+        '"$1" --endpoints="$3" snapshot save "$5/db" && "$2" snapshot restore "$5/db" --data-dir="$5/data"',
+    }
+    for (const [name, script] of Object.entries(commands))
+      for (const kind of KINDS)
+        for (const mode of ['blocking', 'non-blocking'] as const)
+          void test(`${name} leaves a ${mode} ${kind} as it was`, tier('long'), async (t) => {
+            const { etcd, etcdctl, etcdutl } = product
+            const places = [stage.server.endpoint, `127.0.0.1:${await reservePort(t)}`, makeTempDir(t)]
+            const program = new Neighbour(t, ['sh', '-c', script, etcd, etcdctl, etcdutl, ...places], {
+              kind,
+              mode,
+            })
+            assert.equal(await program.exit(), 0, program.output.tail())
+            const isKept = (await program.ask('look')) === (await program.initialState())
+            // Node makes the standard streams of a child process blocking.
+            assert.equal(isKept, !(product === ours && name.includes('lock') && mode === 'non-blocking'))
+          })
   })
 }
 
@@ -60,6 +85,16 @@ void describe('the standard streams', { skip: ours.skip }, () => {
         assert.equal(await program.exit(), -15)
       },
     )
+
+  void test('a pipe that a preload has made non-blocking is blocking again after the exit', async (t) => {
+    const preload = join(makeTempDir(t), 'preload.cjs')
+    writeFileSync(preload, "console.log('loaded')")
+    const program = new Neighbour(t, [ours.etcdctl, 'version'], {
+      env: { NODE_OPTIONS: `--require ${preload}` },
+    })
+    assert.equal(await program.exit(), 0)
+    assert.equal(await program.ask('look'), await program.initialState())
+  })
 
   void test('a signal during a password prompt turns the echo on again', async (t) => {
     const line = [ours.etcdctl, `--endpoints=127.0.0.1:${await reservePort(t)}`, '--user=root', 'get', 'key']
