@@ -4,7 +4,9 @@
  * A separate entry point, like `error-texts.ts`.
  */
 import { constants, fstatSync, readFileSync, writeSync } from 'node:fs'
-import { Writable } from 'node:stream'
+import { type Readable, Writable } from 'node:stream'
+
+type Input = Readable & { readonly _handle?: { setBlocking(isBlocking: boolean): void } }
 
 /** A descriptor can also become non-blocking later, through another process. A write to a full one is retried at this interval. */
 export const WRITE_RETRY_MS = 2
@@ -17,12 +19,7 @@ export const WRITE_RETRY_MS = 2
 export function keepStreamFlags(openOutput: (fd: number) => Writable = blockingStream): void {
   replace('stdout', 1, () => openOutput(1))
   replace('stderr', 2, () => openOutput(2))
-  // Node reads only when data has arrived, so it does not need the flag.
-  replace('stdin', 0, (ofNode) => {
-    const stream = ofNode() as { _handle?: { setBlocking(isBlocking: boolean): void } }
-    stream._handle?.setBlocking(true)
-    return stream
-  })
+  replace('stdin', 0, (ofNode) => blockingInput(ofNode() as Input))
 }
 
 /** Exits as a Go program does when the reader of its output is gone: by SIGPIPE, which Node ignores. */
@@ -56,6 +53,21 @@ function isAtRisk(fd: number): boolean {
     const { _getActiveHandles: handles } = process as { _getActiveHandles?: () => { fd?: number }[] }
     return !handles?.().some((handle) => handle.fd === fd)
   }
+}
+
+/**
+ * Clears the flag again. Node reads when data has arrived, but reads on after a full chunk, which would then block. So the stream
+ * stops after each chunk, and resumes in a later phase of the event loop.
+ */
+function blockingInput(stream: Input): Input {
+  stream._handle?.setBlocking(true)
+  const [push, read] = [stream.push.bind(stream), stream._read.bind(stream)]
+  stream.push = (chunk) => {
+    push(chunk)
+    return false
+  }
+  stream._read = (size) => void setImmediate(read, size)
+  return stream
 }
 
 function blockingStream(fd: number): Writable {

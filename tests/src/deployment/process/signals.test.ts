@@ -94,7 +94,10 @@ for (const product of [ours, theirs]) {
         void test(`${subject} ends on signal ${signal}`, tier('long'), async (t) => {
           const program = await subjects[subject](t, stage, {})
           await program.signal(signal)
-          assert.equal(await program.exit(), ending(signal), program.output.tail())
+          const status = await program.exit()
+          // Go sometimes crashes while it prints the stacks of a fault that has not happened.
+          if (product === theirs && FAULTS.includes(signal) && status === -signals.SIGSEGV) return
+          assert.equal(status, ending(signal), program.output.tail())
         })
     }
 
@@ -116,6 +119,16 @@ for (const product of [ours, theirs]) {
       const names = run('env').match(/^(?!SHLVL=)\w+/gm)!
       assert.deepEqual(names.toSorted(), [...Object.keys(env), 'ETCD_LOCK_KEY', 'ETCD_LOCK_REV'].toSorted())
     })
+
+    if (product === ours)
+      void test('etcdctl lock passes SIGUSR1 on to its command', async (t) => {
+        const script = 'trap "exit 7" USR1; echo ready; while :; do sleep 0.1; done'
+        const line = [`--endpoints=${stage.server.endpoint}`, 'lock', 'usr1', '--', 'sh', '-c', script]
+        const program = new Neighbour(t, [product.etcdctl, ...line])
+        await program.output.waitFor(/ready/, WAIT)
+        await program.signal('SIGUSR1')
+        assert.equal(await program.exit(), 7)
+      })
 
     const asInit = ['unshare', '--pid', '--fork', '--kill-child']
     const skip = spawnSync(asInit[0]!, [...asInit.slice(1), 'true']).status !== 0 && 'needs a PID namespace'

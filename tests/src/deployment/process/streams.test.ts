@@ -6,7 +6,17 @@ import { after, before, describe, test } from 'node:test'
 import { ManualScope, eventually, makeTempDir, repositoryRoot, reservePort, tier } from '@etcd-ts/testkit'
 import { runWell } from '../../ctl/run-tool.ts'
 import { Neighbour, WAIT } from './neighbour.ts'
-import { type Stage, memberFlags, ours, startStage, subjects, subjectsOf, theirs, visit } from './subjects.ts'
+import {
+  type Stage,
+  memberFlags,
+  ours,
+  startStage,
+  subjects,
+  subjectsOf,
+  testCluster,
+  theirs,
+  visit,
+} from './subjects.ts'
 
 const KINDS = ['pipe', 'foreign pipe', 'socket', 'terminal'] as const
 const IN_CI = ['member, pipe', 'gateway, socket', 'etcdctl watch -i, pipe', 'etcdctl lock, terminal']
@@ -94,6 +104,12 @@ void describe('the standard streams', { skip: ours.skip }, () => {
     })
     assert.equal(await program.exit(), 0)
     assert.equal(await program.ask('look'), await program.initialState())
+  })
+
+  void test('an input that pauses after a full chunk holds nothing up', async (t) => {
+    const script = '{ head -c 65536 /dev/zero; cat; } | "$0" --members=1'
+    const program = new Neighbour(t, ['sh', '-c', script, testCluster], { env: { TMPDIR: makeTempDir(t) } })
+    await program.output.waitFor(/endpoints/, WAIT)
   })
 
   void test('a signal during a password prompt turns the echo on again', async (t) => {
