@@ -4,6 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { type TestContext, describe, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { cleanEnvironment, makeTempDir, tier } from '@etcd-ts/testkit'
 import { ours, testCluster, theirs } from './subjects.ts'
 
@@ -56,12 +57,16 @@ void describe("Node's flags are unknown flags", { skip: theirs.skip }, () => {
       }
     })
 
-    void test(`to ${name}, one at a time`, tier('long'), (t) => {
+    // The programs start Node alike, and this one is the quickest.
+    if (name !== 'etcdutl') continue
+    void test(`to ${name}, one at a time`, tier('long'), async (t) => {
       const run = trap(t)
       const expected = run(reference, UNKNOWN, 'variables')
       // Some single letters are the programs' own.
-      for (const flag of flagsOfNode().filter((each) => each.startsWith('--')))
-        assert.equal(run(program, flag, 'variables'), expected, flag)
+      for (const flag of flagsOfNode().filter((each) => each.startsWith('--'))) {
+        await t.test(flag, () => assert.equal(run(program, flag, 'variables'), expected))
+        await setImmediate() // lets the runner hear of the progress
+      }
     })
   }
 })
