@@ -69,7 +69,7 @@ for (const product of [ours, theirs]) {
 
     for (const subject of subjectsOf(product)) {
       const ending = (signal: number): number | undefined => endingOf(product, subject, signal)
-      const isInCi = ['member', 'etcdctl watch'].includes(subject)
+      const isInCi = subject === 'member'
 
       void test(`${subject} ignores the signals that it has no use for`, tier('long', !isInCi), async (t) => {
         const port = await reservePort(t)
@@ -169,7 +169,7 @@ void describe("Node's diagnostics", { skip: ours.skip }, () => {
     assert.equal(await isListening(debuggerPort), false)
   })
 
-  void test('--inspect and --report-on-signal in NODE_OPTIONS work', async (t) => {
+  void test('--inspect and --report-on-signal in NODE_OPTIONS work', tier('long'), async (t) => {
     const [directory, port, debuggerPort] = [makeTempDir(t), await reservePort(t), await reservePort(t)]
     const env = { NODE_OPTIONS: `--inspect=${debuggerPort} --report-on-signal --report-dir=${directory}` }
     const program = new Neighbour(t, [ours.etcd, ...(await memberFlags(t, port))], { env })

@@ -19,7 +19,7 @@ import {
 } from './subjects.ts'
 
 const KINDS = ['pipe', 'foreign pipe', 'socket', 'terminal'] as const
-const IN_CI = ['member, pipe', 'gateway, socket', 'etcdctl watch -i, pipe', 'etcdctl lock, terminal']
+const IN_CI = ['member, pipe', 'etcdctl watch -i, pipe', 'etcdctl lock, terminal']
 
 for (const product of [ours, theirs]) {
   void describe(`the standard streams of ${product.title}`, { skip: product.skip }, () => {
@@ -74,7 +74,7 @@ void describe('the standard streams', { skip: ours.skip }, () => {
   for (const kind of KINDS)
     void test(
       `a member serves and stops while nobody reads its ${kind}`,
-      tier('long', kind === 'terminal' || kind === 'pipe'),
+      tier('long', kind !== 'socket'),
       async (t) => {
         const port = await reservePort(t)
         const program = new Neighbour(t, [ours.etcd, ...(await memberFlags(t, port))], { kind })
@@ -106,7 +106,7 @@ void describe('the standard streams', { skip: ours.skip }, () => {
     assert.equal(await program.ask('look'), await program.initialState())
   })
 
-  void test('an input that pauses after a full chunk holds nothing up', async (t) => {
+  void test('an input that pauses after a full chunk holds nothing up', tier('long'), async (t) => {
     const script = '{ head -c 65536 /dev/zero; cat; } | "$0" --members=1'
     const program = new Neighbour(t, ['sh', '-c', script, testCluster], { env: { TMPDIR: makeTempDir(t) } })
     await program.output.waitFor(/endpoints/, WAIT)
