@@ -6,6 +6,7 @@ const SIGUSR1_OF_LINUX = 10
 const HIDES_DEBUGGER = '--inspect-publish-uid=stderr'
 
 const ignore = () => {}
+const opensDebugger = (flag) => /^--inspect(-brk|-wait)?(=|$)/.test(flag)
 
 /** Listeners leave other listeners working, such as that of `--report-on-signal`, and no child process inherits them. */
 exports.handleSignalsLikeGo = function handleSignalsLikeGo() {
@@ -35,7 +36,7 @@ function keepDebuggerClosed() {
     } catch {
       // etcdctl also runs where the addon cannot be loaded.
     }
-  } else if (process.execArgv.filter((flag) => flag.startsWith('--inspect')).join() === HIDES_DEBUGGER) {
+  } else if (process.execArgv.includes(HIDES_DEBUGGER) && !process.execArgv.some(opensDebugger)) {
     // Like `close` of `node:inspector`, which is slow to load. Any earlier, and the event loop would open the debugger again.
     setImmediate(() => process._debugEnd?.())
   }

@@ -155,11 +155,13 @@ void describe("Node's diagnostics", { skip: ours.skip }, () => {
   void test('SIGUSR1 during the start gives nobody a debugger', async (t) => {
     const [directory, port, debuggerPort] = [makeTempDir(t), await reservePort(t), await reservePort(t)]
     writeFileSync(join(directory, 'pause.cjs'), PAUSE)
-    const flags = `--inspect-port=${debuggerPort} --require ${directory}/pause.cjs`
-    // In NODE_OPTIONS, these flags would tell the shell at the top of a program that a debugger is wanted.
-    const node = `#!/bin/sh\nexec '${process.execPath}' ${flags.replace('inspect', 'debug')} "$@"`
+    const [NODE_OPTIONS, preload] = [`--inspect-port=${debuggerPort}`, `--require ${directory}/pause.cjs`]
+    // In NODE_OPTIONS, a preload would tell the shell at the top of a program that a debugger may be wanted.
+    const node = `#!/bin/sh\nexec '${process.execPath}' ${preload} "$@"`
     writeFileSync(join(directory, 'node'), node, { mode: 0o755 })
-    const env = standalonePrograms ? { NODE_OPTIONS: flags } : { PATH: `${directory}:${process.env['PATH']}` }
+    const env = standalonePrograms
+      ? { NODE_OPTIONS: `${NODE_OPTIONS} ${preload}` }
+      : { NODE_OPTIONS, PATH: `${directory}:${process.env['PATH']}` }
     const program = new Neighbour(t, [ours.etcd, ...(await memberFlags(t, port))], { env })
     await program.output.waitFor(/paused/, WAIT)
     const listing = await fetch(`http://127.0.0.1:${debuggerPort}/json/list`).catch(() => undefined)
