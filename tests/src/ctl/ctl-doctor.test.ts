@@ -286,7 +286,7 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
     assert.match(stdout, /\nChecked 3 members: no problems found. The data was not compared.\n$/)
   })
 
-  void test('a cluster with a learner is healthy, and so is one that was scaled down', async (t) => {
+  void test('a cluster with a learner is healthy, and so is one scaled down, but not to one voter', async (t) => {
     const cluster = await ClusterProcess.start(t, { size: 1, flags: CALM })
     const m1 = cluster.member('m1')
     const operator = new Operator([`--endpoints=${m1.endpoint}`])
@@ -305,13 +305,21 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
 
     // Its --initial-cluster still names all.
     m1.server.cluster = { ...m1.server.cluster!, initialCluster: m4.server.cluster!.initialCluster }
-    for (const member of [m4, m3, m2]) await cluster.remove(member)
+    m1.server.cluster = {
+      ...m1.server.cluster,
+      initialCluster: `${m1.server.cluster.initialCluster},m5=http://m5:2380`,
+    }
+    await cluster.remove(m4)
+    await cluster.remove(await cluster.join({ learner: true }))
     await m1.server.restart()
-    assert.equal(await summary(), 'Checked 1 member: no problems found.')
+    assert.equal(await summary(), 'Checked 3 members: no problems found.')
 
-    m1.server.flags = [...CALM, '--force-new-cluster']
-    await m1.server.restart()
-    await operator.finds(['missingVoters m1'])
+    for (const member of [m3, m2]) await member.server.stop()
+    for (const flags of [[...CALM, '--force-new-cluster'], CALM]) {
+      m1.server.flags = flags
+      await m1.server.restart()
+      await operator.finds(['missingVoters m1'])
+    }
   })
 
   for (const { name, programs, options } of [

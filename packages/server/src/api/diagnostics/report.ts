@@ -136,8 +136,9 @@ function configuredMembers(parts: ReportParts): number {
   const wanted = names.filter((name) => wantedOf(parts, digestOf(name))?.isWanted !== false).length
   const present = cluster.members().length
   // Removed members have no names, so only their number can explain the absent ones. An even number of voters is more likely
-  // to be a replacement in progress.
-  const isScaledDown = cluster.voters().length % 2 === 1 && present + cluster.removedIds().length >= wanted
+  // to be a replacement in progress, and a single voter the survivor of a lost quorum.
+  const voters = cluster.voters().length
+  const isScaledDown = voters > 1 && voters % 2 === 1 && present + cluster.removedIds().length >= wanted
   // `--force-new-cluster` removes members that the operator has lost, and probably wants back.
   return isScaledDown && !parts.config.forceNewCluster ? Math.min(wanted, present) : wanted
 }
