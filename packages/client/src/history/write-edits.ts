@@ -58,6 +58,13 @@ export async function writeEdits<Item extends Edit>(
     })
   } catch (cause) {
     const error = cause as EtcdError
+    if (error.reason === 'prefixQuotaExceeded' && error.outcome === 'failed') {
+      // The puts count against the limit even if an earlier run has made them, so that their conditions fail.
+      const success = edits.map(({ key }) => getOperation(key))
+      const reads = await repeatableTxn(target, { success }).catch(() => undefined)
+      const left = reads === undefined ? edits : unsettled(edits, reads, onResult)
+      if (left.length < edits.length) return writeEdits(target, left, onResult)
+    }
     const skip = isTooLarge(error) ? 'tooLarge' : SKIPS[error.reason]
     // An oversized response leaves the outcome unknown, but the conditions make the halves safe to send.
     const canContinue = error.outcome === 'failed' || (skip === 'tooLarge' && edits.length > 1)
@@ -67,13 +74,22 @@ export async function writeEdits<Item extends Edit>(
     return
   }
   if (response.succeeded) return edits.forEach((edit) => onResult(edit, 'written'))
+  await writeEdits(target, unsettled(edits, response, onResult), onResult)
+}
+
+/** Reports the edits whose keys have changed. @param reads a response for each key @returns the other edits */
+function unsettled<Item extends Edit>(
+  edits: readonly Item[],
+  reads: etcdserverpb.TxnResponse,
+  onResult: (edit: Item, result: EditResult) => void,
+): Item[] {
   const left: Item[] = []
   for (const [i, edit] of edits.entries()) {
-    const now = foundBy(response.responses[i]!)
+    const now = foundBy(reads.responses[i]!)
     if ((now?.modRevision ?? 0) === (edit.stored?.modRevision ?? 0)) left.push(edit)
     else onResult(edit, isAsWanted(now, edit.wanted) ? 'found' : 'conflict')
   }
-  await writeEdits(target, left, onResult)
+  return left
 }
 
 export function isAsWanted(stored: Content | undefined, wanted: Content | undefined): boolean {

@@ -1,4 +1,5 @@
 import { etcdserverpb } from '@etcd-ts/api'
+import type { EtcdError } from '../etcd/errors.ts'
 import { getOperation, isDenied, isTooLarge, repeatableTxn } from '../history/requests.ts'
 import { operationOf, type Skip, writeEdits } from '../history/write-edits.ts'
 import { excerpt, FileError } from './json-objects.ts'
@@ -75,6 +76,9 @@ async function checkLargest(plan: Plan): Promise<void> {
     })
   } catch (error) {
     if (isDenied(error)) return // the key will be skipped
+    // The key needs no room if an earlier run has written it.
+    const isFull = (error as EtcdError).reason === 'prefixQuotaExceeded'
+    if (isFull && (await compare({ ...plan, revision: 0 }, [largest])).length === 0) return
     if (!isTooLarge(error)) throw error
     const limit = 'exceeds --max-request-bytes of the member or the client'
     throw new FileError(line, `${excerpt(key)} with its value of ${value.length} bytes ${limit}`)
