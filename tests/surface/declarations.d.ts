@@ -1160,6 +1160,7 @@ interface UsageRequestInit {
   keysMax?: number | undefined;
   directKeys?: boolean | undefined;
   compactRevision?: number | undefined;
+  sharedOnly?: boolean | undefined;
 }
 interface UsageRowInit {
   name?: Uint8Array | undefined;

@@ -355,16 +355,18 @@ export class MvccStore {
    * @param ranges ascending and disjoint; each has a `rangeEnd`
    * @param createSink called again if a snapshot replaces the rows, which restarts the task
    * @param compactRevision leaves out the history that a compaction at this revision would remove
+   * @param account the name of a `PrefixAccount`, to leave out all other keys
    * @throws ApiError `stopped`
    */
   sizesInSteps<Sink extends SizeSink>(
     ranges: readonly KeyRange[],
     createSink: () => Sink,
     compactRevision = -1,
+    account?: string,
   ): Task<{ readonly revision: number; readonly sink: Sink }> {
     return this.#read((view) => {
       const compacted = Math.max(view.compacted, Math.min(compactRevision, view.current))
-      return readSizes(ranges, { ...view, compacted }, createSink())
+      return readSizes(ranges, { ...view, compacted }, createSink(), account)
     })
   }
 

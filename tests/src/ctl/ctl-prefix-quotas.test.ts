@@ -132,6 +132,39 @@ void test('a member with limits', async (t) => {
     await assert.rejects(fill('/apps/full/', 100), REJECTION)
     assert.match((await runTool(ctl, 'import', file, '--apply')).stderr, /were made.\nRaise the limit/)
   })
+
+  await t.test('an import continues with its --rev if only the remaining keys fit', async () => {
+    await clear()
+    await etcd.put('/apps/resume/large', VALUE.repeat(5))
+    await etcd.put('/apps/resume/small', VALUE)
+    const file = join(directory, 'two.json')
+    writeFileSync(file, await runWell(ctl, 'export', '/apps/resume/'))
+    await clear()
+    // The first run got this far.
+    const { revision } = await etcd.put('/apps/resume/large', VALUE.repeat(5))
+    await etcd.put('/apps/resume/other', VALUE)
+    await runWell(ctl, 'import', file, '--apply', `--rev=${revision - 1}`)
+    assert.equal((await etcd.get('/apps/resume/small')).value, VALUE)
+  })
+
+  await t.test('doctor suggests a compaction for directories that share a limit', async () => {
+    await clear()
+    // The live keys of other directories must not hide the history.
+    await fill('/apps/own/', 6)
+    const shared = `/apps/${'long'.repeat(200)}/`
+    for (let i = 0; i < 7; i++) await fill(shared, 1)
+    const { remedies } = await doctor()
+    assert.deepEqual(
+      remedies.map(({ args }) => args[0]),
+      ['du', 'compaction'],
+    )
+    for (const { command } of remedies) assert.equal((await paste(command, directory)).code, 0)
+    await eventually(
+      'no finding',
+      WAIT_MS,
+      async () => (await runTool(ctl, 'doctor')).code === 0 || undefined,
+    )
+  })
 })
 
 void test('doctor finds different rules, and members of etcd', { skip: skipWithoutReal }, async (t) => {

@@ -224,6 +224,26 @@ void describe('limits per prefix', { concurrency: true }, () => {
     assert.equal((JSON.parse(line) as { prefix: string }).prefix, String.raw`/t/\"}\n\xff%/`)
   })
 
+  void test('the metrics name the fullest 100 of many directories, in whatever order they were created', async (t) => {
+    const { server, grpc } = await start(t)
+    const sizes = Array.from({ length: 500 }, (_, i) => (i * 37) % 500)
+    await Promise.all(sizes.map((size) => grpc.call(Put, pair(`/t/${1000 + size}/key`, size))))
+    const metrics = await scrape({ port: server.clientPort, path: '/metrics' })
+    const limitsOf = (size: number) =>
+      metrics.sum('etcd_ts_prefix_quota_bytes', `prefix="/t/${1000 + size}/"`)
+    for (let size = 400; size < 500; size++) assert.equal(limitsOf(size), LIMIT)
+    assert.equal(metrics.sum('etcd_ts_prefix_quota_bytes'), 100 * LIMIT)
+  })
+
+  void test('a rule that looks mistyped is reported until it matches a key', async (t) => {
+    const server = await ServerProcess.start(t, { flags: ['--quota-prefix-bytes=- /a/=1MiB,/b/=1MiB'] })
+    assert.match(await server.log.waitFor(/may be mistyped/), /"prefix":"- \/a\/"/)
+    await connect(t, server).call(Put, pair('- /a/key'))
+    const from = server.log.lines.length
+    await server.restart()
+    assert.equal(server.log.find(/may be mistyped/, from), undefined)
+  })
+
   void test('the rules come from a variable or a file too, and a wrong one stops the start', async (t) => {
     const server = await ServerProcess.create(t, { env: { ETCD_QUOTA_PREFIX_BYTES: '/a/=1MiB,/b/*=1MiB' } })
     const file = join(makeTempDir(t), 'etcd.yaml')

@@ -4440,6 +4440,8 @@ export interface UsageRequest {
   directKeys: boolean
   /** Counts only the history that a compaction at this revision would keep. 0 means all history. */
   compactRevision: number
+  /** Counts only the directories that share the limit of the rule for each directory in `prefix` (--quota-prefix-bytes). */
+  sharedOnly: boolean
 }
 /** `UsageRequest` with every field optional. */
 export interface UsageRequestInit {
@@ -4449,10 +4451,19 @@ export interface UsageRequestInit {
   keysMax?: number | undefined
   directKeys?: boolean | undefined
   compactRevision?: number | undefined
+  sharedOnly?: boolean | undefined
 }
 
 function newUsageRequest(): UsageRequest {
-  return { prefix: EMPTY, depth: 0, prefixesMax: 0, keysMax: 0, directKeys: false, compactRevision: 0 }
+  return {
+    prefix: EMPTY,
+    depth: 0,
+    prefixesMax: 0,
+    keysMax: 0,
+    directKeys: false,
+    compactRevision: 0,
+    sharedOnly: false,
+  }
 }
 
 function mergeUsageRequest(
@@ -4493,8 +4504,12 @@ function mergeUsageRequest(
         message.compactRevision = readInt(bytes, at, end)
         at = next
         break
+      case 56:
+        message.sharedOnly = readBool(bytes, at, end)
+        at = next
+        break
       default:
-        at = skipField('etcdts.UsageRequest', [1, 2, 3, 4, 5, 6], tag, bytes, at, end)
+        at = skipField('etcdts.UsageRequest', [1, 2, 3, 4, 5, 6, 7], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdts.UsageRequest')
@@ -4525,6 +4540,10 @@ function sizeOfUsageRequest(message: UsageRequestInit): number {
   const compactRevision = message.compactRevision
   if (compactRevision !== undefined && compactRevision !== 0) {
     size += 1 + sizeOfVarint(compactRevision)
+  }
+  const sharedOnly = message.sharedOnly
+  if (sharedOnly !== undefined && sharedOnly) {
+    size += 1 + 1
   }
   return size
 }
@@ -4558,6 +4577,11 @@ function writeUsageRequest(message: UsageRequestInit, out: Uint8Array, at: numbe
   if (compactRevision !== undefined && compactRevision !== 0) {
     out[at++] = 48
     at = writeVarint(out, at, compactRevision)
+  }
+  const sharedOnly = message.sharedOnly
+  if (sharedOnly !== undefined && sharedOnly) {
+    out[at++] = 56
+    out[at++] = 1
   }
   return at
 }
@@ -4595,6 +4619,14 @@ export const UsageRequest: Codec<UsageRequest, UsageRequestInit> = {
         label: 'singular',
         counter: true,
       },
+      {
+        number: 7,
+        name: 'shared_only',
+        property: 'sharedOnly',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
     ])
   },
   create(init) {
@@ -4606,6 +4638,7 @@ export const UsageRequest: Codec<UsageRequest, UsageRequestInit> = {
       keysMax: init.keysMax ?? 0,
       directKeys: init.directKeys ?? false,
       compactRevision: init.compactRevision ?? 0,
+      sharedOnly: init.sharedOnly ?? false,
     }
   },
   decode(bytes, start = 0, end = bytes.length) {

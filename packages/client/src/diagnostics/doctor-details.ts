@@ -1,5 +1,5 @@
 /** The requests that make findings precise, but cost too much for a caller that polls. */
-import { bytesOf, textOf } from '@etcd-ts/api'
+import { bytesOf, type etcdts, textOf } from '@etcd-ts/api'
 import { ClusterView, type Details, type LeaseCounts } from './cluster-view.ts'
 import type { Visitor } from './doctor-visit.ts'
 import type { ClusterFacts, Finding } from './finding-types.ts'
@@ -63,7 +63,7 @@ async function measureKeptRevisions(visitor: Visitor, view: ClusterView): Promis
   const { liveBytes, historyBytes } = now.total!
   // Just after a large deletion, the report does not count all its tombstones yet.
   const uncountedBytes = Math.max(0, liveBytes + historyBytes - inUseBytes)
-  return revisionsWithin(visitor, view, '', historyBytes - uncountedBytes - excessShare(view) * inUseBytes)
+  return revisionsWithin(visitor, view, {}, historyBytes - uncountedBytes - excessShare(view) * inUseBytes)
 }
 
 async function measurePrefix(visitor: Visitor, view: ClusterView): Promise<number | undefined> {
@@ -71,35 +71,38 @@ async function measurePrefix(visitor: Visitor, view: ClusterView): Promise<numbe
   const [fullest] = crowdedPrefixes(view)
   if (fullest === undefined) return undefined
   const { prefix, usedBytes, limitBytes } = fullest
-  const usageOf = (start: string) => client.diagnostics.usage({ prefix: bytesOf(start) }, { timeoutMs })
-  const { total, quotas = [] } = await usageOf(prefix)
+  const sharedOnly = /(^|\/)\*\/$/.test(prefix)
+  const keys = { prefix: bytesOf(sharedOnly ? prefix.slice(0, -'*/'.length) : prefix), sharedOnly }
+  const usageOf = (request: etcdts.UsageRequestInit) => client.diagnostics.usage(request, { timeoutMs })
+  const { total, quotas = [] } = await usageOf(keys)
   let { liveBytes } = total!
   // The total includes the keys that a longer prefix limits. Those that are left in only make the history seem smaller.
-  const nested = quotas.map((quota) => textOf(quota.prefix)).filter((name) => name.length > prefix.length)
+  const names = sharedOnly ? [] : quotas.map((quota) => textOf(quota.prefix))
+  const nested = names.filter((name) => name.length > prefix.length)
   const outermost = nested
     .slice(0, NESTED_MAX)
     .filter((name) => !nested.some((other) => other !== name && name.startsWith(other)))
-  for (const name of outermost) liveBytes -= (await usageOf(name)).total!.liveBytes
+  for (const name of outermost) liveBytes -= (await usageOf({ prefix: bytesOf(name) })).total!.liveBytes
   if (Math.min(total!.historyBytes, usedBytes - liveBytes) < WORTH_FREEING_SHARE * limitBytes)
     return undefined
-  return revisionsWithin(visitor, view, prefix, COMPACTED_PREFIX_SHARE * limitBytes - liveBytes)
+  return revisionsWithin(visitor, view, keys, COMPACTED_PREFIX_SHARE * limitBytes - liveBytes)
 }
 
 /**
- * How many revisions a compaction can keep, if the history of `prefix` may take `historyBytesMax`. Bisects on a
+ * How many revisions a compaction can keep, if the history of `keys` may take `historyBytesMax`. Bisects on a
  * logarithmic scale, because each of the latest revisions matters more than a thousand old ones.
  */
 async function revisionsWithin(
   { client, timeoutMs }: Visitor,
   view: ClusterView,
-  prefix: string,
+  keys: etcdts.UsageRequestInit,
   historyBytesMax: number,
 ): Promise<number> {
   const { revision } = view.working[0]!.facts
   let [fitting, tooMany] = [0, historyBytesMax > 0 ? revision - view.report!.compactRevision : 0]
   while (tooMany > fitting * PRECISION + 1) {
     const kept = Math.floor(Math.sqrt((fitting + 1) * tooMany))
-    const request = { prefix: bytesOf(prefix), compactRevision: revision - kept }
+    const request = { ...keys, compactRevision: revision - kept }
     const { total } = await client.diagnostics.usage(request, { timeoutMs })
     if (total!.historyBytes <= historyBytesMax) fitting = kept
     else tooMany = kept

@@ -376,8 +376,17 @@ export class KeyIndex {
   /**
    * Passes the sizes of the keys in `[from, to)` to `sink`, in key order. It counts the rows up to `atMain` that a
    * compaction at `compacted` keeps, whether or not that has finished.
+   *
+   * @param account the name of a `PrefixAccount`, to leave out all other keys
    */
-  measure(from: Uint8Array, to: Uint8Array, atMain: number, compacted: number, sink: SizeSink): void {
+  measure(
+    from: Uint8Array,
+    to: Uint8Array,
+    atMain: number,
+    compacted: number,
+    sink: SizeSink,
+    account?: string,
+  ): void {
     const { order, table } = this
     const { bytes } = table
     for (order.seekRange(from, to); order.leaf >= 0; order.next()) {
@@ -388,6 +397,7 @@ export class KeyIndex {
       this.#prefetch(leaf, order.slot, end)
       for (let { slot } = order; slot < end; slot++) {
         const id = order.id(leaf, slot)
+        if (account !== undefined && this.usage?.of(id)?.name !== account) continue
         let kept = this.#bytesAfter(id, compacted)
         if (this.sub < TOMBSTONE_BIT || this.main === compacted) kept += this.#foundBytes
         kept -= this.#bytesAfter(id, atMain)

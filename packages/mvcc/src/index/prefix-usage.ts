@@ -65,7 +65,10 @@ export class PrefixUsage {
 
   /** The prefixes that a rule names, and the directories that have keys. In no particular order. */
   list(): PrefixAccount[] {
-    return [...this.#byName.values()].filter(({ rule, keys }) => keys > 0 || !rule.isPerDirectory)
+    return this.#accounts.filter(
+      (account): account is Account =>
+        account !== undefined && (account.keys > 0 || !account.rule.isPerDirectory),
+    )
   }
 
   named(name: string): PrefixAccount | undefined {

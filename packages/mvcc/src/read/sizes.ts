@@ -15,11 +15,12 @@ export function* readSizes<Sink extends SizeSink>(
   ranges: readonly KeyRange[],
   { rows: { index }, current, compacted, limits }: View,
   sink: Sink,
+  account: string | undefined,
 ): Task<{ readonly revision: number; readonly sink: Sink }> {
   for (const { key, rangeEnd } of ranges) {
     for (let from: Uint8Array | undefined = key; from !== undefined;) {
       const next: Uint8Array | undefined = index.partEnd(from, rangeEnd, limits.rowsPerStep)
-      index.measure(from, next ?? rangeEnd, current, compacted, sink)
+      index.measure(from, next ?? rangeEnd, current, compacted, sink, account)
       from = next
       yield
     }

@@ -187,7 +187,7 @@ export class Member {
     // Persist the cluster id before serving clients, so that a restart can detect a WAL from another cluster.
     await parts.backend.commit()
     tasks.track(runAutoCompaction(config.autoCompaction, parts, signal))
-    parts.prefixQuotas?.warnIfFull()
+    parts.prefixQuotas?.warnAtStart()
     if (config.quotaWarnings) tasks.every(parts.spaceCheckMs, () => parts.spaceWarnings.check())
     parts.selfHealing.joined()
   }

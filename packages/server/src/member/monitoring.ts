@@ -1,5 +1,4 @@
 import { hexId } from '@etcd-ts/api'
-import { type PrefixAccount, type PrefixRule, patternOf } from '@etcd-ts/mvcc'
 import type { Raft } from '@etcd-ts/raft'
 import { alarmName } from '../state-machine/apply/alarms.ts'
 import { labelOf } from '../state-machine/quota/prefix-quotas.ts'
@@ -8,14 +7,6 @@ import type { MemberParts } from './parts.ts'
 
 /** Clients choose the names of directories, so the number of series needs a bound. */
 const PREFIXES_MAX = 100
-
-/** @returns the first account of each rule, under the rule's name */
-function fullestOfEachRule(fullestFirst: readonly PrefixAccount[]): PrefixAccount[] {
-  const byRule = new Map<PrefixRule, PrefixAccount>()
-  for (const { rule, bytes } of fullestFirst)
-    if (!byRule.has(rule)) byRule.set(rule, { name: patternOf(rule), rule, bytes })
-  return [...byRule.values()]
-}
 
 /** Copies the member's state into its metrics once per scrape, so that the hot path need not update them. */
 export function fillFromMember(parts: MemberParts): void {
@@ -31,9 +22,11 @@ export function fillFromMember(parts: MemberParts): void {
   server.proposalsApplied = loop.appliedIndex
   server.proposalsPending = proposals.size
   server.quotaBackendBytes = quota.limitBytes
-  const accounts = prefixQuotas?.fullestFirst() ?? []
   // Anybody may read the metrics, and the name of a directory is part of its keys.
-  server.prefixes = (authStore.isEnabled ? fullestOfEachRule(accounts) : accounts)
+  const accounts = authStore.isEnabled
+    ? prefixQuotas?.fullestOfEachRule()
+    : prefixQuotas?.fullest(PREFIXES_MAX)
+  server.prefixes = (accounts ?? [])
     .slice(0, PREFIXES_MAX)
     .map(({ name, bytes, rule }) => ({ prefix: labelOf(name), bytes, limitBytes: rule.limitBytes }))
   server.prefixRejections = prefixQuotas?.rejections() ?? []

@@ -1,15 +1,16 @@
-import { compareBytes, type etcdts } from '@etcd-ts/api'
+import { type etcdts, isOpenEnd } from '@etcd-ts/api'
 import type { AuthStore, Requester } from '@etcd-ts/auth'
-import { prefixEnd } from '@etcd-ts/client'
-import { patternOf } from '@etcd-ts/mvcc'
+import { type PrefixAccount, patternOf } from '@etcd-ts/mvcc'
+import { latin1 } from '@etcd-ts/platform'
 import type { PrefixQuotas } from '../../state-machine/quota/prefix-quotas.ts'
 
 export interface ReadableQuotasParts {
-  readonly prefixQuotas: Pick<PrefixQuotas, 'fullestFirst'> | undefined
+  readonly prefixQuotas: Pick<PrefixQuotas, 'fullest'> | undefined
   readonly authStore: Pick<AuthStore, 'readableParts'>
 }
 
-const FIRST_KEY = Uint8Array.of(0)
+/** The first key, and as the end of a range, no bound. */
+const ZERO = Uint8Array.of(0)
 
 /**
  * The limited prefixes of which the requester may read all keys, fullest first.
@@ -22,29 +23,40 @@ export function readableQuotas(
   countMax: number,
   isWanted: (start: string) => boolean = () => true,
 ): etcdts.PrefixQuota[] {
-  const quotas: etcdts.PrefixQuota[] = []
-  for (const { name, rule, bytes } of prefixQuotas?.fullestFirst() ?? []) {
-    if (quotas.length === countMax) break
-    const isShared = rule.isPerDirectory && name === patternOf(rule)
-    const start = isShared ? name.slice(0, rule.prefix.length) : name
-    if (!isWanted(start) || !mayReadAll(authStore, requester, Buffer.from(start, 'latin1'))) continue
-    quotas.push({
-      prefix: Buffer.from(name, 'latin1'),
-      usedBytes: bytes,
-      limitBytes: rule.limitBytes,
-      isShared,
-    })
-  }
-  return quotas
+  if (prefixQuotas === undefined) return []
+  const mayReadAll = readablePrefixes(authStore, requester)
+  const accounts = prefixQuotas.fullest(countMax, (account) => {
+    const start = isShared(account) ? account.name.slice(0, account.rule.prefix.length) : account.name
+    return isWanted(start) && mayReadAll(start)
+  })
+  return accounts.map((account) => ({
+    prefix: Buffer.from(account.name, 'latin1'),
+    usedBytes: account.bytes,
+    limitBytes: account.rule.limitBytes,
+    isShared: isShared(account),
+  }))
 }
 
-export function mayReadAll(
+function isShared({ name, rule }: PrefixAccount): boolean {
+  return rule.isPerDirectory && name.endsWith('*/') && name === patternOf(rule)
+}
+
+/** @returns a test of whether the requester may read all keys of a prefix, which has one character per byte. It allocates nothing. */
+export function readablePrefixes(
   authStore: ReadableQuotasParts['authStore'],
   requester: Requester | undefined,
-  prefix: Uint8Array,
-): boolean {
-  const [key, rangeEnd] = [prefix.length > 0 ? prefix : FIRST_KEY, prefixEnd(prefix)]
-  return authStore
-    .readableParts(requester, key, rangeEnd)
-    .some((part) => compareBytes(part.key, key) === 0 && compareBytes(part.rangeEnd, rangeEnd) === 0)
+): (prefix: string) => boolean {
+  const parts = authStore
+    .readableParts(requester, ZERO, ZERO)
+    .map(({ key, rangeEnd }) => ({
+      from: latin1(key),
+      to: isOpenEnd(rangeEnd) ? undefined : latin1(rangeEnd),
+    }))
+  return (prefix) => {
+    for (const { from, to } of parts) {
+      if (from > (prefix || '\0')) return false
+      if (to === undefined || (to > prefix && !to.startsWith(prefix))) return true
+    }
+    return false
+  }
 }

@@ -4,7 +4,7 @@ import { parseInitialCluster } from '@etcd-ts/data-dir'
 import type { Method } from '@etcd-ts/grpc'
 import type { Lessor } from '@etcd-ts/lease'
 import { type MvccStore, patternOf } from '@etcd-ts/mvcc'
-import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
+import { type Clock, type Scheduler, type Task, latin1 } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
 import type { Alarms } from '../../state-machine/apply/alarms.ts'
 import type { Requesters } from '../../state-machine/auth/requesters.ts'
@@ -20,7 +20,7 @@ import { memberMessage } from '../rpc/cluster.ts'
 import { type HeaderSource, fullHeader } from '../rpc/header.ts'
 import { onBehalfOf, unaryAsync } from '../rpc/respond.ts'
 import { hasWeakerPeerPort } from './peer-port.ts'
-import { type ReadableQuotasParts, mayReadAll, readableQuotas } from './readable-quotas.ts'
+import { type ReadableQuotasParts, readablePrefixes, readableQuotas } from './readable-quotas.ts'
 import type { SelfHealingState } from '../self-healing-state.ts'
 
 export interface ReportParts extends HeaderSource, ReadableQuotasParts, Pick<WantedParts, 'peerReleases'> {
@@ -65,6 +65,7 @@ function* report(parts: ReportParts, requesterNow: () => Requester | undefined):
   const { certificates, v2State, recentLeaderTerms } = metrics.server
   const { mismatch } = parts.corruptionChecks
   const requester = parts.prefixQuotas && requesterNow()
+  const mayReadAll = parts.prefixQuotas && readablePrefixes(parts.authStore, requester)
   const hasFixedPort = config.listenPeerUrls.every(({ text }) => !text.endsWith(':0'))
   return {
     header: fullHeader(parts),
@@ -109,7 +110,7 @@ function* report(parts: ReportParts, requesterNow: () => Requester | undefined):
     })),
     prefixQuotas: readableQuotas(parts, requester, PREFIX_QUOTAS_MAX),
     prefixRules: config.quotaPrefixRules
-      .filter(({ prefix }) => mayReadAll(parts.authStore, requester, prefix))
+      .filter(({ prefix }) => mayReadAll?.(latin1(prefix)))
       .map((rule) => `${patternOf(rule)}=${rule.limitBytes}`)
       .sort()
       .map((text) => Buffer.from(text, 'latin1')),

@@ -49,15 +49,21 @@ export function usageMethod(parts: UsageParts): [path: string, method: Method] {
     const { prefix } = request
     const whole = { key: prefix.length > 0 ? prefix : FIRST_KEY, rangeEnd: prefixEnd(prefix) }
     const ranges = authStore.readableParts(requesters.of(call), whole.key, whole.rangeEnd)
+    const asked = latin1(prefix)
+    const account = request.sharedOnly ? `${asked}*/` : undefined
     const { revision, sink } = await run(
-      store.sizesInSteps(ranges, () => new UsageTally(request), request.compactRevision || undefined),
+      store.sizesInSteps(
+        ranges,
+        () => new UsageTally(request),
+        request.compactRevision || undefined,
+        account,
+      ),
       call,
     )
     // A snapshot restarts the scan at a later revision, at which a permission may have been revoked.
     const requester = requesters.of(call)
     for (const { key, rangeEnd } of ranges) authStore.checkRead(requester, key, rangeEnd)
     const restricted = !ranges.some((range) => isSame(range, whole))
-    const asked = latin1(prefix)
     const overlaps = (start: string): boolean => start.startsWith(asked) || asked.startsWith(start)
     const quotas = readableQuotas(parts, requester, QUOTAS_MAX, overlaps)
     return { ...sink.finish(), header: fullHeader(parts, revision), restricted, quotas }

@@ -38,3 +38,4 @@ export { type ProxyArguments, type ProxyValues, parseProxyArguments } from './su
 export { clientsUseTls } from './tls-files.ts'
 export { MIN_CLUSTER_VERSION, platformName, RUNTIME_VERSION } from './version.ts'
 export { FROM_MEMBERS } from './validate.ts'
+export { looksMistyped } from './prefix-rules.ts'

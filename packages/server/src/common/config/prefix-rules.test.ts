@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { patternOf } from '@etcd-ts/mvcc'
 import { readMemberOptions } from './member-options.ts'
-import { parsePrefixRules } from './prefix-rules.ts'
+import { looksMistyped, parsePrefixRules } from './prefix-rules.ts'
 
 const read = (text: string): string =>
   parsePrefixRules(text.split(','))
@@ -41,6 +41,56 @@ for (const [rule, problem] of [
       ({ message }: Error) =>
         message.startsWith(`invalid rule "${rule}" in --quota-prefix-bytes: ${problem}`),
     ))
+
+test('a slip that leaves a valid list looks mistyped, and usual prefixes do not', () => {
+  const separators = ['\uff0c', '\u3001', '\uff1b', '|', ':', '&', '\r', '\\', '']
+  const starts = [
+    '- ',
+    '-',
+    '\u2022 ',
+    '1. ',
+    '# ',
+    '[',
+    '{',
+    '\u201c',
+    '`',
+    '\u200b',
+    '=',
+    '$ROOT',
+    'RULES=',
+  ]
+  const slips = [
+    ...separators.flatMap((separator) => [`/a/=64KiB${separator}/b/=5`, `a=1GB${separator}b=5`]),
+    ...starts.map((start) => `${start}/a/=5`),
+    ...['\uff0fa\uff0f=5', '/a/\uff0a/=5', '\\a\\=5', '/a/==5', '/a/:=5', '/a/...=5', '/a/=1000/b/=5'],
+  ]
+  const isReported = (text: string): boolean => {
+    try {
+      return parsePrefixRules([text]).some(looksMistyped)
+    } catch {
+      return true
+    }
+  }
+  assert.deepEqual(
+    slips.filter((text) => !isReported(text)),
+    [],
+  )
+  const usual = [
+    '/a/*/',
+    '*/',
+    'a',
+    '/registry/x.k8s.io/',
+    '/env=prod/',
+    '/shard=1/',
+    'app:user:',
+    '/\u5e94\u7528/',
+    '/a_b-c@d/',
+  ]
+  assert.deepEqual(
+    usual.filter((prefix) => isReported(`${prefix}=5`)),
+    [],
+  )
+})
 
 test('an embedded member takes the rules as a list', () => {
   assert.equal(readMemberOptions({ quotaPrefixBytes: ['/a/=1KiB'] }).quotaPrefixRules[0]?.limitBytes, 1024)

@@ -1,10 +1,21 @@
-import { bytesOf, quote } from '@etcd-ts/api'
+import { bytesOf, quote, textOf } from '@etcd-ts/api'
 import type { PrefixRule } from '@etcd-ts/mvcc'
 import { ConfigError } from './diagnostics.ts'
 
 const PER_DIRECTORY = '*/'
 /** As in `512MiB`, `512Mi`, `1.5GB` or `1000`. */
 const SIZE = /^(\d+(?:\.\d+)?) ?(?:([KMGT])(i)?)?B?$/i
+/** What a slip leaves in a prefix. */
+const SLIPS = [
+  // A list marker, or the name of the flag.
+  /^[-+]/,
+  // Spaces, brackets, quotes, other separators, full-width punctuation, invisible characters, an unexpanded variable.
+  /[^\p{L}\p{M}\p{N}/_.:@+~=-]/u,
+  // Part of another rule, or an assignment. A directory such as `env=prod` is usual.
+  /=\/|[/:]=|=[\d.]+[KMGT]|=$|\/:$/i,
+  // An ellipsis or a regular expression for "everything below".
+  /\/\.+\+?$/,
+]
 
 /**
  * Parses the items of `--quota-prefix-bytes`, each of the form `PREFIX=SIZE`.
@@ -36,6 +47,11 @@ export function parsePrefixRules(items: readonly string[]): PrefixRule[] {
     patterns.add(pattern)
     return { prefix: bytesOf(prefix), isPerDirectory, limitBytes }
   })
+}
+
+/** Any bytes can be a prefix, so this is a reason for a warning, but not for an error. */
+export function looksMistyped({ prefix }: PrefixRule): boolean {
+  return SLIPS.some((slip) => slip.test(textOf(prefix)))
 }
 
 /** @returns NaN if the text is no size */

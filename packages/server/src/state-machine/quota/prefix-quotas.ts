@@ -2,7 +2,7 @@ import { ApiError, type etcdserverpb, quote, statusTable } from '@etcd-ts/api'
 import { GrpcError } from '@etcd-ts/grpc'
 import { type MvccStore, type PrefixAccount, type PrefixRule, patternOf } from '@etcd-ts/mvcc'
 import { type Clock, type Recursion, type Task, inSteps } from '@etcd-ts/platform'
-import type { ServerConfig } from '../../common/config/index.ts'
+import { type ServerConfig, looksMistyped } from '../../common/config/index.ts'
 import type { LimitLog, Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { Reservation } from '../../consensus/raft/proposals.ts'
@@ -244,12 +244,26 @@ export class PrefixQuotas {
     return new GrpcError(statusTable.prefixQuotaExceeded.code, message)
   }
 
-  /** The accounts, in descending order of the share of their limit that they use. */
-  fullestFirst(): PrefixAccount[] {
-    const shareOf = ({ bytes, rule }: PrefixAccount): number => bytes / rule.limitBytes
-    return this.#parts.store
-      .prefixAccounts()
-      .sort((a, b) => shareOf(b) - shareOf(a) || (a.name < b.name ? -1 : 1))
+  /** The first `countMax` of the wanted accounts, in descending order of the share of their limit that they use. */
+  fullest(countMax: number, isWanted: (account: PrefixAccount) => boolean = () => true): PrefixAccount[] {
+    // Each rule may have 10,000 accounts, and sorting them all would block the event loop.
+    const best: PrefixAccount[] = []
+    let last: PrefixAccount | undefined
+    for (const account of this.#parts.store.prefixAccounts()) {
+      if ((last !== undefined && fullestFirst(account, last) > 0) || !isWanted(account)) continue
+      if (best.push(account) < 2 * countMax) continue
+      best.sort(fullestFirst).length = countMax
+      last = best.at(-1)
+    }
+    return best.sort(fullestFirst).slice(0, countMax)
+  }
+
+  /** The fullest account of each rule under the rule's name, in the order of `fullest`. */
+  fullestOfEachRule(): PrefixAccount[] {
+    const byRule = new Map<PrefixRule, PrefixAccount>()
+    for (const account of this.#parts.store.prefixAccounts())
+      if (account.bytes > (byRule.get(account.rule)?.bytes ?? -1)) byRule.set(account.rule, account)
+    return [...byRule].map(([rule, { bytes }]) => ({ name: patternOf(rule), rule, bytes })).sort(fullestFirst)
   }
 
   /** How many requests each rule has rejected. */
@@ -257,16 +271,33 @@ export class PrefixQuotas {
     return [...this.#rejections].map(([rule, { total }]) => ({ rule: labelOf(patternOf(rule)), total }))
   }
 
-  /** A limit may be new, or lower than before the start. */
-  warnIfFull(): void {
-    const full = this.fullestFirst().filter(({ bytes, rule }) => bytes >= NEW_KEYS_SHARE * rule.limitBytes)
-    if (full.length === 0) return
-    this.#parts.logger.warn('prefixes have no room for new keys under --quota-prefix-bytes', {
-      count: full.length,
-      fullest: full.slice(0, 10).map(({ name }) => labelOf(name)),
+  /** A rule may be new, or its limit lower than before the start. */
+  warnAtStart(): void {
+    const { config, store, logger } = this.#parts
+    const used = new Set(this.fullestOfEachRule().flatMap(({ rule, bytes }) => (bytes > 0 ? rule : [])))
+    for (const rule of config.quotaPrefixRules)
+      if (!used.has(rule) && looksMistyped(rule))
+        logger.warn('a rule in --quota-prefix-bytes matches no key, and may be mistyped', {
+          prefix: labelOf(patternOf(rule)),
+          advice:
+            'write only PREFIX=SIZE for each rule, with ASCII commas between them, as in /a/=1GiB,/b/*/=64MiB',
+        })
+    const count = store.prefixAccounts().filter(isFull).length
+    if (count === 0) return
+    logger.warn('prefixes have no room for new keys under --quota-prefix-bytes', {
+      count,
+      fullest: this.fullest(10, isFull).map(({ name }) => labelOf(name)),
       advice: ADVICE,
     })
   }
+}
+
+function isFull({ bytes, rule }: PrefixAccount): boolean {
+  return bytes >= NEW_KEYS_SHARE * rule.limitBytes
+}
+
+function fullestFirst(a: PrefixAccount, b: PrefixAccount): number {
+  return b.bytes / b.rule.limitBytes - a.bytes / a.rule.limitBytes || (a.name < b.name ? -1 : 1)
 }
 
 /** An account's name as text. Clients choose the names of directories, so what is not printable is escaped, as Go quotes it. */
