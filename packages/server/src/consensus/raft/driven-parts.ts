@@ -1,5 +1,6 @@
 import type { Task } from '@etcd-ts/platform'
 import type { Entry, Message, Snapshot } from '@etcd-ts/raft'
+import type { PeerReleases } from '../membership/peer-releases.ts'
 import type { PeerTransport } from './transport.ts'
 
 /**
@@ -14,6 +15,7 @@ export interface DrivenParts {
   /** Asked in order, until one takes the message. */
   readonly proposalReviewers: readonly ProposalReviewer[]
   readonly v2Barrier: OutgoingFilter
+  readonly peerReleases: Pick<PeerReleases, 'withoutV2'>
 }
 
 export interface EntryApplier {

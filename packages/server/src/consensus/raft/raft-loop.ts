@@ -9,6 +9,7 @@ import {
   MessageType,
   type Raft,
   type Snapshot,
+  type Warning,
   type Write,
 } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
@@ -19,7 +20,9 @@ import { ApplyQueue } from './apply-queue.ts'
 import { assertDurable, assertOwnEntriesDurable } from './assert-durable.ts'
 import { CommitProbe } from './commit-probe.ts'
 import type { DrivenParts } from './driven-parts.ts'
+import { decoded } from './invalid-entry.ts'
 import { LogWriter } from './log-writer.ts'
+import { LostEntries } from './lost-entries.ts'
 import { PauseGuard } from './pause-guard.ts'
 import { ProposalQueue } from './proposal-queue.ts'
 import type { Proposals } from './proposals.ts'
@@ -76,6 +79,7 @@ export class RaftLoop {
   readonly #options: RaftLoopOptions
   readonly #raft: Raft
   readonly #raftLogger: RaftLogger
+  readonly #lostEntries: LostEntries
   readonly #writer: LogWriter
   readonly #reads: ReadIndex
   readonly #queue: ProposalQueue
@@ -110,6 +114,7 @@ export class RaftLoop {
     this.#options = options
     this.#raft = raft
     this.#raftLogger = new RaftLogger(raft, options.logger)
+    this.#lostEntries = new LostEntries(raft, options.electionTicks, options.logger)
     this.probe = new CommitProbe(requestIds)
     this.#writer = new LogWriter(hardState, wal, clock)
     this.#reads = new ReadIndex(requestIds, options.barrier, metrics.server.readIndexes)
@@ -369,6 +374,7 @@ export class RaftLoop {
 
   readonly #step = (message: Message): void => {
     this.#input(() => {
+      this.#raftLogger.receiving(message)
       const pausedMs = message.type === MessageType.MsgProp ? this.#pauseGuard.heldMs : 0
       if (pausedMs > 0 || !this.#raft.receive(message)) this.#queue.hold(message, pausedMs)
     })
@@ -463,6 +469,7 @@ export class RaftLoop {
       metrics.server.heartbeatSendFailures += this.#raft.membership.ids.length - 1
     this.#lastTickMs = nowMs
     if (!this.#isStopped) this.#pauseGuard.tick()
+    this.#lostEntries.tick()
     // An election waits for the syncs of its candidate and voters. Another would discard them, for ever on a slow disk.
     if (this.#raft.leader !== 0n || this.syncStalledMs === 0) this.#raft.tick()
     // Without this, the WAL of an idle member would not record that its last entries are committed.
@@ -510,11 +517,11 @@ export class RaftLoop {
 
   #handleEffects(): void {
     const { clock, heartbeatMs } = this.#options
-    this.#raftLogger.observeRole()
+    this.#raftLogger.observe()
     this.#observeLeader()
     for (let effects; (effects = this.#raft.takeEffects()) !== undefined;) {
       const { messages, write, committed, reads, warnings } = effects
-      for (const warning of warnings) this.#raftLogger.warn(warning)
+      for (const warning of warnings) this.#warn(warning)
       for (const { context, index } of reads)
         if (!this.probe.answer(context, index, clock.monotonicMs()))
           this.#reads.confirm(context, index, this.#appliedIndex)
@@ -527,6 +534,15 @@ export class RaftLoop {
     if (this.#applyQueue.isBusy || this.syncStalledMs > heartbeatMs) this.#reads.passUnapplied()
   }
 
+  #warn(warning: Warning): void {
+    if (warning.kind !== 'lostEntries') return this.#raftLogger.warn(warning)
+    // The releases of etcd without the v2 API, 3.6 and later, are also those that do not resend.
+    this.#lostEntries.found(
+      warning.index,
+      this.#driven.peerReleases.withoutV2(this.#raft.leader) === undefined,
+    )
+  }
+
   #send(messages: readonly Message[]): void {
     const { snapshots, transport, v2Barrier } = this.#driven
     const outgoing: Message[] = []
@@ -534,7 +550,7 @@ export class RaftLoop {
       assertDurable(message, this.#options.wal, this.term)
       this.#raftLogger.sending(message)
       if (message.type === MessageType.MsgSnap) snapshots.send(message)
-      else if (v2Barrier.passes(message)) outgoing.push(message)
+      else if (v2Barrier.passes(message) && this.#lostEntries.passes(message)) outgoing.push(message)
     }
     if (outgoing.length > 0) transport.send(outgoing)
   }
@@ -572,6 +588,7 @@ export class RaftLoop {
       return
     }
     if (write.snapshot !== undefined) {
+      this.#raftLogger.restored(write.snapshot)
       this.#installing = this.#install(write, write.snapshot)
       return
     }
@@ -636,9 +653,9 @@ export class RaftLoop {
 
   /** After any other removal, the voters that stay are also a quorum of the old configuration. */
   #removesLastPeer(entries: readonly Entry[]): boolean {
-    const removed = entries.flatMap(({ type, data }) => {
-      if (type !== EntryType.EntryConfChange || data === undefined) return []
-      const change = raftpb.ConfChange.decode(data)
+    const removed = entries.flatMap((entry) => {
+      if (entry.type !== EntryType.EntryConfChange || entry.data === undefined) return []
+      const change = decoded(entry, (data) => raftpb.ConfChange.decode(data))
       return change.type === raftpb.ConfChangeType.ConfChangeRemoveNode ? change.nodeId : []
     })
     for (const id of removed) this.#removedIds.add(id)

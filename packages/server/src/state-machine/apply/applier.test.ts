@@ -343,3 +343,46 @@ for (const { name, type, hex, problem } of [
     assert.throws(() => world.apply(Buffer.from(hex, 'hex'), type), { message })
   })
 }
+
+const header = { ID: 0x7f00_0000_0000_0001n, username: 'user' }
+const key = Buffer.from('key')
+const putOperation = { request: { case: 'requestPut', value: { key } } } as const
+const nestedOperation = { request: { case: 'requestTxn', value: { success: [putOperation] } } } as const
+const v3 = (request: etcdserverpb.InternalRaftRequestInit): Uint8Array =>
+  etcdserverpb.InternalRaftRequest.encode({ ...request, header })
+const v2 = (Path: string, Val: string): Uint8Array =>
+  etcdserverpb.Request.encode({ ID: 1n, Method: 'PUT', Path, Val })
+
+for (const [name, data] of Object.entries({
+  put: v3({ put: { key, value: key } }),
+  txn: v3({ txn: { compare: [{ key }], success: [putOperation] } }),
+  'large txn': v3({ txn: { success: Array.from({ length: 3000 }, () => nestedOperation) } }),
+  delete: v3({ deleteRange: { key } }),
+  compaction: v3({ compaction: { revision: 1n } }),
+  'lease grant': v3({ leaseGrant: { ID: 5n, TTL: 60n } }),
+  'lease checkpoint': v3({ leaseCheckpoint: { checkpoints: [{ ID: 5n }] } }),
+  alarm: v3({ alarm: { memberID: 1n } }),
+  role: v3({ authRoleGrantPermission: { name: 'role', perm: { key } } }),
+  'cluster version': v3({ clusterVersionSet: { ver: '3.5.0' } }),
+  downgrade: v3({ downgradeInfoSet: { enabled: true, ver: '3.5.0' } }),
+  attributes: v3({ clusterMemberAttrSet: { memberID: 1n, memberAttributes: { name: 'm1' } } }),
+  'v2 cluster version': v2('/0/version', '3.5.0'),
+  'v2 attributes': v2('/0/members/1/attributes', '{"name":"m1"}'),
+}))
+  void test(`an entry (${name}) with a wrong byte is applied, or fails with its index and the remedy`, async (context) => {
+    const world = await World.open(context)
+    three(world)
+    const unexplained = new Set<string>()
+    // The middle of a long entry only repeats its start.
+    for (const at of [...data.keys()].filter((each) => data.length < 100 || each < 16))
+      for (const byte of [0x02, 0x07, 0xff]) {
+        try {
+          world.apply(data.with(at, byte))
+        } catch (error) {
+          const { message } = error as Error
+          if (!/^log entry \d+ .* restore the cluster from a snapshot$/s.test(message))
+            unexplained.add(message)
+        }
+      }
+    assert.deepEqual([...unexplained], [])
+  })

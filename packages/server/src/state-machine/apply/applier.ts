@@ -12,7 +12,7 @@ import type { Requester } from '@etcd-ts/auth'
 import type { Backend, ConsistentIndex } from '@etcd-ts/backend'
 import type { Lease } from '@etcd-ts/lease'
 import type { DeleteRangeResult, PutResult, TxnResult } from '@etcd-ts/mvcc'
-import { type Task, messageOf } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import type { ConfState, Entry, Raft, SnapshotMetadata } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
 import { markSuspect } from '../corruption/suspect.ts'
@@ -29,6 +29,7 @@ import {
   envelopeOf,
   requesterOf,
 } from '../../consensus/raft/entry-codec.ts'
+import { InvalidEntry, decoded } from '../../consensus/raft/invalid-entry.ts'
 import type { Proposals } from '../../consensus/raft/proposals.ts'
 import type { RaftTracer } from '../../consensus/raft/raft-tracer.ts'
 import type { RequestIds } from '../../consensus/raft/request-id.ts'
@@ -146,11 +147,15 @@ export class Applier implements EntryApplier {
       tracer?.applying(entry.index)
       const isNew = entry.index > this.consistentIndex
       this.#operation = undefined
-      if (entry.type === raftpb.EntryType.EntryNormal) {
-        const task = this.#applyNormal(entry, isNew)
-        if (task !== undefined) yield* task
-      } else if (entry.type === raftpb.EntryType.EntryConfChange) this.#applyConfChange(entry, isNew)
-      else throw cannotApply(entry, `has unsupported type ${entry.type}`)
+      try {
+        if (entry.type === raftpb.EntryType.EntryNormal) {
+          const task = this.#applyNormal(entry, isNew)
+          if (task !== undefined) yield* task
+        } else if (entry.type === raftpb.EntryType.EntryConfChange) this.#applyConfChange(entry, isNew)
+        else throw new InvalidEntry(`has unsupported type ${entry.type}`)
+      } catch (error) {
+        throw error instanceof InvalidEntry ? error.at(entry) : error
+      }
       const endMs = slowApplies.applied(startMs, entry, this.#outcome)
       if (this.#operation !== undefined) this.#count(this.#operation, endMs - startMs)
       this.#outcome = undefined
@@ -180,7 +185,7 @@ export class Applier implements EntryApplier {
     // Fast path for replay, where most entries are already in the backend.
     if (!isNew && changesOnlyBackend(data)) return undefined
     if (isComplexTxn(data)) return this.#applyComplexTxn(data)
-    const envelope = envelopeOf(data, this.#parts.requestIds)
+    const envelope = this.#envelopeOf(data)
     if (envelope !== undefined) {
       const requestId = this.#parts.proposals.match(envelope.requestId, data)
       this.#operation = isPut(data) ? PUT : TXN
@@ -218,6 +223,14 @@ export class Applier implements EntryApplier {
     }
   }
 
+  #envelopeOf(data: Uint8Array): EntryEnvelope | undefined {
+    try {
+      return envelopeOf(data, this.#parts.requestIds)
+    } catch (error) {
+      throw InvalidEntry.undecodable(error)
+    }
+  }
+
   /** The entry's request. The proposing member reuses the one that it has already decoded. */
   #requestOf<Message, Init>(
     requestId: number,
@@ -226,7 +239,11 @@ export class Applier implements EntryApplier {
     codec: Codec<Message, Init>,
   ): Message {
     const kept = this.#parts.proposals.requestOf(requestId)
-    return (kept as Message | undefined) ?? codec.decode(data, messageAt, messageEnd)
+    try {
+      return (kept as Message | undefined) ?? codec.decode(data, messageAt, messageEnd)
+    } catch (error) {
+      throw InvalidEntry.undecodable(error)
+    }
   }
 
   #applyTxn(requestId: number, data: Uint8Array, envelope: EntryEnvelope): Task<void> {
@@ -236,7 +253,13 @@ export class Applier implements EntryApplier {
 
   *#applyComplexTxn(data: Uint8Array): Task<void> {
     this.#operation = TXN
-    const { txn, header, ID } = yield* decodeTxnEntry(data)
+    let request: etcdserverpb.InternalRaftRequest
+    try {
+      request = yield* decodeTxnEntry(data)
+    } catch (error) {
+      throw InvalidEntry.undecodable(error)
+    }
+    const { txn, header, ID } = request
     yield* this.#complete(this.#pendingIdOf(header?.ID ?? ID, data), this.#txn(txn!, requesterOf(header)))
   }
 
@@ -284,7 +307,10 @@ export class Applier implements EntryApplier {
       const { enabled, ver } = downgradeInfoSet
       return this.#membership.downgrade({ enabled, targetVersion: ver }, isNew)
     }
-    throw new Error(`log entry ${index} holds a request that this release cannot apply`)
+    throw new Error(
+      `log entry ${index} holds a request that this release cannot apply. If another member runs a later release, upgrade this one. ` +
+        'Otherwise find out which other program can reach the peer port, and restore the cluster from a snapshot',
+    )
   }
 
   /**
@@ -389,22 +415,6 @@ export class Applier implements EntryApplier {
     if (isNew) this.#membership.storeConfState(this.confState)
     proposals.resolve(requestId, cluster.members())
   }
-}
-
-function decoded<Content>(entry: Entry, decode: (data: Uint8Array) => Content): Content {
-  try {
-    return decode(entry.data ?? new Uint8Array())
-  } catch (error) {
-    throw cannotApply(entry, `cannot be decoded (${messageOf(error)})`)
-  }
-}
-
-/** Every member fails on the same entry, and again after a restart. */
-function cannotApply({ index }: Entry, problem: string): Error {
-  return new Error(
-    `log entry ${index} ${problem}. Neither etcd nor etcd-ts writes such an entry: ` +
-      'find out which other program can reach the peer port, and restore the cluster from a snapshot',
-  )
 }
 
 /** Whether the request also changes in-memory state, and so must be replayed after a restart. */

@@ -1,4 +1,4 @@
-import { ApiError, formatJson, hexId, parseJson, raftpb } from '@etcd-ts/api'
+import { ApiError, formatJson, hexId, parseJson, parseVersion, raftpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import {
   type Member,
@@ -27,7 +27,8 @@ import type { Removal } from '../../consensus/membership/removal.ts'
 import type { ClusterVersionMonitor, VersionGate } from '../../consensus/membership/cluster-version.ts'
 import type { StorageVersion } from '../../consensus/membership/storage-version.ts'
 import { isDowngrade, supportsClusterVersion } from '../../common/compat/supported-versions.ts'
-import { knownVersion, shortVersion } from '../../common/compat/version.ts'
+import { shortVersion } from '../../common/compat/version.ts'
+import { InvalidEntry } from '../../consensus/raft/invalid-entry.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { PeerTransport } from '../../consensus/raft/transport.ts'
 
@@ -146,6 +147,8 @@ export class MembershipApplier {
   /** Applies the name and client URLs that a member has published. @throws Error if the member never existed */
   attributes(id: bigint, attributes: MemberAttributes, isNew: boolean): void {
     const { cluster, logger } = this.#parts
+    if (cluster.member(id) === undefined && !cluster.isRemoved(id))
+      throw new InvalidEntry(`refers to unknown member ${hexId(id)}`)
     const member = cluster.applyAttributes(id, attributes)
     if (member === undefined) {
       logger.warn('skipped attributes update of removed member', {
@@ -160,7 +163,8 @@ export class MembershipApplier {
   /** Applies a cluster version. @throws Error if it is invalid or incompatible with this release */
   version(version: string, isNew: boolean): void {
     const { cluster, backend, logger, versionGate, storageVersion, memberId } = this.#parts
-    knownVersion(version) // rejects a malformed version before anything is changed
+    if (parseVersion(version) === undefined)
+      throw new InvalidEntry(`is invalid (${version} is not a version)`)
     const hasFallen = isDowngrade({ from: cluster.version, to: version })
     const ids = { 'cluster-id': hexId(cluster.id), 'local-member-id': hexId(memberId) }
     if (cluster.version === undefined)

@@ -1,8 +1,15 @@
 import { ApiError, type Proposal, type etcdserverpb } from '@etcd-ts/api'
-import { holdsV2Data, isV2Call, parseAttributes, versionSetBy } from '@etcd-ts/data-dir'
+import {
+  type MemberAttributes,
+  holdsV2Data,
+  isV2Call,
+  parseAttributes,
+  versionSetBy,
+} from '@etcd-ts/data-dir'
 import { V2Error, type V2Event, type V2Store } from '@etcd-ts/v2store'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { rulesAt } from '../../common/compat/rules.ts'
+import { InvalidEntry } from '../../consensus/raft/invalid-entry.ts'
 import type { Proposals } from '../../consensus/raft/proposals.ts'
 import type { MembershipApplier } from './membership-applier.ts'
 
@@ -79,7 +86,7 @@ export class V2Applier {
     if (prevExist === true) return store.update(path, { value, expirationNs, refresh })
     const memberId = ATTRIBUTES_PATH.exec(path)?.[1]
     if (memberId !== undefined) {
-      membership.attributes(BigInt(`0x${memberId}`), parseAttributes(value), isNew)
+      membership.attributes(BigInt(`0x${memberId}`), attributesIn(value), isNew)
       return undefined
     }
     if (path === VERSION_PATH) {
@@ -109,6 +116,14 @@ export function alignV2Index(
   if (!holdsV2Data(cluster.v2)) cluster.v2.skipTo(2 * entryIndex)
   // Older releases of etcd find an event by its distance from the oldest one, so they must not inherit a history with gaps.
   if (isDowngrade) cluster.v2.clearHistory()
+}
+
+function attributesIn(value: string): MemberAttributes {
+  try {
+    return parseAttributes(value)
+  } catch (error) {
+    throw InvalidEntry.undecodable(error)
+  }
 }
 
 function hasComparison({ PrevValue: prevValue, PrevIndex: prevIndex }: etcdserverpb.Request): boolean {

@@ -6,7 +6,7 @@ import {
   type StoredLog,
   proposalOf,
 } from '@etcd-ts/data-dir'
-import { membershipChangeOf } from '../../state-machine/apply/membership-applier.ts'
+import { decodeConfChange, membershipChangeOf } from '../../state-machine/apply/membership-applier.ts'
 import { V2Applier, alignV2Index } from '../../state-machine/apply/v2-applier.ts'
 import { Cluster, type MembershipChange } from '../../consensus/membership/cluster.ts'
 import {
@@ -15,6 +15,7 @@ import {
   wasLearnerAccepted,
 } from '../../consensus/membership/learner-limit.ts'
 import { changesOnlyBackend } from '../../consensus/raft/entry-codec.ts'
+import { InvalidEntry, decoded } from '../../consensus/raft/invalid-entry.ts'
 
 /**
  * Applies a log to the membership and the v2 store, without a running member.
@@ -40,7 +41,7 @@ export function replayCluster(
   for (const [at, entry] of entries.entries()) {
     if (entry.data === undefined) continue
     if (entry.type === raftpb.EntryType.EntryConfChange) {
-      const confChange = raftpb.ConfChange.decode(entry.data)
+      const confChange = decoded(entry, decodeConfChange)
       const change = membershipChangeOf(confChange)
       const acceptsLearner = (id: bigint): boolean => {
         const learnersMax = learnersMaxOf(confChange)
@@ -52,11 +53,15 @@ export function replayCluster(
       else hasSkipped = true
       continue
     }
-    const proposal = changesOnlyBackend(entry.data) ? undefined : proposalOf(entry)
+    const proposal = changesOnlyBackend(entry.data) ? undefined : decoded(entry, () => proposalOf(entry))
     if (proposal === undefined) continue
     alignV2Index(cluster, proposal, entry.index)
     if (proposal.kind === 'v2') {
-      v2.apply(-1, proposal.request, false)
+      try {
+        v2.apply(-1, proposal.request, false)
+      } catch (error) {
+        throw error instanceof InvalidEntry ? error.at(entry) : error
+      }
       continue
     }
     const { clusterVersionSet, clusterMemberAttrSet } = proposal.request
