@@ -6,6 +6,12 @@ import { compareVersions, knownVersion } from '../../common/compat/version.ts'
 
 const VERSION_LENGTH_MAX = 64
 
+const warnings = {
+  invalid: 'failed to parse cluster version of remote member',
+  tooLow: 'cluster version of remote member is not compatible; too low',
+  tooHigh: 'cluster version of remote member is not compatible; too high',
+}
+
 /**
  * A cluster is compatible if at least one peer reports a supported version, and none reports an unsupported one.
  * Unreachable peers are ignored. All peers are queried concurrently, so the wait is at most one timeout.
@@ -22,25 +28,27 @@ export async function compatibilityOf(
   const peers = responses.flatMap((peer) =>
     peer === undefined ? [] : { ...peer, kind: classify(peer.cluster) },
   )
-  for (const peer of peers.filter(({ kind }) => kind === 'unsupported' || kind === 'invalid')) {
-    question.logger.warn('a peer reports a cluster version that this member does not support', {
-      'remote-member-id': hexId(peer.memberId),
-      'remote-member-cluster-version': peer.cluster.slice(0, VERSION_LENGTH_MAX),
+  const { logger } = question
+  for (const { memberId: peerId, cluster, kind } of peers) {
+    if (kind === 'supported' || kind === 'undecided') continue
+    const fields = {
+      'remote-member-id': hexId(peerId),
+      'remote-member-cluster-version': cluster.slice(0, VERSION_LENGTH_MAX),
       'minimum-cluster-version-supported': MIN_CLUSTER_VERSION,
       'maximum-cluster-version-supported': COMPAT_CLUSTER_VERSION,
-    })
+    }
+    logger.warn(warnings[kind], fields)
+    logger.warn('a peer reports a cluster version that this member does not support', fields)
   }
   const kinds = new Set(peers.map(({ kind }) => kind))
-  if (kinds.has('unsupported')) return 'incompatible'
+  if (kinds.has('tooLow') || kinds.has('tooHigh')) return 'incompatible'
   if (kinds.has('supported')) return 'compatible'
   return kinds.has('undecided') ? 'undecided' : 'incompatible'
 }
 
-function classify(clusterVersion: string): 'supported' | 'unsupported' | 'undecided' | 'invalid' {
+function classify(clusterVersion: string): 'supported' | 'undecided' | keyof typeof warnings {
   const version = parseVersion(clusterVersion)
   if (version === undefined) return clusterVersion === 'not_decided' ? 'undecided' : 'invalid'
-  const isInRange =
-    compareVersions(knownVersion(MIN_CLUSTER_VERSION), version) <= 0 &&
-    compareVersions(version, knownVersion(COMPAT_CLUSTER_VERSION)) <= 0
-  return isInRange ? 'supported' : 'unsupported'
+  if (compareVersions(version, knownVersion(MIN_CLUSTER_VERSION)) < 0) return 'tooLow'
+  return compareVersions(version, knownVersion(COMPAT_CLUSTER_VERSION)) > 0 ? 'tooHigh' : 'supported'
 }

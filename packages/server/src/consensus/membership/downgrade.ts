@@ -76,7 +76,10 @@ export class Downgrades {
       await proposer.proposeAndWait({ downgradeInfoSet: { enabled: true, ver } })
       return version
     } catch (error) {
-      logger.warn('cannot start the downgrade', { error: messageOf(error) })
+      logger.warn('reject downgrade request', {
+        error: messageOf(error),
+        detail: 'cannot start the downgrade',
+      })
       throw error
     }
   }

@@ -101,11 +101,13 @@ export class CompactionCheck {
         continue
       }
       skipped.push(hexId(member.id))
-      logger[isGated ? 'warn' : 'debug']('a peer has no comparable compaction hash', {
+      logger[isGated ? 'warn' : 'debug']("Skipped peer's hash", {
         'number-of-peers': peers.length,
         'leader-id': hexId(memberId),
         'peer-id': hexId(member.id),
-        reason: typeof result === 'string' ? 'no response' : 'its previous compaction differs',
+        reason:
+          typeof result === 'string' ? 'no response' : "the peer's CompactRevision doesn't match leader's",
+        detail: 'a peer has no comparable compaction hash',
       })
     }
     if (holders.size > 1) return this.#report(own, holders, peers.length + 1)
@@ -143,8 +145,12 @@ export class CompactionCheck {
     metrics.mvcc.hashChecks.compaction.mismatch++
     if (majority === undefined)
       logger.error(
-        'Detected compaction hash mismatch; no hash has a majority, so the corrupt member is unknown',
-        leader,
+        'Detected compaction hash mismatch but cannot identify the corrupted members, so intentionally set the memberID as 0',
+        {
+          ...leader,
+          detail:
+            'Detected compaction hash mismatch; no hash has a majority, so the corrupt member is unknown',
+        },
       )
     for (const [hash, ids] of others)
       logger.error('Detected compaction hash mismatch', {

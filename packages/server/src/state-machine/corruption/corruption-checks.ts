@@ -22,12 +22,26 @@ export interface CorruptionParts extends CompactionCheckParts {
   readonly clock: Clock
 }
 
-/** Why the initial check has skipped a peer. One that did not respond has already been logged. */
-const skipWarnings: Readonly<Record<NoHash | 'otherCompaction', string | undefined>> = {
-  futureRevision: 'a peer has not yet reached the revision to compare',
-  compacted: 'a peer has already compacted the revision to compare',
-  otherCompaction: "a peer's hash is not comparable, because its last compaction differs",
-  clusterIdMismatch: 'cluster ID mismatch',
+interface Warning {
+  readonly message: string
+  readonly detail?: string
+}
+
+/** Why the initial check has skipped a peer: etcd's message, and what it means. One that did not respond has already been logged. */
+const skipWarnings: Readonly<Record<NoHash | 'otherCompaction', Warning | undefined>> = {
+  futureRevision: {
+    message: 'cannot fetch hash from slow remote peer',
+    detail: 'a peer has not yet reached the revision to compare',
+  },
+  compacted: {
+    message: 'cannot fetch hash from remote peer; local member is behind',
+    detail: 'a peer has already compacted the revision to compare',
+  },
+  otherCompaction: {
+    message: 'found different compact revision values from remote peer',
+    detail: "a peer's hash is not comparable, because its last compaction differs",
+  },
+  clusterIdMismatch: { message: 'cluster ID mismatch' },
   noResponse: undefined,
 }
 
@@ -69,17 +83,18 @@ export class CorruptionChecks {
     const verdict = judgeHashes({ memberId, own, responses: await this.#requestHashes(own.revision) })
     for (const response of [...verdict.incomparable, ...verdict.dissents]) {
       const { member, endpoint, result } = response
-      const text =
+      const warning: Warning | undefined =
         'conflict' in response
-          ? 'found different hash values from remote peer'
+          ? { message: 'found different hash values from remote peer' }
           : skipWarnings[typeof result === 'string' ? result : 'otherCompaction']
-      if (text === undefined) continue
-      logger.warn(text, {
+      if (warning === undefined) continue
+      logger.warn(warning.message, {
         ...local,
         ...hashFields('local-member', own.revision, own),
         'remote-peer-id': hexId(member.id),
         'remote-peer-endpoints': [endpoint],
         ...(typeof result === 'string' ? {} : hashFields('remote-peer', result.currentRevision, result)),
+        detail: warning.detail,
       })
     }
     const skipped = this.#count('initial', verdict)
@@ -99,7 +114,11 @@ export class CorruptionChecks {
 
   /** Compares the current hashes of all members every `intervalMs`, until `signal` aborts. */
   runPeriodic(intervalMs: number, signal: AbortSignal): Promise<void> {
-    const texts = { enabled: 'enabled corruption checking', failed: 'failed to compare hashes' }
+    const texts = {
+      enabled: 'enabled corruption checking',
+      failed: 'failed to check hash KV',
+      detail: 'failed to compare hashes',
+    }
     return this.#repeat(intervalMs, signal, texts, async () => {
       if (this.#parts.loop.isLeader) await this.periodicCheck()
     })
@@ -120,7 +139,7 @@ export class CorruptionChecks {
   async #repeat(
     intervalMs: number,
     signal: AbortSignal,
-    texts: { readonly enabled: string; readonly failed: string },
+    texts: { readonly enabled: string; readonly failed: string; readonly detail?: string },
     check: () => Promise<void>,
   ): Promise<void> {
     if (intervalMs <= 0) return
@@ -130,7 +149,7 @@ export class CorruptionChecks {
       try {
         await check()
       } catch (error) {
-        logger.warn(texts.failed, { error: messageOf(error) })
+        logger.warn(texts.failed, { error: messageOf(error), detail: texts.detail })
       }
     }
   }

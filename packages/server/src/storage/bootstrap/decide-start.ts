@@ -125,20 +125,19 @@ function explainDiscovery(error: unknown, config: ServerConfig, logger: Logger):
   const { url, v3 } = config.discovery
   const fields = { 'discovery-token': url === '' ? v3.token : url, error: messageOf(error) }
   const reason = error instanceof DiscoveryError ? error.reason : undefined
-  // The first line of each case is etcd's, because operators search for it.
   if (reason === 'duplicateId') {
     const member = { name: config.name, 'data-dir': config.dataDir, ...fields }
     logger.warn('member has been registered with discovery service', member)
+    logger.warn('but could not find valid cluster configuration', { 'data-dir': config.dataDir })
     logger.warn('its data directory is empty: set --data-dir to the directory of its earlier start')
+    logger.warn('check data dir if previous bootstrap succeeded')
     logger.warn('or use a new discovery token if previous bootstrap failed')
     return
   }
-  logger.warn(
-    reason === 'duplicateName'
-      ? 'member with duplicated name has already been registered'
-      : 'failed to bootstrap; discovery token was already used',
-    fields,
-  )
+  if (reason === 'duplicateName') {
+    logger.warn('member with duplicated name has already been registered', fields)
+    logger.warn('cURL the discovery token URL for details')
+  } else logger.warn('failed to bootstrap; discovery token was already used', fields)
   logger.warn('do not reuse discovery token; generate a new one to bootstrap a cluster')
 }
 

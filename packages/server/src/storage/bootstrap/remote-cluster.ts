@@ -12,6 +12,13 @@ export interface RemoteCluster {
 
 const ID_MAX = (1n << 64n) - 1n
 
+/** By what is missing or invalid. */
+const warnings = {
+  response: 'failed to get cluster response',
+  members: 'failed to unmarshal cluster response',
+  clusterId: 'failed to parse cluster ID',
+}
+
 /**
  * Requests the member list from each URL in turn and returns the first valid response.
  *
@@ -33,8 +40,10 @@ export async function fetchMembers(
       // A member that is still joining returns an empty list, so keep trying the others.
       hasJoining = true
     } catch (error) {
-      const warning = error instanceof InvalidResponse ? error.warning : 'failed to get cluster response'
-      logger?.warn(warning, { address, error: messageOf(error) })
+      logger?.warn(warnings[error instanceof InvalidResponse ? error.part : 'response'], {
+        address,
+        error: messageOf(error),
+      })
     }
   }
   throw new Error(
@@ -45,12 +54,11 @@ export async function fetchMembers(
 }
 
 class InvalidResponse extends Error {
-  /** The log line for this kind of fault. */
-  readonly warning: string
+  readonly part: keyof typeof warnings
 
-  constructor(warning: string, cause: unknown) {
+  constructor(part: keyof typeof warnings, cause: unknown) {
     super(messageOf(cause), { cause })
-    this.warning = warning
+    this.part = part
   }
 }
 
@@ -60,11 +68,11 @@ export function clusterIn(response: PeerResponse): RemoteCluster {
   try {
     members = membersIn(response)
   } catch (error) {
-    throw new InvalidResponse('failed to unmarshal cluster response', error)
+    throw new InvalidResponse('members', error)
   }
   const clusterId = parseHexId(response.headers['x-etcd-cluster-id'] ?? '')
   if (clusterId !== undefined) return { clusterId, members }
-  throw new InvalidResponse('failed to parse cluster ID', 'the response has no cluster ID')
+  throw new InvalidResponse('clusterId', 'the response has no cluster ID')
 }
 
 function membersIn({ status, body }: PeerResponse): readonly Member[] {

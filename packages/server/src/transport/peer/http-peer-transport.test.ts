@@ -438,6 +438,15 @@ for (const { name, answer, from = 1n } of [
   })
 }
 
+void test("a post to another cluster is logged in etcd's words", async (context) => {
+  const a = await TestMember.start(context, 1n)
+  const answer = head('412 Precondition Failed', { 'X-Etcd-Cluster-ID': 'def' }, 'cluster ID mismatch\n')
+  const url = await serveRaw(context, (socket) => void socket.once('data', () => socket.end(answer)))
+  a.transport.addRemote(2n, [url])
+  a.transport.send([messageFrom(1n, 2n, MessageType.MsgPreVote)])
+  await a.untilLogged('request sent was ignored due to cluster ID mismatch')
+})
+
 void test('a POST to an unresponsive peer fails, as do those queued too long behind it', async (context) => {
   const a = await TestMember.start(context, 1n, { clock: new FastClock() })
   const url = await serveRaw(context, (socket) => void socket.resume())

@@ -108,7 +108,7 @@ export class HttpPeerTransport implements PeerTransport {
   addRemote(id: bigint, peerUrls: readonly string[]): void {
     if (this.#isStopped || !this.#isOther(id) || this.#peers.has(id) || this.#remotes.has(id)) return
     if (this.#options.cluster.isRemoved(id) || this.#remotes.size >= REMOTES_MAX) return
-    const { local, tls, limits, barrier, clock } = this.#context
+    const { local, tls, limits, barrier, clock, logger } = this.#context
     const addresses = new PeerAddresses(peerUrls)
     if (addresses.all[0] === undefined) return
     const pipeline = new Pipeline({
@@ -118,6 +118,7 @@ export class HttpPeerTransport implements PeerTransport {
       limits,
       barrier,
       clock,
+      logger,
       metrics: this.#context.metricsOf(id),
       status: undefined,
       onUnreachable: () => this.#reportUnreachable(id),

@@ -16,9 +16,10 @@ export function localAddressOf(
     .map(({ hostname }) => hostname)
     .find((host) => isIP(host) !== 0 && !unsuitable.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4'))
   if (address !== undefined) logger.info('setting member local address', { LocalAddr: address })
-  else
-    logger.warn('no advertised peer URL has an IP address that can be the source of connections', {
-      'advertise-peer-urls': advertisePeerUrls.map(({ text }) => text),
-    })
+  else {
+    const fields = { 'advertise-peer-urls': advertisePeerUrls.map(({ text }) => text) }
+    logger.warn('unable to set a member local address due to lack of suitable local addresses', fields)
+    logger.warn('no advertised peer URL has an IP address that can be the source of connections', fields)
+  }
   return address
 }

@@ -225,6 +225,7 @@ export class Peer {
         tls,
         limits,
         clock,
+        logger,
         signal: this.#stopped.signal,
         onRemoved: () => this.#context.removedFromCluster(this.id),
         onSent: (sizeBytes) => {

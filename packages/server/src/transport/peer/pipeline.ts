@@ -1,7 +1,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Barrier, Clock } from '@etcd-ts/platform'
-import { raftpb } from '@etcd-ts/api'
+import { hexId, raftpb } from '@etcd-ts/api'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import type { PeerMetrics } from '../../common/metrics/index.ts'
 import { Backoff } from './backoff.ts'
@@ -17,6 +17,7 @@ import {
   type PeerAddresses,
   dialPeer,
 } from './peer-address.ts'
+import type { Logger } from '../../common/log/index.ts'
 import type { PeerStatus } from './peer-status.ts'
 import { readShortBody } from './bodies.ts'
 
@@ -38,6 +39,7 @@ export interface PipelineOptions {
   readonly limits: DialLimits
   readonly barrier: Barrier
   readonly clock: Clock
+  readonly logger: Logger
   readonly metrics: PeerMetrics
   /** Undefined for a member that is not in the applied membership yet. */
   readonly status: PeerStatus | undefined
@@ -164,7 +166,7 @@ export class Pipeline {
     request.once('response', (response) => {
       // The name may have led to another member. Only a new connection looks it up again.
       if (response.statusCode !== 204) request.shouldKeepAlive = false
-      barrier.watch(readPostResponse(response, message, local, this.#options.onRemoved).then(done, done))
+      barrier.watch(readPostResponse(response, message, this.#options).then(done, done))
     })
     request.end(body)
   }
@@ -192,8 +194,7 @@ function isHeartbeat({ type }: Message): boolean {
 export async function readPostResponse(
   response: IncomingMessage,
   posted: Message,
-  local: LocalIdentity,
-  onRemoved: () => void,
+  { local, logger, onRemoved }: Pick<PipelineOptions, 'local' | 'logger' | 'onRemoved'>,
 ): Promise<Error | undefined> {
   const body = await readShortBody(response)
   if (saysBadCertificate(response.headers)) return new Error(BAD_CERTIFICATE)
@@ -201,6 +202,12 @@ export async function readPostResponse(
     case 204:
       return undefined
     case 412:
+      if (body.trimEnd() === 'cluster ID mismatch')
+        logger.error('request sent was ignored due to cluster ID mismatch', {
+          'remote-peer-id': hexId(posted.to),
+          'remote-peer-cluster-id': response.headers['x-etcd-cluster-id'] ?? '',
+          'local-member-cluster-id': hexId(local.clusterId),
+        })
       return new Error(body)
     case 403:
       // A 403 from a proxy, or from an unrelated process at a stale address, must not stop this member.

@@ -11,6 +11,7 @@ import { fieldChunks, raftpb } from '@etcd-ts/api'
 import type { DatabaseExport } from '@etcd-ts/backend'
 import type { Clock } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
+import type { Logger } from '../../common/log/index.ts'
 import { type LocalIdentity, SNAPSHOT_PATHS, requestHeaders } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
 import { type DialLimits, type PeerAddress, type PeerTls, dialPeer } from './peer-address.ts'
@@ -34,6 +35,7 @@ export interface SnapshotPostOptions {
   readonly tls: PeerTls | undefined
   readonly limits: DialLimits
   readonly clock: Clock
+  readonly logger: Logger
   readonly onRemoved: () => void
   readonly onSent: (sizeBytes: number) => void
   readonly signal: AbortSignal
@@ -70,7 +72,7 @@ export async function postSnapshot(
     const isSent = await Promise.race([sending.then(() => true), response.then(() => false)])
     deadline.cancel()
     await withDeadline(clock, request, async () => {
-      const error = await readPostResponse(await response, message, local, options.onRemoved)
+      const error = await readPostResponse(await response, message, options)
       if (error !== undefined) throw error
       if (!isSent) throw new Error('the peer responded before the snapshot was fully sent')
     })

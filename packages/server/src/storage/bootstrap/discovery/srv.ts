@@ -38,12 +38,30 @@ export async function clusterFromRecords(self: Self, resolver: Resolver, logger:
   const results = await Promise.all(
     services.map(async (service) => {
       const findings = await lookUp(service, self, resolver).catch((error: unknown) => [messageOf(error)])
-      return summarize(service, findings, self.name)
+      const { nodes, error } = summarize(service, findings, self.name)
+      logger.info(
+        service.scheme === 'https'
+          ? 'get cluster for etcd-server-ssl SRV'
+          : 'get cluster for etcd-server SRV',
+        {
+          'service-scheme': service.scheme,
+          'service-name': service.name,
+          'server-name': self.name,
+          'discovery-srv': self.discovery.srvDomain,
+          'advertise-peer-urls': self.advertisePeerUrls.map(({ text }) => text),
+          'found-cluster': nodes,
+          error,
+        },
+      )
+      return { nodes, error }
     }),
   )
   const nodes = results.flatMap((result) => result.nodes)
   const error = results.flatMap((result) => result.error ?? []).join('; ')
-  if (error !== '') logger.warn('an SRV lookup has found no peers', { error })
+  if (error !== '') {
+    logger.warn('failed to resolve during SRV discovery', { error })
+    logger.warn('an SRV lookup has found no peers', { error })
+  }
   for (const node of nodes) logger.info('got bootstrap from DNS for etcd-server', { node })
   if (nodes.some((node) => node.startsWith(`${self.name}=`))) return nodes.join(',')
   const missing = `cannot find local etcd member ${quote(self.name)} in SRV records`

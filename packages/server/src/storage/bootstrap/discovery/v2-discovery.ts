@@ -149,10 +149,11 @@ class V2Discovery {
   #retried<T>(step: string, request: () => Promise<T>): Promise<T> {
     return this.#backoff.retried(step, request, (error) => {
       if (!(error instanceof V2UnavailableError)) throw error
-      this.#search.logger.warn('a request to the discovery service has failed', {
+      this.#search.logger.warn('failed to get from discovery server', {
         ...this.#fields,
         path: this.#token,
         error: messageOf(error),
+        detail: 'a request to the discovery service has failed',
       })
     })
   }
