@@ -12,7 +12,7 @@ const record = readRecord(recordDirectory)
 void test('the build keeps the recorded public surface, and the record has all of it', async (t) => {
   const surface = await surfaceOfBuild(t)
   assert.deepEqual(breaksBetween(record, surface), [])
-  for (const part of ['declarations', 'names'] as const)
+  for (const part of ['declarations', 'names', 'logMessages'] as const)
     assert.ok(
       surface[part] === record[part],
       `The ${part} have changed. Run \`npm run surface\` and commit the result.`,
@@ -24,26 +24,32 @@ void test('docs/internals/formats/peer-headers.md has a row for each header that
   assert.deepEqual(page.match(/(?<=^\| `)x-etcd-ts-[\w-]+/gm)?.sort(), ownHeaders())
 })
 
-void test('an update refuses a removed export, a narrowed type and a removed flag', tier('long'), (t) => {
-  const directory = makeTempDir(t)
-  cpSync(recordDirectory, directory, { recursive: true })
-  const breaks = updateRecord(directory, {
-    declarations: record.declarations
-      .replace(/(export \{.*) startCluster,/, '$1')
-      .replace('probesDisks?: boolean', 'probesDisks?: true'),
-    names: record.names.replace(' --keep-running', ''),
-  })
-  assert.deepEqual(breaks.sort(), [
-    'DiagnoseOptions.probesDisks can no longer be false',
-    'command etcdctl lock --keep-running is removed',
-    'server.startCluster is removed',
-  ])
-  assert.deepEqual(readRecord(directory), record)
+void test(
+  'an update refuses a removed export, a narrowed type, a removed flag and a reworded log message',
+  tier('long'),
+  (t) => {
+    const directory = makeTempDir(t)
+    cpSync(recordDirectory, directory, { recursive: true })
+    const breaks = updateRecord(directory, {
+      declarations: record.declarations
+        .replace(/(export \{.*) startCluster,/, '$1')
+        .replace('probesDisks?: boolean', 'probesDisks?: true'),
+      names: record.names.replace(' --keep-running', ''),
+      logMessages: record.logMessages.replace('failed to check hash KV', 'failed to compare hashes'),
+    })
+    assert.deepEqual(breaks.sort(), [
+      'DiagnoseOptions.probesDisks can no longer be false',
+      'command etcdctl lock --keep-running is removed',
+      'server.startCluster is removed',
+      'the log message "warn: failed to check hash KV" is removed',
+    ])
+    assert.deepEqual(readRecord(directory), record)
 
-  const extended = { ...record, names: `${record.names}command etcdctl new: --flag\n` }
-  assert.deepEqual(updateRecord(directory, extended), [])
-  assert.deepEqual(readRecord(directory), extended)
-})
+    const extended = { ...record, names: `${record.names}command etcdctl new: --flag\n` }
+    assert.deepEqual(updateRecord(directory, extended), [])
+    assert.deepEqual(readRecord(directory), extended)
+  },
+)
 
 /** `«before→after»` marks the change. */
 const BREAKING = [

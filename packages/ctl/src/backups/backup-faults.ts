@@ -9,10 +9,12 @@ export function warnOfFaults(backups: Backups, faults: RestorePoint['faults'], l
     })
   }
   for (const { path, offset, isCorrupt } of faults) {
-    let text = 'the newest change file ends with an incomplete write, which is ignored'
-    if (isCorrupt)
-      text = 'a change file is corrupt; leases and compactions that were recorded there are missing'
-    if (offset === undefined) text = 'the newest change file is missing'
+    const text =
+      offset === undefined
+        ? 'the newest change file is missing'
+        : isCorrupt
+          ? 'a change file is corrupt; leases and compactions that were recorded there are missing'
+          : 'the newest change file ends with an incomplete write, which is ignored'
     logger.warn(text, { path, offset })
   }
 }
