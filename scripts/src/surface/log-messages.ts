@@ -14,7 +14,7 @@ const TAKE_LEVEL = ['note', 'logLine', 'event']
 export function logMessages(): string {
   const values = new Values(sourcePaths())
   const lines = values.calls.flatMap((call) => {
-    const { expression: callee, arguments: [first, second] = [] } = call
+    const [callee, [first, second]] = [call.expression, call.arguments]
     const name = nameOf(callee)?.text ?? ''
     if (first === undefined) return []
     const [levels, message] = TAKE_LEVEL.includes(name)

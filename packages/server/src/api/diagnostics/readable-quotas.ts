@@ -46,12 +46,10 @@ export function readablePrefixes(
   authStore: ReadableQuotasParts['authStore'],
   requester: Requester | undefined,
 ): (prefix: string) => boolean {
-  const parts = authStore
-    .readableParts(requester, ZERO, ZERO)
-    .map(({ key, rangeEnd }) => ({
-      from: latin1(key),
-      to: isOpenEnd(rangeEnd) ? undefined : latin1(rangeEnd),
-    }))
+  const parts = authStore.readableParts(requester, ZERO, ZERO).map(({ key, rangeEnd }) => ({
+    from: latin1(key),
+    to: isOpenEnd(rangeEnd) ? undefined : latin1(rangeEnd),
+  }))
   return (prefix) => {
     for (const { from, to } of parts) {
       if (from > (prefix || '\0')) return false

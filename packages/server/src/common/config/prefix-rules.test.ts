@@ -62,7 +62,9 @@ test('a slip that leaves a valid list looks mistyped, and usual prefixes do not'
   const slips = [
     ...separators.flatMap((separator) => [`/a/=64KiB${separator}/b/=5`, `a=1GB${separator}b=5`]),
     ...starts.map((start) => `${start}/a/=5`),
-    ...['\uff0fa\uff0f=5', '/a/\uff0a/=5', '\\a\\=5', '/a/==5', '/a/:=5', '/a/...=5', '/a/=1000/b/=5'],
+    ...['\uff0fa\uff0f', '/a/\uff0a/', '\\a\\', '/a/=', '/a/:', '/a/...', '/a/=1000/b/'].map(
+      (prefix) => `${prefix}=5`,
+    ),
   ]
   const isReported = (text: string): boolean => {
     try {

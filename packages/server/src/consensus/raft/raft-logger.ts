@@ -75,7 +75,7 @@ export class RaftLogger {
       this.#logger.debug(
         `${this.#name} received ${messageTypeName(type)}${reject ? ' rejection' : ''} from ${hexId(from)} at term ${term}`,
       )
-    else if (type === MessageType.MsgTimeoutNow && role === 'follower')
+    else if (type === MessageType.MsgTimeoutNow && role === 'follower' && !this.#raft.isReluctant)
       this.#logger.debug(
         `${this.#name} [term ${term}] received MsgTimeoutNow from ${hexId(from)} and starts an election to get leadership.`,
       )
