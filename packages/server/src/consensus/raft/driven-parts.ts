@@ -1,6 +1,5 @@
 import type { Task } from '@etcd-ts/platform'
 import type { Entry, Message, Snapshot } from '@etcd-ts/raft'
-import type { PeerReleases } from '../membership/peer-releases.ts'
 import type { PeerTransport } from './transport.ts'
 
 /**
@@ -15,7 +14,8 @@ export interface DrivenParts {
   /** Asked in order, until one takes the message. */
   readonly proposalReviewers: readonly ProposalReviewer[]
   readonly v2Barrier: OutgoingFilter
-  readonly peerReleases: Pick<PeerReleases, 'withoutV2'>
+  /** `withoutV2` returns the version of a peer that runs etcd 3.6 or later. */
+  readonly peerReleases: { withoutV2(id: bigint): string | undefined }
 }
 
 export interface EntryApplier {
