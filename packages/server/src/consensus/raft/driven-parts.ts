@@ -14,6 +14,8 @@ export interface DrivenParts {
   /** Asked in order, until one takes the message. */
   readonly proposalReviewers: readonly ProposalReviewer[]
   readonly v2Barrier: OutgoingFilter
+  /** `withoutV2` returns the version of a peer that runs etcd 3.6 or later. */
+  readonly peerReleases: { withoutV2(id: bigint): string | undefined }
 }
 
 export interface EntryApplier {
