@@ -48,6 +48,6 @@ export interface V2Reading {
   readonly text: string
   /** The chunks that follow `text`; undefined if `text` is complete. */
   readonly rest: Iterator<string> | undefined
-  /** Formats the same JSON again, from its start. It may be called later only if there is a `rest`. */
-  readonly again: () => Iterator<string>
+  /** JSON of the same size, in the order that is fastest to format. It may be called later only if there is a `rest`. */
+  readonly reordered: () => Iterator<string>
 }

@@ -139,16 +139,17 @@ export class V2Store {
   ): V2Reading {
     return this.#counted(recursive ? 'getRecursive' : 'get', () => {
       const names = namesOf(path)
-      const options = { recursive, sorted, nowNs: this.#nowNs() }
+      const nowNs = this.#nowNs()
       const found = this.#find(names)
-      const again = (): Generator<string> =>
-        eventChunks({ action: 'get', node: listNode(pathOf(names), found, options) }, prefix)
-      const texts = again()
+      const format = (sorted: boolean): Generator<string> =>
+        eventChunks({ action: 'get', node: listNode(pathOf(names), found, { recursive, sorted, nowNs }) }, prefix)
+      const reordered = (): Generator<string> => format(true)
+      const texts = format(sorted)
       const text = texts.next().value as string
       const next = texts.next()
-      if (next.done === true) return { index: this.#index, text, rest: undefined, again }
+      if (next.done === true) return { index: this.#index, text, rest: undefined, reordered }
       this.#tree.freeze()
-      return { index: this.#index, text: text + next.value, rest: texts, again }
+      return { index: this.#index, text: text + next.value, rest: texts, reordered }
     })
   }
 

@@ -8,6 +8,7 @@ import { Barrier, messageOf } from '@etcd-ts/platform'
 import { parseUrl } from '../../common/config/index.ts'
 import { Listener } from '../../transport/listen/listener.ts'
 import { createHttpServer, serveByNode } from './node-server.ts'
+import { cancelOnHalfClose } from './responses.ts'
 import { collectBody } from './whole-body.ts'
 
 const MEBIBYTE = 1024 * 1024
@@ -68,6 +69,7 @@ void test('an exception in a listener of the socket closes one connection', asyn
 void test('pipelined requests start one at a time, and each that has started is closed', async (t) => {
   const open = new Map<string, ServerResponse>()
   const { send } = await start(t, ({ url = '' }, response) => {
+    cancelOnHalfClose(response)
     open.set(
       url,
       response.on('close', () => open.delete(url)),

@@ -9,6 +9,7 @@ import { failingBarrier } from '../../common/log/testing/failing-barrier.ts'
 import { collectBody } from './whole-body.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 import { PlainServer } from './plain-server.ts'
+import { cancelOnHalfClose } from './responses.ts'
 
 type Handler = (request: HttpRequest, response: HttpResponse) => void
 
@@ -230,6 +231,7 @@ void test('a client that ends its side still gets its answer, and no endless one
   endless.send(request('/plain/b'))
   const events = await asked.response(2)
   events.flushHeaders()
+  cancelOnHalfClose(events)
   await endless.until((text) => text.includes('chunked'))
   endless.socket.end()
   await endless.ended()

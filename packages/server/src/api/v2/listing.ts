@@ -10,8 +10,8 @@ interface Listing {
   readonly text: string
   /** What follows `text`. */
   readonly rest: Iterator<string>
-  /** Formats the whole listing again. Without it the size is unknown, so each part is an HTTP chunk of its own. */
-  readonly again?: () => Iterator<string>
+  /** Formats the whole listing once more, in any order. Without it the size is unknown, and each part is an HTTP chunk. */
+  readonly reordered?: () => Iterator<string>
 }
 
 /** Larger responses are written in parts of about this size. */
@@ -27,22 +27,22 @@ function schedule({ scheduler, barrier }: ListingParts, response: HttpResponse, 
 }
 
 /** A large listing is formatted twice, first only for its size. That takes no memory, whereas each client's copy would. */
-function* begin(parts: ListingParts, response: HttpResponse, { text, rest, again }: Listing): Task<void> {
+function* begin(parts: ListingParts, response: HttpResponse, { text, rest, reordered }: Listing): Task<void> {
   for (; text.length < PART_CHARS; yield) {
     const next = rest.next()
     if (next.done === true) return void response.end(`${text}\n`)
     text += next.value
   }
-  if (again === undefined) return yield* write(parts, response, { text, rest })
-  let bytes = Buffer.byteLength(text) + '\n'.length
-  text = ''
-  for (let next = rest.next(); next.done !== true; next = rest.next()) {
+  if (reordered === undefined) return yield* write(parts, response, { text, rest })
+  let bytes = '\n'.length
+  for (const texts = reordered(); ; yield) {
     if (response.destroyed) return
+    const next = texts.next()
+    if (next.done === true) break
     bytes += Buffer.byteLength(next.value)
-    yield
   }
   response.flushHeaders()
-  yield* write(parts, response, { text: '', rest: again() }, new LongChunk(response, bytes))
+  yield* write(parts, response, { text, rest }, new LongChunk(response, bytes))
 }
 
 function* write(

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError, hexId, parseHexId } from '@etcd-ts/api'
 import { peerRoutes, routeOf } from '../../state-machine/auth/access-table.ts'
 import { httpRequester } from '../../state-machine/auth/http-requester.ts'
-import { sendError, sendNotFound, targetOf } from '../../api/http/responses.ts'
+import { cancelOnHalfClose, sendError, sendNotFound, targetOf } from '../../api/http/responses.ts'
 import type { Member } from '../member.ts'
 
 export function peerHttpHandler(
@@ -25,6 +25,8 @@ export function peerHttpHandler(
     serve(request, response)
   }
   return (request, response) => {
+    // Only probes half-close. A member that closes its connection has given up, for example on a lease renewal.
+    if (request.method !== 'GET') cancelOnHalfClose(response)
     const route = routeOf(peerRoutes, targetOf(request).pathname)
     if (route === undefined) sendNotFound(response)
     else if (request.headers.origin !== undefined)

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type IncomingMessage, type Server, createServer, request as httpRequest } from 'node:http'
+import { type IncomingMessage, type Server, type ServerResponse, createServer, request as httpRequest } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -15,6 +15,7 @@ import { createMetrics } from '../../../common/metrics/index.ts'
 import { Proposals, type Waiter } from '../../../consensus/raft/proposals.ts'
 import type { Proposer } from '../../../consensus/raft/proposer.ts'
 import { RequestIds } from '../../../consensus/raft/request-id.ts'
+import { NodeResponse } from '../../http/node-response.ts'
 import type { V2Guard } from '../v2-parts.ts'
 import { V2Http, type V2HttpParts } from '../v2-http.ts'
 import { wallNs } from '../wall-time.ts'
@@ -108,7 +109,7 @@ export class V2World {
       hostWhitelist: [],
       cors: [],
     }
-    this.#server = createServer(clientHttpHandler(parts, failingBarrier))
+    this.#server = createServer({ ServerResponse: NodeResponse as typeof ServerResponse }, clientHttpHandler(parts, failingBarrier))
   }
 
   static async open(t: TestContext, options: V2WorldOptions = {}): Promise<V2World> {
