@@ -142,7 +142,10 @@ export class V2Store {
       const nowNs = this.#nowNs()
       const found = this.#find(names)
       const format = (sorted: boolean): Generator<string> =>
-        eventChunks({ action: 'get', node: listNode(pathOf(names), found, { recursive, sorted, nowNs }) }, prefix)
+        eventChunks(
+          { action: 'get', node: listNode(pathOf(names), found, { recursive, sorted, nowNs }) },
+          prefix,
+        )
       const reordered = (): Generator<string> => format(true)
       const texts = format(sorted)
       const text = texts.next().value as string

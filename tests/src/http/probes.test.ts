@@ -1,7 +1,7 @@
 // Probes that are written by hand, with `echo`, `printf` and `nc`, on every listener that speaks HTTP.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import { ManualScope, type Scope, eventually, ourServer, reservePort } from '@etcd-ts/testkit'
+import { ManualScope, type Scope, eventually, ourServer, reservePort, tier } from '@etcd-ts/testkit'
 import { localhost } from '../common/certificates.ts'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { startProxy } from '../common/proxies.ts'
@@ -49,7 +49,7 @@ async function statusOf(
 }
 
 for (const hasTls of [false, true]) {
-  void describe(hasTls ? 'with TLS' : 'without TLS', () => {
+  void describe(hasTls ? 'with TLS' : 'without TLS', tier('long', hasTls), () => {
     const scope = new ManualScope()
     let addresses: Listeners & Readonly<Record<keyof typeof PAGES, Address>>
     before(async () => {

@@ -95,7 +95,11 @@ export class Keys {
     reader = new V2Reader(response),
   ): void {
     const { path, recursive, sorted } = parsed
-    const { index, text, rest, reordered } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
+    const { index, text, rest, reordered } = this.#parts.cluster.v2.read(
+      path,
+      { recursive, sorted },
+      KEYS_ROOT,
+    )
     const retry = (): void => {
       try {
         this.#ifAllowed(response, check, () => this.#sendNode(response, parsed, check, reader))

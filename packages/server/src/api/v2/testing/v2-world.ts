@@ -1,5 +1,11 @@
 import assert from 'node:assert/strict'
-import { type IncomingMessage, type Server, type ServerResponse, createServer, request as httpRequest } from 'node:http'
+import {
+  type IncomingMessage,
+  type Server,
+  type ServerResponse,
+  createServer,
+  request as httpRequest,
+} from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -109,7 +115,10 @@ export class V2World {
       hostWhitelist: [],
       cors: [],
     }
-    this.#server = createServer({ ServerResponse: NodeResponse as typeof ServerResponse }, clientHttpHandler(parts, failingBarrier))
+    this.#server = createServer(
+      { ServerResponse: NodeResponse as typeof ServerResponse },
+      clientHttpHandler(parts, failingBarrier),
+    )
   }
 
   static async open(t: TestContext, options: V2WorldOptions = {}): Promise<V2World> {
