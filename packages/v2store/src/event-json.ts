@@ -71,7 +71,7 @@ function openNode(node: V2Listing): OpenNode {
 }
 
 /** Formats a node without its children. */
-function nodeJson(node: V2Listing, prefix: string): string {
+export function nodeJson(node: V2Listing, prefix: string): string {
   return headJson(node, prefix) + tailJson(node)
 }
 

@@ -13,6 +13,11 @@ const ASCII_BYTES = Uint8Array.from(ASCII, ({ length }) => length)
 /** The JSON of each ASCII character, padded to a 64-bit word so that one store writes it. */
 const ASCII_WORDS = Float64Array.from(ASCII, (json) => Buffer.from(json.padEnd(8)).readDoubleLE())
 
+/** Whether `text` is ASCII without escapes. */
+export function isPlain(text: string): boolean {
+  return !NOT_PLAIN.test(text)
+}
+
 /** The most that `formatJson` makes of `text` in UTF-8, without the quotes. */
 export function jsonBytes(text: string): number {
   let bytes = text.search(NOT_PLAIN)
@@ -32,7 +37,7 @@ export function jsonBytes(text: string): number {
 /** Equals `formatJson(text)`. */
 export function jsonString(text: string): string {
   if (text.length <= SHORT_LENGTH_MAX) return formatJson(text)
-  if (!NOT_PLAIN.test(text)) return `"${text}"`
+  if (isPlain(text)) return `"${text}"`
   const utf8 = Buffer.from(text)
   const json = Buffer.allocUnsafe(ESCAPE_BYTES * text.length + 8)
   const words = new DataView(json.buffer, json.byteOffset, json.length)

@@ -1,3 +1,5 @@
+import type { Task } from '@etcd-ts/platform'
+
 export type V2Action =
   | 'get'
   | 'create'
@@ -48,6 +50,6 @@ export interface V2Reading {
   readonly text: string
   /** The chunks that follow `text`; undefined if `text` is complete. */
   readonly rest: Iterator<string> | undefined
-  /** JSON of the same size, in the order that is fastest to format. It may be called later only if there is a `rest`. */
-  readonly reordered: () => Iterator<string>
+  /** Computes the UTF-8 size of the whole JSON. It may run later only if there is a `rest`. */
+  readonly measure: () => Task<number>
 }

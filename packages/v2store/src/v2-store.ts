@@ -1,7 +1,8 @@
-import { runToCompletion } from '@etcd-ts/platform'
+import { type Task, runToCompletion } from '@etcd-ts/platform'
 import { EventHistory } from './event-history.ts'
 import { eventChunks } from './event-json.ts'
 import { Expirations } from './expirations.ts'
+import { listingSize } from './listing-size.ts'
 import { namesOf, pathOf } from './path.ts'
 import { listNode, showNode, showTree } from './show-node.ts'
 import { type V2Image, encodeSnapshot, imageOf } from './snapshot-format.ts'
@@ -139,20 +140,15 @@ export class V2Store {
   ): V2Reading {
     return this.#counted(recursive ? 'getRecursive' : 'get', () => {
       const names = namesOf(path)
-      const nowNs = this.#nowNs()
-      const found = this.#find(names)
-      const format = (sorted: boolean): Generator<string> =>
-        eventChunks(
-          { action: 'get', node: listNode(pathOf(names), found, { recursive, sorted, nowNs }) },
-          prefix,
-        )
-      const reordered = (): Generator<string> => format(true)
-      const texts = format(sorted)
+      const options = { recursive, sorted, nowNs: this.#nowNs() }
+      const [key, node] = [pathOf(names), this.#find(names)]
+      const measure = (): Task<number> => listingSize(key, node, options, prefix)
+      const texts = eventChunks({ action: 'get', node: listNode(key, node, options) }, prefix)
       const text = texts.next().value as string
       const next = texts.next()
-      if (next.done === true) return { index: this.#index, text, rest: undefined, reordered }
+      if (next.done === true) return { index: this.#index, text, rest: undefined, measure }
       this.#tree.freeze()
-      return { index: this.#index, text: text + next.value, rest: texts, reordered }
+      return { index: this.#index, text: text + next.value, rest: texts, measure }
     })
   }
 

@@ -95,11 +95,7 @@ export class Keys {
     reader = new V2Reader(response),
   ): void {
     const { path, recursive, sorted } = parsed
-    const { index, text, rest, reordered } = this.#parts.cluster.v2.read(
-      path,
-      { recursive, sorted },
-      KEYS_ROOT,
-    )
+    const { index, text, rest, measure } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
     const retry = (): void => {
       try {
         this.#ifAllowed(response, check, () => this.#sendNode(response, parsed, check, reader))
@@ -110,7 +106,7 @@ export class Keys {
     if (!this.#parts.responseBudget.admits(reader, text.length, retry)) return
     setStoreHeaders(response, index, this.#parts.loop)
     if (rest === undefined) response.end(`${text}\n`)
-    else writeListing(this.#parts, response, { text, rest, reordered })
+    else writeListing(this.#parts, response, { text, rest, measure })
   }
 
   #proposal(method: string, parsed: KeysRequest): etcdserverpb.RequestInit {

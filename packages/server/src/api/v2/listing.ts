@@ -10,8 +10,8 @@ interface Listing {
   readonly text: string
   /** What follows `text`. */
   readonly rest: Iterator<string>
-  /** Formats the whole listing once more, in any order. Without it the size is unknown, and each part is an HTTP chunk. */
-  readonly reordered?: () => Iterator<string>
+  /** Computes the UTF-8 size of the whole listing. Without it, each part is an HTTP chunk of its own. */
+  readonly measure?: () => Task<number>
 }
 
 /** Larger responses are written in parts of about this size. */
@@ -26,21 +26,15 @@ function schedule({ scheduler, barrier }: ListingParts, response: HttpResponse, 
   scheduler.run(task, { priority: 'request' }).catch(failing(barrier, response))
 }
 
-/** A large listing is formatted twice, first only for its size. That takes no memory, whereas each client's copy would. */
-function* begin(parts: ListingParts, response: HttpResponse, { text, rest, reordered }: Listing): Task<void> {
+function* begin(parts: ListingParts, response: HttpResponse, { text, rest, measure }: Listing): Task<void> {
   for (; text.length < PART_CHARS; yield) {
     const next = rest.next()
     if (next.done === true) return void response.end(`${text}\n`)
     text += next.value
   }
-  if (reordered === undefined) return yield* write(parts, response, { text, rest })
-  let bytes = '\n'.length
-  for (const texts = reordered(); ; yield) {
-    if (response.destroyed) return
-    const next = texts.next()
-    if (next.done === true) break
-    bytes += Buffer.byteLength(next.value)
-  }
+  if (measure === undefined) return yield* write(parts, response, { text, rest })
+  const bytes = (yield* measure()) + '\n'.length
+  if (response.destroyed) return
   response.flushHeaders()
   yield* write(parts, response, { text, rest }, new LongChunk(response, bytes))
 }
