@@ -59,8 +59,9 @@ export class WatchWriter {
   /** A reused buffer for creation responses: headroom, then `CREATED`. */
   readonly #created = Buffer.from([...new Uint8Array(BATCH_HEAD_BYTES), ...CREATED])
 
-  /** The responses for each batch with parts, by the size of their id field. */
-  readonly #framed = new WeakMap<readonly BatchPart[], (FramedResponses | undefined)[]>()
+  /** The responses for the latest batch with parts, by the size of their id field. Its watchers are mostly served in a row. */
+  #framed: (FramedResponses | undefined)[] = []
+  #framedParts: readonly BatchPart[] | undefined
 
   constructor(source: HeaderSource) {
     this.#source = source
@@ -100,10 +101,10 @@ export class WatchWriter {
 
   /** Sends a response for each part of a batch. */
   parts(call: StreamCall, watchId: WatchId, { bytes }: WatchEvents, parts: readonly BatchPart[]): boolean {
-    let framed = this.#framed.get(parts)
-    if (framed === undefined) this.#framed.set(parts, (framed = []))
+    if (parts !== this.#framedParts) this.#framed = []
+    this.#framedParts = parts
     const idSize = sizeOfIdField(watchId)
-    const responses = (framed[idSize] ??= this.#frame(bytes, parts, idSize))
+    const responses = (this.#framed[idSize] ??= this.#frame(bytes, parts, idSize))
     const { messages, idsAt } = responses
     if (responses.watchId !== watchId)
       for (let i = 0; i < idsAt.length; i++) writeIdField(messages.bytes, idsAt[i]!, watchId)
