@@ -46,10 +46,10 @@ const installedFiles: ProgramFiles = {
  * Keeps the preloads of NODE_OPTIONS, which monitoring agents and package managers set, out of our threads.
  * Node would run them again in each, where they cost time and memory, and can exceed a thread's heap limit.
  *
- * Also keeps Node from connecting their standard output, which they do not use, to `process.stdout`. In an application that
- * embeds a member, that would make a pipe non-blocking.
+ * Also keeps Node from connecting their standard output and error, which they do not use, to those of `process`. In an
+ * application that embeds a member, that would make a pipe non-blocking.
  */
 export function isolationOfThreads(): WorkerOptions {
   const { NODE_OPTIONS: _, ...env } = process.env
-  return { env, stdout: true }
+  return { env, stdout: true, stderr: true }
 }

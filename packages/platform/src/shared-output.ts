@@ -72,7 +72,7 @@ function send(fd: number, bytes: Buffer): number {
   return result.value
 }
 
-/** It blocks only if another process fills the pipe between the two calls. */
+/** It blocks if another process fills the pipe between the two calls, or if a terminal has less room than the bytes need. */
 function writeIfReady(fd: number, bytes: Buffer): number {
   const request = Buffer.from(Int32Array.of(fd, POLLOUT).buffer)
   if (tryLibc('poll', request, 1n, 0)?.value === 0) throw systemError('EAGAIN')

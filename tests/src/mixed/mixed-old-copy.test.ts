@@ -47,6 +47,10 @@ void test(
     assert.ok(bytes < 2000 + 2 * (performance.now() - startMs), `${bytes} bytes`)
     assert.equal(lines().length, 1)
     assert.match(lines()[0]!, /stays behind.*etcdctl move-leader/)
+    await eventually('the advice in the status', SOON_MS, async () => {
+      const page = await (await fetch(`${member.server.clientUrl}/readyz?verbose`)).text()
+      return page.includes('etcdctl move-leader') || undefined
+    })
 
     await cluster.moveLeader(other)
     await assertEqualPairs(cluster)

@@ -139,7 +139,7 @@ void describe('the standard streams', { skip: ours.skip }, () => {
         exit: process.reallyExit,
       })
       const original = state()
-      require(process.argv[1]).startMember().then(async (member) => {
+      require(process.argv[1]).startMember({ dataDir: process.argv[2] }).then(async (member) => {
         await member.client().put('key', 'value')
         assert.deepEqual(state(), original)
         await member.close()
@@ -148,7 +148,17 @@ void describe('the standard streams', { skip: ours.skip }, () => {
     // Standard error gets a pipe of its own: in any program, Node creates that stream whenever a socket closes.
     const script = 'exec 3>&1; { "$@" 2>&1 >&3; echo "status $?"; } | cat'
     const embedded = join(repositoryRoot, 'bin', 'embedded.js')
-    const program = new Neighbour(t, ['sh', '-c', script, 'sh', process.execPath, '-e', host, embedded])
+    const program = new Neighbour(t, [
+      'sh',
+      '-c',
+      script,
+      'sh',
+      process.execPath,
+      '-e',
+      host,
+      embedded,
+      makeTempDir(t),
+    ])
     assert.equal(await program.output.waitFor(/^status/, WAIT), 'status 0', program.output.tail(60))
   })
 })

@@ -62,9 +62,17 @@ test('a slip that leaves a valid list looks mistyped, and usual prefixes do not'
   const slips = [
     ...separators.flatMap((separator) => [`/a/=64KiB${separator}/b/=5`, `a=1GB${separator}b=5`]),
     ...starts.map((start) => `${start}/a/=5`),
-    ...['\uff0fa\uff0f', '/a/\uff0a/', '\\a\\', '/a/=', '/a/:', '/a/...', '/a/=1000/b/'].map(
-      (prefix) => `${prefix}=5`,
-    ),
+    ...[
+      '\uff0fa\uff0f',
+      '/a/\uff0a/',
+      '\\a\\',
+      '/a/=',
+      '/a/:',
+      '/a/...',
+      '/a//',
+      '/a/:/b/',
+      '/a/=1000/b/',
+    ].map((prefix) => `${prefix}=5`),
   ]
   const isReported = (text: string): boolean => {
     try {

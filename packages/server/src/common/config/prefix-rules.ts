@@ -12,9 +12,9 @@ const SLIPS = [
   // Spaces, brackets, quotes, other separators, full-width punctuation, invisible characters, an unexpanded variable.
   /[^\p{L}\p{M}\p{N}/_.:@+~=-]/u,
   // Part of another rule, or an assignment. A directory such as `env=prod` is usual.
-  /=\/|[/:]=|=[\d.]+[KMGT]|=$|\/:$/i,
-  // An ellipsis or a regular expression for "everything below".
-  /\/\.+\+?$/,
+  /=\/|[/:]=|=[\d.]+[KMGT]|=$|\/:(\/|$)/i,
+  // An ellipsis or a regular expression for "everything below", or an empty variable.
+  /\/(\.+\+?|\/)$/,
 ]
 
 /**

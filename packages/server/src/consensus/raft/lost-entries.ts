@@ -6,6 +6,8 @@ interface Loss {
   /** The leader of a later term starts without any knowledge of this member's log. */
   readonly term: number
   readonly willResend: boolean
+  /** The leader's commit index, which the log lacks. */
+  readonly index: number
   /** The append that was rejected last, and the ticks since then. */
   rejectedIndex: number | undefined
   ticks: number
@@ -33,7 +35,7 @@ export class LostEntries {
   found(index: number, willResend: boolean): void {
     const { term, leader, log } = this.#raft
     if (this.#loss?.term === term) return
-    this.#loss = { term, willResend, rejectedIndex: undefined, ticks: 0 }
+    this.#loss = { term, willResend, index, rejectedIndex: undefined, ticks: 0 }
     const fields = { 'commit-index': index, 'last-index': log.lastIndex }
     if (willResend)
       this.#logger.error(
@@ -46,9 +48,16 @@ export class LostEntries {
         {
           ...fields,
           'leader-id': hexId(leader),
-          advice: "run 'etcdctl move-leader ID' on the leader, with the ID of an up-to-date member",
+          advice:
+            "run 'etcdctl move-leader ID' on the leader, with the ID of an up-to-date member, or restart the leader",
         },
       )
+  }
+
+  /** Whether only another leader can bring this member up to date. */
+  get needsOtherLeader(): boolean {
+    const { term, log } = this.#raft
+    return this.#loss?.term === term && !this.#loss.willResend && log.lastIndex < this.#loss.index
   }
 
   tick(): void {

@@ -173,6 +173,11 @@ export class RaftLoop {
     return this.#raft.term
   }
 
+  /** See `LostEntries`. */
+  get needsOtherLeader(): boolean {
+    return this.#lostEntries.needsOtherLeader
+  }
+
   get lastIndex(): number {
     return this.#raft.log.lastIndex
   }

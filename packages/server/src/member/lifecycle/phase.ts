@@ -94,6 +94,8 @@ export function waitOf(phase: Phase): string {
       if (diskGuard.problem !== undefined) return 'waiting for disk space'
       if (loop.appliedIndex < loop.committedIndex)
         return `applying entry ${loop.appliedIndex} of ${loop.committedIndex}`
+      if (loop.needsOtherLeader)
+        return 'the leader does not resend entries that this member has lost; run "etcdctl move-leader", or restart the leader'
       return loop.leader === 0n
         ? 'waiting for a quorum to elect a leader'
         : "waiting for the leader's entries or snapshot"

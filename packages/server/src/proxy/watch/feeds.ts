@@ -11,7 +11,7 @@ export class Feeds implements FeedRegistry {
   readonly #opening = new Map<string, Feed>()
 
   constructor(parts: FeedParts) {
-    this.inboxes = new Inboxes(parts.clock)
+    this.inboxes = new Inboxes(parts.clock, parts.barrier)
     this.#parts = parts
   }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SimClock } from '@etcd-ts/testkit'
+import { failingBarrier } from '../../common/log/testing/failing-barrier.ts'
 import { Inbox, Inboxes } from './inbox.ts'
 
 const KIB = 1024
@@ -23,7 +24,7 @@ function open(inboxes: Inboxes, log: unknown[]): { inbox: Inbox; add(first: numb
 
 void test('feeds take turns after the read, and a stream ends after its responses', async () => {
   const [clock, log] = [new SimClock(), [] as unknown[]]
-  const inboxes = new Inboxes(clock)
+  const inboxes = new Inboxes(clock, failingBarrier)
   const [busy, quiet] = [open(inboxes, log), open(inboxes, log)]
   for (const first of [1, 2, 3]) busy.add(first)
   busy.inbox.end(() => log.push('end'))
@@ -37,7 +38,7 @@ void test('feeds take turns after the read, and a stream ends after its response
 
 void test('a full inbox pauses its stream until it is empty', async () => {
   const [clock, log] = [new SimClock(), [] as unknown[]]
-  const feed = open(new Inboxes(clock), log)
+  const feed = open(new Inboxes(clock, failingBarrier), log)
   for (const first of [1, 2]) feed.add(first, 512 * KIB)
   await clock.advance(0)
   assert.deepEqual(log, ['pause', 1, 2, 'resume'])
@@ -45,7 +46,7 @@ void test('a full inbox pauses its stream until it is empty', async () => {
 
 void test('many inboxes hold at most 16 MiB together', async () => {
   const [clock, log] = [new SimClock(), [] as unknown[]]
-  const inboxes = new Inboxes(clock)
+  const inboxes = new Inboxes(clock, failingBarrier)
   for (let i = 0; i < 100; i++) {
     open(inboxes, log).add(i, 512 * KIB)
     assert.ok(inboxes.totalBytes <= 16 * KIB * KIB)
@@ -56,7 +57,7 @@ void test('many inboxes hold at most 16 MiB together', async () => {
 
 void test('an exception ends one inbox, which then holds nothing', async () => {
   const [clock, log] = [new SimClock(), [] as unknown[]]
-  const inboxes = new Inboxes(clock)
+  const inboxes = new Inboxes(clock, failingBarrier)
   const [broken, other] = [open(inboxes, log), open(inboxes, log)]
   for (const first of [255, 1]) broken.add(first, 100 * KIB)
   other.add(2)

@@ -1,4 +1,4 @@
-import { type Clock, Scheduler, type Task } from '@etcd-ts/platform'
+import { type Barrier, type Clock, Scheduler, type Task } from '@etcd-ts/platform'
 import { Fifo } from '@etcd-ts/platform/fifo'
 
 /** Responses that are handled together, so that each subscriber gets them with one write to its socket. */
@@ -90,19 +90,21 @@ export class Inbox {
 export class Inboxes {
   readonly clock: Clock
   totalBytes = 0
+  readonly #barrier: Barrier
   readonly #scheduler: Scheduler
   readonly #tasks = new Fifo<Task<void>>()
   #isScheduled = false
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, barrier: Barrier) {
     this.clock = clock
+    this.#barrier = barrier
     this.#scheduler = new Scheduler(clock)
   }
 
   /** @param task must not throw */
   run(task: Task<void>): void {
     this.#tasks.push(task)
-    if (!this.#isScheduled) void this.#scheduler.run(this.#runAll(), { priority: 'watch' })
+    if (!this.#isScheduled) this.#barrier.watch(this.#scheduler.run(this.#runAll(), { priority: 'watch' }))
     this.#isScheduled = true
   }
 
