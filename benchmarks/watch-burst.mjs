@@ -1,10 +1,12 @@
 // @ts-check
-// `node benchmarks/watch-burst.mjs [--watchers N] [--puts N] [--rounds N] [--only ROUTE] ETCD...`: a burst of small puts to a prefix that
+// `node benchmarks/watch-burst.mjs [--watchers N] [--puts N] [--rounds N] [--only ROUTE] [--distinct] ETCD...`: a burst of small puts to a prefix that
 // hundreds of connections watch, on every route, with this build and with each of the given programs.
 //
+// With --distinct, each gRPC watcher has a range of its own, so that a proxy cannot merge them.
 // Meanwhile, another client reads an unrelated key from the process that serves the watchers. Its longest wait is also given in the CPU
 // time that this process used during it, which depends less on the machine's load. Each figure is the median of its rounds. Linux only.
 import { spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -37,6 +39,7 @@ const { values: options, positionals } = parseArgs({
     puts: { type: 'string', default: '3000' },
     rounds: { type: 'string', default: '3' },
     only: { type: 'string', default: '' },
+    distinct: { type: 'boolean', default: false },
   },
 })
 const [watchers, puts] = [Number(options.watchers), Number(options.puts)]
@@ -56,7 +59,9 @@ async function watchByGrpc(port, onData) {
   const stream = connection.call(etcdserverpb.WatchService.Watch.path)
   await new Promise((resolve) => {
     stream.onMessage = resolve
-    stream.send(creation({ key, rangeEnd }))
+    stream.send(
+      creation({ key, rangeEnd: options.distinct ? Buffer.concat([rangeEnd, randomBytes(8)]) : rangeEnd }),
+    )
   })
   // The last put has no value, so its response ends with its key, two revisions and the version.
   stream.onMessage = (/** @type {Buffer} */ buffer, /** @type {number} */ _, /** @type {number} */ to) =>

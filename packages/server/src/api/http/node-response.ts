@@ -13,6 +13,8 @@ export class NodeResponse extends ServerResponse implements HttpResponse {
 
   override writeHead(status: number, reason?: string | Headers, headers?: Headers): this {
     const isHttp10 = this.req.httpVersion === '1.0'
+    // node:http would take `TE: chunked` for permission to send chunks.
+    if (isHttp10) this.useChunkedEncodingByDefault = false
     const isSized = this.hasHeader('Content-Length') || this.req.method === 'HEAD' || status === 204
     if (this._last || (isHttp10 && !isSized)) this.shouldKeepAlive = false
     // The header appears only where the connection departs from the default of its version.

@@ -1,4 +1,4 @@
-import { type ResponseBudget, UnsentChunks } from '@etcd-ts/grpc'
+import { type ResponseBudget, type ResponseReader, UnsentChunks } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES, type WatchBatch, type Watcher } from '@etcd-ts/mvcc'
 import { COPIED_BYTES_MAX, type WatchEvents } from './watch-writer.ts'
 
@@ -6,8 +6,14 @@ import { COPIED_BYTES_MAX, type WatchEvents } from './watch-writer.ts'
 const REVISIONS_MAX = 1000
 /** With its header, a response stays within the 4 MiB that gRPC clients accept by default. etcd has no such limit. */
 const EVENT_BYTES_MAX = 4 * 1024 * 1024 - BATCH_HEAD_BYTES
-/** For all watchers of a stream, whose later responses have to wait behind them. */
-const COLLECTED_BYTES_MAX = 16 * 1024 * 1024
+/**
+ * What a connection may have collected or unread. Its later responses have to wait behind that, and its client, such as a
+ * proxy, assembles the responses of all its streams at the same time.
+ */
+const CONNECTION_BYTES_MAX = 16 * 1024 * 1024
+
+/** By connection. */
+const collected = new WeakMap<object, { bytes: number }>()
 
 const HEADROOM = new Uint8Array(BATCH_HEAD_BYTES)
 
@@ -21,12 +27,20 @@ export class CatchUpResponses<W extends Watcher> {
   readonly #budget: ResponseBudget
   readonly #respond: (watcher: W, events: WatchEvents, batch: WatchBatch) => void
   readonly #responses = new Map<W, CatchUpResponse>()
-  #sizeBytes = 0
+  readonly #reader: ResponseReader
+  readonly #collected: { bytes: number }
 
   /** @param respond sends the events, of which the last come from `batch`. It may remove watchers, but must not throw */
-  constructor(budget: ResponseBudget, respond: (watcher: W, events: WatchEvents, batch: WatchBatch) => void) {
+  constructor(
+    budget: ResponseBudget,
+    reader: ResponseReader,
+    respond: (watcher: W, events: WatchEvents, batch: WatchBatch) => void,
+  ) {
     this.#budget = budget
     this.#respond = respond
+    this.#reader = reader
+    this.#collected = collected.get(reader.connection) ?? { bytes: 0 }
+    collected.set(reader.connection, this.#collected)
   }
 
   get isEmpty(): boolean {
@@ -42,7 +56,7 @@ export class CatchUpResponses<W extends Watcher> {
       response = new CatchUpResponse(batch)
     }
     this.#responses.set(watcher, response)
-    this.#sizeBytes += response.sizeBytes
+    this.#collected.bytes += response.sizeBytes
   }
 
   /** Sends the watcher's response if it is complete, or if there is no memory to keep it. */
@@ -52,7 +66,8 @@ export class CatchUpResponses<W extends Watcher> {
     // A resync can lower the store's revision.
     const isComplete = watcher.next > Math.min(response.untilRevision, storeRevision)
     if (isComplete) response.revision = watcher.next - 1
-    if (isComplete || this.#budget.isTight || this.#sizeBytes > COLLECTED_BYTES_MAX) this.#send(watcher)
+    const isCrowded = this.#collected.bytes + this.#reader.waitingBytes > CONNECTION_BYTES_MAX
+    if (isComplete || isCrowded || this.#budget.isTight) this.#send(watcher)
     else response.retain(this.#budget)
   }
 
@@ -70,7 +85,7 @@ export class CatchUpResponses<W extends Watcher> {
     const response = this.#responses.get(watcher)
     if (response === undefined) return undefined
     this.#responses.delete(watcher)
-    this.#sizeBytes -= response.sizeBytes
+    this.#collected.bytes -= response.sizeBytes
     response.release()
     return response
   }

@@ -25,7 +25,13 @@ class TestCall implements StreamCall {
   readonly metadata = MetadataList.empty
   readonly socket = undefined
   readonly bufferedBytes = 0
-  readonly reader = { connection: this, waitingBytes: 0, waitingCalls: 0, isReading: true, ended: false }
+  readonly reader = {
+    connection: this as object,
+    waitingBytes: 0,
+    waitingCalls: 0,
+    isReading: true,
+    ended: false,
+  }
   ended = false
   onCancel: StreamCall['onCancel']
   onMessage: StreamCall['onMessage']
@@ -123,8 +129,7 @@ class Fixture {
     )
   }
 
-  stream(): TestCall {
-    const call = new TestCall()
+  stream(call = new TestCall()): TestCall {
     void new WatchStream(call, this.parts)
     return call
   }
@@ -427,6 +432,22 @@ void describe('a watcher that catches up', () => {
       await fixture.turn()
       assert.deepEqual(sizesOf(call), [41])
       assert.equal(fixture.parts.responseBudget.unsent.totalBytes, 0)
+    })
+  }
+
+  for (const [name, connection, isSplit] of [
+    ['one connection', () => replay, true],
+    ['their own connections', () => ({}), false],
+  ] as const) {
+    void test(`beside seven others on ${name} ${isSplit ? 'gets' : 'does not get'} smaller responses`, async () => {
+      const fixture = await withHistory(30)
+      const calls = Array.from({ length: 8 }, () => new TestCall())
+      for (const call of calls) {
+        call.reader.connection = connection()
+        fixture.stream(call).create(replay)
+      }
+      await fixture.turn()
+      assert.equal(calls.flatMap(sizesOf).length > 8, isSplit)
     })
   }
 

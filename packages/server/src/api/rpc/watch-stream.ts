@@ -122,7 +122,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     super()
     this.#call = call
     this.#parts = parts
-    this.#catchUps = new CatchUpResponses(parts.responseBudget, this.#respond.bind(this))
+    this.#catchUps = new CatchUpResponses(parts.responseBudget, call.reader, this.#respond.bind(this))
     this.client = parts.activity.identityOf(call)
     parts.activity.watchStreams.add(this)
     parts.metrics.mvcc.watchStreams++

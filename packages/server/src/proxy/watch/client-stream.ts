@@ -27,6 +27,7 @@ const REQUESTS_PENDING_MAX = 1024
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024
 /** Larger events are buffered by reference, so that all streams share one copy. */
 const COPIED_BYTES_MAX = 4096
+const FRAGMENT = new Uint8Array(WatchResponse.encode({ fragment: true }))
 /** Has room for a header and an id too. */
 const scratch = new Uint8Array(COPIED_BYTES_MAX + BATCH_HEAD_BYTES)
 
@@ -230,20 +231,29 @@ export class ClientStream implements Receiver {
     if (watchId === undefined) return
     const { header, encodedHeader, lastRevision } = batch
     const encodedId = (subscriber.encodedId ??= new Uint8Array(WatchResponse.encode({ watchId })))
-    const bodies = batch.encoded(subscriber.next, subscriber.request.fragment)
+    const fragments = batch.from(subscriber.next)
     const budget = this.#responseBudget
     const isRereading = (): boolean => subscriber.source !== undefined && subscriber.next <= lastRevision
-    if (!budget.admits(this.#call.reader, budget.unsent.costOf(bodies), this.#resumeHeld, isRereading))
+    if (!budget.admits(this.#call.reader, budget.unsent.costOf(fragments), this.#resumeHeld, isRereading))
       return this.#hold(subscriber)
-    for (const body of bodies) {
-      const acceptsMore =
-        bodies.length === 1 && body.length <= COPIED_BYTES_MAX
-          ? this.#writeCopy(encodedHeader, encodedId, body)
-          : writeChunked(this.#call, [encodedHeader, encodedId, body])
-      if (!acceptsMore) this.#isFull = true
-    }
+    const acceptsMore =
+      fragments.length === 1 && fragments[0]!.length <= COPIED_BYTES_MAX
+        ? this.#writeCopy(encodedHeader, encodedId, fragments[0]!)
+        : this.#writeShared([encodedHeader, encodedId], fragments, subscriber.request.fragment)
+    if (!acceptsMore) this.#isFull = true
     this.#note(header)
     subscriber.report(lastRevision)
+  }
+
+  /** Sends a response for each fragment, or one for all. */
+  #writeShared(
+    head: readonly Uint8Array[],
+    fragments: readonly Uint8Array[],
+    isFragmented: boolean,
+  ): boolean {
+    const earlier = isFragmented ? fragments.slice(0, -1) : []
+    for (const events of earlier) writeChunked(this.#call, [...head, FRAGMENT, events])
+    return writeChunked(this.#call, [...head, ...fragments.slice(earlier.length)])
   }
 
   /** A hot path: every revision is a response to every subscriber. */

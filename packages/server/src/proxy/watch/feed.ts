@@ -1,4 +1,4 @@
-import { errorReason, etcdserverpb, type mvccpb } from '@etcd-ts/api'
+import { errorReason, etcdserverpb } from '@etcd-ts/api'
 import type { SocketTransport } from '@etcd-ts/client/sockets'
 import {
   Code,
@@ -11,7 +11,7 @@ import {
 import type { Barrier, Clock, Task, Timer } from '@etcd-ts/platform'
 import type { Counters } from '../../common/metrics/index.ts'
 import type { Rewriting } from '../namespace.ts'
-import { Batch } from './batch.ts'
+import { Batch, splitEvents } from './batch.ts'
 import { Inbox, type Inboxes } from './inbox.ts'
 import { ProgressRequests } from './progress-requests.ts'
 import type { Source, Subscriber } from './subscriber.ts'
@@ -35,7 +35,7 @@ export interface FeedRegistry {
   attach(subscriber: Subscriber): void
 }
 
-const { WatchRequest, WatchResponse, ResponseHeader, WatchService, KVService, TxnRequest } = etcdserverpb
+const { WatchRequest, ResponseHeader, WatchService, KVService, TxnRequest } = etcdserverpb
 
 /** The id in responses that belong to no watcher. */
 export const NO_WATCHER = -1n
@@ -83,7 +83,7 @@ export class Feed implements Source {
   #watchId: bigint | undefined
   /** The store's revision at the creation. The feed has caught up when it reaches it. */
   #createdAt: number | undefined
-  #fragments: mvccpb.Event[][] = []
+  #fragments: Uint8Array[] = []
   /** Set for the releases of etcd that respond to a progress request ahead of pending events. */
   #isProgressEarly = false
   #permission: 'unconfirmed' | 'asked' | 'confirmed' = 'unconfirmed'
@@ -303,8 +303,8 @@ export class Feed implements Source {
     const batches: Batch[] = []
     for (const bytes of responses) {
       if (this.#stream === undefined) return
-      const response = WatchResponse.decode(this.#parts.rewriting.response(bytes))
-      const { watchId, events, fragment, header = ResponseHeader.create() } = response
+      const [response, events] = splitEvents(this.#parts.rewriting.response(bytes))
+      const { watchId, fragment, header = ResponseHeader.create() } = response
       if (events.length === 0) {
         yield* this.#deliver(batches.splice(0))
         this.#receive(response, header)

@@ -59,7 +59,7 @@ void test('an exception ends one inbox, which then holds nothing', async () => {
   const [clock, log] = [new SimClock(), [] as unknown[]]
   const inboxes = new Inboxes(clock, failingBarrier)
   const [broken, other] = [open(inboxes, log), open(inboxes, log)]
-  for (const first of [255, 1]) broken.add(first, 100 * KIB)
+  for (const first of [255, 1]) broken.add(first, 200 * KIB)
   other.add(2)
   await clock.advance(0)
   broken.add(3)

@@ -2,7 +2,9 @@ import { type Barrier, type Clock, Scheduler, type Task } from '@etcd-ts/platfor
 import { Fifo } from '@etcd-ts/platform/fifo'
 
 /** Responses that are handled together, so that each subscriber gets them with one write to its socket. */
-const RUN_BYTES = 64 * 1024
+const RUN_BYTES = 128 * 1024
+/** The memory of a response beyond its bytes, while it is delivered. */
+const RESPONSE_BYTES = 512
 /** An inbox of this size pauses its stream. The member then treats the feed like any watcher that falls behind. */
 const INBOX_BYTES_MAX = 1024 * 1024
 /** Beyond this in all inboxes, a response that arrives takes over their steps, and so keeps the proxy from reading more. */
@@ -38,7 +40,7 @@ export class Inbox {
   add(response: Uint8Array): void {
     if (this.#hasFailed) return
     this.#responses.push(Buffer.from(response))
-    this.#count(response.length)
+    this.#count(response.length + RESPONSE_BYTES)
     if (this.#task === undefined) {
       this.#task = this.#handleAll()
       this.#inboxes.run(this.#task)
@@ -63,7 +65,7 @@ export class Inbox {
         const run: Uint8Array[] = []
         let bytes = 0
         while (bytes < RUN_BYTES && this.#responses.size > 0) {
-          bytes += this.#responses.first!.length
+          bytes += this.#responses.first!.length + RESPONSE_BYTES
           run.push(this.#responses.shift()!)
         }
         yield* this.#owner.handle(run)
