@@ -102,6 +102,12 @@ for (const hasTls of [false, true]) {
       })
     }
 
+    void test('HTTP/1.0 gets no chunks, even if it asks for them', async (t) => {
+      const client = new RawHttp(t, addresses.client)
+      await client.send('GET /metrics HTTP/1.0\r\nTE: chunked\r\n\r\n')
+      assert.match(await client.rest(), /^HTTP\/1.0 200 OK\r\n(.+\r\n)+\r\n# HELP/)
+    })
+
     void test('a v2 write and a large listing survive a half-close', async (t) => {
       for (const [i, more] of ['', 'Connection: close\r\n'].entries()) {
         const form = `${more}Content-Type: application/x-www-form-urlencoded\r\n`

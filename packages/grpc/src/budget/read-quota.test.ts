@@ -9,6 +9,7 @@ import { SimClock } from '@etcd-ts/platform'
 import { readBorrowed } from '@etcd-ts/platform/sockets'
 import { systemClock } from '@etcd-ts/platform/clock'
 import { testCertificate, testKey } from '../testing/certificate.ts'
+import { startServer, streaming } from '../testing/test-server.ts'
 import { ReadQuota } from './read-quota.ts'
 
 const BEYOND_QUOTA_BYTES = 5 * 1024 * 1024
@@ -110,4 +111,22 @@ void test('while memory is short, a socket beyond the quota waits for time to pa
   assert.equal(upload.socket.bytesRead, bytesRead)
   await clock.advance(50)
   await sent
+})
+
+void test('a client with a quota spreads a burst of messages over many iterations', async (t) => {
+  const services = streaming((call) => {
+    for (let i = 0; i < 3000; i++) call.write(Buffer.alloc(1024))
+    call.end()
+  })
+  const server = await startServer({ services })
+  t.after(() => server.stop())
+  const stream = server.client({ readQuota: new ReadQuota(systemClock, 32 * 1024) }).stream('/test.Test/Do')
+  let received = 0
+  stream.onMessage = () => received++
+  while (received < 3000) {
+    const before = received
+    await nextTurn()
+    // The read that exceeds the quota has up to 64 KiB.
+    assert.ok(received - before <= 128, `${received - before} messages in one iteration`)
+  }
 })

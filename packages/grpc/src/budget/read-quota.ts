@@ -2,8 +2,7 @@ import type { Socket } from 'node:net'
 import { resumeReading, stopReading } from '@etcd-ts/platform/sockets'
 import type { Clock } from '@etcd-ts/platform/clock'
 
-/** Bulk input that all connections together may read per event-loop iteration. */
-const ITERATION_BYTES_MAX = 4 * 1024 * 1024
+const ITERATION_BYTES_DEFAULT = 4 * 1024 * 1024
 /**
  * Only a socket that delivers this much in a row counts as an upload, so that small requests do not queue behind
  * uploads. Consecutive reads are added up, because TLS delivers one record at a time and small records would escape the
@@ -24,7 +23,8 @@ const THROTTLED_MS = 100
 export class ReadQuota {
   /** Set while the process is short of memory. The quota then lasts `THROTTLED_MS`, so that the collector can catch up. */
   isThrottled = false
-  #leftBytes = ITERATION_BYTES_MAX
+  readonly #iterationBytesMax: number
+  #leftBytes: number
   #isRefillScheduled = false
   /** In the order of their turns. A stopped socket may be stopped again, because its stream can restart it. */
   readonly #stopped = new Set<Socket>()
@@ -32,8 +32,11 @@ export class ReadQuota {
   #uncountedBytes = 0
   readonly #clock: Clock
 
-  constructor(clock: Clock) {
+  /** @param iterationBytesMax the bulk input that all connections together may read per event-loop iteration */
+  constructor(clock: Clock, iterationBytesMax = ITERATION_BYTES_DEFAULT) {
     this.#clock = clock
+    this.#iterationBytesMax = iterationBytesMax
+    this.#leftBytes = iterationBytesMax
   }
 
   /** Counts a read. Beyond the quota, the socket is not read again until its turn comes. */
@@ -57,7 +60,7 @@ export class ReadQuota {
   }
 
   readonly #refill = (): void => {
-    this.#leftBytes = ITERATION_BYTES_MAX
+    this.#leftBytes = this.#iterationBytesMax
     this.#resume()
   }
 

@@ -1,6 +1,7 @@
 /** The gRPC client: one server, one connection, no retries. */
 import type { Socket } from 'node:net'
 import { type Clock, systemClock } from '@etcd-ts/platform/clock'
+import type { ReadQuota } from '../budget/read-quota.ts'
 import { DeadlineWheel } from '../call/deadline-wheel.ts'
 import { GrpcError } from '../call/grpc-error.ts'
 import { MetadataList } from '../call/metadata.ts'
@@ -43,6 +44,8 @@ export interface GrpcClientOptions {
    * waiting. Default: false.
    */
   readonly replaceFullConnection?: boolean
+  /** Limits how much is read per event-loop iteration. Default: as much as Node reads. */
+  readonly readQuota?: ReadQuota
   /** Overrides for `clientLimits`. */
   readonly limits?: Partial<Limits>
   readonly clock?: Clock
@@ -113,6 +116,7 @@ export class GrpcClient {
               timeoutMs: keepalive.timeoutMs,
               withoutStreams: keepalive.permitWithoutStream ?? false,
             },
+      readQuota: options.readQuota,
       receivedBytes: 0,
       lastStatus: undefined,
       onReady: () => this.#settle(undefined),

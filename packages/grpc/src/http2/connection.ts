@@ -12,6 +12,7 @@
 import type { Socket } from 'node:net'
 import { AscendingMap } from '@etcd-ts/platform/ascending-map'
 import type { Clock } from '@etcd-ts/platform/clock'
+import type { ReadQuota } from '../budget/read-quota.ts'
 import type { Account } from '../budget/account.ts'
 import { AssemblyBudget } from './assembly-budget.ts'
 import type { BufferPool } from './buffer-pool.ts'
@@ -39,6 +40,8 @@ export interface ConnectionSettings {
   readonly limits: Limits
   readonly clock: Clock
   readonly probe: KeepaliveProbe | undefined
+  /** For a client. A server has that of its budget. */
+  readonly readQuota?: ReadQuota | undefined
 }
 
 /** `fail` raises a connection error and `resetStream` a stream error, with the scopes and codes of RFC 9113, 5.4. */

@@ -85,8 +85,9 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     this.buffers = isServer ? serverBuffers : clientBuffers
     this.#reader = new FrameReader(this, isServer)
     this.output.onDrain = () => this.#onDrain()
+    const reads = account?.budget.reads ?? settings.readQuota
     const onBytes = (chunk: Buffer): void => {
-      account?.budget.reads.spend(socket, chunk.length)
+      reads?.spend(socket, chunk.length)
       this.onBytes(chunk, false)
     }
     if (isServer) readBorrowed(socket, onBytes)

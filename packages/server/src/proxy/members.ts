@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { TlsOptions } from '@etcd-ts/client'
 import { SocketTransport } from '@etcd-ts/client/sockets'
-import type { ClientKeepalive } from '@etcd-ts/grpc'
+import { type ClientKeepalive, ReadQuota } from '@etcd-ts/grpc'
 import { systemClock } from '@etcd-ts/platform'
 import type { ProxyValues } from '../common/config/index.ts'
 import type { Logger } from '../common/log/index.ts'
@@ -16,6 +16,8 @@ export const PING_TIMEOUT_MS = 20_000
 /** The limits of etcd's client, which apply if the flags are 0. */
 const SEND_BYTES_MAX = 2 * 1024 * 1024
 const RECEIVE_BYTES_MAX = 0x7fff_ffff
+/** About a thousand small responses. Node would read up to 2 MiB from each socket before it serves another client. */
+const WATCH_BYTES_PER_ITERATION = 96 * 1024
 const { ClusterService, MemberListRequest, MemberListResponse } = etcdserverpb
 
 /** The gRPC proxy's connections to the members. */
@@ -46,7 +48,11 @@ export class Members {
       },
     }
     this.calls = new SocketTransport(urls, options)
-    const grpc = { ...options.grpc, replaceFullConnection: true }
+    const grpc = {
+      ...options.grpc,
+      replaceFullConnection: true,
+      readQuota: new ReadQuota(systemClock, WATCH_BYTES_PER_ITERATION),
+    }
     this.watches = new SocketTransport(urls, { ...options, grpc })
   }
 

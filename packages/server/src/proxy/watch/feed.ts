@@ -360,7 +360,8 @@ export class Feed implements Source {
         if (subscriber.source !== this) break
         if (subscriber.next <= batch.lastRevision) subscriber.receiver.onEvents(subscriber, batch)
       }
-      yield
+      // Not after the only subscriber: the batches of many such feeds would wait together, and survive garbage collections.
+      if (this.#subscribers.size > 1) yield
     }
     // Not the header's revision: for a watcher that is behind, that is the store's.
     this.#advance(batches.at(-1)!.lastRevision)

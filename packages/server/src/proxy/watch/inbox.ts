@@ -70,6 +70,7 @@ export class Inbox {
         }
         yield* this.#owner.handle(run)
         this.#count(-bytes)
+        if (this.#responses.size > 0) yield
       }
       const onEmpty = this.#onEmpty
       this.#onEmpty = undefined
