@@ -10,7 +10,7 @@ const EVENT_BYTES_MAX = 4 * 1024 * 1024 - BATCH_HEAD_BYTES
  * What a connection may have collected or unread. Its later responses have to wait behind that, and its client, such as a
  * proxy, assembles the responses of all its streams at the same time.
  */
-const CONNECTION_BYTES_MAX = 16 * 1024 * 1024
+const CONNECTION_BYTES_MAX = 64 * 1024 * 1024
 
 /** By connection. */
 const collected = new WeakMap<object, { bytes: number }>()

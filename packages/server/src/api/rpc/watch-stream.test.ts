@@ -439,25 +439,25 @@ void describe('a watcher that catches up', () => {
     ['one connection', () => replay, true],
     ['their own connections', () => ({}), false],
   ] as const) {
-    void test(`beside seven others on ${name} ${isSplit ? 'gets' : 'does not get'} smaller responses`, async () => {
+    void test(`beside 31 others on ${name} ${isSplit ? 'gets' : 'does not get'} smaller responses`, async () => {
       const fixture = await withHistory(30)
-      const calls = Array.from({ length: 8 }, () => new TestCall())
+      const calls = Array.from({ length: 32 }, () => new TestCall())
       for (const call of calls) {
         call.reader.connection = connection()
         fixture.stream(call).create(replay)
       }
       await fixture.turn()
-      assert.equal(calls.flatMap(sizesOf).length > 8, isSplit)
+      assert.equal(calls.flatMap(sizesOf).length > 32, isSplit)
     })
   }
 
-  void test('shares 16 MiB with the others of its stream', async () => {
+  void test('shares 64 MiB with the others of its stream', async () => {
     const fixture = await withHistory(30)
     const call = fixture.stream()
-    for (let i = 0; i < 8; i++) call.create(replay)
+    for (let i = 0; i < 32; i++) call.create(replay)
     await fixture.turn()
-    assert.ok(sizesOf(call).length > 8)
-    for (let id = 0n; id < 8n; id++) {
+    assert.ok(sizesOf(call).length > 32)
+    for (let id = 0n; id < 32n; id++) {
       const events = call.received.flatMap((response) => (response.watchId === id ? response.events : []))
       assert.deepEqual(
         events.map(({ kv }) => kv!.modRevision),
