@@ -16,8 +16,8 @@ export const PING_TIMEOUT_MS = 20_000
 /** The limits of etcd's client, which apply if the flags are 0. */
 const SEND_BYTES_MAX = 2 * 1024 * 1024
 const RECEIVE_BYTES_MAX = 0x7fff_ffff
-/** About a thousand small responses. Node would read up to 2 MiB from each socket before it serves another client. */
-const WATCH_BYTES_PER_ITERATION = 96 * 1024
+/** One full read, or a few hundred small responses. Node would read up to 2 MiB from each socket before it serves another client. */
+const WATCH_BYTES_PER_ITERATION = 32 * 1024
 const { ClusterService, MemberListRequest, MemberListResponse } = etcdserverpb
 
 /** The gRPC proxy's connections to the members. */
