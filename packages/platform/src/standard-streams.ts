@@ -45,14 +45,21 @@ function isAtRisk(fd: number): boolean {
   if (process.platform === 'win32') return false
   const stats = fstatSync(fd)
   if (!stats.isFIFO() && !stats.isSocket()) return false
+  // Any closing socket asks for standard error. Node would set the flag again, which another process may have just cleared.
+  if (fd === 2) return !hasNodeStream(fd)
   try {
     const [, flags] = /^flags:\s+(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'latin1'))!
     return (parseInt(flags!, 8) & constants.O_NONBLOCK) === 0
   } catch {
-    // Without /proc, assume the usual mode, unless a preload has made Node create the stream already.
-    const { _getActiveHandles: handles } = process as { _getActiveHandles?: () => { fd?: number }[] }
-    return !handles?.().some((handle) => handle.fd === fd)
+    // Without /proc, assume the usual mode.
+    return !hasNodeStream(fd)
   }
+}
+
+/** Whether a preload has made Node create the stream already. */
+function hasNodeStream(fd: number): boolean {
+  const { _getActiveHandles: handles } = process as { _getActiveHandles?: () => { fd?: number }[] }
+  return handles?.().some((handle) => handle.fd === fd) === true
 }
 
 /**
