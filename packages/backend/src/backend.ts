@@ -24,9 +24,21 @@ export type RowVisitor = (key: Borrowed, value: Borrowed, stored?: StoredRow) =>
 
 /** The current row of a scan. */
 export interface StoredRow {
+  readonly checksum: number
+  /** Differs from the length of the visitor's value if `KnownChecksum` has spared reading it. */
+  readonly valueLength: number
   /** Extends a CRC-32C over the key and the value, from the row's checksum alone. */
   extendCrc(crc: number): number
 }
+
+/**
+ * A scan asks this before it reads a value that has pages of its own. It may ask more than once, and need not visit the row.
+ * Neither argument is verified.
+ *
+ * @returns the row's checksum, if an earlier read has verified a row with this key and length. The value is then not
+ *   read, and the visitor gets an empty one
+ */
+export type KnownChecksum = (key: Borrowed, valueLength: number) => number | undefined
 
 /**
  * Iterates over rows in key order without allocating per row. After `next`, the key is `bytes[keyAt, valueAt)` and
@@ -57,7 +69,13 @@ export interface RowReader {
    *
    * @param to undefined for no upper bound
    */
-  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
+  scan(
+    bucket: Bucket,
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    visit: RowVisitor,
+    known?: KnownChecksum,
+  ): void
   /**
    * Returns a cursor positioned before the first row. This is the fastest way to read a whole bucket. The caller may
    * yield between rows and must close the cursor. A row that is modified concurrently appears in either its old or

@@ -18,6 +18,7 @@ import {
   KEY_BYTES_MAX,
   type DeferredTombstones,
   type Row,
+  type KnownChecksum,
   type RowCursor,
   type RowSlot,
   type RowVisitor,
@@ -243,8 +244,14 @@ export class BufferedBackend implements Backend {
     return rangeOf(this, bucket, from, to)
   }
 
-  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
-    scanMerged(this.#store, [...this.#waiting, this.#current], bucket, from, to, visit)
+  scan(
+    bucket: Bucket,
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    visit: RowVisitor,
+    known?: KnownChecksum,
+  ): void {
+    scanMerged(this.#store, [...this.#waiting, this.#current], bucket, from, to, visit, known)
   }
 
   allRows(bucket: Bucket): RowCursor {

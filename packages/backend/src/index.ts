@@ -16,6 +16,7 @@ export {
   type RowSlot,
   type RowVisitor,
   type StoredRow,
+  type KnownChecksum,
 } from './backend.ts'
 export {
   type BackendImporter,

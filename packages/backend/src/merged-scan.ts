@@ -1,4 +1,4 @@
-import type { RowVisitor } from './backend.ts'
+import type { KnownChecksum, RowVisitor } from './backend.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
 import { type PendingRow, REMOVED, type RowBatch, compareKeys, compareToKey } from './row-batch.ts'
 import type { StoreReader } from './row-store.ts'
@@ -20,10 +20,11 @@ export function scanMerged(
   from: Uint8Array,
   to: Uint8Array | undefined,
   visit: RowVisitor,
+  known?: KnownChecksum,
 ): void {
   const sources = sourcesFrom(batches, bucketIndex[bucket], from)
   if (sources.length === 0) {
-    store.scan(bucket, from, to, visit)
+    store.scan(bucket, from, to, visit, known)
     return
   }
   let stopped = false
@@ -34,7 +35,7 @@ export function scanMerged(
     if (valueLength === REMOVED) return true
     return visit(bytes.subarray(keyAt, valueAt), bytes.subarray(valueAt, valueAt + valueLength))
   }
-  store.scan(bucket, from, to, (key, value, stored) => {
+  const visitStored: RowVisitor = (key, value, stored) => {
     for (; pending !== undefined;) {
       const difference = compareToKey(pending, key)
       if (difference > 0) break
@@ -44,7 +45,8 @@ export function scanMerged(
     }
     stopped = !visit(key, value, stored)
     return !stopped
-  })
+  }
+  store.scan(bucket, from, to, visitStored, known)
   while (!stopped && pending !== undefined && (to === undefined || compareToKey(pending, to) < 0)) {
     stopped = !visitPending()
   }

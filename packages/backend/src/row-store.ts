@@ -4,6 +4,7 @@ import type {
   DefragmentStep,
   ExportFormat,
   ExportOptions,
+  KnownChecksum,
   RowCursor,
   RowVisitor,
 } from './backend.ts'
@@ -14,7 +15,13 @@ export interface StoreReader {
   /** @see Backend.peek */
   peek(bucket: Bucket, key: Uint8Array, readsAhead?: boolean): Uint8Array | undefined
   /** @see RowReader.scan */
-  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
+  scan(
+    bucket: Bucket,
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    visit: RowVisitor,
+    known?: KnownChecksum,
+  ): void
   /** Implemented if the store has something faster than repeated scans. @see RowReader.allRows */
   allRows?(bucket: Bucket): RowCursor
   /** Returns a faster reader, whose `allRows` has only the keys and the lengths of the values, and does not verify them. */

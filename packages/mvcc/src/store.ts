@@ -179,6 +179,7 @@ export class MvccStore {
     this.#rows = new Rows(this.#backend, index, {
       bytes: restored.bytes,
       sizes: restored.sizes,
+      verified: restored.verified,
       cache: new RowCache(this.#options.cacheBytes ?? CACHE_BYTES, this.#options.clock),
     })
     this.#txn = new WriteTxn(this.#rows, this.#leases, this.#scheduler, this.#counts, {

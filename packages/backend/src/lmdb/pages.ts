@@ -32,7 +32,7 @@ export const Flag = { long: 1, table: 2 } as const
 
 export const META_PAGES = 2
 const DEPTH_MAX = 32
-/** The capacity of `PageFile.memory`. */
+/** The most pages that are read at once, unless one value has more. */
 export const READ_PAGES_MAX = 64
 
 /** A B-tree of rows. */
@@ -75,8 +75,10 @@ export class PageFile {
   /** Reused for every read, because faulting in fresh memory costs as much as the read itself. */
   readonly memory: Buffer
   readonly view: DataView
-  /** The offset of the last page of `memory`, which no read uses. */
+  /** The offset of a page of `memory` that no read uses. Leaves and branches are read in front of it. */
   readonly scratchAt: number
+  /** The offset of the rest of `memory`, which is for `LongValues`. */
+  readonly longValuesAt: number
   /** Called with each run of pages that is reached. */
   onReached: ((first: number, count: number) => void) | undefined
   /** Called with each corruption that is found. */
@@ -94,7 +96,8 @@ export class PageFile {
     this.pageSize = this.head.pageSize
     this.filePages = Math.floor(fstatSync(this.#file.descriptor).size / this.pageSize)
     this.scratchAt = READ_PAGES_MAX * this.pageSize
-    this.memory = memory ?? Buffer.allocUnsafeSlow(this.scratchAt + this.pageSize)
+    this.longValuesAt = this.scratchAt + this.pageSize
+    this.memory = memory ?? Buffer.allocUnsafeSlow(2 * this.longValuesAt)
     this.view = new DataView(this.memory.buffer)
   }
 
@@ -176,9 +179,8 @@ export class PageFile {
     return first
   }
 
-  /** Fills `view[at, end)` with the pages of the value that `memory[referenceAt]` refers to, from their header on. */
-  readLong(first: number, referenceAt: number, view: DataView, at: number, end: number): void {
-    this.#readAt(first, view, at, end - at)
+  /** Verifies the header, at `view[at]`, of the value that `memory[referenceAt]` refers to. */
+  checkLong(first: number, referenceAt: number, view: DataView, at: number): void {
     this.#checkHeader(view, first, at, Kind.long)
     if (view.getUint32(at + PAGE_COUNT_AT, true) !== uint64(this.view, referenceAt + 16))
       throw this.corruptPage(first, 'does not hold the value that it should')
@@ -186,13 +188,19 @@ export class PageFile {
 
   /** Reads pages into `memory`. @returns a view that is valid until the next call */
   read(first: number, count: number): Borrowed {
-    this.#readAt(first, this.view, 0, count * this.pageSize)
+    this.readTo(this.view, 0, first, count * this.pageSize)
     return this.memory.subarray(0, count * this.pageSize)
   }
 
-  #readAt(page: number, view: DataView, at: number, length: number): void {
+  /**
+   * Reads from the start of `page` to `view[at]`. The end of the file or a bad sector may cut off what is only wanted.
+   *
+   * @returns the number of bytes read
+   */
+  readTo(view: DataView, at: number, page: number, neededBytes: number, wantedBytes = neededBytes): number {
     try {
-      if (readSync(this.#file.descriptor, view, at, length, page * this.pageSize) === length) return
+      const bytes = readSync(this.#file.descriptor, view, at, wantedBytes, page * this.pageSize)
+      if (bytes >= neededBytes) return bytes
     } catch (error) {
       throw errorCode(error) === 'EIO' ? this.corruptPage(page, 'cannot be read: input/output error') : error
     }

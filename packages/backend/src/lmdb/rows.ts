@@ -3,7 +3,7 @@
  * verifies nothing, and costs a native call and several allocations per row.
  */
 import { type Borrowed, endLoan, reseedCrc32c } from '@etcd-ts/platform'
-import type { RowCursor, RowVisitor, StoredRow } from '../backend.ts'
+import type { KnownChecksum, RowCursor, RowVisitor, StoredRow } from '../backend.ts'
 import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
 import { CHECKSUM_BYTES, Digest, checksumAt, decodeDigests } from '../checksums.ts'
 import { type BackendError, corruptRow, isCorruptFile } from '../error.ts'
@@ -11,6 +11,7 @@ import { compareBytes } from '../key-order.ts'
 import { hasIntactRows } from './leaf-checksums.ts'
 import { DIGESTS_KEY, tableKey } from './file.ts'
 import { Leaves } from './leaves.ts'
+import { LongValues } from './long-values.ts'
 import { recoverHead } from './lost-meta.ts'
 import {
   Flag,
@@ -42,7 +43,7 @@ export interface PagedRowsOptions {
  * A cursor over a table. Its methods throw BackendError `corruptFile`. So does `next` at the end if rows are missing or
  * stale, unless it has skipped any.
  */
-export class PagedRows implements RowCursor, StoredRow {
+export class PagedRows implements RowCursor {
   readonly #pages: PageFile
   /** That of `#pages`. Asking a buffer for it is a call into C++. */
   readonly #memory: ArrayBufferLike
@@ -59,14 +60,16 @@ export class PagedRows implements RowCursor, StoredRow {
   #skipped = 0
   #hasSought = false
   readonly #seen = new Digest()
-  /** Reused for every row whose value is on overflow pages. */
-  #longRow = new Uint8Array(0)
-  #longView = new DataView(this.#longRow.buffer)
-  bytes: Borrowed = this.#longRow
+  readonly #longValues: LongValues
+  /** Makes `next` stay at the current row. */
+  #repeats = false
+  bytes: Borrowed
   keyAt = 0
   valueAt = 0
   end = 0
   checksum: number | undefined
+  /** @see StoredRow.valueLength */
+  valueLength = 0
   /** LMDB's flags of the current row. */
   flags = 0
 
@@ -76,6 +79,8 @@ export class PagedRows implements RowCursor, StoredRow {
     this.#table = table
     this.#options = options
     this.#leaves = new Leaves(pages, table)
+    this.#longValues = new LongValues(pages)
+    this.bytes = pages.memory
   }
 
   /** Moves to the row with `key`. @returns its value, which is valid until the next call */
@@ -85,10 +90,10 @@ export class PagedRows implements RowCursor, StoredRow {
   }
 
   /** Only a new cursor can scan from an empty key. @see RowReader.scan */
-  scan(from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
+  scan(from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor, known?: KnownChecksum): void {
     if (from.length > 0) this.#seek(from)
-    const stored = this.#options.checksums && this
-    while (this.next() && (to === undefined || this.#compareCurrent(to) < 0)) {
+    const stored = this.#options.checksums && (this as StoredRow)
+    while (this.next(stored && known) && (to === undefined || this.#compareCurrent(to) < 0)) {
       // A caller that continues from such a row would never finish.
       if (this.#compareCurrent(from) < 0)
         throw this.#pages.corruptPage(this.#leaves.current!.page, 'has keys that do not ascend')
@@ -97,7 +102,8 @@ export class PagedRows implements RowCursor, StoredRow {
   }
 
   extendCrc(crc: number): number {
-    return reseedCrc32c(this.checksum!, this.end - this.keyAt, this.#options.checksums!.bucket, crc)
+    const length = this.valueAt - this.keyAt + this.valueLength
+    return reseedCrc32c(this.checksum!, length, this.#options.checksums!.bucket, crc)
   }
 
   #compareCurrent(key: Uint8Array): number {
@@ -106,13 +112,25 @@ export class PagedRows implements RowCursor, StoredRow {
 
   /** A faster `bytes.subarray`. */
   #viewOf(at: number, end: number): Borrowed {
-    return new Uint8Array(this.flags === Flag.long ? this.#longRow.buffer : this.#memory, at, end - at)
+    return new Uint8Array(
+      this.bytes === this.#pages.memory ? this.#memory : this.#longValues.memory,
+      at,
+      end - at,
+    )
   }
 
   /** Makes `next` continue with the first row at or above `key`. This is cheapest just ahead of the current row. */
   #seek(key: Uint8Array): void {
     this.#hasSought = true
     if (this.#row < this.#rows && this.#compare(this.#row, key) === 0) return
+    // A scan in steps continues with the row at which it stopped. Reading a long one again would lose the rest of its run.
+    this.#repeats =
+      this.flags === Flag.long &&
+      this.valueAt < this.end &&
+      this.keyAt < this.end &&
+      this.#compareCurrent(key) === 0
+    if (this.#repeats) return
+    this.#longValues.stopReadingAhead()
     const leaves = this.#leaves
     const isInLeaf = this.keyAt < this.end && this.#compare(this.#row - 1, key) <= 0 && this.#covers(key)
     // The current row may be returned again, so its loan does not end.
@@ -145,13 +163,17 @@ export class PagedRows implements RowCursor, StoredRow {
     return this.#table.compare(memory, node + NODE_HEADER_BYTES, uint16(memory, node + 6), key, 0, key.length)
   }
 
-  next(): boolean {
+  next(known?: KnownChecksum): boolean {
+    if (this.#repeats) {
+      this.#repeats = false
+      return true
+    }
     do {
       endLoan(this.bytes, this.keyAt, this.end)
       if (this.#row < this.#rows) continue
       if (!this.#leaves.next()) return this.#finish()
       this.#enterLeaf()
-    } while (!this.#readRow())
+    } while (!this.#readRow(known))
     return true
   }
 
@@ -174,7 +196,7 @@ export class PagedRows implements RowCursor, StoredRow {
   }
 
   /** @returns false if the row is skipped */
-  #readRow(): boolean {
+  #readRow(known?: KnownChecksum): boolean {
     const pages = this.#pages
     let { view } = pages
     const node = nodeAt(pages.memory, this.#leafAt, this.#row++)
@@ -184,7 +206,11 @@ export class PagedRows implements RowCursor, StoredRow {
     this.keyAt = node + NODE_HEADER_BYTES
     this.valueAt = this.keyAt + view.getUint16(node + 6, true)
     this.end = this.valueAt + length
-    if (this.flags === Flag.long) view = this.#readLong(length)
+    this.valueLength = length - CHECKSUM_BYTES
+    if (this.flags === Flag.long) {
+      if (!this.#readLong(known)) return true
+      view = this.#longValues.view
+    }
     const { checksums } = this.#options
     if (checksums === undefined) {
       this.#seen.add(0)
@@ -196,9 +222,13 @@ export class PagedRows implements RowCursor, StoredRow {
     const isVerified = this.#isLeafIntact && this.flags !== Flag.long
     if (!isVerified && checksum !== checksumAt(checksums.bucket, view, this.keyAt, this.end))
       return this.#skip(checksums.bucket)
+    this.#accept(checksum)
+    return true
+  }
+
+  #accept(checksum: number): void {
     this.#seen.add(checksum)
     this.checksum = checksum
-    return true
   }
 
   #skip(bucket: number): false {
@@ -220,25 +250,24 @@ export class PagedRows implements RowCursor, StoredRow {
     this.#isLeafIntact = bucket !== undefined && hasIntactRows(pages, this.#leafAt, this.#rows, bucket)
   }
 
-  /** Copies the current row, whose value is on overflow pages, to `#longRow`. */
-  #readLong(length: number): DataView {
-    const pages = this.#pages
-    const first = pages.longValueAt(this.#leaves.current!.page, this.valueAt, length)
-    const key = pages.memory.subarray(this.keyAt, this.valueAt)
-    // The page header is read in front of the value, and then overwritten by the key.
-    const valueAt = Math.max(key.length, HEADER_BYTES)
-    const end = valueAt + length
-    if (this.#longRow.length < end) {
-      this.#longRow = new Uint8Array(2 * end)
-      this.#longView = new DataView(this.#longRow.buffer)
+  /** Moves the current row, whose value has pages of its own, to `#longValues`. @returns false if it is known instead */
+  #readLong(known: KnownChecksum | undefined): boolean {
+    const length = this.end - this.valueAt
+    const keyLength = this.valueAt - this.keyAt
+    const longValues = this.#longValues
+    const first = this.#pages.longValueAt(this.#leaves.current!.page, this.valueAt, length)
+    const checksum = known?.(this.#viewOf(this.keyAt, this.valueAt), this.valueLength)
+    if (checksum !== undefined) {
+      longValues.stopReadingAhead()
+      this.end = this.valueAt
+      this.#accept(checksum)
+      return false
     }
-    pages.readLong(first, this.valueAt, this.#longView, valueAt - HEADER_BYTES, end)
-    this.bytes = this.#longRow
-    this.keyAt = valueAt - key.length
-    this.valueAt = valueAt
-    this.end = end
-    this.bytes.set(key, this.keyAt)
-    return this.#longView
+    this.valueAt = longValues.read(first, this.#leafAt, this.#row - 1, this.#rows)
+    this.bytes = longValues.bytes
+    this.keyAt = this.valueAt - keyLength
+    this.end = this.valueAt + length
+    return true
   }
 
   #finish(): false {

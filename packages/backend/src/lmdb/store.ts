@@ -7,6 +7,7 @@ import type {
   ExportFormat,
   DefragmentStep,
   ExportOptions,
+  KnownChecksum,
   RowCursor,
   RowVisitor,
 } from '../backend.ts'
@@ -174,8 +175,14 @@ export class LmdbStore implements RowStore {
     return this.#live().view.peek(bucket, key, readsAhead)
   }
 
-  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
-    this.#live().scan(bucket, from, to, visit)
+  scan(
+    bucket: Bucket,
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    visit: RowVisitor,
+    known?: KnownChecksum,
+  ): void {
+    this.#live().view.scan(bucket, from, to, visit, known)
   }
 
   allRows(bucket: Bucket): RowCursor {

@@ -4,7 +4,7 @@
  */
 import type { Transaction } from 'lmdb'
 import { type Borrowed, endLoan } from '@etcd-ts/platform'
-import type { RowCursor, RowVisitor } from '../backend.ts'
+import type { KnownChecksum, RowCursor, RowVisitor } from '../backend.ts'
 import { type Bucket, bucketIndex } from '../buckets.ts'
 import { CHECKSUM_BYTES, type Digest, checksumOf, decodeDigests } from '../checksums.ts'
 import { type BackendError, type CorruptRow, corruptRow, isCorruptFile } from '../error.ts'
@@ -116,9 +116,15 @@ export class LmdbView {
     return digests
   }
 
-  scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
+  scan(
+    bucket: Bucket,
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    visit: RowVisitor,
+    known?: KnownChecksum,
+  ): void {
     const cursor = this.#takeCursor(bucket, from)
-    cursor.rows.scan(from, to, visit)
+    cursor.rows.scan(from, to, visit, known)
     this.#file.idleCursor = cursor
   }
 

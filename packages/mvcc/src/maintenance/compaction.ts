@@ -1,13 +1,13 @@
 import { ApiError } from '@etcd-ts/api'
-import { rowBytes } from '@etcd-ts/backend'
+import { type KnownChecksum, rowBytes } from '@etcd-ts/backend'
 import type { Limits, Scheduler, Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { RevisionPins } from '../read/pins.ts'
 import type { HashKvResult } from '../results.ts'
-import { KeyValueReader } from '../rows/key-value.ts'
 import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
 import { scanRows } from '../rows/scan.ts'
+import { VerifiedRows } from '../rows/verified-rows.ts'
 import { COMPACTION_BATCH_ROWS, COMPACTION_PAUSE_MS, type MvccStoreOptions } from '../store-options.ts'
 import { HistoryHash, leftBy } from './hash.ts'
 import type { Mutex } from './mutex.ts'
@@ -241,7 +241,8 @@ class RowRemoval {
   readonly #revision: number
   readonly #hash: HistoryHash
   readonly #limits: Limits
-  readonly #reader = new KeyValueReader()
+  /** The scan moves the rows that stay from `Rows.verified` to here. */
+  readonly #verified = new VerifiedRows()
   /** Where the scan continues; undefined at its end. */
   #from: Uint8Array | undefined = new Uint8Array(0)
   /** Scanned, but not removed yet. In key order. */
@@ -271,28 +272,49 @@ class RowRemoval {
         this.#keptBefore.bytes -= rowBytes(key.length, valueLength)
       if (++this.removedRows % this.#limits.rowsPerStep === 0) yield
     }
-    return unreadable.length > 0 || this.#from !== undefined
+    if (unreadable.length > 0 || this.#from !== undefined) return true
+    const rows = this.#rows
+    rows.verified.dropThrough(revisionKey(this.#revision, 2 ** 32 - 1))
+    this.#verified.append(rows.verified)
+    rows.verified = this.#verified
+    return false
+  }
+
+  /** A row that is to be removed is read regardless, because LMDB trusts its pages when it frees them. */
+  readonly #known: KnownChecksum = (key, valueLength) => {
+    const { verified } = this.#rows
+    return verified.startsWith(key, valueLength) && !this.#isUnreadable(key, verified.id)
+      ? verified.checksum
+      : undefined
   }
 
   #scan(from: Uint8Array, rowsMax: number): Task<Uint8Array | undefined> {
-    const range = { bucket: 'key', from, to: revisionKey(this.#revision + 1), rowsMax } as const
+    const range = {
+      bucket: 'key',
+      from,
+      to: revisionKey(this.#revision + 1),
+      rowsMax,
+      known: this.#known,
+    } as const
     return scanRows(this.#rows.backend, range, this.#limits, (key, value, stored) => {
-      this.#hash.add(key, value, stored)
-      if (this.#isUnreadable(key, value))
+      const { verified } = this.#rows
+      const isKnown = stored !== undefined && stored.valueLength > value.length
+      const id = isKnown ? verified.id : this.#hash.idOf(value)
+      verified.dropThrough(key)
+      this.#hash.add(key, value, stored, id)
+      if (!isKnown && this.#isUnreadable(key, id))
         this.#unreadable.push({ key: new Uint8Array(key), valueLength: value.length })
       else if (isTombstoneKey(key)) this.kept.bytes += rowBytes(key.length, value.length)
+      else if (stored !== undefined)
+        this.#verified.push(key, 0, key.length, id, stored.valueLength, stored.checksum)
     })
   }
 
-  #isUnreadable(key: Uint8Array, value: Uint8Array): boolean {
-    const { index } = this.#rows
-    const reader = this.#reader
-    reader.readKey(value)
-    const id = index.find(value, reader.keyAt, reader.keyLength)
+  #isUnreadable(key: Uint8Array, id: number): boolean {
     const main = readMain(key)
     // A tombstone below the compaction revision is removed together with the generation that it ended.
     if (id === 0 || (isTombstoneKey(key) && main < this.#revision)) return true
-    return !index.survives(id, main, readSub(key), this.#revision)
+    return !this.#rows.index.survives(id, main, readSub(key), this.#revision)
   }
 }
 

@@ -93,23 +93,27 @@ export class HistoryHash {
     this.#hash.add(NAME)
   }
 
-  /** Adds a row of the bucket `key`. Rows must be added in key order. */
-  add(key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined): void {
+  /** Adds a row of the bucket `key`. Rows must be added in key order. @param id the row's `idOf`, if the caller has it */
+  add(key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined, id?: number): void {
     const main = readMain(key)
     if (main > this.#revision) return
     this.rows++
     if (main <= this.#compacted) {
       const isTombstone = isTombstoneKey(key)
       if (isTombstone && main === this.#compacted) return
-      if (!this.#isKept(main, isTombstone, key, value)) return
+      if (!this.#isKept(main, isTombstone, key, id ?? this.idOf(value))) return
     }
     this.#hash.addRow(key, value, stored)
   }
 
-  #isKept(main: number, isTombstone: boolean, key: Uint8Array, value: Uint8Array): boolean {
+  /** Returns the id in the index of the key that a row's value names, or 0. */
+  idOf(value: Uint8Array): number {
     const reader = this.#reader
     reader.readKey(value)
-    const id = this.#index.find(value, reader.keyAt, reader.keyLength)
+    return this.#index.find(value, reader.keyAt, reader.keyLength)
+  }
+
+  #isKept(main: number, isTombstone: boolean, key: Uint8Array, id: number): boolean {
     if (id === 0) return false
     // With an empty keep set, etcd hashes every stored row, which after the compaction means those that survive it.
     if (this.#kept.isEmpty) return this.#index.survives(id, main, readSub(key), this.#compacted)

@@ -5,6 +5,7 @@ import type { LeaseIndex } from '../lease-index.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import { TOMBSTONE_BYTES, checkRevisionKey, readMain, readSub } from '../rows/revision-key.ts'
 import { RevisionSizes } from '../rows/revision-sizes.ts'
+import { VerifiedRows } from '../rows/verified-rows.ts'
 
 /** Keys in the bucket `meta`: the revisions of the latest requested and the latest finished compaction. */
 export const SCHEDULED = Buffer.from('scheduledCompactRev')
@@ -21,6 +22,7 @@ export interface Restored {
   /** The part of `bytes` that is tombstones of the revision `finished`. */
   readonly keptBytes: number
   readonly sizes: RevisionSizes
+  readonly verified: VerifiedRows
 }
 
 /** The rows of a backend are inconsistent or unreadable, so the store cannot be opened. */
@@ -42,11 +44,11 @@ export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits)
     const finished = compactionRevision(reader, FINISHED)
     const sizes = new RevisionSizes()
     sizes.forgetBefore(Math.max(2, scheduled, finished))
-    const { newest, ...bytes } = yield* restoreIndex(reader, index, sizes, finished, limits)
+    const { newest, ...found } = yield* restoreIndex(reader, index, sizes, finished, limits)
     // A compaction may have removed the newest row if it was a tombstone, so the compaction revisions count too.
     const revision = Math.max(1, newest, scheduled, finished)
     if (newest < revision) sizes.forgetBefore(revision + 1)
-    return { revision, scheduled, finished, sizes, ...bytes }
+    return { revision, scheduled, finished, sizes, ...found }
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause)
     throw new DamagedRowsError(`cannot read the stored keys: ${reason}`, { cause })
@@ -59,7 +61,8 @@ function* restoreIndex(
   sizes: RevisionSizes,
   finished: number,
   { rowsPerStep }: Limits,
-): Task<{ newest: number; bytes: number; keptBytes: number }> {
+): Task<{ newest: number; bytes: number; keptBytes: number; verified: VerifiedRows }> {
+  const verified = new VerifiedRows()
   const reader = new KeyValueReader()
   const row = rows.allRows('key')
   let newest = 0
@@ -69,7 +72,7 @@ function* restoreIndex(
   try {
     // A large row counts as several rows: it takes longer to read.
     for (let work = 0; row.next();) {
-      const main = restoreRow(row, reader, index)
+      const main = restoreRow(row, reader, index, verified)
       if (main !== newest) {
         sizes.add(newest, newestRows)
         if (main !== newest + 1) sizes.forgetBefore(main)
@@ -87,7 +90,7 @@ function* restoreIndex(
       yield
     }
     sizes.add(newest, newestRows)
-    return { newest, bytes, keptBytes }
+    return { newest, bytes, keptBytes, verified }
   } finally {
     row.close()
   }
@@ -95,9 +98,10 @@ function* restoreIndex(
 
 /** @returns the revision that the row belongs to */
 function restoreRow(
-  { bytes, keyAt, valueAt, end }: RowCursor,
+  { bytes, keyAt, valueAt, end, checksum }: RowCursor,
   reader: KeyValueReader,
   index: KeyIndex,
+  verified: VerifiedRows,
 ): number {
   checkRevisionKey(bytes, keyAt, valueAt)
   const main = readMain(bytes, keyAt)
@@ -111,6 +115,7 @@ function restoreRow(
     index.put(id, main, sub, reader.createRevision, reader.version, end - valueAt)
     if (reader.lease !== 0n || index.table.hasLease(id)) index.setLease(id, reader.lease)
   }
+  if (checksum !== undefined) verified.push(bytes, keyAt, valueAt, id, end - valueAt, checksum)
   return main
 }
 

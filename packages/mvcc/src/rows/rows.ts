@@ -13,6 +13,7 @@ import {
 } from './revision-key.ts'
 import type { RevisionSizes } from './revision-sizes.ts'
 import type { RowCache } from './row-cache.ts'
+import type { VerifiedRows } from './verified-rows.ts'
 
 const BUCKET = 'key'
 /** Larger ranges bypass the cache, so that a scan does not evict the hot rows. */
@@ -38,14 +39,21 @@ export class Rows {
   bytes: number
   /** Counts puts. A large row counts as several, as it does in a scan. */
   putWeight = 0
+  verified: VerifiedRows
 
   constructor(
     backend: Backend,
     index: KeyIndex,
-    { bytes, sizes, cache }: { bytes: number; sizes: RevisionSizes; cache: RowCache },
+    {
+      bytes,
+      sizes,
+      verified,
+      cache,
+    }: { bytes: number; sizes: RevisionSizes; verified: VerifiedRows; cache: RowCache },
   ) {
     this.sizes = sizes
     this.bytes = bytes
+    this.verified = verified
     this.backend = backend
     this.index = index
     this.#cache = cache

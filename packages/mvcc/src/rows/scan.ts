@@ -1,4 +1,4 @@
-import type { Bucket, RowReader, StoredRow } from '@etcd-ts/backend'
+import type { Bucket, KnownChecksum, RowReader, RowVisitor, StoredRow } from '@etcd-ts/backend'
 import { BYTES_PER_ROW, type Limits, type Task } from '@etcd-ts/platform'
 
 export interface ScanRange {
@@ -9,6 +9,8 @@ export interface ScanRange {
   readonly to?: Uint8Array
   /** Default: no limit. */
   readonly rowsMax?: number
+  /** Default: every value is read. */
+  readonly known?: KnownChecksum
 }
 
 /**
@@ -18,7 +20,7 @@ export interface ScanRange {
  */
 export function* scanRows(
   reader: RowReader,
-  { bucket, from = new Uint8Array(0), to, rowsMax = Infinity }: ScanRange,
+  { bucket, from = new Uint8Array(0), to, rowsMax = Infinity, known }: ScanRange,
   { rowsPerStep }: Limits,
   visit: (key: Uint8Array, value: Uint8Array, stored: StoredRow | undefined) => void,
 ): Task<Uint8Array | undefined> {
@@ -27,7 +29,7 @@ export function* scanRows(
     const stepEnd = Math.min(rows + rowsPerStep, rowsMax)
     let bytesLeft = stepBytes
     let next: Uint8Array | undefined
-    reader.scan(bucket, start, to, (key, value, stored) => {
+    const visitInStep: RowVisitor = (key, value, stored) => {
       if (rows === stepEnd || bytesLeft < 0) {
         next = new Uint8Array(key)
         return false
@@ -36,7 +38,8 @@ export function* scanRows(
       bytesLeft -= value.length
       visit(key, value, stored)
       return true
-    })
+    }
+    reader.scan(bucket, start, to, visitInStep, known)
     if (next === undefined || rows === rowsMax) return next
     start = next
     // A very large row counts as several steps, so that steps measure work.

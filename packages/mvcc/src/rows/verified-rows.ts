@@ -1,0 +1,105 @@
+import { REVISION_BYTES, readMain, readSub } from './revision-key.ts'
+
+/** A shorter value is stored in a page with its key, so a scan reads it anyway. */
+const VALUE_BYTES_MIN = 2000
+const BLOCK_ROWS = 1024
+
+/** A row is six words, of which the first two are its main revision as a float. */
+const WORDS = 6
+const SUB = 2
+const ID = 3
+const VALUE_LENGTH = 4
+const CHECKSUM = 5
+
+class Block {
+  readonly words = new Uint32Array(WORDS * BLOCK_ROWS)
+  readonly floats = new Float64Array(this.words.buffer)
+  /** The rows are `words[start, end)`. */
+  start = 0
+  end = 0
+  next: Block | undefined
+}
+
+/**
+ * A queue of the long rows that a start or a compaction has read and verified, in key order. Rows never change, so this is all that
+ * the next compaction needs to know of those that it keeps. It moves them to a new queue, and so each takes its 24 bytes once.
+ */
+export class VerifiedRows {
+  /** No block is empty. */
+  #first: Block | undefined
+  #last: Block | undefined
+
+  /**
+   * Appends the row whose key is `bytes[keyAt, keyEnd)`, unless it is short or a tombstone.
+   *
+   * @param id that of its key in the index, which stays valid until a compaction has removed the row
+   */
+  push(
+    bytes: Uint8Array,
+    keyAt: number,
+    keyEnd: number,
+    id: number,
+    valueLength: number,
+    checksum: number,
+  ): void {
+    if (valueLength < VALUE_BYTES_MIN || keyEnd - keyAt !== REVISION_BYTES) return
+    if (this.#last === undefined || this.#last.end === WORDS * BLOCK_ROWS) this.#link(new Block())
+    const block = this.#last!
+    const { words, end } = block
+    block.floats[end / 2] = readMain(bytes, keyAt)
+    words[end + SUB] = readSub(bytes, keyAt)
+    words[end + ID] = id
+    words[end + VALUE_LENGTH] = valueLength
+    words[end + CHECKSUM] = checksum
+    block.end += WORDS
+  }
+
+  /** Appends the rows of `later`, which must not be used again. */
+  append(later: VerifiedRows): void {
+    if (later.#first !== undefined) this.#link(later.#first, later.#last)
+  }
+
+  #link(first: Block, last = first): void {
+    if (this.#last === undefined) this.#first = first
+    else this.#last.next = first
+    this.#last = last
+  }
+
+  /** Whether the first row has this key and length. If so, `id` and `checksum` describe it. */
+  startsWith(key: Uint8Array, valueLength: number): boolean {
+    return (
+      key.length === REVISION_BYTES &&
+      this.#compareFirst(key) === 0 &&
+      this.#word(VALUE_LENGTH) === valueLength
+    )
+  }
+
+  get id(): number {
+    return this.#word(ID)
+  }
+
+  get checksum(): number {
+    return this.#word(CHECKSUM)
+  }
+
+  /** Drops the rows up to and including `key`. */
+  dropThrough(key: Uint8Array): void {
+    while (this.#compareFirst(key) <= 0) {
+      const block = this.#first!
+      if ((block.start += WORDS) < block.end) continue
+      this.#first = block.next
+      if (block.next === undefined) this.#last = undefined
+    }
+  }
+
+  #word(offset: number): number {
+    return this.#first!.words[this.#first!.start + offset]!
+  }
+
+  /** An empty queue sorts after every key. */
+  #compareFirst(key: Uint8Array): number {
+    const block = this.#first
+    if (block === undefined) return 1
+    return block.floats[block.start / 2]! - readMain(key) || this.#word(SUB) - readSub(key)
+  }
+}
