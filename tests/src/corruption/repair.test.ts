@@ -50,6 +50,24 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
     assert.equal(member.server.log.find(/restarting local member/), undefined)
   })
 
+  void test('that a compaction keeps unread is still found by HashKV, and repaired', async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 2 })
+    const member = cluster.members[0]!
+    const text = Buffer.from('the start of a long value')
+    const long = { key: Buffer.from('long'), value: Buffer.concat([text], 9000) }
+    await cluster.call(KVService.Put, long)
+    const revision = await fill(cluster)
+    await member.grpc.call(KVService.Compact, { revision, physical: true })
+    await corrupt(databaseOf(member), text)
+    await member.grpc.call(KVService.Compact, { revision: revision + 1n, physical: true })
+    assert.equal(member.server.log.find(/the database is corrupt/), undefined)
+    const error = await refusal(member, MaintenanceService.HashKV, {})
+    assert.equal(error.text, 'etcdserver: the database of this member is corrupt')
+    await member.server.log.waitFor(/repaired the database/, { timeoutMs: SOON_MS })
+    assert.deepEqual(Buffer.from((await member.grpc.call(KVService.Range, long)).kvs[0]!.value), long.value)
+    await cluster.assertEqualHashes()
+  })
+
   void test('is only reported with --auto-repair=false, and repaired after a restart without it', async (t) => {
     const cluster = await ClusterProcess.start(t, { flags: ['--auto-repair=false'] })
     const revision = await fill(cluster)
