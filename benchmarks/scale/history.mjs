@@ -12,7 +12,7 @@ const { KVService, MaintenanceService } = etcdserverpb
 export const VALUE_BYTES = 6000
 const OVERWRITES_MAX = 10_000
 /** The fraction of a core below which the previous step's work counts as finished. */
-const IDLE_LOAD = 0.05
+export const IDLE_LOAD = 0.05
 
 /**
  * @param {{ name: string, command: string }} product

@@ -15,17 +15,21 @@ export async function restart(cluster) {
   await step('restart', undefined, () => cluster.start())
 }
 
-/** Adds a learner, and promotes it when it has caught up. */
-export async function joinMember(product, cluster, flags) {
+/** @returns a function that starts the learner, and promotes it when it has caught up */
+export async function addLearner(product, cluster, flags) {
   const [member] = newCluster(product, 1, [...flags, '--initial-cluster-state=existing']).members
   await member.choosePorts()
   const added = await call(cluster, ClusterService.MemberAdd, { peerURLs: [member.peerUrl], isLearner: true })
   cluster.members.push(member)
-  await step('a second member joins', cluster, async () => {
+  return async () => {
     await cluster.startMember(member)
     await promote(cluster, added.member.ID)
     await cluster.caughtUp(member)
-  })
+  }
+}
+
+export async function joinMember(product, cluster, flags) {
+  await step('a second member joins', cluster, await addLearner(product, cluster, flags))
 }
 
 async function promote(cluster, ID) {
