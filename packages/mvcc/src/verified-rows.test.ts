@@ -70,14 +70,17 @@ void test('a compaction verifies a row before it removes it', async (t) => {
   await assert.rejects(compactAll(opened), /wrong checksum/)
 })
 
-for (const [from, to] of [
-  [3, 2],
-  [3, 4],
+// The masks make revision 3 into 2 and 4, and change the two parts of a key that are the same in all rows.
+for (const [at, mask] of [
+  [7, 1],
+  [7, 7],
+  [8, 1],
+  [12, 1],
 ] as const) {
-  void test(`a row whose revision ${from} is corrupted to ${to} is not taken for that one`, async (t) => {
+  void test(`a row is read if byte ${at} of its key is corrupted with ${mask}`, async (t) => {
     const [, opened] = await openTwins(t)
     await opened.reopen()
-    corrupt(opened, Buffer.concat([Buffer.of(17, 0), revisionKey(from).subarray(0, 8)]), from ^ to)
+    corrupt(opened, Buffer.concat([Buffer.of(17, 0), revisionKey(3).subarray(0, at + 1)]), mask)
     await assert.rejects(compactAll(opened), /wrong checksum/)
   })
 }

@@ -273,10 +273,9 @@ class RowRemoval {
       if (++this.removedRows % this.#limits.rowsPerStep === 0) yield
     }
     if (unreadable.length > 0 || this.#from !== undefined) return true
-    const rows = this.#rows
-    rows.verified.dropThrough(revisionKey(this.#revision, 2 ** 32 - 1))
-    this.#verified.append(rows.verified)
-    rows.verified = this.#verified
+    // What the scan has left there is above its revision.
+    this.#verified.append(this.#rows.verified)
+    this.#rows.verified = this.#verified
     return false
   }
 

@@ -38,19 +38,22 @@ export function revisionKey(main: number, sub = 0): Uint8Array {
   return key
 }
 
+export function isRevisionKey(bytes: Uint8Array, at = 0, end = bytes.length): boolean {
+  const length = end - at
+  return (
+    bytes[at + 8] === SEPARATOR &&
+    (length === REVISION_BYTES || (length === TOMBSTONE_BYTES && bytes[at + REVISION_BYTES] === TOMBSTONE)) &&
+    bytes[at]! * 256 + bytes[at + 1]! < 0x20 && // a safe integer, and not negative
+    readUint32(bytes, at + 9) === 0
+  )
+}
+
 /** @throws RevisionKeyError when `bytes[at, end)` is not a revision */
 export function checkRevisionKey(bytes: Uint8Array, at = 0, end = bytes.length): void {
-  const length = end - at
-  if (
-    bytes[at + 8] !== SEPARATOR ||
-    (length !== REVISION_BYTES && (length !== TOMBSTONE_BYTES || bytes[at + REVISION_BYTES] !== TOMBSTONE)) ||
-    bytes[at]! * 256 + bytes[at + 1]! >= 0x20 || // not a safe integer, or negative
-    readUint32(bytes, at + 9) !== 0
-  ) {
-    throw new RevisionKeyError(
-      `not the key of a revision: ${Buffer.from(bytes.subarray(at, end)).toString('hex')}`,
-    )
-  }
+  if (isRevisionKey(bytes, at, end)) return
+  throw new RevisionKeyError(
+    `not the key of a revision: ${Buffer.from(bytes.subarray(at, end)).toString('hex')}`,
+  )
 }
 
 /** The key must have passed `checkRevisionKey`. This also applies to the next two functions. */

@@ -1,4 +1,4 @@
-import { REVISION_BYTES, readMain, readSub } from './revision-key.ts'
+import { REVISION_BYTES, isRevisionKey, readMain, readSub } from './revision-key.ts'
 
 /** A shorter value is stored in a page with its key, so a scan reads it anyway. */
 const VALUE_BYTES_MIN = 2000
@@ -65,10 +65,11 @@ export class VerifiedRows {
     this.#last = last
   }
 
-  /** Whether the first row has this key and length. If so, `id` and `checksum` describe it. */
+  /** Whether the first row has this key and length, which may be corrupt. If so, `id` and `checksum` describe it. */
   startsWith(key: Uint8Array, valueLength: number): boolean {
     return (
       key.length === REVISION_BYTES &&
+      isRevisionKey(key) &&
       this.#compareFirst(key) === 0 &&
       this.#word(VALUE_LENGTH) === valueLength
     )
