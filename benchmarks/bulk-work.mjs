@@ -3,6 +3,9 @@
 // compactions, HashKV and a join, as ratios to etcd's. README.md describes the parts. Linux only.
 import { deepStrictEqual } from 'node:assert'
 import { randomBytes } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { join } from 'node:path'
+import { finished } from 'node:stream/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -53,9 +56,23 @@ async function repeat(work) {
   return results
 }
 
+/**
+ * Waits until the members are idle, and reads their databases into the page cache. Some virtual machines evict idle pages within
+ * a minute, and reading them back one by one made a compaction cost etcd ten times the CPU time.
+ *
+ * @param {Cluster} cluster
+ */
+async function prepare(cluster) {
+  await cluster.calm(IDLE_LOAD)
+  for (const { dataDirectory } of cluster.members) {
+    const database = join(dataDirectory, 'member', 'snap', 'db')
+    await finished(createReadStream(database, { highWaterMark: 2 ** 20 }).resume())
+  }
+}
+
 /** @param {Cluster} cluster @param {() => Promise<unknown>} work @returns {Promise<number>} the CPU time of all members, in µs */
 async function cpuUsOf(cluster, work) {
-  await cluster.calm(IDLE_LOAD)
+  await prepare(cluster)
   const stop = watchUsage(cluster.members)
   await work()
   return stop().cpuSeconds * 1e6
@@ -105,7 +122,7 @@ async function measureStore(product) {
   // Last, because the small puts make the histories differ.
   if (parts.has('p99')) {
     const revisions = await repeat(overwrite)
-    await cluster.calm(IDLE_LOAD)
+    await prepare(cluster)
     const stop = await startProbe(cluster.port)
     for (const revision of revisions) await compact(revision)
     const { p99Ms, failedRequests } = await stop()
@@ -120,12 +137,12 @@ async function joinUs(product) {
   const cluster = newCluster(product, 1, SHORT_LOG)
   await cluster.start()
   await write(cluster, joinKeys, Math.min(PER_TXN_MAX, Math.floor(joinKeys / ENTRIES_MIN)))
-  // Not `cpuUsOf`: `calm` fails while a member has not been started.
-  await cluster.calm(IDLE_LOAD)
-  const join = await addLearner(product, cluster, SHORT_LOG)
+  // Not `cpuUsOf`: a cluster cannot be prepared while a member has not been started.
+  await prepare(cluster)
+  const joinLearner = await addLearner(product, cluster, SHORT_LOG)
   for (const member of cluster.members) member.healthPauseMs = HEALTH_PAUSE_MS
   const stop = watchUsage(cluster.members)
-  await join()
+  await joinLearner()
   const { cpuSeconds } = stop()
   if (!(await cluster.leader?.metric('etcd_network_snapshot_send_success{.*}')))
     throw new Error(`${product.name} sent no snapshot`)
