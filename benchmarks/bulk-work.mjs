@@ -3,7 +3,7 @@
 // compactions, HashKV and a join, as ratios to etcd's. README.md describes the parts. Linux only.
 import { deepStrictEqual } from 'node:assert'
 import { randomBytes } from 'node:crypto'
-import { createReadStream } from 'node:fs'
+import { createReadStream, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { finished } from 'node:stream/promises'
 import { fileURLToPath } from 'node:url'
@@ -73,9 +73,17 @@ async function prepare(cluster) {
 /** @param {Cluster} cluster @param {() => Promise<unknown>} work @returns {Promise<number>} the CPU time of all members, in µs */
 async function cpuUsOf(cluster, work) {
   await prepare(cluster)
-  const stop = watchUsage(cluster.members)
+  const io = `/proc/${cluster.leader?.child?.pid}/io`
+  const diskBytes = () => Number(/^read_bytes: (\d+)/m.exec(readFileSync(io, 'utf8'))?.[1])
+  const [before, stop] = [diskBytes(), watchUsage(cluster.members)]
   await work()
-  return stop().cpuSeconds * 1e6
+  const { cpuSeconds } = stop()
+  const mebibytes = Math.floor((diskBytes() - before) / 2 ** 20)
+  if (mebibytes > 0)
+    process.stderr.write(
+      `  a step of ${time(cpuSeconds * 1e6)} includes reading ${mebibytes} MiB from disk\n`,
+    )
+  return cpuSeconds * 1e6
 }
 
 /**
