@@ -43,13 +43,18 @@ function portsWith(peerHttp: PeerHttp, logger: Logger = new LogLines()): StartPo
 function start(
   state: 'new' | 'existing',
   others: readonly string[],
-  { self = 'http://127.0.0.1:1', logger = new LogLines(), peerHttp = systemPeerHttp(undefined) } = {},
+  {
+    self = 'http://127.0.0.1:1',
+    logger = new LogLines(),
+    peerHttp = systemPeerHttp(undefined),
+    ...ports
+  }: Partial<StartPorts> & { readonly self?: string } = {},
 ): Promise<Start> {
   const cluster = [`self=${self}`, ...others.map((url, index) => `m${index + 2}=${url}`)].join(',')
   const config = configOf(
     `-name=self -initial-advertise-peer-urls=${self} -initial-cluster=${cluster} -initial-cluster-state=${state}`,
   )
-  return decideStart(config, portsWith(peerHttp, logger))
+  return decideStart(config, { ...portsWith(peerHttp, logger), ...ports })
 }
 
 const versions = '{"etcdserver":"3.5.33","etcdcluster":"3.5.0"}'
@@ -113,6 +118,57 @@ void test('a new member that has already been bootstrapped is rejected', async (
   await assert.rejects(start('new', [started]), {
     message: `member ${hexId(fresh.memberId)} has already been bootstrapped`,
   })
+})
+
+const unavailable: RequestListener = (_, response) => response.writeHead(503).end('starting\n')
+
+void test('a new member serves its peer URLs, and then queries all peers concurrently', async (context) => {
+  const events: string[] = []
+  const held: (() => void)[] = []
+  const respondTogether: RequestListener = (request, response) => {
+    events.push('queried')
+    if (held.push(() => unavailable(request, response)) === 2) for (const respond of held) respond()
+  }
+  const others = [await serve(context, respondTogether), await serve(context, respondTogether)]
+  // Its requests never time out.
+  const peerHttp = systemPeerHttp(undefined, new FastClock())
+  const { kind } = await start('new', others, { peerHttp, servePeers: () => events.push('serving') })
+  assert.equal(kind, 'new')
+  assert.deepEqual(events, ['serving', 'queried', 'queried'])
+})
+
+void test('a peer that is starting does not hide a slower one that knows the member', async (context) => {
+  const { memberId } = await start('new', ['http://127.0.0.1:2'], { peerHttp: silentPeers })
+  const list = withId(`[{"id":${memberId},"peerURLs":["http://x:1"],"clientURLs":["http://x:2"]}]`)
+  const peerHttp = systemPeerHttp(undefined, new FastClock())
+  for (const starting of [0, 1]) {
+    let onClosed = (): void => undefined
+    const closed = new Promise<void>((resolve) => (onClosed = resolve))
+    const respond: RequestListener = (request, response) => {
+      if (`http://${request.headers.host}` !== others[starting])
+        void closed.then(() => list(request, response))
+      else unavailable(request, response.once('close', onClosed))
+    }
+    const others = [await serve(context, respond), await serve(context, respond)].sort()
+    await assert.rejects(start('new', others, { peerHttp }), /has already been bootstrapped/)
+  }
+})
+
+void test('a joining member waits for a peer that is starting', async (context) => {
+  const early: RequestListener[] = [unavailable, unavailable, (_, response) => response.destroy()]
+  const url: string = await memberOf(context, twoMembers, {
+    '/members': (request, response) => (early.shift() ?? withId(twoMembers(url)))(request, response),
+  })
+  assert.equal((await start('existing', [url])).kind, 'join')
+})
+
+void test('a joining member gives up on a peer that keeps starting, after the timeout of etcd', async (context) => {
+  const clock = new FastClock()
+  await assert.rejects(start('existing', [await serve(context, unavailable)], { clock }), {
+    message:
+      'cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs',
+  })
+  assert.equal(clock.monotonicMs(), 10_000)
 })
 
 void test('a member joins under the ids of the running cluster', async (context) => {

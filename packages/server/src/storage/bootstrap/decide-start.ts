@@ -29,7 +29,7 @@ import { clusterFromRecords } from './discovery/srv.ts'
 import { joinByV2Token } from './discovery/v2-discovery.ts'
 import { joinByV3Token } from './discovery/v3-discovery.ts'
 import { compatibilityOf } from '../../consensus/membership/cluster-compatibility.ts'
-import { type RemoteCluster, fetchMembers } from './remote-cluster.ts'
+import { PeerUnavailable, type RemoteCluster, fetchMembers } from './remote-cluster.ts'
 import { during } from './start-failure.ts'
 
 export interface Start {
@@ -65,13 +65,12 @@ const RETRY_MS = 250
 /** Determines a new member's ID and cluster. @throws ConfigError or Error, with etcd's message */
 export async function decideStart(config: ServerConfig, ports: StartPorts): Promise<Start> {
   const joins = config.initialClusterState === 'existing'
+  // Members that start together query each other, and the leader queries them all before it decides the cluster
+  // version. Each queued request would hold up its sender for a whole timeout.
+  ports.servePeers?.(() => false)
   return during(joins ? 'join' : 'newCluster', async () => {
     const { cluster, token } = await configuredCluster(config, ports)
-    if (!joins) return startNew(config, cluster, token, ports)
-    // Members that join together query each other, and the leader queries them all before it decides the cluster
-    // version. Each queued request would hold up its sender for a whole timeout.
-    ports.servePeers?.(() => false)
-    return joinExisting(config, cluster, ports)
+    return joins ? joinExisting(config, cluster, ports) : startNew(config, cluster, token, ports)
   })
 }
 
@@ -150,13 +149,24 @@ async function startNew(
   await verifyNew(config, cluster, resolvePorts(ports))
   const members = newMembers(cluster, token)
   const self = memberNamed(config.name, members)
-  const known = await fetchMembers(ports.peerHttp, otherUrls(cluster, config.name), NEW_CLUSTER_MS).catch(
-    () => undefined, // no response: the cluster is new
-  )
+  const known = await findCluster(ports.peerHttp, otherUrls(cluster, config.name))
   if (known !== undefined) rejectIfBootstrapped(self.id, known)
   if (!usesToken(config)) return startOf(self, members)
   const found = await during('discovery', () => discoverCluster(config, cluster, self.id, ports))
   return startOf(self, newMembers(found, token))
+}
+
+/**
+ * The first member list in the order of `urls`, as in etcd, or undefined if the cluster is new. All requests leave together,
+ * because a peer responds slowly once it is past this point and opens its files.
+ */
+async function findCluster(peerHttp: PeerHttp, urls: readonly string[]): Promise<RemoteCluster | undefined> {
+  const requests = urls.map((url) => fetchMembers(peerHttp, [url], NEW_CLUSTER_MS).catch(() => undefined))
+  for (const request of requests) {
+    const known = await request
+    if (known !== undefined) return known
+  }
+  return undefined
 }
 
 function usesToken({ discovery }: ServerConfig): boolean {
@@ -190,15 +200,17 @@ async function joinExisting(
     throw new ConfigError('discovery URL should not be set when joining existing initial cluster')
   }
   const urls = otherUrls(cluster, config.name)
-  const deadlineMs = clock.monotonicMs() + STARTING_CLUSTER_MS
+  // After `etcdutl recover`, the only voter may not be listening yet. With etcd's own flags, this fails as in etcd.
+  let mayRetry = config.becomeVoter
+  const deadlineMs = clock.monotonicMs() + (mayRetry ? STARTING_CLUSTER_MS : EXISTING_CLUSTER_MS)
   let running: RemoteCluster | undefined
   while (running === undefined) {
     try {
       running = await fetchMembers(peerHttp, urls, EXISTING_CLUSTER_MS, logger)
     } catch (error) {
-      // After `etcdutl recover`, the only voter may not be listening yet. With etcd's own flags, this fails as in etcd.
-      const mayRetry = config.becomeVoter && clock.monotonicMs() < deadlineMs
-      if (mayRetry && (await clock.sleep(RETRY_MS, stopSignal))) continue
+      // A starting member of etcd would have kept the request waiting until it could respond.
+      mayRetry ||= error instanceof PeerUnavailable
+      if (mayRetry && clock.monotonicMs() < deadlineMs && (await clock.sleep(RETRY_MS, stopSignal))) continue
       throw new ConfigError(`cannot fetch cluster info from peer urls: ${messageOf(error)}`, { cause: error })
     }
   }

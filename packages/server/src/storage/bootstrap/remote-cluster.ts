@@ -24,7 +24,7 @@ const warnings = {
  *
  * @param timeoutMs timeout for each URL
  * @param logger receives a warning for each URL that fails
- * @throws Error, with etcd's message, if no URL returns a valid list
+ * @throws Error, with etcd's message, if no URL returns a valid list; a `PeerUnavailable` if one has responded with 503
  */
 export async function fetchMembers(
   peerHttp: PeerHttp,
@@ -33,9 +33,12 @@ export async function fetchMembers(
   logger?: Logger,
 ): Promise<RemoteCluster> {
   let hasJoining = false
+  let hasUnavailable = false
   for (const address of urls.map((url) => `${url}/members`)) {
     try {
-      const cluster = clusterIn(await peerHttp.request({ url: address, timeoutMs }))
+      const response = await peerHttp.request({ url: address, timeoutMs })
+      hasUnavailable ||= response.status === 503
+      const cluster = clusterIn(response)
       if (cluster.members.length > 0) return cluster
       // A member that is still joining returns an empty list, so keep trying the others.
       hasJoining = true
@@ -46,12 +49,14 @@ export async function fetchMembers(
       })
     }
   }
-  throw new Error(
-    hasJoining
-      ? 'failed to get raft cluster member(s) from the given URLs'
-      : 'could not retrieve cluster information from the given URLs',
-  )
+  const message = hasJoining
+    ? 'failed to get raft cluster member(s) from the given URLs'
+    : 'could not retrieve cluster information from the given URLs'
+  throw hasUnavailable ? new PeerUnavailable(message) : new Error(message)
 }
+
+/** A peer is running, but has not opened its files yet. It may have a member list soon. */
+export class PeerUnavailable extends Error {}
 
 class InvalidResponse extends Error {
   readonly part: keyof typeof warnings

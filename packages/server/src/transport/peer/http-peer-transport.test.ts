@@ -328,6 +328,11 @@ for (const { name, answer, log } of [
   { name: 'something that is not HTTP', answer: 'SSH-2.0-OpenSSH_9.2\r\n', log: 'Parse Error' },
   { name: 'a response without a version', answer: head('200 OK', {}), log: 'unsupported stream type' },
   {
+    name: 'a member that is starting',
+    answer: head('503 Service Unavailable', {}),
+    log: 'unhandled http status 503',
+  },
+  {
     name: 'a malformed version',
     answer: head('200 OK', { 'X-Server-Version': '3.5' }),
     log: 'unsupported stream type',
