@@ -67,6 +67,11 @@ export class SystemDisk implements Disk {
     if (isSynced) this.#syncs = new SyncThread()
   }
 
+  /** Starts the sync thread, which otherwise starts with the first file that is opened for writing. */
+  startSyncThread(): void {
+    this.#syncs?.start()
+  }
+
   /** Stops the sync thread. No sync may be pending. */
   async close(): Promise<void> {
     await this.#syncs?.stop()

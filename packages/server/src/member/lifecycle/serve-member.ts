@@ -58,7 +58,7 @@ export interface MemberHost {
   /** Default: the system clock. */
   readonly clock?: Clock | undefined
   /** Default: the system disk, with fsync unless `unsafeNoFsync` is set. Closed with the member. */
-  readonly disk?: (Disk & Partial<Pick<SystemDisk, 'close'>>) | undefined
+  readonly disk?: (Disk & Partial<Pick<SystemDisk, 'startSyncThread' | 'close'>>) | undefined
   /** What a simulation replaces, besides the clock and the disk. */
   readonly simulation?: {
     readonly network: Network
@@ -139,6 +139,8 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   let onReady = (): void => undefined
   const ready = new Promise<void>((resolve) => (onReady = resolve))
   try {
+    // This overlaps with the wait for peers. It also precedes `setV8Flags`, after which the thread would compile Node from source.
+    disk.startSyncThread?.()
     if (config.auditFile !== '')
       auditFile = during(
         'audit',
