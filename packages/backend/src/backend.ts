@@ -25,8 +25,10 @@ export type RowVisitor = (key: Borrowed, value: Borrowed, stored?: StoredRow) =>
 /** The current row of a scan. */
 export interface StoredRow {
   readonly checksum: number
-  /** Differs from the length of the visitor's value if `KnownChecksum` has spared reading it. */
-  readonly valueLength: number
+  /** @see RowCursor.place */
+  readonly place: number | undefined
+  /** Whether `KnownChecksum` has spared reading the value. */
+  readonly isUnread: boolean
   /** Extends a CRC-32C over the key and the value, from the row's checksum alone. */
   extendCrc(crc: number): number
 }
@@ -35,10 +37,10 @@ export interface StoredRow {
  * A scan asks this before it reads a value that has pages of its own. It may ask more than once, and need not visit the row.
  * Neither argument is verified.
  *
- * @returns the row's checksum, if an earlier read has verified a row with this key and length. The value is then not
+ * @returns the row's checksum, if an earlier read has verified a row with this key and place. The value is then not
  *   read, and the visitor gets an empty one
  */
-export type KnownChecksum = (key: Borrowed, valueLength: number) => number | undefined
+export type KnownChecksum = (key: Borrowed, place: number) => number | undefined
 
 /**
  * Iterates over rows in key order without allocating per row. After `next`, the key is `bytes[keyAt, valueAt)` and
@@ -51,6 +53,11 @@ export interface RowCursor {
   readonly end: number
   /** The checksum that is stored with the row, if the cursor reads a file that has them. */
   readonly checksum?: number | undefined
+  /**
+   * If the value has pages of its own, 32 bits that stand for its first page and its length. They tell the row from one
+   * whose key has been corrupted into the same. A defragmentation changes them.
+   */
+  readonly place?: number | undefined
   /** Advances to the next row. @returns false at the end */
   next(): boolean
   close(): void
@@ -118,8 +125,8 @@ export interface DatabaseExport {
   /** For a stream of rows, the size of the data file that they come from. */
   readonly fileBytes?: number
   /**
-   * Streams the copy in chunks of at most 128 KiB, which the consumer owns unless `lendsChunks` is set. May be called
-   * once. Encoding runs only a few chunks ahead of the consumer. Ending the iteration early closes the export.
+   * Streams the copy in chunks of at most 128 KiB, or 512 KiB for rows, which the consumer owns unless `lendsChunks` is set.
+   * May be called once. Encoding runs only a few chunks ahead of the consumer. Ending the iteration early closes the export.
    *
    * @throws BackendError `corruptFile`, `transferFailed` or `closed` during iteration; the copy is then incomplete
    */

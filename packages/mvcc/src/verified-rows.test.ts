@@ -19,9 +19,9 @@ function corrupt({ path }: TestStore, text: Uint8Array, mask = 1): void {
 }
 
 /** Two stores with the keys `a` to `d`, at revisions 2 to 5. Only the second is ever corrupted. */
-async function openTwins(scope: Scope): Promise<[TestStore, TestStore]> {
+async function openTwins(scope: Scope, rowsPerStep = 128): Promise<[TestStore, TestStore]> {
   const open = async (): Promise<TestStore> => {
-    const opened = await TestStore.open(scope, { cacheBytes: 0, onFailed() {} })
+    const opened = await TestStore.open(scope, { cacheBytes: 0, rowsPerStep, onFailed() {} })
     for (const key of 'abcd') opened.store.put(putRequest(key, valueOf(key)))
     await opened.backend.commit()
     return opened
@@ -42,9 +42,10 @@ const verifiers: Record<string, (opened: TestStore) => Promise<unknown>> = {
     await opened.reopen()
     await opened.store.compact(2n)
   },
-  'a compaction, before a defragmentation': async (opened) => {
-    await compactAll(opened)
+  'a start, a defragmentation and a compaction': async (opened) => {
+    await opened.reopen()
     await opened.backend.defragment()
+    await compactAll(opened)
   },
   'a snapshot': async (opened) => opened.store.install(await carry(opened.backend, opened), () => {}),
 }
@@ -84,6 +85,23 @@ for (const [at, mask] of [
     await assert.rejects(compactAll(opened), /wrong checksum/)
   })
 }
+
+void test('a row is read if its key is corrupted into that of the row at which a step has stopped', async (t) => {
+  const [, opened] = await openTwins(t, 1)
+  await opened.reopen()
+  corrupt(opened, Buffer.concat([Buffer.of(17, 0), revisionKey(4).subarray(0, 8)]), 4 ^ 3)
+  await assert.rejects(compactAll(opened), /wrong checksum/)
+})
+
+void test('a row is read if its length is corrupted', async (t) => {
+  const [, opened] = await openTwins(t)
+  await opened.reopen()
+  const bytes = readFileSync(opened.path)
+  const node = bytes.indexOf(Buffer.concat([Buffer.of(17, 0), revisionKey(3)])) - 6
+  bytes[node]! ^= 1
+  writeFileSync(opened.path, bytes, { flag: 'r+' })
+  await assert.rejects(compactAll(opened), /wrong checksum/)
+})
 
 void test('what was verified is dropped with the rows that a snapshot replaces', async (t) => {
   const [, opened] = await openTwins(t)

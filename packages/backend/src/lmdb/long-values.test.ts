@@ -1,6 +1,7 @@
 // Long values that follow each other in the file are read together.
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import fs, { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -86,4 +87,31 @@ void test('a corrupt or missing value costs none of those that are read with it'
     found,
     [...Array(30).keys()].filter((i) => i !== 20),
   )
+})
+
+void test('adjacent values take few reads, and a bad sector costs only its own value', async (t) => {
+  const { backend, path } = open(t)
+  for (let i = 0; i < 200; i++) backend.put('key', keyOf(i), Buffer.from(`<${i}>`.padEnd(3000)))
+  await backend.commit()
+  await backend.defragment()
+  const buckets = openBuckets(path)
+  t.after(() => buckets.pages.close())
+  const countIntact = (): number => [...buckets.allRows('key').salvage(keyOf(0))].filter(Boolean).length
+  const badAt = readFileSync(path).indexOf('<100>')
+  const { readSync } = fs
+  const reads = t.mock.method(fs, 'readSync')
+  syncBuiltinESMExports()
+  t.after(() => {
+    reads.mock.restore()
+    syncBuiltinESMExports()
+  })
+  assert.equal(countIntact(), 200)
+  assert.ok(reads.mock.callCount() < 25, `${reads.mock.callCount()} reads`)
+  // As in ZFS, any read that includes the sector fails as a whole.
+  const readAround = (file: number, view: DataView, at: number, length: number, position: number): number => {
+    if (position <= badAt && badAt < position + length) throw Object.assign(new Error(), { code: 'EIO' })
+    return readSync(file, view, at, length, position)
+  }
+  reads.mock.mockImplementation(readAround as typeof readSync)
+  assert.equal(countIntact(), 199)
 })

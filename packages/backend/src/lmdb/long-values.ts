@@ -98,6 +98,8 @@ export class LongValues {
       2 * (Math.max(this.#runBytesMax, neededBytes) + pageSize),
       READ_PAGES_MAX * pageSize,
     )
+    // Each attempt to read a bad sector can take seconds.
+    if (this.#runBytes < wantedBytes) this.stopReadingAhead()
   }
 }
 

@@ -202,7 +202,10 @@ export class PageFile {
       const bytes = readSync(this.#file.descriptor, view, at, wantedBytes, page * this.pageSize)
       if (bytes >= neededBytes) return bytes
     } catch (error) {
-      throw errorCode(error) === 'EIO' ? this.corruptPage(page, 'cannot be read: input/output error') : error
+      if (errorCode(error) !== 'EIO') throw error
+      // Some file systems, such as ZFS, fail the whole read instead of returning what precedes the bad sector.
+      if (wantedBytes > neededBytes) return this.readTo(view, at, page, neededBytes)
+      throw this.corruptPage(page, 'cannot be read: input/output error')
     }
     throw this.corruptPage(page, 'is cut off')
   }

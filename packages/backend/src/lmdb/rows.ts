@@ -68,8 +68,9 @@ export class PagedRows implements RowCursor {
   valueAt = 0
   end = 0
   checksum: number | undefined
-  /** @see StoredRow.valueLength */
-  valueLength = 0
+  place: number | undefined
+  /** The length of the current value if it is known instead of read, or else 0. */
+  #unreadBytes = 0
   /** LMDB's flags of the current row. */
   flags = 0
 
@@ -101,8 +102,12 @@ export class PagedRows implements RowCursor {
     }
   }
 
+  get isUnread(): boolean {
+    return this.#unreadBytes > 0
+  }
+
   extendCrc(crc: number): number {
-    const length = this.valueAt - this.keyAt + this.valueLength
+    const length = this.end - this.keyAt + this.#unreadBytes
     return reseedCrc32c(this.checksum!, length, this.#options.checksums!.bucket, crc)
   }
 
@@ -125,10 +130,7 @@ export class PagedRows implements RowCursor {
     if (this.#row < this.#rows && this.#compare(this.#row, key) === 0) return
     // A scan in steps continues with the row at which it stopped. Reading a long one again would lose the rest of its run.
     this.#repeats =
-      this.flags === Flag.long &&
-      this.valueAt < this.end &&
-      this.keyAt < this.end &&
-      this.#compareCurrent(key) === 0
+      this.flags === Flag.long && !this.isUnread && this.keyAt < this.end && this.#compareCurrent(key) === 0
     if (this.#repeats) return
     this.#longValues.stopReadingAhead()
     const leaves = this.#leaves
@@ -206,7 +208,8 @@ export class PagedRows implements RowCursor {
     this.keyAt = node + NODE_HEADER_BYTES
     this.valueAt = this.keyAt + view.getUint16(node + 6, true)
     this.end = this.valueAt + length
-    this.valueLength = length - CHECKSUM_BYTES
+    this.place = undefined
+    this.#unreadBytes = 0
     if (this.flags === Flag.long) {
       if (!this.#readLong(known)) return true
       view = this.#longValues.view
@@ -256,10 +259,13 @@ export class PagedRows implements RowCursor {
     const keyLength = this.valueAt - this.keyAt
     const longValues = this.#longValues
     const first = this.#pages.longValueAt(this.#leaves.current!.page, this.valueAt, length)
-    const checksum = known?.(this.#viewOf(this.keyAt, this.valueAt), this.valueLength)
+    // The factor is odd, so a change of either number alone changes the sum.
+    this.place = (Math.imul(first, 0x9e3779b1) + length) | 0
+    const checksum = known?.(this.#viewOf(this.keyAt, this.valueAt), this.place)
     if (checksum !== undefined) {
       longValues.stopReadingAhead()
       this.end = this.valueAt
+      this.#unreadBytes = length - CHECKSUM_BYTES
       this.#accept(checksum)
       return false
     }

@@ -280,9 +280,9 @@ class RowRemoval {
   }
 
   /** A row that is to be removed is read regardless, because LMDB trusts its pages when it frees them. */
-  readonly #known: KnownChecksum = (key, valueLength) => {
+  readonly #known: KnownChecksum = (key, place) => {
     const { verified } = this.#rows
-    return verified.startsWith(key, valueLength) && !this.#isUnreadable(key, verified.id)
+    return verified.startsWith(key, place) && !this.#isUnreadable(key, verified.id)
       ? verified.checksum
       : undefined
   }
@@ -297,15 +297,14 @@ class RowRemoval {
     } as const
     return scanRows(this.#rows.backend, range, this.#limits, (key, value, stored) => {
       const { verified } = this.#rows
-      const isKnown = stored !== undefined && stored.valueLength > value.length
-      const id = isKnown ? verified.id : this.#hash.idOf(value)
+      const id = stored?.isUnread === true ? verified.id : this.#hash.idOf(value)
       verified.dropThrough(key)
       this.#hash.add(key, value, stored, id)
-      if (!isKnown && this.#isUnreadable(key, id))
+      if (this.#isUnreadable(key, id))
         this.#unreadable.push({ key: new Uint8Array(key), valueLength: value.length })
       else if (isTombstoneKey(key)) this.kept.bytes += rowBytes(key.length, value.length)
-      else if (stored !== undefined)
-        this.#verified.push(key, 0, key.length, id, stored.valueLength, stored.checksum)
+      else if (stored?.place !== undefined)
+        this.#verified.push(readMain(key), readSub(key), id, stored.place, stored.checksum)
     })
   }
 

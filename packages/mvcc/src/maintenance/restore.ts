@@ -98,7 +98,7 @@ function* restoreIndex(
 
 /** @returns the revision that the row belongs to */
 function restoreRow(
-  { bytes, keyAt, valueAt, end, checksum }: RowCursor,
+  { bytes, keyAt, valueAt, end, checksum, place }: RowCursor,
   reader: KeyValueReader,
   index: KeyIndex,
   verified: VerifiedRows,
@@ -113,9 +113,9 @@ function restoreRow(
     if (index.table.hasLease(id)) index.setLease(id, 0n)
   } else {
     index.put(id, main, sub, reader.createRevision, reader.version, end - valueAt)
+    if (place !== undefined && checksum !== undefined) verified.push(main, sub, id, place, checksum)
     if (reader.lease !== 0n || index.table.hasLease(id)) index.setLease(id, reader.lease)
   }
-  if (checksum !== undefined) verified.push(bytes, keyAt, valueAt, id, end - valueAt, checksum)
   return main
 }
 

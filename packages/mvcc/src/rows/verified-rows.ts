@@ -1,14 +1,12 @@
-import { REVISION_BYTES, isRevisionKey, readMain, readSub } from './revision-key.ts'
+import { isRevisionKey, readMain, readSub } from './revision-key.ts'
 
-/** A shorter value is stored in a page with its key, so a scan reads it anyway. */
-const VALUE_BYTES_MIN = 2000
 const BLOCK_ROWS = 1024
 
 /** A row is six words, of which the first two are its main revision as a float. */
 const WORDS = 6
 const SUB = 2
 const ID = 3
-const VALUE_LENGTH = 4
+const PLACE = 4
 const CHECKSUM = 5
 
 class Block {
@@ -21,35 +19,24 @@ class Block {
 }
 
 /**
- * A queue of the long rows that a start or a compaction has read and verified, in key order. Rows never change, so this is all that
- * the next compaction needs to know of those that it keeps. It moves them to a new queue, and so each takes its 24 bytes once.
+ * A queue of the rows with long values that a start or a compaction has read and verified, in key order and without tombstones. Rows
+ * never change, so this is all that the next compaction needs to know of those that it keeps. It moves them to a new queue, so each
+ * takes its 24 bytes only once.
  */
 export class VerifiedRows {
   /** No block is empty. */
   #first: Block | undefined
   #last: Block | undefined
 
-  /**
-   * Appends the row whose key is `bytes[keyAt, keyEnd)`, unless it is short or a tombstone.
-   *
-   * @param id that of its key in the index, which stays valid until a compaction has removed the row
-   */
-  push(
-    bytes: Uint8Array,
-    keyAt: number,
-    keyEnd: number,
-    id: number,
-    valueLength: number,
-    checksum: number,
-  ): void {
-    if (valueLength < VALUE_BYTES_MIN || keyEnd - keyAt !== REVISION_BYTES) return
+  /** @param id that of the row's key in the index, which stays valid until a compaction has removed the row */
+  push(main: number, sub: number, id: number, place: number, checksum: number): void {
     if (this.#last === undefined || this.#last.end === WORDS * BLOCK_ROWS) this.#link(new Block())
     const block = this.#last!
     const { words, end } = block
-    block.floats[end / 2] = readMain(bytes, keyAt)
-    words[end + SUB] = readSub(bytes, keyAt)
+    block.floats[end / 2] = main
+    words[end + SUB] = sub
     words[end + ID] = id
-    words[end + VALUE_LENGTH] = valueLength
+    words[end + PLACE] = place
     words[end + CHECKSUM] = checksum
     block.end += WORDS
   }
@@ -65,14 +52,9 @@ export class VerifiedRows {
     this.#last = last
   }
 
-  /** Whether the first row has this key and length, which may be corrupt. If so, `id` and `checksum` describe it. */
-  startsWith(key: Uint8Array, valueLength: number): boolean {
-    return (
-      key.length === REVISION_BYTES &&
-      isRevisionKey(key) &&
-      this.#compareFirst(key) === 0 &&
-      this.#word(VALUE_LENGTH) === valueLength
-    )
+  /** Whether the first row has this key and place, either of which may be corrupt. If so, `id` and `checksum` describe it. */
+  startsWith(key: Uint8Array, place: number): boolean {
+    return isRevisionKey(key) && this.#compareFirst(key) === 0 && this.#word(PLACE) === place >>> 0
   }
 
   get id(): number {
