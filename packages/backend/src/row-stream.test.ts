@@ -7,13 +7,14 @@ import { type TestContext, test } from 'node:test'
 import { systemClock, systemDisk } from '@etcd-ts/platform'
 import { type Backend, type DatabaseExport, KEY_BYTES_MAX } from './backend.ts'
 import { bucketIndex, bucketNames } from './buckets.ts'
+import { CHUNK_BYTES } from './chunk-writer.ts'
 import { writeConsistentIndex } from './consistent-index.ts'
 import { checkPages } from './lmdb/check.ts'
 import { openBuckets } from './lmdb/rows.ts'
 import { openLmdbBackend } from './lmdb/store.ts'
 import type { StoreReader } from './row-store.ts'
 import { importRows } from './row-stream-import.ts'
-import { encodeRows } from './row-stream.ts'
+import { RowDecoder, encodeRows } from './row-stream.ts'
 
 function newDirectory(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'etcd-ts-rows-'))
@@ -48,7 +49,7 @@ const KEY = bucketIndex.key
 void test('a stream in chunks of any size gives the rows that a bbolt file has', async (t) => {
   const directory = newDirectory(t)
   const sender = open(join(directory, 'db'))
-  const lengths = [0, 1, 2020, 2021, 4068, 4069, 131_072, 400_000, 5_000_000]
+  const lengths = [0, 1, 2020, 2021, 4068, 4069, 131_072, 400_000, CHUNK_BYTES.rows, 5_000_000]
   for (const bucket of bucketNames) sender.put(bucket, Buffer.alloc(KEY_BYTES_MAX, 'a'), Buffer.from(bucket))
   for (let i = 0; i < 3000; i++)
     sender.put('key', Buffer.from(`k${i}`), Buffer.alloc(lengths[i] ?? i % 90, i))
@@ -69,6 +70,63 @@ void test('a stream in chunks of any size gives the rows that a bbolt file has',
     await receiver.close()
   }
 })
+
+/** Returns the rows as text. Each chunk is an unaligned view of a larger buffer, which is overwritten after its push. */
+function decode(chunks: readonly Uint8Array[]): string[] {
+  const rows: string[] = []
+  const decoder = new RowDecoder((bucket, key, value) =>
+    rows.push(`${bucket} ${Buffer.from(key).toString()}=${Buffer.from(value).toString()}`),
+  )
+  const memory = new Uint8Array(256)
+  for (const chunk of chunks) {
+    memory.set(chunk, 3)
+    decoder.push(memory.subarray(3, 3 + chunk.length))
+    memory.fill(0xff)
+  }
+  decoder.end()
+  return rows
+}
+
+void test('a stream gives the same rows wherever it is cut into three chunks', async (t) => {
+  const long = 'v'.repeat(30)
+  const sender = open(join(newDirectory(t), 'db'))
+  sender.put('key', Buffer.from('a'), Buffer.alloc(0))
+  sender.put('key', Buffer.from('bb'), Buffer.from(long))
+  sender.put('lease', Buffer.from('c'), Buffer.from('3'))
+  const current = await contentOf(sender.exportRows())
+  await sender.close()
+  const earlier = Buffer.concat([row(KEY, 'a'), row(KEY, 'bb', long), row(bucketIndex.lease, 'c', '3'), END])
+  for (const stream of [current, earlier]) {
+    for (let first = 0; first <= stream.length; first++) {
+      for (let second = first; second <= stream.length; second++) {
+        const chunks = [stream.subarray(0, first), stream.subarray(first, second), stream.subarray(second)]
+        assert.deepEqual(decode(chunks), ['key a=', `key bb=${long}`, 'lease c=3'], `${first}, ${second}`)
+        if (second > first) continue
+        const longer = chunks.with(2, Buffer.concat([chunks[2]!, END]))
+        assert.throws(() => decode(longer), /continues after its end/, `${first}`)
+      }
+    }
+  }
+})
+
+for (const { name, rows, valueBytes, chunksMax } of [
+  { name: 'small', rows: 20_000, valueBytes: 10, chunksMax: 4 },
+  { name: 'large', rows: 2, valueBytes: 1_500_000, chunksMax: 256 },
+]) {
+  void test(`an import of ${name} rows that have all arrived lets the event loop run`, async (t) => {
+    const value = 'v'.repeat(valueBytes)
+    const stream = Array.from({ length: rows }, (_, i) => row(KEY, String(100_000 + i), value))
+    let chunksInIteration = 0
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of inChunks(Buffer.concat([...stream, END]), [4096])) {
+        if (chunksInIteration++ === 0) setImmediate(() => (chunksInIteration = 0))
+        assert.ok(chunksInIteration <= chunksMax)
+        yield chunk
+      }
+    }
+    await importRows(systemDisk, chunks(), join(newDirectory(t), 'db'))
+  })
+}
 
 void test('the format is the one that members of other releases read', async (t) => {
   const sender = open(join(newDirectory(t), 'db'))

@@ -15,7 +15,7 @@
 import { crc32c, crc32cOfView } from '@etcd-ts/platform'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { CHECKSUM_BYTES } from './checksums.ts'
-import { ChunkWriter } from './chunk-writer.ts'
+import { CHUNK_BYTES, ChunkWriter } from './chunk-writer.ts'
 import { BackendError } from './error.ts'
 import { isStoredKeyLength } from './long-keys.ts'
 import { readerOf } from './reading.ts'
@@ -32,7 +32,7 @@ const VALUE_BYTES_MAX = 1024 * 1024 * 1024
 /** Yields chunks that the caller owns. @param spare a pool of consumed chunks to reuse */
 export function* encodeRows(view: StoreReader, spare: ArrayBuffer[]): Generator<Uint8Array> {
   const reader = readerOf(withoutUnfinished(view))
-  const chunks = new ChunkWriter(spare)
+  const chunks = new ChunkWriter(CHUNK_BYTES.rows, spare)
   const header = new Uint8Array(HEADER_BYTES)
   const fields = new DataView(header.buffer)
   let headersCrc = 0
@@ -72,9 +72,11 @@ type Visitor = (bucket: Bucket, key: Uint8Array, value: Uint8Array, checksum: nu
 /** Decodes a stream that arrives in chunks of any size. Its methods throw BackendError `corruptFile`. */
 export class RowDecoder {
   readonly #visit: Visitor
-  /** Starts with the bytes that have not been decoded yet. It grows with what arrives, whatever a header announces. */
+  /** Starts with a row that spans chunks. It grows with what arrives, whatever a header announces. */
   #buffer = new Uint8Array(0)
   #length = 0
+  /** The length of what comes next: the start, a header, or the whole row once its header is known. */
+  #wantedBytes = START.length
   /** Undefined until the first bytes have arrived. */
   #hasChecksums: boolean | undefined
   #headersCrc = 0
@@ -84,32 +86,45 @@ export class RowDecoder {
     this.#visit = visit
   }
 
-  /** Visits the rows that `chunk` completes. */
+  /** Visits the rows that `chunk` completes. Only one that spans chunks is copied. */
   push(chunk: Uint8Array): void {
-    const length = this.#length + chunk.length
+    let rest = chunk
+    while (this.#length > 0) {
+      rest = this.#keep(rest)
+      if (this.#length < this.#wantedBytes) return
+      if (this.#decode(this.#buffer.subarray(0, this.#length)) > 0) this.#length = 0
+    }
+    rest = rest.subarray(this.#decode(rest))
+    if (this.#hasEnded && rest.length > 0) throw invalidStream('it continues after its end')
+    this.#keep(rest)
+  }
+
+  /** Copies as much of `bytes` to the buffer as is wanted. @returns the rest */
+  #keep(bytes: Uint8Array): Uint8Array {
+    const part = bytes.subarray(0, this.#wantedBytes - this.#length)
+    const length = this.#length + part.length
     if (length > this.#buffer.length) {
       const larger = new Uint8Array(2 * length)
       larger.set(this.#buffer.subarray(0, this.#length))
       this.#buffer = larger
     }
-    this.#buffer.set(chunk, this.#length)
-    const decoded = this.#decode(length)
-    if (decoded > 0) this.#buffer.copyWithin(0, decoded, length)
-    this.#length = length - decoded
-    if (this.#hasEnded && this.#length > 0) throw invalidStream('it continues after its end')
+    this.#buffer.set(part, this.#length)
+    this.#length = length
+    return bytes.subarray(part.length)
   }
 
-  /** @returns the number of bytes in the whole rows among the first `length` */
-  #decode(length: number): number {
-    const memory = this.#buffer.buffer
-    const fields = new DataView(memory)
+  /** Visits the whole rows at the start of `bytes`. @returns the number of bytes that it has consumed */
+  #decode(bytes: Uint8Array): number {
+    const { buffer: memory, byteOffset, length } = bytes
+    const fields = new DataView(memory, byteOffset, length)
     let at = 0
     if (this.#hasChecksums === undefined) {
       if (length < START.length) return 0
-      this.#hasChecksums = START.equals(this.#buffer.subarray(0, START.length))
+      this.#hasChecksums = START.equals(bytes.subarray(0, START.length))
       if (this.#hasChecksums) at = START.length
     }
     const headerBytes = this.#hasChecksums ? HEADER_BYTES : CHECKSUM_AT
+    this.#wantedBytes = headerBytes
     while (!this.#hasEnded && at + headerBytes <= length) {
       const index = fields.getUint8(at)
       const keyLength = fields.getUint16(at + 1)
@@ -128,11 +143,14 @@ export class RowDecoder {
         throw invalidStream(`it has a key of ${keyLength} bytes in the bucket ${bucket}`)
       if (valueLength > VALUE_BYTES_MAX) throw invalidStream(`it has a value of ${valueLength} bytes`)
       const valueAt = keyAt + keyLength
-      if (valueAt + valueLength > length) break
+      if (valueAt + valueLength > length) {
+        this.#wantedBytes = valueAt + valueLength - at
+        break
+      }
       this.#visit(
         bucket,
-        new Uint8Array(memory, keyAt, keyLength),
-        new Uint8Array(memory, valueAt, valueLength),
+        new Uint8Array(memory, byteOffset + keyAt, keyLength),
+        new Uint8Array(memory, byteOffset + valueAt, valueLength),
         checksum,
       )
       this.#headersCrc = crc32cOfView(fields, at, keyAt, this.#headersCrc)

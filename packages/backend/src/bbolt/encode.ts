@@ -1,6 +1,6 @@
 import type { Row, RowCursor } from '../backend.ts'
 import { bucketNames } from '../buckets.ts'
-import { ChunkWriter } from '../chunk-writer.ts'
+import { CHUNK_BYTES, ChunkWriter } from '../chunk-writer.ts'
 import { allowsLongKeys } from '../long-keys.ts'
 import { readerOf } from '../reading.ts'
 import type { StoreReader } from '../row-store.ts'
@@ -95,7 +95,7 @@ export function* encodeBbolt(
   layout: BboltLayout,
   spare: ArrayBuffer[] = [],
 ): Generator<Uint8Array> {
-  const chunks = new ChunkWriter(spare)
+  const chunks = new ChunkWriter(CHUNK_BYTES.bbolt, spare)
   const pages = new PageEncoder(chunks)
   const meta = Buffer.alloc(PAGE_BYTES)
   for (const page of [0, 1]) {

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { systemClock, systemDisk } from '@etcd-ts/platform'
 import { type Backend, KEY_BYTES_MAX } from '../backend.ts'
+import { CHECKSUM_BYTES } from '../checksums.ts'
 import { DataFileBuilder } from './builder.ts'
 import { checkPages } from './check.ts'
 import { openLmdbBackend } from './store.ts'
@@ -69,7 +70,11 @@ const shapes: Record<string, { count: number; row(i: number): Rows[number] }> = 
   'values around a page': { count: 200, row: (i) => [keyOf(i, 4 + i), Buffer.alloc(4000 + i, i)] },
   'values around the size of a write': {
     count: 12,
-    row: (i) => [keyOf(i, 17), Buffer.alloc(i % 2 === 0 ? 10 : 250_000 + 2000 * i, i)],
+    row: (i) => [keyOf(i, 17), Buffer.alloc(i % 2 === 0 ? 10 : 1_038_000 + 2000 * i, i)],
+  },
+  'long keys with values on overflow pages': {
+    count: 600,
+    row: (i) => [keyOf(i, i < 50 ? 4 + i : KEY_BYTES_MAX - (i % 3)), Buffer.alloc(3800 + i, i)],
   },
 }
 
@@ -118,6 +123,18 @@ void test('the first commit to a built file may free more pages than one entry o
   for (const [i, [key]] of rows.entries()) if (i % 2 === 0) backend.delete('key', key)
   await backend.close()
   checkPages(path)
+})
+
+void test('a built file has nothing of a value in the unused bytes of later pages', (t) => {
+  const lengths = [3_000_000, ...Array.from({ length: 500 }, (_, i) => (i % 3 === 0 ? 100 : 4000 + 17 * i))]
+  const [zeros, filled] = [0, 0xa5].map((byte) => {
+    const rows = lengths.map((length, i): Rows[number] => [keyOf(i, 17), Buffer.alloc(length, byte)])
+    return readFileSync(build(t, rows))
+  })
+  let differing = 0
+  for (let at = 0; at < zeros!.length; at++) if (zeros![at] !== filled![at]) differing++
+  // Besides the values, only their checksums and the sum of those depend on them.
+  assert.ok(differing <= lengths.reduce((sum, length) => sum + length + CHECKSUM_BYTES, CHECKSUM_BYTES))
 })
 
 void test('a key that does not ascend is refused, also at the start of a leaf', () => {

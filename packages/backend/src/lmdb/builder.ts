@@ -5,7 +5,7 @@
 import { dirname } from 'node:path'
 import { BulkFile, type Disk } from '@etcd-ts/platform'
 import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
-import { CHECKSUM_BYTES, checksumAt, emptyDigests, encodeDigests } from '../checksums.ts'
+import { CHECKSUM_BYTES, checksumAt, checksumOf, emptyDigests, encodeDigests } from '../checksums.ts'
 import { compareBytes } from '../key-order.ts'
 import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, encodeMetaPage, tableKey } from './file.ts'
 import {
@@ -30,24 +30,31 @@ const OFFSET_BYTES = 2
 /** LMDB moves the value of a larger node to overflow pages, so that a leaf has room for two nodes. */
 const NODE_BYTES_MAX = (PAGE_BYTES - HEADER_BYTES) / 2 - OFFSET_BYTES
 const REFERENCE_BYTES = 24
-const WRITE_BYTES = 256 * 1024
+const WRITE_BYTES = 1024 * 1024
 /** Disk space that a copy leaves free. One that filled the disk would take the running member down. */
 const SPARE_BYTES = 1024 * 1024
 
 /** Writes `bytes` to the file at `position`. They are reused afterwards. */
 export type WriteAt = (bytes: Uint8Array, position: number) => void
 
-/** Encodes page numbers, counts and transaction ids, in 8 bytes each. */
-function encodeNumbers(numbers: readonly number[]): Buffer {
-  const bytes = Buffer.alloc(8 * numbers.length)
-  for (const [i, number] of numbers.entries()) bytes.writeUIntLE(number, 8 * i, 6)
-  return bytes
+/** Writes a page number, a count or a transaction id, in 8 bytes. */
+function setNumber(view: DataView, at: number, number: number): void {
+  view.setUint32(at, number, true)
+  view.setUint32(at + 4, number / 2 ** 32, true)
+}
+
+function encodeNumbers(numbers: readonly number[]): Uint8Array {
+  const view = new DataView(new ArrayBuffer(8 * numbers.length))
+  for (const [i, number] of numbers.entries()) setNumber(view, 8 * i, number)
+  return new Uint8Array(view.buffer)
 }
 
 /** Appends pages to the file, many per write. */
 class Output {
   readonly #writeAt: WriteAt
-  readonly #buffer = new Uint8Array(WRITE_BYTES)
+  /** Starts with the pages that have not been written yet. It grows to hold the largest value. */
+  bytes = new Uint8Array(WRITE_BYTES)
+  view = new DataView(this.bytes.buffer)
   #bufferedBytes = 0
   nextPage = META_PAGES
 
@@ -55,26 +62,32 @@ class Output {
     this.#writeAt = writeAt
   }
 
-  /** Appends whole pages, and fills in the header of the first. @returns its number */
-  append(pages: Buffer, kind: number): number {
-    const first = this.nextPage
-    pages.writeUIntLE(first, 0, 6)
-    pages.writeUInt8(TRANSACTION, TRANSACTION_AT)
-    pages.writeUInt8(kind, KIND_AT)
-    if (this.#bufferedBytes + pages.length > WRITE_BYTES) this.flush()
-    if (pages.length > WRITE_BYTES) {
-      this.#writeAt(pages, first * PAGE_BYTES)
-    } else {
-      this.#buffer.set(pages, this.#bufferedBytes)
-      this.#bufferedBytes += pages.length
+  /**
+   * Appends `count` pages from `nextPage` on, and fills in the header of the first. Before the next call, the caller must
+   * overwrite all that follows that header.
+   *
+   * @returns their offset in `bytes`
+   */
+  append(count: number, kind: number): number {
+    const length = count * PAGE_BYTES
+    if (this.#bufferedBytes + length > WRITE_BYTES) this.flush()
+    if (length > this.bytes.length) {
+      this.bytes = new Uint8Array(length)
+      this.view = new DataView(this.bytes.buffer)
     }
-    this.nextPage += pages.length / PAGE_BYTES
-    return first
+    const at = this.#bufferedBytes
+    this.bytes.fill(0, at, at + HEADER_BYTES)
+    setNumber(this.view, at, this.nextPage)
+    setNumber(this.view, at + TRANSACTION_AT, TRANSACTION)
+    this.view.setUint8(at + KIND_AT, kind)
+    this.#bufferedBytes += length
+    this.nextPage += count
+    return at
   }
 
   flush(): void {
     const position = this.nextPage * PAGE_BYTES - this.#bufferedBytes
-    this.#writeAt(this.#buffer.subarray(0, this.#bufferedBytes), position)
+    this.#writeAt(this.bytes.subarray(0, this.#bufferedBytes), position)
     this.#bufferedBytes = 0
   }
 }
@@ -104,6 +117,12 @@ class NodePage {
     return node + NODE_HEADER_BYTES + key.length
   }
 
+  /** Returns a view of the key of the last node. */
+  lastKey(): Uint8Array {
+    const keyAt = this.#nodesAt + NODE_HEADER_BYTES
+    return this.bytes.subarray(keyAt, keyAt + uint16(this.bytes, keyAt - 2))
+  }
+
   firstKey(): Uint8Array {
     const keyAt = nodeAt(this.bytes, 0, 0) + NODE_HEADER_BYTES
     return new Uint8Array(this.bytes.subarray(keyAt, keyAt + uint16(this.bytes, keyAt - 2)))
@@ -120,7 +139,9 @@ class NodePage {
   writeTo(output: Output, kind: number): number {
     this.view.setUint16(OFFSETS_END_AT, OFFSET_BYTES * this.count, true)
     this.view.setUint16(NODES_START_AT, this.#nodesAt - HEADER_BYTES, true)
-    const page = output.append(this.bytes, kind)
+    const page = output.nextPage
+    const at = output.append(1, kind)
+    output.bytes.set(this.bytes.subarray(OFFSETS_END_AT), at + OFFSETS_END_AT)
     this.bytes.fill(0)
     this.count = 0
     this.#nodesAt = PAGE_BYTES
@@ -166,14 +187,19 @@ class TableBuilder {
     return this.leaf.add(valueLength, flags, key, spaceBytes)
   }
 
-  /** Adds a row whose value is on overflow pages. @param pages those pages, with the value after the header */
-  addLong(key: Uint8Array, valueLength: number, pages: Buffer): void {
-    const count = pages.length / PAGE_BYTES
-    pages.writeUInt32LE(count, PAGE_COUNT_AT)
-    const first = this.#output.append(pages, Kind.long)
+  /** Adds a row to `leaf`, and overflow pages to the output. @returns the offset there of the space for its value */
+  addLong(key: Uint8Array, valueLength: number): number {
+    const output = this.#output
+    const count = Math.ceil((HEADER_BYTES + valueLength) / PAGE_BYTES)
+    const referenceAt = this.add(key, valueLength, Flag.long, REFERENCE_BYTES)
+    setNumber(this.leaf.view, referenceAt, output.nextPage)
+    setNumber(this.leaf.view, referenceAt + 8, TRANSACTION)
+    setNumber(this.leaf.view, referenceAt + 16, count)
     this.#counts.overflowPages += count
-    const at = this.add(key, valueLength, Flag.long, REFERENCE_BYTES)
-    this.leaf.bytes.set(encodeNumbers([first, TRANSACTION, count]), at)
+    const at = output.append(count, Kind.long)
+    output.view.setUint32(at + PAGE_COUNT_AT, count, true)
+    output.bytes.fill(0, at + HEADER_BYTES + valueLength, at + count * PAGE_BYTES)
+    return at + HEADER_BYTES
   }
 
   #writeLeaf(): void {
@@ -227,8 +253,6 @@ export class DataFileBuilder {
   /** By bucket index. */
   readonly #tables: readonly TableBuilder[]
   readonly #digests = emptyDigests()
-  /** Reused for every row whose value needs overflow pages. */
-  #longRow = Buffer.alloc(0)
   /**
    * The checksum of the row that was added last, computed from its page. A caller whose rows already have checksums must
    * compare them with it, or the file would certify whatever happened to a row on its way here.
@@ -248,34 +272,26 @@ export class DataFileBuilder {
     if (!table.leaf.endsBelow(key)) return false
     const length = value.length + CHECKSUM_BYTES
     if (NODE_HEADER_BYTES + key.length + length > NODE_BYTES_MAX) {
-      table.addLong(key, length, this.#overflowPages(index, key, value))
+      const valueAt = table.addLong(key, length)
+      const end = valueAt + value.length
+      const { bytes, view } = this.#output
+      bytes.set(value, valueAt)
+      this.#seal(index, view, end, checksumOf(index, table.leaf.lastKey(), view, valueAt, end))
     } else {
       const valueAt = table.add(key, length)
-      table.leaf.bytes.set(value, valueAt)
-      this.#seal(index, table.leaf.view, valueAt - key.length, valueAt + value.length)
+      const end = valueAt + value.length
+      const { bytes, view } = table.leaf
+      bytes.set(value, valueAt)
+      this.#seal(index, view, end, checksumAt(index, view, valueAt - key.length, end))
     }
     return true
   }
 
-  /** Writes the checksum of the row in `view[keyAt, end)` after it. */
-  #seal(bucket: number, view: DataView, keyAt: number, end: number): void {
-    const checksum = checksumAt(bucket, view, keyAt, end)
+  /** Writes the checksum of a row after its value, which ends at `view[end]`. */
+  #seal(bucket: number, view: DataView, end: number, checksum: number): void {
     view.setUint32(end, checksum, true)
     this.#digests[bucket]!.add(checksum)
     this.lastChecksum = checksum
-  }
-
-  #overflowPages(bucket: number, key: Uint8Array, value: Uint8Array): Buffer {
-    const usedBytes = HEADER_BYTES + value.length + CHECKSUM_BYTES
-    const end = key.length + Math.ceil(usedBytes / PAGE_BYTES) * PAGE_BYTES
-    if (this.#longRow.length < end) this.#longRow = Buffer.alloc(2 * end)
-    const row = this.#longRow
-    // The key stands in front of the value for the checksum, and is then overwritten by the page header.
-    const valueAt = key.length + HEADER_BYTES
-    row.set(key, HEADER_BYTES)
-    row.set(value, valueAt)
-    this.#seal(bucket, new DataView(row.buffer), HEADER_BYTES, valueAt + value.length)
-    return row.subarray(key.length, end).fill(0, 0, HEADER_BYTES).fill(0, usedBytes)
   }
 
   finish(): void {
@@ -296,7 +312,7 @@ export class DataFileBuilder {
 
   /** Writes a free list with one page, because an empty one can crash lmdb-js. @see LmdbFile.seedFreeList */
   #freeTable(): Buffer {
-    const page = this.#output.append(Buffer.alloc(PAGE_BYTES), Kind.leaf)
+    const page = new NodePage().writeTo(this.#output, Kind.leaf)
     const table = new TableBuilder(this.#output)
     const entry = encodeNumbers([1, page])
     table.leaf.bytes.set(entry, table.add(encodeNumbers([TRANSACTION]), entry.length))

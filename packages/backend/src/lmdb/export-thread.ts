@@ -1,11 +1,12 @@
 import type { Worker } from 'node:worker_threads'
 import type { DatabaseExport, ExportFormat, ExportOptions } from '../backend.ts'
+import { CHUNK_BYTES } from '../chunk-writer.ts'
 import { BackendError } from '../error.ts'
 import { startAddonThread } from './addon-thread.ts'
 import { type ExportMessage, type ExportRequest, type ExportTask, fromSent } from './thread-messages.ts'
 
-/** How many chunks the worker may encode ahead of the consumer. */
-const CHUNKS_AHEAD = 16
+/** How much the worker may encode ahead of the consumer. A multiple of each `CHUNK_BYTES`. */
+const AHEAD_BYTES = 2 * 1024 * 1024
 
 interface Pending<T> {
   readonly promise: Promise<T>
@@ -122,7 +123,7 @@ export class ExportThread {
   async *#chunks(): AsyncGenerator<Uint8Array> {
     if (this.#isRead) throw new Error('the chunks of an export can be read once')
     this.#isRead = true
-    this.#send({ more: CHUNKS_AHEAD })
+    this.#send({ more: AHEAD_BYTES / CHUNK_BYTES[this.#format] })
     try {
       for (;;) {
         const chunk = this.#arrived.shift()

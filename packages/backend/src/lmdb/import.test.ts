@@ -10,7 +10,7 @@ import { BackendError } from '../error.ts'
 import { openLmdbBackend } from './store.ts'
 import { type Rows, encodeAll, storeOf } from '../testing/memory-files.ts'
 import { PageEncoder } from '../bbolt/page-writer.ts'
-import { ChunkWriter } from '../chunk-writer.ts'
+import { CHUNK_BYTES, ChunkWriter } from '../chunk-writer.ts'
 import { PageTree } from '../bbolt/page-tree.ts'
 import { BUCKET, PAGE_BYTES, writeMetaPage } from '../bbolt/format.ts'
 import type { ImportProgress, Imported } from '../bbolt/import.ts'
@@ -26,7 +26,7 @@ const rowsOf = (count: number): Rows =>
 
 /** A bbolt file of any buckets, which is more than what a member exports. */
 function fileOf(buckets: Readonly<Record<string, Rows>>): Buffer {
-  const chunks = new ChunkWriter([])
+  const chunks = new ChunkWriter(CHUNK_BYTES.bbolt, [])
   const pages = new PageEncoder(chunks)
   const root = new PageTree(pages)
   for (const name of Object.keys(buckets).sort()) {
