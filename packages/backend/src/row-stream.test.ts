@@ -80,7 +80,7 @@ function decode(chunks: readonly Uint8Array[]): string[] {
   const memory = new Uint8Array(256)
   for (const chunk of chunks) {
     memory.set(chunk, 3)
-    decoder.push(memory.subarray(3, 3 + chunk.length))
+    assert.equal(decoder.push(memory.subarray(3, 3 + chunk.length)).length, 0)
     memory.fill(0xff)
   }
   decoder.end()
@@ -109,24 +109,24 @@ void test('a stream gives the same rows wherever it is cut into three chunks', a
   }
 })
 
-for (const { name, rows, valueBytes, chunksMax } of [
-  { name: 'small', rows: 20_000, valueBytes: 10, chunksMax: 4 },
-  { name: 'large', rows: 2, valueBytes: 1_500_000, chunksMax: 256 },
-]) {
-  void test(`an import of ${name} rows that have all arrived lets the event loop run`, async (t) => {
-    const value = 'v'.repeat(valueBytes)
-    const stream = Array.from({ length: rows }, (_, i) => row(KEY, String(100_000 + i), value))
-    let chunksInIteration = 0
-    async function* chunks(): AsyncGenerator<Uint8Array> {
-      for await (const chunk of inChunks(Buffer.concat([...stream, END]), [4096])) {
-        if (chunksInIteration++ === 0) setImmediate(() => (chunksInIteration = 0))
-        assert.ok(chunksInIteration <= chunksMax)
-        yield chunk
+void test('a chunk of many rows is decoded in steps, wherever it ends', () => {
+  const keys = Array.from({ length: 1500 }, (_, i) => String(1000 + i))
+  const stream = Buffer.concat([...keys.map((key) => row(KEY, key)), END])
+  const rowBytes = row(KEY, keys[0]!).length
+  for (let cut = 510 * rowBytes; cut < 515 * rowBytes; cut++) {
+    const seen: string[] = []
+    const decoder = new RowDecoder((_, key) => seen.push(Buffer.from(key).toString()))
+    for (let rest of [stream.subarray(0, cut), stream.subarray(cut)] as Uint8Array[]) {
+      while (rest.length > 0) {
+        const before = seen.length
+        rest = decoder.push(rest)
+        assert.ok(seen.length - before < 600)
       }
     }
-    await importRows(systemDisk, chunks(), join(newDirectory(t), 'db'))
-  })
-}
+    decoder.end()
+    assert.deepEqual(seen, keys)
+  }
+})
 
 void test('the format is the one that members of other releases read', async (t) => {
   const sender = open(join(newDirectory(t), 'db'))

@@ -28,6 +28,8 @@ const START = Buffer.of(0xfe, 0, 0, 0, 0, 0, 0)
 const END = 0xff
 /** A row is held in memory until it is complete. No value is larger: this is twice the limit of a message between peers. */
 const VALUE_BYTES_MAX = 1024 * 1024 * 1024
+/** A chunk may hold tens of thousands of rows, which would block the event loop. */
+const ROWS_PER_PUSH_MAX = 512
 
 /** Yields chunks that the caller owns. @param spare a pool of consumed chunks to reuse */
 export function* encodeRows(view: StoreReader, spare: ArrayBuffer[]): Generator<Uint8Array> {
@@ -86,17 +88,21 @@ export class RowDecoder {
     this.#visit = visit
   }
 
-  /** Visits the rows that `chunk` completes. Only one that spans chunks is copied. */
-  push(chunk: Uint8Array): void {
+  /**
+   * Visits a bounded number of the rows that `chunk` completes. Only one that spans chunks is copied.
+   *
+   * @returns the rest of `chunk`, which must be pushed next unless it is empty
+   */
+  push(chunk: Uint8Array): Uint8Array {
     let rest = chunk
     while (this.#length > 0) {
       rest = this.#keep(rest)
-      if (this.#length < this.#wantedBytes) return
+      if (this.#length < this.#wantedBytes) return rest
       if (this.#decode(this.#buffer.subarray(0, this.#length)) > 0) this.#length = 0
     }
     rest = rest.subarray(this.#decode(rest))
     if (this.#hasEnded && rest.length > 0) throw invalidStream('it continues after its end')
-    this.#keep(rest)
+    return rest.length < this.#wantedBytes ? this.#keep(rest) : rest
   }
 
   /** Copies as much of `bytes` to the buffer as is wanted. @returns the rest */
@@ -125,7 +131,7 @@ export class RowDecoder {
     }
     const headerBytes = this.#hasChecksums ? HEADER_BYTES : CHECKSUM_AT
     this.#wantedBytes = headerBytes
-    while (!this.#hasEnded && at + headerBytes <= length) {
+    for (let rows = 0; rows < ROWS_PER_PUSH_MAX && !this.#hasEnded && at + headerBytes <= length; rows++) {
       const index = fields.getUint8(at)
       const keyLength = fields.getUint16(at + 1)
       const valueLength = fields.getUint32(at + 3)

@@ -1,26 +1,53 @@
 import type { IncomingMessage } from 'node:http'
-import type { Clock } from '@etcd-ts/platform'
+import { finished } from 'node:stream'
+import { type Borrowed, type Clock, endLoan } from '@etcd-ts/platform'
 import { readBody } from '../../api/http/whole-body.ts'
 import { Deadline } from './deadline.ts'
 import { MESSAGE_BYTES_MAX } from './message-check.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
 
-/** Yields a request body chunk by chunk. Throws if the connection closes early or is idle for `IDLE_TIMEOUT_MS`. */
-export async function* requestChunks(request: IncomingMessage, clock: Clock): AsyncGenerator<Buffer> {
-  const chunks = (request as AsyncIterable<Buffer>)[Symbol.asyncIterator]()
+/** The socket is paused while this much of a body waits for its consumer. */
+const AHEAD_BYTES = 1024 * 1024
+
+/**
+ * Yields a request body in chunks of all that has arrived, each valid until the next is requested. The request's own iterator
+ * would stop reading after 64 KiB, and so cost the consumer an event-loop iteration for each.
+ *
+ * @throws Error if the connection closes early or is idle for `IDLE_TIMEOUT_MS`
+ */
+export async function* requestChunks(request: IncomingMessage, clock: Clock): AsyncGenerator<Borrowed> {
+  const arrived: Buffer[] = []
+  let arrivedBytes = 0
+  let outcome: Error | 'ended' | undefined
+  let wake = (): void => undefined
+  request.on('data', (part: Buffer) => {
+    arrived.push(part)
+    if ((arrivedBytes += part.length) >= AHEAD_BYTES) request.pause()
+    wake()
+  })
+  finished(request, (error) => {
+    outcome = error ?? (request.complete ? 'ended' : new Error('unexpected EOF'))
+    wake()
+  })
+  let memory = Buffer.alloc(0)
   for (;;) {
-    // One deadline per chunk, so that the time the consumer takes does not count as idle.
-    const deadline = new Deadline(clock, IDLE_TIMEOUT_MS, () => request.destroy(new Error('i/o timeout')))
-    let chunk: IteratorResult<Buffer>
-    try {
-      chunk = await chunks.next()
-    } finally {
+    if (outcome instanceof Error) throw outcome
+    if (arrivedBytes > 0) {
+      if (memory.length < arrivedBytes) memory = Buffer.allocUnsafeSlow(2 * arrivedBytes)
+      const length = arrived.splice(0).reduce((at, part) => at + part.copy(memory, at), 0)
+      arrivedBytes = 0
+      request.resume()
+      yield memory.subarray(0, length)
+      endLoan(memory, 0, length)
+    } else if (outcome === 'ended') {
+      return
+    } else {
+      // One deadline per wait, so that the time the consumer takes does not count as idle.
+      const deadline = new Deadline(clock, IDLE_TIMEOUT_MS, () => request.destroy(new Error('i/o timeout')))
+      await new Promise<void>((resolve) => (wake = resolve))
       deadline.cancel()
     }
-    if (chunk.done === true) break
-    yield chunk.value
   }
-  if (!request.complete) throw new Error('unexpected EOF')
 }
 
 /** Reads a whole request body. @throws Error if the connection breaks or stalls, or the body is too large */

@@ -29,7 +29,12 @@ export interface TransportOptions {
 }
 
 export interface SnapshotInbox {
-  /** Stores a `MsgSnap` and its database, and resolves once both are safely stored. @throws if either is unusable */
+  /**
+   * Stores a `MsgSnap` and its database, and resolves once both are safely stored.
+   *
+   * @param database each chunk is valid until the next is requested
+   * @throws if either is unusable
+   */
   receive(message: Message, database: AsyncIterable<Uint8Array>, format: ExportFormat): Promise<void>
 }
 

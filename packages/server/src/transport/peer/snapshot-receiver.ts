@@ -143,9 +143,10 @@ async function readHead(chunks: AsyncGenerator<Uint8Array>, checksum: string): P
     reader.push(chunk.value)
   }
   const end = reader.at + sizeBytes
-  if (checksum !== '' && checksum !== (await checksumOf([reader.bytes.subarray(reader.at, end)])))
-    throw new ProtocolError('wrong checksum')
-  const message = decodeMessage(reader.bytes, reader.at, end)
+  const encoded = reader.bytes.subarray(reader.at, end)
+  if (checksum !== '' && checksum !== (await checksumOf([encoded]))) throw new ProtocolError('wrong checksum')
+  // The message has views into its bytes, and outlives the chunk.
+  const message = decodeMessage(reader.isCopy ? encoded : Buffer.from(encoded))
   reader.at = end
   return { message, rest: reader.takeRest() }
 }

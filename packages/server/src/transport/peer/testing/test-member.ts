@@ -83,7 +83,7 @@ export class TestMember {
         receive: async (message, database) => {
           if (this.takeSnapshot !== undefined) return this.takeSnapshot(database)
           const chunks: Uint8Array[] = []
-          for await (const chunk of database) chunks.push(chunk)
+          for await (const chunk of database) chunks.push(Buffer.from(chunk))
           this.snapshots.push({ message, bytes: Buffer.concat(chunks) })
         },
       },
