@@ -170,7 +170,7 @@ const productOf = (name, command) => ({ name, command, us: new Map(), hashes: []
 const etcd = productOf('etcd', findEtcd(positionals[0]))
 const builds = [
   productOf('this build', fileURLToPath(new URL('../bin/etcd', import.meta.url))),
-  ...positionals.slice(1).map((path) => productOf(path, findEtcd(path))),
+  ...positionals.slice(1).map((path, i) => productOf(`other build ${i + 1}`, findEtcd(path))),
 ]
 
 for (const product of [etcd, ...builds]) {
