@@ -15,7 +15,6 @@ import { LongValues } from './long-values.ts'
 import { recoverHead } from './lost-meta.ts'
 import {
   Flag,
-  HEADER_BYTES,
   NODE_HEADER_BYTES,
   PageFile,
   type PagedTable,
