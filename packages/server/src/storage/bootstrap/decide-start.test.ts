@@ -3,6 +3,7 @@ import { type Resolver } from '@etcd-ts/data-dir'
 import assert from 'node:assert/strict'
 import type { RequestListener, ServerResponse } from 'node:http'
 import { type TestContext, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { type Clock, systemClock } from '@etcd-ts/platform'
 import { FastClock } from '@etcd-ts/testkit'
 import type { Logger } from '../../common/log/index.ts'
@@ -122,33 +123,27 @@ void test('a new member that has already been bootstrapped is rejected', async (
 
 const unavailable: RequestListener = (_, response) => response.writeHead(503).end('starting\n')
 
-void test('a new member serves its peer URLs, and then queries all peers concurrently', async (context) => {
+void test('a new member serves its peer URLs, and then queries one peer after the other', async () => {
   const events: string[] = []
-  const held: (() => void)[] = []
-  const respondTogether: RequestListener = (request, response) => {
+  const request: PeerHttp['request'] = async (options) => {
     events.push('queried')
-    if (held.push(() => unavailable(request, response)) === 2) for (const respond of held) respond()
+    await setImmediate()
+    events.push('failed')
+    return silentPeers.request(options)
   }
-  const others = [await serve(context, respondTogether), await serve(context, respondTogether)]
-  // Its requests never time out.
-  const peerHttp = systemPeerHttp(undefined, new FastClock())
-  const { kind } = await start('new', others, { peerHttp, servePeers: () => events.push('serving') })
+  const ports = { peerHttp: { ...silentPeers, request }, servePeers: () => events.push('serving') }
+  const { kind } = await start('new', ['http://127.0.0.1:2', 'http://127.0.0.1:3'], ports)
   assert.equal(kind, 'new')
-  assert.deepEqual(events, ['serving', 'queried', 'queried'])
+  assert.deepEqual(events, ['serving', 'queried', 'failed', 'queried', 'failed'])
 })
 
-void test('a peer that is starting does not hide a slower one that knows the member', async (context) => {
+void test('a peer that is starting does not hide one that knows the member', async (context) => {
   const { memberId } = await start('new', ['http://127.0.0.1:2'], { peerHttp: silentPeers })
   const list = withId(`[{"id":${memberId},"peerURLs":["http://x:1"],"clientURLs":["http://x:2"]}]`)
   const peerHttp = systemPeerHttp(undefined, new FastClock())
   for (const starting of [0, 1]) {
-    let onClosed = (): void => undefined
-    const closed = new Promise<void>((resolve) => (onClosed = resolve))
-    const respond: RequestListener = (request, response) => {
-      if (`http://${request.headers.host}` !== others[starting])
-        void closed.then(() => list(request, response))
-      else unavailable(request, response.once('close', onClosed))
-    }
+    const respond: RequestListener = (request, response) =>
+      (`http://${request.headers.host}` === others[starting] ? unavailable : list)(request, response)
     const others = [await serve(context, respond), await serve(context, respond)].sort()
     await assert.rejects(start('new', others, { peerHttp }), /has already been bootstrapped/)
   }

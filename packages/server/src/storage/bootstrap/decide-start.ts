@@ -149,24 +149,14 @@ async function startNew(
   await verifyNew(config, cluster, resolvePorts(ports))
   const members = newMembers(cluster, token)
   const self = memberNamed(config.name, members)
-  const known = await findCluster(ports.peerHttp, otherUrls(cluster, config.name))
+  // One peer after the other, as in etcd. Each that is silent gives the next more time to recognize a member with a wiped disk.
+  const known = await fetchMembers(ports.peerHttp, otherUrls(cluster, config.name), NEW_CLUSTER_MS).catch(
+    () => undefined, // no response: the cluster is new
+  )
   if (known !== undefined) rejectIfBootstrapped(self.id, known)
   if (!usesToken(config)) return startOf(self, members)
   const found = await during('discovery', () => discoverCluster(config, cluster, self.id, ports))
   return startOf(self, newMembers(found, token))
-}
-
-/**
- * The first member list in the order of `urls`, as in etcd, or undefined if the cluster is new. All requests leave together,
- * because a peer responds slowly once it is past this point and opens its files.
- */
-async function findCluster(peerHttp: PeerHttp, urls: readonly string[]): Promise<RemoteCluster | undefined> {
-  const requests = urls.map((url) => fetchMembers(peerHttp, [url], NEW_CLUSTER_MS).catch(() => undefined))
-  for (const request of requests) {
-    const known = await request
-    if (known !== undefined) return known
-  }
-  return undefined
 }
 
 function usesToken({ discovery }: ServerConfig): boolean {

@@ -55,7 +55,7 @@ export async function fetchMembers(
   throw hasUnavailable ? new PeerUnavailable(message) : new Error(message)
 }
 
-/** A peer is running, but has not opened its files yet. It may have a member list soon. */
+/** A peer has responded with 503, as one does that has no identity yet. It may have a member list soon. */
 export class PeerUnavailable extends Error {}
 
 class InvalidResponse extends Error {
