@@ -330,7 +330,7 @@ for (const { name, answer, log } of [
   {
     name: 'a member that is starting',
     answer: head('503 Service Unavailable', {}),
-    log: 'unhandled http status 503',
+    log: 'the peer is not ready (status 503)',
   },
   {
     name: 'a malformed version',

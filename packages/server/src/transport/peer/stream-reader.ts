@@ -238,8 +238,9 @@ export class StreamReader {
   #errorOf({ status: statusCode, headers }: ResponseHead): string | undefined {
     if (statusCode === 101) return 'unexpected upgrade'
     if (saysBadCertificate(headers)) return BAD_CERTIFICATE
-    // A member that has not opened its files responds with 503, and without its version.
-    if (statusCode !== 503 && !supportsStreams(headers)) return 'unsupported stream type'
+    // A member that has no identity yet responds with 503, and without its version.
+    if (!supportsStreams(headers))
+      return statusCode === 503 ? 'the peer is not ready (status 503)' : 'unsupported stream type'
     if (statusCode === 200) return undefined
     if (statusCode === 410 && isFromCluster(headers, this.#options.local)) {
       this.#options.onRemoved()
