@@ -13,15 +13,7 @@ import { DIGESTS_KEY, tableKey } from './file.ts'
 import { Leaves } from './leaves.ts'
 import { LongValues } from './long-values.ts'
 import { recoverHead } from './lost-meta.ts'
-import {
-  Flag,
-  NODE_HEADER_BYTES,
-  PageFile,
-  type PagedTable,
-  TABLE_BYTES,
-  nodeAt,
-  uint16,
-} from './pages.ts'
+import { Flag, NODE_HEADER_BYTES, PageFile, type PagedTable, TABLE_BYTES, nodeAt, uint16 } from './pages.ts'
 import type { StoreReader } from '../row-store.ts'
 
 /** Beyond this many corrupt rows and pages, a table is given up. */
