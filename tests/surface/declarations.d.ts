@@ -1071,6 +1071,7 @@ interface ReportResponseInit {
   mismatchedMembers?: readonly bigint[] | undefined;
   prefixQuotas?: readonly PrefixQuotaInit[] | undefined;
   prefixRules?: readonly Uint8Array[] | undefined;
+  leaderRanks?: readonly number[] | undefined;
 }
 interface ReportResponse {
   header: ResponseHeader | undefined;
@@ -1105,6 +1106,7 @@ interface ReportResponse {
   mismatchedMembers?: bigint[];
   prefixQuotas?: PrefixQuota[];
   prefixRules?: Uint8Array[];
+  leaderRanks?: number[];
 }
 declare const ReportResponse: Codec$1<ReportResponse, ReportResponseInit>;
 interface ReportedDiskInit {
@@ -1973,6 +1975,7 @@ interface ExaminedMember {
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
   readonly isLearner: boolean;
+  readonly leaderRank?: number;
   readonly endpoint: string | undefined;
   readonly phase?: string;
   readonly facts: MemberFacts | undefined;
@@ -2708,7 +2711,7 @@ declare const optionTable: readonly (((FlagDefinition<"force-new-cluster", "bool
   readonly group: HelpGroup;
 }) | ((FlagDefinition<"bootstrap-defrag-threshold-megabytes", "uint"> | FlagDefinition<"compact-hash-check-time", "duration"> | FlagDefinition<"compaction-batch-limit", "int"> | FlagDefinition<"compaction-sleep-interval", "duration"> | FlagDefinition<"corrupt-check-time", "duration"> | FlagDefinition<"downgrade-check-time", "duration"> | FlagDefinition<"enable-console", "bool"> | FlagDefinition<"enable-grpc-gateway", "bool"> | FlagDefinition<"feature-gates", "gates"> | FlagDefinition<"memory-mlock", "bool"> | FlagDefinition<"scrub-interval", "duration"> | FlagDefinition<"tls-processes", "uint"> | FlagDefinition<"warning-apply-duration", "duration"> | FlagDefinition<"warning-unary-request-duration", "duration"> | FlagDefinition<"watch-progress-notify-interval", "duration">) & {
   readonly group: HelpGroup;
-}) | ((FlagDefinition<"advertise-client-urls", "urls"> | FlagDefinition<"auto-compaction-mode", "string"> | FlagDefinition<"auto-compaction-retention", "string"> | FlagDefinition<"become-voter", "bool"> | FlagDefinition<"cluster-version-max", "string"> | FlagDefinition<"discovery", "string"> | FlagDefinition<"discovery-fallback", "choice"> | FlagDefinition<"discovery-proxy", "string"> | FlagDefinition<"discovery-srv", "string"> | FlagDefinition<"discovery-srv-name", "string"> | FlagDefinition<"enable-v2", "bool"> | FlagDefinition<"experimental-enable-v2v3", "string"> | FlagDefinition<"initial-advertise-peer-urls", "urls"> | FlagDefinition<"initial-cluster", "string"> | FlagDefinition<"initial-cluster-state", "choice"> | FlagDefinition<"initial-cluster-token", "string"> | FlagDefinition<"join-password", "string"> | FlagDefinition<"join-user", "string"> | FlagDefinition<"max-learners", "int"> | FlagDefinition<"pre-vote", "bool"> | FlagDefinition<"replace-cluster", "string"> | FlagDefinition<"restore-from", "string"> | FlagDefinition<"strict-reconfig-check", "bool"> | FlagDefinition<"v2-deprecation", "choice">) & {
+}) | ((FlagDefinition<"advertise-client-urls", "urls"> | FlagDefinition<"auto-compaction-mode", "string"> | FlagDefinition<"auto-compaction-retention", "string"> | FlagDefinition<"become-voter", "bool"> | FlagDefinition<"cluster-version-max", "string"> | FlagDefinition<"discovery", "string"> | FlagDefinition<"discovery-fallback", "choice"> | FlagDefinition<"discovery-proxy", "string"> | FlagDefinition<"discovery-srv", "string"> | FlagDefinition<"discovery-srv-name", "string"> | FlagDefinition<"enable-v2", "bool"> | FlagDefinition<"experimental-enable-v2v3", "string"> | FlagDefinition<"initial-advertise-peer-urls", "urls"> | FlagDefinition<"initial-cluster", "string"> | FlagDefinition<"initial-cluster-state", "choice"> | FlagDefinition<"initial-cluster-token", "string"> | FlagDefinition<"join-password", "string"> | FlagDefinition<"join-user", "string"> | FlagDefinition<"leader-rank", "uint32"> | FlagDefinition<"max-learners", "int"> | FlagDefinition<"pre-vote", "bool"> | FlagDefinition<"replace-cluster", "string"> | FlagDefinition<"restore-from", "string"> | FlagDefinition<"strict-reconfig-check", "bool"> | FlagDefinition<"v2-deprecation", "choice">) & {
   readonly group: HelpGroup;
 }) | ((FlagDefinition<"auto-tls", "bool"> | FlagDefinition<"cert-file", "string"> | FlagDefinition<"cipher-suites", "strings"> | FlagDefinition<"client-cert-allowed-hostname", "set"> | FlagDefinition<"client-cert-auth", "bool"> | FlagDefinition<"client-cert-file", "string"> | FlagDefinition<"client-crl-file", "string"> | FlagDefinition<"client-key-file", "string"> | FlagDefinition<"cors", "origins"> | FlagDefinition<"host-whitelist", "set"> | FlagDefinition<"key-file", "string"> | FlagDefinition<"peer-auto-tls", "bool"> | FlagDefinition<"peer-cert-allowed-cn", "set"> | FlagDefinition<"peer-cert-allowed-hostname", "set"> | FlagDefinition<"peer-cert-file", "string"> | FlagDefinition<"peer-client-cert-auth", "bool"> | FlagDefinition<"peer-client-cert-file", "string"> | FlagDefinition<"peer-client-key-file", "string"> | FlagDefinition<"peer-crl-file", "string"> | FlagDefinition<"peer-key-file", "string"> | FlagDefinition<"peer-skip-client-san-verification", "bool"> | FlagDefinition<"peer-trusted-ca-file", "string"> | FlagDefinition<"self-signed-cert-validity", "uint"> | FlagDefinition<"tls-max-version", "string"> | FlagDefinition<"tls-min-version", "string"> | FlagDefinition<"trusted-ca-file", "string">) & {
   readonly group: HelpGroup;

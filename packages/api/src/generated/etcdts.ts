@@ -2892,6 +2892,11 @@ export interface ReportResponse {
   prefixQuotas?: PrefixQuota[]
   /** The rules of that flag whose keys the user may all read, as PREFIX=BYTES, sorted. They should be equal on all members. */
   prefixRules?: Uint8Array[]
+  /**
+   * The --leader-rank of each of `members`, in their order. That of a peer is known once it has connected, and 0 until then.
+   * Empty for a release without the flag.
+   */
+  leaderRanks?: number[]
 }
 /** `ReportResponse` with every field optional. */
 export interface ReportResponseInit {
@@ -2927,6 +2932,7 @@ export interface ReportResponseInit {
   mismatchedMembers?: readonly bigint[] | undefined
   prefixQuotas?: readonly PrefixQuotaInit[] | undefined
   prefixRules?: readonly Uint8Array[] | undefined
+  leaderRanks?: readonly number[] | undefined
 }
 
 function newReportResponse(): ReportResponse {
@@ -2963,6 +2969,7 @@ function newReportResponse(): ReportResponse {
     mismatchedMembers: [],
     prefixQuotas: [],
     prefixRules: [],
+    leaderRanks: [],
   }
 }
 
@@ -3152,12 +3159,26 @@ function mergeReportResponse(
         ;(message.prefixRules ??= []).push(readBytes(bytes, at, end))
         at = next
         break
+      case 264:
+        ;(message.leaderRanks ??= []).push(readUint32(bytes, at, end))
+        at = next
+        break
+      case 266: {
+        const stop = readLength(bytes, at, end)
+        at = next
+        while (at < stop) {
+          ;(message.leaderRanks ??= []).push(readUint32(bytes, at, stop))
+          at = next
+        }
+        if (at !== stop) throw truncated('etcdts.ReportResponse')
+        break
+      }
       default:
         at = skipField(
           'etcdts.ReportResponse',
           [
             1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27,
-            28, 29, 30, 31, 32,
+            28, 29, 30, 31, 32, 33,
           ],
           tag,
           bytes,
@@ -3316,6 +3337,12 @@ function sizeOfReportResponse(message: ReportResponseInit): number {
   if (prefixRules !== undefined) {
     for (let i = 0; i < prefixRules.length; i++) {
       size += 2 + sizeOfPayload(prefixRules[i]!.length)
+    }
+  }
+  const leaderRanks = message.leaderRanks
+  if (leaderRanks !== undefined) {
+    for (let i = 0; i < leaderRanks.length; i++) {
+      size += 2 + sizeOfVarint(leaderRanks[i]!)
     }
   }
   return size
@@ -3527,6 +3554,14 @@ function writeReportResponse(message: ReportResponseInit, out: Uint8Array, at: n
       out[at++] = 130
       out[at++] = 2
       at = writeBytes(out, at, prefixRules[i]!)
+    }
+  }
+  const leaderRanks = message.leaderRanks
+  if (leaderRanks !== undefined) {
+    for (let i = 0; i < leaderRanks.length; i++) {
+      out[at++] = 136
+      out[at++] = 2
+      at = writeVarint(out, at, leaderRanks[i]!)
     }
   }
   return at
@@ -3789,6 +3824,14 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
         kind: 'bytes',
         label: 'repeated',
       },
+      {
+        number: 33,
+        name: 'leader_ranks',
+        property: 'leaderRanks',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'repeated',
+      },
     ])
   },
   create(init) {
@@ -3826,6 +3869,7 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
       mismatchedMembers: init.mismatchedMembers?.slice() ?? [],
       prefixQuotas: init.prefixQuotas?.map((value) => PrefixQuota.create(value)) ?? [],
       prefixRules: init.prefixRules?.slice() ?? [],
+      leaderRanks: init.leaderRanks?.slice() ?? [],
     }
   },
   decode(bytes, start = 0, end = bytes.length) {

@@ -10,7 +10,7 @@ import type { FetchPage, Visit, Visitor } from './doctor-visit.ts'
 import type { ClusterFacts, ExaminedMember, Finding, SkippedCheck } from './finding-types.ts'
 import { isComparedIfPossible } from './findings-data.ts'
 import { findingsOf, skippedChecksOf } from './findings.ts'
-import type { CertificateFacts, MemberFacts } from './member-facts.ts'
+import { type CertificateFacts, type MemberFacts, leaderRankOf } from './member-facts.ts'
 
 /** The options of `diagnose`. */
 export interface DiagnoseOptions {
@@ -213,7 +213,7 @@ class Examination {
     const list = newest?.report?.members ?? (this.#listed instanceof Error ? undefined : this.#listed)
     const cluster: ClusterFacts = {
       members: (list ?? membersSeenBy(all))
-        .map((member) => this.#examined(member))
+        .map((member) => this.#examined(member, leaderRankOf(member.ID, all)))
         .sort((a, b) => a.name.localeCompare(b.name)),
       isListed: list !== undefined,
       clientCertificates: this.#options.clientCertificates ?? [],
@@ -243,7 +243,10 @@ class Examination {
     return { ...cluster, verdict, findings, skipped, failures, ...(notReady.length > 0 && { notReady }) }
   }
 
-  #examined({ ID: id, name, peerURLs, clientURLs, isLearner }: etcdserverpb.Member): ExaminedMember {
+  #examined(
+    { ID: id, name, peerURLs, clientURLs, isLearner }: etcdserverpb.Member,
+    leaderRank: number | undefined,
+  ): ExaminedMember {
     const isOwn = (endpoint: string): boolean =>
       clientURLs.some((url) => addressOf(url) === addressOf(endpoint))
     const phase = [...this.#visits].find(
@@ -255,6 +258,7 @@ class Examination {
       peerUrls: peerURLs,
       clientUrls: clientURLs,
       isLearner,
+      ...(leaderRank !== undefined && { leaderRank }),
       ...(phase && { phase }),
     }
     // Any other endpoint may be a proxy, which leads to a different member each time.

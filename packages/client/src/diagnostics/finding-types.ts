@@ -13,6 +13,8 @@ export interface ExaminedMember {
   readonly clientUrls: readonly string[]
   /** Whether it is a learner. */
   readonly isLearner: boolean
+  /** Its `--leader-rank`, which is 0 for etcd. Not set if neither it nor a member that is connected to it has given a report. */
+  readonly leaderRank?: number
   /** The endpoint at which it responded, or else its first client URL, if that is known. */
   readonly endpoint: string | undefined
   /** Set if it is running, but has not become ready or has stalled: see `Diagnosis.notReady`. */

@@ -78,7 +78,10 @@ function absentMembers(view: ClusterView): Finding[] {
 function slowDisk(view: ClusterView, slow: readonly RespondingMember[]): Finding[] {
   if (slow.length === 0) return []
   const { leader, working } = view
-  const successor = working.find((member) => !member.isLearner && !slow.includes(member))
+  // A voter of a higher rank would transfer the leadership back.
+  const successor = working
+    .filter(({ leaderRank = 0 }) => leaderRank <= (leader?.leaderRank ?? 0))
+    .find((member) => !member.isLearner && !slow.includes(member))
   const remedies =
     leader !== undefined && slow.includes(leader) && successor !== undefined
       ? view.remedy('moveLeader', ['move-leader', successor.id.toString(16)], leader)

@@ -102,6 +102,18 @@ export function factsOfReport(report: etcdts.ReportResponse, trip: RoundTrip): M
   }
 }
 
+/** A member's `--leader-rank`, by its own report, or else by that of a peer that is connected to it. */
+export function leaderRankOf(id: bigint, all: readonly MemberFacts[]): number | undefined {
+  const rankIn = ({ members, leaderRanks = [] }: etcdts.ReportResponse): number | undefined =>
+    leaderRanks[members.findIndex(({ ID }) => ID === id)]
+  const reports = all.flatMap(({ report }) => report ?? [])
+  const own = reports.find(({ header }) => header?.memberId === id)
+  if (own !== undefined) return rankIn(own) ?? 0
+  return reports
+    .filter(({ peers }) => peers.some((peer) => peer.id === id && peer.isConnected))
+    .flatMap((report) => rankIn(report) ?? [])[0]
+}
+
 export function factsOfStatus(status: etcdserverpb.StatusResponse): MemberFacts {
   const { memberId: id = 0n, revision = 0 } = status.header ?? {}
   const alarms = status.errors.flatMap((text) => {

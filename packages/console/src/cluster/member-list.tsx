@@ -27,22 +27,25 @@ export function MemberList({ members }: { readonly members: readonly MemberView[
         {live.value?.access.isRoot === true && <AddMember members={members} />}
       </header>
       <ul class="members">
-        {members.map(({ id, label, state, phase, entriesBehind = 0, clientUrls, endpoint }) => (
-          <li key={idText(id)}>
-            <span class={`dot ${phase ? 'warn' : tones[state]}`} />
-            <a href={addressOf({ page: 'member', id: idText(id) })}>
-              <PlainText text={label} />
-            </a>
-            <span>
-              {phase ? words.notReady : words.memberStates[state]}
-              {entriesBehind > BEHIND_MIN && `, ${words.behind(count(entriesBehind))}`}
-            </span>
-            <span class="aside">
-              <PlainText text={phase ?? clientUrls.join(' ')} />
-              {endpoint === ownMember && members.length > 1 && ` · ${words.servesThisPage}`}
-            </span>
-          </li>
-        ))}
+        {members.map(
+          ({ id, label, state, phase, leaderRank = 0, entriesBehind = 0, clientUrls, endpoint }) => (
+            <li key={idText(id)}>
+              <span class={`dot ${phase ? 'warn' : tones[state]}`} />
+              <a href={addressOf({ page: 'member', id: idText(id) })}>
+                <PlainText text={label} />
+              </a>
+              <span>
+                {phase ? words.notReady : words.memberStates[state]}
+                {entriesBehind > BEHIND_MIN && `, ${words.behind(count(entriesBehind))}`}
+              </span>
+              <span class="aside">
+                <PlainText text={phase ?? clientUrls.join(' ')} />
+                {leaderRank > 0 && ` · ${words.leaderRank} ${leaderRank}`}
+                {endpoint === ownMember && members.length > 1 && ` · ${words.servesThisPage}`}
+              </span>
+            </li>
+          ),
+        )}
       </ul>
     </section>
   )

@@ -65,10 +65,11 @@ function Overview(props: MemberProps): VNode {
 }
 
 function Details({ member, members }: MemberProps): VNode {
-  const { id, peerUrls, clientUrls, entriesBehind } = member
+  const { id, peerUrls, clientUrls, entriesBehind, leaderRank } = member
   const rows = [
     [words.memberId, idText(id)],
     [words.version, useVersion(member)],
+    [words.leaderRank, members.some((each) => each.leaderRank) ? leaderRank?.toString() : undefined],
     [words.lag, entriesBehind === undefined ? undefined : count(entriesBehind)],
     [words.clientUrls, clientUrls.join(' ')],
     [words.peerUrls, peerUrls.join(' ')],

@@ -3,7 +3,7 @@ import type { Diagnosis, ExaminedMember, Member, MemberFacts } from '@etcd-ts/cl
 
 export type MemberState = 'leader' | 'follower' | 'learner' | 'notStarted' | 'down'
 
-export interface MemberView extends Member, Pick<ExaminedMember, 'phase'> {
+export interface MemberView extends Member, Pick<ExaminedMember, 'phase' | 'leaderRank'> {
   /** Its name, or else its peer URL or ID. */
   readonly label: string
   readonly state: MemberState

@@ -256,6 +256,8 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
       return text(
         `The cluster has ${finding.voters} voters, which tolerate no more failures than ${finding.voters - 1}.`,
         "Use an odd number. To add one, run 'etcdctl member add NAME --peer-urls=URL' and start it.",
+        'Keep them if each of two sites has half: removing one lets a site lose acknowledged writes.',
+        'So does adding or promoting one, except at a third site. See docs/operations/sites.md.',
       )
     case 'openV2':
       return text(

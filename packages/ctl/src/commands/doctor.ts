@@ -242,6 +242,6 @@ function jsonText(diagnosis: Diagnosis, { gaps, textOf, commandOf }: Wording): s
   return `${printable(JSON.stringify({ verdict, findings, members: members.map(memberJson), notReady, notChecked: gaps }))}\n`
 }
 
-function memberJson({ id, name, endpoint, facts }: ExaminedMember): object {
-  return { id: hexId(id), name, endpoint, responded: facts !== undefined }
+function memberJson({ id, name, endpoint, facts, leaderRank }: ExaminedMember): object {
+  return { id: hexId(id), name, endpoint, responded: facts !== undefined, leaderRank }
 }

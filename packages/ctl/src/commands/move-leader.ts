@@ -5,6 +5,7 @@ import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { display, messageViews } from '../output/display.ts'
 import { openSession } from '../connection/session.ts'
+import { MOVE_IS_TEMPORARY, hasLowerRankedVoter } from '../hints/leader-rank.ts'
 
 const { MoveLeaderResponse } = etcdserverpb
 
@@ -16,7 +17,7 @@ export const moveLeader: Command = {
 }
 
 async function run(invocation: Invocation): Promise<void> {
-  const { args, io } = invocation
+  const { args, io, hints } = invocation
   const [text] = args
   if (text === undefined || args.length > 1) throw badArguments('move-leader command needs 1 argument')
   const targetID = memberIdOf(text)
@@ -34,6 +35,8 @@ async function run(invocation: Invocation): Promise<void> {
       ...messageViews(MoveLeaderResponse, response),
       simple: () => `Leadership transferred from ${hex(memberId)} to ${hex(targetID)}\n`,
     })
+    if (hints !== undefined && (await hasLowerRankedVoter(client, endpoint, targetID)))
+      hints.printText(MOVE_IS_TEMPORARY)
     return
   }
   throw badArguments(`no leader endpoint given at [${session.endpoints.join(' ')}]`)

@@ -85,15 +85,15 @@ export class Hints {
   async explain(error: unknown): Promise<void> {
     const errors = chainOf(error)
     const reasons = errors.flatMap((each) => (each instanceof ApiError ? [each.reason] : []))
-    if (errors.some(isPrefixFull)) return this.#printText(PREFIX_FULL)
+    if (errors.some(isPrefixFull)) return this.printText(PREFIX_FULL)
     const isTimeout = reasons.some((reason) => /^(contextDeadlineExceeded|timeout)/.test(reason))
     if (isTimeout || reasons.includes('noLeader') || errors.some(({ name }) => name === 'RpcError')) {
       const isEach = errors.some((each) => each instanceof AggregateError)
       const found = await this.#report((monitor) => monitor.diagnose(isEach))
       const isHealthy = found.every(({ isConnected, problem }) => isConnected && problem === undefined)
-      if (isTimeout && found.length > 0 && isHealthy) this.#printText(TOO_SLOW)
+      if (isTimeout && found.length > 0 && isHealthy) this.printText(TOO_SLOW)
     }
-    for (const text of new Set(reasons.map((reason) => ERROR_TEXTS[reason]))) if (text) this.#printText(text)
+    for (const text of new Set(reasons.map((reason) => ERROR_TEXTS[reason]))) if (text) this.printText(text)
   }
 
   async #explainWait(): Promise<void> {
@@ -113,13 +113,14 @@ export class Hints {
         groups.set(key, { problem, endpoints: [...(groups.get(key)?.endpoints ?? []), endpoint] })
       }
       for (const { problem, endpoints } of groups.values())
-        this.#printText(problemText(problem, endpoints, monitor.tls, prefix))
+        this.printText(problemText(problem, endpoints, monitor.tls, prefix))
       return found
     })
     return (await Promise.all(reports)).flat()
   }
 
-  #printText({ cause, advice }: ProblemText): void {
+  /** Prints one hint. */
+  printText({ cause, advice }: ProblemText): void {
     this.#print(`${cause}. ${advice}`)
   }
 

@@ -51,6 +51,8 @@ export interface PeerState {
   readonly isDefragmenting: boolean
   /** @see SelfHealingState.repairState */
   readonly repairState: string | undefined
+  /** Undefined if it runs etcd or does not respond. */
+  readonly report: MemberSpace | undefined
 }
 
 export interface PeerReportParts {
@@ -74,9 +76,12 @@ export function peersSpace(
   )
 }
 
-/** Asks all other members concurrently, including learners. */
-export function peerStates(parts: PeerReportParts): Promise<PeerState[]> {
-  return Promise.all(parts.cluster.othersThan(parts.memberId).map((peer) => stateOf(peer, parts)))
+/** Asks members concurrently: by default all others, including learners. */
+export function peerStates(
+  parts: PeerReportParts,
+  peers = parts.cluster.othersThan(parts.memberId),
+): Promise<PeerState[]> {
+  return Promise.all(peers.map((peer) => stateOf(peer, parts)))
 }
 
 async function stateOf(member: Member, parts: PeerReportParts): Promise<PeerState> {
@@ -101,6 +106,7 @@ async function stateOf(member: Member, parts: PeerReportParts): Promise<PeerStat
     isStalled: report?.progress?.isServing === false,
     isDefragmenting: report?.isDefragmenting === true,
     repairState: headers?.[REPAIR_HEADER],
+    report,
   }
 }
 

@@ -137,7 +137,7 @@ export const cluster: typeof english = {
     }),
     evenVoters: (voters) => ({
       title: `集群的投票成员数为偶数（${voters}）。`,
-      advice: `其容错能力与 ${voters - 1} 个成员时相同。${voters > 2 ? '请添加或移除一个成员。' : '请添加第三个成员。'}`,
+      advice: `其容错能力与 ${voters - 1} 个成员时相同。${voters > 2 ? '请添加或移除一个成员。' : '请添加第三个成员。'}但如果两个站点各有一半投票成员，请保持不变：移除一个成员后，站点故障可能丢失已确认的写入。添加或提升成员也是如此，除非它位于第三个站点。`,
     }),
     loopbackPeerUrl: (names) => ({
       title: `${members(names)} 的 Peer URL 是回环地址，其他主机无法访问。`,
@@ -164,7 +164,7 @@ export const cluster: typeof english = {
     previewLeases: '预览将要撤销的租约：',
     promote: '提升 Learner：',
     pruneLeases: '撤销这些租约；仍在使用它们的客户端需要重新创建租约：',
-    removeLost: '仅当该成员无法恢复时：',
+    removeLost: '仅当该成员无法恢复时，移除它并添加新成员：',
     removeVoter: '如需移除一个 Follower：',
     showLoad: '查看负载：',
     showStatus: '查看所有成员的状态：',
@@ -307,6 +307,7 @@ export const cluster: typeof english = {
   reload: '重新加载',
   memberId: '成员 ID',
   version: '版本',
+  leaderRank: 'Leader 顺位',
   lag: '落后的日志条数',
   clientUrls: '客户端 URL',
   peerUrls: 'Peer URL',

@@ -156,7 +156,7 @@ export const cluster = {
     }),
     evenVoters: (voters: number) => ({
       title: `The cluster has an even number of voting members (${voters}).`,
-      advice: `It tolerates no more failures than with ${voters - 1}. ${voters > 2 ? 'Add or remove one.' : 'Add a third.'}`,
+      advice: `It tolerates no more failures than with ${voters - 1}. ${voters > 2 ? 'Add or remove one.' : 'Add a third.'} Keep them if each of two sites has half: removing one lets a site lose acknowledged writes. So does adding or promoting one, except at a third site.`,
     }),
     loopbackPeerUrl: (names: readonly string[]) => ({
       title: `Other hosts cannot reach the loopback peer URL of ${members(names)}.`,
@@ -184,7 +184,7 @@ export const cluster = {
     previewLeases: 'Preview the leases to revoke:',
     promote: 'Promote the learner:',
     pruneLeases: 'Revoke them; a client that still uses one needs a new lease:',
-    removeLost: 'Only if the member is lost for good:',
+    removeLost: 'Only if the member is lost for good, remove it and add a new one:',
     removeVoter: 'To remove a follower:',
     showLoad: 'See the load:',
     showStatus: 'See the status of all members:',
@@ -340,6 +340,7 @@ export const cluster = {
   reload: 'Reload',
   memberId: 'ID',
   version: 'Version',
+  leaderRank: 'Leader rank',
   lag: 'Lag (log entries)',
   clientUrls: 'Client URLs',
   peerUrls: 'Peer URLs',

@@ -11,7 +11,8 @@ import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
 import type { CorruptionChecks } from '../../state-machine/corruption/corruption-checks.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
-import { type WantedParts, digestOf, wantedOf } from '../../consensus/membership/wanted.ts'
+import { type PeerReleases, leaderRankOf } from '../../consensus/membership/peer-releases.ts'
+import { digestOf, wantedOf } from '../../consensus/membership/wanted.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import type { DiskGuard } from '../../state-machine/quota/disk-guard.ts'
 import type { Quota } from '../../state-machine/quota/quota.ts'
@@ -23,9 +24,10 @@ import { hasWeakerPeerPort } from './peer-port.ts'
 import { type ReadableQuotasParts, readablePrefixes, readableQuotas } from './readable-quotas.ts'
 import type { SelfHealingState } from '../self-healing-state.ts'
 
-export interface ReportParts extends HeaderSource, ReadableQuotasParts, Pick<WantedParts, 'peerReleases'> {
+export interface ReportParts extends HeaderSource, ReadableQuotasParts {
   readonly config: ServerConfig
   readonly cluster: Cluster
+  readonly peerReleases: Pick<PeerReleases, 'releaseOf' | 'withoutV2'>
   readonly requesters: Pick<Requesters, 'of'>
   readonly loop: Pick<RaftLoop, 'term' | 'leader' | 'committedIndex' | 'appliedIndex' | 'syncStalledMs'>
   readonly store: MvccStore
@@ -86,6 +88,9 @@ function* report(parts: ReportParts, requesterNow: () => Requester | undefined):
         receivedBytes,
       })),
     leader: loop.leader,
+    leaderRanks: cluster
+      .members()
+      .map(({ id }) => (id === parts.memberId ? config.leaderRank : leaderRankOf(id, parts.peerReleases))),
     committedIndex: loop.committedIndex,
     appliedIndex: loop.appliedIndex,
     leaderChanges: recentLeaderTerms.since(clock.monotonicMs() - LEADER_CHANGES_MS).length,

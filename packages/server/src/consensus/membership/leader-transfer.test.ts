@@ -18,7 +18,7 @@ interface World {
 }
 
 /** Member 1 of five. Member 4 is a learner, and member 5 is down. */
-function world(): World {
+function world({ ranks = new Map<bigint, number>(), lags = new Map<bigint, number>() } = {}): World {
   const clock = new SteppingClock()
   const asked: bigint[] = []
   const cluster = sampleCluster(
@@ -47,7 +47,12 @@ function world(): World {
       heartbeatMs: 100,
       electionTimeoutMs: 1000,
       requestTimeoutMs: 7000,
+      peerReleases: {
+        releaseOf: (id) => ({ version: '3.7.4', isEtcdTs: true, leaderRank: ranks.get(id) ?? 0 }),
+      },
       loop: {
+        committedIndex: 5000,
+        matchOf: (id) => 5000 - (lags.get(id) ?? 0),
         get leader() {
           return self.leader
         },
@@ -119,6 +124,17 @@ void test('a leader that stops hands over to the voter that has been there for l
   assert.deepEqual(self.asked, [3n])
   assert.equal(self.leader, 3n)
 })
+
+for (const { name, rank, behind, lag, successor } of [
+  { name: 'prefers a lower rank to a longer connection', rank: 1, behind: 2n, lag: 999, successor: 2n },
+  { name: 'ignores the rank of a voter that is far behind', rank: 1, behind: 2n, lag: 1000, successor: 3n },
+  { name: 'ignores the lag if no voter has a rank', rank: 0, behind: 3n, lag: 1000, successor: 3n },
+])
+  void test(`a leader that stops ${name}`, async () => {
+    const self = world({ ranks: new Map([[3n, rank]]), lags: new Map([[behind, lag]]) })
+    await self.transfer.onStop()
+    assert.deepEqual(self.asked, [successor])
+  })
 
 void test('a follower that stops hands over nothing', async () => {
   const self = world()

@@ -4,6 +4,7 @@ import { type Clock, type Random, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../../common/config/index.ts'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
+import { type RankParts, withRanks } from '../../consensus/membership/successor.ts'
 import type { Tasks } from '../../consensus/raft/tasks.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { MaintenanceTurn } from '../maintenance-turn.ts'
@@ -22,13 +23,13 @@ export function logSkippedRepair(logger: Logger): void {
   })
 }
 
-export interface RowRepairParts {
+export interface RowRepairParts extends RankParts {
   readonly config: Pick<ServerConfig, 'autoRepair'>
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'voters' | 'isLearner'>
   readonly resync: { repairFrom(peer: Member, signal: AbortSignal): Promise<boolean> }
   readonly turn: MaintenanceTurn
-  readonly loop: Pick<RaftLoop, 'hearsLeader'>
+  readonly loop: RankParts['loop'] & Pick<RaftLoop, 'hearsLeader'>
   readonly tasks: Pick<Tasks, 'signal' | 'fail'>
   readonly clock: Clock
   readonly random: Random
@@ -99,13 +100,16 @@ export class RowRepair {
    */
   #sourcesAmong(peers: readonly PeerState[]): Member[] {
     const { hearsLeader } = this.#parts.loop
-    return peers
+    const sources = peers
       .filter(
         ({ isRunning, isStalled, repairState }) =>
           isRunning && repairState === undefined && !(isStalled && hearsLeader),
       )
       .map(({ member }) => member)
-      .toSorted((a, b) => Number(a.isLearner) - Number(b.isLearner))
+    // A leader transfers its leadership to the source.
+    return withRanks(sources, this.#parts).sort(
+      (a, b) => Number(a.isLearner) - Number(b.isLearner) || a.rank - b.rank,
+    )
   }
 
   async #repairFrom(peer: Member): Promise<boolean> {

@@ -22,7 +22,7 @@ const idle: Sample = {
 
 function peer(id: bigint, progress: Partial<PeerProgress> = {}, isDiskFull = false): Peer {
   const space = { isDiskFull, progress: { isServing: true, slowestWorkMs: 5, connected: 2, ...progress } }
-  return { id, space: space as MemberSpace, match: Number(id), connectedMs: 60_000 }
+  return { id, space: space as MemberSpace, match: Number(id), connectedMs: 60_000, rank: 0 }
 }
 
 const well = [peer(2n), peer(3n)]
@@ -56,6 +56,12 @@ const cases: { name: string; steps: [Input, expected: string][]; autoStepAside?:
     [wait('wal', 2000, leads), 'advising, transfer to 3'],
     [wait('wal', 3000, leads), 'advising'],
     [wait('wal', 4000, leads), 'advising, stepDown to 3'],
+  ] },
+  { name: 'a leader prefers a lower rank to a shorter election timeout and a longer log', steps: [
+    [wait('wal', 2000, { ...leads, peers: [peer(2n, { electionTimeoutMs: 5000 }), { ...peer(3n), rank: 1 }] }), 'advising, transfer to 2'],
+  ] },
+  { name: 'a leader prefers disk space to a lower rank', steps: [
+    [wait('wal', 2000, { ...leads, peers: [{ ...peer(2n), rank: 1 }, peer(3n, {}, true)] }), 'advising, transfer to 2'],
   ] },
   { name: 'a leader prefers a successor with a shorter election timeout', steps: [
     [wait('wal', 2000, { ...leads, peers: [peer(2n), peer(3n, { electionTimeoutMs: 8000 })] }), 'advising, transfer to 2'],

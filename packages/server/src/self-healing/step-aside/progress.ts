@@ -4,6 +4,7 @@ import type { LeaseClock } from '../../state-machine/lease/lease-clock.ts'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { type PeerReleases, includesEtcd } from '../../consensus/membership/peer-releases.ts'
+import { withRanks } from '../../consensus/membership/successor.ts'
 import { type PeerProgress, type PeerReport, type PeerReportParts, peersSpace } from '../peer-view.ts'
 import type { Tasks } from '../../consensus/raft/tasks.ts'
 import { diskFullTimeout } from '../../consensus/raft/timeouts.ts'
@@ -205,7 +206,7 @@ export class StepAside {
       hasHeartbeats: loop.isLeader ? loop.probe.isAnsweredSince(askedMs - stallMs / 2) : loop.hearsLeader,
       quorum: Math.floor(voters.length / 2) + 1,
       otherVoters: voters.filter(({ id }) => id !== memberId).length,
-      peers: responses.map((peer) => ({
+      peers: withRanks(responses, this.#parts).map((peer) => ({
         ...peer,
         match: loop.matchOf(peer.id) ?? 0,
         connectedMs: nowMs - (transport.activeSinceMs(peer.id) ?? nowMs),

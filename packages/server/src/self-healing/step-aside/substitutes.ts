@@ -15,6 +15,8 @@ export interface Peer extends PeerReport {
   readonly match: number
   /** For how long it has been connected. */
   readonly connectedMs: number
+  /** @see withRanks */
+  readonly rank: number
 }
 
 /** What the other voters have said about themselves. */
