@@ -30,6 +30,7 @@ test('leadership transfer and membership changes, with a preview of the quorum',
   await page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click()
   await follower.server.exit()
   await page.getByRole('heading', { name: 'The cluster has an even number of voting members (2).' }).waitFor()
+  await page.getByText('Keep them if each of two sites has half').waitFor()
   await page.getByRole('button', { name: 'Add member' }).click()
   await page.getByLabel('Name').fill('new')
   await page.getByLabel('Peer URL').fill('http://127.0.0.1:1')
@@ -38,6 +39,14 @@ test('leadership transfer and membership changes, with a preview of the quorum',
   const members = await etcd.members.list()
   assert.equal(members.length, 3)
   assert.equal(members.find(({ isLearner }) => isLearner)?.peerUrls[0], 'http://127.0.0.1:1')
+})
+
+test('the list and the page of a member show its leader rank', { skip }, async (t) => {
+  const { clientUrl: url } = await ServerProcess.start(t, { flags: ['--leader-rank=2'] })
+  const { page } = await openConsole(t, { url })
+  await page.getByText('Leader rank 2').waitFor()
+  await page.getByRole('link', { name: 'm1' }).click()
+  assert.equal(await page.locator('dt:text("Leader rank") + dd').textContent(), '2')
 })
 
 test('a member that joins later shows its status after a reload', { skip }, async (t) => {

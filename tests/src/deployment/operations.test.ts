@@ -176,7 +176,7 @@ procedure(
     await cluster.leader({ except: cluster.member('m1') })
     for (const step of [remove, add, 'rm -r m1.etcd']) await type(step, folder, servers)
     startAs(t, start, folder, servers)
-    await type(promote, folder, servers.slice(1))
+    await repeat(promote, folder, servers.slice(1))
     await assertWhole(t, check, servers)
   },
 )
@@ -205,6 +205,80 @@ procedure(
     await type('rm -r m2.etcd m3.etcd', folder, servers)
     startEach(t, start.replace(/(?<=--replace-cluster )\w+/, id), folder, servers)
     await assertWhole(t, check, servers)
+  },
+  tier('long'),
+)
+
+procedure(
+  'one of two sites is lost, and returns',
+  ['sites: Two equal sites', ...stepsOf('sites: Recovering a site', 3)],
+  async (t, start, inspect, recover, check) => {
+    const servers = serversOf(await ClusterProcess.create(t, { size: 4 }))
+    const folder = makeTempDir(t, 'operations')
+    const startAll = (text: string, ...ns: number[]) =>
+      ns.map((n) => startAs(t, forMember(n, text), folder, servers))
+    const fourVoters =
+      "test $(etcdctl member list | grep -c ', false$') = 4\netcdctl endpoint health --cluster"
+    const stops = startAll(start, 1, 2, 3, 4)
+    await repeat(fourVoters, folder, servers)
+    const { header } = await clientOf(t, servers[0]!).call(KVService.Put, pair)
+    assert.match(
+      await type('etcdctl doctor || test $? = 6', folder, servers),
+      /Keep them if each of two sites has half/,
+    )
+    await Promise.all(stops.map((stop) => stop()))
+
+    await type(inspect, folder, servers)
+    const recovered = startAll(
+      recover.replace(/(?<=--replace-cluster )\w+/, hexOfId(header!.clusterId)),
+      3,
+      4,
+    )
+    await repeat(check, folder, servers)
+    await type('rm -r m1.etcd m2.etcd', folder, servers)
+    startAll(start, 1, 2)
+    await assertWhole(t, fourVoters, servers)
+    await Promise.all(recovered.map((stop) => stop()))
+    startAll(start, 3, 4)
+    await assertWhole(t, fourVoters, servers)
+  },
+  tier('long'),
+)
+
+procedure(
+  'a tie-breaker at a third site',
+  ['clusters: Bootstrapping', 'sites: A third site'],
+  async (t, near, far) => {
+    const servers = serversOf(await ClusterProcess.create(t))
+    const folder = makeTempDir(t, 'operations')
+    for (const text of [near, forMember(2, near), far]) startAs(t, text, folder, servers)
+    assert.match(await repeat('etcdctl doctor -w json', folder, servers), /"name":"m3"[^}]*"leaderRank":1/)
+  },
+  tier('long'),
+)
+
+procedure(
+  'a standby stays a learner while a voter is replaced, and takes over',
+  [...stepsOf('clusters: Replacing a failed member', 4), ...stepsOf('sites: A standby', 2)],
+  async (t, remove, add, start, promote, failOver, leave) => {
+    const { cluster, folder } = await exampleCluster(t, ['--max-learners=2'])
+    const standby = await cluster.join({ learner: true })
+    const servers = serversOf(cluster)
+    await servers[0]!.kill()
+    await cluster.leader({ except: cluster.member('m1') })
+    await repeat(remove, folder, servers)
+    // Unlike the output on the page, this one lists four members.
+    assert.match(await repeat(`${add}rm -r m1.etcd`, folder, servers), /^ETCD_INITIAL_CLUSTER=.*m4=/m)
+    const stop = startAs(t, start, folder, servers)
+    await repeat(promote, folder, servers.slice(1, 3))
+    await assertWhole(t, 'etcdctl endpoint health', servers.slice(0, 3))
+    await cluster.settled()
+    assert.equal((await standby.status()).isLearner, true)
+
+    await Promise.all([stop(), cluster.kill()])
+    startAs(t, failOver, folder, servers)
+    await repeat(leave, folder, servers)
+    await assertWhole(t, 'test $(etcdctl member list | wc -l) = 1', [standby.server])
   },
   tier('long'),
 )

@@ -22,6 +22,7 @@ import { ExpiryCheck } from './expiry-check.ts'
 import { type Feature, chooseFeatures, lengthFor, optionsFor } from './features.ts'
 import { MembershipCheck } from './membership-check.ts'
 import { PrefixCheck } from './prefix-check.ts'
+import { checkLowestRankLeads } from './rank-check.ts'
 import type { RunningMember } from './running-member.ts'
 import { CLOCK_SPEED_MAX, type ClusterOptions, SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
@@ -164,7 +165,9 @@ export class ClusterSimulation {
     await cluster.settle('the state of all members', Promise.all(reads))
     this.count('watch events', await this.#watchers.check(nodes))
     if (this.#prefixes !== undefined) await this.#checkRoomReturns(this.#prefixes)
+    if (this.features.has('leaderRanks')) await checkLowestRankLeads(cluster)
     history.finish()
+    for (const line of cluster.journal) if (line.includes('a lower rank')) this.count('transfers for a rank')
     this.count('entries', history.log.lastIndex)
     this.count('crashes', cluster.counts.crashes)
     this.count('elections', cluster.counts.elections)

@@ -37,6 +37,8 @@ export type Feature =
   | (typeof allFeatures)[number]
   /** Prefixes have limits, some of which are reached. A test has to ask for it, because it rejects many of a seed's writes. */
   | 'prefixQuotas'
+  /** Members get a random `--leader-rank` at each start. A test has to ask for it, because transfers need a long history. */
+  | 'leaderRanks'
 
 /** The probability that a seed enables a feature. Default: one half. */
 const CHANCES: Partial<Record<Feature, number>> = {
@@ -69,6 +71,7 @@ export function lengthFor(
   features: ReadonlySet<Feature>,
   random: SeededRandom,
 ): { ms: number; paceMs: number; bursts: number } {
+  if (features.has('leaderRanks')) return { ms: 20_000, paceMs: 2500, bursts: 100 }
   if (features.has('longTroubles')) return { ms: 6000, paceMs: 700, bursts: 70 }
   // Allow time for leases to expire during the faults, for consecutive membership changes, and for a disk fault to end.
   const needsTime = features.has('leases') || features.has('membership') || features.has('diskFaults')
@@ -99,7 +102,10 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
   const flagsRandom = random.fork()
   return {
     flags,
-    flagsAtStart: features.has('differentFlags') ? () => localFlags(flagsRandom) : undefined,
+    flagsAtStart: () => [
+      ...(features.has('differentFlags') ? localFlags(flagsRandom) : []),
+      ...(features.has('leaderRanks') ? [`--leader-rank=${flagsRandom.below(3)}`] : []),
+    ],
     pendingBytesMax: features.has('backlog') ? 1000 : undefined,
     ports: ({ starts }, { clock }) => ({
       scheduler: new Scheduler(clock, slices),

@@ -86,7 +86,7 @@ export class WholeSimulation extends ClusterSimulation {
       [this.#corrupts ? 6 : 0, () => this.#corruptOne()],
       [1, () => this.#network.probes.probe(random.pick(cluster.nodes))],
     )
-    const ms = random.pick([3000, 9000])
+    const ms = features.has('leaderRanks') ? 20_000 : random.pick([3000, 9000])
     this.#hasFaults = true
     const using = this.useFor(ms, 15)
     await disturb(cluster, ms, { features, paceMs: ms / 10, more })
