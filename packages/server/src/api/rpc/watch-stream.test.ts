@@ -182,7 +182,8 @@ for (const { name, key, options = {}, accepts = true, revisions } of [
     call.create({ key: bytes(key), ...options })
     for (const each of ['old', 'other', 'recent', 'latest']) fixture.put(each)
     await fixture.turn()
-    await fixture.store.compact(4n)
+    // A compaction waits for a full stream for 3 s, on the fixture's clock.
+    await Promise.all([fixture.store.compact(4n), fixture.clock.advance(accepts ? 0 : 3000)])
     call.take()
     stream.sendLastProgress()
     assert.deepEqual(call.received.map(({ header }) => header!.revision), revisions)
