@@ -4,10 +4,11 @@ import { timeoutExcessMs } from './election/vote-request.ts'
 import { broken } from './invariant.ts'
 import type { Member } from './member.ts'
 import { Membership } from './membership.ts'
-import { type Message, MessageType, NONE, type Snapshot } from './messages.ts'
+import type { Append, Heartbeat, InstallSnapshot, LeaderRequest, TimeoutNow } from './message-fields.ts'
+import { MessageType, NONE, type Snapshot } from './messages.ts'
 
 /** Handles an append, a heartbeat or a snapshot. Each ends the member's own campaign. */
-export function hearLeader(member: Member, message: Message): void {
+export function hearLeader(member: Member, message: Append | Heartbeat | InstallSnapshot): void {
   if (member.role.kind !== 'follower') member.follow(member.term, message.from)
   else {
     member.role.leader = message.from
@@ -22,7 +23,7 @@ export function hearLeader(member: Member, message: Message): void {
 }
 
 /** The entries must follow `index` without a gap. The driver checks that where it decodes them. */
-function onAppend(member: Member, append: Message): void {
+function onAppend(member: Member, append: Append): void {
   const { log } = member
   const { from, index, entries } = append
   // Committed entries match those of every leader, and may have been compacted here.
@@ -43,7 +44,7 @@ function acknowledge(member: Member, leader: bigint, index: number): void {
 }
 
 /** Tells the leader where to try next. */
-function reject(member: Member, { from, index, logTerm }: Message): void {
+function reject(member: Member, { from, index, logTerm }: Append): void {
   const { log } = member
   const rejectHint = log.lastPossibleMatch(Math.min(index, log.lastIndex), logTerm)
   member.sendWhenDurable({
@@ -55,7 +56,7 @@ function reject(member: Member, { from, index, logTerm }: Message): void {
   })
 }
 
-function onHeartbeat(member: Member, { from, commit, context }: Message): void {
+function onHeartbeat(member: Member, { from, commit, context }: Heartbeat): void {
   const { log } = member
   // `commit` is never beyond what this member has acknowledged. But if it was started from an older copy of its disk,
   // it may hold other entries there, or none. A log that ends in the leader's term is a prefix of the leader's.
@@ -85,7 +86,7 @@ function onSnapshot(member: Member, snapshot: Snapshot): void {
 }
 
 /** The leader names this member as its successor. */
-export function onTimeoutNow(member: Member, message: Message): void {
+export function onTimeoutNow(member: Member, message: TimeoutNow): void {
   const { role } = member
   if (role.kind !== 'follower') return
   // With a longer timeout than the leader's, it is not meant to lead. It only frees its vote for another member.
@@ -102,7 +103,7 @@ export function onPeerGone(member: Member, id: bigint): void {
 }
 
 /** Passes a request on to the leader, in the name of whoever made it. @returns false if no leader is known */
-export function forward(member: Member, request: Message): boolean {
+export function forward(member: Member, request: LeaderRequest): boolean {
   const { leader } = member
   if (leader === NONE) return false
   // Proposals and reads are good in any term, but a transfer was meant for this leader.

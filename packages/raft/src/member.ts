@@ -5,7 +5,8 @@ import type { Leader } from './leader/leader.ts'
 import type { RaftLog } from './log/raft-log.ts'
 import { WriteQueue } from './log/write-queue.ts'
 import { Membership } from './membership.ts'
-import { type Message, type MessageType, NONE, newMessage } from './messages.ts'
+import type { MessageOf, PeerMessage } from './message-fields.ts'
+import { type Message, NONE, newMessage } from './messages.ts'
 import type { RaftOptions, SavedState } from './options.ts'
 import type { Tally } from './tally.ts'
 
@@ -70,23 +71,23 @@ export class Member {
     this.follow(this.term, NONE)
   }
 
-  /** Creates a message from this member in its current term. */
-  message(type: MessageType, to: bigint): Message {
+  /** Creates a message from this member in its current term. Like a received one, it is a whole `Message`, on which sending relies. */
+  message<Type extends PeerMessage['type']>(type: Type, to: bigint): MessageOf<Type> {
     const message = newMessage(type, to)
     message.from = this.id
     message.term = this.term
-    return message
+    return message as Message & MessageOf<Type>
   }
 
   /** Sends a message that stays true if this member crashes now. */
-  send(message: Message): void {
+  send(message: PeerMessage): void {
     if (message.to === this.id) broken('a member cannot send a message to itself')
-    this.#messages.push(message)
+    this.#messages.push(message as Message)
   }
 
   /** Sends a message that tells of this member's term, vote or log, once those are on its disk. */
-  sendWhenDurable(message: Message): void {
-    this.writes.next.messages.push(message)
+  sendWhenDurable(message: PeerMessage): void {
+    this.writes.next.messages.push(message as Message)
   }
 
   release(messages: readonly Message[]): void {

@@ -94,7 +94,10 @@ export interface Snapshot {
   metadata: SnapshotMetadata
 }
 
-/** A message. Its `type` decides which fields are used. etcd uses `vote` and `responses` only within a process. */
+/**
+ * A message as the driver and the codec see it. `message-fields.ts` says which fields each `type` uses, and what they mean.
+ * etcd uses `vote` and `responses` only within a process.
+ */
 export interface Message {
   type: MessageType
   to: bigint

@@ -4,10 +4,11 @@ import { campaign, commitImpliedChanges, countPreVote, countVote, isEligible } f
 import { vote } from './election/voting.ts'
 import { forward, hearLeader, onPeerGone, onTimeoutNow } from './follower.ts'
 import type { Leader } from './leader/leader.ts'
-import type { RaftLog } from './log/raft-log.ts'
+import type { DriverLog } from './log/raft-log.ts'
 import type { OwnShare } from './log/write-queue.ts'
 import { Member, type Role } from './member.ts'
 import type { Membership } from './membership.ts'
+import type { LeaderRequest, ReceivedMessage } from './message-fields.ts'
 import {
   type ConfChange,
   type ConfState,
@@ -44,7 +45,7 @@ export class Raft {
     return this.member.id
   }
 
-  get log(): RaftLog {
+  get log(): DriverLog {
     return this.member.log
   }
 
@@ -124,7 +125,8 @@ export class Raft {
   }
 
   /** Handles a peer's message. @returns false if it is a proposal that was dropped, and may be offered again */
-  receive(message: Message): boolean {
+  receive(message: Message): boolean
+  receive(message: ReceivedMessage): boolean {
     const { member } = this
     if (!admit(member, message)) return true
     const leader = this.#leadership
@@ -197,7 +199,7 @@ export class Raft {
     else this.#ask(MessageType.MsgTransferLeader, to, [])
   }
 
-  #ask(type: MessageType, from: bigint, entries: Entry[]): boolean {
+  #ask(type: LeaderRequest['type'], from: bigint, entries: Entry[]): boolean {
     const request = this.member.message(type, NONE)
     request.from = from
     request.entries = entries
@@ -276,7 +278,7 @@ export class Raft {
 
   /** The batch of `Effects.committed` has been applied, so the next one may follow. */
   applied(batch: readonly Entry[]): void {
-    this.log.markApplied(batch[batch.length - 1]!.index)
+    this.member.log.markApplied(batch[batch.length - 1]!.index)
     this.#leadership?.onApplied(batch)
   }
 }

@@ -30,7 +30,7 @@ const TARGETS = [
     ),
   },
 ]
-const NOT_PRODUCT = /\.(test|bench)\.js$|\/(simulation|testing)\//
+const NOT_PRODUCT = /\.(test|bench)\.js$|\/(example|simulation|testing)\//
 /** These test the simulations rather than the product. */
 const SELF_TESTS = /^found: |is found out|^the same seed/
 /** These take seconds whatever the number of seeds, so they run only with `--test`. */
@@ -111,7 +111,9 @@ for (const { directory, seeds, seededTests } of TARGETS) {
   const files = compiledFilesOf(directory)
   const mutants = chosen.filter(({ mutant }) => files.includes(mutant.path))
   if (mutants.length === 0) continue
-  const unitTests = files.filter((path) => path.endsWith('.test.js') && !seededTests.includes(path))
+  const unitTests = files.filter(
+    (path) => path.endsWith('.test.js') && !path.includes('/example/') && !seededTests.includes(path),
+  )
   const tests = values.test ?? [...unitTests, ...seededTests]
   const control = run(null, tests, { seeds, cpuSeconds: CONTROL_CPU_SECONDS_MAX })
   if (!control.hasPassed)

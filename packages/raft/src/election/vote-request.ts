@@ -1,5 +1,6 @@
 import type { Member } from '../member.ts'
-import { type Message, MessageType, isSameBytes } from '../messages.ts'
+import type { TimeoutNow, VoteRequest } from '../message-fields.ts'
+import { MessageType, isSameBytes } from '../messages.ts'
 
 /** What a vote request tells the voter about its occasion. */
 export type Cause = 'ordinary' | 'transfer' | 'leaderGone'
@@ -11,7 +12,7 @@ const contexts = {
   leaderGone: ascii('CampaignLeaderGone'),
 }
 
-export function causeOf({ context }: Message): Cause {
+export function causeOf({ context }: VoteRequest): Cause {
   if (isSameBytes(context, contexts.transfer)) return 'transfer'
   return isSameBytes(context, contexts.leaderGone) ? 'leaderGone' : 'ordinary'
 }
@@ -34,7 +35,7 @@ export function requestVote(member: Member, voter: bigint, cause: Cause): void {
 }
 
 /** By how much the member's election timeout is longer than the one that `message` states; 0 if either is unknown. */
-export function timeoutExcessMs({ options }: Member, { rejectHint }: Message): number {
+export function timeoutExcessMs({ options }: Member, { rejectHint }: VoteRequest | TimeoutNow): number {
   return options.electionTimeoutMs === 0 || rejectHint === 0 ? 0 : options.electionTimeoutMs - rejectHint
 }
 

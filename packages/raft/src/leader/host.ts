@@ -3,7 +3,7 @@ import type { ElectionTimer } from '../election-timer.ts'
 import type { RaftLog } from '../log/raft-log.ts'
 import type { WriteQueue } from '../log/write-queue.ts'
 import type { Membership } from '../membership.ts'
-import type { Message, MessageType } from '../messages.ts'
+import type { MessageOf, PeerMessage } from '../message-fields.ts'
 import type { RaftOptions } from '../options.ts'
 
 /** What a leadership may use of the `Member` that holds it. It can end itself, but never change the term or the vote. */
@@ -15,8 +15,8 @@ export interface Host {
   readonly log: RaftLog
   readonly writes: Pick<WriteQueue, 'countWhenDurable'>
   readonly timer: ElectionTimer
-  message(type: MessageType, to: bigint): Message
-  send(message: Message): void
+  message<Type extends PeerMessage['type']>(type: Type, to: bigint): MessageOf<Type>
+  send(message: PeerMessage): void
   answerRead(context: Uint8Array, index: number): void
   warn(warning: Warning): void
   resign(): void

@@ -1,6 +1,7 @@
 import { broken } from '../invariant.ts'
 import { dataBytes } from '../log/entry-size.ts'
-import { type Entry, EntryType, type Message, MessageType, NONE, newEntry } from '../messages.ts'
+import type { AppendResponse, HeartbeatResponse } from '../message-fields.ts'
+import { type Entry, EntryType, MessageType, NONE, newEntry } from '../messages.ts'
 import type { Host } from './host.ts'
 import { Link } from './link.ts'
 import { type ReadRequest, ReadRounds } from './read-rounds.ts'
@@ -86,7 +87,7 @@ export class Leader {
     this.#commit()
   }
 
-  onAppendResponse(response: Message): void {
+  onAppendResponse(response: AppendResponse): void {
     const { from, index } = response
     const link = this.links.get(from)
     if (link === undefined) return
@@ -143,7 +144,7 @@ export class Leader {
     else this.#earlyReads.push(request)
   }
 
-  onHeartbeatResponse({ from, context }: Message): void {
+  onHeartbeatResponse({ from, context }: HeartbeatResponse): void {
     const link = this.links.get(from)
     if (link === undefined) return
     link.isActive = true

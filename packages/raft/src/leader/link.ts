@@ -1,6 +1,7 @@
 import { broken } from '../invariant.ts'
 import { dataBytes } from '../log/entry-size.ts'
-import { type Entry, type Message, MessageType } from '../messages.ts'
+import type { AppendResponse } from '../message-fields.ts'
+import { type Entry, MessageType } from '../messages.ts'
 import { type Flow, type Searching, type Streaming, Window, planFor } from './flow.ts'
 import type { Host } from './host.ts'
 
@@ -126,7 +127,7 @@ export class Link {
   }
 
   /** The peer's log does not have the leader's entry at `index`. Rejections of earlier attempts are ignored. */
-  onRejected({ index, rejectHint, logTerm }: Message): void {
+  onRejected({ index, rejectHint, logTerm }: AppendResponse): void {
     const { flow } = this
     if (flow.kind === 'streaming' && index > this.match) this.#search(this.match, false)
     else if (flow.kind === 'searching' && index === flow.next - 1) {

@@ -10,6 +10,12 @@ export interface LogPosition {
   readonly term: number
 }
 
+/** The driver reads the log, and calls `pack` and `compact`. Only Raft may call the other methods that change it. */
+export type DriverLog = Omit<
+  RaftLog,
+  'append' | 'merge' | 'reset' | 'submit' | 'markDurable' | 'commit' | 'takeBatch' | 'markApplied'
+>
+
 /**
  * A member's log in memory: one sequence of entries, whether or not they are on disk yet, and four cursors into it.
  *
@@ -17,8 +23,6 @@ export interface LogPosition {
  *             applied <= committed            <= lastIndex
  *
  * The one exception: while a received snapshot is being installed, `applied` is still before the base.
- *
- * The driver reads the log, and calls `pack` and `compact`. Only Raft calls the other methods that change it.
  */
 export class RaftLog {
   /** The entries after the base. A number is a position in `#packed`. */

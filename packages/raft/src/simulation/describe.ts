@@ -1,6 +1,6 @@
 /** One-line texts of Raft's data, for traces, failures and scenarios. `5@2` is the entry at index 5, of term 2. */
 import { type ConfState, type Message, MessageType, messageTypeName } from '../messages.ts'
-import type { RaftLog } from '../log/raft-log.ts'
+import type { DriverLog } from '../log/raft-log.ts'
 
 /** For example `1>2 App t3 after 5@2 [6@3..8@3] commit 5`. Fields that are zero or empty are left out. */
 export function describeMessage(message: Message): string {
@@ -57,7 +57,7 @@ export function describeConfState({ voters, learners }: ConfState): string {
   return `voters ${voters.join() || 'none'}${learners.length > 0 ? ` learners ${learners.join()}` : ''}`
 }
 
-export function describeLog({ base, last, applied, committed, durable, submitted }: RaftLog): string {
+export function describeLog({ base, last, applied, committed, durable, submitted }: DriverLog): string {
   const cursors = `applied ${applied} committed ${committed} durable ${durable} submitted ${submitted}`
   return `log ${base.index}@${base.term}..${last.index}@${last.term} ${cursors}`
 }

@@ -2,7 +2,7 @@ import type { Leader } from '../leader/leader.ts'
 import { RaftLog } from '../log/raft-log.ts'
 import type { OwnShare } from '../log/write-queue.ts'
 import type { Member } from '../member.ts'
-import { type Message, MessageType, emptyConfState } from '../messages.ts'
+import { type Message, MessageType, emptyConfState, newMessage } from '../messages.ts'
 import type { RaftOptions } from '../options.ts'
 import { Raft } from '../raft.ts'
 import type { StoredState } from './member-store.ts'
@@ -42,7 +42,8 @@ export class InspectedRaft extends Raft {
     return member.writes.inFlight
       .flatMap((write) => (write.sequence <= sequence ? write.waiting.shares : []))
       .map((share) => ({
-        ...member.message(responseTypes[share.kind], id),
+        ...newMessage(responseTypes[share.kind], id),
+        from: id,
         term: share.term,
         index: share.kind === 'entries' ? share.index : 0,
       }))

@@ -1,4 +1,4 @@
-import type { Entry, RaftLog } from '@etcd-ts/raft'
+import type { DriverLog, Entry } from '@etcd-ts/raft'
 
 /**
  * Beyond this backlog, a follower drops appends, which the leader sends again. While apply waits for a slow disk or a
@@ -13,12 +13,12 @@ const ENTRY_BYTES = 200
  * an entry as soon as it is in the WAL. Entries are counted only on demand, so a member that keeps up pays nothing.
  */
 export class ApplyBacklog {
-  readonly #log: RaftLog
+  readonly #log: DriverLog
   /** `#bytes` is the size of the unapplied entries through this index. */
   #countedIndex = 0
   #bytes = 0
 
-  constructor(log: RaftLog) {
+  constructor(log: DriverLog) {
     this.#log = log
   }
 

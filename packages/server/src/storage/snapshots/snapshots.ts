@@ -3,7 +3,14 @@ import { hexId, raftpb } from '@etcd-ts/api'
 import type { Backend, DatabaseExport } from '@etcd-ts/backend'
 import { holdsV2Data, receivedDatabaseName } from '@etcd-ts/data-dir'
 import type { Clock, Disk } from '@etcd-ts/platform'
-import { type Entry, type Message, MessageType, type Raft, type RaftLog, type Snapshot } from '@etcd-ts/raft'
+import {
+  type DriverLog,
+  type Entry,
+  type Message,
+  MessageType,
+  type Raft,
+  type Snapshot,
+} from '@etcd-ts/raft'
 import { encodeSnapshot } from '@etcd-ts/v2store'
 import type { SnapshotStore, Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../../common/config/index.ts'
@@ -37,7 +44,7 @@ export interface SnapshotsParts extends StateParts, DiscardedV2DataParts {
   readonly wal: Wal
   readonly dataWrites: Pick<WaitingWrites, 'retry'>
   readonly raft: Raft
-  readonly log: RaftLog
+  readonly log: DriverLog
   readonly backend: Backend
   readonly loop: RaftLoop
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>

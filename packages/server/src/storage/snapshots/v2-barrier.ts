@@ -1,7 +1,7 @@
 import { hexId } from '@etcd-ts/api'
 import { holdsV2Data } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
-import { type Message, MessageType, type RaftLog } from '@etcd-ts/raft'
+import { type DriverLog, type Message, MessageType } from '@etcd-ts/raft'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { PeerReleases } from '../../consensus/membership/peer-releases.ts'
@@ -14,7 +14,7 @@ const ERROR_INTERVAL_MS = 10_000
 export interface V2BarrierParts {
   readonly cluster: Pick<Cluster, 'v2' | 'member'>
   readonly peerReleases: Pick<PeerReleases, 'withoutV2'>
-  readonly log: RaftLog
+  readonly log: DriverLog
   readonly loop: Pick<RaftLoop, 'appliedIndex'>
   readonly clock: Clock
   readonly logger: Logger
