@@ -1,8 +1,8 @@
 /** The home page of the web console, navigation and signing in. */
 import { test } from 'node:test'
-import { etcdserverpb } from '@etcd-ts/api'
+import { OWN_VERSION, etcdserverpb } from '@etcd-ts/api'
 import { Etcd } from '@etcd-ts/client'
-import { ClusterProcess, inCi, ServerProcess, tier } from '@etcd-ts/testkit'
+import { ClusterProcess, eventually, inCi, ServerProcess, tier } from '@etcd-ts/testkit'
 import { spoil } from '../common/spoil.ts'
 import { assertReadable } from './accessibility.ts'
 import { openConsole, withoutBrowser } from './in-browser.ts'
@@ -115,4 +115,18 @@ test('unsaved input survives session expiry and signing in again', { skip }, asy
   await signIn('other')
   await page.getByText(/^Saved at revision/).waitFor()
   await admin.close()
+})
+
+test('the header and the title name the member and its cluster', { skip }, async (t) => {
+  const cluster = await ClusterProcess.start(t, { size: 1 })
+  const member = cluster.member('m1')
+  const identity = `m1 · cluster ${(await member.status()).header!.clusterId.toString(16)}`
+  const { page } = await openConsole(t, { url: member.server.clientUrl, path: '#/keys' })
+  for (const text of [identity, `etcd-ts ${OWN_VERSION}`])
+    await page.getByRole('banner').getByText(text).waitFor()
+  await eventually(
+    'the title',
+    60_000,
+    async () => (await page.title()) === `Keys – ${identity} – etcd` || undefined,
+  )
 })

@@ -167,3 +167,20 @@ test('unusual keys and values are shown safely and saved unchanged', { skip }, a
 async function valuesOf(etcd: Etcd): Promise<Record<string, string>> {
   return Object.fromEntries((await etcd.list().all()).map(({ key, value }) => [key, value]))
 }
+
+test('the editor checks all of a large JSON value, not only its visible part', { skip }, async (t) => {
+  const value = JSON.stringify(
+    Array.from({ length: 3000 }, (_, id) => ({ id })),
+    undefined,
+    2,
+  )
+  const { page } = await open(t, { '/large': value }, { path: '#/keys?key=/large' })
+  await page.getByRole('button', { name: 'Edit' }).click()
+  const editor = page.locator('[contenteditable=true]')
+  const warning = page.getByText('is not valid JSON')
+  await editor.press('ControlOrMeta+Home')
+  await editor.press('x')
+  await warning.filter({ hasText: 'Line 1 ' }).waitFor()
+  await editor.press('Backspace')
+  await warning.waitFor({ state: 'detached' })
+})

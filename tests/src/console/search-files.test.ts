@@ -115,3 +115,13 @@ test('a gzip value is shown and edited decompressed', { skip }, async (t) => {
   const { value } = await etcd.at('', bytes).get('/release')
   assert.equal(gunzipSync(value!).toString(), '{"name":"api"}')
 })
+
+test('a prefix without keys offers to find its text anywhere in a key', { skip }, async (t) => {
+  const { page } = await open(t, { '/config/color': 'blue', '/config/size': '1' })
+  await page.getByRole('searchbox').fill('color')
+  await page.getByRole('button', { name: 'Find it anywhere in a key' }).click()
+  await page.getByText('1 match, 2 of 2 keys scanned.').waitFor()
+  await page.getByRole('treeitem', { name: '/config/color' }).waitFor()
+  assert.equal(await page.getByRole('searchbox').inputValue(), '')
+  assert.equal(await page.getByLabel('Key contains').inputValue(), 'color')
+})

@@ -5,8 +5,9 @@ import type { Diagnosis, FetchPage, Finding } from '@etcd-ts/client/web'
 import { route } from '../route/location.ts'
 import { type Connection, ownMember } from '../session/connection.ts'
 import { needsUser, request, session } from '../session/session.ts'
+import { words } from '../words/words.ts'
 import { withHashes } from './hashes.ts'
-import { type MemberView, memberViewsOf } from './member-views.ts'
+import { type MemberView, idText, memberViewsOf } from './member-views.ts'
 import { isWorthAsking, noteReach } from './reach.ts'
 
 export interface Cluster {
@@ -22,6 +23,8 @@ export interface Cluster {
 /** Undefined until a member has responded. */
 export const cluster = signal<Cluster | undefined>(undefined)
 export const clusterFailure = signal<unknown>(undefined)
+/** The name of the member that served the page, and the ID of its cluster. Empty until that member has responded. */
+export const identity = signal('')
 
 const PERIOD_MS = 3_000
 /** On the storage page, the user is waiting for the effect of a step. */
@@ -76,6 +79,9 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
   if (denial !== undefined) throw denial
   if (!members.some(({ facts }) => facts)) throw errors[0] ?? new Error('no member responded')
   noteReach(diagnosis)
+  const own = members.find(({ id, endpoint }) => id === ownId || endpoint === ownMember)
+  if (own?.facts?.clusterId !== undefined)
+    identity.value = words.identity(own.label, idText(own.facts.clusterId))
   // With the members known, the client can fail over if this one goes down.
   const others = members.flatMap(({ endpoint, clientUrls }) => {
     return endpoint ?? clientUrls.filter((url) => core.endpoints.includes(url))

@@ -1,5 +1,6 @@
 import { useEffect } from 'preact/hooks'
 import type { VNode } from 'preact'
+import { identity } from '../cluster/cluster.ts'
 import { MemberPage } from '../cluster/member-page.tsx'
 import { KeysPage } from '../keys/keys-page.tsx'
 import { ClusterPage } from '../cluster/cluster-page.tsx'
@@ -19,9 +20,11 @@ import { SignIn } from './sign-in.tsx'
 
 export function App(): VNode {
   const place = route.value
-  const title = nameOf(place) || words.pageNames[place.page]
+  const title = [nameOf(place) || words.pageNames[place.page], identity.value, 'etcd']
+    .filter(Boolean)
+    .join(' – ')
   useEffect(() => {
-    document.title = `${title} – etcd`
+    document.title = title
   }, [title])
   return (
     <>

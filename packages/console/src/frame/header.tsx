@@ -1,6 +1,9 @@
 import type { VNode } from 'preact'
+import { OWN_VERSION } from '@etcd-ts/api'
+import { identity } from '../cluster/cluster.ts'
 import { live } from '../feed/live.ts'
 import { Icon } from '../parts/icon.tsx'
+import { PlainText } from '../parts/plain-text.tsx'
 import { keysRoute, route } from '../route/location.ts'
 import { addressOf, type Route } from '../route/route.ts'
 import { session, signOut } from '../session/session.ts'
@@ -41,6 +44,12 @@ export function Header(): VNode {
         })}
       </nav>
       <Banner page={page} />
+      <div class="identity">
+        <p title={identity.value}>
+          <PlainText text={identity.value} />
+        </p>
+        <p>etcd-ts {OWN_VERSION}</p>
+      </div>
       {user !== undefined && (
         <div class="user">
           <a href={addressOf({ page: 'user', name: user })} title={words.yourPermissions}>

@@ -10,17 +10,22 @@ import { KeySearch } from './key-search.ts'
 import { searchCommands } from './search-commands.ts'
 import { SearchResults } from './search-results.tsx'
 
-/** The advanced search form. @param start the key prefix @param selected the key that the page shows */
-export function SearchPane({
-  start,
-  selected,
-}: {
+interface SearchPaneProps {
+  /** The key prefix. */
   readonly start: string
+  /** Unless it is empty, the form opens with a search for this text in all keys. */
+  readonly substring: string
+  /** The key that the page shows. */
   readonly selected: string | undefined
-}): VNode {
+}
+
+/** The advanced search form. */
+export function SearchPane({ start, substring, selected }: SearchPaneProps): VNode {
   const access = live.value?.access
-  const [criteria, setCriteria] = useState(NO_CRITERIA)
-  const [search, setSearch] = useState<KeySearch | undefined>(undefined)
+  const [criteria, setCriteria] = useState<Criteria>({ ...NO_CRITERIA, inKey: substring })
+  const [search, setSearch] = useState(() =>
+    substring === '' ? undefined : access && new KeySearch('', criteria, access.read),
+  )
   useEffect(() => () => search?.stop(), [search])
   const seek = (more: Partial<Criteria>): void => setCriteria({ ...criteria, ...more })
   const onSubmit = (event: SubmitEvent): void => {

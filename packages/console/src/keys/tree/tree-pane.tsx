@@ -29,14 +29,21 @@ export function TreePane({ children }: { readonly children: ComponentChildren })
   // A new key starts in the current folder.
   const newKey = keysRouteTo({ key: '', folder: folder ?? key?.slice(0, key.lastIndexOf('/') + 1) })
   const search = useRef<HTMLInputElement>(null)
-  const [isSearching, setSearching] = useState(false)
+  // The substring with which the advanced search opens. Undefined while it is closed.
+  const [substring, setSubstring] = useState<string | undefined>(undefined)
+  const isSearching = substring !== undefined
+  const toggleSearch = (): void => setSubstring(isSearching ? undefined : '')
+  const findAnywhere = (): void => {
+    go({ ...keysRoute(), find: undefined }, { replace: true })
+    setSubstring(find)
+  }
   const tree = useTree(live.value, useDebounced(find))
   const isReady = tree?.isReady.value === true
   useEffect(() => {
     if (isReady) loadEditor()
   }, [isReady])
   useShortcut('/', words.search, () => search.current?.select())
-  useShortcut('f', words.searchMore, () => setSearching(!isSearching))
+  useShortcut('f', words.searchMore, toggleSearch)
   useEffect(() => {
     let isShown = true
     if (shown !== undefined) tree?.reveal(shown).catch((error: unknown) => isShown && notifyError(error))
@@ -66,17 +73,17 @@ export function TreePane({ children }: { readonly children: ComponentChildren })
           aria-pressed={isSearching}
           title={words.searchMore}
           aria-label={words.searchMore}
-          onClick={() => setSearching(!isSearching)}
+          onClick={toggleSearch}
         >
           <Icon name="filter" />
         </button>
         {mayWriteSome(everything) && <NewKeyLink to={newKey} />}
       </div>
-      {isSearching && <SearchPane start={find} selected={shown} />}
+      {isSearching && <SearchPane start={find} substring={substring} selected={shown} />}
       {!isSearching && tree && !isEmpty && (
         <TreeView tree={tree} selected={shown} unsaved={drafts.all.value} />
       )}
-      {!isSearching && isEmpty && <Nothing find={find} />}
+      {!isSearching && isEmpty && <Nothing find={find} onFindAnywhere={findAnywhere} />}
       {!isSearching && <EquivalentCommands commands={listCommands(commandTarget(), find, prefix(find).to)} />}
       <p class="more-keys">
         {covers(live.value?.access.read ?? [], everything) && (
@@ -128,11 +135,22 @@ function useTree(store: Live | undefined, find: string): KeyTree | undefined {
   return tree
 }
 
-function Nothing({ find }: { readonly find: string }): VNode {
+function Nothing({
+  find,
+  onFindAnywhere,
+}: {
+  readonly find: string
+  readonly onFindAnywhere: () => void
+}): VNode {
   const isHidden = live.value?.access.read.length === 0
   return (
     <div class="empty">
       <p>{isHidden ? words.mayReadNothing : find === '' ? words.emptyStore : words.noKeysWithPrefix}</p>
+      {!isHidden && find !== '' && (
+        <button type="button" onClick={onFindAnywhere}>
+          {words.findAnywhere}
+        </button>
+      )}
       {!isHidden && mayWriteSome(prefix(find)) && (
         <a class="button" href={addressOf(keysRouteTo({ key: find }))}>
           {find === '' ? words.firstKey : words.createIt}

@@ -25,6 +25,7 @@ export const keys: typeof english = {
   mayReadNothing: '您没有可读取的键。请联系集群管理员为您分配角色。',
   emptyStore: '还没有任何键。',
   firstKey: '创建第一个键',
+  findAnywhere: '查找包含此文本的键',
   noKeysWithPrefix: '没有带此前缀的键。',
   createIt: '创建该键',
   chooseKey: '请选择一个键，或按 / 搜索。',

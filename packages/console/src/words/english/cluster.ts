@@ -340,6 +340,7 @@ export const cluster = {
   reload: 'Reload',
   memberId: 'ID',
   version: 'Version',
+  identity: (member: string, clusterId: string) => `${member} · cluster ${clusterId}`,
   leaderRank: 'Leader rank',
   lag: 'Lag (log entries)',
   clientUrls: 'Client URLs',

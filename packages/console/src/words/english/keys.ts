@@ -24,6 +24,7 @@ export const keys = {
   mayReadNothing: 'You do not have permission to read any keys. Ask an administrator for a role.',
   emptyStore: 'There are no keys yet.',
   firstKey: 'Create the first key',
+  findAnywhere: 'Find it anywhere in a key',
   noKeysWithPrefix: 'No keys have this prefix.',
   createIt: 'Create this key',
   chooseKey: 'Select a key, or press / to search.',

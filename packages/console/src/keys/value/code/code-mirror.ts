@@ -2,7 +2,13 @@
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
 import { json } from '@codemirror/lang-json'
 import { yaml } from '@codemirror/lang-yaml'
-import { bracketMatching, foldGutter, foldKeymap, syntaxHighlighting, syntaxTree } from '@codemirror/language'
+import {
+  bracketMatching,
+  ensureSyntaxTree,
+  foldGutter,
+  foldKeymap,
+  syntaxHighlighting,
+} from '@codemirror/language'
 import { unifiedMergeView } from '@codemirror/merge'
 import { highlightSelectionMatches, search, searchKeymap } from '@codemirror/search'
 import { Compartment, EditorState, type Extension, Text } from '@codemirror/state'
@@ -23,6 +29,8 @@ export interface EditorOptions {
 }
 
 const languages = { json, yaml } as const
+/** A value that takes longer to parse is not checked after this edit. The next edit continues the work. */
+const PARSE_MS_MAX = 500
 const lineEnds = new Compartment()
 
 /** Mounts an editor in `parent`. The caller must destroy it. */
@@ -81,10 +89,10 @@ function separatorOf(text: string): string {
   return /\r\n/.test(text) && !/(?<!\r)\n/.test(text) ? '\r\n' : '\n'
 }
 
-/** The first line with a syntax error. */
+/** The first line with a syntax error. The editor's own tree may cover only the visible part, and then ends with an error. */
 function wrongLineIn(state: EditorState): number | undefined {
   let at: number | undefined
-  syntaxTree(state).iterate({
+  ensureSyntaxTree(state, state.doc.length, PARSE_MS_MAX)?.iterate({
     enter({ type, from }) {
       if (type.isError) at ??= from
       return at === undefined
