@@ -285,11 +285,18 @@ for (const { args, stderr } of [
 
 for (const { name, args, env, exit, stderr } of [
   {
-    name: 'a flag that is in the environment, too',
-    args: ['get', 'a', '-w', 'json'],
+    name: 'a flag that is in the environment with another value',
+    args: ['get', 'a', '-w', 'fields'],
     env: { ETCDCTL_WRITE_OUT: 'json' },
     exit: 1,
     stderr: /"level":"fatal".*conflicting environment variable \\"ETCDCTL_WRITE_OUT\\" is shadowed/,
+  },
+  {
+    name: 'a variable with the value of its flag is accepted, and adds nothing to a list',
+    args: ['put', 'a', 'b', '--debug', '--endpoints=127.0.0.1:1', '--cacert=/no/such/file'],
+    env: { ETCDCTL_DEBUG: '1', ETCDCTL_ENDPOINTS: '127.0.0.1:1' },
+    exit: 128,
+    stderr: /^ETCDCTL_ENDPOINTS=\[127\.0\.0\.1:1\]$[^]*no such file/m,
   },
   {
     name: 'a variable that is no flag is shown, and the command runs',

@@ -48,7 +48,12 @@ export {
   unescapeZone,
   withHost,
 } from './initial-cluster/urls.ts'
-export { checkDuplicates, verifyExisting, verifyNew } from './initial-cluster/verify-cluster.ts'
+export {
+  UnlistedNameError,
+  checkDuplicates,
+  verifyExisting,
+  verifyNew,
+} from './initial-cluster/verify-cluster.ts'
 export { type BackupStore, directoryStore } from './continuous-backup/backup-store.ts'
 export { BackupWriter } from './continuous-backup/backup-writer.ts'
 export { Backups, type Position } from './continuous-backup/backups.ts'

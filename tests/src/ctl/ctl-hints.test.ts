@@ -85,6 +85,23 @@ async function assertShows(
 const SOON = '--command-timeout=500ms'
 const etcd = findEtcd('3.7')?.server
 
+void test(
+  'a decimal lease ID gets its hexadecimal form as a hint, on a terminal only',
+  { skip },
+  async (t) => {
+    const id = String(0x694d77aa9e38260fn)
+    for (const command of ['lease revoke', 'put key value --lease'])
+      await assertShows(
+        t,
+        `${command} ${id}`,
+        128,
+        /expecting ID in Hex\netcdctl: .* it is 694d77aa9e38260f\.$/,
+      )
+    await assertShows(t, `lease revoke ${2n ** 63n}`, 128, /expecting ID in Hex$/)
+    assert.match((await runTool(ourCtlCommand(), 'lease', 'revoke', id)).stderr, /expecting ID in Hex\n$/)
+  },
+)
+
 void describe('the cause of a failure', { concurrency: 3 }, () => {
   for (const [title, program] of [
     ['etcd-ts', ourServer()],

@@ -57,6 +57,11 @@ const cases: Record<
     'failed to open the data directory',
     /etcdutl recover/,
   ],
+  'a space after a comma in the initial cluster': [
+    () => ({ cluster: { initialCluster: 'm0=http://127.0.0.1:1, m1=http://127.0.0.1:2' } }),
+    'failed to bootstrap the cluster',
+    /has the names "m0", " m1"; remove the spaces/,
+  ],
   'a name that the initial cluster lacks': [
     () => ({ cluster: { initialCluster: `other=${running.peerUrl}` } }),
     'failed to bootstrap the cluster',

@@ -2,6 +2,7 @@
  * Parses flags as etcdctl does: `--name VALUE`, `--name=VALUE`, `-n VALUE`, `-nVALUE`, and booleans without a value,
  * anywhere before `--`. Error messages are those of Go's pflag, because scripts match them.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { bytesOf, formatDuration, parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
 
 export type FlagType = 'bool' | 'string' | 'int' | 'int64' | 'uint' | 'duration' | 'strings'
@@ -98,6 +99,15 @@ export class FlagSet {
     const value = parseValue(spec, text)
     const joined = Array.isArray(value) && this.changed(name) ? [...this.texts(name), ...value] : value
     this.#values.set(name, joined)
+  }
+
+  /** Whether `text` is a valid spelling of the flag's value. */
+  equals(name: string, text: string): boolean {
+    try {
+      return isDeepStrictEqual(parseValue(this.#specOf(name), text), this.#valueOf(name))
+    } catch {
+      return false
+    }
   }
 
   shown(spec: FlagSpec): string {

@@ -10,6 +10,7 @@ import { messageJson, textJson } from '../output/json.ts'
 import { hexLease } from '../output/lease-id.ts'
 import type { Style } from '../output/style.ts'
 import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
+import { parseLeaseId } from './lease-argument.ts'
 
 const { LeaseRevokeResponse, ResponseHeader } = etcdserverpb
 /** The TTL reported for a lease that does not exist. */
@@ -175,12 +176,7 @@ function keepAliveUntilLost(
 
 /** Parses the single lease ID argument. @throws ExitError with the message `missing` unless there is exactly one */
 function leaseIdOf(args: readonly string[], missing: string): bigint {
-  const text = onlyArgument(args, missing)
-  try {
-    return parseInteger(text, { base: 16, signed: true })
-  } catch (error) {
-    throw badArguments(`bad lease ID arg (${messageOf(error)}), expecting ID in Hex`)
-  }
+  return parseLeaseId(onlyArgument(args, missing), 'lease ID arg')
 }
 
 /** The fields of a response other than its header, in each format. */

@@ -1,5 +1,4 @@
-import { bytesOf, etcdserverpb, parseInteger } from '@etcd-ts/api'
-import { messageOf } from '@etcd-ts/platform/error-texts'
+import { bytesOf, etcdserverpb } from '@etcd-ts/api'
 import type { FlagSet } from '../cli/flags.ts'
 import { clientCommand } from '../connection/client-command.ts'
 import { messageViews } from '../output/display.ts'
@@ -7,6 +6,7 @@ import { headerFields, keyValueFields } from '../output/fields.ts'
 import { pairLines } from '../output/pairs.ts'
 import type { Style } from '../output/style.ts'
 import { badArguments } from '../process/exit.ts'
+import { parseLeaseId } from './lease-argument.ts'
 
 const { PutResponse } = etcdserverpb
 
@@ -65,18 +65,10 @@ export async function putRequest(
   return {
     key: bytesOf(key),
     value: bytes,
-    lease: leaseId(flags.text('lease')),
+    lease: parseLeaseId(flags.text('lease'), 'lease ID'),
     prevKv: flags.bool('prev-kv'),
     ignoreValue,
     ignoreLease: flags.bool('ignore-lease'),
-  }
-}
-
-function leaseId(text: string): bigint {
-  try {
-    return parseInteger(text, { base: 16, signed: true })
-  } catch (error) {
-    throw badArguments(`bad lease ID (${messageOf(error)}), expecting ID in Hex`)
   }
 }
 

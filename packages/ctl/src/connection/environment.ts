@@ -20,7 +20,7 @@ export interface EnvironmentOptions {
 /**
  * Sets the flags whose variables are set. Invalid values are ignored, and unknown variables cause a warning.
  *
- * @throws ExitError if a flag is also on the command line
+ * @throws ExitError if a flag is also on the command line, with another value
  */
 export function applyEnvironment(
   flags: FlagSet,
@@ -33,6 +33,7 @@ export function applyEnvironment(
     if (!name.startsWith(PREFIX) || name === API_VARIABLE || known.includes(name)) continue
     const flag = byVariable.get(name)
     if (flag && flags.changed(flag.name)) {
+      if (flags.equals(flag.name, value ?? '')) continue
       const text = `conflicting environment variable ${quote(name)} is shadowed by corresponding command-line flag`
       logLine(io, 'fatal', `${text} (either unset environment variable or disable flag)`)
       throw new ExitError(ExitCode.Error, '')
@@ -43,7 +44,7 @@ export function applyEnvironment(
   }
   for (const [name, flag] of byVariable) {
     const value = io.env[name]
-    if (value === undefined || value === '') continue
+    if (value === undefined || value === '' || flags.changed(flag.name)) continue
     try {
       flags.set(flag.name, value)
     } catch {

@@ -2,6 +2,7 @@
 import { ApiError } from '@etcd-ts/api'
 import type { ClientOptions, EndpointProblem, TlsOptions } from '@etcd-ts/client'
 import { printable } from '@etcd-ts/platform/terminal'
+import { ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { type Diagnosis, EndpointMonitor } from './endpoint-monitor.ts'
 import { isPrefixFull } from './prefix-full.ts'
@@ -83,6 +84,7 @@ export class Hints {
    * @param error has the client's error as its `cause`, or an AggregateError with those of several endpoints
    */
   async explain(error: unknown): Promise<void> {
+    if (error instanceof ExitError && error.hint !== undefined) return this.#print(error.hint)
     const errors = chainOf(error)
     const reasons = errors.flatMap((each) => (each instanceof ApiError ? [each.reason] : []))
     if (errors.some(isPrefixFull)) return this.printText(PREFIX_FULL)

@@ -15,10 +15,13 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode]
 export class ExitError extends Error {
   override readonly name = 'ExitError'
   readonly code: number
+  /** Printed after the error, on a terminal only. */
+  readonly hint: string | undefined
 
-  constructor(code: number, text: string, options?: ErrorOptions) {
+  constructor(code: number, text: string, options?: ErrorOptions & { readonly hint?: string | undefined }) {
     super(text, options)
     this.code = code
+    this.hint = options?.hint
   }
 }
 

@@ -13,6 +13,19 @@ interface Self {
   readonly advertisePeerUrls: readonly EndpointUrl[]
 }
 
+/** The list lacks the member's own name. The message is etcd's, which does not show a stray space in the list. */
+export class UnlistedNameError extends ConfigError {
+  readonly advice: string
+
+  constructor(name: string, listed: readonly string[]) {
+    super(`couldn't find local name ${quote(name)} in the initial cluster configuration`)
+    const remedy = listed.some((each) => each.trim() === name.trim())
+      ? 'remove the spaces around the names, as in a=URL,b=URL'
+      : 'set --name to one of them, or add this member to --initial-cluster'
+    this.advice = `the initial cluster has the names ${listed.map((each) => quote(each)).join(', ') || '(none)'}; ${remedy}`
+  }
+}
+
 /**
  * Checks the list of a new cluster: it must contain this member's name with the URLs that it advertises, and no URL twice.
  *
@@ -46,7 +59,7 @@ export function checkDuplicates(what: string, cluster: InitialCluster): void {
 function urlsOf(name: string, cluster: InitialCluster): readonly EndpointUrl[] {
   const urls = cluster.get(name)
   if (urls !== undefined) return urls
-  throw new ConfigError(`couldn't find local name ${quote(name)} in the initial cluster configuration`)
+  throw new UnlistedNameError(name, [...cluster.keys()])
 }
 
 function describeMismatch(self: Self, listed: readonly EndpointUrl[], difference: string): string {

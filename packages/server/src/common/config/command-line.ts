@@ -49,6 +49,14 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   }
 }
 
+/** What to type instead, if the argument `stray` looks like the value of a boolean flag in the argument `before` it. */
+export function booleanAdvice(before: string, stray: string): string | undefined {
+  const { name, value } = splitGoFlag(before)
+  const isBareBoolean = before.startsWith('-') && value === undefined && flagRow(name)?.kind === 'bool'
+  if (!isBareBoolean || !/^(true|false|[tf01])$/i.test(stray)) return undefined
+  return `${before} takes no separate value, so '${stray}' was read as an argument; write ${before}=${stray.toLowerCase()}`
+}
+
 export function noLongerSupported(name: string): Note {
   return note('warn', 'flag is no longer supported, ignoring it', { flag: name })
 }

@@ -30,7 +30,7 @@ export function variableOf(flagName: string): string {
 /**
  * Fills in the flags that are absent from the command line from their `ETCD_*` variables.
  *
- * @param given the flags on the command line; it is a conflict if their variables are set, even to an empty string
+ * @param given the flags on the command line; it is a conflict if their variables have other values, even empty ones
  */
 export function applyEnvironment(
   values: FlagValues,
@@ -47,6 +47,7 @@ export function applyEnvironment(
     const bare = withoutWrapping(written)
     // String values keep their quotes: an existing member may already have them in its name or data directory.
     const text = row?.kind === 'string' ? written : bare
+    if (given.has(name) && row !== undefined && values.equals(row, text)) used.add(variable)
     if (given.has(name) || text === '') continue
     used.add(variable)
     if (text !== bare) notes.push(note('warn', WRAPPED, { 'variable-name': variable }))

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { ConfigError } from './diagnostics.ts'
 import { flagTable, type FlagName, type KnownFlag } from './flag-table.ts'
 import { defaultValue, readFlagValue, type FlagRow, type FlagValue, type ValueOf } from './flag-types.ts'
 
@@ -29,6 +30,16 @@ export class FlagValues {
 
   isGiven(name: FlagName): boolean {
     return this.#given.has(name)
+  }
+
+  /** Whether `text` is a valid spelling of the flag's value. */
+  equals(row: FlagRow & { readonly name: FlagName }, text: string): boolean {
+    try {
+      return isDeepStrictEqual(readFlagValue(row, text), this.get(row.name))
+    } catch (error) {
+      if (error instanceof ConfigError) return false
+      throw error
+    }
   }
 
   /** Also true if the flag was set explicitly to its default. */

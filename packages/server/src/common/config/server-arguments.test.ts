@@ -150,10 +150,15 @@ void test('the last value counts', () => {
   assert.equal(run({ args: ['--name', 'a', '--name', 'b'] }).name, 'b')
 })
 
-for (const [args, stray] of [
+for (const [args, stray, advice] of [
   [['stray'], 'stray'],
   [['--name', 'x', 'stray'], 'stray'],
-  [['--enable-v2', 'true'], 'true'],
+  [
+    ['--enable-v2', 'true'],
+    'true',
+    "--enable-v2 takes no separate value, so 'true' was read as an argument; write --enable-v2=true",
+  ],
+  [['--enable-v2=true', 'true'], 'true'],
   [['--', '--name'], '--name'],
   [['-'], '-'],
   [['--version', 'x'], 'x'],
@@ -167,7 +172,7 @@ for (const [args, stray] of [
     assert.deepEqual(last, {
       level: 'warn',
       message: 'failed to verify flags',
-      fields: { error: `'${stray}' is not a valid flag` },
+      fields: { error: `'${stray}' is not a valid flag`, ...(advice && { advice }) },
     })
   })
 }
@@ -250,7 +255,26 @@ void test('variables used and unknown ones are noted, and secrets are not shown'
   ])
 })
 
-for (const value of ['x', '']) {
+void test('a variable with the value of its flag is accepted, in any spelling', () => {
+  const args = [
+    '--name=x',
+    '--enable-v2',
+    '--grpc-keepalive-timeout=1m',
+    '--listen-peer-urls=http://127.0.0.1:1',
+    '--wal-dir=',
+  ]
+  const env = {
+    ETCD_NAME: 'x',
+    ETCD_ENABLE_V2: '1',
+    ETCD_GRPC_KEEPALIVE_TIMEOUT: '60s',
+    ETCD_LISTEN_PEER_URLS: 'http://127.0.0.1:1',
+    ETCD_WAL_DIR: '',
+  }
+  assert.deepEqual(run({ args, env }), run({ args }))
+  assert.equal(parse({ args, env: { ...env, ETCD_ENABLE_V2: 'yes' } }).kind, 'exit')
+})
+
+for (const value of ['y', '']) {
   void test(`a variable beside its flag ends the process, also with the value ${JSON.stringify(value)}`, () => {
     const result = parse({ args: ['--name', 'x'], env: { ETCD_NAME: value } })
     assert.ok(result.kind === 'exit')

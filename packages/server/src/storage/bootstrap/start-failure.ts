@@ -1,7 +1,7 @@
 /** Maps a start-up failure to a log message and advice for the operator. */
 import { getSystemErrorName } from 'node:util'
 import { BackendError } from '@etcd-ts/backend'
-import { type DataPaths, LostSnapshotError } from '@etcd-ts/data-dir'
+import { type DataPaths, LostSnapshotError, UnlistedNameError } from '@etcd-ts/data-dir'
 import { DamagedRowsError } from '@etcd-ts/mvcc'
 import { errorCode } from '@etcd-ts/platform'
 import { WalError } from '@etcd-ts/wal'
@@ -103,6 +103,7 @@ function adviceFor(error: unknown, paths: DataPaths): string | undefined {
   if (error instanceof BackendError && error.reason === 'noAddressSpace')
     return 'raise the limit on virtual memory (ulimit -v, LimitAS)'
   if (error instanceof LostSnapshotError) return `check --data-dir; if the file is lost, ${CORRUPTION_ADVICE}`
+  if (error instanceof UnlistedNameError) return error.advice
   if (isCorruption(error)) return CORRUPTION_ADVICE
   const code = errorCode(error) ?? lmdbCode(error) ?? ''
   const path = code === 'EACCES' ? pathOf(error, paths) : undefined
