@@ -41,7 +41,7 @@ export function isInstalled(command) {
 }
 
 /** A process's resident memory without mapped files, such as the database and the executable. */
-export function anonymousBytesOf(pid) {
+function anonymousBytesOf(pid) {
   return Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) * 1024
 }
 
