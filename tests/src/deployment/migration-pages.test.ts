@@ -7,22 +7,21 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { makeTempDir, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
 
-// The pages for people who come from other clients have two columns: their calls, and ours.
+// The tables for people who come from other clients have two columns: their calls, and ours.
 
 const folderOfNodeEtcd = join(repositoryRoot, 'tests', 'node-etcd')
 const isNodeEtcdThere = existsSync(join(folderOfNodeEtcd, 'node_modules'))
 
-for (const { name, page, calls, skip } of [
-  { name: 'etcd3', page: 'from-etcd3.md', calls: callsOfEtcd3, skip: false },
+for (const { name, calls, skip } of [
+  { name: 'etcd3', calls: callsOfEtcd3, skip: false },
   {
     name: 'node-etcd',
-    page: 'from-node-etcd.md',
     calls: callsOfNodeEtcd,
     skip: skipWithout(isNodeEtcdThere, 'node-etcd (.ci/run installs it)') ?? false,
   },
 ]) {
-  void test(`the page for those who come from ${name} leaves none of its calls out`, { skip }, () => {
-    const theirs = rowsOf(page).map(([theirs]) => theirs)
+  void test(`the section for those who come from ${name} leaves none of its calls out`, { skip }, () => {
+    const theirs = rowsOf(name).map(([theirs]) => theirs)
     const words = new Set(theirs.join('\n').match(/\w+/g))
     assert.deepEqual(
       calls().filter((call) => !words.has(call)),
@@ -31,8 +30,8 @@ for (const { name, page, calls, skip } of [
   })
 }
 
-void test('the compiler accepts the calls that these pages recommend', async (t) => {
-  const recommended = ['from-etcd3.md', 'from-node-etcd.md']
+void test('the compiler accepts the calls that these sections recommend', async (t) => {
+  const recommended = ['etcd3', 'node-etcd']
     .flatMap(rowsOf)
     .flatMap(([, ours]) => Array.from(ours!.matchAll(/`([^`]+)`/g), ([, code]) => code!))
     .filter((code) =>
@@ -76,9 +75,10 @@ void test('the compiler accepts the calls that these pages recommend', async (t)
   await compiled.catch((error: { stdout: string }) => assert.fail(error.stdout))
 })
 
-/** The cells of the tables of a page, row by row. */
-function rowsOf(page: string): string[][] {
-  const text = readFileSync(join(repositoryRoot, 'docs', 'tutorial', page), 'utf8')
+/** The cells of the tables in a client's section, row by row. */
+function rowsOf(client: string): string[][] {
+  const page = readFileSync(join(repositoryRoot, 'docs/tutorial/migrating-clients.md'), 'utf8')
+  const text = page.split(/^## /m).find((section) => section.startsWith(`From ${client}\n`))!
   return Array.from(text.matchAll(/^\| (.*) \| (.*) \|$/gm), ([, theirs, ours]) => [theirs!, ours!])
 }
 

@@ -393,7 +393,7 @@ procedure(
     'migrating: From etcd',
     'proxies: TCP gateway',
     'proxies: gRPC proxy',
-    'v2: Deleting the v2 data',
+    'mixed-clusters: Deleting the v2 data',
     'clusters: Adding and removing members',
   ],
   async (t, bootstrap, check, checkMigrated, gateway, proxy, deleteV2, add) => {
