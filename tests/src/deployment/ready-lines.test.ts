@@ -1,4 +1,4 @@
-// The log lines that test harnesses and images wait for. docs/reference/differences/clients.md names the programs.
+// The log lines that test harnesses and images wait for. docs/operations/monitoring.md names the programs.
 import { test } from 'node:test'
 import { ServerProcess, ourServer } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
