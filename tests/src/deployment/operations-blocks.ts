@@ -49,7 +49,6 @@ export const EXCLUDED: Readonly<Record<string, readonly string[]>> = {
     'helm: Helm chart',
     'helm: Authentication',
     'kubernetes: The image',
-    'kubernetes: What is tested',
   ],
   'vm/kubeadm.ts runs them': [
     'kubernetes: Moving a cluster to etcd-ts',

@@ -84,8 +84,8 @@ void describe('migration', { concurrency: 2 }, () => {
   }
 })
 
-void test('the tables in migrating.md list these steps and releases', () => {
-  const page = readFileSync(join(repositoryRoot, 'docs', 'operations', 'migrating.md'), 'utf8')
+void test('the tables in tests/README.md list these steps and releases', () => {
+  const page = readFileSync(join(repositoryRoot, 'tests', 'README.md'), 'utf8')
   const tables = page
     .split('\n\n')
     .filter((paragraph) => paragraph.startsWith('| in a cluster that began as'))

@@ -1,4 +1,4 @@
-// `npm run soak`: a cluster under load for hours. docs/reference/soak.md describes it.
+// `npm run soak`: a cluster under load for hours. tests/README.md describes it.
 import { inspect, parseArgs } from 'node:util'
 import { ManualScope, firstSeed } from '@etcd-ts/testkit'
 import { soak } from './soak.ts'
