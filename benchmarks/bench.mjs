@@ -404,10 +404,10 @@ function reportBaseline(rows) {
 
 /** Of this report, the manual has the typical loads and the failover. What was not measured now is kept. */
 function writeDocs() {
-  const page = (name) => join(root, 'docs', 'reference', name)
-  replaceTable(page('measurements.md'), typicalOf(report))
-  replaceTable(page('performance.md'), ceilingsOf(report), 'ceilings')
-  replaceTable(page('performance.md'), failoverOf(report))
+  const page = join(root, 'docs', 'reference', 'measurements.md')
+  replaceTable(page, typicalOf(report))
+  replaceTable(page, ceilingsOf(report), 'ceilings')
+  replaceTable(page, failoverOf(report), 'failover')
   if (report.typical) replaceTable(join(root, 'README.md'), headlinesOf(report.typical))
 }
 

@@ -15,5 +15,6 @@ export function publish(result, { isPartial }) {
   const kept = steps.slice(result.steps.length).map((step) => ({ date, machine, ...step }))
   const results = [...previous.filter(isOther), { ...result, steps: [...result.steps, ...kept] }]
   writeFileSync(RESULTS, `${JSON.stringify(results, null, 2)}\n`)
-  replaceTable(join(root, 'docs', 'reference', 'measurements.md'), tablesOf(results), 'scale')
+  const shown = results.filter(({ size }) => size !== 'tenth')
+  replaceTable(join(root, 'docs', 'reference', 'measurements.md'), tablesOf(shown), 'scale')
 }

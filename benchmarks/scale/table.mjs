@@ -50,12 +50,15 @@ function tableOf({ title, sizes }, runs, products) {
   const longestFirst = runs.toSorted((a, b) => b.steps.length - a.steps.length)
   const names = new Set(longestFirst.flatMap(({ steps }) => steps.map(({ name }) => name)))
   const runsAt = (size) => runs.filter((run) => run.size === size)
+  const shown = Object.keys(sizes).filter((size) => runsAt(size).length > 0)
   const rows = [...names].flatMap((name) =>
-    Object.keys(sizes).flatMap((size) => rowOf(name, size, runsAt(size), products)),
+    shown.flatMap((size) => rowOf(name, size, runsAt(size), products)),
   )
   const head = [title, 'size', ...COLUMNS.map(([heading]) => heading), 'incidents']
   const rule = ['---', '---', ...COLUMNS.map(() => '---:'), '---']
-  return [head, rule, ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
+  // The title states the full size.
+  const isFullOnly = shown.every((size) => size === 'full')
+  return [head, rule, ...rows].map((cells) => (isFullOnly ? cells.toSpliced(1, 1) : cells)).map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 }
 
 export function tablesOf(results) {
