@@ -40,7 +40,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --until STEP    with --scale: end each run after the step with this name
   --containers    only members with a CPU quota and mutual TLS, which takes about five minutes
   --cgroup DIR    with --containers: a cpu cgroup in which this user may create others (default: that of this process)
-  --faults        only what a fault of one member costs the clients; needs root, see docs/reference/faults.md
+  --faults        only what a fault of one member costs the clients; needs root, see benchmarks/README.md
   --mild-only, --severe-only
                   with --faults: only that table
   --runs N        runs of each mild fault with each server, or of --beside (default 3)

@@ -58,7 +58,10 @@ function tableOf({ title, sizes }, runs, products) {
   const rule = ['---', '---', ...COLUMNS.map(() => '---:'), '---']
   // The title states the full size.
   const isFullOnly = shown.every((size) => size === 'full')
-  return [head, rule, ...rows].map((cells) => (isFullOnly ? cells.toSpliced(1, 1) : cells)).map((cells) => `| ${cells.join(' | ')} |`).join('\n')
+  return [head, rule, ...rows]
+    .map((cells) => (isFullOnly ? cells.toSpliced(1, 1) : cells))
+    .map((cells) => `| ${cells.join(' | ')} |`)
+    .join('\n')
 }
 
 export function tablesOf(results) {

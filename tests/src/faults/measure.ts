@@ -1,4 +1,4 @@
-/** `npm run bench -- --faults`. docs/reference/faults.md describes it. */
+/** `npm run bench -- --faults`. benchmarks/README.md describes it. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { findProgram, repositoryRoot } from '@etcd-ts/testkit'

@@ -36,6 +36,9 @@ const columns: readonly Column[] = [
 const isWorse = (theirs: readonly number[], ours: readonly number[]): boolean =>
   Math.min(...ours) > Math.max(...theirs)
 
+const isHigher = (theirs: readonly number[], ours: readonly number[]): boolean =>
+  Math.max(...ours) > Math.max(...theirs)
+
 const rangeText = (counts: readonly number[]): string =>
   [...new Set([Math.min(...counts), Math.max(...counts)])].join('–')
 
@@ -53,7 +56,7 @@ function summaryOf(rows: Readonly<Record<string, Comparison>>): string {
       const ours = row['etcd-ts'].map(countOf)
       const line = `  ${label}: ${heading}: etcd ${theirs.join(' ')}, etcd-ts ${ours.join(' ')}`
       if (isWorse(theirs, ours)) worse.push(line)
-      else if (Math.max(...ours) > Math.max(...theirs)) higher.push(line)
+      else if (isHigher(theirs, ours)) higher.push(line)
     }
   }
   const runs = Object.values(rows).flatMap((row) => [...row.etcd, ...row['etcd-ts']])
@@ -66,8 +69,20 @@ function summaryOf(rows: Readonly<Record<string, Comparison>>): string {
   ].join('\n')
 }
 
+function higherRows(rows: Readonly<Record<string, Comparison>>): string[][] {
+  return Object.entries(rows).flatMap(([label, row]) => {
+    const counts = columns.flatMap(({ heading, countOf }) => {
+      const theirs = row.etcd.map(countOf)
+      const ours = row['etcd-ts'].map(countOf)
+      return isHigher(theirs, ours) ? [`${heading} ${cellOf(theirs, ours)}`] : []
+    })
+    return counts.length === 0 ? [] : [[label, counts.join('; ')]]
+  })
+}
+
 export const mildTable: Table<Comparison> = {
   headings: ['fault, member', ...columns.map(({ heading }) => heading)],
   cellsOf: (row) => columns.map(({ countOf }) => cellOf(row.etcd.map(countOf), row['etcd-ts'].map(countOf))),
+  excerptOf: (rows) => [['fault, member', 'counts'], ...higherRows(rows)],
   summaryOf,
 }
