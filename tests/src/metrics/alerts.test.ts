@@ -4,7 +4,8 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { ServerProcess, findProgram, repositoryRoot } from '@etcd-ts/testkit'
+import { ServerProcess, findProgram, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
+import { parse } from 'yaml'
 import { Scrape } from './scrape.ts'
 
 const directory = join(repositoryRoot, 'examples', 'monitoring')
@@ -23,6 +24,26 @@ void test('every alert has a test case and a row in the manual', () => {
   assert.deepEqual(matches(page, /(?<=^\| `)Etcd\w+/gm), alerts)
 })
 
+interface Rule {
+  readonly alert: string
+  readonly for?: string
+  readonly labels: { readonly severity: string }
+}
+
+void test("the manual states each alert's severity and duration", () => {
+  const { groups } = parse(rules) as { groups: { rules: Rule[] }[] }
+  for (const rule of groups.flatMap((group) => group.rules)) {
+    const [above = '', rest = ''] = page.split(`\n| \`${rule.alert}\` |`)
+    const severity = above
+      .match(/(?<=^### ).*/gm)
+      ?.at(-1)
+      ?.toLowerCase()
+    assert.equal(severity, rule.labels.severity, rule.alert)
+    const minutes = /^[^|]*\bfor (\d+) minute/i.exec(rest)?.[1]
+    assert.equal(minutes && `${minutes}m`, rule.for, rule.alert)
+  }
+})
+
 void test('a member exports every metric that the rules and the manual name', async (t) => {
   const member = await ServerProcess.start(t)
   const scrape = await Scrape.of(`${member.clientUrl}/metrics`)
@@ -36,7 +57,7 @@ const promtool = findProgram('promtool')
 
 void test(
   'promtool accepts the rules, and each alert fires',
-  { skip: promtool === undefined && 'promtool is missing' },
+  { skip: skipWithout(promtool, 'promtool') },
   () => {
     for (const args of [
       ['check', 'rules', 'alerts.yml'],
