@@ -28,6 +28,7 @@ const constantsByPage: Record<string, [phrase: string, file: string, name: strin
     ['limit minus {} |', 'server/src/transport/listen/connection-limit.ts', 'RESERVED_DESCRIPTORS'],
     ['request headers | {s}', 'server/src/api/http/node-server.ts', 'HEADERS_TIMEOUT_MS'],
     ['between members | {MiB}', 'server/src/transport/peer/message-check.ts', 'MESSAGE_BYTES_MAX'],
+    ['({s} over HTTP/1.1', 'server/src/api/http/socket-backlog.ts', 'CONTENDED_STALL_MS'],
     ['new password | {} bytes', 'auth/src/passwords.ts', 'PASSWORD_BYTES_MAX'],
     ['`Authenticate` request | {KiB}', 'server/src/api/rpc/dispatch.ts', 'AUTHENTICATE_BYTES_MAX'],
     ['client address | {};', 'auth/src/fair-queue.ts', 'WAITING_MAX'],
