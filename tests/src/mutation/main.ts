@@ -1,6 +1,6 @@
 /**
- * `npm run test:mutants -- [--seed N] [--count N] [--test COMPILED_FILE]... [NUMBER...]` runs a few seconds of tests on
- * each of a uniform sample of mutants. Survivors need a review, since many are equivalent or only slower. To try other
+ * `npm run test:mutants -- [--seed N] [--count N] [--only PATH_PART] [--test COMPILED_FILE]... [NUMBER...]` runs a few seconds
+ * of tests on each of a uniform sample of mutants. Survivors need a review, since many are equivalent or only slower. To try other
  * tests on some of them, give their numbers and `--test`. The sample depends on the seed and on the code.
  */
 import { spawnSync } from 'node:child_process'
@@ -39,7 +39,12 @@ const CONTROL_CPU_SECONDS_MAX = 300
 const TIMEOUT_MS = 600_000
 
 const { values, positionals } = parseArgs({
-  options: { seed: { type: 'string' }, count: { type: 'string' }, test: { type: 'string', multiple: true } },
+  options: {
+    seed: { type: 'string' },
+    count: { type: 'string' },
+    only: { type: 'string', default: '' },
+    test: { type: 'string', multiple: true },
+  },
   allowPositionals: true,
 })
 
@@ -98,7 +103,8 @@ process.chdir(fileURLToPath(new URL('../../..', import.meta.url)))
 
 const all: Mutant[] = []
 for (const path of TARGETS.flatMap(({ directory }) => compiledFilesOf(directory)))
-  if (!NOT_PRODUCT.test(path)) all.push(...(await mutantsOf(path, readFileSync(path, 'utf8'))))
+  if (!NOT_PRODUCT.test(path) && path.includes(values.only))
+    all.push(...(await mutantsOf(path, readFileSync(path, 'utf8'))))
 const random = new SeededRandom(Number(values.seed ?? 1))
 const sample = new Set<Mutant>()
 while (sample.size < Math.min(Number(values.count ?? 200), all.length)) sample.add(random.pick(all))
