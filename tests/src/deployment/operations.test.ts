@@ -211,14 +211,13 @@ procedure(
 
 procedure(
   'one of two sites is lost, and returns',
-  ['sites: Two equal sites', ...stepsOf('sites: Recovering a site', 3)],
-  async (t, start, inspect, recover, check) => {
+  ['sites: Two equal sites', ...stepsOf('sites: Recovering a site', 4)],
+  async (t, start, inspect, recover, check, countVoters) => {
     const servers = serversOf(await ClusterProcess.create(t, { size: 4 }))
     const folder = makeTempDir(t, 'operations')
     const startAll = (text: string, ...ns: number[]) =>
       ns.map((n) => startAs(t, forMember(n, text), folder, servers))
-    const fourVoters =
-      "test $(etcdctl member list | grep -c ', false$') = 4\netcdctl endpoint health --cluster"
+    const fourVoters = `test $(${countVoters}) = 4\netcdctl endpoint health --cluster`
     const stops = startAll(start, 1, 2, 3, 4)
     await repeat(fourVoters, folder, servers)
     const { header } = await clientOf(t, servers[0]!).call(KVService.Put, pair)

@@ -90,6 +90,7 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
           : [
               ...absenceAdvice(members, problems),
               "Only if a quorum is lost for good, stop all members and run 'etcdutl recover DATA-DIR...'. Writes that only the lost members have are then gone.",
+              'If the lost members may still run, as behind a cut link, recover at one site only. See docs/operations/sites.md.',
             ]),
       )
     case 'unreachable':
@@ -257,7 +258,7 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
         `The cluster has ${finding.voters} voters, which tolerate no more failures than ${finding.voters - 1}.`,
         "Use an odd number. To add one, run 'etcdctl member add NAME --peer-urls=URL' and start it.",
         'Keep them if each of two sites has half: removing one lets a site lose acknowledged writes.',
-        'So does adding or promoting one, except at a third site. See docs/operations/sites.md.',
+        'So does adding one at either site, or promoting a standby. See docs/operations/sites.md.',
       )
     case 'openV2':
       return text(

@@ -137,7 +137,7 @@ export const cluster: typeof english = {
     }),
     evenVoters: (voters) => ({
       title: `集群的投票成员数为偶数（${voters}）。`,
-      advice: `其容错能力与 ${voters - 1} 个成员时相同。${voters > 2 ? '请添加或移除一个成员。' : '请添加第三个成员。'}但如果两个站点各有一半投票成员，请保持不变：移除一个成员后，站点故障可能丢失已确认的写入。添加或提升成员也是如此，除非它位于第三个站点。`,
+      advice: `其容错能力与 ${voters - 1} 个成员时相同。${voters > 2 ? '请添加或移除一个成员。' : '请添加第三个成员。'}但如果两个站点各有一半投票成员，请保持不变：移除一个成员后，站点故障可能丢失已确认的写入。在任一站点添加投票成员，或提升备用的 Learner，也是如此。`,
     }),
     loopbackPeerUrl: (names) => ({
       title: `${members(names)} 的 Peer URL 是回环地址，其他主机无法访问。`,
