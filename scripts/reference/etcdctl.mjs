@@ -54,7 +54,7 @@ ${flagTable(root.sharedFlags, variableOf)}
 
 ## Environment variables
 
-Each global flag can be set by the variable in the table above. Setting both the flag and its variable is an error. An
+Each global flag can be set by the variable in the table above. Giving the flag and its variable different values is an error. An
 invalid value is ignored, and an unknown \`ETCDCTL_\` variable causes a warning.
 
 | variable | meaning |

@@ -77,7 +77,7 @@ existing configuration still starts.
 A member takes its settings either from a configuration file, or from flags and environment variables. It never merges the two.
 
 1. If \`--config-file\` or \`ETCD_CONFIG_FILE\` names a file, only that file applies. All other flags and variables are ignored.
-2. Otherwise each setting comes from its flag or from its variable. Setting both is an error, even if the variable is empty.
+2. Otherwise each setting comes from its flag or from its variable. Giving them different values is an error, even if the variable is empty.
 3. A setting that is not given takes its default. An empty variable counts as not given.
 
 If a flag is given under both its current and an earlier name, the current name wins. An unknown flag is an error. An unknown
