@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
-import path from 'node:path'
+import { readFileSync } from 'node:fs'
 import { describe, test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import {
   authpb,
   errorReason,
@@ -22,21 +20,13 @@ import {
   type AnyCodec,
 } from './index.ts'
 
-// The facts are recorded from etcd itself and are not part of the repository.
-const root = path.resolve(fileURLToPath(import.meta.url), '../../../..')
-const shared = path.resolve(process.env['ETCD_TS_SHARED'] ?? path.join(root, '../shared'))
-const facts = path.join(shared, 'facts')
-// The same as the testkit's `skipWithoutShared`, which this package cannot import.
-const absent = existsSync(path.join(facts, 'etcd-flags.json'))
-  ? false
-  : 'the recordings of etcd are not part of the repository; ETCD_TS_SHARED names their directory'
+const facts = new URL('../../../tests/recordings/facts/', import.meta.url)
 
 function load<Shape>(name: string): Shape {
-  return JSON.parse(readFileSync(path.join(facts, name), 'utf8')) as Shape
+  return JSON.parse(readFileSync(new URL(name, facts), 'utf8')) as Shape
 }
 
 interface Life {
-  readonly since?: string
   readonly removed_in?: string
 }
 
@@ -100,10 +90,8 @@ const codecs = new Map(
     .map((codec) => [codec.name, codec]),
 )
 
-void describe('messages.json', { skip: absent }, () => {
-  const { packages: recorded } = absent
-    ? { packages: {} }
-    : load<{ packages: Readonly<Record<string, PackageFacts>> }>('messages.json')
+void describe('messages.json', () => {
+  const { packages: recorded } = load<{ packages: Readonly<Record<string, PackageFacts>> }>('messages.json')
 
   void test('every message, field number, name, type and label', () => {
     const ours = new Map(
@@ -221,13 +209,11 @@ interface ErrorFacts {
 interface OtherErrorFacts {
   readonly message: string
   readonly number: number
-  readonly when: string
 }
 
-void describe('errors.json', { skip: absent }, () => {
-  const recorded: { v3: readonly ErrorFacts[]; other_grpc_errors: readonly OtherErrorFacts[] } = absent
-    ? { v3: [], other_grpc_errors: [] }
-    : load('errors.json')
+void describe('errors.json', () => {
+  const recorded: { v3: readonly ErrorFacts[]; other_grpc_errors: readonly OtherErrorFacts[] } =
+    load('errors.json')
 
   void test('every v3 error has its text, and its code of release 3.5', () => {
     for (const error of recorded.v3) {
@@ -253,11 +239,10 @@ void describe('errors.json', { skip: absent }, () => {
 
 interface BindingFacts {
   readonly rpc: string
-  readonly http_method: string | null
   readonly paths_now: readonly string[]
 }
 
-void describe('gateway.json', { skip: absent }, () => {
+void describe('gateway.json', () => {
   void test('every binding', () => {
     const { bindings } = load<{ bindings: readonly BindingFacts[] }>('gateway.json')
     const theirs = bindings.flatMap(({ rpc, paths_now: paths }) =>

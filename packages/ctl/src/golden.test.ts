@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { sharedFolder, skipWithoutShared } from '@etcd-ts/testkit'
+import { recordingsDirectory } from '@etcd-ts/testkit'
 import { find } from './cli/execute.ts'
 import { root } from './commands/root.ts'
 import { run } from './main.ts'
@@ -62,7 +62,7 @@ async function isOurs(args: readonly string[], { stderr }: Step): Promise<boolea
 }
 
 async function offlineSteps(family: string): Promise<Step[]> {
-  const lines = readFileSync(`${sharedFolder}/golden/${family}.jsonl`, 'utf8').trim().split('\n')
+  const lines = readFileSync(`${recordingsDirectory}/3.4.23/${family}.jsonl`, 'utf8').trim().split('\n')
   const steps = lines.map((line) => JSON.parse(line) as Step)
   const kept: Step[] = []
   for (const step of steps) {
@@ -75,7 +75,7 @@ async function offlineSteps(family: string): Promise<Step[]> {
 }
 
 for (const family of FAMILIES) {
-  void test(`recorded failures: ${family}`, { skip: skipWithoutShared }, async (t) => {
+  void test(`recorded failures: ${family}`, async (t) => {
     for (const step of await offlineSteps(family)) {
       const name = `${step.case} step ${step.step}: ${step.cmd!.join(' ')}`
       await t.test(name, async () => {

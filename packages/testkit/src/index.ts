@@ -18,10 +18,9 @@ export {
   ourServer,
   ourUtlCommand,
   realServer,
+  recordingsDirectory,
   repositoryRoot,
-  sharedFolder,
   skipWithout,
-  skipWithoutShared,
   standalonePrograms,
 } from './processes/programs.ts'
 export { ManualScope, type Scope, freeAfter } from './base/scope.ts'

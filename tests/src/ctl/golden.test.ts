@@ -13,17 +13,15 @@ import {
   ourCtlCommand,
   ourServer,
   ourUtlCommand,
+  recordingsDirectory,
   reservePortBlock,
-  sharedFolder,
   skipWithout,
-  skipWithoutShared,
 } from '@etcd-ts/testkit'
 import { withoutAdditions } from './golden-additions.ts'
 import { type Pair, adapted, expectedDifferences, recordedIn } from './golden-differences.ts'
 import { type Repetition, chosenFamilies, repetitionsOf } from './golden-plan.ts'
 import { type Case, type Step, afterUsers, signedIn } from './golden-users.ts'
 
-const golden = join(sharedFolder, 'golden')
 const python = findPython()
 const real = { etcd: findProgram('etcd'), etcdctl: findProgram('etcdctl') }
 
@@ -163,7 +161,7 @@ function selectFamily(
     adapt(pair, user === undefined ? original : signedIn(user, original)),
   )
   writeFileSync(join(cases, name), `${edited.join('\n')}\n`)
-  const answers = linesOf(join(golden, recordedIn[family] ?? '', name))
+  const answers = linesOf(join(recordingsDirectory, recordedIn[family] ?? '3.4.23', name))
     .filter((text) => ids.has((JSON.parse(text) as { readonly case: string }).case))
     .map((text) => withLongerAnswer(user === undefined ? text : afterUsers(text)))
   writeFileSync(join(recorded, name), `${answers.join('\n')}\n`)
@@ -209,15 +207,17 @@ async function compareFamily(t: TestContext, repetition: Repetition): Promise<vo
     etcdutl,
   }
   const flags = Object.entries(target).map(([flag, value]) => `--${flag}=${value}`)
-  const log = await runPython([join(golden, 'record.py'), ...flags])
+  const log = await runPython([join(recordingsDirectory, 'record.py'), ...flags])
   removeAdditions(join(out, `${repetition.family}.jsonl`))
-  const comparison = await runPython([join(golden, 'compare.py'), recorded, out, '--show', '100000'])
+  const comparison = await runPython([join(recordingsDirectory, 'compare.py'), recorded, out])
 
   const differing = new Map<string, string>()
   for (const part of comparison.split(/^--- /m).slice(1)) {
     const step = /^(\S+ step \d+)/.exec(part)?.[1]
     if (step !== undefined) differing.set(step, part)
   }
+  // An exception in Python also exits with 1, and would look like a comparison without differences.
+  assert.match(comparison, new RegExp(`^${count - differing.size} passed, ${differing.size} failed$`, 'm'))
   const excused = (step: string): boolean =>
     expectedDifferences.some(
       (difference) =>
@@ -231,12 +231,14 @@ async function compareFamily(t: TestContext, repetition: Repetition): Promise<vo
   assert.equal(unexpected.length, 0, `${log}\n${unexpected.map(([, text]) => text).join('\n')}`)
 }
 
-const skip = skipWithoutShared || (skipWithout(python, 'python3') ?? false)
+const skip = skipWithout(python, 'python3') ?? false
 
 // The recorder often waits for servers, so several run side by side.
 void suite('recorded answers', { concurrency: 4, skip }, () => {
   for (const family of chosenFamilies) {
-    const cases = linesOf(join(golden, 'cases', `${family}.jsonl`)).map((text) => JSON.parse(text) as Case)
+    const cases = linesOf(join(recordingsDirectory, 'cases', `${family}.jsonl`)).map(
+      (text) => JSON.parse(text) as Case,
+    )
     for (const repetition of repetitionsOf(family, cases)) {
       const { pair, user } = repetition
       const name = `${family}: ${pair}${user === undefined ? '' : `, user ${user}`}`

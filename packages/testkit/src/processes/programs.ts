@@ -137,16 +137,8 @@ export function findProgram(name: string): string | undefined {
   return undefined
 }
 
-/** The directory with recordings of etcd: the one that ETCD_TS_SHARED names, or `shared` beside the repository. */
-export const sharedFolder = resolve(repositoryRoot, process.env['ETCD_TS_SHARED'] ?? '../shared')
-
-/**
- * The `skip` option of a test that reads `sharedFolder`. No clone has it, so it may be missing with CI=true, too. It looks for a
- * recording, because an unrelated directory may have that name.
- */
-export const skipWithoutShared = existsSync(join(sharedFolder, 'facts', 'etcd-flags.json'))
-  ? false
-  : 'the recordings of etcd are not part of the repository; ETCD_TS_SHARED names their directory'
+/** The recordings of etcd, their cases and the recorder. */
+export const recordingsDirectory = join(repositoryRoot, 'tests', 'recordings')
 
 /**
  * The `skip` option of a test that needs an external program or file: undefined if it is present, otherwise the

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { parseBool, parseDuration } from '@etcd-ts/api'
-import { sharedFolder as shared, skipWithoutShared as skip } from '@etcd-ts/testkit'
+import { recordingsDirectory } from '@etcd-ts/testkit'
 import { variableOf } from './environment.ts'
 import { flagTable, ignoredFlags, ownFlags } from './flag-table.ts'
 import type { FlagRow } from './flag-types.ts'
@@ -13,19 +13,13 @@ interface FlagFacts {
   readonly name: string
   readonly type: string
   readonly default: string
-  readonly default_by_version?: Readonly<Record<string, string>>
   readonly env: string
-  readonly yaml: string
-  readonly in: Readonly<Record<string, string>>
+  /** The key in the configuration file, as `section: key` if it is nested. */
+  readonly yaml: string | null
 }
 
-function load<Shape>(path: string): Shape {
-  return JSON.parse(readFileSync(join(shared, path), 'utf8')) as Shape
-}
-
-/** Whether the flag exists in etcd 3.4 or later. */
-function isHere(flag: FlagFacts): boolean {
-  return ['3.4', '3.5', '3.6', '3.7'].some((version) => version in flag.in)
+function read(path: string): string {
+  return readFileSync(join(recordingsDirectory, path), 'utf8')
 }
 
 const kindsOf: readonly (readonly [RegExp, readonly FlagRow['kind'][]])[] = [
@@ -42,34 +36,23 @@ const kindsOf: readonly (readonly [RegExp, readonly FlagRow['kind'][]])[] = [
   [/^duration/, ['duration']],
 ]
 
-/** The recorded default, without its annotations. */
-function plainDefault(flag: FlagFacts): string {
-  const text = flag.default_by_version?.['3.5'] ?? flag.default
-  return flag.name === 'log-rotation-config-json' ? text : text.replace(/ \(.*\)$/, '').replace('""', '')
-}
-
 /** Flags that etcd 3.6 reads from another key of the configuration file than the recorded one. */
 const misrecordedKeys = /^experimental-peer-skip-client-san-verification | discovery-config:/
 
-void describe('the table of flags against the recorded facts', { skip }, () => {
-  const facts =
-    skip === false
-      ? load<{ flags: readonly FlagFacts[]; parsing: { ignored_flags: { names: string[] } } }>(
-          'facts/etcd-flags.json',
-        )
-      : undefined
+void describe('the table of flags against the recorded facts', () => {
+  const facts = JSON.parse(read('facts/etcd-flags.json')) as { flags: FlagFacts[]; ignored: string[] }
   const rows = new Map<string, FlagRow>(flagTable.map((row) => [row.name, row]))
 
   void test('it has the flags of 3.4 and later, and few others', () => {
-    const names = facts?.flags.filter((flag) => isHere(flag)).map((flag) => flag.name)
-    assert.deepEqual([...rows.keys()].sort(), [...(names ?? []), ...ownFlags].sort())
+    const names = facts.flags.map((flag) => flag.name)
+    assert.deepEqual([...rows.keys()].sort(), [...names, ...ownFlags].sort())
   })
 
   void test("the flags that are ignored are etcd's", () => {
-    assert.deepEqual([...ignoredFlags].sort(), [...(facts?.parsing.ignored_flags.names ?? [])].sort())
+    assert.deepEqual([...ignoredFlags].sort(), [...facts.ignored].sort())
   })
 
-  for (const flag of facts?.flags.filter((each) => isHere(each)) ?? []) {
+  for (const flag of facts.flags) {
     void test(`--${flag.name}`, () => {
       const row = rows.get(flag.name)
       assert.ok(row)
@@ -79,17 +62,15 @@ void describe('the table of flags against the recorded facts', { skip }, () => {
       )
       assert.equal(variableOf(flag.name), flag.env)
       if (!misrecordedKeys.test(`${flag.name} ${flag.yaml}`)) {
-        const path = flag.yaml.replace(/ \(.*\)$/, '').split(': ')
-        if (flag.yaml.startsWith('(none')) assert.equal(row.yaml, null)
-        else assert.deepEqual(row.yaml ?? [row.name], path)
+        if (flag.yaml === null) assert.equal(row.yaml, null)
+        else assert.deepEqual(row.yaml ?? [row.name], flag.yaml.split(': '))
       }
-      const expected = plainDefault(flag)
+      const expected = flag.default
       if (flag.name === 'initial-cluster' || flag.name === 'experimental-warning-unary-request-duration')
         return // in words
       if (flag.name === 'enable-v2') return // as in 3.3: true
       if (row.kind === 'duration') assert.equal(parseDuration(row.default), parseDuration(expected))
-      else if (row.kind === 'bool')
-        assert.equal(parseBool(row.default), parseBool(expected.replace(/.*\(3\.3\), /, '')))
+      else if (row.kind === 'bool') assert.equal(parseBool(row.default), parseBool(expected))
       else assert.equal(row.default, expected)
     })
   }
@@ -110,9 +91,8 @@ interface Recorded {
 /** Cases that need a running server. */
 const needServer = new Set(['etcd-09-initial-cluster'])
 
-void describe('recorded calls of etcd 3.5.9 that end without a server', { skip }, () => {
-  const path = join(shared, 'golden/3.5.9/etcd.jsonl')
-  const lines = skip === false ? readFileSync(path, 'utf8').trimEnd().split('\n') : []
+void describe('recorded calls of etcd 3.5.9 that end without a server', () => {
+  const lines = read('3.5.9/etcd.jsonl').trimEnd().split('\n')
   for (const recorded of lines.map((line) => JSON.parse(line) as Recorded)) {
     const { cmd = [], exit } = recorded
     if (exit === null || needServer.has(recorded.case)) continue
