@@ -148,7 +148,7 @@ void test('the hash of the whole backend leaves out what tells of the log', asyn
   assert.notEqual(await store.hash(), before)
 })
 
-void describe('txn shapes (D-06)', () => {
+void describe('txn shapes', () => {
   const put = (key: string): etcdserverpb.RequestOp => putOp(putRequest(key, 'v'))
   const puts = (count: number, from = 0): etcdserverpb.RequestOp[] =>
     Array.from({ length: count }, (_, i) => put(`k${from + i}`))
@@ -259,7 +259,7 @@ void describe('txn shapes (D-06)', () => {
   }
 })
 
-void describe('txns that fail change nothing (D-07)', () => {
+void describe('txns that fail change nothing', () => {
   const puts = [1, 2, 3, 4].map((i) => putOp(putRequest(`k${i}`, 'new')))
   const unknownLease = putOp(putRequest('k5', 'new', { lease: 99n }))
   const missing = putOp(putRequest('k9', '', { ignoreValue: true }))
@@ -332,7 +332,7 @@ void describe('txns that fail change nothing (D-07)', () => {
   }
 })
 
-void describe('a txn that writes and reads at a revision that it cannot read (D-08)', () => {
+void describe('a txn that writes and reads at a revision that it cannot read', () => {
   for (const { name, revision, reason } of [
     { name: 'compacted', revision: 2n, reason: 'compacted' },
     { name: 'future', revision: 99n, reason: 'futureRevision' },
@@ -512,7 +512,7 @@ void describe('changes', () => {
     assert.deepEqual(read(5, 2), { next: 6, seen: ['5x2'] })
   })
 
-  void test('a deletion at the compaction revision is still told (D-31)', async (context) => {
+  void test('a deletion at the compaction revision is still told', async (context) => {
     const opened = await TestStore.open(context, { compactionBatchRows: 1 })
     for (const value of ['2', '3', '4']) opened.store.put(putRequest('v', value))
     opened.store.deleteRange(deleteRequest('v'))
@@ -590,7 +590,7 @@ void describe('compaction', () => {
     assert.deepEqual(left, [29, 22, 15, 8])
   })
 
-  void test('stopped after each batch and opened again, it ends as one that was not (D-28)', async (context) => {
+  void test('stopped after each batch and opened again, it ends as one that was not', async (context) => {
     const whole = await TestStore.open(context)
     fill(whole.store)
     const target = BigInt(whole.store.revision)

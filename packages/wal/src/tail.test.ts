@@ -107,7 +107,7 @@ for (const { name, whole } of [
       },
     },
   ]) {
-    void test(`D-19: ${name}, ${how} at each byte of the last two records, opens with all that is before`, async () => {
+    void test(`${name}, ${how} at each byte of the last two records, opens with all that is before`, async () => {
       for (let end = frames.at(-2)!.start; end <= whole.length; end++) {
         const disk = diskWith(cutAt(end))
         Wal.snapshotsIn(disk, DIR)
@@ -132,7 +132,7 @@ for (const { name, whole } of [
     assert.equal(disk.readFile(FIRST).length, frames.at(-1)!.start)
   })
 
-  void test(`D-22: ${name} with any bit of any record but the last two flipped is refused`, () => {
+  void test(`${name} with any bit of any record but the last two flipped is refused`, () => {
     const random = new SeededRandom(22)
     for (const frame of frames.slice(0, -2)) {
       for (let n = 0; n < 12; n++) {
@@ -153,7 +153,7 @@ for (const { name, whole } of [
     }
   })
 
-  void test(`D-23: ${name} with the length of any record but the last set to zero is refused`, () => {
+  void test(`${name} with the length of any record but the last set to zero is refused`, () => {
     for (const frame of frames.slice(0, -1)) {
       const disk = diskWith(whole)
       for (let i = 0; i < 8; i++) disk.damage(FIRST, frame.start + i, () => 0)
@@ -171,7 +171,7 @@ for (const { name, whole } of [
     }
   })
 
-  void test(`D-23: ${name} with any sector but the last set to zero is refused`, () => {
+  void test(`${name} with any sector but the last set to zero is refused`, () => {
     for (let sector = 0; (sector + 1) * 512 < frames.at(-2)!.start; sector++) {
       const disk = diskWith(whole)
       for (let i = 0; i < 512; i++) disk.damage(FIRST, sector * 512 + i, () => 0)

@@ -290,7 +290,7 @@ void test('those who wait during a sync share the next one, and a sync of nothin
   assert.equal(syncs(), 2)
 })
 
-void test('D-24: a sync that fails is fatal, for those who wait and for everything afterwards', async () => {
+void test('a sync that fails is fatal, for those who wait and for everything afterwards', async () => {
   const disk = new SimDisk()
   const wal = Wal.create(disk, DIR, { metadata })
   let failures = 1
@@ -347,7 +347,7 @@ for (const { operation, times } of [
   })
 }
 
-void test('D-25: a full disk stops the log; with room again it opens and goes on', async () => {
+void test('a full disk stops the log; with room again it opens and goes on', async () => {
   const disk = new SimDisk({ capacityBytes: 700_000 })
   const wal = Wal.create(disk, DIR, { metadata })
   disk.writeFile('/other', new Uint8Array(200_000))

@@ -155,7 +155,7 @@ void test('a disk that cannot read does not make a snapshot a bad one', () => {
   assert.equal(disk.list(DIR).length, 1)
 })
 
-void test('D-29: a snapshot that was saved survives a loss of power at any later call, one that was not is not there or whole', async () => {
+void test('a snapshot that was saved survives a loss of power at any later call, one that was not is not there or whole', async () => {
   for (let call = 1; call <= 12; call++) {
     for (let seed = 0; seed < 20; seed++) {
       const disk = diskWith()
