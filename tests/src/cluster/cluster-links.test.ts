@@ -32,7 +32,7 @@ void test('one follower does not hear the leader', async (t) => {
   await workload.acknowledged(50, SOON_MS)
   const after = await leader.status()
   assert.equal(after.leader, leader.id, 'the leader has not changed')
-  assert.ok(after.raftTerm <= raftTerm + 1, `term ${after.raftTerm} after ${raftTerm}`)
+  assert.equal(after.raftTerm, raftTerm, 'the term has not changed')
   cluster.heal()
   await eventually('the follower has caught up', CATCH_UP_MS, async () => {
     const { raftAppliedIndex } = await deaf.status()
