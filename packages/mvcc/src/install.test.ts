@@ -245,7 +245,7 @@ void describe('rows that replace all others', () => {
     await carry(next.backend, old)
     await old.store.install(path)
     assert.deepEqual(await old.store.hashKv(0n), await next.store.hashKv(0n))
-    await assert.rejects(old.store.install(path)) // it has been moved
+    await assert.rejects(old.store.install(path), /does not exist/) // it has been moved
   })
 
   void test('a store that closes meanwhile keeps the old rows', async (context) => {

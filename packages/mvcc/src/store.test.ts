@@ -657,7 +657,7 @@ void describe('compaction', () => {
     const { store, backend } = await TestStore.open(context, { onFailed: (error) => errors.push(error) })
     store.put(putRequest('a', ''))
     backend.put('key', revisionKey(1), bytes('\x0a\x7f'))
-    await assert.rejects(store.compact(2n))
+    await assert.rejects(store.compact(2n), /not a key-value pair/)
     assert.equal(errors.length, 1)
   })
 })

@@ -273,24 +273,30 @@ void test('what was written is read back: tree, history, lives and counts', () =
   )
 })
 
-for (const { name, text } of [
-  { name: 'no JSON', text: 'x' },
-  { name: 'no tree', text: '{"Root":{"Children":null}}' },
-  { name: 'an index that is no number', text: '{"Root":{"Children":{}},"CurrentIndex":"5"}' },
+for (const { name, text, error } of [
+  { name: 'no JSON', text: 'x', error: SyntaxError },
+  { name: 'no tree', text: '{"Root":{"Children":null}}', error: /contains no tree/ },
+  {
+    name: 'an index that is no number',
+    text: '{"Root":{"Children":{}},"CurrentIndex":"5"}',
+    error: /"5" where a number belongs/,
+  },
   {
     name: 'a time in another form',
     text: '{"Root":{"Children":{"a":{"ExpireTime":"soon","Children":null}}}}',
+    error: /invalid time: soon/,
   },
   {
     name: 'fewer events than it says',
     text: '{"Root":{"Children":{}},"WatcherHub":{"EventHistory":{"Queue":{"Events":[],"Size":1,"Front":0,"Capacity":1000}}}}',
+    error: /fewer events than it says/,
   },
 ])
   void test(`refused, and nothing changes: a snapshot with ${name}`, () => {
     const store = openStore()
     store.set('/1/a', file('kept'))
     const before = store.format().toString()
-    assert.throws(() => store.restore(Buffer.from(text)))
+    assert.throws(() => store.restore(Buffer.from(text)), error)
     assert.equal(store.format().toString(), before)
   })
 

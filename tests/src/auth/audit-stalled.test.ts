@@ -33,7 +33,7 @@ void test(
 
     await Promise.all([
       assert.rejects(put('unacknowledged'), TIMED_OUT),
-      assert.rejects(http.send('PUT', '/v2/keys/a', '')),
+      assert.rejects(http.send('PUT', '/v2/keys/a', ''), { code: 'ECONNRESET' }),
     ])
     await assert.rejects(put('rejected'), REJECTED)
     assert.equal((await http.send('PUT', '/v2/keys/rejected', '')).status, 503)
@@ -74,7 +74,7 @@ void test(
     await withClient(server, async (client) => {
       const key = Buffer.from('key')
       const put = () => client.call(KVService.Put, { key })
-      await assert.rejects(put())
+      await assert.rejects(put(), { code: 14 })
       await server.log.waitFor(/sending its clients to other members/, { timeoutMs: SOON_MS })
       await assert.rejects(put(), /waiting for the audit log/)
       await assert.rejects(client.call(KVService.Range, { key }), /waiting for the audit log/)

@@ -26,7 +26,10 @@ void test('a member whose WAL hangs says so, ends its watches, and returns', { s
   await page('/v3/lease/grant', { ID: 7, TTL: 600 })
   const body = JSON.stringify({ create_request: { key: btoa('other') } })
   const watch = await fetch(`${server.clientUrl}/v3/watch`, { method: 'POST', body })
-  const v2Ended = assert.rejects((await fetch(`${server.clientUrl}/v2/keys/key?wait=true`)).text())
+  const v2Ended = assert.rejects(
+    (await fetch(`${server.clientUrl}/v2/keys/key?wait=true`)).text(),
+    /terminated/,
+  )
 
   const heal = faults.inject({ calls: ['fdatasync'], path: `^${server.dataDir}/member/wal`, stalls: true })
   assert.match(await page('/v3/kv/put', { key }, healthy.server), /^200/)

@@ -79,7 +79,7 @@ void test(
       await leader.kill()
       rmSync(databaseOf(joiner))
       await spawnUntil(/set initial cluster version/)
-      await assert.rejects(read(peerEndpoint))
+      await assert.rejects(read(peerEndpoint), /gRPC status 14:|user name is empty/)
       await server.log.waitFor(/serving clients before/, { from, timeoutMs: SOON_MS })
       await assertReadsFail({ text: 'etcdserver: user name is empty' })
     })

@@ -126,7 +126,7 @@ void suite('a corrupt value', { skip: skipUnlessOurs }, () => {
       await cluster.assertEqualHashes()
     }
     for (const [i, member] of cluster.members.entries()) await corrupt(databaseOf(member), values[i])
-    await Promise.all(cluster.members.map((member, i) => assert.rejects(read(member, i))))
+    await Promise.all(cluster.members.map((member, i) => assert.rejects(read(member, i), { code: 14 })))
     await assertWhole()
     const steps = cluster.members
       .flatMap(({ server }) =>

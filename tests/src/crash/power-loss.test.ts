@@ -105,7 +105,7 @@ onEachFileSystem('--unsafe-no-fsync loses acknowledged writes', 1, async (t, dis
   disk.cutPower()
   await server.start()
   assert.ok((await readAll(server)).header!.revision < header!.revision)
-  await assert.rejects(load.check(server.endpoint))
+  await assert.rejects(load.check(server.endpoint), /the store went back from revision/)
 })
 
 onEachFileSystem('a member starts after a cut while it creates its database', 1, async (t, disk) => {

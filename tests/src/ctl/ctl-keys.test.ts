@@ -23,6 +23,7 @@ import {
   skipWithout,
   tier,
 } from '@etcd-ts/testkit'
+import { isInterrupted } from '../common/interrupted.ts'
 import { runTool, runWell } from './run-tool.ts'
 
 async function start(t: TestContext, options: ServerOptions) {
@@ -313,7 +314,10 @@ void test('imports into a cluster', async (t) => {
   await t.test('a member that may be behind does not supply the revision of a plan', async () => {
     const [follower] = await cluster.followers()
     cluster.isolate(follower!)
-    await assert.rejects(planRevision(targetOf([follower!], 1000), file).finally(() => cluster.heal()))
+    await assert.rejects(
+      planRevision(targetOf([follower!], 1000), file).finally(() => cluster.heal()),
+      isInterrupted,
+    )
   })
 
   await t.test('each change is made and reported once across a failover', async () => {

@@ -19,6 +19,7 @@ import {
 import { QUICK_PASSWORDS, enableAuth } from '../auth/users.ts'
 import { grpcWire } from '../auth/wires.ts'
 import { localhost } from '../common/certificates.ts'
+import { isInterrupted } from '../common/interrupted.ts'
 import { startGrpcProxy, startProxy } from '../common/proxies.ts'
 
 const bytes = (text: string) => Buffer.from(text)
@@ -197,10 +198,10 @@ void test('with serializable ordering, the gRPC proxy does not read from a membe
   assert.equal((await behind!.grpc.call(KVService.Range, read)).kvs.length, 0)
   const txn = { success: [{ request: { case: 'requestRange' as const, value: read } }] }
   // The first call may still go to the dead member.
-  await assert.rejects(proxied.call(KVService.Range, read, options))
+  await assert.rejects(proxied.call(KVService.Range, read, options), isInterrupted)
   await Promise.all([
-    assert.rejects(proxied.call(KVService.Range, read, options)),
-    assert.rejects(proxied.call(KVService.Txn, txn, options)),
+    assert.rejects(proxied.call(KVService.Range, read, options), isInterrupted),
+    assert.rejects(proxied.call(KVService.Txn, txn, options), isInterrupted),
   ])
   cluster.heal()
   const { kvs } = await eventually('a read', 120_000, () => proxied.call(KVService.Range, read))

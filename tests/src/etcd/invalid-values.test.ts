@@ -142,7 +142,10 @@ onServers('malformed values', ({ connect, storeFor }) => {
     const topic = new Topic(numbers)
     await assert.rejects(topic.read({ consumer: 'me', from: -1 }).next(), RangeError)
     const stop = new AbortController()
-    const stopped = assert.rejects(topic.read({ consumer: 'me', from: 0, signal: stop.signal }).next())
+    const stopped = assert.rejects(
+      topic.read({ consumer: 'me', from: 0, signal: stop.signal }).next(),
+      /aborted/,
+    )
     await eventually('the offset', 120_000, () => raw.get('readers/me').then(({ value }) => value))
     stop.abort()
     await stopped

@@ -128,7 +128,7 @@ scenario('a release keeps its data through scaling and a lost volume', async (t)
   }
   await getAs('tls', 2380)
   await getAs(CLIENT, 2379)
-  await assert.rejects(getAs(CLIENT, 2380))
+  await assert.rejects(getAs(CLIENT, 2380), /curl: \(\d+\)/)
 
   const first = await uidOf('etcd-0')
   await upgrade('replicaCount=5')

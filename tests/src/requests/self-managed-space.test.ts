@@ -102,7 +102,7 @@ void describe('space', { concurrency: true }, () => {
       await cluster.advance(1000)
       await etcd.put('big', 'small')
       await cluster.compact()
-      if (kind === 'requested') await assert.rejects(etcd.maintenance.defragment())
+      if (kind === 'requested') await assert.rejects(etcd.maintenance.defragment(), { code: 14 })
       await eventually('a run', 120_000, async () => {
         await cluster.advance(2000)
         return stopped !== undefined || undefined

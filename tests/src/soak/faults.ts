@@ -150,7 +150,7 @@ export class Faults {
     await victim.grpc.call(MaintenanceService.Hash, {})
     const from = victim.server.log.lines.length
     assert.ok(flipBits(databaseOf(victim), value.subarray(8_192, 8_224)) > 0)
-    await assert.rejects(victim.grpc.call(MaintenanceService.HashKV, {}))
+    await assert.rejects(victim.grpc.call(MaintenanceService.HashKV, {}), { code: 14 })
     await victim.server.log.waitFor(/repaired the database/, { from, timeoutMs: SOON_MS })
     assert.deepEqual(await read(), value)
   }

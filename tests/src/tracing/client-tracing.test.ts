@@ -57,7 +57,7 @@ void test(
     await etcd.delete('/order')
     stop = instrument({ recordKeys: true })
     freeAfter(t, stop)
-    await assert.rejects(etcd.get('/order', { revision: 99 }))
+    await assert.rejects(etcd.get('/order', { revision: 99 }), { reason: 'futureRevision' })
     const failed = { 'etcd.key': '/order', 'error.type': 'futureRevision', 'db.response.status_code': '11' }
     assert.deepEqual((await spanNamed('Range')).attributes, {
       ...member,

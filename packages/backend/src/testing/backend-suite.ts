@@ -680,7 +680,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         const [a, b] = await Promise.all([contentOf(first), contentOf(second, true)])
         assert.ok(a.equals(b))
         assert.deepEqual(rowsIn(a, 'key'), rowsOf(backend, 'key'))
-        await assert.rejects(contentOf(first))
+        await assert.rejects(contentOf(first), /can be read once|the export was closed/)
       }))
 
     void test('a backend that is closed ends its exports', async () => {

@@ -125,7 +125,7 @@ void test('calls are published on the diagnostics channel', async (t) => {
   subscribe('etcd-ts:call', onCall)
   const client = await connect(t, { endpoints: [member.endpoint] })
   await client.kv.range({ key })
-  await assert.rejects(client.kv.put({ key }))
+  await assert.rejects(client.kv.put({ key }), { reason: 'noSpace' })
   unsubscribe('etcd-ts:call', onCall)
   await client.kv.range({ key })
   assert.deepEqual(seen, [

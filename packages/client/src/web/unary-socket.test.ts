@@ -23,7 +23,7 @@ for (const { name, isCancelled, expected } of [
     const calls = [socket.call('short', signal), socket.call('much longer', cancel.signal)] as const
     if (isCancelled) {
       cancel.abort()
-      await assert.rejects(calls[1])
+      await assert.rejects(calls[1], { name: 'AbortError' })
     }
     webSocket.dispatchEvent(Object.assign(new Event('close'), { code: 1009 }))
     const statuses = (await Promise.allSettled(calls)).map(({ status }) => status)

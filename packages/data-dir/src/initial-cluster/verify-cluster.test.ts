@@ -120,7 +120,10 @@ void test('a name that is not known yet is asked for again, for 30 seconds', asy
   assert.deepEqual(clock.slept, [1_000, 1_000, 1_000])
 
   const late = new FastClock()
-  await assert.rejects(check('m1', 'http://m1:1', 'm1=http://10.0.0.1:1', new TableResolver(99), late))
+  await assert.rejects(
+    check('m1', 'http://m1:1', 'm1=http://10.0.0.1:1', new TableResolver(99), late),
+    /lookup m1: no such host/,
+  )
   assert.equal(late.slept.length, 29)
 })
 

@@ -50,5 +50,5 @@ void test('a promotion is told from an addition', () => {
 void test('a context without an id is refused', () => {
   assert.throws(() => parseMember('{"peerURLs":[]}'), /without an id/)
   assert.throws(() => parseMember('{"id":"7"}'), /without an id/)
-  assert.throws(() => parseMember('nonsense'))
+  assert.throws(() => parseMember('nonsense'), /invalid character 'o'/)
 })

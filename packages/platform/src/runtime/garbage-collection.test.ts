@@ -31,7 +31,10 @@ void test('the memory of dead buffers returns to the system, without a warning',
 })
 
 void test('calling a function that the C library lacks is an ordinary error', async () => {
-  await assert.rejects(callLibcInBackground('malloc_trim_of_another_libc', 0n))
+  await assert.rejects(
+    callLibcInBackground('malloc_trim_of_another_libc', 0n),
+    /Cannot find "malloc_trim_of_another_libc"/,
+  )
 })
 
 void test('garbage has been collected when shrinkHeap returns', async () => {

@@ -5,6 +5,7 @@ import { etcdserverpb, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
 import { BackendError } from '@etcd-ts/backend'
 import { Code, MetadataList, type Status } from '@etcd-ts/grpc'
 import { type Route, toBytes, watchCreate } from '@etcd-ts/testkit'
+import { isInterrupted } from '../../common/interrupted.ts'
 import { OperatedCluster } from '../operated-cluster.ts'
 import type { Node } from '../sim-node.ts'
 import type { WireNetwork } from '../wire-network.ts'
@@ -382,7 +383,10 @@ for (const [paused, through] of [
     await cluster.settle('the connection', grpc.unary(Put.path, putOf('first')))
     node.process!.pause()
     const abort = new AbortController()
-    const failure = assert.rejects(grpc.unary(Put.path, putOf('old'), { signal: abort.signal }))
+    const failure = assert.rejects(
+      grpc.unary(Put.path, putOf('old'), { signal: abort.signal }),
+      isInterrupted,
+    )
     await cluster.pass(8000)
     abort.abort()
     await cluster.settle('the failure', failure)

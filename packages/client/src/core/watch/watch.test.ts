@@ -410,8 +410,8 @@ void test('a slow consumer that leaves a shared stream during its creation is ca
   await broken.create(0n, 1)
   broken.send({ watchId: 0n, events: [put(2, 'x'.repeat(1024 * 1024))] })
   // The response to this follows the event on the same connection.
-  while (broken.call.bufferedBytes > 0) await assert.rejects(client.kv.range({ key }))
-  await assert.rejects(client.kv.range({ key }))
+  while (broken.call.bufferedBytes > 0) await assert.rejects(client.kv.range({ key }), /Unimplemented/)
+  await assert.rejects(client.kv.range({ key }), /Unimplemented/)
   members[0]!.breakConnections()
   const shared = await streams.next()
   await shared.creation()

@@ -31,7 +31,7 @@ void test('an exception while an event is written ends only that watch', async (
   const healthy = await world.start('GET', '/v2/keys/a?wait=true')
   t.mock.method(watch.mock.calls[0]!.result!, 'take', () => assert.fail('bug'))
   world.store.set('/1/a', { value: '1' })
-  await Promise.all([assert.rejects(textOf(broken)), textOf(healthy)])
+  await Promise.all([assert.rejects(textOf(broken), { code: 'ECONNRESET' }), textOf(healthy)])
   assert.deepEqual(reported, ['bug'])
 })
 
