@@ -28,10 +28,9 @@ export const isScaled = Boolean(process.env['ETCD_TS_SCALE'])
  *
  * @param applies false leaves the test in the tier of its file, as for one column of a matrix: `tier('long', release !== '3.7')`
  */
-export function tier(name: 'ci' | 'long', applies = true): { readonly only?: true; readonly skip?: string } {
+export function tier(name: 'long', applies = true): { readonly only?: true; readonly skip?: string } {
   if (!applies) return {}
-  if (name === 'ci') return isQuickRun ? { skip: 'npm test -- --all runs it' } : {}
-  if (!isScaled) return { skip: 'npm run test:long runs it' }
+  if (!isScaled) return { skip: `npm run test:${name} runs it` }
   // `--long-cases` passes this flag. Even without it, Node would leave out every test that lacks `only`.
   return process.execArgv.includes('--test-only') ? { only: true } : {}
 }
