@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import test from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import { until } from '@etcd-ts/testkit'
 import { type CancelReason, type StreamCall, type UnaryCall, writeChunked } from './call/service.ts'
 import { Code, type Status } from './call/status.ts'
 import { MemoryBudget } from './budget/memory-budget.ts'
@@ -14,10 +15,6 @@ const MEBIBYTE = 1 << 20
 
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await turn()
 }
 
 function windowUpdate(streamId: number, increment: number): Buffer {

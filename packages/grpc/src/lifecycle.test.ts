@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import net from 'node:net'
 import test from 'node:test'
+import { until } from '@etcd-ts/testkit'
 import { GrpcError } from './call/grpc-error.ts'
 import type { CancelReason, StreamCall, UnaryCall } from './call/service.ts'
 import { Code } from './call/status.ts'
@@ -12,14 +13,6 @@ import { startServer, streaming, unary } from './testing/test-server.ts'
 
 const DO = '/test.Test/Do'
 const quick = { sweepIntervalMs: 10, goAwayLingerMs: 50 }
-
-function turn(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve))
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await turn()
-}
 
 function goAway({ payload }: RawFrame): { lastStreamId: number; code: number; debug: string } {
   return {

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test, type TestContext } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
 import tls from 'node:tls'
 import { SimClock, systemClock } from '@etcd-ts/platform'
+import { until } from '@etcd-ts/testkit'
 import { MemoryBudget } from './budget/memory-budget.ts'
 import type { StreamCall, UnaryCall } from './call/service.ts'
 import { Code, type Status } from './call/status.ts'
@@ -18,10 +18,6 @@ import { startServer, streaming, testServices } from './testing/test-server.ts'
 const DO = '/test.Test/Do'
 const MEBIBYTE = 1 << 20
 const WINDOW_BYTES = 128 * 1024
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await setImmediate()
-}
 
 void test('a TLS connection that is congested by a large response keeps a short backlog, and is still read', async (t) => {
   const calls: StreamCall[] = []

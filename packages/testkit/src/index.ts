@@ -52,6 +52,7 @@ export {
   type MemberHash,
 } from './processes/cluster-process.ts'
 export { ClientLink, type Direction } from './processes/client-link.ts'
+export { until } from './base/until.ts'
 export { eventually } from './clients/eventually.ts'
 export { bootstrapMemberId, hexOfId } from './processes/member-id.ts'
 export { type Cut, PeerLinks } from './processes/peer-links.ts'

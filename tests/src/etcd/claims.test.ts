@@ -41,17 +41,13 @@ async function aborted({ signal }: Pick<Held, 'signal'>): Promise<void> {
   assert.throws(() => signal.throwIfAborted(), { reason: 'lost' })
 }
 
-function until(what: string, holds: () => Promise<boolean>): Promise<true> {
-  return eventually(what, 120_000, async () => (await holds()) || undefined)
-}
-
 /** Deletes the key of the latest of `count` waiters, and waits for it to join again. */
 async function deleteWaiter(store: Store, count: number): Promise<void> {
   const areThere = async (): Promise<boolean> => (await store.count()) === count
-  await until('the waiter', areThere)
+  await eventually('the waiter', 120_000, areThere)
   const keys = await store.list(everything, { sort: 'created' }).all()
   await store.delete(keys.at(-1)!.key)
-  await until('the waiter to join again', areThere)
+  await eventually('the waiter to join again', 120_000, areThere)
 }
 
 onServers('claims', ({ connect, storeFor, server }) => {
@@ -63,7 +59,11 @@ onServers('claims', ({ connect, storeFor, server }) => {
       const { lease } = await etcd.get(first.claim.key)
       await etcd.delete(first.claim.key)
       await aborted(first)
-      await until('the lease to be revoked', async () => (await etcd.timeToLive(lease)) === undefined)
+      await eventually(
+        'the lease to be revoked',
+        120_000,
+        async () => (await etcd.timeToLive(lease)) === undefined,
+      )
 
       const second = await hold(store)
       assert(second.revision > first.revision)
@@ -100,7 +100,7 @@ onServers('claims', ({ connect, storeFor, server }) => {
     const lock = await store.lock('a', LONG)
     const mutex = new Mutex(await Session.open(client), Buffer.from(`/${t.name}/a`))
     const refused = assert.rejects(mutex.lock(), { reason: 'sessionExpired' })
-    await until('the waiter', async () => (await store.count()) === 2)
+    await eventually('the waiter', 120_000, async () => (await store.count()) === 2)
     await client.kv.deleteRange({ key: mutex.key })
     await lock.unlock()
     await refused

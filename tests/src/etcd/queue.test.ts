@@ -8,10 +8,6 @@ import { onServers } from './on-servers.ts'
 /** No lease expires on a slow machine. */
 const LONG = { ttl: 100_000 }
 
-function until(what: string, holds: () => Promise<boolean>): Promise<true> {
-  return eventually(what, 120_000, async () => (await holds()) || undefined)
-}
-
 /** The first part of each key. */
 async function kinds(store: Store): Promise<string[]> {
   return (await store.list(everything, { keysOnly: true }).all()).map(({ key }) => key.split('/')[0]!)
@@ -31,7 +27,7 @@ async function cancelAfterClaim(store: Store): Promise<void> {
   }
   const queue = new Queue(store.at('', { ...text, decode }), { onInvalid: () => undefined })
   await assert.rejects(queue.take({ ...LONG, signal: cancel.signal }), { reason: 'contextCanceled' })
-  await until('the end of the claim', async () => (await store.count(prefix('taken/'))) === 0)
+  await eventually('the end of the claim', 120_000, async () => (await store.count(prefix('taken/'))) === 0)
 }
 
 void test('a cancellation costs no attempt if transactions must be small', async (t) => {
@@ -115,7 +111,7 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
 
     // `release` also succeeds if an outage lasts longer than the delay.
     const outage = async (): Promise<void> => {
-      await until('the delay', () => store.exists(`delayed/${first.id}`))
+      await eventually('the delay', 120_000, () => store.exists(`delayed/${first.id}`))
       await etcd.revoke((await store.get(`delayed/${first.id}`)).lease)
       link.cut()
     }
@@ -182,7 +178,11 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
       call: () => Promise<Result>,
     ) => {
       link.dropAnswerTo(request)
-      const applied = until(`${count} in ${kind}`, async () => (await store.count(prefix(kind))) === count)
+      const applied = eventually(
+        `${count} in ${kind}`,
+        120_000,
+        async () => (await store.count(prefix(kind))) === count,
+      )
       return (await Promise.all([call(), applied.then(() => link.cut())]))[0]
     }
     await unanswered(/tasks\/\w{32}/, 'tasks/', 1, () => queue.add('a'))
@@ -232,7 +232,7 @@ onServers('queues', ({ connect, storeFor, server, program }) => {
     // The worker deletes this key after it has read the queue.
     await store.put('attempts/gone', '')
     const waiting = queue.take(LONG)
-    await until('the worker to wait', async () => (await kinds(store)).join() === 'waiting')
+    await eventually('the worker to wait', 120_000, async () => (await kinds(store)).join() === 'waiting')
     link.stall()
     link.cut()
     await new Queue(store).add('a')

@@ -6,10 +6,6 @@ import { type CallReport, Client, Etcd, everything, json, prefix, Services, Topi
 import { ClientLink, eventually, ServerProcess } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  await eventually(what, 120_000, async () => (await holds()) || undefined)
-}
-
 /** Listens to the requests of all clients until the test ends. */
 function onCalls(t: TestContext, listen: (report: CallReport) => unknown): void {
   const onCall = (report: unknown): void => void listen(report as CallReport)
@@ -33,7 +29,7 @@ void test('a live map follows a cluster that goes back in time and reuses a revi
   assert.equal(map.size, 2)
   await before.kill()
   link.heal()
-  await until('the map to reload', () => !map.has('b') && map.stale === undefined)
+  await eventually('the map to reload', 120_000, () => !map.has('b') && map.stale === undefined)
   assert.deepEqual([...map], [['a', 'new']])
 })
 
@@ -43,8 +39,8 @@ onServers('recovery', ({ connect, storeFor, server }) => {
     t.after(() => client.close())
     return client
   }
-  const leasesAre = (client: Client, count: number): Promise<void> =>
-    until(`${count} leases`, async () => (await client.lease.list()).leases.length === count)
+  const leasesAre = (client: Client, count: number): Promise<true> =>
+    eventually(`${count} leases`, 120_000, async () => (await client.lease.list()).leases.length === count)
   /** Long enough that a leaked lease outlasts the test. */
   const ttl = 600
 
@@ -54,7 +50,7 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       const [etcd, client, store] = [connect(t), lowLevel(t), storeFor(t)]
       const services = new Services(store)
       const registration = await services.register('a', 'here', { ttl })
-      const isBack = () => until('the service', () => store.exists('a'))
+      const isBack = () => eventually('the service', 120_000, () => store.exists('a'))
       await store.delete('a')
       await isBack()
       await etcd.revoke((await store.get('a')).lease)
@@ -67,7 +63,7 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       const body = JSON.stringify({ action: 'ACTIVATE', memberID: String(memberID), alarm: 'NOSPACE' })
       await (await fetch(`${server().clientUrl}/v3/maintenance/alarm`, { method: 'POST', body })).text()
       for (const { lease } of await store.list().all()) await etcd.revoke(lease)
-      await until('refused attempts', () => refused >= 3)
+      await eventually('refused attempts', 120_000, () => refused >= 3)
       await leaving.deregister()
       await etcd.maintenance.disarm({ memberId: memberID, type: 'noSpace' })
       await isBack()
@@ -97,15 +93,15 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       const older = await services.register('a', 'older', { ttl })
       const newer = await services.register('a', 'newer', { ttl })
       await newer.deregister()
-      await until('the older instance', async () => (await store.get('a')).value === 'older')
+      await eventually('the older instance', 120_000, async () => (await store.get('a')).value === 'older')
 
       const newest = await services.register('a', 'newest', { ttl })
       const before = new Set((await client.lease.list()).leases.map(({ ID }) => ID))
       // Both try to come back, and the one that loses must leave the key alone.
       await store.delete('a')
-      await until('either instance', () => store.exists('a'))
+      await eventually('either instance', 120_000, () => store.exists('a'))
       const winner = await store.get('a')
-      await until('both to have new leases', async () => {
+      await eventually('both to have new leases', 120_000, async () => {
         const { leases } = await client.lease.list()
         return leases.length === 2 && leases.every(({ ID }) => !before.has(ID))
       })
@@ -131,20 +127,20 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       const beforeMs = Date.now()
       link.stall()
       link.cut()
-      await until('the map to notice', () => map.stale !== undefined)
+      await eventually('the map to notice', 120_000, () => map.stale !== undefined)
       const { reason, sinceMs } = map.stale!
       assert.deepEqual([reason, sinceMs >= beforeMs, map.get('spoilt')], ['disconnected', true, 1])
       await raw.put('spoilt', 'one')
       await etcd.compact((await raw.put('mended', '2')).revision)
       link.cut()
       link.heal()
-      await until('the map to be current', () => {
+      await eventually('the map to be current', 120_000, () => {
         assert.equal(map.stale?.sinceMs ?? sinceMs, sinceMs)
         return map.stale === undefined
       })
       assert.deepEqual([[...map], reported], [[['mended', 2]], ['known', 'mended', 'spoilt']])
       await linked.close()
-      await until('the map to be closed', () => map.stale?.reason === 'closed')
+      await eventually('the map to be closed', 120_000, () => map.stale?.reason === 'closed')
     })
 
     void test('a topic is read past a malformed message whose history is compacted', async (t) => {
@@ -189,15 +185,15 @@ onServers('recovery', ({ connect, storeFor, server }) => {
       const found = await new Services(app.at('/read/')).discover()
       const registration = await new Services(app.at('/written/')).register('a', 'here', { ttl: 2 })
       await root.revoke((await root.get('/written/a')).lease)
-      await until('the service', () => root.exists('/written/a'))
+      await eventually('the service', 120_000, () => root.exists('/written/a'))
 
       await root.users.revoke('app', 'app')
       // A member checks the permission when a watch is created.
       link.cut()
-      await until('the list to fail', () => found.stale?.reason === 'failed')
+      await eventually('the list to fail', 120_000, () => found.stale?.reason === 'failed')
       assert.throws(() => found.pick(), { reason: 'permissionDenied' })
       await root.revoke((await root.get('/written/a')).lease)
-      await until('the service to give up', () => registration.signal.aborted)
+      await eventually('the service to give up', 120_000, () => registration.signal.aborted)
       assert.throws(() => registration.signal.throwIfAborted(), { reason: 'permissionDenied' })
       assert.equal(warn.mock.calls.filter((call) => /permission/.test(String(call.arguments[0]))).length, 2)
     })

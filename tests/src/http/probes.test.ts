@@ -148,7 +148,7 @@ for (const hasTls of [false, true]) {
       await bodyOf(t, lock.replace('"7"', '"6"'))
       const waiting = (): Promise<number> => countWaiting(t)
       const until = (count: number): Promise<unknown> =>
-        eventually(`${count} waiting requests`, SOON_MS, async () => (await waiting()) === count || undefined)
+        eventually(`${count} waiting requests`, SOON_MS, async () => (await waiting()) === count)
       const v2Watch = withBody('GET /v2/keys/never?wait=true', '')
       for (const request of [
         withBody('POST /v3/watch', '{"create_request":{"key":"YQ=="}}'),

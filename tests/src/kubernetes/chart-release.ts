@@ -41,8 +41,7 @@ export async function run([program, ...words]: readonly string[], env = {}): Pro
   return (await promisify(execFile)(program!, words, { env: { PATH: process.env['PATH'], ...env } })).stdout
 }
 
-export const until = (what: string, holds: () => Promise<boolean>) =>
-  eventually(what, WAIT_MS, async () => (await holds()) || undefined)
+export const until = (what: string, holds: () => Promise<boolean>) => eventually(what, WAIT_MS, holds)
 
 export async function startControlPlane(t: TestContext) {
   for (const name of [

@@ -35,10 +35,6 @@ import { Compactions, MIXED_KEYS, checkTold, randomAsk, watchEverything } from '
 
 const { AuthService, KVService, WatchService, WatchRequest, WatchResponse } = etcdserverpb
 
-function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<true> {
-  return eventually(what, SOON_MS, async () => ((await isSo()) ? true : undefined))
-}
-
 async function gauge(url: string, name: string): Promise<number> {
   const page = await (await fetch(url)).text()
   return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(page)?.[1])
@@ -102,7 +98,7 @@ async function assertEvents(
   revisions: readonly number[],
 ): Promise<void> {
   const all = (): number[][] => streams.flatMap((stream) => [...stream.revisions.values()])
-  await until(`${watchers} watchers with revision ${revisions.at(-1)}`, () => {
+  await eventually(`${watchers} watchers with revision ${revisions.at(-1)}`, SOON_MS, () => {
     assert.equal(streams.find(({ end }) => end !== undefined)?.end, undefined)
     return all().filter((each) => each.at(-1) === revisions.at(-1)).length === watchers
   })
@@ -128,7 +124,7 @@ for (const [title, program, watchers] of [
     const many = Array.from({ length: watchers / 20 }, () => new Stream(client, asks.slice(0, 10)))
     const streams = [new Stream(client, asks), ...many]
     await assertEvents(streams, watchers, revisions)
-    await until('one watcher', async () => (await watchersAt(member)) === 1)
+    await eventually('one watcher', SOON_MS, async () => (await watchersAt(member)) === 1)
     const saved = await gauge(`http://${address}/proxy/metrics`, 'etcd_grpc_proxy_watchers_coalescing_total')
     assert.equal(saved, watchers - 1)
 
@@ -139,24 +135,30 @@ for (const [title, program, watchers] of [
     await direct.connected()
     revisions.push(await eventually('a put', SOON_MS, () => put(direct, 'app/key')))
     await assertEvents(streams, watchers, revisions)
-    await until('one watcher again', async () => (await watchersAt(member)) === 1)
+    await eventually('one watcher again', SOON_MS, async () => (await watchersAt(member)) === 1)
 
     // etcd 3.4.23 would respond at once, with the store's revision.
     const history = Array.from({ length: 50 }, () => put(direct, 'app/other'))
     const last = Math.max(...(await Promise.all(history)))
     const late = new Stream(client, [{ key: 'other', startRevision: 1 }])
     late.send(askForProgress)
-    await until('progress', () => late.progress.length > 0 && late.revisions.get(0n)?.at(-1) === last)
+    await eventually(
+      'progress',
+      SOON_MS,
+      () => late.progress.length > 0 && late.revisions.get(0n)?.at(-1) === last,
+    )
     assert.equal(late.overtaken, 0)
 
     // The previous values make this revision larger than a fragment.
     for (const key of ['a', 'b', 'c']) await put(direct, `app/large/${key}`, 'x'.repeat(800 * 1024))
     const large = { key: 'large/', rangeEnd: 'large0', prevKv: true }
     const both = [false, true].map((fragment) => new Stream(client, [{ ...large, fragment }]))
-    await until('two watchers', () => both.every((stream) => stream.revisions.size === 1))
+    await eventually('two watchers', SOON_MS, () => both.every((stream) => stream.revisions.size === 1))
     const range = { key: Buffer.from('app/large/'), rangeEnd: Buffer.from('app/large0') }
     const { revision } = (await direct.call(KVService.DeleteRange, range)).header!
-    await until('the deletions', () => both.every((stream) => stream.revisions.get(0n)!.length === 3))
+    await eventually('the deletions', SOON_MS, () =>
+      both.every((stream) => stream.revisions.get(0n)!.length === 3),
+    )
     await assertEvents(both, 2, [revision, revision, revision])
     assert.deepEqual(
       both.map(({ fragments }) => fragments > 0),
@@ -164,7 +166,7 @@ for (const [title, program, watchers] of [
     )
 
     client.close()
-    await until('no watcher', async () => (await watchersAt(member)) === 0)
+    await eventually('no watcher', SOON_MS, async () => (await watchersAt(member)) === 0)
   })
 }
 
@@ -184,7 +186,7 @@ void test('watchers that join or ask for progress during a burst get every event
     streams.push(join())
   }
   await assertEvents(streams, 90, revisions)
-  await until('one watcher at the member', async () => (await watchersAt(server)) === 1)
+  await eventually('one watcher at the member', SOON_MS, async () => (await watchersAt(server)) === 1)
   await assertEvents(streams, 90, [...revisions, await put(grpc, 'k')])
 })
 
@@ -199,12 +201,12 @@ void test('a member checks the credentials of every watcher, although users shar
   await enableAuth(root)
   const watch = async (token?: string): Promise<Stream> => {
     const stream = new Stream(client, [{ key: 'key' }], token === undefined ? {} : { token })
-    await until('a response', () => stream.revisions.size + stream.rejections.length > 0)
+    await eventually('a response', SOON_MS, () => stream.revisions.size + stream.rejections.length > 0)
     return stream
   }
   const [aliceToken, bobToken] = [await signIn(root, 'alice'), await signIn(root, 'bob')]
   const [alice, bob] = [await watch(aliceToken), await watch(bobToken)]
-  await until('one watcher', async () => (await watchersAt(member)) === 1)
+  await eventually('one watcher', SOON_MS, async () => (await watchersAt(member)) === 1)
 
   // The shared watcher was created with the token of alice.
   await root.call(AuthService.UserRevokeRole, { name: 'alice', role: 'reader' })
@@ -224,14 +226,14 @@ void test('a member checks the credentials of every watcher, although users shar
   await assertEvents([carol], 1, revisions)
   for (const { call } of [alice, bob]) call.pause(false)
   await assertEvents([bob], 1, revisions)
-  await until('the end of the stream', () => alice.end !== undefined)
+  await eventually('the end of the stream', SOON_MS, () => alice.end !== undefined)
   assert.match(alice.end!, /^14 cannot resume a watcher: .*invalid auth token/)
   assert.ok(alice.revisions.get(0n)!.length < revisions.length)
   assert.deepEqual(
     rejected.flatMap((stream) => [...stream.revisions]),
     [],
   )
-  await until('one watcher again', async () => (await watchersAt(member)) === 1)
+  await eventually('one watcher again', SOON_MS, async () => (await watchersAt(member)) === 1)
 })
 
 void test('a limit on streams, a compaction and a member without a leader', async (t) => {
@@ -244,7 +246,11 @@ void test('a limit on streams, a compaction and a member without a leader', asyn
   const watch = async (prefix: string): Promise<Stream> => {
     const asks = Array.from({ length: 40 }, (_, i) => ({ key: 'key', rangeEnd: `key${prefix}${i}` }))
     const stream = new Stream(client, asks, { hasleader: 'true' })
-    await until('the watchers', () => stream.revisions.size === asks.length || stream.end !== undefined)
+    await eventually(
+      'the watchers',
+      SOON_MS,
+      () => stream.revisions.size === asks.length || stream.end !== undefined,
+    )
     return stream
   }
   const streams = [await watch('a'), await watch('b')]
@@ -254,12 +260,12 @@ void test('a limit on streams, a compaction and a member without a leader', asyn
   await direct.call(KVService.Compact, { revision: BigInt(await put(direct, 'other')), physical: true })
   await cluster.settled()
   const late = new Stream(client, [{ key: 'key', rangeEnd: 'keya0', startRevision }], { hasleader: 'true' })
-  await until('the cancellation', () => late.rejections.length > 0)
+  await eventually('the cancellation', SOON_MS, () => late.rejections.length > 0)
   const revisions = [await put(direct, 'key')]
   await assertEvents(streams, 80, revisions)
 
   cluster.isolate(isolated!)
-  await until('the loss of the leader', async () => (await isolated!.status()).leader === 0n)
+  await eventually('the loss of the leader', SOON_MS, async () => (await isolated!.status()).leader === 0n)
   const added = await watch('c')
   revisions.push(await put(direct, 'key'))
   await assertEvents([added], 40, revisions.slice(1))
@@ -329,14 +335,18 @@ void test(
       assert.deepEqual(new Set(recorders.map(({ breaks }) => breaks)), new Set([0]))
       const atMembers = async (): Promise<number> =>
         (await Promise.all(cluster.members.map(({ server }) => watchersAt(server)))).reduce((a, b) => a + b)
-      await until('one watcher per topic', async () => (await atMembers()) <= full.length + topics.length)
+      await eventually(
+        'one watcher per topic',
+        SOON_MS,
+        async () => (await atMembers()) <= full.length + topics.length,
+      )
 
       // A stream that requires a leader ends without one, and the others stay open.
       const client = clientOf(t, address)
       const strict = new Stream(client, [{ ...topics[0]!, startRevision: 0 }], { hasleader: 'true' })
-      await until('the watcher', () => strict.revisions.size === 1)
+      await eventually('the watcher', SOON_MS, () => strict.revisions.size === 1)
       await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
-      await until('the end of the stream', () => strict.end !== undefined)
+      await eventually('the end of the stream', SOON_MS, () => strict.end !== undefined)
       assert.equal(strict.end, '14 etcdserver: no leader')
       assert.deepEqual(new Set(recorders.map(({ breaks }) => breaks)), new Set([0]))
     })

@@ -5,6 +5,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import { errorTable, etcdserverpb, type mvccpb } from '@etcd-ts/api'
 import type { StreamCall } from '@etcd-ts/grpc'
+import { until } from '@etcd-ts/testkit'
 import { run } from '../main.ts'
 import { MemoryIo } from '../testing/memory-io.ts'
 import { startStub, stubWatches, type StubMethod } from '../testing/stub-member.ts'
@@ -128,10 +129,6 @@ interface Running {
 function start({ endpoint }: QueueMember, ...args: readonly string[]): Running {
   const io = new MemoryIo({ ETCDCTL_ENDPOINTS: endpoint })
   return { io, exit: run(args, io) }
-}
-
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise(setImmediate)
 }
 
 /** Sends a signal once `text` has been printed. @returns the exit code */

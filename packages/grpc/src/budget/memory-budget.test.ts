@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { until } from '@etcd-ts/testkit'
 import { MetadataList } from '../call/metadata.ts'
 import type { Method, UnaryCall } from '../call/service.ts'
 import { Code } from '../call/status.ts'
@@ -52,10 +52,6 @@ async function start(t: TestContext, limitBytes: number, limits: Partial<Limits>
     assert.equal(budget.usedBytes, 0)
   })
   return { server, budget, writes }
-}
-
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await nextTurn()
 }
 
 const streamIds = (count: number, first = 1): number[] =>

@@ -9,8 +9,7 @@ const PAUSE_MS_MAX = 300
 const PAUSE_PER_ATTEMPT = 4
 
 /**
- * Polls `ask` until it returns a value. It retries after undefined or a gRPC error. The types exclude `false`, which
- * would count as a value and end the wait.
+ * Polls `ask` until it returns a value. It retries after undefined, false or a gRPC error.
  *
  * @param what describes the awaited event in the error message
  * @throws the last gRPC error after `timeoutMs`; any other error immediately
@@ -18,7 +17,7 @@ const PAUSE_PER_ATTEMPT = 4
 export async function eventually<Result extends true | object | string | number | bigint>(
   what: string,
   timeoutMs: number,
-  ask: () => Promise<Result | undefined>,
+  ask: () => Promise<Result | false | undefined> | Result | false | undefined,
 ): Promise<Result> {
   const endMs = performance.now() + timeoutMs
   for (;;) {
@@ -26,7 +25,7 @@ export async function eventually<Result extends true | object | string | number 
     let last: unknown
     try {
       const result = await ask()
-      if (result !== undefined) return result
+      if (result !== undefined && result !== false) return result
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error
       last = error

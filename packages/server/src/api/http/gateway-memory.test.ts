@@ -4,10 +4,10 @@ import { once } from 'node:events'
 import { connect } from 'node:http2'
 import { type AddressInfo, createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
 import { GrpcServer, MemoryBudget, type Method, type UnaryCall } from '@etcd-ts/grpc'
 import { systemClock } from '@etcd-ts/platform'
+import { until } from '@etcd-ts/testkit'
 import { failingBarrier as barrier } from '../../common/log/testing/failing-barrier.ts'
 import { HttpDate } from './http-date.ts'
 import { http2Handler } from './http2-messages.ts'
@@ -18,10 +18,6 @@ const CALLS = 20
 
 const responseOf = (bytes: number): Uint8Array =>
   etcdserverpb.RangeResponse.encode({ kvs: [{ value: Buffer.alloc(bytes) }] })
-
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await nextTurn()
-}
 
 /** Returns the Range calls of a client that reads nothing. */
 async function start(t: TestContext): Promise<{ budget: MemoryBudget; calls: UnaryCall[] }> {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { type Socket, connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { MemoryBudget } from '@etcd-ts/grpc'
 import { Barrier, messageOf } from '@etcd-ts/platform'
+import { until } from '@etcd-ts/testkit'
 import { parseUrl } from '../../common/config/index.ts'
 import { Listener } from '../../transport/listen/listener.ts'
 import { createHttpServer, serveByNode } from './node-server.ts'
@@ -36,10 +36,6 @@ async function start(t: TestContext, handle: (request: IncomingMessage, response
     return socket
   }
   return { reported, budget, send, url: listener.boundUrl.text }
-}
-
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await nextTurn()
 }
 
 const get = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`
