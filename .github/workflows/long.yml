@@ -1,10 +1,12 @@
 # The cases and seeds for which CI has no time, every night with new seeds. Debian has the programs that they need.
+# A release needs it too, with the default seeds and a single round, so that its result can be repeated.
 name: long
 
 on:
   schedule:
     - cron: '17 2 * * *'
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
@@ -29,4 +31,7 @@ jobs:
           go-version-file: tests/etcd-3.7/go.mod
           cache: false
       - uses: mamba-org/setup-micromamba@v2
-      - run: ETCD_TS_SEED=$((GITHUB_RUN_NUMBER * 1000000)) .ci/run --long --minutes 240 --kubernetes
+      - if: github.ref_type == 'tag'
+        run: .ci/run --long
+      - if: github.ref_type != 'tag'
+        run: ETCD_TS_SEED=$((GITHUB_RUN_NUMBER * 1000000)) .ci/run --long --minutes 240 --kubernetes

@@ -16,8 +16,13 @@ jobs:
     permissions:
       contents: read
 
+  long:
+    uses: ./.github/workflows/long.yml
+    permissions:
+      contents: read
+
   build:
-    needs: ci
+    needs: [ci, long]
     # The archive and the system packages contain the Node and the addons of the machine that builds them.
     strategy:
       matrix:
