@@ -1,7 +1,5 @@
 export {
   type Backend,
-  type BackendReplacement,
-  type BackendSnapshot,
   type BboltExport,
   type DatabaseExport,
   type DefragmentStep,
@@ -18,13 +16,7 @@ export {
   type StoredRow,
   type KnownChecksum,
 } from './backend.ts'
-export {
-  type BackendImporter,
-  BboltRows,
-  type ImportOptions,
-  type ImportProgress,
-  type Imported,
-} from './bbolt/import.ts'
+export { type BackendImporter, BboltRows, type ImportProgress, type Imported } from './bbolt/import.ts'
 export { isBbolt } from './bbolt/format.ts'
 export { importBbolt, rebuildDataFile, rewriteRows } from './lmdb/rewrite-thread.ts'
 export { removeDatabase, replaceDatabase, writeDatabase } from './lmdb/replace-database.ts'
@@ -34,13 +26,7 @@ export { BboltReader } from './bbolt/reader.ts'
 export { type Bucket, bucketNames } from './buckets.ts'
 export { BufferedBackend, type BufferedBackendOptions } from './buffered-backend.ts'
 export { type ConsistentIndex, readConsistentIndex, writeConsistentIndex } from './consistent-index.ts'
-export {
-  BackendError,
-  type BackendErrorReason,
-  type CorruptRow,
-  isCorruptFile,
-  isReportedCorruption,
-} from './error.ts'
+export { BackendError, type CorruptRow, isCorruptFile, isReportedCorruption } from './error.ts'
 export { checkPages } from './lmdb/check.ts'
 export { type DataFile, openDataFile } from './lmdb/reader.ts'
 export { type LmdbBackendOptions, openLmdbBackend } from './lmdb/store.ts'

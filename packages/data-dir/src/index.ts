@@ -1,4 +1,4 @@
-export { backUpMember, type BackupOptions } from './backup/back-up-member.ts'
+export { backUpMember } from './backup/back-up-member.ts'
 export { checkData } from './check-data.ts'
 export {
   adoptDatabase,
@@ -8,7 +8,7 @@ export {
   finishAdoption,
   removeUnusedDatabase,
 } from './database/adopt-database.ts'
-export { type DatabaseFormat, formatOf, rewriteDatabase, copyDatabase } from './database/copy-database.ts'
+export { formatOf, rewriteDatabase, copyDatabase } from './database/copy-database.ts'
 export {
   corruptionIn,
   describeCorruption,
@@ -16,7 +16,7 @@ export {
   findCorruption,
 } from './database/corruption.ts'
 export { defragmentDatabase } from './database/defragment.ts'
-export { type MigrationOptions, migrateDatabase } from './database/migrate-database.ts'
+export { migrateDatabase } from './database/migrate-database.ts'
 export {
   entriesBeyond,
   memberDatabase,
@@ -24,7 +24,7 @@ export {
   receivedDatabaseName,
 } from './database/member-database.ts'
 export { withDatabase } from './database/read-database.ts'
-export { MINOR_MAX, checkStorageVersion, checkSupported } from './storage-version.ts'
+export { checkStorageVersion, checkSupported } from './storage-version.ts'
 export { writeFileFrom } from './database/write-file.ts'
 export { hashKvOf } from './database/hash-history.ts'
 export { type DatabaseFacts, inspectDatabase } from './database/inspect-database.ts'
@@ -66,7 +66,7 @@ export {
 export { checkMatch, isRestored } from './log/check-match.ts'
 export { isV2Call, proposalOf, versionSetBy } from './log/entry-support.ts'
 export { type NewLog, createLog } from './log/create-log.ts'
-export { type ForcedLog, type LostCluster, forceNewCluster } from './log/force-new-cluster.ts'
+export { forceNewCluster } from './log/force-new-cluster.ts'
 export { LostLogError, LostSnapshotError, StaleDatabaseError, missingLog } from './log/lost-files.ts'
 export { isOfRestore, pointOf, wholeLog } from './log/start-snapshot.ts'
 export {
@@ -77,7 +77,7 @@ export {
   readLog,
   salvageLog,
 } from './log/stored-log.ts'
-export { type V2Content, findV2Content, holdsV2Data } from './log/v2-content.ts'
+export { findV2Content, holdsV2Data } from './log/v2-content.ts'
 export { HashGroups } from './members/hash-groups.ts'
 export {
   type ClusterState,
@@ -88,7 +88,7 @@ export {
 } from './members/cluster-state.ts'
 export { confStateJson } from './members/conf-state.ts'
 export { addedMemberId, bootstrapMemberId, clusterIdOf } from './members/ids.ts'
-export { type JsonFields, jsonFields } from './members/json-fields.ts'
+export { jsonFields } from './members/json-fields.ts'
 export {
   type Member,
   type MemberAttributes,
@@ -107,8 +107,8 @@ export { memberNamed, newMembers } from './members/new-members.ts'
 export { isRecovered, replacedIdsIn } from './members/replaced-clusters.ts'
 export { type DataPaths, absenceOf, dataPaths, isBboltFile } from './paths.ts'
 export { compareData } from './recovery/compare-data.ts'
-export { type Certainty, type RecoveryPlan, planRecovery } from './recovery/plan.ts'
-export { type RecoveryOptions, SKIPPED_REVISIONS, recoverCluster } from './recovery/recover-cluster.ts'
+export { type RecoveryPlan, planRecovery } from './recovery/plan.ts'
+export { SKIPPED_REVISIONS, recoverCluster } from './recovery/recover-cluster.ts'
 export { type Survey, surveyDirectory } from './recovery/survey.ts'
 export type { Reporter } from './reporter.ts'
 export { checkDigest } from './snapshot/check-digest.ts'

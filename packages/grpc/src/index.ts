@@ -11,12 +11,7 @@ export type {
   UnaryMethod,
 } from './call/service.ts'
 export { writeChunked, writeEach } from './call/service.ts'
-export {
-  GrpcServer,
-  type GrpcServerOptions,
-  type GrpcServerStats,
-  type ServerKeepalive,
-} from './server/server.ts'
+export { GrpcServer, type GrpcServerOptions, type GrpcServerStats } from './server/server.ts'
 export {
   GrpcClient,
   type ClientKeepalive,
@@ -37,5 +32,5 @@ export { UnsentChunks } from './budget/unsent-bytes.ts'
 export { FramedMessages } from './http2/framed-messages.ts'
 export { HpackDecoder } from './http2/hpack/decoder.ts'
 export { isTls } from './http2/is-tls.ts'
-export { defaultLimits, type Limits, windowsWithin } from './http2/limits.ts'
-export { peekRequest, sniff, type SniffHandlers } from './http2/sniff.ts'
+export { type Limits, windowsWithin } from './http2/limits.ts'
+export { peekRequest, sniff } from './http2/sniff.ts'

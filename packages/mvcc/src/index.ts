@@ -31,5 +31,5 @@ export {
 } from './maintenance/stored-history.ts'
 export { isReadOnlyTxn } from './write/txn.ts'
 export { BATCH_HEAD_BYTES, type BatchPart, type WatchBatch, Wants } from './watch/event.ts'
-export { WatchHub, type WatchHubOptions } from './watch/watch-hub.ts'
+export { WatchHub } from './watch/watch-hub.ts'
 export { WatchReceiver, Watcher } from './watch/watcher.ts'

@@ -33,7 +33,7 @@ export { programFiles } from './program-files.ts'
 export { type Random, systemRandom } from './random.ts'
 export { Condition } from './scheduler/condition.ts'
 export { BYTES_PER_ROW, type Limits, ROWS_PER_STEP, type SchedulerOptions } from './scheduler/limits.ts'
-export { type Priority, type RunOptions, Scheduler, type TaskSignal } from './scheduler/scheduler.ts'
+export { type Priority, type RunOptions, Scheduler } from './scheduler/scheduler.ts'
 export { type Recursion, type Task, inSteps, resultOf, runToCompletion } from './scheduler/task.ts'
 export {
   MemoryPressure,

@@ -4,13 +4,7 @@ export { serveMember } from './member/lifecycle/serve-member.ts'
 export { Supervisor, type SupervisorPorts } from './member/lifecycle/supervisor.ts'
 export { methodTable } from './api/rpc/method-table.ts'
 export { setVerifiedNames } from './state-machine/auth/common-name.ts'
-export {
-  parseProxyArguments,
-  parseServerArguments,
-  type ServerArguments,
-  type ServerConfig,
-} from './common/config/index.ts'
-export { LocalCall, type LocalCaller, type LocalCallOptions } from './api/rpc/local-call.ts'
+export { parseProxyArguments, parseServerArguments, type ServerConfig } from './common/config/index.ts'
 export { LocalTransport } from './api/rpc/local-transport.ts'
 export { type Logger, silentLogger } from './common/log/index.ts'
 export { Member } from './member/member.ts'

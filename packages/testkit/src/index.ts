@@ -6,7 +6,6 @@ export { resetConnection } from './processes/reset-connection.ts'
 export { OutputLog } from './processes/output-log.ts'
 export { reservePort, reservePortBlock, reservePorts } from './processes/ports.ts'
 export {
-  type EtcdPrograms,
   type EtcdRelease,
   type ServerProgram,
   etcdReleases,
@@ -37,25 +36,14 @@ export {
   trace,
   underSeed,
 } from './base/settings.ts'
-export {
-  type ClusterSettings,
-  type Exit,
-  type ServerOptions,
-  ServerProcess,
-} from './processes/server-process.ts'
+export { type Exit, type ServerOptions, ServerProcess } from './processes/server-process.ts'
 export { ClusterMember } from './processes/cluster-member.ts'
-export {
-  type ClusterFlags,
-  type ClusterOptions,
-  ClusterProcess,
-  type JoinOptions,
-  type MemberHash,
-} from './processes/cluster-process.ts'
+export { type ClusterOptions, ClusterProcess, type MemberHash } from './processes/cluster-process.ts'
 export { ClientLink, type Direction } from './processes/client-link.ts'
 export { until } from './base/until.ts'
 export { eventually } from './clients/eventually.ts'
 export { bootstrapMemberId, hexOfId } from './processes/member-id.ts'
-export { type Cut, PeerLinks } from './processes/peer-links.ts'
+export { type Cut } from './processes/peer-links.ts'
 export { SimClock } from '@etcd-ts/platform'
 export type { SimSocket, SocketOwner } from './sim/sim-socket.ts'
 export { type Route, SimTcp } from './sim/sim-tcp.ts'
@@ -67,93 +55,50 @@ export {
   GrpcError,
   type TlsFiles,
   type UnaryMethod,
-  withoutHeader,
 } from './clients/grpc-client.ts'
-export { GrpcStream, type StreamEnd, type StreamingMethod } from './clients/grpc-stream.ts'
+export { GrpcStream } from './clients/grpc-stream.ts'
 export { type HttpAnswer, HttpClient } from './clients/http-client.ts'
 export { GrpcKvClient, JsonKvClient, type KvClient, type KvExchange } from './clients/kv-clients.ts'
 export { withoutOpenChoices } from './model/kv-compare.ts'
-export { KvGenerator, type KvGeneratorOptions, type KvState } from './model/kv-generator.ts'
-export { KvModel, type KvModelOptions } from './model/kv-model.ts'
+export { KvGenerator } from './model/kv-generator.ts'
+export { KvModel } from './model/kv-model.ts'
 export * from './model/kv-types.ts'
 export { decodeResult, encodeCall, fromBytes, kvMethods, toBytes } from './model/kv-wire.ts'
-export { type CallFeature, ServiceGenerator, authSetup, callFeatures } from './model/service-generator.ts'
+export { ServiceGenerator, authSetup, callFeatures } from './model/service-generator.ts'
 export * from './model/service-types.ts'
 export { decodeServiceResult, encodeServiceCall, requestText, servicePath } from './model/service-wire.ts'
 export { LedgerWrites, ledgerCall } from './workloads/ledger-writes.ts'
-export { type LedgerWrite, WriteLedger } from './checkers/write-ledger.ts'
-export { WriteLoad, type WriteLoadOptions } from './workloads/write-load.ts'
+export { WriteLedger } from './checkers/write-ledger.ts'
+export { WriteLoad } from './workloads/write-load.ts'
 export { show } from './base/show.ts'
-export { type SimDiskCall, type SimDiskFault, SimCrashError, SimDisk } from './sim/sim-disk.ts'
-export { type SimBackendCall, type SimBackendFault, SimBackendFile, simImporter } from './sim/sim-backend.ts'
+export { type SimDiskFault, SimCrashError, SimDisk } from './sim/sim-disk.ts'
+export { SimBackendFile, simImporter } from './sim/sim-backend.ts'
 export {
   type SimEnd,
   type SimFaults,
-  type SimHostOptions,
   type SimIoCall,
   type SimTime,
   SimHost,
   SimProcess,
 } from './sim/sim-member.ts'
 export { HistoryError } from './checkers/history-error.ts'
-export { type AppliedState, LogHistory, type LogHistoryOptions } from './checkers/log-history.ts'
+export { type AppliedState, LogHistory } from './checkers/log-history.ts'
 export { type CheckOptions, checkCluster, checkRegisters } from './workloads/cluster-check.ts'
-export {
-  ConcurrentHistory,
-  type HistoryCall,
-  type Outcome,
-  compareAndSet,
-  isRefusal,
-} from './checkers/concurrent-history.ts'
+export { type HistoryCall, type Outcome, isRefusal } from './checkers/concurrent-history.ts'
 export { HistoryClient } from './workloads/history-client.ts'
 export { LeaseClient } from './workloads/lease-client.ts'
 export {
   type LeaseCall,
-  type LeaseCheckOptions,
   type LeaseReport,
   type SeenRevision,
   checkLeases,
   seenRevisions,
 } from './checkers/lease-history.ts'
-export { LeaseKeeper, type LeaseKeeperOptions } from './workloads/lease-keeper.ts'
-export {
-  type SearchOptions,
-  type Specification,
-  type TimedOperation,
-  type Verdict,
-  type Violation,
-  checkLinearizable,
-  partitionBy,
-} from './checkers/linearizability.ts'
-export { type RegisterInput, type RegisterOutput, registerSpecification } from './checkers/register.ts'
-export {
-  type RevisionReport,
-  type StoreEvent,
-  type StoreRevision,
-  checkRevisions,
-  newestRevision,
-} from './checkers/revision-order.ts'
-export { readStoreRevisions } from './workloads/store-revisions.ts'
-export {
-  type Anomaly,
-  type ListStep,
-  type ListTransaction,
-  findAnomalies,
-} from './checkers/transaction-cycles.ts'
-export {
-  Workload,
-  type WorkloadOptions,
-  type WorkloadStep,
-  listSteps,
-  mixedSteps,
-  registerSteps,
-} from './workloads/workload.ts'
-export {
-  type AskedCompaction,
-  type WatchCheckOptions,
-  type WatchReport,
-  checkWatches,
-} from './checkers/watch-check.ts'
+export { LeaseKeeper } from './workloads/lease-keeper.ts'
+export { type Verdict, type Violation } from './checkers/linearizability.ts'
+export { type StoreRevision, checkRevisions, newestRevision } from './checkers/revision-order.ts'
+export { Workload, listSteps, mixedSteps, registerSteps } from './workloads/workload.ts'
+export { type AskedCompaction, type WatchReport, checkWatches } from './checkers/watch-check.ts'
 export {
   type WatchAnswer,
   type WatchAsk,
@@ -167,5 +112,5 @@ export {
   watchCancel,
   watchCreate,
 } from './checkers/watch-history.ts'
-export { RecordedWatch, WatchRecorder, type WatchRecorderOptions } from './workloads/watch-recorder.ts'
+export { RecordedWatch, WatchRecorder } from './workloads/watch-recorder.ts'
 export { WatchTruth } from './checkers/watch-truth.ts'

@@ -1,6 +1,5 @@
 export type { RequestRate } from './append-traffic.ts'
 export { clientCounter, type CallObserver, type GrpcMetrics } from './grpc-metrics.ts'
-export type { LabelledValues } from './labelled-values.ts'
 export { Counters, type PeerMetrics } from './counters.ts'
 export { createMetrics, createProxyMetrics, type MetricsPage, type ServerMetrics } from './create-metrics.ts'
 export { type ExportParts, measuredExport } from './measured-export.ts'
