@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Specification, type TimedOperation, checkLinearizable, partitionBy } from './linearizability.ts'
+import { type Specification, type TimedOperation, checkLinearizable } from './linearizability.ts'
 import { type RegisterInput, type RegisterOutput, registerSpecification } from './register.ts'
 import { SeededRandom } from '../base/seeded-random.ts'
 import { inCi, seeds } from '../base/settings.ts'
@@ -186,17 +186,6 @@ void test('a search that takes too long proves nothing', () => {
   assert.deepEqual(checkLinearizable(registerSpecification, history, { stepsMax: 1000 }), {
     kind: 'untested',
   })
-})
-
-void test('objects that know nothing of each other are taken apart', () => {
-  const parts = partitionBy([put(0, 1, 'a'), read(2, 3, 'b'), put(4, 5, 'c')], ({ kind }) => kind)
-  assert.deepEqual(
-    [...parts].map(([key, list]) => [key, list.length]),
-    [
-      ['put', 2],
-      ['read', 1],
-    ],
-  )
 })
 
 /** Every order, one by one: for histories of a few operations only. */

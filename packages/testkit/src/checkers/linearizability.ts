@@ -106,21 +106,6 @@ export function checkLinearizable<State, Input, Output>(
   return { kind: 'violation', violation: { culprit, window, states: result.states, text } }
 }
 
-/** Splits a history by independent objects. It is linearizable if and only if every partition is. */
-export function partitionBy<Input, Output>(
-  operations: readonly TimedOperation<Input, Output>[],
-  objectOf: (input: Input) => string,
-): Map<string, TimedOperation<Input, Output>[]> {
-  const parts = new Map<string, TimedOperation<Input, Output>[]>()
-  for (const operation of operations) {
-    const object = objectOf(operation.input)
-    const part = parts.get(object)
-    if (part === undefined) parts.set(object, [operation])
-    else part.push(operation)
-  }
-  return parts
-}
-
 type SearchResult<Input, Output> =
   | { readonly kind: 'linearizable' }
   | { readonly kind: 'untested' }
