@@ -26,6 +26,6 @@ EXPOSE 2379 2380
 # Unlike `etcdctl endpoint health`, /readyz needs no user when authentication is on.
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s \
   CMD ["node", "-e", "fetch('http://127.0.0.1:2379/readyz').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
-# A flag conflicts with its variable. As flags, these defaults would break `docker run -e`; as ENV, a command with flags.
+# A flag must not differ from its variable. As flags, these defaults would break `docker run -e`; as ENV, a command with flags.
 CMD ["sh", "-c", "export ETCD_LISTEN_CLIENT_URLS=\"${ETCD_LISTEN_CLIENT_URLS:-http://0.0.0.0:2379}\" \
   ETCD_ADVERTISE_CLIENT_URLS=\"${ETCD_ADVERTISE_CLIENT_URLS:-http://0.0.0.0:2379}\"; exec etcd"]

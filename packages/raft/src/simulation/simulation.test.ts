@@ -28,7 +28,7 @@ void test(`${tried.length} random histories from seed ${tried[0]} on keep raft's
   }
 })
 
-void test(`D-05: ${tried.length} random histories of readers have no read that is too old, for each seed`, async (context) => {
+void test(`${tried.length} random histories of readers have no read that is too old, for each seed`, async (context) => {
   let reads = 0
   for (const seed of tried) {
     const result = await run({ seed, focus: 'reads', rounds: READ_ROUNDS })
