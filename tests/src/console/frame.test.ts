@@ -120,13 +120,13 @@ test('unsaved input survives session expiry and signing in again', { skip }, asy
 test('the header and the title name the member and its cluster', { skip }, async (t) => {
   const cluster = await ClusterProcess.start(t, { size: 1 })
   const member = cluster.member('m1')
-  const identity = `m1 · cluster ${(await member.status()).header!.clusterId.toString(16)}`
+  const identity = `cluster ${(await member.status()).header!.clusterId.toString(16)}`
   const { page } = await openConsole(t, { url: member.server.clientUrl, path: '#/keys' })
-  for (const text of [identity, `etcd-ts ${OWN_VERSION}`])
+  for (const text of ['m1', identity, `etcd-ts ${OWN_VERSION}`])
     await page.getByRole('banner').getByText(text).waitFor()
   await eventually(
     'the title',
     60_000,
-    async () => (await page.title()) === `Keys – ${identity} – etcd` || undefined,
+    async () => (await page.title()) === `Keys – m1 – ${identity} – etcd` || undefined,
   )
 })

@@ -21,6 +21,7 @@ import {
   makeTempDir,
   ourCtlCommand,
   ourServer,
+  ourUtlCommand,
   reservePort,
   skipWithout,
   tier,
@@ -101,6 +102,18 @@ void test(
     assert.match((await runTool(ourCtlCommand(), 'lease', 'revoke', id)).stderr, /expecting ID in Hex\n$/)
   },
 )
+
+void test('a restore shows a space after a comma in --initial-cluster', { skip }, async (t) => {
+  const args = [
+    'snapshot',
+    'restore',
+    'none.db',
+    '--name=b',
+    '--initial-cluster=a=http://127.0.0.1:1, b=http://127.0.0.1:2',
+  ]
+  for (const command of [ourCtlCommand(), ourUtlCommand()])
+    await inTerminal(t, [...command, ...args]).screen.waitFor(/has the names "a", " b"; remove the spaces/)
+})
 
 void describe('the cause of a failure', { concurrency: 3 }, () => {
   for (const [title, program] of [

@@ -24,7 +24,8 @@ export interface Cluster {
 export const cluster = signal<Cluster | undefined>(undefined)
 export const clusterFailure = signal<unknown>(undefined)
 /** The name of the member that served the page, and the ID of its cluster. Empty until that member has responded. */
-export const identity = signal('')
+export const ownName = signal('')
+export const ownCluster = signal('')
 
 const PERIOD_MS = 3_000
 /** On the storage page, the user is waiting for the effect of a step. */
@@ -80,8 +81,10 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
   if (!members.some(({ facts }) => facts)) throw errors[0] ?? new Error('no member responded')
   noteReach(diagnosis)
   const own = members.find(({ id, endpoint }) => id === ownId || endpoint === ownMember)
-  if (own?.facts?.clusterId !== undefined)
-    identity.value = words.identity(own.label, idText(own.facts.clusterId))
+  if (own?.facts?.clusterId !== undefined) {
+    ownName.value = own.label
+    ownCluster.value = words.clusterWithId(idText(own.facts.clusterId))
+  }
   // With the members known, the client can fail over if this one goes down.
   const others = members.flatMap(({ endpoint, clientUrls }) => {
     return endpoint ?? clientUrls.filter((url) => core.endpoints.includes(url))

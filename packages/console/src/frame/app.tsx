@@ -1,6 +1,6 @@
 import { useEffect } from 'preact/hooks'
 import type { VNode } from 'preact'
-import { identity } from '../cluster/cluster.ts'
+import { ownCluster, ownName } from '../cluster/cluster.ts'
 import { MemberPage } from '../cluster/member-page.tsx'
 import { KeysPage } from '../keys/keys-page.tsx'
 import { ClusterPage } from '../cluster/cluster-page.tsx'
@@ -20,7 +20,7 @@ import { SignIn } from './sign-in.tsx'
 
 export function App(): VNode {
   const place = route.value
-  const title = [nameOf(place) || words.pageNames[place.page], identity.value, 'etcd']
+  const title = [nameOf(place) || words.pageNames[place.page], ownName.value, ownCluster.value, 'etcd']
     .filter(Boolean)
     .join(' – ')
   useEffect(() => {

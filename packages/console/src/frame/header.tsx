@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { OWN_VERSION } from '@etcd-ts/api'
-import { identity } from '../cluster/cluster.ts'
+import { ownCluster, ownName } from '../cluster/cluster.ts'
 import { live } from '../feed/live.ts'
 import { Icon } from '../parts/icon.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
@@ -45,10 +45,11 @@ export function Header(): VNode {
       </nav>
       <Banner page={page} />
       <div class="identity">
-        <p title={identity.value}>
-          <PlainText text={identity.value} />
+        <p class="name" title={ownName.value}>
+          <PlainText text={ownName.value} />
         </p>
-        <p>etcd-ts {OWN_VERSION}</p>
+        <p>{ownCluster.value}</p>
+        <p class="version">etcd-ts {OWN_VERSION}</p>
       </div>
       {user !== undefined && (
         <div class="user">

@@ -1,6 +1,7 @@
 import {
   type InitialCluster,
   type Member,
+  UnlistedNameError,
   memberNamed,
   newMembers,
   parseInitialCluster,
@@ -55,7 +56,8 @@ export async function restoreFromFile(invocation: Invocation): Promise<void> {
       )
   } catch (error) {
     if (error instanceof ExitError) throw error
-    throw new ExitError(ExitCode.Error, fileErrorText(error), { cause: error })
+    const hint = error instanceof UnlistedNameError ? error.advice : undefined
+    throw new ExitError(ExitCode.Error, fileErrorText(error), { cause: error, hint })
   }
 }
 

@@ -13,7 +13,9 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
   } catch (error) {
     const text = fileErrorText(error)
     if (text !== '') io.err(`Error: ${text}\n`)
-    return error instanceof ExitError ? error.code : ExitCode.Error
+    if (!(error instanceof ExitError)) return ExitCode.Error
+    if (io.errIsTerminal && error.hint !== undefined) io.err(`${io.program}: ${error.hint}\n`)
+    return error.code
   }
 }
 

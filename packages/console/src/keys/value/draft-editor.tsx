@@ -96,10 +96,8 @@ export function DraftEditor<Base extends Version>({
         hasFocus
         label={words.value}
         original={isMerge ? originalOf(draft) : undefined}
-        onChange={(text, wrongLine) => {
-          drafts.set(name, { ...draft, text })
-          setWrongLine(wrongLine)
-        }}
+        onChange={(text) => drafts.set(name, { ...draft, text })}
+        onChecked={setWrongLine}
       />
       {wrongLine !== undefined && (
         <p class="note warn">{words.wrongLine(wrongLine, words.formats[format])}</p>

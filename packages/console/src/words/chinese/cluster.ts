@@ -307,7 +307,7 @@ export const cluster: typeof english = {
   reload: '重新加载',
   memberId: '成员 ID',
   version: '版本',
-  identity: (member, clusterId) => `${member} · 集群 ${clusterId}`,
+  clusterWithId: (id) => `集群 ${id}`,
   leaderRank: 'Leader 顺位',
   lag: '落后的日志条数',
   clientUrls: '客户端 URL',

@@ -340,7 +340,7 @@ export const cluster = {
   reload: 'Reload',
   memberId: 'ID',
   version: 'Version',
-  identity: (member: string, clusterId: string) => `${member} · cluster ${clusterId}`,
+  clusterWithId: (id: string) => `cluster ${id}`,
   leaderRank: 'Leader rank',
   lag: 'Lag (log entries)',
   clientUrls: 'Client URLs',

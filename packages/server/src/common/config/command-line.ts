@@ -49,8 +49,10 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   }
 }
 
-/** What to type instead, if the argument `stray` looks like the value of a boolean flag in the argument `before` it. */
-export function booleanAdvice(before: string, stray: string): string | undefined {
+/** What to type instead, if the argument `stray` seems to belong to the one `before` it. */
+export function strayAdvice(before: string, stray: string): string | undefined {
+  if (before.endsWith(','))
+    return `the space after a comma ended the list before '${stray}'; remove that space`
   const { name, value } = splitGoFlag(before)
   const isBareBoolean = before.startsWith('-') && value === undefined && flagRow(name)?.kind === 'bool'
   if (!isBareBoolean || !/^(true|false|[tf01])$/i.test(stray)) return undefined

@@ -34,6 +34,7 @@ export class FlagValues {
 
   /** Whether `text` is a valid spelling of the flag's value. */
   equals(row: FlagRow & { readonly name: FlagName }, text: string): boolean {
+    if (row.kind === 'urls' && text === '') return this.isDefault(row.name)
     try {
       return isDeepStrictEqual(readFlagValue(row, text), this.get(row.name))
     } catch (error) {

@@ -159,6 +159,11 @@ for (const [args, stray, advice] of [
     "--enable-v2 takes no separate value, so 'true' was read as an argument; write --enable-v2=true",
   ],
   [['--enable-v2=true', 'true'], 'true'],
+  [
+    ['--initial-cluster', 'a=http://a:1,', 'b=http://b:1'],
+    'b=http://b:1',
+    "the space after a comma ended the list before 'b=http://b:1'; remove that space",
+  ],
   [['--', '--name'], '--name'],
   [['-'], '-'],
   [['--version', 'x'], 'x'],
@@ -262,6 +267,7 @@ void test('a variable with the value of its flag is accepted, in any spelling', 
     '--grpc-keepalive-timeout=1m',
     '--listen-peer-urls=http://127.0.0.1:1',
     '--wal-dir=',
+    '--listen-metrics-urls=',
   ]
   const env = {
     ETCD_NAME: 'x',
@@ -269,6 +275,7 @@ void test('a variable with the value of its flag is accepted, in any spelling', 
     ETCD_GRPC_KEEPALIVE_TIMEOUT: '60s',
     ETCD_LISTEN_PEER_URLS: 'http://127.0.0.1:1',
     ETCD_WAL_DIR: '',
+    ETCD_LISTEN_METRICS_URLS: '',
   }
   assert.deepEqual(run({ args, env }), run({ args }))
   assert.equal(parse({ args, env: { ...env, ETCD_ENABLE_V2: 'yes' } }).kind, 'exit')

@@ -1,7 +1,7 @@
 import { TextError, messageOf } from '@etcd-ts/platform'
 import { buildConfig, WATCH_PROGRESS_MS_MIN, type Addresses, canReusePort } from './build-config.ts'
 import { clusterVersionMaxOf } from './cluster-version-max.ts'
-import { booleanAdvice, parseCommandLine, withoutSecrets } from './command-line.ts'
+import { parseCommandLine, strayAdvice, withoutSecrets } from './command-line.ts'
 import { readConfigFile } from './config-file.ts'
 import { detectDefaultHost, type ReadFile } from './default-host.ts'
 import { applyEnvironment, CONFIG_FILE_VARIABLE, type Environment } from './environment.ts'
@@ -61,7 +61,7 @@ export function parseServerArguments(
   if (line.kind === 'invalid') return exit(2, { stderr: `${line.error}\n${usageText}` })
   const [stray] = line.rest
   if (stray !== undefined) {
-    const advice = booleanAdvice(argv.at(-1 - line.rest.length) ?? '', stray)
+    const advice = strayAdvice(argv.at(-1 - line.rest.length) ?? '', stray)
     return failed([...line.notes, running], new ConfigError(`'${stray}' is not a valid flag`), advice)
   }
   if (line.values.get('version')) return exit(0, { stdout: versionText() })

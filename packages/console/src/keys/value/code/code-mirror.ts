@@ -2,19 +2,14 @@
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
 import { json } from '@codemirror/lang-json'
 import { yaml } from '@codemirror/lang-yaml'
-import {
-  bracketMatching,
-  ensureSyntaxTree,
-  foldGutter,
-  foldKeymap,
-  syntaxHighlighting,
-} from '@codemirror/language'
+import { bracketMatching, foldGutter, foldKeymap, syntaxHighlighting } from '@codemirror/language'
 import { unifiedMergeView } from '@codemirror/merge'
 import { highlightSelectionMatches, search, searchKeymap } from '@codemirror/search'
 import { Compartment, EditorState, type Extension, Text } from '@codemirror/state'
 import { drawSelection, EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view'
 import { words } from '../../../words/words.ts'
 import { type Format, offsetOf } from '../format.ts'
+import { syntaxCheck } from './syntax-check.ts'
 import { highlighting, theme } from './theme.ts'
 
 export interface EditorOptions {
@@ -24,18 +19,18 @@ export interface EditorOptions {
   readonly label: string
   /** If set, the editor shows a diff against this text. */
   readonly original?: string | undefined
-  /** Called after each edit with the whole text and the number of the first line with a syntax error, if any. */
-  readonly onChange?: (text: string, wrongLine: number | undefined) => void
+  /** Called after each edit with the whole text. */
+  readonly onChange?: (text: string) => void
+  /** Called some time after an edit with the number of the first line with a syntax error, if any. */
+  readonly onChecked?: (wrongLine: number | undefined) => void
 }
 
 const languages = { json, yaml } as const
-/** A value that takes longer to parse is not checked after this edit. The next edit continues the work. */
-const PARSE_MS_MAX = 500
 const lineEnds = new Compartment()
 
 /** Mounts an editor in `parent`. The caller must destroy it. */
 export function createEditor(parent: HTMLElement, options: EditorOptions): EditorView {
-  const { text, format, isReadOnly, label, original, onChange } = options
+  const { text, format, isReadOnly, label, original, onChange, onChecked } = options
   // Byte offsets are shown only when read-only, because an edited line can have any number of bytes.
   const isDump = format === 'hex' && isReadOnly
   // The Content Security Policy forbids inline styles, but in a shadow root the editor can add its own.
@@ -61,8 +56,9 @@ export function createEditor(parent: HTMLElement, options: EditorOptions): Edito
     format === 'json' || format === 'yaml' ? languages[format]() : [],
     original === undefined ? [] : unifiedMergeView({ original, mergeControls: !isReadOnly && mergeControl }),
     EditorView.updateListener.of(({ docChanged, state }) => {
-      if (docChanged) onChange?.(state.sliceDoc(), wrongLineIn(state))
+      if (docChanged) onChange?.(state.sliceDoc())
     }),
+    onChecked === undefined ? [] : syntaxCheck(onChecked),
   ]
   return new EditorView({ parent: root, root, state: EditorState.create({ doc: text, extensions }) })
 }
@@ -87,18 +83,6 @@ export function showText(view: EditorView, text: string): void {
 /** Picks a single line separator, so that the editor does not normalize other line endings. */
 function separatorOf(text: string): string {
   return /\r\n/.test(text) && !/(?<!\r)\n/.test(text) ? '\r\n' : '\n'
-}
-
-/** The first line with a syntax error. The editor's own tree may cover only the visible part, and then ends with an error. */
-function wrongLineIn(state: EditorState): number | undefined {
-  let at: number | undefined
-  ensureSyntaxTree(state, state.doc.length, PARSE_MS_MAX)?.iterate({
-    enter({ type, from }) {
-      if (type.isError) at ??= from
-      return at === undefined
-    },
-  })
-  return at === undefined ? undefined : state.doc.lineAt(at).number
 }
 
 /** The buttons that resolve a conflict: keep the local text or take the stored one. */
