@@ -11,6 +11,8 @@ export type Direction = 'requests' | 'answers'
 export class ClientLink {
   /** The number of connections that were reset at their byte limit. */
   cuts = 0
+  /** The number of connections that were accepted. */
+  connections = 0
   /** The byte limits of the next connection. */
   #passes: Readonly<Record<Direction, number>> = EVERYTHING
   readonly #sockets = new Set<Socket>()
@@ -69,6 +71,7 @@ export class ClientLink {
   }
 
   #join(client: Socket, serverPort: number): void {
+    this.connections++
     const server = connect({ port: serverPort, host: '127.0.0.1', noDelay: true })
     const reset = (): void => {
       if (client.destroyed) return

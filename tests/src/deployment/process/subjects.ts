@@ -107,8 +107,11 @@ const command =
     if (input !== undefined) await program.ask(`type ${input}`)
     const isWatch = line.includes('watch')
     await program.output.waitFor(new RegExp(isWatch ? 'first' : name), WAIT)
+    const { connections } = link
     link.cut()
-    // A request on the new connection shows that the old one has been closed. The others must reconnect before they exit.
+    // Until then, a signal could make it release its lock on the old connection, and fail.
+    await eventually('a new connection', WAIT.timeoutMs, async () => link.connections > connections)
+    // A request on the new connection shows that the old one has been closed.
     if (isWatch) await Promise.all([put(stage, name), program.output.waitFor(new RegExp(name), WAIT)])
     return program
   }
