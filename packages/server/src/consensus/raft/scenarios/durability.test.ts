@@ -136,3 +136,10 @@ test('a candidate whose sync is slow starts no further election', async () => {
   await m.after(1499)
   await m.after(1, 'MsgVote')
 })
+
+test('a removal of the only peer that has not taken effect holds up no later change', async () => {
+  const m = await committing([change(1, 2n), change(2, 2n, ConfChangeType.ConfChangeAddNode)])
+  await m.after(DISK_MS, 'apply 1', 'apply 2')
+  m.append([change(3, 2n, ConfChangeType.ConfChangeUpdateNode)], { commit: 3 })
+  await m.after(DISK_MS, 'MsgAppResp 3', 'apply 3')
+})

@@ -1,6 +1,7 @@
 // Starting and stopping, and what the rest of the member learns about the leader.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ConfChangeType } from '@etcd-ts/raft'
 import { DISK_MS, ScriptedLoop, entry } from '../testing/scripted-loop.ts'
 
 const leaderLines = ({ logged }: ScriptedLoop): string[] => logged.filter((line) => /^\w+ leader$/.test(line))
@@ -183,4 +184,17 @@ test('a member that has lost entries rejects the append of an etcd 3.6 leader on
     m.append([], { index: 5, logTerm: 1 })
     await m.after(500, ...responses)
   }
+})
+
+test('the time before its start does not make the first heartbeat of a leader late', async () => {
+  const m = new ScriptedLoop({ voters: [1n] })
+  m.raft.changeMembership({ type: ConfChangeType.ConfChangeAddLearnerNode, nodeId: 2n })
+  await m.after(500)
+  assert.ok((await m.start().skip(100)).includes('MsgHeartbeat'))
+  assert.equal(m.metrics.server.heartbeatSendFailures, 0)
+})
+
+test('a member that knows no other voter yet does not campaign against a leader that it hears', async () => {
+  const m = await ScriptedLoop.follower({ voters: [1n] })
+  assert.deepEqual([m.loop.leader, m.loop.term], [2n, 1])
 })

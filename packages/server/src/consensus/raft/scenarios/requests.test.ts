@@ -244,3 +244,44 @@ test('a tracer sees each read, and learns when entries are durable', async () =>
   m.append([entry(1)])
   await m.after(DISK_MS, 'traced read', 'MsgReadIndex', 'traced sync', 'MsgAppResp 1')
 })
+
+test('the WAL counts as hung only beyond both limits: 32 MiB and the request timeout', async (t) => {
+  const m = await ScriptedLoop.follower()
+  let unwrittenBytes = BACKLOG_BYTES + 1
+  t.mock.getter(m.wal, 'unwrittenBytes', () => unwrittenBytes)
+  m.sync = { latencyMs: 5000 }
+  m.append([entry(1)])
+  await m.after(700)
+  assert.equal(m.loop.isStalled, false)
+  await m.after(1)
+  assert.equal(m.loop.isStalled, true)
+  unwrittenBytes--
+  assert.equal(m.loop.isStalled, false)
+})
+
+test('a membership change does not wait once the previous one is applied', async () => {
+  const m = await ScriptedLoop.leader()
+  for (const index of [2, 3]) {
+    m.propose(update)
+    await m.after(2 * DISK_MS, `MsgApp [${index}]`)
+    m.receive('MsgAppResp', { index })
+    await m.after(0, 'MsgApp []', `apply ${index}`)
+  }
+})
+
+test('a read that arrives together with a new leader takes one round', async () => {
+  const m = await ScriptedLoop.follower()
+  m.read()
+  m.receive('MsgHeartbeat', { from: 3n, term: 2 })
+  await m.after(0, 'MsgHeartbeatResp to 3', 'MsgReadIndex to 3')
+})
+
+test('a proposal that has timed out in the queue is not tried again', async (t) => {
+  const m = await ScriptedLoop.follower()
+  const { mock } = t.mock.method(m.parts.transport, 'isCongested', () => true)
+  m.propose()
+  await m.after(800, 'proposal fails: timeout')
+  mock.resetCalls()
+  await m.after(100)
+  assert.equal(mock.callCount(), 0)
+})
