@@ -125,7 +125,8 @@ async function row(title, measure) {
   const columns = []
   for (let round = 0; round < rounds; round++) {
     const scope = new ManualScope()
-    const durations = await measure(scope).finally(() => scope.end())
+    const durations = await measure(scope)
+    await scope.end()
     console.error(`${title}: ${durations.map(Math.round).join(', ')} ms`)
     for (const [i, ms] of durations.entries()) (columns[i] ??= []).push(ms)
   }

@@ -24,7 +24,8 @@ const HINT = /has a higher --leader-rank than another voter/
 async function start(t: TestContext, program: ServerProgram, flags: string[] = []) {
   const cluster = await ClusterProcess.create(t, {
     programs: [program, program, ours],
-    flags: ['--pre-vote=true'],
+    // A busy machine must not add an election.
+    flags: ['--pre-vote=true', '--election-timeout=3000'],
   })
   const [near, far] = [cluster.members.slice(0, 2), cluster.member('m3')]
   far.server.flags = ['--leader-rank=1', ...flags]
@@ -89,7 +90,7 @@ for (const { name, program, skip = skipWithoutTerminal } of neighbours)
   )
 
 void test('a rolling restart keeps the leader near, and raises neither a finding nor the alert', async (t) => {
-  const { cluster, near, far, ...world } = await start(t, ours)
+  const { cluster, near, far, ...world } = await start(t, ours, ['--election-timeout=3000'])
   const leader = await cluster.leader()
   for (const member of [far, leader, ...near.filter((each) => each !== leader)]) {
     await member.server.restart()

@@ -17,7 +17,7 @@ export const moveLeader: Command = {
 }
 
 async function run(invocation: Invocation): Promise<void> {
-  const { args, io, hints } = invocation
+  const { args, flags, io, hints } = invocation
   const [text] = args
   if (text === undefined || args.length > 1) throw badArguments('move-leader command needs 1 argument')
   const targetID = memberIdOf(text)
@@ -35,7 +35,8 @@ async function run(invocation: Invocation): Promise<void> {
       ...messageViews(MoveLeaderResponse, response),
       simple: () => `Leadership transferred from ${hex(memberId)} to ${hex(targetID)}\n`,
     })
-    if (hints !== undefined && (await hasLowerRankedVoter(client, endpoint, targetID)))
+    const timeoutMs = flags.changed('command-timeout') ? session.timeoutMs : undefined
+    if (hints !== undefined && (await hasLowerRankedVoter(client, endpoint, targetID, timeoutMs)))
       hints.printText(MOVE_IS_TEMPORARY)
     return
   }

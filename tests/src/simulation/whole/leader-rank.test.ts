@@ -61,7 +61,7 @@ async function start(t: TestContext, ranks = [0, 0, 1], flags: string[] = []) {
       await cluster.pass(1000 * checks - 1200)
       assert.equal(cluster.leader?.name, node.name)
       await cluster.pass(2500)
-      assert.notEqual(cluster.leader!.name, node.name)
+      assert.ok(cluster.isOne() && !node.loop.isLeader)
     },
   }
 }
