@@ -121,6 +121,13 @@ export class ClusterSimulation {
     const using = this.useFor(ms, bursts)
     await disturb(cluster, ms, { features, paceMs })
     await cluster.settle('the last call', using)
+    // Healing does not end a fault of `slowEntries`, and at this pace it would outlast the recovery.
+    if (features.has('leaderRanks') && features.has('slowEntries'))
+      await cluster.until(
+        'the end of the held entries',
+        () => cluster.serving.every(({ loop }) => !loop.isApplying),
+        10 * ms,
+      )
   }
 
   /** Sends `times` writes through the leader. */
