@@ -10,15 +10,4 @@
  */
 
 /** @type {readonly Exception[]} */
-export const exceptions = [
-  {
-    file: 'new-client/ctl/ctl-doctor.test.ts',
-    test: 'etcdctl doctor > members with different values, and comparisons that cannot be made',
-    reason: 'doctor exited with 2, as for an unreachable cluster, if it only could not make a comparison',
-  },
-  {
-    file: 'new-client/etcd/recipes.test.ts',
-    test: 'recipes on etcd-ts > a consumer that is far behind merges its commits, and resumes exactly',
-    reason: 'merged commits made a killed consumer repeat hundreds of messages, so each message is committed',
-  },
-]
+export const exceptions = []
