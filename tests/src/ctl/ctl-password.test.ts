@@ -49,6 +49,15 @@ void test('a password that is typed at a terminal is not shown', { skip }, async
   assert.equal(stdout, 'Password: \r\nOK\r\n')
 })
 
+void test('Ctrl-C at the prompt cancels the command, even if Enter arrives with it', { skip }, async (t) => {
+  const { endpoint } = await ServerProcess.start(t)
+  const command = [...ourCtlCommand(), `--endpoints=${endpoint}`, '--user=root', 'put', 'key', 'value']
+  const typed = ['1', 'Password: ', 'secret\x03\r']
+  const { stdout } = spawnSync(python!, ['-c', TYPIST, ...typed, ...command], { encoding: 'utf8' })
+  assert.equal(stdout, 'Password: ')
+  assert.equal(await runWell(ourCtlCommand(), `--endpoints=${endpoint}`, 'get', 'key'), '')
+})
+
 void test('a user of the command line may also ask for all members', async (t) => {
   const { endpoint } = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS] })
   const grpc = new GrpcClient(endpoint)

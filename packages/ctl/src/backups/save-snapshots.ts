@@ -6,6 +6,7 @@ import { systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
+import { statusOutput } from '../process/io.ts'
 import type { Keeping } from './keeping.ts'
 import { hashOfMember } from './member-hash.ts'
 import { catchUp } from './progress.ts'
@@ -30,7 +31,7 @@ export async function saveSnapshots(keeping: Keeping): Promise<void> {
       // Expired files may be what leaves no room for the snapshot.
       await backups.thin(keepMs)
       const path = await saveSnapshot(keeping, endpoint)
-      io.out(`Snapshot saved at ${path}\n`)
+      statusOutput(io).out(`Snapshot saved at ${path}\n`)
       await backups.thin(keepMs)
     } catch (error) {
       if (signal.aborted) return

@@ -3,7 +3,7 @@ import { ApiError, bytesOf } from '@etcd-ts/api'
 import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { firstAborted, interruption, unlessInterrupted } from '../process/interruption.ts'
-import type { Io } from '../process/io.ts'
+import { type Io, statusOutput } from '../process/io.ts'
 import { display } from '../output/display.ts'
 import { openSession, type Session } from '../connection/session.ts'
 import { contend, revokeAfter } from './contend.ts'
@@ -67,7 +67,8 @@ async function campaign(
     await election.campaign(proposal, { signal: interrupted })
     return { candidate, election }
   })
-  display(io, session.format, rangeViews(await client.kv.range({ key: election.key }), session))
+  const response = await client.kv.range({ key: election.key })
+  display(statusOutput(io), session.format, rangeViews(response, session))
   if ((await firstAborted([interrupted, candidate.lost])) === candidate.lost) {
     throw new ExitError(ExitCode.Error, 'elect: session expired')
   }

@@ -10,6 +10,7 @@ import { messageJson, textJson } from '../output/json.ts'
 import { hexLease } from '../output/lease-id.ts'
 import type { Style } from '../output/style.ts'
 import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
+import { statusOutput } from '../process/io.ts'
 import { parseLeaseId } from './lease-argument.ts'
 
 const { LeaseRevokeResponse, ResponseHeader } = etcdserverpb
@@ -133,13 +134,14 @@ const keepAlive = clientCommand({
   flags: [{ name: 'once', type: 'bool', usage: 'renew the lease once, then exit' }],
   parse: ({ args }) => leaseIdOf(args, 'lease keep-alive command needs lease ID as argument'),
   async call({ client, session, flags, io }, leaseId) {
+    const output = statusOutput(io)
     const show = ({ header, ID, TTL }: Renewal): void => {
       const views = leaseViews(header, session.style, {
         simple: `lease ${hexLease(ID)} keepalived with TTL(${TTL})\n`,
         json: `"ID":${ID},"TTL":${TTL}`,
         fields: leaseField('ID', ID, session.style) + fieldLine('TTL', TTL),
       })
-      display(io, session.format, views)
+      display(output, session.format, views)
     }
     if (flags.bool('once')) {
       show(await orBadConnection(client.lease.keepAliveOnce(leaseId)))
@@ -150,7 +152,7 @@ const keepAlive = clientCommand({
     if (!isGone && !(error instanceof LeaseExpiredError)) {
       throw new ExitError(ExitCode.BadConnection, callErrorText(error), { cause: error })
     }
-    if (session.format === 'simple') io.out(`lease ${hexLease(leaseId)} expired or revoked.\n`)
+    if (session.format === 'simple') output.out(`lease ${hexLease(leaseId)} expired or revoked.\n`)
   },
 })
 

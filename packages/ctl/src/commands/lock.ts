@@ -4,6 +4,7 @@ import { runProgram } from '../process/run-program.ts'
 import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { firstAborted, interruption, unlessInterrupted } from '../process/interruption.ts'
+import { statusOutput } from '../process/io.ts'
 import { type Views, display, messageViews } from '../output/display.ts'
 import { pairLines } from '../output/pairs.ts'
 import { openSession, type Session } from '../connection/session.ts'
@@ -74,7 +75,7 @@ async function run(invocation: Invocation): Promise<void> {
   }
   const response = await client.kv.range({ key: mutex.key })
   if (response.kvs.length === 0) throw new ExitError(ExitCode.Error, 'lock lost on init')
-  display(io, session.format, rangeViews(response, session))
+  display(statusOutput(io), session.format, rangeViews(response, session))
   if ((await firstAborted([interrupted, holder.lost])) === holder.lost) {
     throw new ExitError(ExitCode.Error, 'session expired')
   }

@@ -5,7 +5,7 @@ import type { Command, Invocation } from '../cli/command.ts'
 import { CommandLines } from './command-lines.ts'
 import { FlagSet } from '../cli/flags.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
-import type { Io } from '../process/io.ts'
+import { type Io, type StandardOutput, statusOutput } from '../process/io.ts'
 import { display } from '../output/display.ts'
 import { eventFields, eventLines, eventsJson, typeName } from '../output/events.ts'
 import { headerFields } from '../output/fields.ts'
@@ -148,10 +148,11 @@ function parseLine(flags: FlagSet, words: readonly string[]): string[] {
 
 /** Prints each event and runs the command for it. @returns the error that canceled the watch @throws ExitError */
 async function follow(watcher: Watcher, { program }: WatchWords, session: Session, io: Io): Promise<unknown> {
+  const output = program.length > 0 ? statusOutput(io) : io
   try {
     for await (const response of watcher) {
-      if (response.events.length === 0) io.out(`progress notify: ${response.header?.revision ?? 0}\n`)
-      show(response, session, io)
+      if (response.events.length === 0) output.out(`progress notify: ${response.header?.revision ?? 0}\n`)
+      show(response, session, output)
       if (program.length > 0) await runOnEach(response, program, io)
       // Apply backpressure if stdout is read slowly.
       await io.flush()
@@ -160,12 +161,16 @@ async function follow(watcher: Watcher, { program }: WatchWords, session: Sessio
   } catch (error) {
     if (error instanceof ExitError) throw error
     io.err(`watch was canceled (${endText(error)})\n`)
-    showEnd(error, session, io)
+    showEnd(error, session, output)
     return error
   }
 }
 
-function show(response: etcdserverpb.WatchResponse, { format, hex, style }: Session, io: Io): void {
+function show(
+  response: etcdserverpb.WatchResponse,
+  { format, hex, style }: Session,
+  io: StandardOutput,
+): void {
   const { header, events } = response
   display(io, format, {
     simple: () => Buffer.concat(events.map((event) => eventLines(event, hex))),
@@ -181,7 +186,7 @@ function endText(error: unknown): string {
 }
 
 /** Prints the cancellation as a watch response, as etcdctl does. */
-function showEnd(error: unknown, session: Session, io: Io): void {
+function showEnd(error: unknown, session: Session, io: StandardOutput): void {
   const { compactRevision, header } = error instanceof CompactedError ? error : {}
   const end = WatchResponse.create({ header, compactRevision, canceled: true })
   display(io, session.format, {

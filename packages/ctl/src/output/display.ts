@@ -1,6 +1,6 @@
 import { type AnyCodec, bytesOf, type etcdserverpb } from '@etcd-ts/api'
 import { ExitCode, ExitError } from '../process/exit.ts'
-import type { Io } from '../process/io.ts'
+import type { StandardOutput } from '../process/io.ts'
 import { messageJson } from './json.ts'
 import { headerFields } from './fields.ts'
 import type { Style, TextFlags } from './style.ts'
@@ -26,7 +26,7 @@ export function checkFormat(format: Format, views: Views): NonNullable<Views[For
 }
 
 /** Prints the response in `format`. @throws ExitError if the command does not support it */
-export function display(io: Io, format: Format, views: Views): void {
+export function display(io: StandardOutput, format: Format, views: Views): void {
   const text = checkFormat(format, views)()
   if (text.length > 0) io.out(text)
 }

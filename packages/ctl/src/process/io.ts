@@ -1,11 +1,16 @@
+export interface StandardOutput {
+  /** @throws Error if the write fails, as on a full disk or a terminal that has been closed */
+  out(chunk: string | Uint8Array): void
+}
+
 /** The input, output and environment of a command. Tests pass their own. */
-export interface Io {
+export interface Io extends StandardOutput {
   /** The program name, used in log lines. */
   readonly program: string
   readonly env: Readonly<Record<string, string | undefined>>
   /** Whether standard error is a terminal. */
   readonly errIsTerminal: boolean
-  out(chunk: string | Uint8Array): void
+  /** Drops the text if the write fails. */
   err(text: string): void
   /** Resolves when all output has been written. */
   flush(): Promise<void>
@@ -14,4 +19,20 @@ export interface Io {
   readLine(): Promise<string | undefined>
   /** Prints `prompt`, by default to standard output, and reads a trimmed line. A terminal does not echo it. */
   readSecret(prompt: string, stream?: 'out' | 'err'): Promise<string>
+}
+
+/**
+ * For the output of a command that runs for another purpose, such as holding a lease. As in etcd, it drops what it cannot write, so
+ * that a logout or a full log disk does not end that command.
+ */
+export function statusOutput(io: StandardOutput): StandardOutput {
+  return {
+    out(chunk) {
+      try {
+        io.out(chunk)
+      } catch {
+        // The next write may succeed again.
+      }
+    },
+  }
 }

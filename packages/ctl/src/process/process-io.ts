@@ -25,7 +25,11 @@ export class ProcessIo implements Io {
   }
 
   err(text: string): void {
-    this.#stderr.write(text)
+    try {
+      this.#stderr.write(text)
+    } catch {
+      // There is nowhere to report this, and a log must not stop a command.
+    }
   }
 
   async flush(): Promise<void> {
@@ -147,7 +151,8 @@ async function readKeys(): Promise<string> {
     if (chunk === undefined) return typed
     for (const key of textOf(chunk)) {
       if (key === '\r' || key === '\n' || key === '\x04') return typed
-      if (key === '\x03') process.kill(process.pid, 'SIGINT')
+      // The listener of a real signal would run later, after an Enter that follows has let the command start.
+      if (key === '\x03') process.emit('SIGINT', 'SIGINT')
       else typed = key === '\x7f' || key === '\b' ? typed.slice(0, -1) : typed + key
     }
   }
