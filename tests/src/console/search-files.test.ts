@@ -124,4 +124,8 @@ test('a prefix without keys offers to find its text anywhere in a key', { skip }
   await page.getByRole('treeitem', { name: '/config/color' }).waitFor()
   assert.equal(await page.getByRole('searchbox').inputValue(), '')
   assert.equal(await page.getByLabel('Key contains').inputValue(), 'color')
+  await page.keyboard.press('ControlOrMeta+a')
+  await page.keyboard.type('size')
+  await page.keyboard.press('Enter')
+  await page.getByRole('treeitem', { name: '/config/size' }).waitFor()
 })

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { prefix } from '@etcd-ts/client/web'
 import { live } from '../../feed/live.ts'
@@ -27,6 +27,11 @@ export function SearchPane({ start, substring, selected }: SearchPaneProps): VNo
     substring === '' ? undefined : access && new KeySearch('', criteria, access.read),
   )
   useEffect(() => () => search?.stop(), [search])
+  const inKey = useRef<HTMLInputElement>(null)
+  // The button that offered this search has disappeared, and `autofocus` works only once per page.
+  useLayoutEffect(() => {
+    if (substring !== '') inKey.current?.focus()
+  }, [substring])
   const seek = (more: Partial<Criteria>): void => setCriteria({ ...criteria, ...more })
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
@@ -38,6 +43,7 @@ export function SearchPane({ start, substring, selected }: SearchPaneProps): VNo
         <label>
           {words.keyContains}
           <input
+            ref={inKey}
             value={criteria.inKey}
             autofocus
             autocomplete="off"

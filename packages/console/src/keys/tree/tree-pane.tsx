@@ -36,8 +36,6 @@ export function TreePane({ children }: { readonly children: ComponentChildren })
   const findAnywhere = (): void => {
     go({ ...keysRoute(), find: undefined }, { replace: true })
     setSubstring(find)
-    // The button disappears, and would take the focus along.
-    search.current?.focus()
   }
   const tree = useTree(live.value, useDebounced(find))
   const isReady = tree?.isReady.value === true
