@@ -1,7 +1,7 @@
 apiVersion: v2
 name: etcd-ts
 description: A cluster of etcd-ts, the etcd-compatible key-value store
-version: 1.0.0-rc.2
-appVersion: 1.0.0-rc.2
+version: 1.0.0-rc.3
+appVersion: 1.0.0-rc.3
 # Earlier releases keep the volumes of removed members.
 kubeVersion: '>=1.27.0-0'
