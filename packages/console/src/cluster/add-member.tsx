@@ -10,7 +10,7 @@ import { commandTarget, request } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { readCluster } from './cluster.ts'
 import type { MemberView } from './member-views.ts'
-import { quorumAfter } from './quorum.ts'
+import { QuorumNote } from './quorum-note.tsx'
 
 export function AddMember({ members }: { readonly members: readonly MemberView[] }): VNode {
   const [startCommand, setStartCommand] = useState('')
@@ -84,7 +84,7 @@ function AddMemberDialog({ members, onAdded, onEnd }: AddMemberDialogProps): VNo
         />
         {words.asLearner}
       </label>
-      <p>{words.quorum(quorumAfter(members, { adds: isLearner ? 'learner' : 'voter' }))}</p>
+      <QuorumNote members={members} change={{ adds: isLearner ? 'learner' : 'voter' }} />
     </ConfirmDialog>
   )
 }

@@ -7,7 +7,7 @@ import { commandTarget, request } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { readCluster } from './cluster.ts'
 import type { MemberView } from './member-views.ts'
-import { quorumAfter } from './quorum.ts'
+import { QuorumNote } from './quorum-note.tsx'
 
 /** `promote` makes a learner a voter. `lead` transfers leadership to the member. */
 export type MemberAction = 'promote' | 'lead' | 'remove'
@@ -44,7 +44,7 @@ export function MemberActionDialog({ action, member, members, onEnd }: MemberAct
       onEnd={onEnd}
     >
       <p>{words.memberActionEffects[action]}</p>
-      {action !== 'lead' && <p>{words.quorum(quorumAfter(members, change))}</p>}
+      {action !== 'lead' && <QuorumNote members={members} change={change} />}
     </ConfirmDialog>
   )
 }

@@ -38,6 +38,9 @@ const PURPOSES: Readonly<Record<Exclude<Remedy['purpose'], 'compact'>, string>> 
   updatePeerUrls: 'Otherwise, store the URL from its --initial-advertise-peer-urls:',
 }
 
+const SAME_SITE =
+  'If the voters span sites, replace it promptly and at the same site: a site with a majority can lose acknowledged writes.'
+
 const EVIDENCE = {
   revision: 'They have different revisions after the same log entries',
   hash: 'They have different hashes at the same revision',
@@ -46,6 +49,7 @@ const EVIDENCE = {
 
 /** The lines above a command: what it does, and what it destroys. */
 export function purposeText({ purpose, args, keptRevisions = 0 }: Remedy): string[] {
+  if (purpose === 'removeLost') return [SAME_SITE, PURPOSES[purpose]]
   if (purpose !== 'compact') return [PURPOSES[purpose]]
   const warning = [
     'A compaction permanently discards old values and deleted keys; current values stay.',

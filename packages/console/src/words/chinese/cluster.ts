@@ -318,6 +318,8 @@ export const cluster: typeof english = {
     lead: 'Leader 将切换到该成员。写入会短暂停顿，但不会丢失。',
     remove: '该成员将自动退出，其数据无法再使用，只能作为新成员重新加入。',
   },
+  unequalSites:
+    '如果两个站点各有一半投票成员，此变更之后，站点故障可能丢失已确认的写入。请尽快使两边的数量恢复相等。',
   quorum: ({ voters, needed, spare }) => {
     const rule = `变更后共有 ${voters} 个投票成员，法定人数（quorum）为 ${needed}。`
     if (spare < 0) return `${rule}在线成员不足，集群将不可用。`

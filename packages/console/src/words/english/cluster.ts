@@ -351,6 +351,8 @@ export const cluster = {
     lead: 'Leadership is transferred to this member. Writes pause briefly, and none are lost.',
     remove: 'The member shuts down, and its data cannot be reused. It can rejoin only as a new member.',
   },
+  unequalSites:
+    'If each of two sites has half of the voting members, this change lets a site lose acknowledged writes. Make the halves equal again promptly.',
   quorum: ({ voters, needed, spare }: { voters: number; needed: number; spare: number }) => {
     const rule = `The quorum will be ${needed} of ${voters} voting ${voters === 1 ? 'member' : 'members'}.`
     if (spare < 0) return `${rule} Too few are reachable, so the cluster would become unavailable.`

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { systemDisk } from '@etcd-ts/platform'
 import { SeededRandom, SimDisk, makeTempDir } from '@etcd-ts/testkit'
 import { silentLogger } from '../../common/log/index.ts'
-import { releaseOf } from '../../transport/peer/compatibility.ts'
+import { ownHeaders, releaseOf } from '../../transport/peer/compatibility.ts'
 import { Cluster } from './cluster.ts'
 import { PeerReleases } from './peer-releases.ts'
 
@@ -34,4 +34,13 @@ void test('a peer accepts rows only if its latest connection says so', async (t)
   assert.deepEqual(accepted, [false, true, false, true, false, true])
   await releases.saved
   assert.equal(new PeerReleases(parts).releaseOf(2n)?.acceptsRows, undefined)
+})
+
+void test('only a member with a rank sends its header', () => {
+  const versions = { serverVersion: '3.7.4', minClusterVersion: '3.0.0' }
+  const local = { ...versions, memberId: 1n, clusterId: 7n, advertisePeerUrls: [] }
+  assert.deepEqual(
+    [0, 2].map((leaderRank) => ownHeaders({ ...local, leaderRank })['X-Etcd-Ts-Rank']),
+    [undefined, '2'],
+  )
 })
