@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import { eventually, findProgram, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
+import { eventually, findProgram, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
 import { Guide, type Step, agrees } from './guide-transcripts.ts'
 import { GuideWorld, type Shell } from './guide-world.ts'
 
@@ -86,27 +86,32 @@ void describe('guides', () => {
     ? false
     : (skipWithout(findProgram('curl') && findProgram('bash'), 'curl or bash') ?? false)
   for (const { name, english, chinese } of pages)
-    void test(`every step of ${name} does what it shows`, { skip }, async (t) => {
-      const world = await GuideWorld.create(t)
-      const replay = new Replay(world)
-      if (english === v2.english) await replay.prepareSecond(english.steps.filter(({ block }) => block === 0))
-      const outputs = await replay.run(english.steps)
-      if (rewrites) {
-        for (const guide of [english, chinese]) {
-          guide.rewrite(
-            new Map(
-              [...outputs].map(([step, output]) => [guide.steps[english.steps.indexOf(step)]!, output]),
-            ),
-          )
+    void test(
+      `every step of ${name} does what it shows`,
+      { skip, ...tier('long', english === v2.english && !rewrites) },
+      async (t) => {
+        const world = await GuideWorld.create(t)
+        const replay = new Replay(world)
+        if (english === v2.english)
+          await replay.prepareSecond(english.steps.filter(({ block }) => block === 0))
+        const outputs = await replay.run(english.steps)
+        if (rewrites) {
+          for (const guide of [english, chinese]) {
+            guide.rewrite(
+              new Map(
+                [...outputs].map(([step, output]) => [guide.steps[english.steps.indexOf(step)]!, output]),
+              ),
+            )
+          }
         }
-      }
-      const failures = [...outputs].map(([{ line, command, output: expected }, output]) =>
-        [`${english.path}:${line}: ${command}`, '--- expected', ...expected, '--- actual', ...output].join(
-          '\n',
-        ),
-      )
-      assert.equal(failures.length, 0, failures.join('\n\n'))
-    })
+        const failures = [...outputs].map(([{ line, command, output: expected }, output]) =>
+          [`${english.path}:${line}: ${command}`, '--- expected', ...expected, '--- actual', ...output].join(
+            '\n',
+          ),
+        )
+        assert.equal(failures.length, 0, failures.join('\n\n'))
+      },
+    )
 })
 
 class Replay {

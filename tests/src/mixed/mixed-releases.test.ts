@@ -56,14 +56,14 @@ const fromOurs: Steps = {
 void describe('migration', { concurrency: 2 }, () => {
   for (const release of etcdReleases) {
     const etcd = findEtcd(release)?.server
-    const options = {
-      skip: skipWithout(etcd, `etcd ${release}`),
-      ...tier('long', release !== etcdReleases.at(-1)),
-    }
     for (const [title, first, steps] of [
       [`a cluster of etcd ${release} moves to etcd-ts and back`, etcd, fromEtcd],
       [`a cluster of etcd-ts moves to etcd ${release}`, ours, fromOurs],
     ] as const) {
+      const options = {
+        skip: skipWithout(etcd, `etcd ${release}`),
+        ...tier('long', release !== etcdReleases.at(-1) || steps === fromOurs),
+      }
       for (const seed of seeds({ ci: 1, local: 1 })) {
         void test(`${title}, seed ${seed}`, options, (t) =>
           underSeed(seed, async () => {

@@ -1,3 +1,4 @@
+// @tier long
 // A member with a small heap survives whatever clients write to the v2 API, and starts again afterwards.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
