@@ -164,7 +164,8 @@ export const cluster: typeof english = {
     previewLeases: '预览将要撤销的租约：',
     promote: '提升 Learner：',
     pruneLeases: '撤销这些租约；仍在使用它们的客户端需要重新创建租约：',
-    removeLost: '仅当该成员无法恢复时，移除它并添加新成员：',
+    removeLost:
+      '仅当该成员无法恢复时，移除它并添加新成员。如果投票成员分布在多个站点，请尽快在同一站点添加，否则站点故障可能丢失已确认的写入：',
     removeVoter: '如需移除一个 Follower：',
     showLoad: '查看负载：',
     showStatus: '查看所有成员的状态：',

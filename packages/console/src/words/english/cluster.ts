@@ -184,7 +184,8 @@ export const cluster = {
     previewLeases: 'Preview the leases to revoke:',
     promote: 'Promote the learner:',
     pruneLeases: 'Revoke them; a client that still uses one needs a new lease:',
-    removeLost: 'Only if the member is lost for good, remove it and add a new one:',
+    removeLost:
+      'Only if the member is lost for good, remove it and add a new one. If the voting members span sites, do that promptly and at the same site, or a site can lose acknowledged writes:',
     removeVoter: 'To remove a follower:',
     showLoad: 'See the load:',
     showStatus: 'See the status of all members:',
