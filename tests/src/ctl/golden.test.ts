@@ -94,9 +94,9 @@ function withLongerLife(cmd: readonly string[]): readonly string[] {
   )
 }
 
-/** Adjusts the TTL in a recorded line to match `withLongerLife`. */
-function withLongerAnswer(answer: string): string {
-  const life = lives.get(/"grant", "(\d)"\]/.exec(answer)?.[1] ?? '')
+/** Adjusts the TTL in a recorded line to match `withLongerLife`. The lease is from that step, or from its case's set-up. */
+function withLongerAnswer(answer: string, { setup = [] }: Case): string {
+  const life = lives.get(/"grant", ?"(\d)"\]/.exec(answer + JSON.stringify(setup))?.[1] ?? '')
   return life === undefined ? answer : answer.replace(/(?<=TTL\()\d/, String(life))
 }
 
@@ -156,14 +156,15 @@ function selectFamily(
   const name = `${family}.jsonl`
   mkdirSync(cases)
   mkdirSync(recorded)
-  const ids = new Set(chosen.map(({ id }) => id))
   const edited = chosen.map((original) =>
     adapt(pair, user === undefined ? original : signedIn(user, original)),
   )
   writeFileSync(join(cases, name), `${edited.join('\n')}\n`)
-  const answers = linesOf(join(recordingsDirectory, recordedIn[family] ?? '3.4.23', name))
-    .filter((text) => ids.has((JSON.parse(text) as { readonly case: string }).case))
-    .map((text) => withLongerAnswer(user === undefined ? text : afterUsers(text)))
+  const answers = linesOf(join(recordingsDirectory, recordedIn[family] ?? '3.4.23', name)).flatMap((text) => {
+    const recording = JSON.parse(text) as { readonly case: string }
+    const original = chosen.find(({ id }) => id === recording.case)
+    return original ? withLongerAnswer(user === undefined ? text : afterUsers(text), original) : []
+  })
   writeFileSync(join(recorded, name), `${answers.join('\n')}\n`)
   return { cases, recorded, count: answers.length }
 }
