@@ -125,17 +125,25 @@ onServers('contention', ({ program, storeFor }) => {
   void test('an update that is canceled while it waits for its turn writes nothing', async (t) => {
     const store = storeFor(t).at('', json<number>())
     const abort = new AbortController()
-    const cancelSoon = (): number => {
-      setImmediate(() => abort.abort())
-      return 0
+    let first: Promise<unknown> | undefined
+    // A turn expires after a second, so no I/O and no timer may come between the start of the first turn and the cancellation.
+    const cancelWhileWaiting = async (): Promise<number> => {
+      await new Promise((resolve) => {
+        first = store.update('n', () => {
+          process.nextTick(resolve)
+          return 1
+        })
+      })
+      process.nextTick(() => abort.abort())
+      return 2
     }
-    const { value } = await updateAround(store, () =>
-      assert.rejects(store.update('n', cancelSoon, { signal: abort.signal }), {
-        reason: 'contextCanceled',
-        outcome: 'failed',
-      }),
-    )
-    assert.equal(value, 11)
+    await assert.rejects(store.update('n', cancelWhileWaiting, { signal: abort.signal }), {
+      reason: 'contextCanceled',
+      outcome: 'failed',
+    })
+    await first
+    const { value, version } = await store.get('n')
+    assert.deepEqual({ value, version }, { value: 1, version: 1 })
   })
 
   void test('transact commits only while its claim is held, and does not retry once it is lost', async (t) => {
