@@ -185,6 +185,7 @@ export class Caller {
       deadlineAtMs,
       failures: 0,
       authRetry: undefined,
+      rejectedBy: undefined,
       onNotServing: movable && isRead(method.path, request) ? leaveNow : undefined,
     }
     for (;;) {
@@ -233,6 +234,8 @@ export class Caller {
       mayFailOver(error, call.idempotence) || (this.#quorum > 1 && (isFromLearner(failure) || mayFindRoom))
     if (!this.retries || call.failures >= call.attemptsMax || !isRetryable) throw failure
     call.retryPolicy.record?.(failure)
+    // Other calls advance the round robin too, so it could lead every attempt to the same full disk.
+    if (mayFindRoom && error.authority !== undefined) (call.rejectedBy ??= []).push(error.authority)
     // Fail over without delay until a majority of the endpoints has been tried.
     if (call.failures % this.#quorum === 0) await this.#pause(this.#remaining(call))
   }
@@ -297,7 +300,12 @@ export class Caller {
 
   /** Hot path: assigns properties one by one, which is cheaper than conditional spreads. */
   #transportOptions(
-    { signal, requireLeader, onNotServing }: Pick<Call, 'onNotServing' | 'signal' | 'requireLeader'>,
+    {
+      signal,
+      requireLeader,
+      onNotServing,
+      rejectedBy,
+    }: Pick<Call, 'onNotServing' | 'signal' | 'requireLeader' | 'rejectedBy'>,
     movable: boolean,
     deadlineMs = Infinity,
   ): TransportOptions {
@@ -307,6 +315,7 @@ export class Caller {
     const metadata = this.#metadataFor(requireLeader)
     if (metadata !== undefined) options.metadata = metadata
     if (signal !== undefined) options.signal = signal
+    if (rejectedBy !== undefined) options.rejectedBy = rejectedBy
     if (deadlineMs < Infinity) options.deadlineMs = deadlineMs
     return options
   }
@@ -354,6 +363,7 @@ interface Call {
   readonly onNotServing: TransportOptions['onNotServing']
   failures: number
   authRetry: AuthRetry | undefined
+  rejectedBy?: string[] | undefined
 }
 
 function mayFailOver(error: GrpcError, idempotence: Idempotence): boolean {

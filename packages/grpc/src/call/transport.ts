@@ -25,6 +25,8 @@ export interface CallOptions {
   readonly onNotServing?: ((leave: () => void) => void) | undefined
   /** Called with the `host:port` that a transport with several endpoints has chosen. */
   readonly onEndpoint?: ((endpoint: string) => void) | undefined
+  /** The `host:port` of each endpoint that has rejected this unary call. A transport may prefer the others. */
+  readonly rejectedBy?: readonly string[]
 }
 
 /** Makes calls without retrying. An error's `unprocessed` flag tells the caller when a retry is safe. */

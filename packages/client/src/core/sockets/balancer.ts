@@ -38,6 +38,8 @@ const BACKOFF_MAX_MS = 3_000
 const BACKOFF_FACTOR = 1.6
 /** An endpoint that its user avoids comes after those that do not serve, and before silent ones. See `Health.penalty`. */
 const AVOIDED_PENALTY = 2.5
+/** Added for an endpoint that has rejected the call. It only decides between endpoints whose other penalties are equal. */
+const REJECTED_PENALTY = 0.25
 const PROBE_TIMEOUT_MS = 2_000
 /**
  * A call without a timeout logs a warning after it has waited this long for a connection. A program with a wrong
@@ -178,9 +180,11 @@ export class Balancer {
 
   /**
    * Returns the next connected client, or undefined if there is none. Also dials the endpoints that are disconnected.
+   *
+   * @param rejectedBy the authorities of the endpoints that have rejected the call
    */
-  ready(): GrpcClient | undefined {
-    const client = this.#nextConnected()
+  ready(rejectedBy?: readonly string[]): GrpcClient | undefined {
+    const client = this.#nextConnected(rejectedBy)
     this.#dialMissing()
     if (client !== undefined) this.#healthChecks?.start()
     return client
@@ -191,8 +195,8 @@ export class Balancer {
    *
    * @throws GrpcError DeadlineExceeded after `timeoutMs`; Cancelled if `signal` aborts
    */
-  pick(timeoutMs: number, signal?: AbortSignal): Promise<GrpcClient> {
-    const ready = this.ready()
+  pick(timeoutMs: number, signal?: AbortSignal, rejectedBy?: readonly string[]): Promise<GrpcClient> {
+    const ready = this.ready(rejectedBy)
     if (ready && timeoutMs > 0) return Promise.resolve(ready)
     return new Promise((resolve, reject) => {
       const fail = (code: Code, text: string): void => {
@@ -253,13 +257,14 @@ export class Balancer {
     return avoidedUntilMs !== undefined && this.#clock.monotonicMs() < avoidedUntilMs
   }
 
-  #nextConnected(): GrpcClient | undefined {
+  #nextConnected(rejectedBy?: readonly string[]): GrpcClient | undefined {
     let chosen: number | undefined
     let lowest = Infinity
     for (let i = 0; i < this.#links.length && lowest > 0; i++) {
       const at = (this.#next + i) % this.#links.length
       const link = this.#links[at]!
-      const penalty = Math.max(link.health.penalty, this.#isAvoided(link) ? AVOIDED_PENALTY : 0)
+      let penalty = Math.max(link.health.penalty, this.#isAvoided(link) ? AVOIDED_PENALTY : 0)
+      if (rejectedBy?.includes(link.client.authority) === true) penalty += REJECTED_PENALTY
       if (!link.client.connected || penalty >= lowest) continue
       chosen = at
       lowest = penalty

@@ -332,6 +332,19 @@ for (const trouble of ['steppedAside', 'diskFull'] as const)
     while (!scene.membersOf('put').includes(0)) await client.kv.put({ key: Uint8Array.of(1) })
   })
 
+void test('a write finds the member that has room while other calls advance the round robin', async (t) => {
+  const scene = await Scene.start(t, 3)
+  scene.troubles.set(0, 'diskFull').set(1, 'diskFull')
+  const client = Client.create({ endpoints: scene.endpoints })
+  t.after(() => client.close())
+  const key = Uint8Array.of(1)
+  while (new Set(scene.membersOf('range')).size < 3) await client.kv.range({ key })
+  await Promise.all(Array.from({ length: 300 }, () => client.kv.put({ key })))
+
+  scene.troubles.set(2, 'diskFull')
+  await assert.rejects(client.kv.put({ key }), /the disk of member/)
+})
+
 void test('an idle watch leaves a silent member within two seconds', async (t) => {
   const scene = await Scene.start(t, 2)
   await scene.etcd.watch('a').ready

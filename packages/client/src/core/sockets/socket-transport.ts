@@ -29,7 +29,7 @@ export class SocketTransport implements Transport {
 
   unary(path: string, request: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     if (options.signal !== undefined) allowListeners(options.signal)
-    const client = callChannel.hasSubscribers ? undefined : this.#balancer.ready()
+    const client = callChannel.hasSubscribers ? undefined : this.#balancer.ready(options.rejectedBy)
     if (client === undefined) return this.#unary(path, request, options)
     options.onEndpoint?.(client.authority)
     return client.unary(path, request, options)
@@ -39,7 +39,7 @@ export class SocketTransport implements Transport {
   async #unary(path: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
     const { deadlineMs = Infinity, signal } = options
     const startMs = this.#clock.monotonicMs()
-    const client = await this.#balancer.pick(deadlineMs, signal)
+    const client = await this.#balancer.pick(deadlineMs, signal, options.rejectedBy)
     const spentMs = this.#clock.monotonicMs() - startMs
     const left = deadlineMs === Infinity ? options : { ...options, deadlineMs: deadlineMs - spentMs }
     options.onEndpoint?.(client.authority)
