@@ -235,7 +235,9 @@ export class Caller {
     if (!this.retries || call.failures >= call.attemptsMax || !isRetryable) throw failure
     call.retryPolicy.record?.(failure)
     // Other calls advance the round robin too, so it could lead every attempt to the same full disk.
-    if (mayFindRoom && error.authority !== undefined) (call.rejectedBy ??= []).push(error.authority)
+    if (mayFindRoom) call.rejectedBy ??= new Set()
+    // From then on, any rejection counts. A learner would otherwise get all further attempts.
+    if (error.authority !== undefined) call.rejectedBy?.add(error.authority)
     // Fail over without delay until a majority of the endpoints has been tried.
     if (call.failures % this.#quorum === 0) await this.#pause(this.#remaining(call))
   }
@@ -363,7 +365,7 @@ interface Call {
   readonly onNotServing: TransportOptions['onNotServing']
   failures: number
   authRetry: AuthRetry | undefined
-  rejectedBy?: string[] | undefined
+  rejectedBy?: Set<string> | undefined
 }
 
 function mayFailOver(error: GrpcError, idempotence: Idempotence): boolean {

@@ -26,7 +26,7 @@ export interface CallOptions {
   /** Called with the `host:port` that a transport with several endpoints has chosen. */
   readonly onEndpoint?: ((endpoint: string) => void) | undefined
   /** The `host:port` of each endpoint that has rejected this unary call. A transport may prefer the others. */
-  readonly rejectedBy?: readonly string[]
+  readonly rejectedBy?: ReadonlySet<string>
 }
 
 /** Makes calls without retrying. An error's `unprocessed` flag tells the caller when a retry is safe. */

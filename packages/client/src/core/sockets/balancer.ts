@@ -183,7 +183,7 @@ export class Balancer {
    *
    * @param rejectedBy the authorities of the endpoints that have rejected the call
    */
-  ready(rejectedBy?: readonly string[]): GrpcClient | undefined {
+  ready(rejectedBy?: ReadonlySet<string>): GrpcClient | undefined {
     const client = this.#nextConnected(rejectedBy)
     this.#dialMissing()
     if (client !== undefined) this.#healthChecks?.start()
@@ -195,7 +195,7 @@ export class Balancer {
    *
    * @throws GrpcError DeadlineExceeded after `timeoutMs`; Cancelled if `signal` aborts
    */
-  pick(timeoutMs: number, signal?: AbortSignal, rejectedBy?: readonly string[]): Promise<GrpcClient> {
+  pick(timeoutMs: number, signal?: AbortSignal, rejectedBy?: ReadonlySet<string>): Promise<GrpcClient> {
     const ready = this.ready(rejectedBy)
     if (ready && timeoutMs > 0) return Promise.resolve(ready)
     return new Promise((resolve, reject) => {
@@ -257,14 +257,14 @@ export class Balancer {
     return avoidedUntilMs !== undefined && this.#clock.monotonicMs() < avoidedUntilMs
   }
 
-  #nextConnected(rejectedBy?: readonly string[]): GrpcClient | undefined {
+  #nextConnected(rejectedBy?: ReadonlySet<string>): GrpcClient | undefined {
     let chosen: number | undefined
     let lowest = Infinity
     for (let i = 0; i < this.#links.length && lowest > 0; i++) {
       const at = (this.#next + i) % this.#links.length
       const link = this.#links[at]!
       let penalty = Math.max(link.health.penalty, this.#isAvoided(link) ? AVOIDED_PENALTY : 0)
-      if (rejectedBy?.includes(link.client.authority) === true) penalty += REJECTED_PENALTY
+      if (rejectedBy?.has(link.client.authority) === true) penalty += REJECTED_PENALTY
       if (!link.client.connected || penalty >= lowest) continue
       chosen = at
       lowest = penalty

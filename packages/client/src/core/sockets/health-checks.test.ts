@@ -343,6 +343,9 @@ void test('a write finds the member that has room while other calls advance the 
 
   scene.troubles.set(2, 'diskFull')
   await assert.rejects(client.kv.put({ key }), /the disk of member/)
+  // A member that rejects writes for another reason must not get all further attempts.
+  scene.troubles.set(2, 'steppedAside')
+  await assert.rejects(client.kv.put({ key }), /the disk of member/)
 })
 
 void test('an idle watch leaves a silent member within two seconds', async (t) => {
