@@ -1291,7 +1291,7 @@ interface CallOptions$1 {
   readonly onSilent?: (() => void) | undefined;
   readonly onNotServing?: ((leave: () => void) => void) | undefined;
   readonly onEndpoint?: ((endpoint: string) => void) | undefined;
-  readonly rejectedBy?: readonly string[];
+  readonly rejectedBy?: ReadonlySet<string>;
 }
 interface Transport {
   unary(path: string, request: Uint8Array, options?: CallOptions$1): Promise<Uint8Array>;

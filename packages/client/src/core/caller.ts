@@ -234,9 +234,9 @@ export class Caller {
       mayFailOver(error, call.idempotence) || (this.#quorum > 1 && (isFromLearner(failure) || mayFindRoom))
     if (!this.retries || call.failures >= call.attemptsMax || !isRetryable) throw failure
     call.retryPolicy.record?.(failure)
-    // Other calls advance the round robin too, so it could lead every attempt to the same full disk.
-    if (mayFindRoom) call.rejectedBy ??= new Set()
-    // From then on, any rejection counts. A learner would otherwise get all further attempts.
+    // Other calls advance the round robin too, so it could spend every attempt on members that cannot take the write.
+    if (mayFindRoom || isFromLearner(failure)) call.rejectedBy ??= new Set()
+    // From then on, any rejection counts. A member that has stepped aside would otherwise get all further attempts.
     if (error.authority !== undefined) call.rejectedBy?.add(error.authority)
     // Fail over without delay until a majority of the endpoints has been tried.
     if (call.failures % this.#quorum === 0) await this.#pause(this.#remaining(call))
