@@ -223,6 +223,25 @@ for (const [side, program] of [
       }
     })
 
+    void test('a replay in JSON is not split at the size that gRPC clients accept', async (t) => {
+      const startRevision = (await fill([['other']], 0)) + 1
+      const newest = await fill(
+        Array.from({ length: 50 }, (_, i) => [`huge/${i}`]),
+        100_000,
+      )
+      const watch = new WireWatch(t, server.clientPort, watchRequest('huge', { startRevision }))
+      assert.deepEqual(await watch.responses(50), [[newest, 50]])
+
+      const webSocket = new WebSocket(`ws://127.0.0.1:${server.clientPort}/v3/watch`)
+      freeAfter(t, () => webSocket.terminate())
+      const messages: Buffer[] = []
+      webSocket.on('message', (message: Buffer) => messages.push(message))
+      await once(webSocket, 'open')
+      webSocket.send(createRequest('huge', startRevision))
+      while (messages.length < 2) await once(webSocket, 'message')
+      assert.equal((JSON.parse(messages[1]!.toString()) as JsonResponse).result.events!.length, 50)
+    })
+
     void test('a large response is one WebSocket frame, also while the client sends pings', async (t) => {
       const webSocket = new WebSocket(`ws://127.0.0.1:${server.clientPort}/v3/watch`)
       freeAfter(t, () => webSocket.terminate())

@@ -12,6 +12,8 @@ export interface ResponseReader {
   readonly isReading: boolean
   /** True once the caller has gone. */
   readonly ended: boolean
+  /** True for JSON, whose clients lack gRPC's default limit on the size of a message. */
+  readonly acceptsAnySize?: boolean
 }
 
 /** The `MemoryBudget`, as its part for responses sees it. */
@@ -91,7 +93,8 @@ export class ResponseBudget {
     })
   }
 
-  get #roomBytes(): number {
+  /** What all responses together may take now. */
+  get roomBytes(): number {
     const { limitBytes, heldBytes } = this.#whole
     return Math.min(this.#bytesMax, Math.max(limitBytes * SHARE_MIN, limitBytes - heldBytes))
   }
@@ -99,18 +102,18 @@ export class ResponseBudget {
   /** One response may have any size. It counts only in part, or all others would wait until it has been read. */
   get countedBytes(): number {
     const { totalBytes, largestBytes } = this.unsent
-    return totalBytes - Math.max(0, Math.min(totalBytes, largestBytes) - Math.floor(this.#roomBytes / 4))
+    return totalBytes - Math.max(0, Math.min(totalBytes, largestBytes) - Math.floor(this.roomBytes / 4))
   }
 
   /** Until this is true, a response that is built in one step need not ask for memory. */
   get isTight(): boolean {
-    const half = this.#roomBytes / 2
+    const half = this.roomBytes / 2
     return this.unsent.totalBytes >= half && this.countedBytes >= half
   }
 
   /** Whether clients that read are short of memory. Those that do not then lose their responses sooner. */
   get isContended(): boolean {
-    return this.#hasReadingWaiter || this.countedBytes > this.#roomBytes
+    return this.#hasReadingWaiter || this.countedBytes > this.roomBytes
   }
 
   /** Whether responses would take more than the whole budget with this one. Those that are admitted never do. */
@@ -129,7 +132,7 @@ export class ResponseBudget {
   /** Whether a response may be written now. */
   allows(reader: ResponseReader, bytes: number): boolean {
     if (bytes <= SMALL_RESPONSE_BYTES) return true
-    const room = this.#roomBytes
+    const room = this.roomBytes
     const { totalBytes, smallHoldersBytes } = this.unsent
     if (totalBytes + bytes <= room / 2) return true
     if (bytes > room / 2) return reader.isReading && totalBytes < room && this.unsent.largestBytes <= room / 2
@@ -201,7 +204,7 @@ export class ResponseBudget {
   /** Scanning all waiters for every frame that is sent would be quadratic, so small releases wait for the poll. */
   #onReleased(bytes: number): void {
     this.#releasedBytes += bytes
-    if (this.#isAdmitScheduled || this.#releasedBytes < this.#roomBytes / 8) return
+    if (this.#isAdmitScheduled || this.#releasedBytes < this.roomBytes / 8) return
     this.#isAdmitScheduled = true
     this.#whole.clock.soon(() => {
       this.#isAdmitScheduled = false
@@ -243,7 +246,7 @@ export class ResponseBudget {
    * it. The waiter is then admitted on top of them. Holding them back instead would make all clients wait for the slowest.
    */
   #admitStarving(): void {
-    const room = this.#roomBytes
+    const room = this.roomBytes
     for (const waiter of this.#waiters.values()) {
       const { reader, bytes } = waiter
       if (!reader.isReading || reader.ended) continue

@@ -22,6 +22,7 @@ const RESULT_OPENING = '{"result":'
 
 /** One call through the JSON gateway: converts the service's responses to JSON and writes them to the client. */
 export class GatewayCall implements LocalCaller {
+  readonly acceptsAnySize = true
   readonly call: LocalCall
   /** The single request, until the service takes it. Queues refer only to the call, so a cancelled one holds no request. */
   request: Uint8Array | undefined

@@ -21,6 +21,8 @@ import { statusOf } from './respond.ts'
 const MESSAGE_BYTES = 128
 
 export interface LocalCaller {
+  /** See `ResponseReader`. */
+  readonly acceptsAnySize?: boolean
   /** The message is valid only during the call. @returns false to pause the service until `LocalCall.drained` */
   onMessage(message: Uint8Array): boolean
   /**
@@ -127,6 +129,10 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   get connection(): object {
     return this.#caller
+  }
+
+  get acceptsAnySize(): boolean {
+    return this.#caller.acceptsAnySize === true
   }
 
   get waitingCalls(): number {

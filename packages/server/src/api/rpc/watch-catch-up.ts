@@ -1,13 +1,13 @@
 import { type ResponseBudget, type ResponseReader, UnsentChunks } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES, type WatchBatch, type Watcher } from '@etcd-ts/mvcc'
-import { COPIED_BYTES_MAX, type WatchEvents } from './watch-writer.ts'
+import { COPIED_BYTES_MAX, type WatchEvents, sharedEvents } from './watch-writer.ts'
 
 /** etcd splits a watcher's history after this many of its revisions. */
 const REVISIONS_MAX = 1000
 /** With its header, a response stays within the 4 MiB that gRPC clients accept by default. etcd has no such limit. */
 const EVENT_BYTES_MAX = 4 * 1024 * 1024 - BATCH_HEAD_BYTES
 /**
- * What a connection may have collected or unread. Its later responses have to wait behind that, and its client, such as a
+ * What a gRPC connection may have collected or unread. Its later responses have to wait behind that, and its client, such as a
  * proxy, assembles the responses of all its streams at the same time.
  */
 const CONNECTION_BYTES_MAX = 64 * 1024 * 1024
@@ -49,11 +49,13 @@ export class CatchUpResponses<W extends Watcher> {
 
   /** Adds a batch to the watcher's next response, and sends those that it fills. `advanced` must follow. */
   add(watcher: W, batch: WatchBatch): void {
-    let response = this.take(watcher) ?? new CatchUpResponse(batch)
+    // A response above half of the room would make the other large ones wait for it.
+    const bytesMax = Math.max(EVENT_BYTES_MAX, this.#reader.acceptsAnySize ? this.#budget.roomBytes / 2 : 0)
+    let response = this.#take(watcher) ?? new CatchUpResponse(batch, bytesMax)
     for (let left = response.add(batch, 0); left !== undefined; left = response.add(batch, left)) {
-      this.#respond(watcher, response, batch)
+      this.#send(watcher, response)
       if (watcher.state === 'gone') return
-      response = new CatchUpResponse(batch)
+      response = new CatchUpResponse(batch, bytesMax)
     }
     this.#responses.set(watcher, response)
     this.#collected.bytes += response.sizeBytes
@@ -66,32 +68,39 @@ export class CatchUpResponses<W extends Watcher> {
     // A resync can lower the store's revision.
     const isComplete = watcher.next > Math.min(response.untilRevision, storeRevision)
     if (isComplete) response.revision = watcher.next - 1
-    const isCrowded = this.#collected.bytes + this.#reader.waitingBytes > CONNECTION_BYTES_MAX
-    if (isComplete || isCrowded || this.#budget.isTight) this.#send(watcher)
+    const reader = this.#reader
+    const isCrowded =
+      !reader.acceptsAnySize && this.#collected.bytes + reader.waitingBytes > CONNECTION_BYTES_MAX
+    if (isComplete || isCrowded || this.#budget.isTight) this.#send(watcher, this.#take(watcher)!)
     else response.retain(this.#budget)
   }
 
   sendAll(): void {
-    for (const watcher of this.#responses.keys()) this.#send(watcher)
+    for (const watcher of this.#responses.keys()) this.#send(watcher, this.#take(watcher)!)
   }
 
-  #send(watcher: W): void {
-    const response = this.take(watcher)!
+  #send(watcher: W, response: CatchUpResponse): void {
     this.#respond(watcher, response, response.batch)
+    // Only now, so that the transport takes over the charge instead of asking for the same memory again.
+    response.release()
   }
 
   /** Removes the watcher's response, if it has one, without sending it. */
-  take(watcher: W): CatchUpResponse | undefined {
+  discard(watcher: W): void {
+    this.#take(watcher)?.release()
+  }
+
+  /** The response stays charged to the budget. */
+  #take(watcher: W): CatchUpResponse | undefined {
     const response = this.#responses.get(watcher)
     if (response === undefined) return undefined
     this.#responses.delete(watcher)
     this.#collected.bytes -= response.sizeBytes
-    response.release()
     return response
   }
 
   clear(): void {
-    for (const watcher of this.#responses.keys()) this.take(watcher)
+    for (const watcher of this.#responses.keys()) this.discard(watcher)
   }
 }
 
@@ -104,6 +113,7 @@ class CatchUpResponse implements WatchEvents {
   sizeBytes = 0
   /** The latest that it was offered. */
   batch: WatchBatch
+  readonly #bytesMax: number
   #revisions = 0
   /** Views of the batches, which other watchers share. */
   readonly #chunks: Uint8Array[] = []
@@ -111,14 +121,20 @@ class CatchUpResponse implements WatchEvents {
   #retainedCount = 0
 
   /** Creates an empty response. */
-  constructor(batch: WatchBatch) {
+  constructor(batch: WatchBatch, bytesMax: number) {
+    this.#bytesMax = bytesMax
     this.batch = batch
     this.untilRevision = batch.revision
     this.revision = batch.revision
   }
 
+  /** Undefined if it may be copied. Only a single small batch has waited for the memory of a copy: all else was charged as shared. */
   get chunks(): readonly Uint8Array[] | undefined {
-    return this.sizeBytes > COPIED_BYTES_MAX ? this.#chunks : undefined
+    const isShared =
+      this.sizeBytes > COPIED_BYTES_MAX ||
+      this.#retained !== undefined ||
+      sharedEvents(this.batch) !== undefined
+    return isShared ? this.#chunks : undefined
   }
 
   get bytes(): Uint8Array {
@@ -156,7 +172,7 @@ class CatchUpResponse implements WatchEvents {
 
   /** Counts a revision, if it fits. */
   #take(revision: number, count: number, bytes: number): boolean {
-    const isFull = this.#revisions === REVISIONS_MAX || this.sizeBytes + bytes > EVENT_BYTES_MAX
+    const isFull = this.#revisions === REVISIONS_MAX || this.sizeBytes + bytes > this.#bytesMax
     if (isFull && this.#revisions > 0) return false
     this.#revisions++
     this.lastRevision = revision

@@ -30,6 +30,7 @@ class TestCall implements StreamCall {
     waitingBytes: 0,
     waitingCalls: 0,
     isReading: true,
+    acceptsAnySize: false,
     ended: false,
   }
   ended = false
@@ -331,8 +332,8 @@ void describe('a watcher that catches up', () => {
     call.received.flatMap(({ events }) => (events.length > 0 ? [events.length] : []))
 
   /** Each revision has a value of 100,000 bytes. */
-  async function withHistory(revisions: number): Promise<Fixture> {
-    const fixture = await Fixture.open(256 * MIB)
+  async function withHistory(revisions: number, budgetMebibytes = 256): Promise<Fixture> {
+    const fixture = await Fixture.open(budgetMebibytes * MIB)
     for (let i = 0; i < revisions; i++) fixture.put('k', 'v'.repeat(100_000))
     return fixture
   }
@@ -383,6 +384,40 @@ void describe('a watcher that catches up', () => {
       assert.ok(Math.max(...call.sizes) <= 4 * MIB)
     }
   })
+
+  void test('is charged for all that has been collected for it', async () => {
+    const fixture = await withHistory(30)
+    const call = fixture.stream()
+    const write = call.write.bind(call)
+    call.create(replay)
+    let chargedBytes = 0
+    call.write = (...message) => {
+      chargedBytes = fixture.parts.responseBudget.unsent.totalBytes
+      return write(...message)
+    }
+    await fixture.turn()
+    assert.deepEqual(sizesOf(call), [30])
+    // The last batch, with three revisions, is sent as soon as it is read.
+    assert.ok(chargedBytes > 27 * 100_000)
+    assert.equal(fixture.parts.responseBudget.unsent.totalBytes, 0)
+  })
+
+  for (const { mebibytes, watchers, sizes } of [
+    { mebibytes: 256, watchers: 1, sizes: [100] },
+    { mebibytes: 256, watchers: 8, sizes: [100] },
+    { mebibytes: 16, watchers: 1, sizes: [83, 17] },
+    { mebibytes: 4, watchers: 1, sizes: [41, 41, 18] },
+  ]) {
+    void test(`in JSON, as one of ${watchers}, gets ${sizes.length} responses with room for ${mebibytes} MiB`, async () => {
+      const fixture = await withHistory(100, mebibytes)
+      const call = new TestCall()
+      call.reader.acceptsAnySize = true
+      fixture.stream(call)
+      for (let i = 0; i < watchers; i++) call.create(replay)
+      await fixture.turn()
+      assert.deepEqual(sizesOf(call), Array.from({ length: watchers }, () => sizes).flat())
+    })
+  }
 
   void test('gets smaller responses while memory is short', async () => {
     const fixture = await withHistory(12)

@@ -13,7 +13,14 @@ import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import { statusOf } from './respond.ts'
 import { CatchUpResponses } from './watch-catch-up.ts'
-import { type WatchEvents, type WatchId, type WatchWriter, sharedEvents, watchIdOf } from './watch-writer.ts'
+import {
+  type WatchEvents,
+  type WatchId,
+  type WatchWriter,
+  isLarge,
+  sharedEvents,
+  watchIdOf,
+} from './watch-writer.ts'
 
 export interface WatchStreamParts {
   readonly watches: WatchHub
@@ -271,7 +278,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   #forget(watcher: StreamWatcher): void {
     this.#watchers.delete(watcher.id)
     this.#unstarted.delete(watcher)
-    this.#catchUps.take(watcher)
+    this.#catchUps.discard(watcher)
     this.#settle(watcher)
     if (this.#lagging === watcher) this.#lagging = undefined
     this.#call.hold(-watcher.heldBytes)
@@ -449,7 +456,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
         metrics.watchSends.observeImmediate(parts.length - 1)
       } else if (fragment && count > 1) accepts = writer.fragments(this.#call, id, events, fragmentBytes)
       else accepts = writer.batch(this.#call, id, events)
-      if (!accepts && batch.chunks === undefined && sharedEvents(events) !== undefined) this.#queued = batch
+      if (!accepts && batch.chunks === undefined && isLarge(events)) this.#queued = batch
       this.#written(accepts, parts?.at(-1)!.count ?? count)
     } catch (error) {
       this.#end(statusOf(error))
