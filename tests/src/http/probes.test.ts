@@ -142,6 +142,29 @@ for (const hasTls of [false, true]) {
       assert.match(await bodyOf(t, withBody('GET /v2/keys/hidden?quorum=true', '')), /Key not found/)
     })
 
+    void test('no upgrade is served behind a request with a bare newline, or for one', async (t) => {
+      const put = '{"key":"aGlkZGVu"}'
+      const handshake =
+        'GET /v3/kv/put HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n' +
+        'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n'
+      const frame = `\x81${String.fromCharCode(0x80 + put.length)}\0\0\0\0${put}`
+      const ignored = 'Connection: Upgrade\r\nUpgrade: h2c\r\n'
+      const probe = 'GET /health HTTP/1.1\nHost: a\n'
+      for (const [text, status] of [
+        [`${probe}\n${handshake}${frame}`, 200],
+        [`${probe}${ignored}\n${handshake}${frame}`, 200],
+        [`${probe}\n${withBody('PUT /v2/keys/hidden', '', ignored)}`, 200],
+        [handshake.replace('\r\n', '\n') + frame, 400],
+      ] as const) {
+        const client = new RawHttp(t, addresses.client)
+        client.socket.write(text, 'latin1')
+        assert.match((await client.response())!.statusLine, new RegExp(` ${status} `))
+        assert.equal(await client.rest(), '')
+      }
+      assert.doesNotMatch(await bodyOf(t, withBody('POST /v3/kv/range', put)), /kvs/)
+      assert.match(await bodyOf(t, withBody('GET /v2/keys/hidden?quorum=true', '')), /Key not found/)
+    })
+
     void test('a request that waits ends with its input, whether that comes early or late', async (t) => {
       const lock = withBody('POST /v3/lock/lock', '{"name":"bA==","lease":"7"}')
       for (const id of [6, 7]) await bodyOf(t, withBody('POST /v3/lease/grant', `{"ID":${id},"TTL":600}`))

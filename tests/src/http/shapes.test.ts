@@ -10,6 +10,7 @@ import {
   eventually,
   findEtcd,
   ourServer,
+  reservePort,
   skipWithout,
   tier,
 } from '@etcd-ts/testkit'
@@ -63,11 +64,14 @@ const differences: readonly Difference[] = [
     ours: /^(header (Content-Length|Connection: keep-alive)|next HTTP)/,
   },
   {
-    reason:
-      'with TLS, etcd leaks the headers of its internal gRPC call; the response here is the same as without TLS',
+    reason: 'with TLS, etcd leaks the headers of its internal gRPC call',
     requests: /^gateway.*TLS\)$/,
-    etcd: /^header Grpc-Metadata-(Access-Control-|Trailer|Content-Type)/i,
-    ours: /^(header Trailer: |trailer )Grpc-Trailer-Content-Type/i,
+    etcd: /^header Grpc-Metadata-(Access-Control-|Trailer)/i,
+  },
+  {
+    reason: 'it does so for a stream without a message too',
+    requests: /^gateway.*stream.*TLS\)$/,
+    etcd: /^header Grpc-Metadata-Content-Type/i,
   },
   {
     reason:
@@ -243,4 +247,22 @@ for (const { api, release, requests, flags } of [
       )
     })
   }
+}
+
+// Perl's Net::Etcd asks for trailers, but fails on a response that has one.
+for (const hasOwnListener of [false, true]) {
+  const title = hasOwnListener
+    ? 'has a trailer on a TLS listener of its own'
+    : 'has no trailer on a TLS listener with gRPC'
+  void test(`as in etcd, an error of the gateway ${title}`, async (t) => {
+    const port = await reservePort(t)
+    const flags = hasOwnListener ? [`--listen-client-http-urls=https://127.0.0.1:${port}`] : []
+    const { client } = await startListeners(t, ourServer(), true, flags)
+    const request = v3Requests.find(({ name }) => name.endsWith('failing range, with trailers'))!
+    const facts = await http1Facts(hasOwnListener ? { ...client, port } : client, request, { version: '1.1' })
+    assert.deepEqual(
+      facts.filter((fact) => fact.includes('application/grpc')),
+      [`${hasOwnListener ? 'trailer Grpc-Trailer' : 'header Grpc-Metadata'}-Content-Type: application/grpc`],
+    )
+  })
 }

@@ -30,12 +30,13 @@ export function correctBareNewlines(socket: Socket): void {
     const end = END_OF_HEAD.exec(text)
     const head = end === null ? text : text.slice(0, end.index + end[0].length)
     const strict = head.replace(BARE_NEWLINE, (newline, at: number) => (at < tail.length ? newline : '\r\n'))
-    if (strict.length > head.length) {
-      corrected.add(socket)
-      chunk = Buffer.from(strict.slice(tail.length) + text.slice(head.length), 'latin1')
-    }
+    if (strict.length > head.length) corrected.add(socket)
+    if (corrected.has(socket)) {
+      chunk = Buffer.from(strict.slice(tail.length), 'latin1')
+      // Nothing behind this head reaches the parser, which would hand an upgrade over at once, ahead of the first response.
+      if (end !== null) socket.off('data', onData)
+    } else if (end !== null) leave()
     tail = text.slice(-2)
-    if (end !== null) leave()
     parse(chunk)
   }
   socket.on('data', onData).off('data', parse)

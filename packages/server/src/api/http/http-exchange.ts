@@ -19,13 +19,21 @@ export class HttpExchange implements Exchange {
 
   readonly #response: StreamedResponse
   readonly #limits: ExchangeLimits
+  /** Where gRPC and HTTP share a TLS listener, etcd has no trailers-only responses. Some clients fail on a trailer. */
+  readonly #hasTrailersOnly: boolean
   #values: BodyValues | undefined
   #announced: LongChunk | undefined
 
-  constructor(request: StreamedRequest, response: StreamedResponse, limits: ExchangeLimits) {
+  constructor(
+    request: StreamedRequest,
+    response: StreamedResponse,
+    limits: ExchangeLimits,
+    hasOwnListener: boolean,
+  ) {
     this.head = request
     this.#response = response
     this.#limits = limits
+    this.#hasTrailersOnly = hasOwnListener || !('encrypted' in request.socket)
     if ('chunkedEncoding' in response) {
       this.announce = (bytes, metadata, lastPart) => {
         this.#writeHead(metadata)
@@ -84,6 +92,7 @@ export class HttpExchange implements Exchange {
   }
 
   end(ending: Ending): void {
+    if (!this.#hasTrailersOnly && ending.trailers !== undefined) ending = { metadata: [], ...ending }
     const response = this.#response
     const { status, metadata, challenge, isLast = false, isStream = false } = ending
     const body = isStream && ending.body !== '' ? `${ending.body}\n` : ending.body

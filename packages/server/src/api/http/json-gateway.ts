@@ -49,6 +49,8 @@ export interface GatewayOptions {
   /** Converts large messages to JSON. Default: a new scheduler. */
   readonly scheduler?: Scheduler
   readonly metrics?: GrpcMetrics
+  /** Whether the gateway has listeners of its own, apart from those of gRPC. Default: false. */
+  readonly hasOwnListeners?: boolean
 }
 
 const REQUEST_MESSAGE_BYTES_MAX_DEFAULT = 2 * 1024 * 1024
@@ -85,6 +87,7 @@ export class JsonGateway {
   readonly #conversions: Conversions
   readonly #metrics: GrpcMetrics | undefined
   readonly #webSockets: GatewayWebSockets
+  readonly #hasOwnListeners: boolean
 
   constructor(services: ServiceTable, options: GatewayOptions) {
     this.#services = services
@@ -100,6 +103,7 @@ export class JsonGateway {
     this.#scheduler = options.scheduler ?? new Scheduler(this.#clock)
     this.#conversions = new Conversions(this.#scheduler)
     this.#metrics = options.metrics
+    this.#hasOwnListeners = options.hasOwnListeners ?? false
     this.#webSockets = new GatewayWebSockets(this.#limits, options.barrier)
   }
 
@@ -113,7 +117,7 @@ export class JsonGateway {
       response.writeHead(204, { 'Cache-Control': 'no-store' })
       response.end()
     } else if (httpMethodOf(request) !== 'POST') sendStatus(response, NOT_ALLOWED)
-    else this.#call(method, new HttpExchange(request, response, this.#limits))
+    else this.#call(method, new HttpExchange(request, response, this.#limits, this.#hasOwnListeners))
     return true
   }
 

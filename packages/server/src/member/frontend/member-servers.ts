@@ -88,6 +88,7 @@ export class MemberServers {
         scheduler,
         barrier,
         metrics: this.#metrics.grpc,
+        hasOwnListeners: config.listenClientHttpUrls.length > 0,
       })
     }
     const render = (): ReturnType<ServerMetrics['render']> => this.#metrics.render(scheduler)
