@@ -176,6 +176,14 @@ void describe('with the smallest memory budget, clients that read get all of', (
     inCi: RegExp
   }[] = [
     {
+      name: 'their snapshots',
+      method: MaintenanceService.Snapshot,
+      requestsOf: () => [{}],
+      items: 1,
+      clients: 6,
+      inCi: /^gRPC/,
+    },
+    {
       name: 'their ranges',
       method: KVService.Range,
       requestsOf: (client) => [rangeOf('large', client)],
@@ -219,14 +227,6 @@ void describe('with the smallest memory budget, clients that read get all of', (
       items: LARGE.keys,
       write: () => fill('burst', LARGE),
       inCi: /gRPC|WebSocket/,
-    },
-    {
-      name: 'their snapshots',
-      method: MaintenanceService.Snapshot,
-      requestsOf: () => [{}],
-      items: 1,
-      clients: 6,
-      inCi: /^gRPC/,
     },
   ]
 
