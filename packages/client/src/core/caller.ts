@@ -2,7 +2,7 @@
  * Sends the requests of all services: attaches the auth token, retries where that is safe, and converts gRPC statuses
  * to errors.
  */
-import { ApiError, type Codec, statusTable } from '@etcd-ts/api'
+import { ApiError, type Codec, errorReason, outcomeOf, statusTable } from '@etcd-ts/api'
 import {
   Code,
   GrpcError,
@@ -28,7 +28,7 @@ import { Log, type Logger } from './log.ts'
 import { isRead, leaveNow, MOVED } from './moving.ts'
 import { checkMessage } from '../options/messages.ts'
 import { LIMITS, settingsShape } from '../options/shape.ts'
-import { FAILOVER_ONLY, type RetryPolicy } from './retry-policy.ts'
+import { FAILOVER_ONLY, isTransient, type RetryPolicy } from './retry-policy.ts'
 import { Timeline } from './timeline.ts'
 
 /** The options of a unary call of `Client`. */
@@ -186,6 +186,7 @@ export class Caller {
       failures: 0,
       authRetry: undefined,
       rejectedBy: undefined,
+      search: undefined,
       onNotServing: movable && isRead(method.path, request) ? leaveNow : undefined,
     }
     for (;;) {
@@ -228,18 +229,45 @@ export class Caller {
       call.authRetry ??= this.authRetry()
       if (await call.authRetry.allows(failure, this.#remaining(call), { token })) return
     }
-    // All disks may be full, which the caller should learn at once.
-    const mayFindRoom = isDiskFull(error) && call.failures < 2 * this.#quorum
-    const isRetryable =
-      mayFailOver(error, call.idempotence) || (this.#quorum > 1 && (isFromLearner(failure) || mayFindRoom))
-    if (!this.retries || call.failures >= call.attemptsMax || !isRetryable) throw failure
-    call.retryPolicy.record?.(failure)
     // Other calls advance the round robin too, so it could spend every attempt on members that cannot take the write.
-    if (mayFindRoom || isFromLearner(failure)) call.rejectedBy ??= new Set()
+    if (isDiskFull(error) && call.search === undefined) {
+      call.search = { error: failure, attempts: 0, lastingRejections: 0 }
+      call.rejectedBy = new Set()
+    } else if (isFromLearner(failure)) call.rejectedBy ??= new Set()
     // From then on, any rejection counts. A member that has stepped aside would otherwise get all further attempts.
     if (error.authority !== undefined) call.rejectedBy?.add(error.authority)
+    const failsOver = mayFailOver(error, call.idempotence)
+    const isLasting = isDiskFull(error) || isFromLearner(failure)
+    if (call.search !== undefined && (isLasting || failsOver || isTransientRejection(error)))
+      return this.#searchForRoom(call, call.search, failure, isLasting)
+    const isRetryable = failsOver || (this.#quorum > 1 && isLasting)
+    if (!this.retries || call.failures >= call.attemptsMax || !isRetryable) throw failure
+    call.retryPolicy.record?.(failure)
     // Fail over without delay until a majority of the endpoints has been tried.
     if (call.failures % this.#quorum === 0) await this.#pause(this.#remaining(call))
+  }
+
+  /**
+   * Prepares the next attempt of a write that a full disk has rejected. A round of attempts visits every endpoint. All
+   * disks may be full, which the caller should learn at once. But a leader with a full disk transfers its leadership,
+   * so rejections that may pass get two more rounds, with the policy's backoff.
+   *
+   * @param isLasting whether the member would reject the write again
+   * @throws the error of the full disk when the attempts or the time have run out
+   */
+  async #searchForRoom(call: Call, search: Search, failure: Error, isLasting: boolean): Promise<void> {
+    const round = 2 * this.#quorum
+    call.retryPolicy.record?.(failure)
+    search.attempts++
+    if (isLasting) search.lastingRejections++
+    const isSpent = search.lastingRejections >= round || search.attempts >= 3 * round
+    if (isSpent || !this.retries || this.#quorum === 1) throw search.error
+    try {
+      if (!isLasting && search.attempts >= round) await call.retryPolicy.backOff(failure)
+      else if (search.attempts % this.#quorum === 0) await this.#pause(this.#remaining(call))
+    } catch (error) {
+      throw call.signal?.aborted === true ? error : search.error
+    }
   }
 
   #remaining({ deadlineAtMs, signal, attemptsMax }: Call): RenewOptions {
@@ -366,6 +394,14 @@ interface Call {
   failures: number
   authRetry: AuthRetry | undefined
   rejectedBy?: Set<string> | undefined
+  search: Search | undefined
+}
+
+/** A write's search for a member with room. It begins with `error`, the first rejection by a full disk. */
+interface Search {
+  readonly error: Error
+  attempts: number
+  lastingRejections: number
 }
 
 function mayFailOver(error: GrpcError, idempotence: Idempotence): boolean {
@@ -376,6 +412,12 @@ function mayFailOver(error: GrpcError, idempotence: Idempotence): boolean {
     error.unprocessed ||
     error.message.startsWith(statusTable.steppedAside.text)
   )
+}
+
+/** Such as "no leader" or "too many requests": the request has had no effect, and may succeed later. */
+function isTransientRejection(error: GrpcError): boolean {
+  const reason = errorReason(error.message) ?? ''
+  return !error.isLocal && outcomeOf(error) === 'failed' && isTransient({ code: error.code, reason })
 }
 
 function isDiskFull({ code, message }: GrpcError): boolean {

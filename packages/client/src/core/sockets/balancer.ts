@@ -38,8 +38,8 @@ const BACKOFF_MAX_MS = 3_000
 const BACKOFF_FACTOR = 1.6
 /** An endpoint that its user avoids comes after those that do not serve, and before silent ones. See `Health.penalty`. */
 const AVOIDED_PENALTY = 2.5
-/** Added for an endpoint that has rejected the call. It only decides between endpoints whose other penalties are equal. */
-const REJECTED_PENALTY = 0.25
+/** An endpoint that has rejected the call comes after those on probation, and after others with the same penalty. */
+const rejectedPenalty = (penalty: number): number => Math.max(penalty, 1) + 0.25
 const PROBE_TIMEOUT_MS = 2_000
 /**
  * A call without a timeout logs a warning after it has waited this long for a connection. A program with a wrong
@@ -93,6 +93,8 @@ export class Balancer {
   readonly #timers = new Set<Timer>()
   readonly #waiters = new Set<Waiter>()
   #next = 0
+  /** By its `rejectedBy`, a rejected call's own round robin. Authorities do not suffice: Unix sockets all have the same. */
+  readonly #nextOfCall = new WeakMap<object, number>()
   #closed = false
   /** Whether the current outage has been logged. */
   #hasWarned = false
@@ -260,17 +262,19 @@ export class Balancer {
   #nextConnected(rejectedBy?: ReadonlySet<string>): GrpcClient | undefined {
     let chosen: number | undefined
     let lowest = Infinity
+    const next = (rejectedBy && this.#nextOfCall.get(rejectedBy)) ?? this.#next
     for (let i = 0; i < this.#links.length && lowest > 0; i++) {
-      const at = (this.#next + i) % this.#links.length
+      const at = (next + i) % this.#links.length
       const link = this.#links[at]!
       let penalty = Math.max(link.health.penalty, this.#isAvoided(link) ? AVOIDED_PENALTY : 0)
-      if (rejectedBy?.has(link.client.authority) === true) penalty += REJECTED_PENALTY
+      if (rejectedBy?.has(link.client.authority) === true) penalty = rejectedPenalty(penalty)
       if (!link.client.connected || penalty >= lowest) continue
       chosen = at
       lowest = penalty
     }
     if (chosen === undefined) return undefined
     this.#next = chosen + 1
+    if (rejectedBy !== undefined) this.#nextOfCall.set(rejectedBy, chosen + 1)
     return this.#links[chosen]!.client
   }
 
