@@ -2,6 +2,7 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import type { TestContext } from 'node:test'
 import { errorTable, type ErrorReason } from '@etcd-ts/api'
 import { GrpcServer, type Method, type StreamCall, type UnaryCall } from '@etcd-ts/grpc'
+import { TIMER_MS_MAX } from '@etcd-ts/platform/clock'
 
 export type Handler = (call: UnaryCall, request: Uint8Array) => void
 export type StreamHandler = (call: StreamCall) => void
@@ -9,14 +10,15 @@ export type StreamHandler = (call: StreamCall) => void
 /** A gRPC server whose responses the test scripts. */
 export class StubMember {
   readonly #server: Server
-  readonly #grpc: GrpcServer
+  readonly #services = new Map<string, Method>()
+  #grpc: GrpcServer
   readonly #sockets = new Set<Socket>()
 
   private constructor(
     handlers: Readonly<Record<string, Handler>>,
     streams: Readonly<Record<string, StreamHandler>>,
   ) {
-    const services = new Map<string, Method>()
+    const services = this.#services
     for (const [path, handle] of Object.entries(handlers)) services.set(path, { kind: 'unary', handle })
     for (const [path, handle] of Object.entries(streams)) services.set(path, { kind: 'stream', handle })
     this.#grpc = new GrpcServer({ services })
@@ -45,6 +47,12 @@ export class StubMember {
 
   get endpoint(): string {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`
+  }
+
+  /** Sends GOAWAY. Open streams stay on their connections for as long as the client likes, but new calls need another. */
+  drainConnections(): void {
+    void this.#grpc.close(TIMER_MS_MAX)
+    this.#grpc = new GrpcServer({ services: this.#services })
   }
 
   /** Destroys all connections but keeps accepting new ones. */

@@ -142,9 +142,9 @@ export class GrpcClient {
     return this.#connection?.handshaken === false
   }
 
-  /** The bytes received on the current connection. */
+  /** The bytes received on the open connections. */
   get bytesRead(): number {
-    return this.#connection?.socket.bytesRead ?? 0
+    return [...this.#connections].reduce((sum, { socket }) => sum + socket.bytesRead, 0)
   }
 
   /** The status with which the server last ended a call, unless it has sent a message since. */
@@ -152,9 +152,9 @@ export class GrpcClient {
     return this.#settings.lastStatus
   }
 
-  /** A snapshot of the calls on the current connection. */
+  /** A snapshot of the calls, also on connections that take no new ones, as after their last stream ID. */
   openCalls(): readonly OpenCall[] {
-    return this.#connection?.streams.values() ?? []
+    return [...this.#connections].flatMap(({ streams }) => streams.values())
   }
 
   /** Connects, unless already connected. @throws GrpcError Unavailable if the connection fails */

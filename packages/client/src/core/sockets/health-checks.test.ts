@@ -18,6 +18,7 @@ class Scene extends EventEmitter {
   readonly clock = new SimClock()
   readonly requests: { readonly name: string; readonly member: number }[] = []
   readonly endpoints: string[] = []
+  readonly stubs: StubMember[] = []
   /** Of each request to create a watcher. */
   readonly startRevisions: bigint[] = []
   etcd!: Etcd
@@ -129,6 +130,7 @@ class Scene extends EventEmitter {
       },
     )
     this.endpoints.push(stub.endpoint)
+    this.stubs.push(stub)
   }
 
   /** Advances the clock, and lets the checks of each tick complete over the loopback interface. */
@@ -355,6 +357,18 @@ void test('an idle watch leaves a silent member within two seconds', async (t) =
   scene.holds = (member) => member === silent
   await scene.clock.advance(1_750)
   await Promise.all([once(scene, 'watch'), scene.backOff(25)])
+  assert.deepEqual(scene.membersOf('watch'), [silent, 1 - silent!])
+})
+
+// A connection that has used up its stream IDs is in the same state.
+void test('an idle watch on a connection that takes no new calls still leaves a silent member', async (t) => {
+  const scene = await Scene.start(t, 2)
+  await scene.etcd.watch('a').ready
+  const [silent] = scene.membersOf('watch')
+  scene.stubs[silent!]!.drainConnections()
+  await scene.pass(2_000)
+  scene.holds = (member) => member === silent
+  await scene.pass(5_000)
   assert.deepEqual(scene.membersOf('watch'), [silent, 1 - silent!])
 })
 

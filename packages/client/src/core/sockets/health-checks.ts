@@ -77,6 +77,8 @@ export class HealthChecks {
     for (const member of members) {
       const calls = callsOf(member)
       if (member.onTick(calls)) this.start()
+      // Streams may outlive the connection's ability to take new calls, and their checks then need another one.
+      if (calls.length > 0 && !member.connection.connected) this.#options.dial?.()
       if (member.isDueForReport) for (const call of calls) call.options.onSilent?.()
       if (member.isChecking && member.isOverdue && (!member.isSilent || calls.length > 0))
         suspects.push(member)
