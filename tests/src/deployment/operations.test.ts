@@ -223,7 +223,7 @@ procedure(
     const { header } = await clientOf(t, servers[0]!).call(KVService.Put, pair)
     assert.match(
       await type('etcdctl doctor || test $? = 6', folder, servers),
-      /Keep them if each of two sites has half/,
+      /Keep them if each of two sites has half; otherwise use an odd number/,
     )
     await Promise.all(stops.map((stop) => stop()))
 

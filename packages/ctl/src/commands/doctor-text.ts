@@ -260,9 +260,9 @@ export function findingText(finding: Finding, nowMs: number, problems: Problems)
     case 'evenVoters':
       return text(
         `The cluster has ${finding.voters} voters, which tolerate no more failures than ${finding.voters - 1}.`,
-        "Use an odd number. To add one, run 'etcdctl member add NAME --peer-urls=URL' and start it.",
-        'Keep them if each of two sites has half: removing one lets a site lose acknowledged writes.',
-        'So does adding one at either site, or promoting a standby. See docs/operations/sites.md.',
+        'Keep them if each of two sites has half; otherwise use an odd number.',
+        'With such sites, adding, removing or promoting one can lose acknowledged writes: see docs/operations/sites.md.',
+        "Without them, you can add one: run 'etcdctl member add NAME --peer-urls=URL' and start it.",
       )
     case 'openV2':
       return text(
