@@ -4,6 +4,7 @@ import { execFile, spawn } from 'node:child_process'
 import { test } from 'node:test'
 import { Client } from '@etcd-ts/client'
 import { OutputLog, SeededRandom, ServerProcess, firstSeed, freeAfter, ourCtlCommand } from '@etcd-ts/testkit'
+import { paste } from './run-tool.ts'
 
 const [program = '', ...programWords] = ourCtlCommand()
 const PIECES = ['/', 'a', 'b', ' ', '\t', "'", '"', '\\', '\\n', '`', '-', '#', 'é', '键', '\n', '\0']
@@ -77,4 +78,17 @@ void test(`typed watches follow the keys that their words say (seed ${firstSeed}
   child.stdin.write(keys.map((key) => lineOf(random, 'watch', '--rev=1', key)).join(''))
   for (const key of keys)
     await log.waitFor(new RegExp(`"key":"${Buffer.from(key).toString('base64').replaceAll('+', '\\+')}"`))
+})
+
+void test('put warns of the arguments that it ignores, without showing them, also in a transaction', async (t) => {
+  const server = await ServerProcess.start(t)
+  const ctl = `etcdctl --endpoints=${server.endpoint}`
+  const warning = 'Warning: put ignores the arguments after the value. Quote a value that contains spaces.\n'
+  const get = `${ctl} get a --print-value-only`
+  for (const [line, stdout, stderr] of [
+    [`${ctl} put a New York && ${get}`, 'OK\nNew\n', warning],
+    [`printf '\\nput a San Jose\\n\\n\\n' | ${ctl} txn && ${get}`, 'SUCCESS\n\nOK\nSan\n', warning],
+    [`${ctl} put a 'New York' --lease 0`, 'OK\n', ''],
+  ] as const)
+    assert.deepEqual(await paste(line, '.'), { code: 0, stdout, stderr })
 })

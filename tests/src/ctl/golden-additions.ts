@@ -60,5 +60,6 @@ export function withoutAdditions(args: readonly string[], { stdout, stderr }: Ou
     if (addition?.formerly === 'stderr') stderr = (stdout.match(pattern) ?? []).join('') + stderr
     stdout = stdout.replaceAll(pattern, '')
   }
-  return { stdout, stderr }
+  // No release of etcd has this warning.
+  return { stdout, stderr: stderr.replaceAll(/^Warning: put ignores the arguments .*\n/gm, '') }
 }

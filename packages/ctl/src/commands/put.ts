@@ -1,5 +1,5 @@
 import { bytesOf, etcdserverpb } from '@etcd-ts/api'
-import type { FlagSet } from '../cli/flags.ts'
+import type { Invocation } from '../cli/command.ts'
 import { clientCommand } from '../connection/client-command.ts'
 import { messageViews } from '../output/display.ts'
 import { headerFields, keyValueFields } from '../output/fields.ts'
@@ -31,7 +31,7 @@ export const put = clientCommand({
     { name: 'ignore-value', type: 'bool', usage: 'keep the current value of the key' },
     { name: 'ignore-lease', type: 'bool', usage: 'keep the current lease of the key' },
   ],
-  parse: ({ flags, args, io }) => putRequest(flags, args, () => io.readAll()),
+  parse: ({ flags, args, io }) => putRequest({ flags, args, io }, () => io.readAll()),
   async call({ client, session }, request) {
     const response = await client.kv.put(request, session)
     return {
@@ -44,8 +44,7 @@ export const put = clientCommand({
 
 /** Builds the request from the flags and arguments of `put`. @throws ExitError */
 export async function putRequest(
-  flags: FlagSet,
-  args: readonly string[],
+  { flags, args, io }: Pick<Invocation, 'flags' | 'args' | 'io'>,
   readInput: () => Promise<Uint8Array>,
 ): Promise<etcdserverpb.PutRequestInit> {
   const [key, value] = args
@@ -55,6 +54,9 @@ export async function putRequest(
   if (ignoreValue && value !== undefined) {
     throw badArguments("put command needs only 1 argument when 'ignore-value' is set")
   }
+  // etcd ignores them silently. They are not shown, because they may be part of a secret.
+  if (args.length > 2)
+    io.err('Warning: put ignores the arguments after the value. Quote a value that contains spaces.\n')
   let bytes: Uint8Array = Buffer.alloc(0)
   if (value !== undefined) {
     bytes = bytesOf(value)

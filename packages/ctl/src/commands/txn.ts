@@ -110,7 +110,7 @@ async function parseOperation(line: string, io: Io, style: Style): Promise<etcds
     return { request: { case: 'requestDeleteRange', value } }
   }
   // Standard input holds the rest of the transaction, so `put` cannot read its value from there.
-  const value = await putRequest(flags, args, () => Promise.resolve(new Uint8Array()))
+  const value = await putRequest({ flags, args, io }, () => Promise.resolve(new Uint8Array()))
   return { request: { case: 'requestPut', value } }
 }
 
