@@ -5,11 +5,23 @@ const NODE_MIN = 20
 const GLIBC_MIN = '2.34'
 
 exports.checkNode = function checkNode() {
+  if (/^20\.[0-2]\./.test(process.versions.node)) warnOfNode()
   if (parseInt(process.versions.node, 10) >= NODE_MIN) return
   console.error(
     'etcd-ts needs Node ' + NODE_MIN + ' or later; ' + process.execPath + ' is ' + process.version,
   )
   process.exit(1)
+}
+
+/** These releases lack `AbortSignal.any`. `console.error` would make a pipe non-blocking. */
+function warnOfNode() {
+  const needs = 'Warning: etcd-ts needs Node 20.3 or later to save snapshots, defragment and repair; '
+  try {
+    require('node:fs').writeSync(2, needs + process.execPath + ' is ' + process.version + '\n')
+    // oxlint-disable-next-line no-unused-vars -- Node 8 needs the binding.
+  } catch (_) {
+    // A warning that cannot be written must not stop the program.
+  }
 }
 
 /**

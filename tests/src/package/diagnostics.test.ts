@@ -35,6 +35,21 @@ void test('every program names the Node that it needs', (t) => {
   }
 })
 
+void test('a program warns on Node before 20.3, and runs', (t) => {
+  for (const [version, warning] of [
+    ['20.2.0', /^Warning: etcd-ts needs Node 20\.3 or later.*\n$/],
+    ['20.3.0', /^$/],
+    ['20.10.0', /^$/],
+    ['22.0.0', /^$/],
+  ] as const) {
+    const script = `Object.defineProperty(process.versions, 'node', { value: '${version}' })`
+    const { status, stdout, stderr } = runAfter(t, script, 'etcdctl', 'version')
+    assert.match(stderr, warning)
+    assert.match(stdout, /^etcdctl version/)
+    assert.equal(status, 0)
+  }
+})
+
 /** Copies the programs without the packages that have their addons. @returns a function that runs Node there */
 function withoutAddons(t: TestContext) {
   const installed = makeTempDir(t)
