@@ -156,7 +156,7 @@ export const cluster = {
     }),
     evenVoters: (voters: number) => ({
       title: `The cluster has an even number of voting members (${voters}).`,
-      advice: `It tolerates no more failures than with ${voters - 1}. ${voters > 2 ? 'Add or remove one.' : 'Add a third.'} Keep them if each of two sites has half: removing one lets a site lose acknowledged writes. So does adding one at either site, or promoting a standby.`,
+      advice: `It tolerates no more failures than with ${voters - 1}. Keep them if each of two sites has half; otherwise ${voters > 2 ? 'add or remove one' : 'add a third'}. With such sites, adding, removing or promoting one can lose acknowledged writes.`,
     }),
     loopbackPeerUrl: (names: readonly string[]) => ({
       title: `Other hosts cannot reach the loopback peer URL of ${members(names)}.`,
