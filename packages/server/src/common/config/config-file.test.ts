@@ -114,6 +114,18 @@ void test('JSON, line ends of Windows and of old Macs, and a second document cha
   }
 })
 
+void test('a second document gets a warning, unless it is empty', () => {
+  const linesOf = (text: string): unknown[] =>
+    readConfigFile('c.yml', text).notes.flatMap(({ message, fields }) =>
+      message.startsWith('second document') ? fields['line'] : [],
+    )
+  assert.deepEqual(linesOf('name: m1\r\n---\r\ndata-dir: d\r\n'), [2])
+  assert.deepEqual(linesOf('---\nname: m1\n---\n---\ndata-dir: [\n'), [4])
+  assert.deepEqual(linesOf('name: m1\n...\ndata-dir: d\n'), [3])
+  for (const text of ['', '# m1\n---\nname: m1\n...\n', 'name: m1\n---\n# end\n', 'name: |\n  ---\n  m1\n'])
+    assert.deepEqual(linesOf(text), [], text)
+})
+
 // Templates expand an unset variable to an empty string.
 const needValues = new Set(['bool', 'int', 'int64', 'uint', 'uint32', 'uint64', 'duration'])
 for (const row of flagTable) {

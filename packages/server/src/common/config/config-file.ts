@@ -10,7 +10,7 @@ import { ConfigError, note, type Note, nearestName } from './diagnostics.ts'
 import { flagTable } from './flag-table.ts'
 import { integerType, readFlagValue, type FlagKind, type FlagRow, type FlagValue } from './flag-types.ts'
 import { flagRow, FlagValues } from './flag-values.ts'
-import { isYamlMap, readYamlMap, YamlError, type YamlMap, type YamlValue } from './yaml.ts'
+import { isYamlMap, readYamlMap, nextDocumentLine, YamlError, type YamlMap, type YamlValue } from './yaml.ts'
 
 export interface ConfigFile {
   readonly values: FlagValues
@@ -34,9 +34,15 @@ function keysOf({ name, yaml = [name] }: FlagRow): string[] {
 export function readConfigFile(path: string, text: string): ConfigFile {
   const reader = new Reader(path)
   try {
-    const root = readYamlMap(text.replace(/\r\n?/g, '\n'))
+    const yaml = text.replace(/\r\n?/g, '\n')
+    const root = readYamlMap(yaml)
     if (root === null) reader.notes.push(note('warn', 'the configuration file is empty', { path }))
     else reader.readMap(root, '')
+    const line = nextDocumentLine(yaml)
+    if (line !== undefined)
+      reader.notes.push(
+        note('warn', 'second document in the configuration file, ignoring it', { path, line }),
+      )
   } catch (error) {
     if (!(error instanceof YamlError)) throw error
     throw new ConfigError(`${path}:${error.line}: ${error.message}`, { cause: error })

@@ -8,6 +8,7 @@ import {
   isScalar,
   isSeq,
   LineCounter,
+  parseAllDocuments,
   parseDocument,
   visit,
   type Document,
@@ -62,6 +63,18 @@ export function readYamlMap(text: string): YamlMap | null {
   const root = convert(document.contents, document, lineOf, new Map())
   if (root === null || isYamlMap(root)) return root
   throw new YamlError(lineOf(document.contents?.range[0] ?? 0), NO_COLON)
+}
+
+/** The line on which the next document after the first begins, unless all of them are empty. */
+export function nextDocumentLine(text: string): number | undefined {
+  const lines = new LineCounter()
+  const [, ...others] = parseAllDocuments(text, {
+    schema: 'failsafe',
+    logLevel: 'silent',
+    lineCounter: lines,
+  })
+  const second = others.find(({ contents }) => contents !== null && contents.range[0] < contents.range[1])
+  return second && lines.linePos(second.range[0]).line
 }
 
 const NULL_WORDS = new Set(['', '~', 'null', 'Null', 'NULL'])
