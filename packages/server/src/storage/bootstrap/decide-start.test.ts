@@ -149,6 +149,28 @@ void test('a peer that is starting does not hide one that knows the member', asy
   }
 })
 
+// In etcd, a peer that is starting is silent for the whole second.
+for (const [peers, timeoutsMs] of [
+  ['starting silent', [1000, 2000]],
+  ['starting starting down silent silent', [1000, 2000, 3000, 3000, 1000]],
+  ['down silent silent', [1000, 1000, 1000]],
+  ['starting starting', [1000, 2000]],
+] as const)
+  void test(`a new member waits for a silent peer as long as etcd does, and for no other: ${peers}`, async (context) => {
+    const [clock, states, starting] = [new FastClock(), peers.split(' '), await serve(context, unavailable)]
+    const given: number[] = []
+    const request: PeerHttp['request'] = async (options) => {
+      const state = states[given.push(options.timeoutMs) - 1]
+      if (state === 'starting') return systemPeerHttp(undefined, clock).request({ ...options, url: starting })
+      if (state === 'silent') await clock.sleep(options.timeoutMs)
+      return silentPeers.request(options)
+    }
+    const others = states.map((_, i) => `http://127.0.0.1:${i + 2}`)
+    assert.equal((await start('new', others, { peerHttp: { request }, clock })).kind, 'new')
+    assert.deepEqual(given, timeoutsMs)
+    assert.equal(clock.slept.length, states.filter((state) => state === 'silent').length)
+  })
+
 void test('a joining member waits for a peer that is starting', async (context) => {
   const early: RequestListener[] = [unavailable, unavailable, (_, response) => response.destroy()]
   const url: string = await memberOf(context, twoMembers, {

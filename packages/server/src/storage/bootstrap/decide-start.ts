@@ -149,14 +149,31 @@ async function startNew(
   await verifyNew(config, cluster, resolvePorts(ports))
   const members = newMembers(cluster, token)
   const self = memberNamed(config.name, members)
-  // One peer after the other, as in etcd. Each that is silent gives the next more time to recognize a member with a wiped disk.
-  const known = await fetchMembers(ports.peerHttp, otherUrls(cluster, config.name), NEW_CLUSTER_MS).catch(
-    () => undefined, // no response: the cluster is new
-  )
+  const known = await findRunning(otherUrls(cluster, config.name), ports)
   if (known !== undefined) rejectIfBootstrapped(self.id, known)
   if (!usesToken(config)) return startOf(self, members)
   const found = await during('discovery', () => discoverCluster(config, cluster, self.id, ports))
   return startOf(self, newMembers(found, token))
+}
+
+/**
+ * Asks one peer after the other, as etcd does. A starting member of etcd is silent, which gives the next peer more time to recognize
+ * a member with a wiped disk. Ours responds with 503, so the time that this saves is added to the next timeout.
+ */
+async function findRunning(
+  urls: readonly string[],
+  { peerHttp, clock }: StartPorts,
+): Promise<RemoteCluster | undefined> {
+  let savedUntilMs = 0
+  for (const url of urls) {
+    const deadlineMs = Math.max(savedUntilMs, clock.monotonicMs()) + NEW_CLUSTER_MS
+    try {
+      return await fetchMembers(peerHttp, [url], Math.round(deadlineMs - clock.monotonicMs()))
+    } catch (error) {
+      if (error instanceof PeerUnavailable) savedUntilMs = deadlineMs
+    }
+  }
+  return undefined // no response: the cluster is new
 }
 
 function usesToken({ discovery }: ServerConfig): boolean {
