@@ -303,6 +303,22 @@ void test('no member defragments while another is unreachable, or without room o
   await cluster.until('small files', isShrunk)
 })
 
+void test('a voter that postpones its defragmentation still gets the leadership from a higher rank', async () => {
+  const { cluster, runs } = await fragmented({
+    flagsAtStart: ({ name }) => [`--leader-rank=${name === 'm3' ? 1 : 0}`],
+  })
+  const [silent, near, far] = cluster.nodes as [Node, Node, Node]
+  await cluster.ask(MoveLeader, { targetID: near.parts.memberId })
+  silent.process!.pause()
+  await cluster.until(
+    'a postponement',
+    () => cluster.lines(/m2 postponed automatic defragmentation/).length > 0,
+  )
+  assert.equal(await cluster.ask(MoveLeader, { targetID: far.parts.memberId }), '')
+  await cluster.pass(10_000)
+  assert.deepEqual([cluster.leader?.name, runs.started], ['m2', 0])
+})
+
 void test('failed defragmentations are retried at growing intervals', async () => {
   const { cluster, runs, isShrunk } = await fragmented({ members: 1 })
   runs.fails = true

@@ -89,10 +89,8 @@ export class HandBack {
 }
 
 /** etcd does not report on itself, so it only has to respond. @param connected the number of voters that the leader reaches */
-function canLead(
-  { isRunning, isStalled, isDefragmenting, repairState, report }: PeerState,
-  connected: number,
-): boolean {
-  if (!isRunning || isStalled || isDefragmenting || repairState !== undefined) return false
+function canLead({ isRunning, isStalled, repairState, report }: PeerState, connected: number): boolean {
+  // `isDefragmenting` is no obstacle: a member serves meanwhile, and also reports it for each attempt that it postpones.
+  if (!isRunning || isStalled || repairState !== undefined) return false
   return report?.isDiskFull !== true && (report?.progress?.connected ?? connected) >= connected
 }
