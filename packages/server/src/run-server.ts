@@ -19,6 +19,7 @@ import { describeStartFailure } from './storage/bootstrap/start-failure.ts'
 import {
   type ServerConfig,
   defaultLogSettings,
+  misleadingVariable,
   parseProxyArguments,
   parseServerArguments,
 } from './common/config/index.ts'
@@ -76,6 +77,13 @@ export async function runServer(
     return exitWhenFlushed(1)
   }
   writeNotes(logger, parsed.notes)
+  const variable = misleadingVariable(parsed.config, env, systemDisk)
+  if (variable !== undefined) {
+    const error = `the quotes, spaces or line ending in ${variable} would name another directory; remove them`
+    logger.fatal('invalid configuration', { error, 'variable-value': env[variable] })
+    logger.close()
+    return exitWhenFlushed(1)
+  }
   const onReady = (addresses: readonly string[], consoleUrl: string | undefined): void => {
     setV8Flags('server')
     notifySystemd(env, logger)

@@ -1,8 +1,11 @@
 import { quote } from '@etcd-ts/api'
+import { dataPaths } from '@etcd-ts/data-dir'
+import type { Disk } from '@etcd-ts/platform'
 import { noLongerSupported } from './command-line.ts'
 import { ConfigError, note, REDACTED, type Note, nearestName } from './diagnostics.ts'
 import { flagTable, ignoredFlags } from './flag-table.ts'
 import { flagRow, type FlagValues } from './flag-values.ts'
+import type { ServerConfig } from './server-config.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
@@ -83,6 +86,26 @@ export function applyEnvironment(
     }
   }
   return invalid === undefined ? { notes } : { notes, failure: { kind: 'invalid', error: invalid } }
+}
+
+/** Finds a variable whose quotes or line ending lead away from the member's files. A member that has its files there keeps them. */
+export function misleadingVariable(
+  { dataDir, walDir }: ServerConfig,
+  env: Environment,
+  disk: Pick<Disk, 'exists'>,
+): string | undefined {
+  const isWrapped = (variable: string, path: string, suffix = ''): boolean => {
+    const text = env[variable] ?? ''
+    return text !== withoutWrapping(text) && text + suffix === path
+  }
+  if (!disk.exists(dataPaths(dataDir).member)) {
+    if (isWrapped('ETCD_DATA_DIR', dataDir)) return 'ETCD_DATA_DIR'
+    if (isWrapped('ETCD_NAME', dataDir, '.etcd')) return 'ETCD_NAME'
+  }
+  // The member would take its WAL for lost. A new one may start, since the variable means the same at each restart.
+  const missesWal =
+    isWrapped('ETCD_WAL_DIR', walDir) && !disk.exists(walDir) && disk.exists(withoutWrapping(walDir))
+  return missesWal ? 'ETCD_WAL_DIR' : undefined
 }
 
 /** Some tools that load env files leave quotes or a Windows line ending in the value. */

@@ -3,6 +3,7 @@ export type { AutoCompaction } from './auto-compaction.ts'
 export { withoutSecrets } from './command-line.ts'
 export { opensslCiphers, tlsVersions } from './tls-protocol.ts'
 export { ConfigError, systemErrorText, type Note } from './diagnostics.ts'
+export { misleadingVariable } from './environment.ts'
 export { describeFeatures, type Features } from './feature-gates.ts'
 export {
   defaultLogSettings,
