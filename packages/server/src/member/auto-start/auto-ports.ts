@@ -10,6 +10,12 @@ export interface RestoreSource {
   readonly oldRevision: number
   /** Whether the CORRUPT alarm names this member. Undefined if its data has no such alarm. */
   readonly isCorrupt?: boolean | undefined
+  /** Its WAL, if that is readable. It ends beyond `position` if the member's database cannot apply it. */
+  readonly log?:
+    | { readonly memberId: string; readonly last: LogPosition; readonly isIntact: boolean }
+    | undefined
+  /** The voters of each membership that may have acknowledged the latest writes. */
+  readonly voterIds?: readonly (readonly string[])[] | undefined
   /** How far its state reaches. Undefined while it has none. */
   position(): LogPosition | undefined
   /** Tells its file from those of other members. Undefined while it has none. */

@@ -5,6 +5,7 @@ import {
   type DataPaths,
   bootstrapMemberId,
   formatOf,
+  membershipsOf,
   planRecovery,
   recoverCluster,
   replacedIdsIn,
@@ -119,6 +120,11 @@ export async function openSource(
     }
   }
   if (survey === undefined) return undefined
+  const log = survey.log && {
+    memberId: hexId(survey.log.memberId),
+    last: survey.log.last,
+    isIntact: survey.log.isIntact,
+  }
   try {
     const plan = planRecovery([survey])
     logger.info('this member has data to recover', { ...plan.last, faults: survey.faults })
@@ -126,13 +132,17 @@ export async function openSource(
     return {
       oldRevision,
       isCorrupt: corruptIds.length === 0 ? undefined : corruptIds.some((id) => id === survey.log?.memberId),
+      log,
+      voterIds: membershipsOf([survey], plan.log).map((members) =>
+        members.flatMap(({ id, isLearner }) => (isLearner ? [] : hexId(id))),
+      ),
       position: () => plan.last,
       restore: (target) =>
         recoverCluster({ ...target, plan, name, peerUrls, others: [], applyLog, logger, isLocked: true }),
     }
   } catch (error) {
     logger.error("this member's data cannot be recovered", { error: messageOf(error) })
-    return undefined
+    return { oldRevision, log, position: () => undefined, restore: () => Promise.reject(error as Error) }
   }
 }
 

@@ -24,8 +24,10 @@ import { giveUpCluster, replacementOf, restoreRevisionOf, saveRestoreRevision } 
 const RETRY_MS = 3000
 const POLL_MS = 100
 
-/** What a member tells the others, as JSON. */
-interface Claim {
+/** What a member tells the others, as JSON. Earlier releases omit `log` and `voterIds`. */
+interface Claim extends Pick<RestoreSource, 'log' | 'voterIds'> {
+  /** Not sent: the receiver knows whom it has asked. */
+  readonly name: string
   readonly hasOldData: boolean
   readonly oldRevision: number
   readonly position: LogPosition | undefined
@@ -71,10 +73,12 @@ export class Restorer extends Newcomer {
 
   override handlePeerRequest(request: IncomingMessage, response: ServerResponse): true {
     const { hasOldData, source, clusterId, replacedIds } = this.#holdings
-    const claim: Claim = {
+    const claim: Omit<Claim, 'name'> = {
       hasOldData,
       oldRevision: Math.max(source?.oldRevision ?? 0, this.#savedRevision),
       position: source?.position(),
+      log: source?.log,
+      voterIds: source?.voterIds,
       fingerprint: source?.fingerprint?.(),
       isCorrupt: source?.isCorrupt,
       isRestoring: this.#isRestoring,
@@ -102,8 +106,7 @@ export class Restorer extends Newcomer {
     try {
       const revision = await this.#create(dataDir, await confirm())
       // That may have taken minutes, in which the others may have lost the flags and resumed the old cluster.
-      await confirm()
-      await this.#agree(revision)
+      await this.#agree(revision, await confirm())
       this.ports.reportWait('waiting for all members to give up the old cluster')
       while ((await confirm()).some(({ agreedRevision = revision }) => agreedRevision < revision))
         await clock.sleep(POLL_MS, stopSignal)
@@ -136,19 +139,25 @@ export class Restorer extends Newcomer {
     }
   }
 
-  /** Agrees to the restore that another member has prepared. */
+  /** Agrees to the restore that another member has prepared. @throws Error if a recovery would lose writes that a member has */
   async #follow(survey: Survey): Promise<void> {
     if (![...survey.values()].every((each) => each.state === 'waiting' && each.settings === this.settings))
       return
     const claims = claimsIn(survey)
+    checkLaterEntries(claims)
     // A development build waits for no agreement.
     if (claims.some(({ agreedRevision, position }) => agreedRevision === undefined && position !== undefined))
       await this.#giveUp({ mayBeUnrecorded: true })
     const revision = Math.max(...claims.map(({ agreedRevision = 0 }) => agreedRevision))
-    if (revision > this.#agreedRevision) await this.#agree(revision)
+    if (revision > this.#agreedRevision) await this.#agree(revision, claims)
   }
 
-  async #agree(revision: number): Promise<void> {
+  async #agree(revision: number, claims: readonly Claim[]): Promise<void> {
+    if (this.#config.restoreFrom === FROM_MEMBERS && !hasEveryWrite(claims))
+      this.ports.logger.warn('the recovery cannot vouch for every acknowledged write', {
+        reason: 'fewer than half of the voters have reported an intact log',
+        'members-without-intact-log': claims.flatMap(({ name, log }) => (log?.isIntact ? [] : name)),
+      })
     await this.#giveUp()
     this.#savedRevision = Math.max(this.#savedRevision, revision)
     await saveRestoreRevision(this.#holdings.paths, this.ports.disk, this.#savedRevision)
@@ -190,18 +199,7 @@ export class Restorer extends Newcomer {
       throw new Error(
         `${holders.map(({ name }) => name).join(', ')} have different files at ${restoreFrom}; delete all but the one to restore`,
       )
-    // The alarm stops writes, so a member that has applied it lacks none, even if the corrupt one has a longer log.
-    const hasIntact = claims.some(({ isCorrupt }) => isCorrupt === false)
-    const [best] = claims
-      .filter(({ isCorrupt }) => !hasIntact || isCorrupt !== true)
-      .flatMap(({ name, position, failures }) =>
-        position === undefined ? [] : { name, failures, ...position },
-      )
-      .sort(
-        (a, b) =>
-          b.term - a.term || b.index - a.index || a.failures - b.failures || (a.name < b.name ? -1 : 1),
-      )
-    const chosen = claims.find(({ name, isRestoring }) => isRestoring && name !== this.name) ?? best
+    const chosen = claims.find(({ name, isRestoring }) => isRestoring && name !== this.name) ?? bestOf(claims)
     if (chosen === undefined)
       throw new Error(
         `no member has ${restoreFrom === FROM_MEMBERS ? 'usable data' : `the file ${restoreFrom}`}`,
@@ -211,10 +209,50 @@ export class Restorer extends Newcomer {
   }
 }
 
-function claimsIn(survey: Survey): (Claim & { readonly name: string })[] {
+function claimsIn(survey: Survey): Claim[] {
   return [...survey].flatMap(([name, each]) =>
     each.state === 'waiting' ? { ...(JSON.parse(each.restore!) as Claim), name } : [],
   )
+}
+
+/** The alarm stops writes, so a member that has applied it lacks none, even if the corrupt one has a longer log. */
+function withoutCorrupt(claims: readonly Claim[]): Claim[] {
+  const hasIntact = claims.some(({ isCorrupt }) => isCorrupt === false)
+  return claims.filter(({ isCorrupt }) => !hasIntact || isCorrupt !== true)
+}
+
+function compare(a: LogPosition, b: LogPosition): number {
+  return a.term - b.term || a.index - b.index
+}
+
+/** The member whose data is restored. */
+function bestOf(claims: readonly Claim[]): (Claim & LogPosition) | undefined {
+  return withoutCorrupt(claims)
+    .flatMap((claim) => (claim.position === undefined ? [] : { ...claim, ...claim.position }))
+    .sort((a, b) => compare(b, a) || a.failures - b.failures || (a.name < b.name ? -1 : 1))[0]
+}
+
+/** Every quorum includes one of any half of the voters, so a state that is not behind their intact logs lacks no acknowledged write. */
+function hasEveryWrite(claims: readonly Claim[]): boolean {
+  const best = bestOf(claims)
+  if (best?.voterIds === undefined) return false
+  const covered = claims.flatMap(({ log }) =>
+    log?.isIntact && compare(log.last, best) <= 0 ? log.memberId : [],
+  )
+  return best.voterIds.every(
+    (ids) => 2 * ids.filter((id) => covered.includes(id)).length >= Math.max(1, ids.length),
+  )
+}
+
+/** Only `etcdutl recover` can apply one member's log to another's database. */
+function checkLaterEntries(claims: readonly Claim[]): void {
+  const best = bestOf(claims)
+  const ahead = best && withoutCorrupt(claims).find(({ log }) => log && compare(log.last, best) > 0)
+  if (ahead !== undefined && !hasEveryWrite(claims))
+    throw new Error(
+      `${ahead.name} has later entries, which may be acknowledged writes, but no database to apply them to; ` +
+        'stop all members and run "etcdutl recover" on their data directories, or move that one away to go on without its data',
+    )
 }
 
 /** A member of the replaced cluster counts as unreachable: nobody joins it, and no restore begins while it runs. */

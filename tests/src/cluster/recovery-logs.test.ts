@@ -1,0 +1,92 @@
+// What a recovery in place does about a log that it cannot use. See "Recovering a site" in docs/operations/sites.md.
+import assert from 'node:assert/strict'
+import { cpSync, rmSync } from 'node:fs'
+import { type TestContext, test } from 'node:test'
+import { etcdserverpb, hexId } from '@etcd-ts/api'
+import { dataPaths } from '@etcd-ts/data-dir'
+import { type ClusterMember, ClusterProcess, eventually, tier, toBytes } from '@etcd-ts/testkit'
+import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
+import { startWaiting } from './auto-members.ts'
+import { type Site, configure, recoverOffline } from './two-sites.ts'
+
+const { Put, Range } = etcdserverpb.KVService
+const key = toBytes('key')
+const skip = !isOurs
+
+/** Leaves three stopped voters. `behind` lacks the last acknowledged write, and `ahead` has the longest log, but no database. */
+async function stage(t: TestContext) {
+  const cluster = await ClusterProcess.start(t, {
+    flags: ['--snapshot-count=10', '--snapshot-catchup-entries=1'],
+  })
+  const [complete, behind, ahead] = cluster.members as [ClusterMember, ClusterMember, ClusterMember]
+  const put = (value: string) => cluster.call(Put, { key, value: toBytes(value) })
+  // After a snapshot, its WAL is not enough to rebuild its database.
+  await ahead.stop()
+  for (let i = 0; i < 12; i++) await put('early')
+  await ahead.start()
+  await ahead.receivedSnapshot()
+  await cluster.moveLeader(ahead)
+  await cluster.settled()
+  await behind.stop()
+  const { header } = await put('acknowledged')
+  await complete.stop()
+  await assert.rejects(ahead.grpc.call(Put, { key: toBytes('unacknowledged') }, { timeoutMs: 500 }))
+  await ahead.kill()
+  rmSync(dataPaths(ahead.server.dataDir).db)
+  const prepare = (site: Site): void => {
+    for (const member of site)
+      configure(
+        member,
+        site,
+        'auto',
+        '--restore-from=members',
+        `--replace-cluster=${hexId(header!.clusterId)}`,
+      )
+  }
+  return { complete, behind, ahead, prepare }
+}
+
+async function valueAt({ grpc }: ClusterMember): Promise<string> {
+  const { kvs } = await eventually('a read', SOON_MS, () => grpc.call(Range, { key }))
+  return Buffer.from(kvs[0]!.value).toString()
+}
+
+const doubtsOf = ({ server }: ClusterMember): string[] =>
+  server.log.lines.filter((line) => line.includes('cannot vouch for every acknowledged write'))
+
+void test(
+  'a recovery waits for a longer log that it cannot apply, until the intact logs suffice',
+  { skip },
+  async (t) => {
+    const { complete, behind, ahead, prepare } = await stage(t)
+    prepare([behind, ahead])
+    await Promise.all([behind, ahead].map(({ server }) => startWaiting(server, /m3 has later entries/)))
+    await Promise.all([behind.kill(), ahead.kill()])
+    const all = [complete, behind, ahead]
+    prepare(all)
+    await Promise.all(all.map((member) => member.start()))
+    assert.equal(await valueAt(behind), 'acknowledged')
+    assert.deepEqual(all.flatMap(doubtsOf), [])
+  },
+)
+
+void test('etcdutl recover keeps the writes of that log', { skip, ...tier('long') }, async (t) => {
+  const { behind, ahead } = await stage(t)
+  assert.equal(await valueAt(await recoverOffline(t, [behind, ahead])), 'acknowledged')
+})
+
+for (const directory of ['an empty directory', "a copy of its peer's"])
+  void test(
+    `a recovery goes on if a member has ${directory}, and says that writes may be missing`,
+    { skip, ...tier('long', directory !== 'an empty directory') },
+    async (t) => {
+      const { behind, ahead, prepare } = await stage(t)
+      ahead.wipe()
+      if (directory !== 'an empty directory')
+        cpSync(behind.server.dataDir, ahead.server.dataDir, { recursive: true })
+      prepare([behind, ahead])
+      await Promise.all([behind.start(), ahead.start()])
+      assert.equal(await valueAt(behind), 'early')
+      assert.deepEqual([doubtsOf(behind).length, doubtsOf(ahead).length], [1, 1])
+    },
+  )
