@@ -142,7 +142,7 @@ export async function openSource(
     }
   } catch (error) {
     logger.error("this member's data cannot be recovered", { error: messageOf(error) })
-    return { oldRevision, log, position: () => undefined, restore: () => Promise.reject(error as Error) }
+    return { oldRevision, log, position: () => undefined, restore: () => Promise.reject(error) }
   }
 }
 
