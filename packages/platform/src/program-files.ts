@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { Worker, type WorkerOptions } from 'node:worker_threads'
+import { discardOutput } from './thread-output.ts'
 
 /** A file is named by a URL relative to the caller's `import.meta.url`. */
 export interface ProgramFiles {
@@ -37,7 +38,7 @@ const installedFiles: ProgramFiles = {
   startThread(script, { loadsPackages = false, ...options }) {
     const needsYarn = loadsPackages && process.versions['pnp'] !== undefined
     const execArgv = needsYarn ? ['--require', createRequire(import.meta.url).resolve('pnpapi')] : []
-    return new Worker(script, { ...options, ...isolationOfThreads(), execArgv })
+    return discardOutput(new Worker(script, { ...options, ...isolationOfThreads(), execArgv }))
   },
   loadPackage: (name) => createRequire(import.meta.url)(name),
 }

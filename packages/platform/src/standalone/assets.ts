@@ -11,6 +11,7 @@
  */
 import { Script } from 'node:vm'
 import { type ProgramFiles, STANDALONE, isolationOfThreads } from '../program-files.ts'
+import { discardOutput } from '../thread-output.ts'
 import { type AddonName, AddonFiles } from './addon-files.ts'
 
 /** Where the assets appear to be, in `import.meta.url` and in stack traces. Nothing reads this directory. */
@@ -44,7 +45,8 @@ export class Assets implements ProgramFiles {
     const { Worker } = process.getBuiltinModule('node:worker_threads')
     const argv = [pathname.slice(ROOT.length, -'.js'.length), JSON.stringify(this.#addons.paths)]
     const source = assetAt('thread.js').toString('latin1')
-    return new Worker(source, { ...options, ...isolationOfThreads(), eval: true, argv, execArgv: [] })
+    const all = { ...options, ...isolationOfThreads(), eval: true, argv, execArgv: [] }
+    return discardOutput(new Worker(source, all))
   }
 
   loadPackage(name: 'ffi-rs' | '@node-rs/crc32'): unknown {
