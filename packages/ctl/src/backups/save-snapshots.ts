@@ -2,11 +2,10 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ApiError } from '@etcd-ts/api'
 import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir/saving'
-import { systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
+import { isDiskFull, isSyncFailure, systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
-import { statusOutput } from '../process/io.ts'
 import type { Keeping } from './keeping.ts'
 import { hashOfMember } from './member-hash.ts'
 import { catchUp } from './progress.ts'
@@ -19,22 +18,27 @@ const CHUNK_TIMEOUTS = 12
 /** Saves snapshots when they are due, and removes expired ones. After a failure it tries the next member. */
 export async function saveSnapshots(keeping: Keeping): Promise<void> {
   const { client, backups, writer, everyMs, keepMs, io, signal } = keeping
-  for (let attempt = 0; !signal.aborted;) {
+  const countMin = Math.ceil(keepMs / everyMs)
+  for (let attempt = 0, isFull = false; !signal.aborted;) {
     const newestMs = writer.isComplete ? writer.snapshotMs : 0
     const waitMs = newestMs + everyMs - Date.now()
-    if (waitMs > 0) {
+    // A longer wait means that the clock has been set back, so the age of the newest snapshot is unknown.
+    if (waitMs > 0 && waitMs <= everyMs) {
       await systemClock.sleep(Math.min(waitMs, TIMER_MS_MAX), signal)
       continue
     }
     const endpoint = client.endpoints[attempt++ % client.endpoints.length]!
     try {
       // Expired files may be what leaves no room for the snapshot.
-      await backups.thin(keepMs)
+      await backups.thin(keepMs, isFull ? 0 : countMin - 1)
       const path = await saveSnapshot(keeping, endpoint)
-      statusOutput(io).out(`Snapshot saved at ${path}\n`)
-      await backups.thin(keepMs)
+      isFull = false
+      io.out(`Snapshot saved at ${path}\n`)
+      await backups.thin(keepMs, countMin)
     } catch (error) {
       if (signal.aborted) return
+      // Some file systems, such as NFS, report a full disk only at the sync.
+      isFull = isDiskFull(error) || isSyncFailure(error)
       const text = error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)
       logLine(io, 'error', 'the backup failed and does not count', { endpoint, error: text })
       if (attempt % client.endpoints.length === 0)

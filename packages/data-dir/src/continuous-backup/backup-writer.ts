@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises'
 import type { mvccpb } from '@etcd-ts/api'
 import { inSlices } from '../database/in-slices.ts'
 import { type Backups, type Position, backupName } from './backups.ts'
@@ -52,6 +53,9 @@ export class BackupWriter {
     const point = await backups.approach()
     writer.#restorableMs = point?.timeMs ?? 0
     writer.#snapshotMs = point?.snapshot.timeMs ?? 0
+    // After a clock that was ahead, names stay in the future (`timeAfter`), and each restart would take a snapshot.
+    if (point !== undefined && writer.#snapshotMs > Date.now())
+      writer.#snapshotMs = (await stat(await backups.store.fetch(point.snapshot.name))).mtimeMs
     if (point !== undefined && isComplete) await writer.#continueFrom(point.snapshot)
     // A process that was killed has left its last changes in the page cache. See `#nextFile`.
     const previous = backups.changes.at(-1)
@@ -169,8 +173,8 @@ export class BackupWriter {
    * @throws a file system error, after which the call can be retried
    */
   writeProgress(timeMs: number): void {
-    // A call that had to wait for disk space must not take back what a later one has recorded.
-    if (timeMs < this.#progressMs) return
+    // A call that had to wait for disk space must not take back what a later one has recorded, unless by a wrong clock.
+    if (timeMs < this.#progressMs && this.#progressMs <= Date.now()) return
     this.#file.write({ timeMs, revision: this.#revision, rows: [] })
     this.#progressMs = timeMs
   }

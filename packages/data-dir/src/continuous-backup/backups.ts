@@ -204,11 +204,19 @@ export class Backups {
     return `${this.store.place}/${target}`
   }
 
-  /** Removes the files that are not needed for point-in-time recovery within the last `keepMs`. Calls must not overlap. */
-  async thin(keepMs: number): Promise<void> {
+  /**
+   * Removes the files that are not needed for point-in-time recovery within the last `keepMs`. Calls must not overlap.
+   *
+   * @param countMin how many snapshots are taken in `keepMs`. A clock that is ahead cannot expire those, and the count alone
+   *   decides for names from the future. With 0, only the clock decides.
+   */
+  async thin(keepMs: number, countMin = 0): Promise<void> {
     const { store, snapshots, changes } = this
-    const limitMs = Date.now() - keepMs
-    let first = snapshots.findLastIndex(({ timeMs }) => timeMs <= limitMs)
+    const nowMs = Date.now()
+    let first = snapshots.findLastIndex(
+      ({ timeMs }, i) =>
+        i + countMin < snapshots.length && (timeMs <= nowMs - keepMs || (countMin > 0 && timeMs > nowMs)),
+    )
     // A snapshot replaces the ones before it only if it is still intact.
     while (first > 0 && !(await this.verify(snapshots[first]!).catch(() => false))) first--
     const { revision = 0 } = snapshots[first] ?? {}
