@@ -48,18 +48,20 @@ function readArguments(argv: readonly string[]): { readonly members: number; rea
 
 async function runUntilEnd(members: number): Promise<void> {
   let isEnding = false
+  // `process.stdout` would block on a stopped terminal, and the exit would wait for it on a full pipe.
+  const output = sharedOutputStream(1)
   const ended = new Promise<void>((resolve) => {
     const end = (): void => {
       isEnding = true
       resolve()
     }
     process.stdin.once('end', end).on('error', end).resume()
-    process.stdout.on('error', end) // the parent has closed the pipe
+    output.on('error', end) // the parent has closed the pipe
     // `once` restores the default action, so a second signal kills the process immediately.
     for (const signal of exitSignals()) process.once(signal, end)
   })
   const cluster = await startCluster({ members })
-  if (!isEnding) process.stdout.write(`${JSON.stringify({ endpoints: cluster.endpoints })}\n`)
+  if (!isEnding) output.write(`${JSON.stringify({ endpoints: cluster.endpoints })}\n`)
   await ended
   await cluster.close()
 }

@@ -3,7 +3,7 @@ import { ApiError, bytesOf } from '@etcd-ts/api'
 import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { firstAborted, interruption, unlessInterrupted } from '../process/interruption.ts'
-import { type Io, statusOutput } from '../process/io.ts'
+import type { Io } from '../process/io.ts'
 import { display } from '../output/display.ts'
 import { openSession, type Session } from '../connection/session.ts'
 import { contend, revokeAfter } from './contend.ts'
@@ -31,6 +31,7 @@ async function run(invocation: Invocation): Promise<void> {
   if (proposal === undefined && !isListening) throw badArguments('no proposal argument but -l not set')
   if (proposal !== undefined && isListening) throw badArguments('proposal given but -l is set')
   const interrupted = interruption()
+  if (!isListening) await io.queueOutput?.(interrupted)
   const session = await unlessInterrupted(openSession(invocation), interrupted)
   const client = await unlessInterrupted(session.connect(), interrupted)
   const parts = { client, name: bytesOf(name), session, io, interrupted }
@@ -68,7 +69,7 @@ async function campaign(
     return { candidate, election }
   })
   const response = await client.kv.range({ key: election.key })
-  display(statusOutput(io), session.format, rangeViews(response, session))
+  display(io, session.format, rangeViews(response, session))
   if ((await firstAborted([interrupted, candidate.lost])) === candidate.lost) {
     throw new ExitError(ExitCode.Error, 'elect: session expired')
   }

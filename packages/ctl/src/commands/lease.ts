@@ -147,11 +147,13 @@ const keepAlive = clientCommand({
       show(await orBadConnection(client.lease.keepAliveOnce(leaseId)))
       return
     }
+    await io.queueOutput?.()
     const error = await keepAliveUntilLost(client, leaseId, show)
     const isGone = error instanceof ApiError && error.reason === 'leaseNotFound'
     if (!isGone && !(error instanceof LeaseExpiredError)) {
       throw new ExitError(ExitCode.BadConnection, callErrorText(error), { cause: error })
     }
+    await io.flush() // a full queue would drop the last line
     if (session.format === 'simple') output.out(`lease ${hexLease(leaseId)} expired or revoked.\n`)
   },
 })

@@ -4,7 +4,6 @@ import { runProgram } from '../process/run-program.ts'
 import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { firstAborted, interruption, unlessInterrupted } from '../process/interruption.ts'
-import { statusOutput } from '../process/io.ts'
 import { type Views, display, messageViews } from '../output/display.ts'
 import { pairLines } from '../output/pairs.ts'
 import { openSession, type Session } from '../connection/session.ts'
@@ -60,6 +59,7 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('lock takes a lock name argument and an optional command to execute')
   }
   const interrupted = interruption()
+  await io.queueOutput?.(interrupted)
   const session = await unlessInterrupted(openSession(invocation), interrupted)
   const client = await unlessInterrupted(session.connect(), interrupted)
   const ttlSeconds = flags.integer('ttl')
@@ -75,7 +75,7 @@ async function run(invocation: Invocation): Promise<void> {
   }
   const response = await client.kv.range({ key: mutex.key })
   if (response.kvs.length === 0) throw new ExitError(ExitCode.Error, 'lock lost on init')
-  display(statusOutput(io), session.format, rangeViews(response, session))
+  display(io, session.format, rangeViews(response, session))
   if ((await firstAborted([interrupted, holder.lost])) === holder.lost) {
     throw new ExitError(ExitCode.Error, 'session expired')
   }

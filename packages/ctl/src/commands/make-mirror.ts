@@ -1,7 +1,6 @@
 import { bytesOf } from '@etcd-ts/api'
 import type { Command, Invocation } from '../cli/command.ts'
 import { badArguments } from '../process/exit.ts'
-import { statusOutput } from '../process/io.ts'
 import { Mirror } from './mirror.ts'
 import { accessOf, openSession } from '../connection/session.ts'
 
@@ -82,7 +81,8 @@ async function run(invocation: Invocation): Promise<void> {
     fromRevision: revision > 1n ? revision : 0n,
     operationsMax: Number(flags.integer('max-txn-ops')),
   })
-  const timer = setInterval(() => statusOutput(io).out(`${mirror.count}\n`), COUNT_INTERVAL_MS)
+  await io.queueOutput?.()
+  const timer = setInterval(() => io.out(`${mirror.count}\n`), COUNT_INTERVAL_MS)
   try {
     await mirror.run()
   } finally {

@@ -164,6 +164,8 @@ async function keep(invocation: Invocation, dir: string): Promise<void> {
   releaseMemoryPeriodically().catch((error: unknown) =>
     logLine(io, 'warn', 'failed to release unused memory', { error: messageOf(error) }),
   )
+  const signal = interruption()
+  await io.queueOutput?.(signal)
   try {
     await keepBackups({
       client,
@@ -173,7 +175,7 @@ async function keep(invocation: Invocation, dir: string): Promise<void> {
       keepMs: keepMs === 0 ? Infinity : keepMs,
       metricsFile: flags.text('metrics-file'),
       io,
-      signal: interruption(),
+      signal,
     })
   } catch (error) {
     const text = error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)

@@ -215,6 +215,8 @@ async function runOnEach(
   io: Io,
 ): Promise<void> {
   const { runProgram } = await import('../process/run-program.ts')
+  // The command's output must appear after the events.
+  await io.flush()
   for (const { type, kv } of events) {
     const variables = {
       ETCD_WATCH_REVISION: String(header?.revision ?? 0),

@@ -14,6 +14,11 @@ export interface Io extends StandardOutput {
   err(text: string): void
   /** Resolves when all output has been written. */
   flush(): Promise<void>
+  /**
+   * For a command whose output is only status lines. From now on, lines wait for a slow reader in a bounded queue, and those
+   * that cannot be written are dropped. Once `interrupted` has aborted, `flush` gives the reader only a moment.
+   */
+  queueOutput?(interrupted?: AbortSignal): Promise<void>
   readAll(): Promise<Uint8Array>
   /** Reads a line without its terminator, which the last line may lack. Returns undefined at EOF. */
   readLine(): Promise<string | undefined>

@@ -3,12 +3,13 @@ import { textOf } from '@etcd-ts/api'
 import { exitByBrokenPipe } from '@etcd-ts/platform/standard-streams'
 import type { Input } from './input.ts'
 import type { Io } from './io.ts'
+import type { Writer } from './queued-output.ts'
 
 export class ProcessIo implements Io {
   readonly program: string
   readonly env = process.env
-  readonly #stdout = new Output(1, () => process.stdout)
-  readonly #stderr = new Output(2, () => process.stderr)
+  #stdout: Writer = new Output(1, () => process.stdout)
+  #stderr: Writer = new Output(2, () => process.stderr)
   #input: Promise<Input> | undefined
 
   constructor(program: string) {
@@ -35,6 +36,11 @@ export class ProcessIo implements Io {
   async flush(): Promise<void> {
     await this.#stdout.flush()
     await this.#stderr.flush()
+  }
+
+  async queueOutput(interrupted?: AbortSignal): Promise<void> {
+    const { openQueues } = await import('./queued-output.ts')
+    ;[this.#stdout, this.#stderr] = openQueues(this, interrupted)
   }
 
   async readAll(): Promise<Uint8Array> {

@@ -42,8 +42,6 @@ export async function runProgram(
 ): Promise<ProgramFailure | undefined> {
   const [program = '', ...args] = words
   if (program === '') return { text: 'exec: no command', exitCode: 1, started: false }
-  // Flush first, so that the child's output appears after ours.
-  await io.flush()
   const env = { ...io.env, ...variables }
   // The variable selects the API of this process and must not leak to the child.
   delete env['ETCDCTL_API']

@@ -21,8 +21,8 @@ export const skipWithoutNeighbour =
 export interface Surroundings {
   /** A foreign pipe is one that belongs to another user. Default: `pipe` */
   readonly kind?: 'pipe' | 'foreign pipe' | 'socket' | 'terminal'
-  /** Default: `blocking` */
-  readonly mode?: 'blocking' | 'non-blocking'
+  /** `stalled` is blocking, and takes no output from the start. Default: `blocking` */
+  readonly mode?: 'blocking' | 'non-blocking' | 'stalled'
   readonly env?: Readonly<Record<string, string>>
 }
 
@@ -53,7 +53,7 @@ export class Neighbour {
   }
 
   /** @param request see `parent.py` @returns the flags and terminal settings afterwards */
-  ask(request: 'look' | 'change' | 'stall' | 'close' | `type ${string}`): Promise<string> {
+  ask(request: 'look' | 'change' | 'stall' | 'resume' | 'close' | `type ${string}`): Promise<string> {
     const state = this.#report('state', this.#reports.lines.length)
     this.#parent.stdin.write(`${request}\n`)
     return state

@@ -7,7 +7,8 @@ signal), and `state TEXT` after each of these requests from standard input:
 
     look     nothing else
     change   toggles O_NONBLOCK and the terminal's echo, as a neighbour might
-    stall    stops reading the output, and fills it
+    stall    stops reading the output, and fills it or, like Ctrl-S, stops the terminal
+    resume   reads the output again
     close    closes the reading end of the output
     type X   writes a line to the command's input
 """
@@ -31,7 +32,7 @@ else:
     (reader, output), (input_, keyboard) = open_pair(), open_pair()
 shared = sorted({input_, output})
 for fd in shared:
-    os.set_blocking(fd, mode == 'blocking')
+    os.set_blocking(fd, mode != 'non-blocking')
 if kind == 'foreign pipe':
     # The command may not open it again, even as root.
     os.fchmod(output, 0)
@@ -48,12 +49,30 @@ def report() -> None:
     say(f'state {flags} {termios.tcgetattr(output)[:4] if kind == "terminal" else ""}')
 
 
+def stall() -> None:
+    sources.remove(reader)
+    if kind == 'terminal':
+        termios.tcflow(output, termios.TCOOFF)
+    if kind == 'socket':
+        with socket.socket(fileno=os.dup(output)) as sender:
+            sender.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 0)
+            try:
+                while True:
+                    sender.send(b'\n' * 1024, socket.MSG_DONTWAIT)
+            except BlockingIOError:
+                pass
+    while select.select([], [output], [], 0)[1]:
+        os.write(output, b'\n' * 4096)
+
+
+sources = [0, reader]
+if mode == 'stalled':
+    stall()
 report()
 child = subprocess.Popen(command, stdin=input_, stdout=output, stderr=output, start_new_session=True)
 say(f'pid {child.pid}')
 threading.Thread(target=lambda: say(f'exit {child.wait()}'), daemon=True).start()
 
-sources = [0, reader]
 while True:
     if reader in sources and reader in select.select(sources, [], [])[0]:
         os.write(2, os.read(reader, 65536))
@@ -69,19 +88,13 @@ while True:
             settings[LFLAG] ^= termios.ECHO
             termios.tcsetattr(output, termios.TCSANOW, settings)
     elif request == 'stall':
-        sources.remove(reader)
-        if kind == 'socket':
-            with socket.socket(fileno=os.dup(output)) as sender:
-                sender.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 0)
-                try:
-                    while True:
-                        sender.send(b'\n' * 1024, socket.MSG_DONTWAIT)
-                except BlockingIOError:
-                    pass
-        while select.select([], [output], [], 0)[1]:
-            os.write(output, b'\n' * (1 if kind == 'terminal' else 4096))
+        stall()
+    elif request == 'resume':
+        sources.append(reader)
+        if kind == 'terminal':
+            termios.tcflow(output, termios.TCOON)
     elif request == 'close':
-        sources.remove(reader)
+        sources = [0]
         os.close(reader)
     elif request == 'type':
         os.write(keyboard, f'{text}\n'.encode())

@@ -17,7 +17,9 @@ export const execWatch: Command = {
     const client = await openClient(invocation)
     const { key, program } = wordsOf(args)
     const stop = new AbortController()
-    interruption(['SIGINT']).addEventListener('abort', () => stop.abort())
+    const interrupted = interruption(['SIGINT'])
+    interrupted.addEventListener('abort', () => stop.abort())
+    await io.queueOutput?.(interrupted)
     let notStarted: string | undefined
     const abort = (text: string): void => {
       notStarted ??= text

@@ -1,10 +1,9 @@
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, StreamSink } from '@etcd-ts/platform'
 import { isLogFile, type LogSettings } from '../config/log-settings.ts'
 import { FileSink, openLogFile, redirectedFile } from './file-sink.ts'
 import { RotatingFile } from './rotating-file.ts'
 import { fanOut, type Sink } from './sink.ts'
 import { SpecialFile } from './special-file.ts'
-import { StreamSink } from './stream-sink.ts'
 import { readableLines, terminalOf } from './terminal.ts'
 
 export type { Sink } from './sink.ts'

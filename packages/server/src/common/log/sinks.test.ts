@@ -17,11 +17,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
-import { systemClock, type Clock } from '@etcd-ts/platform'
+import { StreamSink, systemClock, type Clock } from '@etcd-ts/platform'
 import { defaultLogSettings, type LogRotation, type LogSettings } from '../config/log-settings.ts'
 import { createLogger } from './logger.ts'
 import { RotatingFile } from './rotating-file.ts'
-import { StreamSink } from './stream-sink.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'etcd-ts-log-'))
 after(() => rmSync(folder, { recursive: true }))

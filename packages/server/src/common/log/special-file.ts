@@ -1,6 +1,6 @@
 // oxlint-disable-next-line no-restricted-imports -- the log is not part of the member's state
 import { closeSync, openSync, statSync, writeSync } from 'node:fs'
-import { WITHOUT_WAITING } from '@etcd-ts/platform'
+import { WITHOUT_WAITING, awaitsReader } from '@etcd-ts/platform'
 import { cannotOpen } from './file-sink.ts'
 
 /** A pipe or a terminal, such as `/dev/stdout`. Neither opening it nor writing to it ever waits for its reader. */
@@ -36,9 +36,4 @@ export class SpecialFile {
   close(): void {
     if (this.#fd !== undefined) closeSync(this.#fd)
   }
-}
-
-/** Whether a write has failed because the reader is behind, or has not opened the FIFO yet. */
-export function awaitsReader(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && (error.code === 'EAGAIN' || error.code === 'ENXIO')
 }

@@ -1,8 +1,7 @@
 import { isatty } from 'node:tty'
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, StreamSink } from '@etcd-ts/platform'
 import { allowsColor, readableLogLine } from '@etcd-ts/platform/terminal'
 import type { LogSettings } from '../config/log-settings.ts'
-import { StreamSink } from './stream-sink.ts'
 
 const DESCRIPTORS: ReadonlyMap<string, number> = new Map([
   ['default', 2],

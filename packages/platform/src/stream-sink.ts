@@ -1,6 +1,5 @@
-import { type Clock, type SharedOutput, type Timer, openSharedOutput } from '@etcd-ts/platform'
-import type { Sink } from './sink.ts'
-import { type SpecialFile, awaitsReader } from './special-file.ts'
+import type { Clock, Timer } from './clock.ts'
+import { type SharedOutput, openSharedOutput } from './shared-output.ts'
 
 /** Limit on output queued for a slow reader. Further lines are dropped and counted. */
 const QUEUED_BYTES_MAX = 1024 * 1024
@@ -13,7 +12,7 @@ const FLUSH_PAUSE_MS = 5
  * Logs to stdout, stderr or a pipe. Lines are written synchronously, so none is lost when the process exits. If the reader is
  * slow, lines are queued instead of blocking the event loop.
  */
-export class StreamSink implements Sink {
+export class StreamSink {
   readonly #output: SharedOutput
   readonly #clock: Clock
   readonly #onDropped: (lines: number) => void
@@ -25,13 +24,17 @@ export class StreamSink implements Sink {
   #closed = false
 
   /** @param onDropped receives the number of dropped lines once the reader has caught up */
-  constructor(target: number | SpecialFile, clock: Clock, onDropped: (lines: number) => void) {
+  constructor(target: number | SharedOutput, clock: Clock, onDropped: (lines: number) => void) {
     this.#output = typeof target === 'number' ? openSharedOutput(target) : target
     this.#clock = clock
     this.#onDropped = onDropped
   }
 
-  write(line: string): void {
+  get isDrained(): boolean {
+    return this.#queue.length === 0
+  }
+
+  write(line: string | Uint8Array): void {
     if (this.#closed) return
     const bytes = Buffer.from(line)
     if (this.#queue.length === 0) {
@@ -62,7 +65,8 @@ export class StreamSink implements Sink {
   }
 
   #enqueue(bytes: Buffer): void {
-    this.#queue.push(bytes)
+    // A copy, because a small buffer would keep the whole of Node's pool alive.
+    this.#queue.push(Buffer.from(new Uint8Array(bytes).buffer))
     this.#queuedBytes += bytes.length
     if (this.#retry === undefined) this.#retryLater()
   }
@@ -92,6 +96,11 @@ export class StreamSink implements Sink {
     if (dropped > 0) this.#onDropped(dropped)
     return this.#queue.length === 0
   }
+}
+
+/** Whether a write has failed because the reader is behind, or has not opened the FIFO yet. */
+export function awaitsReader(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && (error.code === 'EAGAIN' || error.code === 'ENXIO')
 }
 
 /** @returns the part that could not be written yet */
