@@ -16,7 +16,7 @@ const { SERVING, NOT_SERVING } = healthpb.ServingStatus
 
 /** A stalled member applies a write, but never responds. One that has stepped aside knows that it is stalled. */
 const STATES = ['room', 'full', 'learner', 'noLeader', 'stalled', 'steppedAside', 'down'] as const
-type State = (typeof STATES)[number] | 'busy'
+type State = (typeof STATES)[number] | 'busy' | 'transferring'
 
 /** The limit of docs/operations/maintenance.md for two or three endpoints, counted from the first full disk. */
 const ATTEMPTS_MAX = 12
@@ -31,6 +31,7 @@ const REJECTIONS = {
   noLeader: errorTable.noLeader,
   steppedAside: statusTable.steppedAside,
   busy: errorTable.tooManyRequests,
+  transferring: errorTable.proposalDropped,
 }
 
 interface Settings {
@@ -241,6 +242,14 @@ for (const healthChecks of [true, false]) {
     scene.close()
   })
 
+  for (const state of ['busy', 'transferring'] as const)
+    void test(`${name}, a write waits for the member with room while that is ${state}`, async () => {
+      const scene = await connected(['full', state], healthChecks)
+      scene.clock.setTimer(10_000, () => (scene.states[1] = 'room'))
+      assertWritten(await scene.write(WRITES, Infinity))
+      scene.close()
+    })
+
   void test(`${name}, a write ends if the cluster loses its leader after a full disk has rejected it`, async () => {
     const scene = await connected(['full', 'full', 'full'], healthChecks)
     scene.onAttempt = () => scene.states.fill('noLeader')
@@ -250,6 +259,13 @@ for (const healthChecks of [true, false]) {
     scene.close()
   })
 }
+
+void test('without health checks, a write outlasts a quick election beside a member that keeps reporting its full disk', async () => {
+  const scene = await connected(['full', 'noLeader', 'noLeader'], false)
+  scene.clock.setTimer(500, () => scene.states.splice(1, 2, 'room', 'room'))
+  assertWritten(await scene.write(WRITES, Infinity))
+  scene.close()
+})
 
 void test('attempts before the first full disk do not shorten the search for room', async () => {
   const scene = await connected(['busy', 'busy', 'busy'], true)

@@ -2,7 +2,7 @@
  * Sends the requests of all services: attaches the auth token, retries where that is safe, and converts gRPC statuses
  * to errors.
  */
-import { ApiError, type Codec, errorReason, outcomeOf, statusTable } from '@etcd-ts/api'
+import { ApiError, type Codec, outcomeOf, statusTable } from '@etcd-ts/api'
 import {
   Code,
   GrpcError,
@@ -28,7 +28,7 @@ import { Log, type Logger } from './log.ts'
 import { isRead, leaveNow, MOVED } from './moving.ts'
 import { checkMessage } from '../options/messages.ts'
 import { LIMITS, settingsShape } from '../options/shape.ts'
-import { FAILOVER_ONLY, isTransient, type RetryPolicy } from './retry-policy.ts'
+import { FAILOVER_ONLY, type RetryPolicy } from './retry-policy.ts'
 import { Timeline } from './timeline.ts'
 
 /** The options of a unary call of `Client`. */
@@ -234,12 +234,14 @@ export class Caller {
       call.search = { error: failure, attempts: 0, lastingRejections: 0 }
       call.rejectedBy = new Set()
     } else if (isFromLearner(failure)) call.rejectedBy ??= new Set()
-    // From then on, any rejection counts. A member that has stepped aside would otherwise get all further attempts.
-    if (error.authority !== undefined) call.rejectedBy?.add(error.authority)
     const failsOver = mayFailOver(error, call.idempotence)
     const isLasting = isDiskFull(error) || isFromLearner(failure)
-    if (call.search !== undefined && (isLasting || failsOver || isTransientRejection(error)))
-      return this.#searchForRoom(call, call.search, failure, isLasting)
+    // From then on, a member that has stepped aside or has no leader counts too, or it would get all further attempts.
+    // One that is only busy does not: it can take the write, and the retry policy decides how long to wait for that.
+    if (isLasting || failsOver || isUnavailable(error)) {
+      if (error.authority !== undefined) call.rejectedBy?.add(error.authority)
+      if (call.search !== undefined) return this.#searchForRoom(call, call.search, failure, isLasting)
+    }
     const isRetryable = failsOver || (this.#quorum > 1 && isLasting)
     if (!this.retries || call.failures >= call.attemptsMax || !isRetryable) throw failure
     call.retryPolicy.record?.(failure)
@@ -249,8 +251,8 @@ export class Caller {
 
   /**
    * Prepares the next attempt of a write that a full disk has rejected. A round of attempts visits every endpoint. All
-   * disks may be full, which the caller should learn at once. But a leader with a full disk transfers its leadership,
-   * so rejections that may pass get two more rounds, with the policy's backoff.
+   * disks may be full, which the caller should learn at once. But a member may soon have a leader again, so a round
+   * with such a rejection is followed by up to two more, with the policy's backoff.
    *
    * @param isLasting whether the member would reject the write again
    * @throws the error of the full disk when the attempts or the time have run out
@@ -259,7 +261,7 @@ export class Caller {
     const round = 2 * this.#quorum
     call.retryPolicy.record?.(failure)
     search.attempts++
-    if (isLasting) search.lastingRejections++
+    search.lastingRejections = isLasting ? search.lastingRejections + 1 : 0
     const isSpent = search.lastingRejections >= round || search.attempts >= 3 * round
     if (isSpent || !this.retries || this.#quorum === 1) throw search.error
     try {
@@ -401,6 +403,7 @@ interface Call {
 interface Search {
   readonly error: Error
   attempts: number
+  /** In a row. */
   lastingRejections: number
 }
 
@@ -414,10 +417,9 @@ function mayFailOver(error: GrpcError, idempotence: Idempotence): boolean {
   )
 }
 
-/** Such as "no leader" or "too many requests": the request has had no effect, and may succeed later. */
-function isTransientRejection(error: GrpcError): boolean {
-  const reason = errorReason(error.message) ?? ''
-  return !error.isLocal && outcomeOf(error) === 'failed' && isTransient({ code: error.code, reason })
+/** Whether a member has rejected the request because it cannot serve, as without a leader. */
+function isUnavailable(error: GrpcError): boolean {
+  return error.code === Code.Unavailable && !error.isLocal && outcomeOf(error) === 'failed'
 }
 
 function isDiskFull({ code, message }: GrpcError): boolean {
