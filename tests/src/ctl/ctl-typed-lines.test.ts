@@ -88,6 +88,8 @@ void test('put warns of the arguments that it ignores, without showing them, als
   for (const [line, stdout, stderr] of [
     [`${ctl} put a New York && ${get}`, 'OK\nNew\n', warning],
     [`printf '\\nput a San Jose\\n\\n\\n' | ${ctl} txn && ${get}`, 'SUCCESS\n\nOK\nSan\n', warning],
+    // The reader of standard error has left.
+    [`exec 3> >(:); wait $!; ${ctl} put a Los Angeles 2>&3 && ${get}`, 'OK\nLos\n', ''],
     [`${ctl} put a 'New York' --lease 0`, 'OK\n', ''],
   ] as const)
     assert.deepEqual(await paste(line, '.'), { code: 0, stdout, stderr })

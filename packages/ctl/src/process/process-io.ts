@@ -33,6 +33,13 @@ export class ProcessIo implements Io {
     }
   }
 
+  async warn(text: string): Promise<void> {
+    const { StreamSink, systemClock } = await import('@etcd-ts/platform')
+    const sink = new StreamSink(2, systemClock, () => undefined)
+    sink.write(text)
+    sink.close()
+  }
+
   async flush(): Promise<void> {
     await this.#stdout.flush()
     await this.#stderr.flush()
