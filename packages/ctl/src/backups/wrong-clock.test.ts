@@ -87,6 +87,35 @@ for (const [name, offsetMs] of [
   )
 }
 
+void test('a snapshot under a clock that is behind is not restored for an earlier time', async (t) => {
+  const { client, dir, clock, start, run } = await stage(t)
+  const backup = start(HOUR_MS, Infinity)
+  await backup.saveMore(1)
+  const latest = async () => (await Backups.open(directoryStore(dir))).find()
+  const progressAfter = (timeMs: number) =>
+    eventually('a progress record', WAIT_MS, async () => (await latest()).timeMs > timeMs || undefined)
+  const { revision } = await latest()
+  const timeMs = Date.now() + 10
+  await progressAfter(timeMs)
+  await client.kv.put({ key: Buffer.from('later') })
+  await progressAfter(Date.now())
+  await backup.stop()
+  clock.offsetMs = -YEAR_MS
+  await run(HOUR_MS, Infinity, 1)
+  clock.offsetMs = 0
+  const point = await (await Backups.open(directoryStore(dir))).find({ timeMs })
+  assert.equal(point.revision, revision)
+})
+
+void test('a clock that is behind deletes no snapshot after the interval has been raised', async (t) => {
+  const { clock, run, snapshots } = await stage(t)
+  await run(50, HOUR_MS, 3)
+  const earlier = snapshots()
+  clock.offsetMs = -YEAR_MS
+  await run(HOUR_MS, HOUR_MS, 1)
+  assert.deepEqual(snapshots().slice(0, earlier.length), earlier)
+})
+
 void test('a snapshot that has inherited a name from the future counts from when it was written', async (t) => {
   const { dir, clock, run } = await stage(t)
   clock.offsetMs = YEAR_MS

@@ -1,4 +1,3 @@
-import { stat } from 'node:fs/promises'
 import type { mvccpb } from '@etcd-ts/api'
 import { inSlices } from '../database/in-slices.ts'
 import { type Backups, type Position, backupName } from './backups.ts'
@@ -32,6 +31,8 @@ export class BackupWriter {
   #snapshotMs = 0
   /** The time of the last progress record; 0 before the first. */
   #progressMs = 0
+  /** The highest such time, which a clock that is set back does not lower. */
+  #latestMs = 0
   #leases = new Set<bigint>()
   /** The callers waiting in `reached`; undefined after `stopWaiting`. */
   #awaited: Awaited[] | undefined = []
@@ -52,10 +53,8 @@ export class BackupWriter {
     const writer = new BackupWriter(backups, position)
     const point = await backups.approach()
     writer.#restorableMs = point?.timeMs ?? 0
-    writer.#snapshotMs = point?.snapshot.timeMs ?? 0
-    // After a clock that was ahead, names stay in the future (`timeAfter`), and each restart would take a snapshot.
-    if (point !== undefined && writer.#snapshotMs > Date.now())
-      writer.#snapshotMs = (await stat(await backups.store.fetch(point.snapshot.name))).mtimeMs
+    writer.#latestMs = writer.#restorableMs
+    writer.#snapshotMs = point === undefined ? 0 : await backups.savedMs(point.snapshot)
     if (point !== undefined && isComplete) await writer.#continueFrom(point.snapshot)
     // A process that was killed has left its last changes in the page cache. See `#nextFile`.
     const previous = backups.changes.at(-1)
@@ -177,6 +176,7 @@ export class BackupWriter {
     if (timeMs < this.#progressMs && this.#progressMs <= Date.now()) return
     this.#file.write({ timeMs, revision: this.#revision, rows: [] })
     this.#progressMs = timeMs
+    this.#latestMs = Math.max(this.#latestMs, timeMs)
   }
 
   /** Syncs the changes, and advances the recovery point to `timeMs`, or as far as the progress records reach. */
@@ -215,7 +215,9 @@ export class BackupWriter {
       throw new Error(`${what}, but the member has ${member.hash}`)
     }
     await this.#nextFile()
-    const namedMs = timeAfter(snapshots, timeMs)
+    // With a name just after the previous one, a restore to any time since then would get these later writes.
+    const isClockBehind = timeMs <= (snapshots.at(-1)?.timeMs ?? 0)
+    const namedMs = timeAfter(snapshots, isClockBehind ? this.#latestMs : timeMs)
     const file = { name: backupName('db', namedMs, revision), timeMs: namedMs, revision }
     await store.add(snapshot, file.name)
     snapshots.push(file)

@@ -7,6 +7,7 @@
  *     20261220T041500.250Z-1200.newest      empty; marks the newest change file, whose loss would otherwise go unnoticed
  *     history-until-20261219T220000.000Z/   the backups from before the cluster was restored
  */
+import { stat } from 'node:fs/promises'
 import { errorCode, systemDisk } from '@etcd-ts/platform'
 import { snapshotRevision } from '../database/streamed-rows.ts'
 import { checkDigest } from '../snapshot/check-digest.ts'
@@ -204,19 +205,24 @@ export class Backups {
     return `${this.store.place}/${target}`
   }
 
+  /** When a snapshot was saved. After a clock that was ahead, names stay in the future, to keep their order. */
+  async savedMs({ name, timeMs }: BackupFile): Promise<number> {
+    if (timeMs <= Date.now()) return timeMs
+    // A snapshot that has been deleted must not stop the next ones.
+    const stats = await stat(await this.store.fetch(name)).catch(() => undefined)
+    return stats?.mtimeMs ?? timeMs
+  }
+
   /**
    * Removes the files that are not needed for point-in-time recovery within the last `keepMs`. Calls must not overlap.
    *
-   * @param countMin how many snapshots are taken in `keepMs`. A clock that is ahead cannot expire those, and the count alone
-   *   decides for names from the future. With 0, only the clock decides.
+   * @param countMin how many snapshots are taken in `keepMs`. They stay even if a clock that is ahead says otherwise
    */
   async thin(keepMs: number, countMin = 0): Promise<void> {
     const { store, snapshots, changes } = this
-    const nowMs = Date.now()
-    let first = snapshots.findLastIndex(
-      ({ timeMs }, i) =>
-        i + countMin < snapshots.length && (timeMs <= nowMs - keepMs || (countMin > 0 && timeMs > nowMs)),
-    )
+    const limitMs = Date.now() - keepMs
+    let first = snapshots.length - 1 - countMin
+    while (first >= 0 && (await this.savedMs(snapshots[first]!)) > limitMs) first--
     // A snapshot replaces the ones before it only if it is still intact.
     while (first > 0 && !(await this.verify(snapshots[first]!).catch(() => false))) first--
     const { revision = 0 } = snapshots[first] ?? {}
