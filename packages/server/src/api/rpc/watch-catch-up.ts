@@ -1,6 +1,6 @@
 import { type ResponseBudget, type ResponseReader, UnsentChunks } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES, type WatchBatch, type Watcher } from '@etcd-ts/mvcc'
-import { COPIED_BYTES_MAX, type WatchEvents, sharedEvents } from './watch-writer.ts'
+import { COPIED_BYTES_MAX, type WatchEvents } from './watch-writer.ts'
 
 /** etcd splits a watcher's history after this many of its revisions. */
 const REVISIONS_MAX = 1000
@@ -80,6 +80,8 @@ export class CatchUpResponses<W extends Watcher> {
   }
 
   #send(watcher: W, response: CatchUpResponse): void {
+    // Its events were charged once for all watchers, and a copy for each cannot wait for room any more.
+    response.mayCopy = !watcher.receiver.isFull && !this.#budget.isTight
     this.#respond(watcher, response, response.batch)
     // Only now, so that the transport takes over the charge instead of asking for the same memory again.
     response.release()
@@ -113,6 +115,7 @@ class CatchUpResponse implements WatchEvents {
   sizeBytes = 0
   /** The latest that it was offered. */
   batch: WatchBatch
+  mayCopy = true
   readonly #bytesMax: number
   #revisions = 0
   /** Views of the batches, which other watchers share. */
@@ -128,13 +131,8 @@ class CatchUpResponse implements WatchEvents {
     this.revision = batch.revision
   }
 
-  /** Undefined if it may be copied. Only a single small batch has waited for the memory of a copy: all else was charged as shared. */
   get chunks(): readonly Uint8Array[] | undefined {
-    const isShared =
-      this.sizeBytes > COPIED_BYTES_MAX ||
-      this.#retained !== undefined ||
-      sharedEvents(this.batch) !== undefined
-    return isShared ? this.#chunks : undefined
+    return this.mayCopy && this.sizeBytes <= COPIED_BYTES_MAX ? undefined : this.#chunks
   }
 
   get bytes(): Uint8Array {

@@ -402,6 +402,23 @@ void describe('a watcher that catches up', () => {
     assert.equal(fixture.parts.responseBudget.unsent.totalBytes, 0)
   })
 
+  void test('gets no copy of a small response once its stream is full', async () => {
+    const fixture = await withHistory(0)
+    for (let i = 0; i < 600; i++) fixture.put('k', 'v'.repeat(50))
+    for (let i = 0; i < 5000; i++) fixture.put('other')
+    let shared = 0
+    const writeChunks = (): boolean => {
+      shared++
+      return false
+    }
+    const call = Object.assign(new TestCall(), { writeChunks })
+    fixture.stream(call)
+    for (let i = 0; i < 20; i++) call.create(replay)
+    call.accepts = false
+    while (fixture.hub.behind > 0) await fixture.clock.advance(10)
+    assert.deepEqual([sizesOf(call), shared], [[600], 19])
+  })
+
   for (const { mebibytes, watchers, sizes } of [
     { mebibytes: 256, watchers: 1, sizes: [100] },
     { mebibytes: 256, watchers: 8, sizes: [100] },

@@ -13,14 +13,7 @@ import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import { statusOf } from './respond.ts'
 import { CatchUpResponses } from './watch-catch-up.ts'
-import {
-  type WatchEvents,
-  type WatchId,
-  type WatchWriter,
-  isLarge,
-  sharedEvents,
-  watchIdOf,
-} from './watch-writer.ts'
+import { type WatchEvents, type WatchId, type WatchWriter, sharedEvents, watchIdOf } from './watch-writer.ts'
 
 export interface WatchStreamParts {
   readonly watches: WatchHub
@@ -456,7 +449,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
         metrics.watchSends.observeImmediate(parts.length - 1)
       } else if (fragment && count > 1) accepts = writer.fragments(this.#call, id, events, fragmentBytes)
       else accepts = writer.batch(this.#call, id, events)
-      if (!accepts && batch.chunks === undefined && isLarge(events)) this.#queued = batch
+      if (!accepts && batch.chunks === undefined && sharedEvents(events) !== undefined) this.#queued = batch
       this.#written(accepts, parts?.at(-1)!.count ?? count)
     } catch (error) {
       this.#end(statusOf(error))

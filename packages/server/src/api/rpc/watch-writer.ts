@@ -30,10 +30,6 @@ export function sharedEvents(batch: WatchEvents): readonly Uint8Array[] | undefi
   )
 }
 
-export function isLarge(events: WatchEvents): boolean {
-  return (events.chunks ?? [events.bytes]).reduce((sum, { length }) => sum + length, 0) > COPIED_BYTES_MAX
-}
-
 const WATCH_ID_TAG = 0x10
 const EVENT_LENGTH_AT = 1
 /** The encoded field `created: true`. */
