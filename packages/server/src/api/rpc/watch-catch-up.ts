@@ -80,8 +80,9 @@ export class CatchUpResponses<W extends Watcher> {
   }
 
   #send(watcher: W, response: CatchUpResponse): void {
-    // Its events were charged once for all watchers, and a copy for each cannot wait for room any more.
-    response.mayCopy = !watcher.receiver.isFull && !this.#budget.isTight
+    // Its events were charged once for all watchers, and a copy for each cannot wait for room any more. So copies,
+    // which are faster, stop well before they would make memory short.
+    response.mayCopy = this.#budget.unsent.totalBytes < this.#budget.roomBytes / 4
     this.#respond(watcher, response, response.batch)
     // Only now, so that the transport takes over the charge instead of asking for the same memory again.
     response.release()

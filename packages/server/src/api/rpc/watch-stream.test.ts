@@ -402,10 +402,11 @@ void describe('a watcher that catches up', () => {
     assert.equal(fixture.parts.responseBudget.unsent.totalBytes, 0)
   })
 
-  void test('gets no copy of a small response once its stream is full', async () => {
+  void test('gets no copy of a small response once a quarter of the room is taken', async () => {
     const fixture = await withHistory(0)
     for (let i = 0; i < 600; i++) fixture.put('k', 'v'.repeat(50))
     for (let i = 0; i < 5000; i++) fixture.put('other')
+    takeMemory(fixture, 64)
     let shared = 0
     const writeChunks = (): boolean => {
       shared++
@@ -414,9 +415,8 @@ void describe('a watcher that catches up', () => {
     const call = Object.assign(new TestCall(), { writeChunks })
     fixture.stream(call)
     for (let i = 0; i < 20; i++) call.create(replay)
-    call.accepts = false
     while (fixture.hub.behind > 0) await fixture.clock.advance(10)
-    assert.deepEqual([sizesOf(call), shared], [[600], 19])
+    assert.deepEqual([sizesOf(call), shared], [[], 20])
   })
 
   for (const { mebibytes, watchers, sizes } of [
