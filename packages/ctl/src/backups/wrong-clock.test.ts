@@ -99,8 +99,10 @@ void test('a snapshot under a clock that is behind is not restored for an earlie
   await progressAfter(timeMs)
   await client.kv.put({ key: Buffer.from('later') })
   await progressAfter(Date.now())
-  await backup.stop()
+  // The restart then finds a last record whose time is wrong too.
   clock.offsetMs = -YEAR_MS
+  await eventually('a wrong record', WAIT_MS, async () => (await latest()).timeMs < timeMs || undefined)
+  await backup.stop()
   await run(HOUR_MS, Infinity, 1)
   clock.offsetMs = 0
   const point = await (await Backups.open(directoryStore(dir))).find({ timeMs })

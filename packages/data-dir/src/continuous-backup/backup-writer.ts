@@ -31,8 +31,6 @@ export class BackupWriter {
   #snapshotMs = 0
   /** The time of the last progress record; 0 before the first. */
   #progressMs = 0
-  /** The highest such time, which a clock that is set back does not lower. */
-  #latestMs = 0
   #leases = new Set<bigint>()
   /** The callers waiting in `reached`; undefined after `stopWaiting`. */
   #awaited: Awaited[] | undefined = []
@@ -53,7 +51,6 @@ export class BackupWriter {
     const writer = new BackupWriter(backups, position)
     const point = await backups.approach()
     writer.#restorableMs = point?.timeMs ?? 0
-    writer.#latestMs = writer.#restorableMs
     writer.#snapshotMs = point === undefined ? 0 : await backups.savedMs(point.snapshot)
     if (point !== undefined && isComplete) await writer.#continueFrom(point.snapshot)
     // A process that was killed has left its last changes in the page cache. See `#nextFile`.
@@ -176,7 +173,6 @@ export class BackupWriter {
     if (timeMs < this.#progressMs && this.#progressMs <= Date.now()) return
     this.#file.write({ timeMs, revision: this.#revision, rows: [] })
     this.#progressMs = timeMs
-    this.#latestMs = Math.max(this.#latestMs, timeMs)
   }
 
   /** Syncs the changes, and advances the recovery point to `timeMs`, or as far as the progress records reach. */
@@ -215,9 +211,12 @@ export class BackupWriter {
       throw new Error(`${what}, but the member has ${member.hash}`)
     }
     await this.#nextFile()
-    // With a name just after the previous one, a restore to any time since then would get these later writes.
-    const isClockBehind = timeMs <= (snapshots.at(-1)?.timeMs ?? 0)
-    const namedMs = timeAfter(snapshots, isClockBehind ? this.#latestMs : timeMs)
+    const previous = snapshots.at(-1)
+    let namedMs = timeAfter(snapshots, timeMs)
+    // The clock is behind. With a name just after the previous one, a restore to any time since would get these later writes.
+    if (previous !== undefined && namedMs > timeMs)
+      for (const record of (await this.#backups.changesAfter(previous.revision)).records())
+        namedMs = Math.max(namedMs, record.timeMs)
     const file = { name: backupName('db', namedMs, revision), timeMs: namedMs, revision }
     await store.add(snapshot, file.name)
     snapshots.push(file)
