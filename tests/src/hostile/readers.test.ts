@@ -111,10 +111,14 @@ void describe('with the smallest memory budget, clients that read get all of', (
     const flags = ['grpc-proxy', 'start', `--endpoints=${target.server.endpoint}`]
     proxy = (await startProxy(scope, program, flags)).address
     pages = [target.metricsPage, { port: Number(proxy.split(':')[1]), path: '/proxy/metrics' }]
-    // What follows `small` in the history makes its watchers keep their events while they read on.
     await fill('small', { keys: 50, bytes: 1000 })
     await fill('large', LARGE)
     await fill('long', { keys: 1200, bytes: 250 })
+    // The watchers keep their events while they read through these, and then all respond together, however full their streams are.
+    const success = Array.from({ length: 100 }, (_, i) => ({
+      request: { case: 'requestPut', value: { key: Buffer.from(`other/${i}`) } } as const,
+    }))
+    for (let i = 0; i < 200; i++) await target.admin.call(KVService.Txn, { success })
   })
   after(() => scope.end())
 
