@@ -56,7 +56,7 @@ export async function putRequest(
   }
   // etcd ignores them silently. They are not shown, because they may be part of a secret.
   if (args.length > 2)
-    await io.warn?.(
+    await io.tryErr?.(
       'Warning: put ignores the arguments after the value. Quote a value that contains spaces.\n',
     )
   let bytes: Uint8Array = Buffer.alloc(0)

@@ -13,7 +13,7 @@ export interface Io extends StandardOutput {
   /** Drops the text if the write fails. */
   err(text: string): void
   /** Like `err`, for a warning that etcd does not print. A reader that is stuck or has left does not affect the command. */
-  warn?(text: string): Promise<void>
+  tryErr?(text: string): Promise<void>
   /** Resolves when all output has been written. */
   flush(): Promise<void>
   /**

@@ -33,7 +33,7 @@ export class ProcessIo implements Io {
     }
   }
 
-  async warn(text: string): Promise<void> {
+  async tryErr(text: string): Promise<void> {
     const { StreamSink, systemClock } = await import('@etcd-ts/platform')
     const sink = new StreamSink(2, systemClock, () => undefined)
     sink.write(text)
