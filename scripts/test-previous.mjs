@@ -110,7 +110,8 @@ async function run({ name, statements }) {
   applyExceptions(name, results)
   const named = results.map((result) => ({ ...result, source: name }))
   const phase = name.split('/')[0]
-  report.add({ phase, sources: [name], startMs, endMs: performance.now(), cpuMs, results: named })
+  const costs = [...cpuMs.values()].map((ms) => [name, ms])
+  report.add({ phase, sources: [name], startMs, endMs: performance.now(), costs, results: named })
 }
 
 const concurrency = Math.max(2, availableParallelism())

@@ -131,12 +131,11 @@ async function runGroup(group, phase, { preload, timeoutFactor = 1 }) {
     const text = 'Put the word "seed" into the title of each test that takes one, or the long run misses it.'
     results.push({ name: 'a seeded file has a seeded test', outcome: { kind: 'failed', text } })
   }
-  const named = results.map((result) => ({
-    ...result,
-    // A test that a helper declares names the helper's file.
-    source: result.file === undefined || group.length === 1 ? sources.join(', ') : sourceOf(result.file),
-  }))
-  report.add({ phase, sources, startMs, endMs: performance.now(), cpuMs, results: named })
+  // A test that a helper declares names the helper's file.
+  const nameOf = (file) => (file === undefined || group.length === 1 ? sources.join(', ') : sourceOf(file))
+  const named = results.map((result) => ({ ...result, source: nameOf(result.file) }))
+  const costs = [...cpuMs].map(([file, ms]) => [nameOf(file), ms])
+  report.add({ phase, sources, startMs, endMs: performance.now(), costs, results: named })
 }
 
 /** The jobs for the files of a kind, or for those that run `alone`. */

@@ -1,5 +1,6 @@
 // The output of `npm test`: failures as they occur, then a summary of timings and skipped tests.
-const COSTLIEST_SHOWN = 15
+const FILES_SHOWN = 20
+const PROCESSES_SHOWN = 5
 const ERROR_LINES_REPEATED = 12
 
 const print = (line) => process.stdout.write(`${line}\n`)
@@ -14,16 +15,21 @@ export class Report {
   /** The number of skipped tests by reason. */
   #skipped = new Map()
   #processes = []
+  #cpuMsBySource = new Map()
 
   /**
    * Prints and counts the results of one process.
    *
-   * @param run `{ phase, sources, startMs, endMs, cpuMs, results }`: `sources` are its files, the times count from
-   *   the start of the runner, and `results` are those of `runTestProcess`, each with its `source`
+   * @param run `{ phase, sources, startMs, endMs, costs, results }`: `sources` are its files, the times count from
+   *   the start of the runner, `costs` has pairs of a source and its CPU time, and `results` are those of `runTestProcess`,
+   *   each with its `source`
    */
-  add({ results, ...run }) {
-    this.#processes.push(run)
-    print(`${seconds(run.endMs - run.startMs)} s ${seconds(run.cpuMs)} s CPU  ${run.sources.join(' ')}`)
+  add({ results, costs, ...run }) {
+    const cpuMs = sum(costs.map(([, ms]) => ms))
+    this.#processes.push({ ...run, cpuMs })
+    for (const [source, ms] of costs)
+      this.#cpuMsBySource.set(source, (this.#cpuMsBySource.get(source) ?? 0) + ms)
+    print(`${seconds(run.endMs - run.startMs)} s ${seconds(cpuMs)} s CPU  ${run.sources.join(' ')}`)
     for (const { name, suites = [], source, outcome: { kind, text } = {} } of results) {
       if (kind === 'passed') this.#passed++
       if (kind === 'skipped') this.#skipped.set(text || name, (this.#skipped.get(text || name) ?? 0) + 1)
@@ -56,14 +62,15 @@ export class Report {
   }
 
   #printTimes() {
-    // With only a few processes, their own lines already show the timings.
-    if (this.#processes.length <= COSTLIEST_SHOWN) return
+    // The lines of a few processes, each with one file, already show the timings.
+    if (this.#processes.flatMap(({ sources }) => sources).length < PROCESSES_SHOWN) return
+    print('\nThe files that took the most CPU time, in seconds:')
+    const costliest = [...this.#cpuMsBySource].toSorted((a, b) => b[1] - a[1])
+    for (const [source, ms] of costliest.slice(0, FILES_SHOWN)) print(`${seconds(ms)}  ${source}`)
+    print('\nThe processes that took the most wall time, in seconds:')
     const wallMs = ({ startMs, endMs }) => endMs - startMs
-    const costliest = (cost) =>
-      this.#processes.toSorted((a, b) => cost(b) - cost(a)).slice(0, COSTLIEST_SHOWN)
-    print('\nThe processes that took the most CPU time or wall time, in seconds:\n  wall    CPU')
-    for (const run of new Set([...costliest(({ cpuMs }) => cpuMs), ...costliest(wallMs)]))
-      print(`${seconds(wallMs(run))} ${seconds(run.cpuMs)}  ${run.sources.join(' ')}`)
+    for (const run of this.#processes.toSorted((a, b) => wallMs(b) - wallMs(a)).slice(0, PROCESSES_SHOWN))
+      print(`${seconds(wallMs(run))}  ${run.sources.join(' ')}`)
     print('\nThe phases, in seconds:\n  from  until    CPU  files')
     for (const phase of new Set(this.#processes.map((run) => run.phase))) {
       const runs = this.#processes.filter((run) => run.phase === phase)

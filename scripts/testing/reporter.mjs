@@ -1,7 +1,8 @@
 // A reporter for `node:test`, which logs a line of JSON for `test-process.mjs` whenever a test starts or finishes.
-import { appendFileSync, existsSync, readFileSync } from 'node:fs'
+import { appendFileSync } from 'node:fs'
 import { Transform } from 'node:stream'
 import { inspect } from 'node:util'
+import { cpuMs } from './cpu-time.mjs'
 
 /** @returns undefined for a suite or test that only aggregates others */
 function outcomeOf({ skip, details: { type, error } }) {
@@ -17,14 +18,8 @@ function outcomeOf({ skip, details: { type, error } }) {
 // Synchronously, because the process may be killed at any moment.
 const report = (event) => appendFileSync(`${process.argv[1]}.events`, `${JSON.stringify(event)}\n`)
 
-/** CPU time of this process and of the programs that it has waited for, in milliseconds. Only Linux reports the latter. */
-function cpuMs() {
-  const STAT = '/proc/self/stat'
-  if (!existsSync(STAT)) return (process.cpuUsage().user + process.cpuUsage().system) / 1000
-  // utime, stime, cutime and cstime, in hundredths of a second.
-  const times = readFileSync(STAT, 'latin1').split(') ').at(-1).split(' ').slice(11, 15)
-  return times.reduce((sum, time) => sum + 10 * Number(time), 0)
-}
+/** The CPU time is sampled whenever this changes, and at the exit. */
+let runningFile
 process.on('exit', () => report({ cpuMs: cpuMs() }))
 
 /** The test being reported and its enclosing suites. Results arrive in source order, even when tests run concurrently. */
@@ -34,7 +29,14 @@ export default new Transform({
   writableObjectMode: true,
   transform({ type, data }, _encoding, done) {
     const { file, name, nesting, message } = data ?? {}
-    if (type === 'test:dequeue') report({ begins: name })
+    if (type === 'test:dequeue') {
+      report({ begins: name })
+      // A subtest that a helper declares counts for the file around it.
+      if (file !== runningFile && (nesting === 0 || file?.endsWith('.test.js'))) {
+        runningFile = file
+        report({ file, cpuMs: cpuMs() })
+      }
+    }
     if (type === 'test:start') path[nesting] = name
     if (type === 'test:pass' || type === 'test:fail')
       report({ ends: name, suites: path.slice(0, nesting), file, outcome: outcomeOf(data) })

@@ -2,6 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { cpuMsByFile } from './cpu-time.mjs'
 
 const reporter = new URL('reporter.mjs', import.meta.url).href
 
@@ -43,7 +44,7 @@ function commandsIn(id) {
  *   works alike on every Node version, and also stops a synchronous loop or a process that does not exit.
  * @returns `{ results, cpuMs }`. `results` has `{ name, suites, file, outcome }` for each test and suite. `suites` names those around
  *   it. `outcome` is `{ kind, text }` with the kind `passed`, `failed` or `skipped`; an entry that only aggregates others has none.
- *   A process that crashes or times out is one more failure, without suites and file, and its `cpuMs` is 0.
+ *   A process that crashes or times out is one more failure, without suites and file. `cpuMs` maps each file to its CPU time.
  */
 export async function runTestProcess(module, timeoutMs, nodeFlags = []) {
   const events = `${module}.events`
@@ -103,15 +104,15 @@ function watchProgress(path, timeoutMs, onTimeout) {
 function readEvents(path) {
   const results = []
   const unfinished = new Set()
-  let cpuMs = 0
+  const samples = []
   for (const line of readFileSync(path, 'utf8').split('\n').slice(0, -1)) {
     const { begins, ends, ...result } = JSON.parse(line)
     if (begins !== undefined) unfinished.add(begins)
-    else if (ends === undefined) cpuMs = result.cpuMs
+    else if (ends === undefined) samples.push(result)
     else {
       unfinished.delete(ends)
       results.push({ name: ends, ...result })
     }
   }
-  return { results, unfinished: [...unfinished], cpuMs }
+  return { results, unfinished: [...unfinished], cpuMs: cpuMsByFile(samples) }
 }
