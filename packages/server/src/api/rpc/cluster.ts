@@ -11,7 +11,7 @@ import { unaryAsync } from './respond.ts'
 export interface ClusterParts extends HeaderSource {
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'term' | 'catchUp'>
-  readonly requesters: Pick<Requesters, 'of' | 'learn'>
+  readonly requesters: Pick<Requesters, 'of' | 'resolveToken'>
   readonly reconfiguration: Reconfiguration
 }
 
@@ -55,7 +55,7 @@ export function clusterService(parts: ClusterParts): [path: string, method: Meth
       if (request.linearizable) {
         await loop.catchUp()
         // The caller was authenticated against an older state.
-        await parts.requesters.learn(call)
+        await parts.requesters.resolveToken(call)
         parts.requesters.of(call)
       }
       return response(cluster.members())

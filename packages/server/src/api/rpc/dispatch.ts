@@ -46,7 +46,7 @@ export interface DispatchParts {
   readonly selfHealing: Pick<SelfHealingState, 'condition'>
   readonly tasks: Pick<Tasks, 'isStopped'>
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
-  readonly requesters: Pick<Requesters, 'learn' | 'of'>
+  readonly requesters: Pick<Requesters, 'resolveToken' | 'of'>
   readonly activity: Pick<Activity, 'countRequest'>
   readonly scheduler: Scheduler
   readonly audit?: Audit | undefined
@@ -92,6 +92,7 @@ function dispatchUnary(
   instrument: Instrument | undefined,
 ): UnaryMethod {
   const { authStore, requesters, audit } = parts
+  const isFromClient = instrument !== undefined
   const run = (call: UnaryCall, request: Uint8Array, traced?: TracedCall): void => {
     audit?.identify(call)
     authorize(call, row, parts)
@@ -105,7 +106,7 @@ function dispatchUnary(
     else traced.run(row.method, row.method.request.decode(request), method.handle.bind(method, call, request))
   }
   const runAfter = (
-    learning: Promise<unknown>,
+    resolving: Promise<unknown>,
     call: UnaryCall,
     request: Uint8Array,
     traced?: TracedCall,
@@ -113,13 +114,12 @@ function dispatchUnary(
     // A handler that started after the end of its call would never be cancelled.
     failOnRejection(
       call,
-      learning.then(() => call.ended || run(call, request, traced)),
+      resolving.then(() => call.ended || run(call, request, traced)),
     )
-  // Apply does not repeat their check, and they wait for a leader. A member that has been down must not check them before that.
-  const isCheckedOnce =
-    (row.needs === 'root' || row.needs === 'user') && row.audit === 'writes' && row.servedBy === 'current'
-  const learnCurrent = (call: UnaryCall): Promise<void> =>
-    parts.loop.catchUp().then(() => requesters.learn(call))
+  const resolveToken = (call: UnaryCall): Promise<void> | undefined =>
+    row.checked === 'caughtUp' && parts.selfHealing.condition.is === 'joining'
+      ? parts.loop.catchUp().then(() => requesters.resolveToken(call))
+      : requesters.resolveToken(call)
   const runComplex = row.method === KVService.Txn ? complexTxns(row, method as TxnMethod, parts) : undefined
   const handle = (call: UnaryCall, request: Uint8Array): void => {
     const traced = instrument?.(call, request.length)
@@ -129,16 +129,15 @@ function dispatchUnary(
         return
       }
       // Clients do not fail over on the audit log's own rejection.
-      if (audit?.isBlocked === true && instrument !== undefined) checkCondition(call, row, parts, request)
+      if (audit?.isBlocked === true && isFromClient) checkCondition(call, row, parts, request)
       if (audit !== undefined && row.audit !== 'none')
         call = auditedCall(call, request, row.method, row.audit === 'writes', audit)
       checkMember(call, row, parts, request)
       // The member's own calls finish what it has begun, such as deleting the key of a failed Lock call.
-      if (instrument !== undefined) checkCondition(call, row, parts, request)
-      const isStale = isCheckedOnce && parts.selfHealing.condition.is === 'joining'
-      const learning = isStale ? learnCurrent(call) : requesters.learn(call)
-      if (learning === undefined) run(call, request, traced)
-      else runAfter(learning, call, Uint8Array.from(request), traced)
+      if (isFromClient) checkCondition(call, row, parts, request)
+      const resolving = resolveToken(call)
+      if (resolving === undefined) run(call, request, traced)
+      else runAfter(resolving, call, Uint8Array.from(request), traced)
     } catch (error) {
       call.fail(statusOf(error))
     }
@@ -179,7 +178,7 @@ function complexTxns(
   return async (call, bytes, traced) => {
     try {
       checkMember(call, row, parts, bytes)
-      await requesters.learn(call)
+      await requesters.resolveToken(call)
       requesters.of(call)
     } catch (error) {
       const denied = audit === undefined ? call : auditedAs(call, {}, false, audit)
@@ -197,13 +196,14 @@ function dispatchStream(
   instrument: Instrument | undefined,
 ): StreamMethod {
   const { streams, requesters, audit } = parts
+  const isFromClient = instrument !== undefined
   const run = (call: StreamCall): void => {
     authorize(call, row, parts)
     method.handle(call)
   }
-  const runAfter = (learning: Promise<unknown>, call: StreamCall): void => {
+  const runAfter = (resolving: Promise<unknown>, call: StreamCall): void => {
     call.pause(true)
-    learning
+    resolving
       .then(() => {
         if (call.ended) return
         run(call)
@@ -217,12 +217,12 @@ function dispatchStream(
       if (audit !== undefined && row.audit !== 'none') call = auditedStream(call, row.method, audit)
       checkMember(call, row, parts)
       // Lock and Campaign wait on the member's own watches. If they failed now, their key could stay, or be deleted after a retry.
-      const isWatch = row.servedBy === 'current' && instrument !== undefined
+      const isWatch = row.servedBy === 'current' && isFromClient
       if (isWatch) checkCondition(call, row, parts)
       streams.add(call, { wantsLeader: wantsLeader(call), isWatch })
-      const learning = requesters.learn(call)
-      if (learning === undefined) run(call)
-      else runAfter(learning, call)
+      const resolving = requesters.resolveToken(call)
+      if (resolving === undefined) run(call)
+      else runAfter(resolving, call)
     } catch (error) {
       call.end(statusOf(error))
     }
@@ -248,19 +248,40 @@ interface DecodedTxn {
   readonly cost: number
 }
 
-/** @param request of a unary call @param txn required if the request is a complex txn @throws GrpcError if another member should serve the call */
+/**
+ * @param request of a unary call
+ * @param txn required if the request is a complex txn
+ * @throws GrpcError if another member should serve the call
+ */
 function checkCondition(
   call: CallContext,
   row: MethodRow,
-  { memberId, selfHealing: { condition } }: DispatchParts,
+  parts: DispatchParts,
   request?: Uint8Array,
   txn?: DecodedTxn,
 ): void {
+  const { condition } = parts.selfHealing
   if (!condition.hasRoomElsewhere && !rejectsRequests(condition)) return
   if (row.method === KVService.Txn) txn ??= decodeSimpleTxn(request!)
-  const redirection = condition.hasRoomElsewhere && addsData(row, txn) && errorForGoClient(call)
-  if (redirection) throw redirection
-  if (!rejectsRequests(condition) || row.servedBy !== 'current' || isServedByLearner(row, request)) return
+  if (condition.hasRoomElsewhere) redirectFromFullDisk(call, row, txn)
+  if (rejectsRequests(condition)) rejectWhileStalled(call, row, parts, request, txn)
+}
+
+/** Makes etcd's Go client retry at its next endpoint if the call adds data. The services reject those of other clients. */
+function redirectFromFullDisk(call: CallContext, row: MethodRow, txn: DecodedTxn | undefined): void {
+  const error = addsData(row, txn) ? errorForGoClient(call) : undefined
+  if (error !== undefined) throw error
+}
+
+/** Rejects the calls that need a current member. Serializable reads do not. */
+function rejectWhileStalled(
+  call: CallContext,
+  row: MethodRow,
+  { memberId, selfHealing: { condition } }: DispatchParts,
+  request: Uint8Array | undefined,
+  txn: DecodedTxn | undefined,
+): void {
+  if (row.servedBy !== 'current' || isServedByLearner(row, request)) return
   if (txn !== undefined && isSerializable(txn.request)) return
   const error = errorForGoClient(call)
   // The services have their own errors for a full disk, which clients know.

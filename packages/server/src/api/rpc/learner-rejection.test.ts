@@ -32,7 +32,7 @@ function callLearner(path: string, version: string | undefined): Promise<Status>
       tasks: { isStopped: false },
       selfHealing: { condition: { is: 'serving' } },
       authStore: { isEnabled: false, checkRoot() {} },
-      requesters: { learn: () => undefined, of: () => undefined },
+      requesters: { resolveToken: () => undefined, of: () => undefined },
       activity: { countRequest() {} },
     },
   ).get(path)!

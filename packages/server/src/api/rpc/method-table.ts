@@ -17,6 +17,15 @@ type MethodNeed = 'nothing' | 'keys' | 'user' | 'root' | 'rootInLog'
 export interface MethodRow {
   readonly method: ServiceMethod
   readonly needs: MethodNeed
+  /**
+   * When a restarted member checks the caller of a unary method. Until it has rejoined its cluster, it may not know that
+   * authentication has been enabled or a user deleted.
+   *
+   * - `caughtUp`: after it has applied what it missed. This is for changes to the cluster whose `needs` are checked only here, and not
+   *   again by `apply/`. They need a leader in any case.
+   * - `onArrival`: with the users and roles that it has.
+   */
+  readonly checked: 'caughtUp' | 'onArrival'
   /** What the audit log records. `writes` includes denials. */
   readonly audit: 'writes' | 'denials' | 'none'
   /**
@@ -36,6 +45,7 @@ export interface MethodRow {
 type Columns = [
   ServiceMethod,
   MethodNeed,
+  MethodRow['checked'],
   MethodRow['audit'],
   MethodRow['servedBy'],
   MethodRow['top'],
@@ -51,79 +61,79 @@ const { DiagnosticsService: Diagnostics, MembershipService: Membership } = etcdt
 
 // prettier-ignore
 const rows: readonly Columns[] = [
-  // method                    needs        audit      served by   top          load
-  [KV.Range,                   'keys',      'denials', 'current',  'counted',   'other'],
-  [KV.RangeStream,             'keys',      'denials', 'voters',   'counted',   'other'],
-  [KV.Put,                     'keys',      'writes',  'current',  'counted',   'write'],
-  [KV.DeleteRange,             'keys',      'writes',  'current',  'counted',   'write'],
-  [KV.Txn,                     'keys',      'writes',  'current',  'counted',   'write'],
-  [KV.Compact,                 'root',      'writes',  'current',  'counted',   'other'],
-  [Watch.Watch,                'keys',      'denials', 'current',  'uncounted', 'other'],
+  // method                    needs        checked      audit      served by   top          load
+  [KV.Range,                   'keys',      'onArrival', 'denials', 'current',  'counted',   'other'],
+  [KV.RangeStream,             'keys',      'onArrival', 'denials', 'voters',   'counted',   'other'],
+  [KV.Put,                     'keys',      'onArrival', 'writes',  'current',  'counted',   'write'],
+  [KV.DeleteRange,             'keys',      'onArrival', 'writes',  'current',  'counted',   'write'],
+  [KV.Txn,                     'keys',      'onArrival', 'writes',  'current',  'counted',   'write'],
+  [KV.Compact,                 'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Watch.Watch,                'keys',      'onArrival', 'denials', 'current',  'uncounted', 'other'],
 
-  [Lease.LeaseGrant,           'user',      'writes',  'current',  'counted',   'write'],
-  [Lease.LeaseRevoke,          'user',      'writes',  'current',  'counted',   'write'],
-  [Lease.LeaseKeepAlive,       'keys',      'denials', 'voters',   'uncounted', 'spared'],
-  [Lease.LeaseTimeToLive,      'user',      'denials', 'voters',   'counted',   'other'],
-  [Lease.LeaseLeases,          'user',      'denials', 'voters',   'counted',   'other'],
+  [Lease.LeaseGrant,           'user',      'caughtUp',  'writes',  'current',  'counted',   'write'],
+  [Lease.LeaseRevoke,          'user',      'caughtUp',  'writes',  'current',  'counted',   'write'],
+  [Lease.LeaseKeepAlive,       'keys',      'onArrival', 'denials', 'voters',   'uncounted', 'spared'],
+  [Lease.LeaseTimeToLive,      'user',      'onArrival', 'denials', 'voters',   'counted',   'other'],
+  [Lease.LeaseLeases,          'user',      'onArrival', 'denials', 'voters',   'counted',   'other'],
 
-  [Cluster.MemberAdd,          'root',      'writes',  'current',  'counted',   'other'],
-  [Cluster.MemberRemove,       'root',      'writes',  'current',  'counted',   'other'],
-  [Cluster.MemberUpdate,       'root',      'writes',  'current',  'counted',   'other'],
-  [Cluster.MemberPromote,      'root',      'writes',  'current',  'counted',   'other'],
-  [Cluster.MemberList,         'user',      'denials', 'voters',   'uncounted', 'other'],
-  [Membership.SetWanted,       'root',      'writes',  'current',  'counted',   'other'],
+  [Cluster.MemberAdd,          'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Cluster.MemberRemove,       'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Cluster.MemberUpdate,       'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Cluster.MemberPromote,      'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Cluster.MemberList,         'user',      'onArrival', 'denials', 'voters',   'uncounted', 'other'],
+  [Membership.SetWanted,       'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
 
-  [Maintenance.Alarm,          'user',      'writes',  'current',  'uncounted', 'other'],
-  [Maintenance.Status,         'user',      'denials', 'learners', 'uncounted', 'other'],
-  [Maintenance.Defragment,     'root',      'writes',  'voters',   'counted',   'other'],
-  [Maintenance.Hash,           'root',      'denials', 'voters',   'counted',   'other'],
-  [Maintenance.HashKV,         'root',      'denials', 'voters',   'counted',   'other'],
-  [Maintenance.Snapshot,       'root',      'denials', 'learners', 'counted',   'other'],
-  [Maintenance.MoveLeader,     'root',      'writes',  'voters',   'counted',   'other'],
-  [Maintenance.Downgrade,      'root',      'writes',  'current',  'counted',   'other'],
+  [Maintenance.Alarm,          'user',      'caughtUp',  'writes',  'current',  'uncounted', 'other'],
+  [Maintenance.Status,         'user',      'onArrival', 'denials', 'learners', 'uncounted', 'other'],
+  [Maintenance.Defragment,     'root',      'onArrival', 'writes',  'voters',   'counted',   'other'],
+  [Maintenance.Hash,           'root',      'onArrival', 'denials', 'voters',   'counted',   'other'],
+  [Maintenance.HashKV,         'root',      'onArrival', 'denials', 'voters',   'counted',   'other'],
+  [Maintenance.Snapshot,       'root',      'onArrival', 'denials', 'learners', 'counted',   'other'],
+  [Maintenance.MoveLeader,     'root',      'onArrival', 'writes',  'voters',   'counted',   'other'],
+  [Maintenance.Downgrade,      'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
 
-  [Auth.Authenticate,          'nothing',   'denials', 'current',  'counted',   'other'],
-  [Auth.AuthStatus,            'nothing',   'denials', 'current',  'uncounted', 'other'],
-  [Auth.AuthEnable,            'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.AuthDisable,           'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.UserAdd,               'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.UserGet,               'user',      'denials', 'current',  'counted',   'other'],
-  [Auth.UserList,              'rootInLog', 'denials', 'current',  'counted',   'other'],
-  [Auth.UserDelete,            'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.UserChangePassword,    'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.UserGrantRole,         'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.UserRevokeRole,        'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.RoleAdd,               'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.RoleGet,               'user',      'denials', 'current',  'counted',   'other'],
-  [Auth.RoleList,              'rootInLog', 'denials', 'current',  'counted',   'other'],
-  [Auth.RoleDelete,            'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.RoleGrantPermission,   'rootInLog', 'writes',  'current',  'counted',   'other'],
-  [Auth.RoleRevokePermission,  'rootInLog', 'writes',  'current',  'counted',   'other'],
+  [Auth.Authenticate,          'nothing',   'onArrival', 'denials', 'current',  'counted',   'other'],
+  [Auth.AuthStatus,            'nothing',   'onArrival', 'denials', 'current',  'uncounted', 'other'],
+  [Auth.AuthEnable,            'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.AuthDisable,           'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserAdd,               'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserGet,               'user',      'onArrival', 'denials', 'current',  'counted',   'other'],
+  [Auth.UserList,              'rootInLog', 'onArrival', 'denials', 'current',  'counted',   'other'],
+  [Auth.UserDelete,            'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserChangePassword,    'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserGrantRole,         'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserRevokeRole,        'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.RoleAdd,               'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.RoleGet,               'user',      'onArrival', 'denials', 'current',  'counted',   'other'],
+  [Auth.RoleList,              'rootInLog', 'onArrival', 'denials', 'current',  'counted',   'other'],
+  [Auth.RoleDelete,            'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.RoleGrantPermission,   'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.RoleRevokePermission,  'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
 
   // These call the services above with their caller's credentials, and are audited and counted there.
-  [Lock.Lock,                  'keys',      'none',    'current',  'uncounted', 'other'],
-  [Lock.Unlock,                'keys',      'none',    'current',  'uncounted', 'other'],
-  [Election.Campaign,          'keys',      'none',    'current',  'uncounted', 'other'],
-  [Election.Proclaim,          'keys',      'none',    'current',  'uncounted', 'other'],
-  [Election.Leader,            'keys',      'none',    'current',  'uncounted', 'other'],
-  [Election.Observe,           'keys',      'none',    'current',  'uncounted', 'other'],
-  [Election.Resign,            'keys',      'none',    'current',  'uncounted', 'other'],
+  [Lock.Lock,                  'keys',      'onArrival', 'none',    'current',  'uncounted', 'other'],
+  [Lock.Unlock,                'keys',      'onArrival', 'none',    'current',  'uncounted', 'other'],
+  [Election.Campaign,          'keys',      'onArrival', 'none',    'current',  'uncounted', 'other'],
+  [Election.Proclaim,          'keys',      'onArrival', 'none',    'current',  'uncounted', 'other'],
+  [Election.Leader,            'keys',      'onArrival', 'none',    'current',  'uncounted', 'other'],
+  [Election.Observe,           'keys',      'onArrival', 'none',    'current',  'uncounted', 'other'],
+  [Election.Resign,            'keys',      'onArrival', 'none',    'current',  'uncounted', 'other'],
 
-  [Diagnostics.Usage,          'user',      'denials', 'learners', 'uncounted', 'other'],
-  [Diagnostics.Activity,       'root',      'denials', 'learners', 'uncounted', 'other'],
-  [Diagnostics.History,        'user',      'denials', 'learners', 'uncounted', 'other'],
-  [Diagnostics.Report,         'user',      'denials', 'learners', 'uncounted', 'other'],
+  [Diagnostics.Usage,          'user',      'onArrival', 'denials', 'learners', 'uncounted', 'other'],
+  [Diagnostics.Activity,       'root',      'onArrival', 'denials', 'learners', 'uncounted', 'other'],
+  [Diagnostics.History,        'user',      'onArrival', 'denials', 'learners', 'uncounted', 'other'],
+  [Diagnostics.Report,         'user',      'onArrival', 'denials', 'learners', 'uncounted', 'other'],
 
-  [Health.Check,               'nothing',   'none',    'voters',   'uncounted', 'other'],
-  [Health.Watch,               'nothing',   'none',    'voters',   'uncounted', 'other'],
-  [Health.List,                'nothing',   'none',    'voters',   'uncounted', 'other'],
+  [Health.Check,               'nothing',   'onArrival', 'none',    'voters',   'uncounted', 'other'],
+  [Health.Watch,               'nothing',   'onArrival', 'none',    'voters',   'uncounted', 'other'],
+  [Health.List,                'nothing',   'onArrival', 'none',    'voters',   'uncounted', 'other'],
 ]
 
 /** By path. */
 export const methodTable: ReadonlyMap<string, MethodRow> = new Map(
-  rows.map(([method, needs, audit, servedBy, top, load]) => [
+  rows.map(([method, needs, checked, audit, servedBy, top, load]) => [
     method.path,
-    { method, needs, audit, servedBy, top, load },
+    { method, needs, checked, audit, servedBy, top, load },
   ]),
 )
 

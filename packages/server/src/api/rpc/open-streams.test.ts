@@ -27,7 +27,7 @@ class Fixture {
     tasks: { isStopped: false },
     selfHealing: { condition: { is: 'serving' } },
     authStore: { isEnabled: false, checkRoot() {} },
-    requesters: { learn: () => undefined, of: () => undefined },
+    requesters: { resolveToken: () => undefined, of: () => undefined },
     activity: { countRequest() {} },
   }
   /** Calls that the method has been given, and those of them that it was told the end of. */

@@ -18,7 +18,7 @@ import { type WatchEvents, type WatchId, type WatchWriter, sharedEvents, watchId
 export interface WatchStreamParts {
   readonly watches: WatchHub
   readonly authStore: Pick<AuthStore, 'checkRead' | 'revision' | 'isEnabled'>
-  readonly requesters: Pick<Requesters, 'of' | 'learn'>
+  readonly requesters: Pick<Requesters, 'of' | 'resolveToken'>
   readonly rechecks: Rechecks
   readonly audit?: Audit | undefined
   readonly responseBudget: ResponseBudget
@@ -337,7 +337,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   }
 
   async #recheckDue(): Promise<void> {
-    await this.#parts.requesters.learn(this.#call)
+    await this.#parts.requesters.resolveToken(this.#call)
     const denials = new Map<StreamWatcher, string>()
     const due = new Set(this.#due.splice(0))
     let areOthersPermitted = true

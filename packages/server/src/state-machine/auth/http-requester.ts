@@ -8,7 +8,7 @@ import type { Requesters } from './requesters.ts'
 export interface HttpRequesterParts {
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'revision' | 'findUser' | 'checkRoot'>
   readonly passwords: Pick<Passwords, 'check'>
-  readonly requesters: Pick<Requesters, 'of' | 'learn' | 'isRequired'>
+  readonly requesters: Pick<Requesters, 'of' | 'resolveToken' | 'isRequired'>
   readonly loop: Pick<RaftLoop, 'catchUp'>
 }
 
@@ -31,7 +31,7 @@ export async function httpRequester(
   const basic = parseBasic(authorization)
   if (basic === undefined || !authStore.isEnabled) {
     const call = { metadata: MetadataList.from(authorization === '' ? {} : { authorization }), socket }
-    await requesters.learn(call)
+    await requesters.resolveToken(call)
     return requesters.of(call)
   }
   // Linearize first, so that a lagging member does not accept a password that has been changed.

@@ -66,7 +66,7 @@ export class JwtTokens extends Tokens {
     return expiryMs > this.#parts.clock.wallMs() && authRevision >= validFrom ? known : undefined
   }
 
-  override learn(token: string, holder?: object): Promise<void> | undefined {
+  override resolve(token: string, holder?: object): Promise<void> | undefined {
     const known = this.#known.get(token)
     if (known === undefined) return this.#verify(token, holder)
     if (holder !== undefined) this.#held.set(holder, known)

@@ -55,11 +55,11 @@ export class Requesters {
   }
 
   /** Returns a promise to await before `of` if the token cannot be resolved synchronously. */
-  learn(call: Credentials): Promise<void> | undefined {
+  resolveToken(call: Credentials): Promise<void> | undefined {
     const { authStore, tokens } = this.#parts
     if (!authStore.isEnabled) return undefined
     const token = tokenOf(call)
-    return token === undefined ? undefined : tokens.learn(token, call.metadata)
+    return token === undefined ? undefined : tokens.resolve(token, call.metadata)
   }
 }
 

@@ -129,7 +129,7 @@ export class SimpleTokens extends Tokens {
   }
 
   /** The token may have been issued by a member that has applied more of the log than this one. */
-  override learn(token: string): Promise<void> | undefined {
+  override resolve(token: string): Promise<void> | undefined {
     if (this.#byToken.has(token) || this.#find(token) !== undefined) return undefined
     const { loop } = this.#parts
     const [, index] = /^[a-zA-Z]+\.(\d{1,16})$/.exec(token) ?? []

@@ -101,7 +101,7 @@ const curves = {
 } as const
 
 async function holder(tokens: Tokens, token: string): Promise<string | undefined> {
-  await tokens.learn(token)
+  await tokens.resolve(token)
   return tokens.requesterOf(token)?.user
 }
 
@@ -200,9 +200,9 @@ void test('the JWT of an open call stays valid when other tokens fill the cache'
   const token = await tokens.issue(ALICE)
   // The first call verifies the token, and the second finds it in the cache.
   const calls = [1, 2].map(() => ({ metadata: MetadataList.from({ token }), socket: undefined }))
-  for (const call of calls) await requesters.learn(call)
+  for (const call of calls) await requesters.resolveToken(call)
   for (let i = 0; i < 13; i++)
-    await tokens.learn(await tokens.issue({ ...ALICE, user: `${i}`.padEnd(2 ** 20) }))
+    await tokens.resolve(await tokens.issue({ ...ALICE, user: `${i}`.padEnd(2 ** 20) }))
   for (const call of calls) assert.equal(requesters.of(call)?.user, 'alice')
 
   authStore.changePassword('alice', Buffer.from('new'))
@@ -217,7 +217,7 @@ void test('long tokens and names of changed users do not pile up', async (t) => 
     tokens.issue({ ...ALICE, user, authRevision: authStore.revision })
   const first = await issue('alice')
   assert.equal(await holder(tokens, first), 'alice')
-  for (let i = 0; i < 13; i++) await tokens.learn(await issue(`${i}`.padEnd(2 ** 20)))
+  for (let i = 0; i < 13; i++) await tokens.resolve(await issue(`${i}`.padEnd(2 ** 20)))
   assert.equal(tokens.requesterOf(first), undefined)
   assert.equal(await holder(tokens, first), 'alice')
 

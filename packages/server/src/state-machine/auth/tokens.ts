@@ -24,9 +24,9 @@ export abstract class Tokens {
   abstract issue(authentication: Authentication): string | Promise<string>
 
   /**
-   * The user that a token belongs to. Undefined if it is invalid, has expired, or needs `learn` first.
+   * The user that a token belongs to. Undefined if it is invalid, has expired, or needs `resolve` first.
    *
-   * @param holder as given to `learn`
+   * @param holder as given to `resolve`
    */
   abstract requesterOf(token: string, holder?: object): Requester | undefined
 
@@ -35,7 +35,7 @@ export abstract class Tokens {
    *
    * @param _holder an object that always has this token, and for which it stays known
    */
-  learn(_token: string, _holder?: object): Promise<void> | undefined {
+  resolve(_token: string, _holder?: object): Promise<void> | undefined {
     return undefined
   }
 
