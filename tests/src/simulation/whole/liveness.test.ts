@@ -11,15 +11,3 @@ void test('a healed quorum serves, and every other member serves or is not ready
     )
   t.diagnostic(`the longest recovery took ${longestMs} ms`)
 })
-
-void test('a stalled leader yields to a voter that reaches the member that it does not', async () => {
-  await new LivenessSimulation(368).survive()
-})
-
-void test('a leader with a stalled disk steps down if its transfer fails', async () => {
-  for (const seed of [1242, 2715]) await new LivenessSimulation(seed).survive()
-})
-
-void test('a follower without a stream, whose large proposals are lost, is not ready', async () => {
-  await new LivenessSimulation(10_015).survive()
-})

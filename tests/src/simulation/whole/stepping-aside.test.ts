@@ -196,6 +196,47 @@ void test('a silent peer does not keep a follower with slow syncs from stepping 
   silent.process!.resume()
 })
 
+void test('a stalled leader yields to a voter that reaches the member that it does not', async (t) => {
+  const { cluster, network } = await start(t)
+  const { leader, follower: bridge } = cluster
+  const cutOff = cluster.nodes.find((node) => node !== leader && node !== bridge)!
+  const reportOf = ({ parts }: Node) => parts.selfHealing.stepAside.report()
+  network.partition([leader!.address], [cutOff.address])
+  await cluster.until('the timeout of the connections', () => reportOf(leader!).connected === 1)
+
+  // Nothing commits without the leader's disk, so its only peer does not serve either. Heartbeats prevent an election.
+  delay(leader!, 'datasync', HUNG_MS)
+  void leader!.running!.call(Put.path, Put.request.encode(put))
+  await cluster.pass(1800)
+  const { isServing, connected } = reportOf(bridge)
+  assert.deepEqual([leader!.loop.isLeader, isServing, connected], [true, false, 2])
+
+  await cluster.until('the leadership transfer', () => bridge.loop.isLeader, 3000)
+  for (const node of [bridge, cutOff]) assert.equal(await cluster.ask(Put, put, node), '')
+})
+
+void test('a follower without a stream, whose large proposals are lost, is not ready', async (t) => {
+  const { cluster, network } = await start(t)
+  const { leader, follower } = cluster
+  const isReady = () => cluster.settle('/readyz', network.probes.isReady(follower))
+  // The receiver dials a stream. If it cannot resolve the follower's name, the follower sends each message in a POST.
+  network.tcp.names.set(follower.name, { delayMs: Infinity, host: undefined })
+  network.resetConnections(follower)
+  await cluster.pass(10_000)
+  network.setRoute(follower.name, leader!.name, { bytesMax: 1400 })
+  assert.equal(await isReady(), true)
+
+  void follower.running!.call(Put.path, Put.request.encode(put))
+  await cluster.pass(1000)
+  // In a stream, this would wait behind the large proposal, and so would the follower's probes.
+  assert.equal(await cluster.ask(Put, { key }, follower), '')
+  assert.equal(follower.parts.proposals.size, 1)
+
+  await cluster.pass(2000)
+  assert.equal(await isReady(), false, 'the follower is ready, although its proposal does not arrive')
+  assert.match(follower.parts.selfHealing.condition.stall!, /waiting for a response from the leader/)
+})
+
 void test('a database that falls behind by the request timeout refuses, although no commit takes long', async (t) => {
   const world = await start(t)
   const { leader, follower } = world.cluster
