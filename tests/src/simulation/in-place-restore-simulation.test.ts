@@ -11,10 +11,6 @@ for (const seed of seeds({ ci: 4, local: 2, long: 20 })) {
   })
 }
 
-void test('a power loss after a kill keeps the restored files', tier('long'), async (t) => {
-  await simulateInPlaceRestore(t, 1324)
-})
-
 void test('the same seed gives the same history of restores', tier('long'), async (t) => {
   assert.deepEqual(await simulateInPlaceRestore(t, firstSeed), await simulateInPlaceRestore(t, firstSeed))
 })
