@@ -410,6 +410,12 @@ export function validSetUp(): SetUp {
   return build(['valid', [same, same]])
 }
 
+/** The certificate and its CA both expire after `days`. */
+export function setUpValidFor(days: number): SetUp {
+  const validity = set({ days: [-1, days] })
+  return build([`valid for ${days} days`, [validity, validity]])
+}
+
 /** Without a common name, as the gRPC proxy requires. Each has a new CA and a new key. */
 export function namelessSetUp(): SetUp {
   const subject = sequence(der(0x31, sequence(oid('2.5.4.10'), der(0x0c, 'nameless'))))
