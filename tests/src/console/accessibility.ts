@@ -9,7 +9,10 @@ const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/
 /** Fails if axe finds an accessibility violation, or if the page is wider than the window. */
 export async function assertReadable(page: Page): Promise<void> {
   if (await page.evaluate<boolean>('window.axe === undefined')) await page.evaluate(axeSource)
-  const { violations } = await page.evaluate<axe.AxeResults>('axe.run()')
+  // Every rule runs, but describing and transferring the elements that pass is expensive.
+  const violations = await page.evaluate<axe.Result[]>(
+    'axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations)',
+  )
   const found = violations.map(({ help, nodes }) => ({
     help,
     places: nodes.map(({ target, failureSummary }) => `${target.join(' ')}: ${failureSummary}`),

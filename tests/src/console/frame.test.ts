@@ -87,7 +87,7 @@ test('? lists the keyboard shortcuts', { skip }, async (t) => {
 })
 
 test('unsaved input survives session expiry and signing in again', { skip }, async (t) => {
-  const server = await ServerProcess.start(t)
+  const server = await ServerProcess.start(t, { flags: ['--bcrypt-cost=4'] })
   const etcd = new Etcd(server.clientUrl)
   await etcd.put('/open', 'old')
   await etcd.users.add('root', 'secret')

@@ -88,6 +88,8 @@ function launch(): Promise<Browser> {
       '--disable-background-networking',
       '--disable-component-update',
       '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1',
+      // A page is closed before V8's optimizing compilers have repaid their CPU time.
+      '--js-flags=--no-turbofan --no-maglev',
     ],
   })
 }

@@ -29,7 +29,8 @@ let url: string
 let etcd: Etcd
 before(async () => {
   if (skip) return
-  url = (await ServerProcess.start(scope, { flags: [`--max-txn-ops=${KEYS_PER_TXN}`] })).clientUrl
+  const flags = [`--max-txn-ops=${KEYS_PER_TXN}`, '--bcrypt-cost=4']
+  url = (await ServerProcess.start(scope, { flags })).clientUrl
   etcd = new Etcd({ endpoints: [url], timeoutMs: 60_000 })
   freeAfter(scope, () => etcd.close())
   const file = readFileSync(join(repositoryRoot, 'packages/console/testdata/kubernetes.json'), 'utf8')

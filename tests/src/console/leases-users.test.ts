@@ -47,7 +47,7 @@ test('a lock is found among any number of leases', { skip }, async (t) => {
 })
 
 test('the users page shows permissions, and a user sees only the permitted keys', { skip }, async (t) => {
-  const { clientUrl: url } = await ServerProcess.start(t)
+  const { clientUrl: url } = await ServerProcess.start(t, { flags: ['--bcrypt-cost=4'] })
   const etcd = new Etcd(url)
   freeAfter(t, () => etcd.close())
   await etcd.put('/app/a', '1')
