@@ -18,7 +18,9 @@ function outcomeOf({ skip, details: { type, error } }) {
 // Synchronously, because the process may be killed at any moment.
 const report = (event) => appendFileSync(`${process.argv[1]}.events`, `${JSON.stringify(event)}\n`)
 
-/** The CPU time is sampled whenever this changes, and at the exit. */
+/** A sample reads all of /proc, which takes longer than most tests do. */
+const SAMPLED_TEST_MS_MIN = 500
+/** The CPU time is sampled whenever this changes, after a long test, and at the exit. */
 let runningFile
 process.on('exit', () => report({ cpuMs: cpuMs() }))
 
@@ -40,6 +42,8 @@ export default new Transform({
     if (type === 'test:start') path[nesting] = name
     if (type === 'test:pass' || type === 'test:fail')
       report({ ends: name, suites: path.slice(0, nesting), file, outcome: outcomeOf(data) })
+    // A browser orphans its children when it closes, and the time that they have used since the last sample is lost.
+    if (data?.details?.duration_ms > SAMPLED_TEST_MS_MIN) report({ file: runningFile, cpuMs: cpuMs() })
     // `node:test` reports an error that occurs after its test has finished as a diagnostic.
     const isLateError = type === 'test:diagnostic' && /^(Error|Warning): /.test(message)
     done(null, isLateError ? `${message}\n` : undefined)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { type AddressInfo, type Socket, createServer } from 'node:net'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { freeAfter, makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
@@ -16,7 +16,10 @@ interface Result {
 
 const urlOf = (name: string): string => pathToFileURL(join(repositoryRoot, 'scripts', 'testing', name)).href
 const { runTestProcess, timeoutSecondsOf } = (await import(urlOf('test-process.mjs'))) as {
-  runTestProcess: (module: string, timeoutMs: number) => Promise<{ results: Result[] }>
+  runTestProcess: (
+    module: string,
+    timeoutMs: number,
+  ) => Promise<{ results: Result[]; cpuMs: Map<string, number> }>
   timeoutSecondsOf: (env: Record<string, string>) => number
 }
 
@@ -90,6 +93,34 @@ for (const [how, body] of [
     assert.fail('no timeout named the test')
   })
 }
+
+void test(
+  'CPU time counts for the file that has used it, with that of a child which is still running',
+  { skip: process.platform !== 'linux' && 'needs /proc' },
+  async (t) => {
+    const directory = makeTempDir(t)
+    const work =
+      'while (process.cpuUsage().user + process.cpuUsage().system < 1e6); console.log(); process.stdin.resume()'
+    const files = {
+      'busy.mjs': `import { spawn } from 'node:child_process'
+        let child
+        test('busy', (_, done) => void (child = spawn(process.execPath, ['-e', '${work}'])).stdout.once('data', () => done()))
+        after(() => child.kill())`,
+      'idle.mjs': `test('idle', () => {})`,
+      'module.mjs': `import '${urlOf('flush-events.mjs')}'; import './busy.mjs'; import './idle.mjs'`,
+    }
+    for (const [name, source] of Object.entries(files))
+      writeFileSync(join(directory, name), `import { after, test } from 'node:test'\n${source}`)
+    const { cpuMs } = await runTestProcess(join(directory, 'module.mjs'), 60_000)
+    assert.deepEqual(
+      [...cpuMs].map(([file, ms]) => [basename(file), ms > 950]),
+      [
+        ['busy.mjs', true],
+        ['idle.mjs', false],
+      ],
+    )
+  },
+)
 
 void test('every run has a timeout, unless it is turned off', () => {
   const environments = [
