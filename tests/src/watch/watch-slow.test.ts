@@ -31,7 +31,7 @@ import { UnreadConnection } from './unread-connection.ts'
 import { EVERYTHING, checkTold, recorderOf } from './watch-run.ts'
 
 const stallMs = count({ ci: 3000, local: 800 })
-const streams = count({ ci: 10_000, local: 500 })
+const streams = count({ ci: 2000, local: 500, long: 10_000 })
 const STALLED = 20
 const UNREAD = 5
 const WATCHERS_OF_UNREAD = 20
