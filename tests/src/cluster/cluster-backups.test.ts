@@ -1,4 +1,3 @@
-// @tier long
 // Backups are taken while clients write and members are killed. Every backup, and every revision of a continuous
 // backup, must be a state that the cluster really had.
 import assert from 'node:assert/strict'

@@ -1,4 +1,3 @@
-// @tier long
 // Links between members that carry messages in one direction only.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

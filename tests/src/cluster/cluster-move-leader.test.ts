@@ -1,4 +1,3 @@
-// @tier long
 // Leadership transfers under write load. No acknowledged write is lost, and the history is linearizable. A transfer
 // to a member that cannot lead is rejected or aborted, and the old leader resumes.
 import assert from 'node:assert/strict'

@@ -1,4 +1,3 @@
-// @tier long
 // Changing network partitions among five members. Transactions stay strictly serializable, a minority serves no
 // linearizable read, and the cluster recovers after each partition.
 import assert from 'node:assert/strict'

@@ -1,4 +1,3 @@
-// @tier long
 // Under write load, members are replaced by new ones with the same name and URLs and an empty disk. Each gets a new
 // id and catches up, the old id never returns, and the history is linearizable.
 import assert from 'node:assert/strict'

@@ -12,7 +12,6 @@ import {
   eventually,
   makeTempDir,
   registerSteps,
-  tier,
 } from '@etcd-ts/testkit'
 import {
   CATCH_UP_MS,
@@ -31,7 +30,7 @@ const WIPED = isOurs ? /has already been bootstrapped/ : LOST
 
 // The member has lost votes and entries that it had acknowledged. The others continue, and a member with a new id
 // replaces it.
-void test('a member with a wiped disk cannot come back under its old id', tier('long'), async (t) => {
+void test('a member with a wiped disk cannot come back under its old id', async (t) => {
   const cluster = await startCluster(t)
   const leader = await cluster.leader()
   const [member] = others(cluster.members, leader)
@@ -68,7 +67,7 @@ void test('a member with a wiped disk cannot come back under its old id', tier('
 
 // It either catches up, or exits because the leader knows that it has lost entries. Under a leader elected since
 // then, it always catches up.
-void test('a member comes back with an old copy of its data', tier('long'), async (t) => {
+void test('a member comes back with an old copy of its data', async (t) => {
   const flags = (program: ServerProgram): string[] => [...faultFlags(program), '--log-level=debug']
   const cluster = await startCluster(t, { flags })
   const leader = await cluster.leader()

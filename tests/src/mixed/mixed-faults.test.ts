@@ -1,4 +1,3 @@
-// @tier long
 // One member of etcd, one of this build and one of the previous release lead in turn, and each suffers random faults while it
 // does. Transactions stay strictly serializable, and the members end with the same data.
 import { test } from 'node:test'
@@ -15,6 +14,7 @@ import {
   firstSeed,
   listSteps,
   skipWithout,
+  tier,
 } from '@etcd-ts/testkit'
 import { SOON_MS, faultFlags, others } from '../common/cluster-faults.ts'
 import { ours, previous } from '../common/mixed-programs.ts'
@@ -49,7 +49,8 @@ const faults: Record<string, Fault> = {
 for (const [number, release] of etcdReleases.entries()) {
   const etcd = findEtcd(release)?.server
   const title = `random faults beside etcd ${release}${previous ? ' and the previous release' : ''} (seed ${firstSeed})`
-  void test(title, { skip: skipWithout(etcd, `etcd ${release}`) }, async (t) => {
+  const options = { skip: skipWithout(etcd, `etcd ${release}`), ...tier('long', release !== '3.7') }
+  void test(title, options, async (t) => {
     const random = new SeededRandom(firstSeed + number)
     const flags = (program: ServerProgram): string[] =>
       program === etcd ? faultFlags(program) : [...faultFlags(ours), `--cluster-version-max=${release}`]

@@ -62,7 +62,7 @@ void describe('migration', { concurrency: 2 }, () => {
     ] as const) {
       const options = {
         skip: skipWithout(etcd, `etcd ${release}`),
-        ...tier('long', release !== etcdReleases.at(-1) || steps === fromOurs),
+        ...tier('long', release !== etcdReleases.at(-1)),
       }
       for (const seed of seeds({ ci: 1, local: 1 })) {
         void test(`${title}, seed ${seed}`, options, (t) =>

@@ -9,7 +9,7 @@ import { seeds } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
 import { testSeeds } from './test-seeds.ts'
 
-testSeeds('clusters', seeds({ ci: 10, local: 5, long: 20, lowMax: 40 }), ClusterSimulation)
+testSeeds('clusters', seeds({ ci: 150, local: 5 }), ClusterSimulation)
 
 void test('a member that stops while it installs a snapshot does not spin while it waits to take one', async () => {
   const simulation = new ClusterSimulation(1, { members: 3, features: ['snapshots'] })

@@ -1,4 +1,3 @@
-// @tier long
 // Clients write and watch under continuous compaction, without faults. All guarantees for requests, watchers and
 // progress notifications hold, and only compacted revisions are rejected.
 import assert from 'node:assert/strict'
