@@ -9,7 +9,7 @@ import { etcdserverpb } from '@etcd-ts/api'
 import { Etcd, type EtcdOptions } from '@etcd-ts/client'
 import {
   ClusterProcess,
-  GrpcClient,
+  type GrpcClient,
   type Scope,
   ServerProcess,
   type ServerProgram,
