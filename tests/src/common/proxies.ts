@@ -16,7 +16,12 @@ export async function startProxy(
   scope: Scope,
   program: ServerProgram,
   args: readonly string[],
-): Promise<{ readonly address: string; readonly log: OutputLog; readonly stop: () => Promise<void> }> {
+): Promise<{
+  readonly address: string
+  readonly pid: number
+  readonly log: OutputLog
+  readonly stop: () => Promise<void>
+}> {
   const address = `127.0.0.1:${await reservePort(scope)}`
   const [command = '', ...words] = program.command
   const all = [...words, ...args, `--listen-addr=${address}`]
@@ -43,7 +48,7 @@ export async function startProxy(
   log.follow(child.stdout)
   log.follow(child.stderr)
   await log.waitFor(/ready to proxy client requests|started gRPC proxy/, { timeoutMs: 60_000 })
-  return { address, log, stop }
+  return { address, pid: child.pid!, log, stop }
 }
 
 /** Starts our gRPC proxy in front of `members`. @returns its address */
