@@ -264,7 +264,7 @@ function checkCondition(
   if (!condition.hasRoomElsewhere && !rejectsRequests(condition)) return
   if (row.method === KVService.Txn) txn ??= decodeSimpleTxn(request!)
   if (condition.hasRoomElsewhere) redirectFromFullDisk(call, row, txn)
-  if (rejectsRequests(condition)) rejectWhileStalled(call, row, parts, request, txn)
+  if (rejectsRequests(condition)) rejectWhileAside(call, row, parts, request, txn)
 }
 
 /** Makes etcd's Go client retry at its next endpoint if the call adds data. The services reject those of other clients. */
@@ -273,8 +273,8 @@ function redirectFromFullDisk(call: CallContext, row: MethodRow, txn: DecodedTxn
   if (error !== undefined) throw error
 }
 
-/** Rejects the calls that need a current member. Serializable reads do not. */
-function rejectWhileStalled(
+/** A member that has stepped aside rejects the calls that need a current one. Serializable reads do not. */
+function rejectWhileAside(
   call: CallContext,
   row: MethodRow,
   { memberId, selfHealing: { condition } }: DispatchParts,
