@@ -1,3 +1,4 @@
+// @schedule first
 // The simulations of clusters and of whole members, with `--quota-prefix-bytes` added to the features that each seed chooses.
 import { seeds } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
