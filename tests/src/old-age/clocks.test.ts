@@ -100,7 +100,7 @@ void test('leases, locks, compaction and the backup ignore steps of the wall clo
   const etcd = connect(t, options)
   const client = startLockWriter(t, clock, options)
   const directory = makeTempDir(t, 'backup')
-  const snapshots = (): number => readdirSync(directory).filter((name) => name.endsWith('.db')).length
+  const snapshots = (): string[] => readdirSync(directory).filter((name) => name.endsWith('.db'))
   const save = [
     'snapshot',
     'save',
@@ -111,7 +111,7 @@ void test('leases, locks, compaction and the backup ignore steps of the wall clo
   const startBackup = (): RunningCtl =>
     new RunningCtl(t, clock.wrap(ourCtlCommand()), [`--endpoints=${cluster.endpoints.join()}`, ...save])
   let backup = startBackup()
-  while (snapshots() <= SNAPSHOTS_KEPT) await nextRound(backup)
+  while (snapshots().length <= SNAPSHOTS_KEPT) await nextRound(backup)
 
   const continued = async (offset: number): Promise<void> => {
     await eventually('the leader to report the new time', SOON_MS, async () => {
@@ -120,7 +120,14 @@ void test('leases, locks, compaction and the backup ignore steps of the wall clo
     })
     assert.equal(hoursAhead(Number(await nextRound(client))), offset / HOUR)
     await nextRound(backup)
-    assert.ok(snapshots() > SNAPSHOTS_KEPT, 'snapshots have expired early')
+    assert.ok(snapshots().length > SNAPSHOTS_KEPT, 'snapshots have expired early')
+    const revisions = snapshots()
+      .toSorted()
+      .map((name) => parseInt(name.split('-')[1]!))
+    assert.ok(
+      revisions.every((each, i) => each >= (revisions[i - 1] ?? 0)),
+      'names are out of order',
+    )
     // A new process has only the names and times of the files to go by.
     await backup.end('SIGKILL')
     await nextRound((backup = startBackup()))
@@ -131,7 +138,7 @@ void test('leases, locks, compaction and the backup ignore steps of the wall clo
     await Promise.all([expired(), compacted(), continued(offset)])
   }
   assert.equal((await leader.status()).raftTerm, raftTerm)
-  await eventually('old snapshots to expire', SOON_MS, () => snapshots() === SNAPSHOTS_KEPT + 1)
+  await eventually('old snapshots to expire', SOON_MS, () => snapshots().length === SNAPSHOTS_KEPT + 1)
 
   await nextRound(client)
   await client.end('SIGKILL')
@@ -196,6 +203,8 @@ for (const { kind, flag, followsWallClock } of [
     const expired = await grant(open[0]!, admin, 15)
     clock.set(YEAR)
     if (!followsWallClock) for (const grpc of open) await put(grpc)
+    // Nor does a step back prolong a token.
+    clock.set(YEAR - HOUR)
     await expired()
     for (const grpc of open) {
       await assert.rejects(put(grpc), /invalid auth token/)
