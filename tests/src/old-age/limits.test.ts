@@ -64,8 +64,9 @@ async function startBelow(t: TestContext, limit: number) {
   const flags = ['--strict-reconfig-check=false', '--snapshot-count=500']
   const cluster = await ClusterProcess.create(t, {
     programs: [etcd37!.server, server, server],
-    // A defragmentation resets the transaction ID.
-    flags: (program) => (program === server ? [...flags, '--auto-defrag=false'] : flags),
+    // A defragmentation resets the transaction ID, and a repair would hide a fault.
+    flags: (program) =>
+      program === server ? [...flags, '--auto-defrag=false', '--auto-repair=false'] : flags,
   })
   const [etcd, ...ours] = cluster.members as [ClusterMember, ClusterMember, ClusterMember]
   const first = limit - START.writes
@@ -211,14 +212,15 @@ async function assertCounters(scene: Scene, side: 'below' | 'above'): Promise<st
 /** Under our leader, a lease with this TTL expires, and one for an hour can be renewed. */
 async function expireLease({ t, cluster, ours, client }: Scene, ttl: number): Promise<void> {
   await cluster.moveLeader(ours[0])
-  const grant = (TTL: number) => cluster.call(LeaseService.LeaseGrant, { TTL: BigInt(TTL) })
-  const [long, short] = [await grant(HOUR_SECONDS), await grant(ttl)]
+  const long = await client.lease(HOUR_SECONDS)
+  const short = await cluster.call(LeaseService.LeaseGrant, { TTL: BigInt(ttl) })
   await eventually('the lease to expire', SOON_MS, async () => !(await client.timeToLive(short.ID)))
   const renewer = Client.create({ endpoints: cluster.endpoints })
   freeAfter(t, () => renewer.close())
-  await eventually('a renewal', SOON_MS, () => renewer.lease.keepAliveOnce(long.ID).catch(() => undefined))
-  const left = (await client.timeToLive(long.ID))?.left ?? 0
+  await eventually('a renewal', SOON_MS, () => renewer.lease.keepAliveOnce(long.id).catch(() => undefined))
+  const left = (await client.timeToLive(long.id))?.left ?? 0
   assert.ok(Math.abs(left - HOUR_SECONDS) < HOUR_SECONDS / 2, `a lease for an hour has ${left} s left`)
+  long.signal.throwIfAborted()
 }
 
 /** Waits for a new revision that the watchers and the backup have. */
