@@ -113,12 +113,13 @@ export class ClientConnection extends FramedConnection<CallStream> {
 
   open(call: CallStream): void {
     if (call.deadlineAtMs !== Infinity) this.settings.deadlines.add(call)
+    // Each queued call needs a stream ID too, so this one may get the last.
+    if (this.#nextId + 2 * this.#waiting.size >= STREAM_ID_MAX) this.#becomeUnusable()
     if (this.isFull) this.#waiting.push(call)
     else this.#start(call)
   }
 
   #start(call: CallStream): void {
-    if (this.#nextId > STREAM_ID_MAX - 2) this.#becomeUnusable()
     const id = this.#nextId
     this.#nextId += 2
     const length = this.#writeRequestHead(call)
