@@ -1,6 +1,11 @@
 import { constants } from 'node:os'
-import { type RootDatabase, type RootDatabaseOptions, open } from 'lmdb'
+import { type RootDatabase, type RootDatabaseOptions, allDbs, open } from 'lmdb'
 import { messageOf, openCloseOnExec } from '@etcd-ts/platform'
+
+declare module 'lmdb' {
+  /** Exported, but missing from the package's types. */
+  export const allDbs: Map<string, object>
+}
 
 const { EINVAL, ENODEV, ENOSYS, ENOTSUP } = constants.errno
 /** How file systems reject a shared writable mapping. */
@@ -27,4 +32,12 @@ export function openEnvironment(
     const requirement = 'the file system must support shared writable mappings (mmap with MAP_SHARED)'
     throw new Error(`${message}; ${requirement}`, { cause })
   }
+}
+
+/**
+ * lmdb-js lists each database under the name of its file, and neither reads nor removes the entry. Every received snapshot has
+ * a new name, so its objects and write buffer would stay in memory after it is closed.
+ */
+export function unregister(databases: readonly object[]): void {
+  for (const [name, database] of allDbs) if (databases.includes(database)) allDbs.delete(name)
 }

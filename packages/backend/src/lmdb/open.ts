@@ -8,7 +8,7 @@ import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
 import { type Digest, emptyDigests, encodeDigests } from '../checksums.ts'
 import { BackendError, type CorruptRow, corruptFile } from '../error.ts'
 import { leafDensity } from './density.ts'
-import { openEnvironment } from './environment.ts'
+import { openEnvironment, unregister } from './environment.ts'
 import { isCorruption, silenceFullDisk } from './failures.ts'
 import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, lockFileOf, reserveLockFile, tableName } from './file.ts'
 import { noAddressSpace } from './map.ts'
@@ -111,6 +111,7 @@ export class LmdbFile implements StoreReader {
     this.tables = bucketNames.map((bucket) =>
       this.root.openDB<Uint8Array, Uint8Array>(tableName(bucket, this.hasChecksums), tableOptions),
     )
+    unregister([this.root, ...this.tables])
     try {
       this.#descriptor = openSync(path, 'r')
     } catch (error) {
