@@ -49,7 +49,9 @@ A member serves Prometheus metrics at \`/metrics\`, on its client URLs and on \`
 buckets are those of etcd 3.7, so existing dashboards and alerts work; [differences from etcd](differences/server.md#metrics) lists the
 exceptions. Metrics named \`etcd_ts_*\` exist only in etcd-ts.
 
-[Monitoring](../operations/monitoring.md) says which metrics to watch. Counters restart at zero with the process. A labelled metric may have no series until its first event. As in etcd, some gauges have
+As in etcd, the series about a removed member stay until the process restarts. They are up to 58 lines for each, and about 40 in a leader of etcd 3.7.
+
+[Monitoring](../operations/monitoring.md) says which metrics to watch. Counters restart at zero with the process, and some also after a repair. A labelled metric may have no series until its first event. As in etcd, some gauges have
 names that end in \`_total\`.
 
 ${sections.join('\n\n')}
