@@ -113,8 +113,10 @@ void test('members that repeat the jobs of a year', { skip }, async (t) => {
       await jobs.renewCertificate(members)
       await jobs.compact(leader)
     })
+    await settle(members)
     const found = leaks(old[0]!, await levelsOf(leader, removed)).join('; ')
     t.diagnostic(found)
+    // A preload cannot reach the metrics.
     for (const kind of kinds) if (kind !== 'metricLines') assert.ok(found.includes(`${kind} grew`), kind)
   })
 })

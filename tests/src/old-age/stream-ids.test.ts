@@ -8,6 +8,7 @@ import { agedPrograms } from './aged-programs.ts'
 for (const who of ['a client', 'the gRPC proxy'])
   void test(`queued calls succeed when the stream IDs of ${who} run out`, async (t) => {
     const { age, server, Etcd } = agedPrograms(t)
+    // This applies to each connection, and only the first may run out during the puts.
     age.set({ uptimeMs: 0, streamsLeft: 150 })
     const { endpoint } = await ServerProcess.start(t, { flags: ['--max-concurrent-streams=10'] })
     const { address, pid } =
