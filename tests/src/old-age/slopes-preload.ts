@@ -4,6 +4,11 @@ import { openSync } from 'node:fs'
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { Worker } from 'node:worker_threads'
 
+/** The package does not export it. */
+const { trimAllocator } = (await import(
+  new URL('runtime/garbage-collection.js', import.meta.resolve('@etcd-ts/platform')).href
+)) as { trimAllocator: () => Promise<void> }
+
 // V8 would otherwise discard the code that ran only at the start, and that would offset a leak.
 setFlagsFromString('--no-flush-bytecode')
 
@@ -12,7 +17,8 @@ process.on('SIGUSR2', () => {
   // Compiled code grows for as long as V8 finds functions to optimize.
   const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !/code|trusted/.test(space_name))
   const heap = spaces.reduce((sum, space) => sum + space.space_used_size, 0)
-  process.stdout.write(`${JSON.stringify({ heap, buffers: process.memoryUsage().arrayBuffers })}\n`)
+  const report = JSON.stringify({ heap, buffers: process.memoryUsage().arrayBuffers })
+  void trimAllocator().then(() => process.stdout.write(`${report}\n`))
 })
 
 // Each connection then leaks 4 KiB of heap and a buffer, and each certificate reload an open file and a thread.

@@ -33,7 +33,7 @@ const GROWTH_MAX: Levels = {
   // V8 still adds type feedback. The password cache, the v2 event history and the load history are not yet full.
   heapKiB: 512 + 256 * MEASURED_STAGES,
   buffersKiB: 1536, // moves up and down by 1 MiB, the size of a chunk of `RowArena`
-  anonymousKiB: 32 * 1024, // includes what malloc has not yet returned
+  anonymousKiB: 32 * 1024, // includes the heap of a scrub's thread, and pages that are partly free
   // On a busy machine, every sample may include a scrub's thread.
   descriptors: 8,
   threads: 1,
