@@ -45,7 +45,8 @@ function loadTable(loads) {
   return table(head, rows)
 }
 
-function typicalTable(rows) {
+/** @param hasMemory false for new processes, whose memory depends on the moment: see new-members.mjs */
+function typicalTable(rows, { hasMemory }) {
   const cells = rows.map(({ name, setup, members, results: { etcd, 'etcd-ts': ours } }) => {
     const both = (field, format) => pair(etcd?.[field], ours[field], format)
     const share = (cores) => `${(cores * 100).toFixed(1)} %`
@@ -58,13 +59,11 @@ function typicalTable(rows) {
       etcd?.[cpu] > 0 ? `**${(ours[cpu] / etcd[cpu]).toFixed(2)}**` : '',
       both('p50Us', time),
       both('p99Us', time),
-      both('anonymousBytes', (bytes) => count(bytes / members / 2 ** 20)),
+      ...(hasMemory ? [both('anonymousBytes', (bytes) => count(bytes / members / 2 ** 20))] : []),
     ]
   })
-  return table(
-    ['load', 'cluster', 'per second', 'CPU time', 'CPU ratio', 'p50', 'p99', 'MiB per member'],
-    cells,
-  )
+  const head = ['load', 'cluster', 'per second', 'CPU time', 'CPU ratio', 'p50', 'p99']
+  return table(hasMemory ? [...head, 'MiB per member'] : head, cells)
 }
 
 const TYPICAL_METHOD =
@@ -83,12 +82,15 @@ function typicalLoads({ typical }) {
     TYPICAL_METHOD,
     ...(fresh.length === 0
       ? []
-      : ['In new processes, where V8 is still compiling the code of etcd-ts:', typicalTable(fresh)]),
+      : [
+          'In new processes, where V8 is still compiling the code of etcd-ts:',
+          typicalTable(fresh, { hasMemory: false }),
+        ]),
     ...(warm.length === 0
       ? []
       : [
           'In warm processes, which have served 15,000 requests of the steady load and then the rows above:',
-          typicalTable(warm),
+          typicalTable(warm, { hasMemory: true }),
         ]),
   ]
 }
