@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { root } from '../setup.mjs'
 
 /** The commit of the previous release. When it changes, empty the list in exceptions.mjs. */
-const COMMIT = '83a3806c0274e12058508901fca3ac6dac605b7b'
+const COMMIT = 'ec1c96d247c9396794281bf1751876b6b04fed9c'
 
 /** The root of the built tree, if it exists. */
 export const previousRoot = join(

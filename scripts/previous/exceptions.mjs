@@ -10,11 +10,4 @@
  */
 
 /** @type {readonly Exception[]} */
-export const exceptions = [
-  {
-    file: 'new-client/ctl/ctl-doctor.test.ts',
-    test: 'etcdctl doctor > a cluster with a learner is healthy, and so is one that was scaled down',
-    reason:
-      'doctor took a single voter for a scale-down, and so passed the lone survivor of a lost cluster too',
-  },
-]
+export const exceptions = []
