@@ -215,6 +215,21 @@ void test('a stalled leader yields to a voter that reaches the member that it do
   for (const node of [bridge, cutOff]) assert.equal(await cluster.ask(Put, put, node), '')
 })
 
+void test('a leader with a stalled disk steps down if its transfer fails', async (t) => {
+  const { cluster, network } = await start(t)
+  const leader = cluster.leader!
+  // A transfer waits for the successor to get the large entry. Heartbeats prevent an election.
+  route(network, leader, cluster.nodes, { bytesMax: 1400 })
+  delay(leader, 'datasync', HUNG_MS)
+  void leader.running!.call(Put.path, Put.request.encode(put))
+  await cluster.pass(3500)
+  assert.deepEqual([leader.loop.isLeader, leader.parts.selfHealing.condition.is], [true, 'advising'])
+  assert.match(leader.parts.selfHealing.condition.stall!, /sync the WAL/)
+
+  await cluster.until('a successor', () => (cluster.leader ?? leader) !== leader, 2000)
+  assert.equal(await cluster.ask(Put, put), '')
+})
+
 void test('a follower without a stream, whose large proposals are lost, is not ready', async (t) => {
   const { cluster, network } = await start(t)
   const { leader, follower } = cluster
