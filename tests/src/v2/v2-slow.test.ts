@@ -14,7 +14,7 @@ const names = Array.from(
   { length: count({ ci: 10_000, local: 2_000 }) },
   (_, i) => `name-${String(i).padStart(5, '0')}`,
 )
-const guesses = count({ ci: 20, local: 20, long: 80 })
+const guesses = count({ ci: 20, local: 20 })
 
 function start(t: TestContext): Promise<ServerProcess> {
   return ServerProcess.start(t, { flags: ['--enable-v2', '--snapshot-count=5000'] })

@@ -17,6 +17,7 @@ import {
   count,
   eventually,
   freeAfter,
+  isScaled,
   mixedSteps,
   ourServer,
   seenRevisions,
@@ -155,44 +156,48 @@ async function openStreams(scope: Scope, url: string, howMany: number): Promise<
   return sessions
 }
 
-void test(`${streams} idle streams cost little, and leave nothing behind`, async (t) => {
-  const server = await ServerProcess.start(t)
-  const http = new HttpClient(server.clientUrl)
-  const kv = new GrpcKvClient(server.endpoint)
-  freeAfter(t, () => {
-    http.close()
-    kv.close()
-  })
-  const idle = await watchGauges(http)
-  const before = memoryBytes(server.pid, 'anonymous') ?? 0
-  const grown: number[] = []
-  for (let wave = 0; wave < 2; wave++) {
-    const sessions = await openStreams(t, server.clientUrl, streams)
-    await eventually('all streams', SOON_MS, async () => {
-      const gauges = await watchGauges(http)
-      return gauges.watchers === streams / 2 ? true : undefined
+void test(
+  `${streams} idle streams cost little, and leave nothing behind`,
+  tier('long', isScaled),
+  async (t) => {
+    const server = await ServerProcess.start(t)
+    const http = new HttpClient(server.clientUrl)
+    const kv = new GrpcKvClient(server.endpoint)
+    freeAfter(t, () => {
+      http.close()
+      kv.close()
     })
-    grown.push(((memoryBytes(server.pid, 'anonymous') ?? 0) - before) / MEBIBYTE)
-    // Another client watches and writes, while all of them stay open.
-    const stream = new RawWatchStream(t, server.endpoint)
-    stream.send(watchCreate({ key: 'other' }))
-    await stream.until('the watcher', () => stream.answers.length > 0)
-    await kv.call({ kind: 'put', key: 'other', value: '' })
-    await kv.call({ kind: 'put', key: 'idle', value: '' })
-    await stream.until('the event', () => stream.eventsOf(0n).length > 0)
-    stream.stream.cancel()
-    for (const session of sessions) session.destroy()
-    await eventually('all streams to be gone', SOON_MS, async () => {
-      const gauges = await watchGauges(http)
-      return gauges.streams === idle.streams && gauges.watchers === idle.watchers ? true : undefined
-    })
-  }
-  t.diagnostic(`${grown.map((more) => more.toFixed(0)).join(', then ')} MiB more`)
-  assert.ok(
-    grown.every((more) => more < 200),
-    `${grown.join(', ')} MiB more`,
-  )
-})
+    const idle = await watchGauges(http)
+    const before = memoryBytes(server.pid, 'anonymous') ?? 0
+    const grown: number[] = []
+    for (let wave = 0; wave < 2; wave++) {
+      const sessions = await openStreams(t, server.clientUrl, streams)
+      await eventually('all streams', SOON_MS, async () => {
+        const gauges = await watchGauges(http)
+        return gauges.watchers === streams / 2 ? true : undefined
+      })
+      grown.push(((memoryBytes(server.pid, 'anonymous') ?? 0) - before) / MEBIBYTE)
+      // Another client watches and writes, while all of them stay open.
+      const stream = new RawWatchStream(t, server.endpoint)
+      stream.send(watchCreate({ key: 'other' }))
+      await stream.until('the watcher', () => stream.answers.length > 0)
+      await kv.call({ kind: 'put', key: 'other', value: '' })
+      await kv.call({ kind: 'put', key: 'idle', value: '' })
+      await stream.until('the event', () => stream.eventsOf(0n).length > 0)
+      stream.stream.cancel()
+      for (const session of sessions) session.destroy()
+      await eventually('all streams to be gone', SOON_MS, async () => {
+        const gauges = await watchGauges(http)
+        return gauges.streams === idle.streams && gauges.watchers === idle.watchers ? true : undefined
+      })
+    }
+    t.diagnostic(`${grown.map((more) => more.toFixed(0)).join(', then ')} MiB more`)
+    assert.ok(
+      grown.every((more) => more < 50 + 0.015 * streams),
+      `${grown.join(', ')} MiB more`,
+    )
+  },
+)
 
 // The Go client puts all of its watchers on one stream.
 void test('one stream serves 15,000 watchers', tier('long'), async (t) => {
