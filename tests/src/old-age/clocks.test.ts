@@ -34,7 +34,7 @@ const HOUR = 3600
 const YEAR = 365 * 24 * HOUR
 const RETENTION_MS = 8000
 const BACKUP_EVERY_MS = 2000
-const SNAPSHOTS_KEPT = 3
+const SNAPSHOTS_KEPT = 5
 /** A busy machine must not cause an election, which the tests would put down to the clock. */
 const FLAGS = ['--election-timeout=3000', '--bcrypt-cost=4']
 
@@ -120,7 +120,8 @@ void test('leases, locks, compaction and the backup ignore steps of the wall clo
     })
     assert.equal(hoursAhead(Number(await nextRound(client))), offset / HOUR)
     await nextRound(backup)
-    assert.ok(snapshots().length > SNAPSHOTS_KEPT, 'snapshots have expired early')
+    // There is one more, except while the next is being saved.
+    assert.ok(snapshots().length >= SNAPSHOTS_KEPT, 'snapshots have expired early')
     const revisions = snapshots()
       .toSorted()
       .map((name) => parseInt(name.split('-')[1]!))
