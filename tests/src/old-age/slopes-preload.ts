@@ -28,6 +28,10 @@ process.on('SIGALRM', () => {
   subscribe('net.server.socket', () => leaked.push(new Array(512).fill(0), new ArrayBuffer(8192)))
   process.on('SIGHUP', () => {
     openSync(`${dataDir}/leaked-${leaked.length}`, 'w')
-    leaked.push(new Worker('setInterval(() => {}, 1e9)', { eval: true, env: {}, execArgv: [] }))
+    // With a large heap, whatever the machine's memory, V8 maps a part of Node's executable again for the thread.
+    const resourceLimits = { maxOldGenerationSizeMb: 4096 }
+    leaked.push(
+      new Worker('setInterval(() => {}, 1e9)', { eval: true, env: {}, execArgv: [], resourceLimits }),
+    )
   })
 })
