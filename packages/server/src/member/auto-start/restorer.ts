@@ -251,7 +251,7 @@ function checkLaterEntries(claims: readonly Claim[]): void {
   if (ahead !== undefined && !hasEveryWrite(claims))
     throw new Error(
       `${ahead.name} has later entries, which may be acknowledged writes, but no database to apply them to; ` +
-        'stop all members and run "etcdutl recover" on their data directories, or move that one away to go on without its data',
+        'stop all members and run "etcdutl recover" on their data directories, or move that one away, with any --wal-dir, to go on without its data',
     )
 }
 
