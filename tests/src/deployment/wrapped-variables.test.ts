@@ -40,6 +40,7 @@ const cases: [name: string, env: Record<string, string>, existing: string[], isR
   ['a data directory with a line ending, which a script has created', { ETCD_DATA_DIR: 'data\r' }, ['data\r'], true],
   ['a name in quotes that names the directory', { ETCD_NAME: '"m1"' }, ['m1.etcd/member'], true],
   ['a WAL directory in quotes that exists without them', { ETCD_WAL_DIR: '"wal"' }, ['wal'], true],
+  ['quotes around the name of a new member', { ETCD_NAME: '"m1"' }, [], false],
   ['quotes that its directories already have', { ETCD_DATA_DIR: '"data"', ETCD_WAL_DIR: '"wal"' }, ['"data"/member', '"wal"', 'wal'], false],
   ['quotes that its name and directory already have', { ETCD_NAME: '"m1"' }, ['"m1".etcd/member'], false, true],
   ['quotes around a name and a new WAL directory', { ETCD_NAME: '"m1"', ETCD_DATA_DIR: 'data', ETCD_WAL_DIR: '"wal"' }, [], false],

@@ -100,7 +100,8 @@ export function misleadingVariable(
   }
   if (!disk.exists(dataPaths(dataDir).member)) {
     if (isWrapped('ETCD_DATA_DIR', dataDir)) return 'ETCD_DATA_DIR'
-    if (isWrapped('ETCD_NAME', dataDir, '.etcd')) return 'ETCD_NAME'
+    const named = `${withoutWrapping(env['ETCD_NAME'] ?? '')}.etcd`
+    if (isWrapped('ETCD_NAME', dataDir, '.etcd') && disk.exists(named)) return 'ETCD_NAME'
   }
   // The member would take its WAL for lost. A new one may start, since the variable means the same at each restart.
   const missesWal =
