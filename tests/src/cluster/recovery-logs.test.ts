@@ -4,12 +4,13 @@ import { cpSync, rmSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import { dataPaths } from '@etcd-ts/data-dir'
-import { type ClusterMember, ClusterProcess, eventually, tier, toBytes } from '@etcd-ts/testkit'
+import { type ClusterMember, ClusterProcess, eventually, reservePort, tier, toBytes } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
 import { startWaiting } from './auto-members.ts'
 import { type Site, configure, recoverOffline } from './two-sites.ts'
 
 const { Put, Range } = etcdserverpb.KVService
+const { MemberAdd, MemberRemove } = etcdserverpb.ClusterService
 const key = toBytes('key')
 const skip = !isOurs
 
@@ -33,17 +34,12 @@ async function stage(t: TestContext) {
   await assert.rejects(ahead.grpc.call(Put, { key: toBytes('unacknowledged') }, { timeoutMs: 500 }))
   await ahead.kill()
   rmSync(dataPaths(ahead.server.dataDir).db)
-  const prepare = (site: Site): void => {
-    for (const member of site)
-      configure(
-        member,
-        site,
-        'auto',
-        '--restore-from=members',
-        `--replace-cluster=${hexId(header!.clusterId)}`,
-      )
-  }
-  return { complete, behind, ahead, prepare }
+  return { complete, behind, ahead, prepare: (site: Site) => prepareRecovery(site, header!.clusterId) }
+}
+
+function prepareRecovery(site: Site, clusterId: bigint): void {
+  for (const member of site)
+    configure(member, site, 'auto', '--restore-from=members', `--replace-cluster=${hexId(clusterId)}`)
 }
 
 async function valueAt({ grpc }: ClusterMember): Promise<string> {
@@ -73,6 +69,26 @@ void test(
 void test('etcdutl recover keeps the writes of that log', { skip, ...tier('long') }, async (t) => {
   const { behind, ahead } = await stage(t)
   assert.equal(await valueAt(await recoverOffline(t, [behind, ahead])), 'acknowledged')
+})
+
+void test('a log with hundreds of membership changes is recovered', { skip, ...tier('long') }, async (t) => {
+  const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
+  const { header } = await cluster.call(Put, { key, value: toBytes('acknowledged') })
+  const { grpc } = await cluster.leader()
+  const port = await reservePort(t)
+  for (let i = 1; i <= 200; i++) {
+    // Within a second, the same URL would get the ID of the removed member.
+    const peerURLs = [`http://127.0.1.${i}:${port}`]
+    const { member } = await grpc.call(MemberAdd, { peerURLs, isLearner: true })
+    await grpc.call(MemberRemove, { ID: member!.ID })
+  }
+  await cluster.settled()
+  await Promise.all(cluster.members.map((member) => member.kill()))
+  const site = [cluster.member('m1'), cluster.member('m2')] as const
+  rmSync(dataPaths(site[0].server.dataDir).db)
+  prepareRecovery(site, header!.clusterId)
+  await Promise.all(site.map((member) => member.start()))
+  assert.equal(await valueAt(site[0]), 'acknowledged')
 })
 
 for (const directory of ['an empty directory', "a copy of its peer's"])

@@ -133,9 +133,11 @@ export async function openSource(
       oldRevision,
       isCorrupt: corruptIds.length === 0 ? undefined : corruptIds.some((id) => id === survey.log?.memberId),
       log,
-      voterIds: membershipsOf([survey], plan.log).map((members) =>
-        members.flatMap(({ id, isLearner }) => (isLearner ? [] : hexId(id))),
-      ),
+      // These travel in an HTTP header. All changes but the last are committed, so any later leader has them, and has applied all
+      // but two. Only the last three memberships can therefore have acknowledged a write that this log lacks.
+      voterIds: membershipsOf([survey], plan.log)
+        .slice(-3)
+        .map((members) => members.flatMap(({ id, isLearner }) => (isLearner ? [] : hexId(id)))),
       position: () => plan.last,
       restore: (target) =>
         recoverCluster({ ...target, plan, name, peerUrls, others: [], applyLog, logger, isLocked: true }),
