@@ -2,7 +2,7 @@ import { type AnyCodec, type JsonValue, formatJson } from '@etcd-ts/api'
 
 const LENGTH_DELIMITED = 2
 /** What is converted at once. It is a multiple of 3, so that pieces of base64 can be joined. */
-const PIECE_BYTES = 33 * 1024
+export const PIECE_BYTES = 33 * 1024
 
 /**
  * Converts a protobuf message to JSON incrementally. Chunks may be split at any field boundary, including those of

@@ -5,7 +5,7 @@ import { CALLER_GONE } from '../rpc/respond.ts'
 import type { Barrier, Scheduler, Task } from '@etcd-ts/platform'
 import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
-import { ChunkedJson } from './chunked-json.ts'
+import { ChunkedJson, PIECE_BYTES } from './chunked-json.ts'
 import { jsonSizeOf } from './json-size.ts'
 import { jsonOf } from './message-json.ts'
 
@@ -116,7 +116,7 @@ export class GatewayCall implements LocalCaller {
   onMessage(bytes: Uint8Array): boolean {
     if (bytes.length <= INLINE_BYTES_MAX && this.#sending === undefined) return this.#send(bytes)
     const chunks = [Buffer.from(bytes)]
-    if (this.#method.serverStreaming) this.onChunkedMessage(chunks)
+    if (this.#method.serverStreaming) this.#queueMessage(chunks)
     else {
       const count = this.#queue(chunks)
       this.#sendLater(async () => (this.#body = (await this.#sendChunks('', count)) ?? ''))
@@ -143,7 +143,15 @@ export class GatewayCall implements LocalCaller {
     })
   }
 
-  onChunkedMessage(chunks: readonly Uint8Array[]): void {
+  onChunkedMessage(chunks: readonly Uint8Array[], bytes: number): boolean {
+    // One piece would be converted next anyway. After each pause, all watchers of a stream that are behind read the history again.
+    if (bytes <= PIECE_BYTES && this.#sending === undefined && !this.#exchange.needsDrain)
+      return this.#send(Buffer.concat(chunks))
+    this.#queueMessage(chunks)
+    return false
+  }
+
+  #queueMessage(chunks: readonly Uint8Array[]): void {
     const count = this.#queue(chunks)
     this.#sendLater(async () => {
       const rest = await this.#sendChunks(RESULT_OPENING, count)

@@ -507,6 +507,21 @@ void describe('a stream of answers', () => {
     assert.equal(answer.headers['grpc-metadata-content-type'], 'application/grpc')
   })
 
+  void test('is not paused by small messages in chunks until the client has to read', async () => {
+    let accepted = 0
+    snapshot = (call) => {
+      call.onHalfClose = () => {
+        while (call.writeChunks!([blob('foo')])) accepted++
+        call.writeChunks!([blob('bar')])
+        call.end()
+      }
+    }
+    const lines = (await ask('{}', { path })).body.trimEnd().split('\n')
+    assert.ok(accepted > 100, `${accepted} accepted`)
+    assert.equal(lines.length, accepted + 2)
+    assert.match(lines.at(-1)!, /YmFy/)
+  })
+
   void test('that fails has the error as its last piece', async () => {
     snapshot = (call) => {
       call.write(blob('foo'))

@@ -32,11 +32,8 @@ export interface LocalCaller {
    * @param chunks split at field boundaries, possibly of nested messages
    */
   onChunks?(chunks: readonly Uint8Array[]): void
-  /**
-   * Receives a large stream message in chunks, and pauses the service until `LocalCall.drained`. If omitted, they are
-   * concatenated.
-   */
-  onChunkedMessage?(chunks: readonly Uint8Array[]): void
+  /** Receives a stream message in chunks. If omitted, they are concatenated. @returns see `onMessage` */
+  onChunkedMessage?(chunks: readonly Uint8Array[], bytes: number): boolean
   /** See `UnaryCall.applied`. */
   onApplied?(): void
   /** The response bytes that the client has not read yet. */
@@ -203,9 +200,9 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     if (this.#ended) return true
     if (this.#caller.onChunkedMessage === undefined) return this.write(Buffer.concat(chunks))
     if (!this.#hasMemoryFor(chunks)) return true
-    this.#observer?.sent(lengthOf(chunks))
-    this.#caller.onChunkedMessage(chunks)
-    return false
+    const bytes = lengthOf(chunks)
+    this.#observer?.sent(bytes)
+    return this.#caller.onChunkedMessage(chunks, bytes)
   }
 
   #hasMemoryFor(chunks: readonly Uint8Array[]): boolean {
