@@ -155,6 +155,7 @@ for (const hasTls of [false, true]) {
         [`${probe}${ignored}\n${handshake}${frame}`, 200],
         [`${probe}\n${withBody('PUT /v2/keys/hidden', '', ignored)}`, 200],
         [handshake.replace('\r\n', '\n') + frame, 400],
+        [`${probe}Connection: Upgrade\nUpgrade: websocket\n\n${handshake}${frame}`, 200],
       ] as const) {
         const client = new RawHttp(t, addresses.client)
         client.socket.write(text, 'latin1')

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import { UNARY_SUBPROTOCOL } from '@etcd-ts/api'
 import type { Barrier } from '@etcd-ts/platform'
 import { type RawData, type WebSocket, WebSocketServer } from 'ws'
+import { hadBareNewline } from './bare-newlines.ts'
 import type { CallHead, Ending, Exchange, ExchangeLimits } from './exchange.ts'
 import type { ValueSink } from './json-body.ts'
 import { JsonSplitter } from './json-splitter.ts'
@@ -236,6 +237,7 @@ export class GatewayWebSockets {
   }
 
   accept(request: IncomingMessage, head: Buffer, onCall: (exchange: Exchange) => void): void {
+    if (hadBareNewline(request.socket)) return rejectWebSocket(request.socket, 400)
     this.#server.handleUpgrade(request, request.socket, head, (webSocket) => {
       this.#barrier.guardEvents(webSocket, () => webSocket.close(INTERNAL_ERROR))
       webSocket.on('error', () => undefined) // `close` follows

@@ -13,7 +13,6 @@ import {
   rejectsMethod,
   targetOf,
 } from '../../api/http/responses.ts'
-import { hadBareNewline } from '../../api/http/bare-newlines.ts'
 import type { JsonGateway } from '../../api/http/json-gateway.ts'
 import { handleConsole } from '../../api/http/console.ts'
 import { type HealthParts, handleHealth } from '../../api/http/health.ts'
@@ -241,8 +240,6 @@ export function clientHttpUpgrade(
   server: Server,
 ): (request: IncomingMessage, head: Buffer) => void {
   return (request, head) => {
-    if (isWebSocketUpgrade(request) && hadBareNewline(request.socket))
-      return rejectWebSocket(request.socket, 400)
     const target = parseTarget(request.url ?? '/')
     const mayUpgrade =
       target !== undefined &&
