@@ -47,10 +47,14 @@ export class CatchUpResponses<W extends Watcher> {
     return this.#responses.size === 0
   }
 
+  /** A response above half of the room would make the other large ones wait for it. */
+  get #bytesMax(): number {
+    return Math.max(EVENT_BYTES_MAX, this.#reader.acceptsAnySize ? this.#budget.roomBytes / 2 : 0)
+  }
+
   /** Adds a batch to the watcher's next response, and sends those that it fills. `advanced` must follow. */
   add(watcher: W, batch: WatchBatch): void {
-    // A response above half of the room would make the other large ones wait for it.
-    const bytesMax = Math.max(EVENT_BYTES_MAX, this.#reader.acceptsAnySize ? this.#budget.roomBytes / 2 : 0)
+    const bytesMax = this.#bytesMax
     let response = this.#take(watcher) ?? new CatchUpResponse(batch, bytesMax)
     for (let left = response.add(batch, 0); left !== undefined; left = response.add(batch, left)) {
       this.#send(watcher, response)
@@ -69,8 +73,10 @@ export class CatchUpResponses<W extends Watcher> {
     const isComplete = watcher.next > Math.min(response.untilRevision, storeRevision)
     if (isComplete) response.revision = watcher.next - 1
     const reader = this.#reader
-    const isCrowded =
-      !reader.acceptsAnySize && this.#collected.bytes + reader.waitingBytes > CONNECTION_BYTES_MAX
+    // The budget takes all that a stream has queued for one response, and counts shared events in it for each watcher.
+    const isCrowded = reader.acceptsAnySize
+      ? this.#responses.size > 1 && this.#collected.bytes > this.#bytesMax
+      : this.#collected.bytes + reader.waitingBytes > CONNECTION_BYTES_MAX
     if (isComplete || isCrowded || this.#budget.isTight) this.#send(watcher, this.#take(watcher)!)
     else response.retain(this.#budget)
   }

@@ -436,6 +436,17 @@ void describe('a watcher that catches up', () => {
     })
   }
 
+  void test('in JSON, shares half of the room with the other watchers of its stream', async () => {
+    const fixture = await withHistory(100, 16)
+    const call = new TestCall()
+    call.reader.acceptsAnySize = true
+    fixture.stream(call)
+    for (let i = 0; i < 8; i++) call.create(replay)
+    await fixture.turn()
+    const first = sizesOf(call)[0]!
+    assert.ok(first < 20, `${first} events`)
+  })
+
   void test('gets smaller responses while memory is short', async () => {
     const fixture = await withHistory(12)
     takeMemory(fixture, 128)
