@@ -8,7 +8,9 @@ export async function runProcess(
   program: string,
   run: (args: readonly string[], io: Io) => Promise<number>,
 ): Promise<never> {
-  keepStreamFlags()
+  // Node's debug lines must not block the thread. That stream is slow to load.
+  if (process.env['NODE_DEBUG']) keepStreamFlags((await import('@etcd-ts/platform')).sharedOutputStream)
+  else keepStreamFlags()
   const args = await rawArguments(process.argv.slice(2))
   const io = new ProcessIo(program)
   const code = await run(args, io)
