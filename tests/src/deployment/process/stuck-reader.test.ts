@@ -1,5 +1,6 @@
 // Every program that runs until it is stopped, with an output that takes nothing: a full pipe or socket, or a stopped terminal.
 import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
 import { existsSync, readFileSync, readdirSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
@@ -273,6 +274,30 @@ for (const product of [ours, theirs])
             assert.equal(await program.exit(), SIGPIPE)
           })
       }
+
+    void test('lease keep-alive goes on with NODE_DEBUG and a stuck pipe', tier('long'), async (t) => {
+      const run = new Run(t, stage, 'pipe')
+      const id = (await run.ask('lease', 'grant', '60')).split(' ')[1]!
+      const renewals = (): Promise<number> => run.metric('etcd_debugging_lease_renewed_total')
+      const earlier = await renewals()
+      const line = [product.etcdctl, `--endpoints=${stage.server.endpoint}`, 'lease', 'keep-alive', id]
+      run.start(line, { NODE_DEBUG: 'net' })
+      await until('a renewal', async () => (await renewals()) > earlier)
+    })
+
+    void test('lock gets its turn at a pipe that another process keeps full', tier('long'), async () => {
+      // The reader counts its reads from the command's line to that of etcdctl. The pause lets `yes` fill the last page.
+      const script = `{ yes & "$0" "$1" lock turns -- sh -c 'echo started; sleep 1; exit 3'; kill $!; } 2>&1 |
+        { n=0; while [ $n -lt 40 ] && text=$(dd bs=4096 count=1 2>/dev/null); do
+            case $text in *'exit status 3'*) exit 0 ;; *started*) n=1 ;; esac
+            [ $n = 0 ] || n=$((n + 1)); sleep 0.1
+          done; exit 1; }`
+      for (let round = 0; round < 3; round++) {
+        const words = ['-c', script, product.etcdctl, `--endpoints=${stage.server.endpoint}`]
+        const shell = spawn('sh', words, { stdio: 'ignore' })
+        assert.equal(await new Promise((resolve) => shell.on('exit', resolve)), 0)
+      }
+    })
 
     for (const kind of ['pipe', 'terminal'] as const) {
       const long = tier('long', product === theirs || kind === 'terminal')
