@@ -9,7 +9,11 @@ import { seeds } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
 import { testSeeds } from './test-seeds.ts'
 
-testSeeds('clusters', seeds({ ci: 150, local: 5 }), ClusterSimulation)
+/** On a busy machine, simulations get so little CPU time that one test of all seeds would reach the runner's timeout. */
+const SEEDS_PER_TEST = 30
+const tried = seeds({ ci: 150, local: 5 })
+for (let i = 0; i < tried.length; i += SEEDS_PER_TEST)
+  testSeeds(`clusters from seed ${tried[i]}`, tried.slice(i, i + SEEDS_PER_TEST), ClusterSimulation)
 
 void test('a member that stops while it installs a snapshot does not spin while it waits to take one', async () => {
   const simulation = new ClusterSimulation(1, { members: 3, features: ['snapshots'] })

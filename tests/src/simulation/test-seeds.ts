@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { firstSeed, trace, underSeed } from '@etcd-ts/testkit'
+import { trace, underSeed } from '@etcd-ts/testkit'
 import type { ClusterSimulation, SimulationOptions } from './cluster-simulation-run.ts'
 
 type Options = Pick<SimulationOptions, 'trace' | 'moreFeatures'>
@@ -49,8 +49,8 @@ export function testSeeds(
 
   void test('the same seed gives the same history', async () => {
     const [first, second] = [
-      await survivor(Simulation, firstSeed, options),
-      await survivor(Simulation, firstSeed, options),
+      await survivor(Simulation, tried[0]!, options),
+      await survivor(Simulation, tried[0]!, options),
     ]
     assert.deepEqual(second.cluster.journal, first.cluster.journal)
   })
