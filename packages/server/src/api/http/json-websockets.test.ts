@@ -112,6 +112,8 @@ void test('a large message of a stream is one message, and what follows it waits
   const { LeaseKeepAliveResponse } = etcdserverpb
   keepAlive = (call) => {
     const pieces = [{ ID: 1n }, { TTL: 5n }].map((part) => LeaseKeepAliveResponse.encode(part))
+    // An unknown field makes the message large, because a small one does not pause the service.
+    pieces.push(...Array.from({ length: 400 }, () => Uint8Array.of(0x7a, 100, ...new Uint8Array(100))))
     writeChunked(call, pieces)
     call.write(LeaseKeepAliveResponse.encode({ ID: 2n, TTL: 5n }))
     call.onDrain = () => {
