@@ -132,7 +132,12 @@ const keepAlive = clientCommand({
   use: 'keep-alive [options] <leaseID>',
   short: 'Keeps a lease alive until interrupted',
   flags: [{ name: 'once', type: 'bool', usage: 'renew the lease once, then exit' }],
-  parse: ({ args }) => leaseIdOf(args, 'lease keep-alive command needs lease ID as argument'),
+  async parse({ args, flags, io }) {
+    const leaseId = leaseIdOf(args, 'lease keep-alive command needs lease ID as argument')
+    // Before connecting, which prints lines with NODE_DEBUG.
+    if (!flags.bool('once')) await io.queueOutput?.()
+    return leaseId
+  },
   async call({ client, session, flags, io }, leaseId) {
     const output = statusOutput(io)
     const show = ({ header, ID, TTL }: Renewal): void => {
@@ -147,7 +152,6 @@ const keepAlive = clientCommand({
       show(await orBadConnection(client.lease.keepAliveOnce(leaseId)))
       return
     }
-    await io.queueOutput?.()
     const error = await keepAliveUntilLost(client, leaseId, show)
     const isGone = error instanceof ApiError && error.reason === 'leaseNotFound'
     if (!isGone && !(error instanceof LeaseExpiredError)) {

@@ -1,6 +1,13 @@
 import { fstatSync, write as writeInThread } from 'node:fs'
-import { type SharedOutput, StreamSink, errorCode, openSharedOutput, systemClock } from '@etcd-ts/platform'
-import { exitByBrokenPipe } from '@etcd-ts/platform/standard-streams'
+import {
+  type SharedOutput,
+  StreamSink,
+  errorCode,
+  openSharedOutput,
+  sharedOutputStream,
+  systemClock,
+} from '@etcd-ts/platform'
+import { exitByBrokenPipe, keepStreamFlags } from '@etcd-ts/platform/standard-streams'
 import type { Io } from './io.ts'
 
 const POLL_MS = 20
@@ -16,6 +23,8 @@ export interface Writer {
 
 /** Standard output and standard error, for `Io.queueOutput`. */
 export function openQueues(io: Io, interrupted: AbortSignal | undefined): [Writer, Writer] {
+  // From now on, Node's debug lines must not block either. Other commands write them in turn, so that none lands inside a result.
+  if (io.env['NODE_DEBUG']) keepStreamFlags(sharedOutputStream)
   const open = (fd: number): Writer => {
     const output = openSharedOutput(fd)
     let writeInTurn: WriteSome | undefined

@@ -8,9 +8,7 @@ export async function runProcess(
   program: string,
   run: (args: readonly string[], io: Io) => Promise<number>,
 ): Promise<never> {
-  // Node's debug lines must not block the thread. That stream is slow to load.
-  if (process.env['NODE_DEBUG']) keepStreamFlags((await import('@etcd-ts/platform')).sharedOutputStream)
-  else keepStreamFlags()
+  keepStreamFlags()
   const args = await rawArguments(process.argv.slice(2))
   const io = new ProcessIo(program)
   const code = await run(args, io)
