@@ -292,7 +292,7 @@ for (const product of [ours, theirs])
             case $text in *'exit status 3'*) exit 0 ;; *started*) n=1 ;; esac
             [ $n = 0 ] || n=$((n + 1)); sleep 0.1
           done; exit 1; }`
-      for (let round = 0; round < 3; round++) {
+      for (let round = 0; round < 8; round++) {
         const words = ['-c', script, product.etcdctl, `--endpoints=${stage.server.endpoint}`]
         const shell = spawn('sh', words, { stdio: 'ignore' })
         assert.equal(await new Promise((resolve) => shell.on('exit', resolve)), 0)
