@@ -154,5 +154,6 @@ export const v2Requests: readonly ShapeRequest[] = [
   ...['enable', 'users', 'roles', 'users/nobody'].map((path) => page('GET', `/v2/auth/${path}`)),
   page('HEAD', '/v2/machines'),
   page('POST', '/v2/members'),
-  page('DELETE', '/v2/members/1'),
+  // etcd 3.5 sometimes fails a membership change that directly follows another.
+  { ...page('DELETE', '/v2/members/1'), isOnce: true },
 ]
