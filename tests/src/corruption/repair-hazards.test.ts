@@ -41,7 +41,8 @@ async function startCorrupt(member: ClusterMember): Promise<void> {
 }
 
 async function onSmallDisk(t: TestContext, peer: ServerProgram) {
-  const disk = SmallDisk.mount(t, 'tmpfs', 140 * 1024 * 1024)
+  // Tight even while it is empty: a member would notice a later change only at its next check of the space.
+  const disk = SmallDisk.mount(t, 'tmpfs', 128 * 1024 * 1024)
   if (disk === undefined) return undefined
   const cluster = await ClusterProcess.create(t, { programs: [ourServer(), peer, peer] })
   const member = cluster.members[0]!
