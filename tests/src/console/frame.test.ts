@@ -1,4 +1,5 @@
 /** The home page of the web console, navigation and signing in. */
+import { EventEmitter, once } from 'node:events'
 import { test } from 'node:test'
 import { OWN_VERSION, etcdserverpb } from '@etcd-ts/api'
 import { Etcd } from '@etcd-ts/client'
@@ -109,8 +110,13 @@ test('unsaved input survives session expiry and signing in again', { skip }, asy
   await page.getByRole('button', { name: 'Edit' }).click()
   await page.getByRole('textbox', { name: 'Value' }).fill('new')
   const admin = new Etcd({ endpoints: server.clientUrl, credentials: { name: 'root', password: 'secret' } })
-  await admin.users.setPassword('root', 'other')
+  // The page's requests are held back. One in the background could otherwise open the dialog before the click.
+  const gate = new EventEmitter()
+  const opens = once(gate, 'open')
+  await page.route('**/v3/**', (route) => opens.then(() => route.continue()))
   await page.getByRole('button', { name: 'Save' }).click()
+  await admin.users.setPassword('root', 'other')
+  gate.emit('open')
   await page.getByText('Your unsaved input has been kept.').waitFor()
   await signIn('other')
   await page.getByText(/^Saved at revision/).waitFor()
