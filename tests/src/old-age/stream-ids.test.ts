@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ServerProcess, eventually, freeAfter } from '@etcd-ts/testkit'
+import { ClientLink, ServerProcess, eventually, freeAfter } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import { startProxy } from '../common/proxies.ts'
 import { agedPrograms } from './aged-programs.ts'
@@ -25,3 +25,32 @@ for (const who of ['a client', 'the gRPC proxy'])
       return age.reportOf(pid).exhaustedConnections > 0
     })
   })
+
+void test('a watch leaves a member that falls silent just as the stream IDs run out', async (t) => {
+  const { age, Etcd } = agedPrograms(t)
+  age.set({ uptimeMs: 0, streamsLeft: 1e6 })
+  const { endpoint } = await ServerProcess.start(t)
+  const port = Number(endpoint.split(':').at(-1))
+  const [first, second] = [await ClientLink.start(t, port), await ClientLink.start(t, port)]
+  // A keepalive ping must not be what ends the connection.
+  const keepalive = { intervalMs: 10 * SOON_MS, timeoutMs: SOON_MS }
+  const etcd = new Etcd({ endpoints: [first.endpoint, second.endpoint], keepalive })
+  const writer = new Etcd(endpoint)
+  for (const client of [etcd, writer]) freeAfter(t, () => client.close())
+  second.stall()
+  const watch = etcd.watch('key')
+  await watch.ready
+  second.heal()
+
+  // The health checks use up the IDs.
+  const stalled = first.stallAtNextConnection()
+  age.set({ uptimeMs: 10_000, streamsLeft: 2 })
+  await stalled
+  const { revision } = await writer.put('key', 'value')
+  const { value } = await etcd.within({ timeoutMs: SOON_MS }, (signal) => {
+    signal.addEventListener('abort', () => watch.close())
+    return watch.next()
+  })
+  assert.equal(value?.revision, revision)
+  assert.ok(age.reportOf(process.pid).exhaustedConnections > 0)
+})

@@ -13,6 +13,7 @@ export class StubMember {
   readonly #services = new Map<string, Method>()
   #grpc: GrpcServer
   readonly #sockets = new Set<Socket>()
+  #holdsConnections = false
 
   private constructor(
     handlers: Readonly<Record<string, Handler>>,
@@ -24,7 +25,8 @@ export class StubMember {
     this.#grpc = new GrpcServer({ services })
     this.#server = createServer((socket) => {
       this.#sockets.add(socket)
-      this.#grpc.handle(socket)
+      if (this.#holdsConnections) socket.on('error', () => undefined).unref()
+      else this.#grpc.handle(socket)
     })
   }
 
@@ -53,6 +55,11 @@ export class StubMember {
   drainConnections(): void {
     void this.#grpc.close(TIMER_MS_MAX)
     this.#grpc = new GrpcServer({ services: this.#services })
+  }
+
+  /** From now on, new connections are accepted but get no response. */
+  holdConnections(): void {
+    this.#holdsConnections = true
   }
 
   /** Destroys all connections but keeps accepting new ones. */

@@ -72,6 +72,10 @@ export class ClientCall extends MessageStream implements CallStream {
     if (this.#isEndPending) this.connection.sender.endStream(this)
   }
 
+  get isOnExhaustedConnection(): boolean {
+    return this.connection.isExhausted
+  }
+
   /** @returns false if the caller should wait for `onDrain` */
   write(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.ended || this.#halfClosed) return true

@@ -37,6 +37,8 @@ export interface OpenCall {
   readonly options: CallOptions
   /** Whether the call has sent a message since it last received one. */
   readonly awaitsResponse: boolean
+  /** Whether its connection has used up its stream IDs. */
+  readonly isOnExhaustedConnection: boolean
   /** Resets the call, and ends it with `status`. A `movable` one counts as unprocessed. */
   giveUp(status: Status): void
 }
@@ -68,6 +70,8 @@ export class ClientConnection extends FramedConnection<CallStream> {
   readonly settings: ClientSettings
   /** The status that open calls get when the connection closes. */
   lostStatus: Status = { code: Code.Unavailable, message: 'error reading from server: EOF' }
+  /** Whether every stream ID has been given to a call. */
+  isExhausted = false
   #lossKnown = false
   readonly #scheme: string
   readonly #decoder: HpackDecoder
@@ -114,7 +118,10 @@ export class ClientConnection extends FramedConnection<CallStream> {
   open(call: CallStream): void {
     if (call.deadlineAtMs !== Infinity) this.settings.deadlines.add(call)
     // Each queued call needs a stream ID too, so this one may get the last.
-    if (this.#nextId + 2 * this.#waiting.size >= STREAM_ID_MAX) this.#becomeUnusable()
+    if (this.#nextId + 2 * this.#waiting.size >= STREAM_ID_MAX) {
+      this.isExhausted = true
+      this.#becomeUnusable()
+    }
     if (this.isFull) this.#waiting.push(call)
     else this.#start(call)
   }

@@ -17,6 +17,7 @@ export class ClientLink {
   #passes: Readonly<Record<Direction, number>> = EVERYTHING
   readonly #sockets = new Set<Socket>()
   #isStalled = false
+  #onConnection: (() => void) | undefined
   #unanswered: RegExp | undefined
   #port = 0
 
@@ -64,6 +65,17 @@ export class ClientLink {
     for (const socket of this.#sockets) socket.pause()
   }
 
+  /** Calls `stall` when the next connection arrives, and resolves then. */
+  stallAtNextConnection(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onConnection = () => {
+        this.#onConnection = undefined
+        this.stall()
+        resolve()
+      }
+    })
+  }
+
   /** Releases the traffic that `stall` has held back. */
   heal(): void {
     this.#isStalled = false
@@ -72,6 +84,7 @@ export class ClientLink {
 
   #join(client: Socket, serverPort: number): void {
     this.connections++
+    this.#onConnection?.()
     const server = connect({ port: serverPort, host: '127.0.0.1', noDelay: true })
     const reset = (): void => {
       if (client.destroyed) return

@@ -372,6 +372,22 @@ void test('an idle watch on a connection that takes no new calls still leaves a 
   assert.deepEqual(scene.membersOf('watch'), [silent, 1 - silent!])
 })
 
+void test('a watch and a slow write stay with a member if the redial after a GOAWAY hangs', async (t) => {
+  const scene = await Scene.start(t, 2)
+  await scene.etcd.watch('a').ready
+  const draining = scene.membersOf('watch')[0]!
+  await scene.etcd.get('a')
+  scene.holds = (_, name) => name === 'put'
+  const put = scene.etcd.put('a', '1')
+  await once(scene, 'put')
+  scene.stubs[draining]!.holdConnections()
+  scene.stubs[draining]!.drainConnections()
+  await scene.pass(4_000)
+  assert.deepEqual([scene.membersOf('watch'), scene.membersOf('put')], [[draining], [draining]])
+  scene.release()
+  assert.deepEqual(await put, { revision: 7 })
+})
+
 void test('a live map is stale within four seconds if its only member is silent, and keeps its stream', async (t) => {
   const scene = await Scene.start(t, 1)
   const map = await scene.etcd.live(everything)

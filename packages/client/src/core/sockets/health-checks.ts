@@ -106,6 +106,7 @@ export class HealthChecks {
     for (const other of notServing) this.#offerMove(other, member)
     const others = this.#options.members().filter((other) => other !== member)
     if (report === 'serving') for (const other of others) other.isOvertaken = other.report === 'noLeader'
+    if (report === 'serving') for (const other of others) if (other.isOverdue) this.#leaveRedialed(other)
     if (report !== 'noLeader') return
     if (before !== report) this.#checkAll(others, [])
     else if (!others.some(isServing)) member.isOvertaken = false
@@ -122,6 +123,12 @@ export class HealthChecks {
         ? call.awaitsResponse || member.isLongSilentFor(call)
         : call.awaitsResponse && member.isLongSilentFor(call) && isOtherServing,
     )
+  }
+
+  /** The member does not count as silent, because a redial can also hang on its way to a healthy one. */
+  #leaveRedialed(member: Health): void {
+    const message = `no response from ${member.connection.authority}`
+    this.#leave(member, message, (call) => leavesDuringRedial(member, call))
   }
 
   #offerMove(from: Health, to: Health): void {
@@ -179,7 +186,18 @@ function isRoutineDue(
   return calls.length > waits.size || penalty > 0 || connection.lastStatus?.code === Code.Unavailable
 }
 
-function isHoldingUp({ report, waits }: Health, calls: readonly CheckedCall[]): boolean {
+/**
+ * No check can be sent on a connection that has used up its stream IDs, so the redial takes its place. That does not hold after
+ * a GOAWAY, when a proxy may delay the redial to a healthy member. A watch that left it could run into a compaction.
+ */
+function leavesDuringRedial(member: Health, call: CheckedCall): boolean {
+  if (call.isOnExhaustedConnection !== true || call.options.movable !== true) return false
+  return !member.isChecking && member.isOverdue && member.isLongSilentFor(call)
+}
+
+function isHoldingUp(member: Health, calls: readonly CheckedCall[]): boolean {
+  const { report, waits } = member
+  if (calls.some((call) => leavesDuringRedial(member, call))) return true
   if (report === 'notServing' && calls.some(({ options }) => options.onNotServing !== undefined)) return true
   return calls.some((call) => report === 'noLeader' || (waits.get(call) ?? 0) >= SLOW_TICKS)
 }

@@ -21,6 +21,8 @@ const PROBATION_CHECKS = 4
 export interface CheckedCall {
   readonly options: CallOptions
   readonly awaitsResponse: boolean
+  /** Whether its connection has used up its HTTP/2 stream IDs. */
+  readonly isOnExhaustedConnection?: boolean
   giveUp(status: Status): void
 }
 
