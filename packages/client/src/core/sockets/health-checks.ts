@@ -187,8 +187,8 @@ function isRoutineDue(
 }
 
 /**
- * No check can be sent on a connection that has used up its stream IDs, so the redial takes its place. That does not hold after
- * a GOAWAY, when a proxy may delay the redial to a healthy member. A watch that left it could run into a compaction.
+ * No check can be sent on a connection that has used up its stream IDs, so any later redial takes its place. A GOAWAY alone
+ * is not enough: a proxy may then delay the redial to a healthy member, and a watch that left it could run into a compaction.
  */
 function leavesDuringRedial(member: Health, call: CheckedCall): boolean {
   if (call.isOnExhaustedConnection !== true || call.options.movable !== true) return false
