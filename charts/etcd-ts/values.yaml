@@ -9,6 +9,7 @@ extraArgs: [] # such as --auto-compaction-retention=1h
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+siteLabel: '' # a label of the pods, such as topology.kubernetes.io/zone
 clusterDomain: cluster.local
 fullnameOverride: '' # set at installation
 

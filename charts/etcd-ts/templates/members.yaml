@@ -142,6 +142,9 @@ spec:
             - { name: ETCD_REQUIRE_AUTH, value: "true" }
             {{- end }}
             {{- end }}
+            {{- with .Values.siteLabel }}
+            - { name: ETCD_SITE, valueFrom: { fieldRef: { fieldPath: {{ printf "metadata.labels['%s']" . | quote }} } } }
+            {{- end }}
             # For `kubectl exec POD -- etcdctl`.
             - { name: ETCDCTL_ENDPOINTS, value: "{{ $scheme }}://$(POD_NAME).{{ $domain }}:2379" }
             {{- include "etcd-ts.ctlEnv" . | nindent 12 }}

@@ -54,6 +54,55 @@ test('the list and the page of a member show its leader rank', { skip }, async (
   assert.equal(await page.locator('dt:text("Leader rank") + dd').textContent(), '2')
 })
 
+test(
+  'with sites, the page shows what each loss costs, and the dialogs warn of a majority',
+  { skip },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 2, flags: ['--strict-reconfig-check=false'] })
+    await cluster.kill()
+    for (const [at, { server }] of cluster.members.entries())
+      server.flags = [...server.flags, `--site=${'AB'[at]}`]
+    await cluster.start()
+    await cluster.join({ learner: true, flags: ['--site=A'] })
+    const [url, ...others] = cluster.members.map(({ server }) => server.clientUrl)
+    const { page } = await openConsole(t, { url: url!, others })
+    await page.getByText('If site B is lost, writes stop until you recover').waitFor()
+    await assertReadable(page)
+    const warning = (site: string) =>
+      page.getByRole('dialog').getByText(`Site ${site} will be a quorum by itself`)
+    const cancel = () => page.getByRole('button', { name: 'Cancel' }).click()
+
+    await page.getByRole('button', { name: 'Add member' }).click()
+    await page.getByLabel('Site').fill('B')
+    assert.equal(await warning('B').count(), 0)
+    await page.getByRole('checkbox').uncheck()
+    await warning('B').waitFor()
+    await page.getByLabel('Site').fill('C')
+    await warning('B').waitFor({ state: 'detached' })
+    assert.doesNotMatch(await page.getByRole('dialog').innerText(), /by itself|two sites/)
+    await cancel()
+
+    await page.getByRole('link', { name: 'm1' }).click()
+    await page.getByRole('button', { name: 'Remove' }).click()
+    await warning('B').waitFor()
+    await cancel()
+    await page.goBack()
+    await page.getByRole('link', { name: 'm3' }).click()
+    await page.getByRole('button', { name: 'Promote' }).click()
+    await warning('A').waitFor()
+    await page.getByRole('dialog').getByRole('button', { name: 'Promote' }).click()
+    await page.getByRole('heading', { name: 'Site A is a quorum by itself.' }).waitFor()
+
+    await page.goBack()
+    await page.getByRole('button', { name: 'Add member' }).click()
+    await page.getByLabel('Name').fill('new')
+    await page.getByLabel('Peer URL').fill('http://127.0.0.1:1')
+    await page.getByLabel('Site').fill('B')
+    await page.getByRole('button', { name: 'Add', exact: true }).click()
+    await page.getByText('--site=B').waitFor()
+  },
+)
+
 test('a member that joins later shows its status after a reload', { skip }, async (t) => {
   const cluster = await ClusterProcess.start(t, { size: 1 })
   const url = cluster.members[0]!.server.clientUrl

@@ -20,7 +20,7 @@ import { CORE, type Resource } from './pod-runner.ts'
 
 const EARLIER_COMMIT = 'eb72c9c5'
 const EXTRAS =
-  'extraEnv[0].name=EXTRA,extraEnv[0].value=/extra/password,extraVolumes[0].name=extra,extraVolumes[0].secret.secretName=root,extraVolumeMounts[0].name=extra,extraVolumeMounts[0].mountPath=/extra,networkPolicy.enabled=true'
+  'siteLabel=topology.kubernetes.io/zone,extraEnv[0].name=EXTRA,extraEnv[0].value=/extra/password,extraVolumes[0].name=extra,extraVolumes[0].secret.secretName=root,extraVolumeMounts[0].name=extra,extraVolumeMounts[0].mountPath=/extra,networkPolicy.enabled=true'
 const VARIANTS = [
   'replicaCount=3',
   SECURE,

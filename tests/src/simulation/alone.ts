@@ -21,6 +21,7 @@ export const alone: Pick<
     send: nobody,
     sendSnapshot: nobody,
     activeSinceMs: () => undefined,
+    foreignPeers: () => [],
     isCongested: () => false,
     largeReads: 0,
     postedProposal: () => undefined,

@@ -27,6 +27,8 @@ export interface Comparison {
 /** What takes further requests to find out. Without it, findings rest on estimates and name no clients. */
 export interface Details {
   readonly comparison?: Comparison
+  /** The endpoints at which a member of another cluster has responded. */
+  readonly foreignEndpoints?: readonly etcdts.ForeignPeer[]
   /** Stands in for the figures of a report. */
   readonly leases?: LeaseCounts | undefined
   /** How many revisions a compaction can keep and still free enough. */

@@ -1,4 +1,5 @@
 import { shellWord } from '@etcd-ts/api'
+import { sitesOf } from '@etcd-ts/client/sites'
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { addMemberCommands } from '../commands/cluster-commands.ts'
@@ -41,10 +42,11 @@ interface AddMemberDialogProps {
 function AddMemberDialog({ members, onAdded, onEnd }: AddMemberDialogProps): VNode {
   const [name, setName] = useState('')
   const [peerUrl, setPeerUrl] = useState('')
+  const [site, setSite] = useState('')
   const [isLearner, setLearner] = useState(true)
   const run = async (): Promise<void> => {
     await request((etcd) => etcd.members.add(peerUrl, { learner: isLearner }))
-    onAdded(commandToStart(name, peerUrl, members))
+    onAdded(commandToStart({ name, peerUrl, site }, members))
     await readCluster()
   }
   return (
@@ -76,6 +78,18 @@ function AddMemberDialog({ members, onAdded, onEnd }: AddMemberDialogProps): VNo
           onInput={({ currentTarget }) => setPeerUrl(currentTarget.value)}
         />
       </label>
+      {sitesOf(members).length > 0 && (
+        <label>
+          {words.site}
+          <input
+            value={site}
+            required
+            pattern="[\w.\-]{1,63}"
+            spellcheck={false}
+            onInput={({ currentTarget }) => setSite(currentTarget.value)}
+          />
+        </label>
+      )}
       <label class="check">
         <input
           type="checkbox"
@@ -84,13 +98,16 @@ function AddMemberDialog({ members, onAdded, onEnd }: AddMemberDialogProps): VNo
         />
         {words.asLearner}
       </label>
-      <QuorumNote members={members} change={{ adds: isLearner ? 'learner' : 'voter' }} />
+      <QuorumNote members={members} change={{ adds: isLearner ? 'learner' : 'voter', site }} />
     </ConfirmDialog>
   )
 }
 
 /** The command line for the new member. By convention, its client port is the peer port minus one. */
-function commandToStart(name: string, peerUrl: string, members: readonly MemberView[]): string {
+function commandToStart(
+  { name, peerUrl, site }: Record<'name' | 'peerUrl' | 'site', string>,
+  members: readonly MemberView[],
+): string {
   const others = members
     .filter((member) => member.name !== '')
     .flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))
@@ -98,6 +115,7 @@ function commandToStart(name: string, peerUrl: string, members: readonly MemberV
   const clientUrl = `${protocol}//${hostname}:${Number(port || 2380) - 1}`
   const flags = {
     name,
+    ...(site && { site }),
     'initial-advertise-peer-urls': peerUrl,
     'listen-peer-urls': peerUrl,
     'advertise-client-urls': clientUrl,

@@ -9,7 +9,7 @@ import { commandTarget } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { ClearAlarm } from './clear-alarm.tsx'
 import { cluster, clusterFailure } from './cluster.ts'
-import { type FindingText, findingText } from './finding-text.ts'
+import { type FindingText, findingText, purposeText } from './finding-text.ts'
 
 export const tones = { warning: 'warn', critical: 'bad' } as const
 
@@ -69,7 +69,7 @@ export function Findings({ findings }: { readonly findings: readonly Finding[] }
 function Remedies({ finding }: { readonly finding: Finding }): VNode {
   const commands = finding.remedies.map((remedy) => (
     <div key={`${remedy.endpoint} ${remedy.purpose} ${remedy.args.at(-1)}`}>
-      <span class="aside">{words.remedies[remedy.purpose]}</span>
+      <span class="aside">{purposeText(remedy)}</span>
       <Command name="etcdctl" text={remedyCommand(commandTarget(), remedy)} />
     </div>
   ))

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { sitesOf } from '@etcd-ts/client/sites'
 import { live } from '../feed/live.ts'
 import { PlainText } from '../parts/plain-text.tsx'
 import { addressOf } from '../route/route.ts'
@@ -28,7 +29,7 @@ export function MemberList({ members }: { readonly members: readonly MemberView[
       </header>
       <ul class="members">
         {members.map(
-          ({ id, label, state, phase, leaderRank = 0, entriesBehind = 0, clientUrls, endpoint }) => (
+          ({ id, label, state, phase, site, leaderRank = 0, entriesBehind = 0, clientUrls, endpoint }) => (
             <li key={idText(id)}>
               <span class={`dot ${phase ? 'warn' : tones[state]}`} />
               <a href={addressOf({ page: 'member', id: idText(id) })}>
@@ -40,6 +41,7 @@ export function MemberList({ members }: { readonly members: readonly MemberView[
               </span>
               <span class="aside">
                 <PlainText text={phase ?? clientUrls.join(' ')} />
+                {site && ` · ${words.site} ${site}`}
                 {leaderRank > 0 && ` · ${words.leaderRank} ${leaderRank}`}
                 {endpoint === ownMember && members.length > 1 && ` · ${words.servesThisPage}`}
               </span>
@@ -47,6 +49,11 @@ export function MemberList({ members }: { readonly members: readonly MemberView[
           ),
         )}
       </ul>
+      {sitesOf(members).map(({ name, cost }) => (
+        <p key={name} class="aside">
+          {words.siteCosts[cost](name)}
+        </p>
+      ))}
     </section>
   )
 }

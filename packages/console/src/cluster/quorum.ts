@@ -1,4 +1,4 @@
-import type { Member } from '@etcd-ts/client/web'
+import { majorityAfter } from '@etcd-ts/client/sites'
 import type { MemberView } from './member-views.ts'
 
 /** Quorum arithmetic: a majority of the voting members must be available. */
@@ -9,10 +9,12 @@ export interface Quorum {
   readonly spare: number
 }
 
+type Placed = Pick<MemberView, 'id' | 'isLearner' | 'site'>
+
 export type MemberChange =
-  | { readonly adds: 'voter' | 'learner' }
-  | { readonly removes: Member }
-  | { readonly promotes: Member }
+  | { readonly adds: 'voter' | 'learner'; readonly site?: string }
+  | { readonly removes: Placed }
+  | { readonly promotes: Placed }
 
 /** The quorum after a membership change. A newly added member counts as unavailable, because it has not started yet. */
 export function quorumAfter(
@@ -33,4 +35,13 @@ export function quorumAfter(
   }
   const needed = Math.floor(voters / 2) + 1
   return { voters, needed, spare: reached - needed }
+}
+
+/** The site that would be a quorum by itself after a change, by the rule of `etcdctl doctor`. */
+export function majoritySiteAfter(members: readonly Placed[], change: MemberChange): string | undefined {
+  if ('promotes' in change) return majorityAfter(members, [change.promotes])
+  if ('removes' in change)
+    return change.removes.isLearner ? undefined : majorityAfter(members, [change.removes])
+  if (change.adds === 'learner') return undefined
+  return majorityAfter(members, [{ isLearner: true, ...(change.site && { site: change.site }) }])
 }

@@ -18,6 +18,7 @@ const noNetwork: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
     send: () => undefined,
     sendSnapshot: () => Promise.resolve(false),
     activeSinceMs: () => undefined,
+    foreignPeers: () => [],
     isCongested: () => false,
     largeReads: 0,
     postedProposal: () => undefined,

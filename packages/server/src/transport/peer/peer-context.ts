@@ -9,6 +9,7 @@ import type { Removal } from '../../consensus/membership/removal.ts'
 import type { PeerMetrics, RequestRate } from '../../common/metrics/index.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { LocalIdentity } from './compatibility.ts'
+import type { ForeignPeers } from './foreign-peers.ts'
 import type { DialLimits, PeerTls } from './peer-address.ts'
 
 /** The local member as the transport sees it: its identity, and the receivers of incoming messages. */
@@ -48,6 +49,7 @@ export interface PeerContext {
   readonly clock: Clock
   readonly logger: Logger
   readonly peerReleases: TransportOptions['peerReleases']
+  readonly foreignPeers: ForeignPeers
   /** Rate of `MsgApp` sent, over all peers. */
   readonly appendsSent: RequestRate
   metricsOf(id: bigint): PeerMetrics

@@ -67,6 +67,7 @@ export class Peer {
       clock: context.clock,
       logger: context.logger,
       metrics: this.metrics,
+      foreignPeers: context.foreignPeers,
       onConnected: (release: PeerRelease) => context.peerReleases.connected(id, release),
       onRemoved,
       onRefused: () => this.#reportIfExited(),

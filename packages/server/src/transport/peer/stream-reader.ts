@@ -16,6 +16,7 @@ import {
 } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, isConnectionRefused, peerErrorText, saysBadCertificate } from './dial-error.ts'
+import type { ForeignPeers } from './foreign-peers.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
 import { ProtocolError } from './message-check.ts'
 import {
@@ -68,6 +69,7 @@ export interface StreamReaderOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: PeerMetrics
+  readonly foreignPeers: ForeignPeers
   readonly newDecoder: (bootstrapRecord: string | undefined) => FrameDecoder
   readonly onConnected: (release: PeerRelease) => void
   readonly onRemoved: () => void
@@ -178,7 +180,7 @@ export class StreamReader {
       if (!attempt.isOver) deadline = new Deadline(clock, idleMs, () => fail(new Error('i/o timeout')))
     }
     let hasRead = false
-    const parser = this.#newParser(attempt, fail)
+    const parser = this.#newParser(attempt, address, fail)
     readBorrowed(socket, (bytes) => {
       if (attempt.isOver || this.#isStopped) return
       if (hasRead) deadline?.renew()
@@ -205,8 +207,8 @@ export class StreamReader {
   }
 
   /** Passes the body of an accepted stream to a new decoder, and reports any other response to `fail`. */
-  #newParser(attempt: Attempt, fail: (error: unknown) => void): ResponseParser {
-    const { status, metrics, newDecoder } = this.#options
+  #newParser(attempt: Attempt, address: PeerAddress, fail: (error: unknown) => void): ResponseParser {
+    const { status, metrics, foreignPeers, newDecoder } = this.#options
     let decoder: FrameDecoder | undefined
     let refusal = ''
     const refused = (): void => fail(new Error(refusal.slice(0, REFUSAL_CHARACTERS_MAX).trimEnd()))
@@ -216,7 +218,8 @@ export class StreamReader {
         if (reason === undefined) {
           decoder = newDecoder(bootstrapRecordOf(head.headers))
           this.#established(head, attempt)
-        } else if (head.status !== 412) fail(new Error(reason))
+        } else if (head.status === 412) foreignPeers.note(address.url, head.headers)
+        else fail(new Error(reason))
       },
       onBody: (bytes) => {
         if (attempt.isOver || this.#isStopped) return

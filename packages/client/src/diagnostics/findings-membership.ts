@@ -1,0 +1,99 @@
+/** The findings that advise a membership change. None offers a command that would make a site a quorum by itself. */
+import type { ClusterView, RespondingMember } from './cluster-view.ts'
+import type { ExaminedMember, Finding, Remedy } from './finding-types.ts'
+import { majorityAfter, sitesOf } from './sites.ts'
+
+/** @param explained members that another finding accounts for, and that are not to be called unreachable */
+export function absentMembers(view: ClusterView, explained: readonly ExaminedMember[]): Finding[] {
+  const { responding, working, down, facts } = view
+  if (responding.length === 0) return []
+  const members = down.filter((member) => !explained.includes(member))
+  if (working.length === 0) {
+    const quorum = facts.isListed ? view.quorum : undefined
+    return [{ kind: 'noLeader', severity: 'critical', members, remedies: [], quorum }]
+  }
+  const findings: Finding[] = []
+  const cutOff = responding.filter((member) => !working.includes(member))
+  if (members.length > 0) {
+    const spare = facts.isListed ? Math.max(0, view.spareVoters([...down, ...cutOff])) : undefined
+    const lost = facts.isListed ? members.filter(({ phase }) => phase === undefined) : []
+    const safe = safeChanges(view)
+    const replaceFirst = lost.filter((member) => !member.isLearner && !safe.includes(member))
+    findings.push({
+      kind: 'unreachable',
+      severity: 'warning',
+      members,
+      remedies: lost
+        .filter((member) => !replaceFirst.includes(member))
+        .flatMap(({ id }) => view.remedy('removeLost', ['member', 'remove', id.toString(16)])),
+      spare,
+      ...(replaceFirst.length > 0 && { replaceFirst }),
+    })
+  }
+  if (cutOff.length > 0)
+    findings.push({ kind: 'partitioned', severity: 'warning', members: cutOff, remedies: [] })
+  return findings
+}
+
+export function siteMajority(view: ClusterView): Finding[] {
+  const sites = sitesOf(view.voters)
+  const largest = sites.find(({ cost }) => cost === 'writes')
+  // In the replacement of a lost voter, its site has one too many until that is removed.
+  if (sites.length < 2 || largest === undefined || largest.voters.some((voter) => view.down.includes(voter)))
+    return []
+  const remedies = promotions(view).slice(0, 1)
+  return [
+    { kind: 'siteMajority', severity: 'warning', members: largest.voters, remedies, site: largest.name },
+  ]
+}
+
+export function evenVoters(view: ClusterView): Finding[] {
+  const voters = view.voters.length
+  if (!view.facts.isListed || voters % 2 === 1) return []
+  // Two sites are meant to have equal numbers, and `siteMajority` reports any other split.
+  if (sitesOf(view.voters).length === 2 || siteMajority(view).length > 0) return []
+  const remedies = promotions(view).slice(0, 1)
+  const follower = view.working
+    .slice(1)
+    .findLast((member) => !member.isLearner && !majorityAfter(view.voters, [member]))
+  // Two members at least keep two copies of the data.
+  if (
+    remedies.length === 0 &&
+    follower !== undefined &&
+    voters > 2 &&
+    view.responding.every((member) => configuredBy(member) <= voters)
+  )
+    remedies.push(...view.remedy('removeVoter', ['member', 'remove', follower.id.toString(16)]))
+  return [{ kind: 'evenVoters', severity: 'warning', members: [], remedies, voters }]
+}
+
+/** With an even number, `evenVoters` already asks for another. */
+export function missingVoters(view: ClusterView): Finding[] {
+  const voters = view.voters.length
+  // A member that was added before its predecessor was removed lists one more, which would tolerate no more failures.
+  const configuredMax = view.facts.members.length === 1 ? 1 : voters + 1
+  const members = view.responding.filter((member) => configuredBy(member) > configuredMax)
+  if (members.length === 0 || voters % 2 === 0) return []
+  const configured = Math.max(...members.map(configuredBy))
+  const remedies = promotions(view)
+  return [{ kind: 'missingVoters', severity: 'warning', members, remedies, voters, configured }]
+}
+
+function configuredBy({ facts }: RespondingMember): number {
+  return facts.report?.configuredMembers ?? 0
+}
+
+function promotions(view: ClusterView): Remedy[] {
+  return safeChanges(view)
+    .filter(({ isLearner }) => isLearner)
+    .flatMap(({ id }) => view.remedy('promote', ['member', 'promote', id.toString(16)]))
+}
+
+/** The lost voters to remove and the learners to promote. They are chosen together, because an operator may run any of the commands. */
+function safeChanges({ voters, down, working }: ClusterView): ExaminedMember[] {
+  const lost = down.filter(({ isLearner, phase }) => !isLearner && phase === undefined)
+  const safe: ExaminedMember[] = []
+  for (const member of [...lost, ...working.filter(({ isLearner }) => isLearner)])
+    if (!majorityAfter(voters, [...safe, member])) safe.push(member)
+  return safe
+}
