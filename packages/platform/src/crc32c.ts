@@ -8,7 +8,7 @@
  *
  * Long inputs go to `@node-rs/crc32`, which uses the processor's CRC instruction, if it has a binary for this system.
  */
-import { programFiles } from './program-files.ts'
+import { loadAddonPackage } from './addon-package.ts'
 
 const POLYNOMIAL = 0x82f63b78
 const VIEW_PAYS_FROM_BYTES = 512
@@ -32,7 +32,7 @@ let bytesUntilLoading = LOADING_PAYS_FROM_BYTES
 function nativeFor(length: number): NativeCrc | undefined {
   if (native !== undefined || (bytesUntilLoading -= length) > 0) return native
   try {
-    native = (programFiles().loadPackage('@node-rs/crc32') as { crc32c: NativeCrc }).crc32c
+    native = (loadAddonPackage('@node-rs/crc32') as { crc32c: NativeCrc }).crc32c
   } catch {
     // The tables give the same result.
     bytesUntilLoading = Infinity

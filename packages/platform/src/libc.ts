@@ -1,8 +1,8 @@
 /** Calls the functions of the C library that Node does not expose. */
 import { createRequire } from 'node:module'
 import type * as Ffi from 'ffi-rs'
+import { loadAddonPackage } from './addon-package.ts'
 import { messageOf } from './error-texts.ts'
-import { programFiles } from './program-files.ts'
 
 /** An `int`, a 64-bit integer, or a pointer. */
 type Argument = number | bigint | Buffer
@@ -44,13 +44,8 @@ function describe(
 
 /** Loaded lazily, because most runs of the command-line tools take no lock. */
 function loadFfi(): typeof Ffi {
-  // ffi-rs detects glibc or musl from a diagnostic report, which would otherwise do a reverse DNS lookup for every
-  // open socket.
-  const report = process.report as { excludeNetwork?: boolean }
-  const { excludeNetwork = false } = report
-  report.excludeNetwork = true
   try {
-    const loaded = programFiles().loadPackage('ffi-rs') as typeof Ffi
+    const loaded = loadAddonPackage('ffi-rs') as typeof Ffi
     // Node unloads an addon when the last worker that uses it exits, and this one then crashes the process. An extra
     // dlopen pins it.
     const { cache } = createRequire(import.meta.url)
@@ -67,7 +62,5 @@ function loadFfi(): typeof Ffi {
         '(npm install --include=optional)',
       { cause },
     )
-  } finally {
-    report.excludeNetwork = excludeNetwork
   }
 }

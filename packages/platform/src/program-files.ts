@@ -16,7 +16,7 @@ export interface ProgramFiles {
   readSync(file: URL): Buffer
   /** Starts a worker that takes none of Node's options from this process. Process-wide ones still apply. */
   startThread(script: URL, options: ThreadOptions): Worker
-  /** @returns the package's exports */
+  /** For `loadAddonPackage`. @returns the package's exports */
   loadPackage(name: 'ffi-rs' | '@node-rs/crc32'): unknown
 }
 

@@ -82,17 +82,17 @@ void test('a member without a native addon for its system names the supported sy
   assert.equal(status, 1)
 })
 
-// A report blocks on a reverse DNS lookup for each open socket, unless it excludes the network.
-void test('loading etcd-ts/testing builds no diagnostic report, and a member none with the network', () => {
+// A report blocks on a reverse DNS lookup for each open socket, and in Node 20.17 even if it excludes the network.
+void test('a member builds no diagnostic report', { skip: process.platform !== 'linux' }, () => {
   const script = `
     const { report } = process
     const getReport = report.getReport.bind(report)
-    report.getReport = () => (console.log(report.excludeNetwork ? 'report' : 'report with DNS'), getReport())
+    report.getReport = () => (console.log('report'), getReport())
     const { startMember } = require('etcd-ts/testing')
     console.log('loaded')
     startMember().then((member) => member.close())`
   const options = { cwd: repositoryRoot, encoding: 'utf8', timeout: 60_000 } as const
   const { status, stdout, stderr } = spawnSync(process.execPath, ['--eval', script], options)
   assert.equal(status, 0, stderr)
-  assert.match(stdout, /^loaded\n(report\n)*$/)
+  assert.equal(stdout, 'loaded\n')
 })
