@@ -1,6 +1,8 @@
 // The command of `etcdctl lock` does not run without the lock.
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { Client, Mutex, Session } from '@etcd-ts/client'
 import {
@@ -10,6 +12,7 @@ import {
   findEtcd,
   skipWithout,
   freeAfter,
+  makeTempDir,
   ourCtlCommand,
   tier,
 } from '@etcd-ts/testkit'
@@ -200,3 +203,18 @@ void test(
     for (const { stdout, stderr } of holders) assert.match(stdout, /survived/, stderr)
   },
 )
+
+void test("lock adds its error to those of its command in a file, as etcd's does", async (t) => {
+  const { endpoint } = await ServerProcess.start(t)
+  const job = ['sh', '-c', 'echo "the job has failed" >&2; exit 3']
+  const line = [...ourCtlCommand(), `--endpoints=${endpoint}`, 'lock', 'job', '--', ...job]
+  for (const redirect of ['>log 2>&1', '>>log 2>>log', '>log 2>log', '>log 2>>log']) {
+    const cwd = makeTempDir(t)
+    assert.equal(spawnSync('sh', ['-c', `exec "$@" ${redirect}`, 'sh', ...line], { cwd }).status, 3)
+    assert.equal(
+      readFileSync(join(cwd, 'log'), 'utf8'),
+      'the job has failed\nError: exit status 3\n',
+      redirect,
+    )
+  }
+})

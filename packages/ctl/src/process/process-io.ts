@@ -34,10 +34,9 @@ export class ProcessIo implements Io {
   }
 
   async tryErr(text: string): Promise<void> {
-    const { StreamSink, systemClock } = await import('@etcd-ts/platform')
-    const sink = new StreamSink(2, systemClock, () => undefined)
-    sink.write(text)
-    sink.close()
+    // A dynamic import of `platform` would put all of that package into the bundles.
+    const { tryErr } = await import('./queued-output.ts')
+    tryErr(text)
   }
 
   async flush(): Promise<void> {

@@ -49,8 +49,17 @@ export function openQueues(io: Io, interrupted: AbortSignal | undefined): [Write
   }
   const [out, err] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })]
   const stdout = open(1)
-  // With two queues for one terminal or socket, a line could land in the middle of another.
-  return [stdout, out.ino !== 0n && out.ino === err.ino && out.dev === err.dev ? stdout : open(2)]
+  // With two queues for one terminal or socket, a line could land in the middle of another. A file never queues, and each of its
+  // descriptors can have its own position.
+  const isShared = !out.isFile() && out.ino !== 0n && out.ino === err.ino && out.dev === err.dev
+  return [stdout, isShared ? stdout : open(2)]
+}
+
+/** For `Io.tryErr`. */
+export function tryErr(text: string): void {
+  const sink = new StreamSink(2, systemClock, () => undefined)
+  sink.write(text)
+  sink.close()
 }
 
 /**
