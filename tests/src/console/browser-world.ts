@@ -20,7 +20,7 @@ const { outputFiles } = buildSync({
 /** The client, bundled for browsers into one script. */
 export const script = outputFiles[0]!.text
 
-const context = createContext({
+const GLOBALS = {
   AbortController,
   AbortSignal,
   atob,
@@ -36,8 +36,15 @@ const context = createContext({
   TextDecoder,
   TextEncoder,
   URL,
-  WebSocket,
-})
-runInContext(script, context)
+}
 
-export const { Client, Etcd } = (context as { readonly client: typeof webClient }).client
+/** Loads the client into a new context with that class as its `WebSocket`. */
+export function clientWith(
+  socketClass: new (url: string, protocols: string[]) => WebSocket,
+): typeof webClient {
+  const context = createContext({ ...GLOBALS, WebSocket: socketClass })
+  runInContext(script, context)
+  return (context as { readonly client: typeof webClient }).client
+}
+
+export const { Client, Etcd } = clientWith(WebSocket)

@@ -32,6 +32,11 @@ export interface TransportClientOptions extends Omit<CallerOptions, 'tokens'> {
   readonly authTimeoutMs?: number
   /** How many unread bytes a watcher buffers before it applies backpressure to its stream. Default: 1 MiB. */
   readonly watchBufferBytes?: number
+  /**
+   * @internal Whether the runtime limits the size of a message, so that replays need fragments. Others go without, because etcd
+   * takes quadratic time to split a response.
+   */
+  readonly limitsMessages?: boolean
   /** @deprecated Use `random`. */
   readonly chance?: Random
   /** Implements `TransportClient.unavailableEndpoints`. Default: none is known. */
@@ -115,7 +120,7 @@ export class TransportClient {
     this.maintenance = new MaintenanceClient(caller, callerAt)
     this.diagnostics = new DiagnosticsClient(caller, callerAt)
     this.auth = new AuthClient(caller)
-    this.#watches = new WatchClient(caller, options.watchBufferBytes)
+    this.#watches = new WatchClient(caller, options.watchBufferBytes, options.limitsMessages)
   }
 
   /** @internal */

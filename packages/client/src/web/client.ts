@@ -76,7 +76,7 @@ export class Client extends TransportClient {
   }
 
   private constructor(transport: WebTransport, options: Omit<TransportClientOptions, 'transport'>) {
-    super({ ...options, transport })
+    super({ ...options, transport, limitsMessages: true })
     this.#transport = transport
   }
 

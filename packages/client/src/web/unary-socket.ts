@@ -2,8 +2,8 @@ import type { Clock } from '../core/clock.ts'
 
 /** Well below the idle timeouts of members and proxies, whose close could cross a request. In Node, a socket keeps the process alive. */
 const IDLE_MS = 'process' in globalThis && !('document' in globalThis) ? 200 : 20_000
-/** The close code for a message that the member has not read because of its size (RFC 6455 section 7.4.1). */
-const TOO_BIG = 1009
+/** The close code for a message that was not read because of its size (RFC 6455 section 7.4.1). */
+export const TOO_BIG = 1009
 
 export interface UnarySocketOptions {
   readonly clock: Clock

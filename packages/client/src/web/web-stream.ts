@@ -7,6 +7,7 @@ import {
 } from '@etcd-ts/grpc/call'
 import type { CheckedCall } from '../core/sockets/health.ts'
 import { errorIn, type GatewayMethod } from './gateway-method.ts'
+import { TOO_BIG } from './unary-socket.ts'
 import type { WebConnection } from './web-connection.ts'
 
 /** The close code of a stream that has completed (RFC 6455 section 7.4.1). */
@@ -45,6 +46,10 @@ export class WebStream implements TransportStream, CheckedCall {
     options.connection.streams.add(this)
     socket.addEventListener('message', ({ data }) => this.#onText(String(data)))
     socket.addEventListener('close', ({ code }) => this.#onClose(code))
+    // `ws` and undici 6 name their limit only here, and then close with the code of a lost connection.
+    socket.addEventListener('error', (event) => {
+      if ('message' in event && /payload size/i.test(String(event.message))) this.#onClose(TOO_BIG)
+    })
     for (const signal of options.signals) signal?.addEventListener('abort', this.#onAbort)
   }
 
@@ -80,6 +85,8 @@ export class WebStream implements TransportStream, CheckedCall {
 
   #onText(text: string): void {
     if (this.#end !== undefined) return
+    // Chromium delivers a message that exceeds its longest string as an empty one.
+    if (text === '') return this.#onClose(TOO_BIG)
     this.awaitsResponse = false
     this.#options.connection.bytesRead++
     this.#waiting.push(text)
@@ -94,6 +101,13 @@ export class WebStream implements TransportStream, CheckedCall {
     if (this.#end !== undefined) return
     if (code === NORMAL_CLOSURE) {
       this.#close(undefined)
+      return
+    }
+    if (code === TOO_BIG) {
+      // In gRPC's words, which `isOversized` knows. Another member would fare no better.
+      const { authority } = this.#options.connection
+      const message = `the WebSocket to ${authority} was closed for a message larger than max`
+      this.#close(new GrpcError(Code.ResourceExhausted, message, { authority }))
       return
     }
     this.#close(this.#lost('was lost'))

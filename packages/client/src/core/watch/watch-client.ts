@@ -12,13 +12,15 @@ const WATCHERS_PER_STREAM = 5_000
 export class WatchClient {
   readonly #caller: Caller
   readonly #bufferBytes: number
+  readonly #limitsMessages: boolean
   /** Keyed by `shareOf(options)`. */
   readonly #shared = new Map<string, Set<WatchStream>>()
 
-  /** @param bufferBytes see `TransportClientOptions.watchBufferBytes` */
-  constructor(caller: Caller, bufferBytes = BUFFER_BYTES) {
+  /** See `watchBufferBytes` and `limitsMessages` in `TransportClientOptions`. */
+  constructor(caller: Caller, bufferBytes = BUFFER_BYTES, limitsMessages = false) {
     this.#caller = caller
     this.#bufferBytes = bufferBytes
+    this.#limitsMessages = limitsMessages
   }
 
   watch(request: WatchRequest, options: WatchOptions = {}): Watcher {
@@ -51,6 +53,7 @@ export class WatchClient {
     return new WatchStream({
       caller: this.#caller,
       bufferBytes: this.#bufferBytes,
+      limitsMessages: this.#limitsMessages,
       requireLeader,
       endWithoutLeader,
       resume,

@@ -35,6 +35,7 @@ export interface WatchStreamOptions extends Pick<
   readonly decode: WatchOptions['decode']
   /** How many unread bytes a watcher buffers before the stream is paused. */
   readonly bufferBytes: number
+  readonly limitsMessages: boolean
   /** Called when the last watcher has ended. None may be added afterwards. */
   readonly onIdle?: () => void
   /** Takes over a watcher whose slow consumer would block the others. Default: the stream is paused for it. */
@@ -212,7 +213,9 @@ export class WatchStream implements WatcherOwner {
       this.#queue.delete(watcher)
       this.#creating.push(watcher)
       const choosesId = !this.#isOrdered && this.#queue.size > 0
-      const value = choosesId ? { ...watcher.createRequest, watchId: CHOSEN_ID } : watcher.createRequest
+      let value = choosesId ? { ...watcher.createRequest, watchId: CHOSEN_ID } : watcher.createRequest
+      // Node's WebSocket reports an oversized message like a lost connection, so without fragments a watcher would resume for ever.
+      if (this.#options.limitsMessages && watcher.isReplay) value = { ...value, fragment: true }
       this.#stream.send({ requestUnion: { case: 'createRequest', value } })
     }
     if (this.#progressWanted && this.#creating.length === 0) {

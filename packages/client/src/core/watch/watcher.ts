@@ -40,6 +40,8 @@ export class BufferedWatcher implements Watcher {
   /** Set if its token has been rejected since it was last created. */
   authRetry: AuthRetry | undefined
   owner: WatcherOwner
+  /** Whether the next create request may get many revisions in one response. */
+  isReplay: boolean
   readonly #request: WatchRequest
   readonly #bufferBytes: number
   readonly #options: WatchOptions
@@ -67,6 +69,7 @@ export class BufferedWatcher implements Watcher {
     this.#bufferBytes = bufferBytes
     this.#options = options
     this.#nextRevision = request.startRevision ?? 0n
+    this.isReplay = options.isReplay === true
     this.#mustDetectGap = options.noGap ?? false
     const { promise, resolve } = withResolver<void>()
     this.created = promise
@@ -104,6 +107,7 @@ export class BufferedWatcher implements Watcher {
     this.id = watchId
     this.authRetry = undefined
     this.#mustDetectGap = true
+    this.isReplay = true
     // Pin the start revision now, so that no event is missed if the stream breaks before the first one.
     if (this.#nextRevision === 0n) this.#nextRevision = BigInt(header?.revision ?? 0) + 1n
     this.#advanceTimeline(header)
