@@ -16,7 +16,8 @@ systemctl daemon-reload || true
 # Nothing waits for the member: without a quorum it never becomes ready. A new one is not started, because without its settings
 # it would form a cluster of its own.
 case $1:$2 in 1: | configure:) exit 0 ;; esac
-if rm /run/etcd-ts.reinstalled 2>/dev/null && systemctl --quiet is-enabled etcd.service; then
+# An alias alone, such as the etcd2.service that etcd-server leaves behind, makes is-enabled succeed with "indirect".
+if rm /run/etcd-ts.reinstalled 2>/dev/null && state=$(systemctl is-enabled etcd.service) && [ "$state" != indirect ]; then
   systemctl --no-block start etcd.service || true
 else
   systemctl --no-block try-restart etcd.service || true

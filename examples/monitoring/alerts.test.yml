@@ -184,6 +184,23 @@ tests:
         eval_time: 2m
         exp_samples: [{ labels: '{alertname="EtcdPrefixQuotaNearlyFull"}', value: 1 }]
 
+  - name: EtcdPrefixQuotaExceeded
+    interval: 1m
+    input_series:
+      - series: etcd_ts_prefix_quota_rejections_total{job="etcd", instance="m1", rule="/a/"}
+        values: '0x5 1x30'
+      - series: etcd_ts_prefix_quota_rejections_total{job="etcd", instance="m2", rule="/a/"}
+        values: '0x5 2x30'
+      - series: etcd_ts_prefix_quota_rejections_total{job="etcd", instance="m1", rule="/b/"}
+        values: '3x5 0x30'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{ labels: '{alertname="EtcdPrefixQuotaExceeded"}', value: 1 }]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: []
+
   - name: EtcdOutOfSpace
     interval: 1m
     input_series:

@@ -99,6 +99,14 @@ groups:
         annotations:
           summary: 'The prefix {{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its limit. New keys must fit into 80%.'
 
+      # A large value or a burst can be rejected below 70%.
+      - alert: EtcdPrefixQuotaExceeded
+        expr: sum by (job, rule) (increase(etcd_ts_prefix_quota_rejections_total[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Writes were rejected at the limit of {{ $labels.rule }} in the last 15 minutes.'
+
       - alert: EtcdOutOfSpace
         expr: max by (job, server_id) (etcd_debugging_server_alarms{alarm_type="NOSPACE"}) == 1
         labels:

@@ -1,10 +1,10 @@
 // The scripts of the Debian package, with their paths in a temporary directory and the system's commands replaced.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
+import { findProgram, makeTempDir, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
 
 const COMMANDS = {
   getent: 'true',
@@ -43,4 +43,25 @@ void test('the Debian package, with an enabled unit', async (t) => {
     writeFileSync(join(cwd, 'lib/systemd/system/etcd.service'), '')
     assert.throws(() => run('preinstall', 'install'), /etcd-ts would overwrite/)
   })
+
+  const systemctl = findProgram('systemctl')
+  await t.test(
+    'does not take an alias for an enabled unit',
+    { skip: skipWithout(systemctl, 'systemctl') },
+    () => {
+      const inRoot = `[ "$1" != is-enabled ] || exec ${systemctl} --root="$PWD" "$@"`
+      writeFileSync(join(cwd, 'systemctl'), `#!/bin/sh\n${inRoot}\n${COMMANDS.systemctl}\n`)
+      const unit = '/lib/systemd/system/etcd.service'
+      copyFileSync(join(repositoryRoot, 'packaging/etcd.service'), join(cwd, unit))
+      mkdirSync(join(cwd, 'etc/systemd/system/multi-user.target.wants'), { recursive: true })
+      for (const [link, action] of [
+        ['etcd2.service', 'try-restart'],
+        ['multi-user.target.wants/etcd.service', 'start'],
+      ] as const) {
+        symlinkSync(unit, join(cwd, 'etc/systemd/system', link))
+        writeFileSync(join(cwd, 'run/etcd-ts.reinstalled'), '')
+        assert.equal(run('postinstall', 'configure', '0.1.0'), action)
+      }
+    },
+  )
 })
