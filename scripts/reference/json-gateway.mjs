@@ -28,6 +28,9 @@ curl http://localhost:2379/v3/kv/range -d '{"key":"Z3JlZXRpbmc="}'
 - Keys, values and other bytes are base64-encoded. Responses have 64-bit integers as strings, and omit fields that have their default value.
 - A stream of requests is a sequence of JSON values. A stream of responses has one \`{"result":...}\` line for each, followed by \`{"error":...}\` if it fails.
 - A route also accepts a WebSocket, on which each response is one message.
+- A watch that replays history gets up to 1,000 revisions in one response, as in etcd, which can exceed a WebSocket library's message limit. Set
+  \`"fragment":true\` in \`create_request\`, and join the events up to the first response without \`fragment\`. A fragment has up to 2 MiB of
+  events by default, before the JSON encoding.
 - The older prefix \`/v3beta/\` works in place of \`/v3/\`.
 
 See also [authentication](../operations/security.md#http), the [examples](../../examples/README.md#with-curl-or-from-a-browser) and the
