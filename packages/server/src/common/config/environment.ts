@@ -2,10 +2,11 @@ import { quote } from '@etcd-ts/api'
 import { dataPaths } from '@etcd-ts/data-dir'
 import type { Disk } from '@etcd-ts/platform'
 import { noLongerSupported } from './command-line.ts'
-import { ConfigError, note, REDACTED, type Note, nearestName } from './diagnostics.ts'
+import { ConfigError, note, REDACTED, type Note } from './diagnostics.ts'
 import { flagTable, ignoredFlags } from './flag-table.ts'
 import { flagRow, type FlagValues } from './flag-values.ts'
 import type { ServerConfig } from './server-config.ts'
+import { hintFor } from './variable-hints.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
@@ -75,12 +76,10 @@ export function applyEnvironment(
     if (used.has(variable) || text === undefined) continue
     if (shadowed.has(variable)) return { notes, failure: { kind: 'conflict', error: variable } }
     if (variable.startsWith('ETCD_')) {
-      const nearest = nearestName(variable, claimedNames.map(variableOf))
       notes.push(
         note('warn', 'unrecognized environment variable', {
           'environment-variable': shownAs(variable, text),
-          // As in etcd, an empty variable of a known flag also ends up here. It needs no suggestion.
-          ...(nearest !== undefined && nearest !== variable && { 'did-you-mean': nearest }),
+          ...hintFor(variable, claimedNames.map(variableOf)),
         }),
       )
     }

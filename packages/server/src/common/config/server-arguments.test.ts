@@ -247,7 +247,11 @@ void test('variables used and unknown ones are noted, and secrets are not shown'
       { 'variable-name': 'ETCD_DISCOVERY_PASSWORD', 'variable-value': '<redacted>' },
       { 'variable-name': 'ETCD_NAME', 'variable-value': 'a' },
       { 'environment-variable': 'ETCD_NOSUCH=1' },
-      { 'environment-variable': 'ETCD_ROOT_PASSWORD=<redacted>', 'did-you-mean': 'ETCD_JOIN_PASSWORD' },
+      {
+        'environment-variable': 'ETCD_ROOT_PASSWORD=<redacted>',
+        advice:
+          "to enable authentication, set ETCD_REQUIRE_AUTH=true, and ETCD_JOIN_PASSWORD to root's password",
+      },
     ],
   )
   const running = result.notes.find((note) => note.message === 'Running: ')
