@@ -1,6 +1,7 @@
 import { variableOf } from '../../packages/server/dist/common/config/environment.js'
 import { describeFeatures, resolveFeatures } from '../../packages/server/dist/common/config/feature-gates.js'
 import { flagTable, ignoredFlags, ownFlags } from '../../packages/server/dist/common/config/flag-table.js'
+import { aliasKeys, refusedKeys } from '../../packages/server/dist/common/config/flagless-keys.js'
 import { flagRow } from '../../packages/server/dist/common/config/flag-values.js'
 import { ineffectiveProxyFlags, proxyCommands } from '../../packages/server/dist/common/config/proxy-flags.js'
 import { code, table } from '../markdown.mjs'
@@ -14,6 +15,43 @@ const PROXY_REASONS = {
   'enable-pprof': 'The proxy has no users to restrict profiles to. Use `node --cpu-prof`.',
   'experimental-leasing-prefix': 'The proxy caches no keys.',
 }
+
+/** Keys that etcd reads, and that a member ignores. */
+const IGNORED_KEYS = [
+  [
+    '*TLSInfo.CertFile *TLSInfo.KeyFile *TLSInfo.ClientCertFile *TLSInfo.ClientKeyFile *TLSInfo.TrustedCAFile *TLSInfo.ClientCertAuth ' +
+      '*TLSInfo.AllowedCNs *TLSInfo.AllowedHostnames ClientAutoTLS PeerAutoTLS',
+    'etcd overwrites them too. Use `client-transport-security` and `peer-transport-security`.',
+  ],
+  [
+    '*TLSInfo.MinVersion *TLSInfo.MaxVersion',
+    'etcd overwrites them too. Use `tls-min-version` and `tls-max-version`.',
+  ],
+  ['HostWhitelist', 'In etcd it only adds to `*`. Use `host-whitelist`.'],
+  ['PeerTLSInfo.SkipClientSANVerify', 'Use `peer-transport-security.skip-client-san-verification`.'],
+  [
+    'client-transport-security.skip-client-san-verification ClientTLSInfo.SkipClientSANVerify',
+    "A client's address is never checked against its certificate.",
+  ],
+  [
+    '*TLSInfo.InsecureSkipVerify *TLSInfo.EmptyCN ClientTLSInfo.ServerName',
+    'They do not change how a member verifies certificates.',
+  ],
+  ['*TLSInfo.LocalAddr', 'Use the gate `SetMemberLocalAddr`.'],
+  [
+    'ACUrls AdvertiseClientUrls APUrls AdvertisePeerUrls ListenMetricsUrls',
+    'Use `advertise-client-urls`, `initial-advertise-peer-urls` and `listen-metrics-urls`.',
+  ],
+  ['discovery-config.client.auth.token', 'Use `username` and `password` in the same map.'],
+  [
+    'discovery-config.client.max-request-bytes discovery-config.client.max-recv-bytes',
+    'Discovery exchanges only small messages.',
+  ],
+  [
+    '*TLSInfo.HandshakeFailure *TLSInfo.Logger ZapLoggerBuilder grpc-additional-server-options ServerFeatureGate FlagsExplicitlySet Fallback',
+    'They are internal to etcd, or meant for Go programs that embed it.',
+  ],
+]
 
 const GATE_EFFECTS = {
   SetMemberLocalAddr:
@@ -34,6 +72,8 @@ function flagCells(row) {
   const { noEffect } = flagRow(row.oldNameOf ?? row.name)
   const description = [plain(row.help)]
   if (noEffect) description.push(NO_EFFECT, noEffect)
+  // It gets no warning, since a member does what it asks for.
+  if (row.name === 'socket-reuse-address') description.push(NO_EFFECT)
   if (ownFlags.includes(row.name)) description.push('**Not in etcd.**')
   const variable = row.name === 'version' ? 'none' : code(variableOf(row.name))
   const key = row.yaml === null ? 'none' : code((row.yaml ?? [row.name]).join('.'))
@@ -43,6 +83,23 @@ function flagCells(row) {
 function flagSection(group) {
   const rows = flagTable.filter((row) => row.group === group).map(flagCells)
   return `## ${group}\n\n${table(['Flag', 'Default', 'Description', 'Variable', 'File key'], rows)}`
+}
+
+function otherKeyTable() {
+  return table(
+    ['File key', 'Effect'],
+    [
+      ...Object.entries(aliasKeys).map(([key, flag]) => [code(key), `Sets ${code(`--${flag}`)}.`]),
+      ...Object.entries(refusedKeys).map(([key, other]) => [code(key), `**Refused.** Use ${code(other)}.`]),
+      ...IGNORED_KEYS.map(([keys, reason]) => [
+        keys
+          .split(' ')
+          .map((key) => code(key))
+          .join(', '),
+        `${NO_EFFECT} ${reason}`,
+      ]),
+    ],
+  )
 }
 
 function gateTable() {
@@ -81,15 +138,15 @@ A member takes its settings either from a configuration file, or from flags and 
 3. A setting that is not given takes its default. An empty variable counts as not given.
 
 If a flag is given under both its current and an earlier name, the current name wins. An unknown flag is an error. An unknown
-\`ETCD_*\` variable or file key is logged as a warning, with the closest valid name.
+\`ETCD_*\` variable or file key is logged as a warning, with the name that was probably meant.
 
 | Value | Syntax |
 | --- | --- |
 | Boolean | \`--pre-vote\` or \`--pre-vote=false\`. The \`=\` is required: \`--pre-vote false\` is an error. |
 | Duration | A number with a unit: \`100ms\`, \`5s\`, \`1h30m\`. In the file, a bare number means nanoseconds. |
-| List | Comma-separated. The file also accepts a YAML list. |
+| List | Comma-separated. The file also accepts a YAML list, in which an allowed name of certificates may contain a comma or be empty. |
 
-The file is YAML. In the tables below, a dot in a file key stands for a nested map:
+The file is YAML, and the case of its keys does not matter. In the tables below, a dot in a file key stands for a nested map:
 
 \`\`\`yaml
 name: m1
@@ -103,6 +160,14 @@ client-transport-security:
 \`\`\`
 
 ${groups.map(flagSection).join('\n\n')}
+
+## Other keys of the file
+
+etcd also reads these keys, most of which are the names of fields in its Go structures. A member does not start with a key marked **Refused**,
+unless it is empty, because it may restrict access. It logs a key marked **No effect** as unknown. \`*TLSInfo\` stands for \`ClientTLSInfo\` and
+\`PeerTLSInfo\`. Their \`AllowedCN\` and \`AllowedHostname\` hold one name, and exclude the list of the same kind.
+
+${otherKeyTable()}
 
 ## Ignored flags
 

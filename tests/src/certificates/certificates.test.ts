@@ -186,6 +186,40 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
       assertSame(await acceptedByServer(names, ours[port]), await acceptedByServer(names, real[port]))
   })
 
+  for (const [what, security, fields] of [
+    ['allowed-cn', { 'allowed-cn': [ALLOWED_COMMON_NAME, ''] }, {}],
+    ['AllowedCN', {}, { AllowedCN: ALLOWED_COMMON_NAME }],
+    ['AllowedHostname', {}, { AllowedHostname: ALLOWED_HOSTS[0] }],
+    ['CRLFile', {}, { CRLFile: crlFile }],
+  ] as const)
+    void test(`with ${what} in a configuration file, servers accept the clients that etcd accepts`, async (t) => {
+      const setUps = [...names, ...chains.filter(({ name }) => /leaf.*revoked|revoked.*leaf/.test(name))]
+      const acceptedBy = async (program: ServerProgram): Promise<Accepted> => {
+        const path = join(makeTempDir(t, 'configuration'), 'etcd.yml')
+        const server = await member(t, program, [`--config-file=${path}`])
+        const [clientUrl, metricsPort] = [`https://${server.endpoint}`, await reservePort(t)]
+        const settings = {
+          name: 'm1',
+          'data-dir': server.dataDir,
+          'listen-client-urls': clientUrl,
+          'advertise-client-urls': clientUrl,
+          'listen-metrics-urls': `https://127.0.0.1:${metricsPort}`,
+          'listen-peer-urls': server.peerUrl,
+          'initial-advertise-peer-urls': server.peerUrl,
+          'client-transport-security': { ...files, ...security },
+          ClientTLSInfo: fields,
+        }
+        writeFileSync(path, JSON.stringify(settings))
+        await server.start()
+        const accepted = await acceptedByServer(setUps, server.clientPort)
+        if (program !== etcd) assertSame(await acceptedByServer(setUps, metricsPort), accepted)
+        return accepted
+      }
+      const [ours, real] = await Promise.all([acceptedBy(ourServer()), acceptedBy(etcd!)])
+      assertSame(ours, real)
+      assert.ok(real.size < setUps.length)
+    })
+
   for (const [what, setUps, host] of [
     ['chains', chains, '127.0.0.1'],
     ['names for an address', names, '127.0.0.1'],

@@ -37,6 +37,33 @@ discovery-config:
   }
 })
 
+for (const [yaml, names] of [
+  ['client-transport-security: { allowed-cn: a }', ['a']],
+  ['client-transport-security: { allowed-cn: "a,b" }', ['a', 'b']],
+  ['client-transport-security: { allowed-cn: ["Doe, J", ""] }', ['Doe, J', '']],
+  ['client-transport-security: { allowed-cn: [""] }', ['']],
+  ['client-transport-security: { allowed-cn: "" }', []],
+  ['ClientTLSInfo: { AllowedCN: "Doe, J" }', ['Doe, J']],
+  ['ClientTLSInfo: { AllowedCN: a }\nclient-transport-security: { allowed-cn: [] }', ['a']],
+  ['client-transport-security: { <<: [{ cert-file: c }, { allowed-cn: a }, { allowed-cn: b }] }', ['a']],
+] as const)
+  void test(`${JSON.stringify(yaml)} allows the common names ${JSON.stringify(names)}`, () =>
+    assert.deepEqual(read(yaml).get('client-cert-allowed-cn'), names))
+
+void test('two keys for the same allowed names are rejected', () =>
+  assert.throws(
+    () => read('PeerTLSInfo: { AllowedCN: a }\npeer-transport-security: { allowed-cn: [b] }'),
+    /c.yml:2: peer-transport-security.allowed-cn and peertlsinfo.allowedcn are mutually exclusive/,
+  ))
+
+void test('an unsupported key that restricts access is rejected, unless it is empty', () => {
+  assert.throws(
+    () => read('ClientTLSInfo:\n  CipherSuites: [49199]'),
+    /c.yml:2: ClientTLSInfo.CipherSuites is not supported; use cipher-suites instead/,
+  )
+  read('PeerTLSInfo: { CipherSuites: [], ServerName: "" }\nListenPeerUrls:')
+})
+
 void test('every spelling of a value arrives', () => {
   const values = read(`
 NAME: m1                         # a key in another case
@@ -255,7 +282,13 @@ for (const { yaml, line = 1, key, meant } of [
     meant: 'peer-transport-security.key-file',
   },
   { yaml: 'something-else: 1', key: 'something-else' },
-  { yaml: 'client-crl-file: x', key: 'client-crl-file' },
+  { yaml: 'client-crl-file: x', key: 'client-crl-file', meant: 'ClientTLSInfo.CRLFile' },
+  { yaml: 'raft-read-timeout: 5s', key: 'raft-read-timeout' },
+  { yaml: 'ClientTLSInfo: { CertFile: x }', key: 'clienttlsinfo.CertFile' },
+  {
+    yaml: 'discovery-config: { client: { max-request-bytes: 1 } }',
+    key: 'discovery-config.client.max-request-bytes',
+  },
 ]) {
   void test(`${key} is unknown, ${meant ?? 'and nothing near it'}`, () =>
     assert.deepEqual(readConfigFile('c.yml', yaml).notes, [

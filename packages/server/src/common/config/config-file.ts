@@ -10,6 +10,7 @@ import { ConfigError, note, type Note, nearestName } from './diagnostics.ts'
 import { flagTable } from './flag-table.ts'
 import { integerType, readFlagValue, type FlagKind, type FlagRow, type FlagValue } from './flag-types.ts'
 import { flagRow, FlagValues } from './flag-values.ts'
+import { aliasKeys, refusedKeys } from './flagless-keys.ts'
 import { isYamlMap, readYamlMap, nextDocumentLine, YamlError, type YamlMap, type YamlValue } from './yaml.ts'
 
 export interface ConfigFile {
@@ -17,8 +18,16 @@ export interface ConfigFile {
   readonly notes: readonly Note[]
 }
 
-/** Flag rows by file key. Nested keys are joined with a dot. */
-const rowsByKey = new Map(flagTable.flatMap((row) => keysOf(row).map((key) => [key, row] as const)))
+/** Flag rows by file key. Nested keys are joined with a dot. As in etcd, a key's case does not matter. */
+const rowsByKey = new Map(
+  flagTable.flatMap((row) => keysOf(row).map((key) => [key.toLowerCase(), row] as const)),
+)
+const refusalsByKey = new Map(
+  Object.entries(refusedKeys).map(([key, other]) => [
+    key.toLowerCase(),
+    `${key} is not supported; use ${other} instead`,
+  ]),
+)
 const sections = new Set(
   [...rowsByKey.keys()].flatMap((key) => Array.from(key.matchAll(/\./g), ({ index }) => key.slice(0, index))),
 )
@@ -27,7 +36,8 @@ const sections = new Set(
 function keysOf({ name, yaml = [name] }: FlagRow): string[] {
   if (yaml === null) return []
   // Development builds read the discovery settings under their flag names.
-  return yaml[0] === 'discovery-config' ? [`discovery-config.${name}`, yaml.join('.')] : [yaml.join('.')]
+  if (yaml[0] === 'discovery-config') return [`discovery-config.${name}`, yaml.join('.')]
+  return [...Object.keys(aliasKeys).filter((key) => aliasKeys[key] === name), yaml.join('.')]
 }
 
 /** @param path used only in messages @throws ConfigError */
@@ -55,6 +65,7 @@ class Reader implements ConfigFile {
   readonly notes: Note[] = []
   readonly #path: string
   readonly #linesByKey = new Map<string, number>()
+  readonly #keysByRow = new Map<FlagRow, string>()
 
   constructor(path: string) {
     this.#path = path
@@ -74,7 +85,8 @@ class Reader implements ConfigFile {
       if (value === null) continue
       const row = rowsByKey.get(key)
       if (row !== undefined) {
-        const read = this.#expect(line, key, () => readValue(row, value))
+        const read = this.#expect(line, key, () => readValue(row, key, value))
+        if (read !== undefined && row.kind === 'names') this.#expect(line, key, () => this.#claim(row, key))
         if (read !== undefined) this.values.setValue(row, read)
         // A bare number below one million is under a millisecond, so the author probably meant seconds.
         if (row.kind === 'duration' && typeof value === 'string' && /^[1-9]\d{0,5}$/.test(value))
@@ -82,6 +94,8 @@ class Reader implements ConfigFile {
       } else if (sections.has(key)) {
         const inner = this.#expect(line, key, () => mapOf(value))
         this.readMap(inner, `${key}.`)
+      } else if (refusalsByKey.has(key) && (isYamlMap(value) || value.length > 0)) {
+        throw new ConfigError(`${this.#path}:${line}: ${refusalsByKey.get(key)}`)
       } else {
         const meant = keyMeantBy(written, section)
         this.#warn('unknown key in the configuration file, ignoring it', line, {
@@ -90,6 +104,13 @@ class Reader implements ConfigFile {
         })
       }
     }
+  }
+
+  /** As in etcd, two keys for the same allowed names are an error, since either choice could admit too many. */
+  #claim(row: FlagRow, key: string): void {
+    const other = this.#keysByRow.get(row) ?? key
+    if (other !== key) throw new ConfigError(`and ${other} are mutually exclusive`)
+    this.#keysByRow.set(row, key)
   }
 
   #warn(message: string, line: number, fields: Note['fields']): void {
@@ -111,15 +132,18 @@ function mapOf(value: YamlValue): YamlMap {
   throw new ConfigError(`must be a map, not ${describe(value)}`)
 }
 
-const listKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'strings', 'set'])
+const listKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'strings', 'set', 'names'])
 /** Kinds for which an empty string keeps the default. */
-const optionalKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'choice', 'set', 'strings'])
+const optionalKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'choice', 'set', 'strings', 'names'])
 
 /** @returns undefined if the default applies */
-function readValue(row: FlagRow, value: Exclude<YamlValue, null>): FlagValue | undefined {
+function readValue(row: FlagRow, key: string, value: Exclude<YamlValue, null>): FlagValue | undefined {
   const text = textIn(row, value)
   if (text === undefined) throw new ConfigError(`must be ${expectation(row)}, not ${describe(value)}`)
   if (/^[“”„‘’]/.test(text)) throw new ConfigError('has curly quotes, which would become part of its value')
+  // A name may contain a comma, or be empty like that of the gRPC proxy. The fields of TLSInfo hold a single one.
+  if (row.kind === 'names' && Array.isArray(value) && value.length > 0) return value as string[]
+  if (row.kind === 'names' && key.includes('tlsinfo.') && text !== '') return [text]
   const isEmptyList = typeof value !== 'string' && text === ''
   if (isEmptyList || (text === '' && optionalKinds.has(row.kind))) return undefined
   try {
@@ -177,7 +201,9 @@ function describe(value: YamlValue): string {
   return value.every((item) => typeof item === 'string') ? 'a list' : 'a list with non-string items'
 }
 
-const keysByFlag = new Map<string, string>([...rowsByKey].map(([key, row]) => [row.name, key]))
+const keysByFlag = new Map<string, string>(
+  flagTable.flatMap((row) => keysOf(row).map((key) => [row.name, key])),
+)
 /** Maps flag and section names to file keys, to suggest a correction for an unknown top-level key. */
 const keysOutside = new Map([...keysByFlag, ...[...sections].map((section) => [section, section] as const)])
 
@@ -188,6 +214,9 @@ function keyMeantBy(written: string, section: string): string | undefined {
     .replaceAll('_', '-')
     .replace(/^-+|^etcd-/, '')
   if (flagRow(name)?.yaml === null) return undefined // the file cannot set this flag
+  // These are etcd's own keys, not typos, and the similar ones mean something else.
+  if (section.endsWith('tlsinfo.') || section + name === 'discovery-config.client.max-request-bytes')
+    return undefined
   const keys =
     section === ''
       ? keysOutside

@@ -24,8 +24,8 @@ function read(path: string): string {
 
 const kindsOf: readonly (readonly [RegExp, readonly FlagRow['kind'][]])[] = [
   [/^URL list/, ['urls', 'origins']],
-  [/^string list/, ['strings', 'set']],
-  [/^string/, ['string', 'choice', 'set']],
+  [/^string list/, ['strings', 'set', 'names']],
+  [/^string/, ['string', 'choice', 'set', 'names']],
   [/^list NAME=BOOL/, ['gates']],
   [/^uint64/, ['uint64']],
   [/^uint32/, ['uint32']],

@@ -22,6 +22,8 @@ interface ValueOfKind {
   strings: readonly string[]
   /** A list without duplicates. */
   set: readonly string[]
+  /** The names that a certificate may have. An empty list allows all. */
+  names: readonly string[]
   /** One of the row's `choices`. */
   choice: string
   gates: FeatureGates
@@ -141,6 +143,8 @@ export function readFlagValue(row: FlagRow, text: string): FlagValue {
       return text.split(',')
     case 'set':
       return [...new Set(text.split(','))]
+    case 'names':
+      return [...new Set(text.split(','))].filter((name) => name !== '')
     case 'choice':
       if (row.choices?.includes(text) === true) return text
       throw new ConfigError(row.name === 'v2-deprecation' ? `invalid value ${quote(text)}` : 'invalid value')

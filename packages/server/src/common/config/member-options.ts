@@ -28,6 +28,7 @@ interface OptionOfKind {
   origins: readonly string[]
   strings: readonly string[]
   set: readonly string[]
+  names: readonly string[]
   choice: string
   gates: FeatureGates
 }
@@ -127,6 +128,7 @@ function textOfOption(kind: FlagKind, value: unknown): string | undefined {
     case 'origins':
     case 'strings':
     case 'set':
+    case 'names':
       return Array.isArray(value) && value.every((item) => typeof item === 'string')
         ? value.join(',')
         : undefined

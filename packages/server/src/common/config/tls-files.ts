@@ -12,10 +12,7 @@ export function checkTlsFiles(config: ServerConfig): readonly Note[] {
   const makesCertificate = [config.peerTls, config.clientTls].some((tls) => tls.auto && partOf(tls) === '')
   if (makesCertificate && config.selfSignedCertValidityYears === 0)
     throw new ConfigError('selfSignedCertValidity is invalid,it should be greater than 0')
-  checkPair(config.peerTls)
-  const { allowedCommonNames, allowedHostnames } = config.peerTls
-  if (partOf(config.peerTls) !== '' && allowedCommonNames.length > 0 && allowedHostnames.length > 0)
-    throw new ConfigError('--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive')
+  checkSide('peer', config.peerTls)
   for (const url of config.listenPeerUrls) {
     if (isSecure(url) && !hasCertificate(config.peerTls)) {
       throw new ConfigError(`cannot listen on TLS for ${url.host}: KeyFile and CertFile are not presented`)
@@ -28,7 +25,7 @@ export function checkTlsFiles(config: ServerConfig): readonly Note[] {
       )
     }
   }
-  if (clientsUseTls(config)) checkPair(config.clientTls)
+  if (clientsUseTls(config)) checkSide('client', config.clientTls)
   if (config.listenMetricsUrls.some(isSecure) && !hasCertificate(config.clientTls))
     throw new ConfigError(
       'client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url',
@@ -53,7 +50,11 @@ function partOf(tls: TlsConfig): string {
   return tls.certFile + tls.keyFile
 }
 
-function checkPair(tls: TlsConfig): void {
+function checkSide(side: 'client' | 'peer', tls: TlsConfig): void {
+  if (partOf(tls) !== '' && tls.allowedCommonNames.length > 0 && tls.allowedHostnames.length > 0)
+    throw new ConfigError(
+      `--${side}-cert-allowed-cn and --${side}-cert-allowed-hostname are mutually exclusive`,
+    )
   if (tls.auto || (tls.certFile === '') === (tls.keyFile === '')) return
   throw new ConfigError(
     `KeyFile and CertFile must both be present[key: ${tls.keyFile}, cert: ${tls.certFile}]`,

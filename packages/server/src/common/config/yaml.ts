@@ -118,14 +118,18 @@ function convert(
   return value
 }
 
-/** Expands `<<: *other` merge keys. The map's own keys take precedence. */
+/** Expands the merge keys `<<: *a` and `<<: [*a, *b]`. The map's own keys take precedence, and then the earlier map. */
 function withMerged(pairs: readonly YamlPair[]): readonly YamlPair[] {
-  const own = new Set(pairs.map((pair) => pair.key))
-  return pairs.flatMap((pair) =>
-    pair.key === '<<' && isYamlMap(pair.value)
-      ? pair.value.pairs.filter((merged) => !own.has(merged.key))
-      : [pair],
-  )
+  const taken = new Set(pairs.map((pair) => pair.key))
+  return pairs.flatMap((pair) => {
+    const maps = [pair.value].flat()
+    if (pair.key !== '<<' || !maps.every(isYamlMap)) return [pair]
+    return maps.flatMap((map) => {
+      const merged = map.pairs.filter(({ key }) => !taken.has(key))
+      for (const { key } of merged) taken.add(key)
+      return merged
+    })
+  })
 }
 
 /** The parser's own message says what it expected, not what to change, so this adds a position and advice. */
