@@ -11,14 +11,14 @@ export function hintFor(variable: string, known: readonly string[]): Note['field
   // As in etcd, an empty variable of a known flag is also unrecognized.
   if (known.includes(variable) || IMAGE_PATH.test(variable)) return {}
   const stem = variable.replace(/_FILE$/, '')
-  if (stem === 'ETCD_ROOT_PASSWORD')
+  if (stem.endsWith('_ROOT_PASSWORD'))
     return {
       advice:
         "to enable authentication, set ETCD_REQUIRE_AUTH=true, and ETCD_JOIN_PASSWORD to root's password",
     }
   if (known.includes(stem)) return { advice: `set ${stem} to the content of that file` }
   // The image writes these into a configuration file, in which CLIENT_ selects the section of the client TLS settings.
-  const meant = variable.startsWith('ETCD_CFG_')
+  const meant = variable.startsWith('CFG_', 'ETCD_'.length)
     ? ['CFG_CLIENT_', 'CFG_'].map((part) => variable.replace(part, '')).find((name) => known.includes(name))
     : nearestName(variable, known)
   return meant === undefined ? {} : { 'did-you-mean': meant }
