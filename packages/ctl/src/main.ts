@@ -20,6 +20,9 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     const code = await fail(error, io)
     await hints?.explain(error)
     return code
+  } finally {
+    // A command that has opened a client was valid: `user grant` also abbreviates `user grant-role`.
+    if (hints?.hasClient === false) (await import('./commands/v2-commands.ts')).explainV2(args, hints)
   }
 }
 

@@ -50,6 +50,11 @@ export class Hints {
     this.#io = io
   }
 
+  /** Whether the command has come as far as opening a client. */
+  get hasClient(): boolean {
+    return this.#monitors.size > 0
+  }
+
   /**
    * The client options that let this follow a client.
    *
