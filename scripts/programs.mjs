@@ -64,7 +64,7 @@ export async function bundlePrograms(root) {
     }),
   ])
   // Users step through the client in their debugger, and bundle it for runtimes other than Node.
-  const readable = { minifyWhitespace: false, sourcemap: false, banner: {}, define: {} }
+  const readable = { minifyWhitespace: false, lineLimit: 0, sourcemap: false, banner: {}, define: {} }
   const forNode = await bundle(build, root, client, {
     ...readable,
     banner: { js: DEFINE_ASYNC_DISPOSE },
@@ -89,6 +89,7 @@ async function bundleAddons(build, root) {
     plugins: [withoutLmdbExtras],
     external: ['bun:ffi'],
     minifyWhitespace: false,
+    lineLimit: 0,
     sourcemap: false,
   }
   const bundled = await bundle(build, root, addons, options)
@@ -231,6 +232,9 @@ async function bundle(build, root, entries, options = {}) {
     supported: { 'dynamic-import': false },
     minifySyntax: true,
     minifyWhitespace: true,
+    // Node prints the whole line from which an uncaught error was thrown. esbuild also wraps inside strings, with a
+    // backslash, so whatever searches a bundle must join those lines first.
+    lineLimit: 200,
     sourcemap: 'linked',
     sourcesContent: false,
     logLevel: 'error',

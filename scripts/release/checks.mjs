@@ -16,9 +16,11 @@ export function checkNoLeaks(directory, { registry, buildDirectory }) {
   for (const name of readdirSync(directory)) {
     const bytes = readFileSync(join(directory, name))
     const content = /\.t?gz$/.test(name) ? gunzipSync(bytes) : bytes
+    // The lines of a bundle are wrapped, also inside strings.
+    const joined = content.toString('latin1').replaceAll('\\\n', '')
     // V8 records the path of a script in its code cache, which only the archives have.
     const texts = name.endsWith('.tar.gz') ? hosts : [buildDirectory, ...hosts]
-    const leaked = texts.find((text) => content.includes(text))
+    const leaked = texts.find((text) => content.includes(text) || joined.includes(text))
     if (leaked !== undefined)
       throw new Error(`${name} contains ${leaked}, which belongs to this machine: remove it from its source.`)
   }

@@ -29,6 +29,8 @@ interface Command {
 }
 
 const read = (...path: string[]) => readFileSync(join(repositoryRoot, ...path), 'utf8')
+/** The lines of a bundle are wrapped, also inside strings. */
+const readBundle = (name: string) => read('dist', name).replaceAll('\\\n', '')
 const dashed = (name: string) => (name.length === 1 ? `-${name}` : `--${name}`)
 
 export async function declaredNames(): Promise<Group[]> {
@@ -83,14 +85,14 @@ function variables(): string[] {
     ...flagTable.filter(({ name }) => name !== 'version').map(({ name }) => variableOf(name)),
     ...etcdctl.sharedFlags!.map(ctlVariableOf),
     ...bundles.flatMap(
-      (name) => read('dist', name).match(/(?<=["'.])ETCD(CTL|UTL)?_\w+|\bETCD_\w+(?=:)/g) ?? [],
+      (name) => readBundle(name).match(/(?<=["'.])ETCD(CTL|UTL)?_\w+|\bETCD_\w+(?=:)/g) ?? [],
     ),
   ]
 }
 
 /** The headers that etcd lacks. Members of different builds exchange them during an upgrade. */
 export function ownHeaders(): string[] {
-  const names = read('dist', 'server.js')
+  const names = readBundle('server.js')
     .toLowerCase()
     .match(/\bx-etcd-ts-[\w-]+/g)
   return [...new Set(names)].sort()

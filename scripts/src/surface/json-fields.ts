@@ -15,6 +15,8 @@ import type { Group } from './names.ts'
 const ETCDCTL = [
   'put /a/b 2 --prev-kv',
   'get /a/b',
+  // It prints latencies only for the requests of the last ten seconds.
+  'top --once',
   'du',
   'export /a/',
   'del /a/b --prev-kv',
@@ -33,7 +35,6 @@ const ETCDCTL = [
   'endpoint health',
   'endpoint hashkv',
   'user can u read /a/b',
-  'top --once',
   'doctor',
 ]
 const ETCDUTL = ['snapshot status snapshot.db', 'hashkv snapshot.db', 'recover member --data-dir=recovered']

@@ -23,9 +23,13 @@ export function agedPrograms(scope: Scope) {
   const bundles = readdirSync(join(root, 'dist')).filter((name) => name.endsWith('.js'))
   for (const name of [...bundles, 'client/index.js']) {
     const path = join(root, 'dist', name)
+    // A bundle's lines may be wrapped between any two tokens.
     const source = readFileSync(path, 'utf8')
-      .replace(/\bperformance\.now\(\)|Number\(process\.hrtime\.bigint\(\)\) \/ 1e6/g, `${age}.uptimeMs()`)
-      .replace(/this\.#nextId ?\+= ?2/, `this.#nextId = ${age}.streamIdAfter(this.#nextId)`)
+      .replace(
+        /\bperformance\s*\.\s*now\(\s*\)|Number\(process\.hrtime\.bigint\(\)\) \/ 1e6/g,
+        `${age}.uptimeMs()`,
+      )
+      .replace(/this\s*\.\s*#nextId\s*\+=\s*2/, `this.#nextId = ${age}.streamIdAfter(this.#nextId)`)
     writeFileSync(path, source)
   }
   return {

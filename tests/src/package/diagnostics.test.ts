@@ -26,6 +26,16 @@ void test('an uncaught error names the source file and line', (t) => {
   assert.match(source[Number(line) - 1] ?? '', /process\.stdout\.write/)
 })
 
+// Node prints the line of the bundle from which it was thrown.
+void test("an application's uncaught error from startMember is not buried in code", () => {
+  const script = "import { startMember } from 'etcd-ts/server'; await startMember({ datadir: 'data' })"
+  const { stderr } = spawnSync(process.execPath, ['--input-type=module', '--eval', script], {
+    cwd: repositoryRoot,
+    encoding: 'utf8',
+  })
+  assert.match(stderr, /^[^]{0,1000}\nConfigError: unknown option datadir/)
+})
+
 void test('every program names the Node that it needs', (t) => {
   const script = "Object.defineProperty(process.versions, 'node', { value: '18.20.0' })"
   for (const program of ['etcd', 'etcdctl', 'etcdutl', 'etcd-test-cluster']) {

@@ -145,6 +145,7 @@ void test("an archive must not name the machine's mirror or build directory", (t
   }
   check('https://registry.npmjs.org/ws', 'https://registry.npmjs.org/')
   assert.throws(() => check('http://mirror.example/ws'), /a\.tgz contains mirror\.example/)
+  assert.throws(() => check('"http://mirror.ex\\\nample/ws"'), /a\.tgz contains mirror\.example/)
   assert.throws(() => check('/build/here/dist'), /a\.tgz contains \/build\/here/)
 })
 
