@@ -66,10 +66,60 @@ void test(
   },
 )
 
-void test('etcdutl recover keeps the writes of that log', { skip, ...tier('long') }, async (t) => {
-  const { behind, ahead } = await stage(t)
-  assert.equal(await valueAt(await recoverOffline(t, [behind, ahead])), 'acknowledged')
-})
+/** Leaves a recovery that waits for `lost`, which has its database but no WAL. Only that database has the last write. */
+async function waitForLostWal(t: TestContext) {
+  const cluster = await ClusterProcess.start(t)
+  const [intact, lost, empty] = cluster.members as [ClusterMember, ClusterMember, ClusterMember]
+  await cluster.call(Put, { key, value: toBytes('early') })
+  await cluster.settled()
+  await intact.stop()
+  const { header } = await cluster.call(Put, { key, value: toBytes('acknowledged') })
+  await cluster.settled()
+  await Promise.all([lost.stop(), empty.stop()])
+  rmSync(dataPaths(lost.server.dataDir).wal, { recursive: true })
+  empty.wipe()
+  prepareRecovery(cluster.members, header!.clusterId)
+  const advice = /etcdutl recover[^;]*--wal-dir.*move its data directory/.source
+  await Promise.all(
+    cluster.members.map((member) => {
+      const why = member === lost ? ': .* there is no log in' : ', and its log says why'
+      return startWaiting(member.server, new RegExp(`m2 cannot take part in the restore${why}.*${advice}`))
+    }),
+  )
+  return { intact, lost, empty }
+}
+
+void test(
+  'a recovery names the member that has lost its WAL, and goes on without its data',
+  { skip },
+  async (t) => {
+    const { intact, lost } = await waitForLostWal(t)
+    await lost.kill()
+    lost.wipe()
+    await lost.start()
+    assert.equal(await valueAt(lost), 'early')
+    assert.equal(doubtsOf(intact).length, 1)
+  },
+)
+
+void test(
+  'etcdutl recover keeps the writes of a database without a WAL',
+  { skip, ...tier('long') },
+  async (t) => {
+    const { intact, lost, empty } = await waitForLostWal(t)
+    await Promise.all([intact, lost, empty].map((member) => member.kill()))
+    assert.equal(await valueAt(await recoverOffline(t, [intact, lost, empty])), 'acknowledged')
+  },
+)
+
+void test(
+  'etcdutl recover keeps the writes of a log without a database',
+  { skip, ...tier('long') },
+  async (t) => {
+    const { behind, ahead } = await stage(t)
+    assert.equal(await valueAt(await recoverOffline(t, [behind, ahead])), 'acknowledged')
+  },
+)
 
 void test('a log with hundreds of membership changes is recovered', { skip, ...tier('long') }, async (t) => {
   const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })

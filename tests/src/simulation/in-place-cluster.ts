@@ -4,7 +4,8 @@ import { etcdserverpb, hexId } from '@etcd-ts/api'
 import { dataPaths, lastEntryOf, readLog, restoreSnapshot } from '@etcd-ts/data-dir'
 import { Code } from '@etcd-ts/grpc'
 import { revisionOf } from '@etcd-ts/mvcc'
-import { type Logger, type SupervisorPorts, silentLogger } from '@etcd-ts/server'
+import type { Disk } from '@etcd-ts/platform'
+import { type Logger, type Member, type SupervisorPorts, silentLogger } from '@etcd-ts/server'
 import { HistoryError, type SimHost } from '@etcd-ts/testkit'
 import type { Tamper } from './auto-cluster.ts'
 import { type ClusterOptions, DATA_DIR, SimCluster } from './sim-cluster.ts'
@@ -15,6 +16,9 @@ const { Put } = etcdserverpb.KVService
 const PATHS = dataPaths(DATA_DIR)
 
 type Source = NonNullable<ReturnType<NonNullable<SupervisorPorts['openSource']>>>
+
+/** What a volume can lose while it keeps the rest. */
+export type Loss = 'WAL' | 'database'
 
 interface Write {
   readonly key: string
@@ -39,7 +43,11 @@ export class InPlaceCluster extends SimCluster {
   readonly clusterIds = new Set<bigint>()
   /** The identity that each volume has last opened. */
   readonly identities = new Map<SimHost, { readonly memberId: bigint; readonly clusterId: bigint }>()
+  /** Takes effect at the next start on that volume. */
+  readonly losses = new Map<SimHost, Loss>()
   tamper: Tamper | undefined
+  /** As each volume has last run. */
+  readonly #members = new Map<SimHost, Member>()
   #backup: Uint8Array | undefined
   readonly #directory: string
   readonly #realWork: (() => Promise<void>)[] = []
@@ -73,13 +81,17 @@ export class InPlaceCluster extends SimCluster {
   protected override portsOf(node: Node, base: SupervisorPorts): SupervisorPorts {
     const process = node.process!
     const isRecovery = this.restoreFlags.get(node)?.includes('--restore-from=members') === true
+    const loss = this.losses.get(node.host)
+    if (loss === 'WAL') process.look(removeWal)
     const ports: SupervisorPorts = {
       ...base,
       openSource: (hasOldData) => {
         if (isRecovery && !hasOldData) return undefined
         if (hasOldData) this.#matchBackend(node)
         const newest = hasOldData ? node.host.backend.durableRows('key').at(-1) : undefined
-        const position = isRecovery ? lastEntryOf(readLog(base.disk, PATHS)) : { term: 0, index: 0 }
+        const stored = isRecovery ? readLog(base.disk, PATHS) : undefined
+        const log = stored && { memberId: hexId(stored.memberId), last: lastEntryOf(stored), isIntact: true }
+        const voters = isRecovery ? this.#members.get(node.host)?.cluster.voters() : undefined
         const ownData = async (): Promise<Uint8Array> => {
           const backend = base.openBackend({
             path: PATHS.db,
@@ -93,7 +105,9 @@ export class InPlaceCluster extends SimCluster {
         }
         return {
           oldRevision: newest === undefined ? 0 : revisionOf(newest[0]),
-          position: () => position,
+          log,
+          voterIds: voters && [voters.map(({ id }) => hexId(id))],
+          position: () => (loss === 'database' ? undefined : (log?.last ?? { term: 0, index: 0 })),
           restore: async (target) =>
             this.#restore(node, base, isRecovery ? await ownData() : this.#backup!, target),
         }
@@ -102,6 +116,7 @@ export class InPlaceCluster extends SimCluster {
         if (!process.isAlive) return
         this.reasons.delete(node)
         if (phase.is === 'opening') this.#matchBackend(node)
+        if (phase.is === 'joining') this.#members.set(node.host, phase.member)
         base.entered(phase)
       },
     }
@@ -177,4 +192,10 @@ export class InPlaceCluster extends SimCluster {
       node.isUp && node.isReady && node.appliedIndex === this.leader!.loop.committedIndex
     return this.listed.every((node) => isVoter(node) && isCurrent(node))
   }
+}
+
+function removeWal(disk: Disk): void {
+  for (const name of disk.list(PATHS.wal)) disk.unlink(join(PATHS.wal, name))
+  // The simulated database is not on the disk, where a start looks for it.
+  disk.writeFile(PATHS.db, Buffer.from('data'))
 }

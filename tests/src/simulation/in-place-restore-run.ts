@@ -6,13 +6,14 @@ import { etcdserverpb, etcdts, hexId } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc'
 import { HistoryError, type Scope, SeededRandom, SimHost, makeTempDir, trace } from '@etcd-ts/testkit'
 import type { Tamper } from './auto-cluster.ts'
-import { InPlaceCluster } from './in-place-cluster.ts'
+import { InPlaceCluster, type Loss } from './in-place-cluster.ts'
 import type { Node } from './sim-node.ts'
 
 const { Range } = etcdserverpb.KVService
 const { MemberRemove } = etcdserverpb.ClusterService
 const { SetWanted } = etcdts.MembershipService
 const FROM_BACKUP = '--restore-from=backup.db'
+const FROM_MEMBERS = '--restore-from=members'
 const YEAR_MS = 365 * 86_400_000
 const STEP_MS = 250
 /** The operator reads the logs this often. A member that was dialled makes no offer for 10 s. */
@@ -21,13 +22,24 @@ const PATIENCE_MS = 20_000
 const CHANGES_PER_MEMBER = 50
 const CHANGE = /write|sync|rename|unlink|Directory/
 
+const WAIT_FOR: Record<Loss, string> = {
+  WAL: 'cannot take part in the restore',
+  database: 'has later entries',
+}
+
+interface Options {
+  readonly plant?: Tamper
+  /** Makes the first restore a recovery in which the only member with the latest writes has lost this. */
+  readonly loss?: Loss
+}
+
 /** @returns the journal @throws HistoryError */
 export async function simulateInPlaceRestore(
   scope: Scope,
   seed: number,
-  plant?: Tamper,
+  { plant, loss }: Options = {},
 ): Promise<readonly string[]> {
-  const run = new Run(seed, makeTempDir(scope, 'in-place'))
+  const run = new Run(seed, makeTempDir(scope, 'in-place'), loss)
   run.cluster.tamper = plant
   try {
     await run.all()
@@ -49,11 +61,13 @@ class Run {
   #hasLostVolume = false
   /** Stays down for a while after a fault, so that the others decide without it. */
   #late: Node | undefined
+  #loss: Loss | undefined
 
-  constructor(seed: number, directory: string) {
+  constructor(seed: number, directory: string, loss: Loss | undefined) {
+    this.#loss = loss
     this.#random = new SeededRandom(seed)
     this.#hasWrongClocks = this.#random.chance(0.4)
-    const members = this.#random.pick([1, 2, 3, 3, 3, 3, 4])
+    const members = this.#random.pick(loss === undefined ? [1, 2, 3, 3, 3, 3, 4] : [3, 4])
     // The strict check makes each addition wait for 5 s.
     const flags = [`--strict-reconfig-check=${this.#random.chance(0.1)}`]
     this.cluster = new InPlaceCluster(seed, directory, { members, flags, time: this.#time, trace })
@@ -66,14 +80,18 @@ class Run {
     const saved = cluster.writes.map(({ key }) => key)
     await cluster.saveBackup()
     await this.#runUntil(() => false, 750)
-    const absent = cluster.listed.length > 1 && random.chance(0.3) ? await this.#unlist() : undefined
+    const mayUnlist = cluster.listed.length > 1 && this.#loss === undefined
+    const absent = mayUnlist && random.chance(0.3) ? await this.#unlist() : undefined
     for (let round = random.between(1, 2); round > 0; round--) {
       // Only the clock is left then, and it is behind a cluster that has just been restored twice.
       const mayLoseAll =
         !this.#hasWrongClocks &&
         absent === undefined &&
         cluster.writes.at(-1)!.revision <= revisionOfClock(cluster)
-      await this.#restore(mayLoseAll && random.chance(0.3))
+      if (this.#loss === undefined) await this.#restore(mayLoseAll && random.chance(0.3))
+      else await this.#recoverAfter(this.#loss)
+      this.#loss = undefined
+      await this.#injectFaults()
       await this.#finish()
       await this.#compare(saved)
     }
@@ -116,7 +134,7 @@ class Run {
 
   async #restore(losesAll: boolean): Promise<void> {
     const [cluster, random] = [this.cluster, this.#random]
-    const from = random.pick([FROM_BACKUP, FROM_BACKUP, '--restore-from=members'])
+    const from = random.pick([FROM_BACKUP, FROM_BACKUP, FROM_MEMBERS])
     if (losesAll) for (const node of cluster.listed) this.#loseVolume(node)
     this.#hasLostVolume = false
     this.#flags = losesAll ? [FROM_BACKUP] : [from, this.#replacingNewest()]
@@ -125,6 +143,35 @@ class Run {
       this.#restartWith(this.#flags, [node])
       if (isRolling) await this.#runUntil(() => false, STEP_MS)
     }
+  }
+
+  /** The recovery must wait for the operator, who moves the data away. It must then say that writes may be missing. */
+  async #recoverAfter(loss: Loss): Promise<void> {
+    const { cluster } = this
+    await this.#finish()
+    const ahead = cluster.leader!
+    const behind = this.#random.pick(cluster.listed.filter((node) => node !== ahead))
+    this.#late = behind
+    behind.process!.die()
+    const count = cluster.writes.length
+    await this.#runUntil(() => cluster.writes.length > count + 2)
+    this.#late = undefined
+    cluster.losses.set(ahead.host, loss)
+    this.#restartWith([FROM_MEMBERS, this.#replacingNewest()])
+    for (const node of cluster.listed) if (node !== ahead && node !== behind) this.#loseVolume(node)
+    const reason = `${ahead.name} ${WAIT_FOR[loss]}`
+    await this.#runUntil(() => false)
+    if (!cluster.listed.every((node) => cluster.reasons.get(node)?.startsWith(reason)))
+      throw new HistoryError(
+        `not all members wait because ${reason}: ${[...cluster.reasons.values()].join('\n')}`,
+      )
+    this.#loseVolume(ahead)
+    if (!(await this.#runUntil(() => cluster.journal.some((line) => line.includes('cannot vouch')))))
+      throw new HistoryError('the recovery does not say that writes may be missing')
+  }
+
+  async #injectFaults(): Promise<void> {
+    const [cluster, random] = [this.cluster, this.#random]
     for (let fault = random.between(1, 3); fault > 0; fault--) {
       this.#changesUntilFault = random.between(
         1,

@@ -11,6 +11,12 @@ for (const seed of seeds({ ci: 4, local: 2, long: 20 })) {
   })
 }
 
+for (const loss of ['WAL', 'database'] as const)
+  for (const seed of seeds({ ci: 1, local: 1, long: 10 }))
+    void test(`a recovery waits for a member that has lost its ${loss}, and names it, seed ${seed}`, async (t) => {
+      await underSeed(seed, () => simulateInPlaceRestore(t, seed, { loss }))
+    })
+
 void test('the same seed gives the same history of restores', tier('long'), async (t) => {
   assert.deepEqual(await simulateInPlaceRestore(t, firstSeed), await simulateInPlaceRestore(t, firstSeed))
 })
@@ -43,6 +49,14 @@ const timeless: Tamper = ({ clock }, node) => {
   return {}
 }
 
+void test('the simulation finds a recovery that ignores the logs of the members', async (t) => {
+  const plant = edited('x-etcd-ts-restore', /"log":/, '"ignored":')
+  await assert.rejects(
+    simulateInPlaceRestore(t, firstSeed, { plant, loss: 'database' }),
+    /not all members wait/,
+  )
+})
+
 // Each search begins with a seed that has found the fault before.
 for (const [fault, plant, violation, first] of [
   ['a member that forgets that it has given up its cluster', forgetful, /two clusters/, 50],
@@ -62,7 +76,7 @@ for (const [fault, plant, violation, first] of [
 ] as const) {
   void test(`the simulation finds ${fault}`, tier('long'), async (t) => {
     for (let seed = first; seed < first + 300; seed++) {
-      const outcome = await simulateInPlaceRestore(t, seed, plant).then(() => '', String)
+      const outcome = await simulateInPlaceRestore(t, seed, { plant }).then(() => '', String)
       if (violation.test(outcome)) return t.diagnostic(`found by seed ${seed}`)
     }
     assert.fail('no seed has found it')

@@ -37,7 +37,7 @@ import { MembershipClient } from './membership-client.ts'
 import { Newcomer, type Survey } from './newcomer.ts'
 import { isReplaced, openSource, pastOf } from './restore-source.ts'
 import { draftRestore, hasCompleteRestore, hasRestoredFiles, installRestored } from './restored-files.ts'
-import { Restorer } from './restorer.ts'
+import { Restorer, UNUSABLE_DATA_ADVICE } from './restorer.ts'
 import { checkSuccessor } from './successor.ts'
 import {
   forgetFoundingId,
@@ -62,7 +62,14 @@ export async function retire(
   })
   // The files stay in place until a quorum has shown that `etcdutl recover` will not need them.
   const newcomer = new Newcomer(config, await listedMembers(config, ports), ports)
-  await newcomer.until((survey) => removeOldIdentity(newcomer, survey))
+  await newcomer.until((survey) => {
+    // The flags alone may be left over from an earlier restore, with the cluster only down for a while.
+    if (config.restoreFrom === '' || !newcomer.areAllWaiting(survey))
+      return removeOldIdentity(newcomer, survey)
+    throw new Error(
+      `${config.name} cannot take part in the restore: ${messageOf(cause)}; if a volume is not mounted, mount it and restart; otherwise, ${UNUSABLE_DATA_ADVICE}`,
+    )
+  })
   giveUpIdentity(paths, ports.disk)
 }
 

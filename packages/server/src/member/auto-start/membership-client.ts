@@ -11,7 +11,7 @@ const { AuthService, ClusterService } = etcdserverpb
 const TIMEOUT_MS = 5000
 
 export const RECOVER_ADVICE =
-  'if a majority of the members has lost its data, stop all and run "etcdutl recover" (docs/operations/recovery.md), or restart all with --restore-from=members and their cluster-id as --replace-cluster'
+  'if a majority of the members has lost its data, stop all and run "etcdutl recover", with any --wal-dir (docs/operations/recovery.md), or restart all with --restore-from=members and their cluster-id as --replace-cluster'
 const TLS_ADVICE =
   'a TLS handshake failed: for client URLs, check --trusted-ca-file and --client-cert-file (default: --cert-file)'
 

@@ -103,6 +103,11 @@ export class Newcomer {
     return sighting.state === 'waiting' && sighting.process === this.#process
   }
 
+  /** Whether all listed members are up, have no cluster, and have the flags of this one. */
+  areAllWaiting(survey: Survey): boolean {
+    return [...survey.values()].every((each) => each.state === 'waiting' && each.settings === this.settings)
+  }
+
   handlePeerRequest({ headers }: IncomingMessage, response: ServerResponse): true {
     const id = hexId(this.foundingId ?? 0n)
     // A member, which need not be listed, expects an earlier identity at this URL.

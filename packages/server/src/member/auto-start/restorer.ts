@@ -24,6 +24,11 @@ import { giveUpCluster, replacementOf, restoreRevisionOf, saveRestoreRevision } 
 const RETRY_MS = 3000
 const POLL_MS = 100
 
+/** For the data of a member that a restore in place cannot use. */
+export const UNUSABLE_DATA_ADVICE =
+  'to keep its data, stop all members, remove the restore flags, and run "etcdutl recover" on their data directories, with any --wal-dir (docs/operations/recovery.md); ' +
+  'to go on without its data, stop that member, move its data directory and any --wal-dir away, and start it again'
+
 /** What a member tells the others, as JSON. Earlier releases omit `log` and `voterIds`. */
 interface Claim extends Pick<RestoreSource, 'log' | 'voterIds'> {
   /** Not sent: the receiver knows whom it has asked. */
@@ -141,8 +146,7 @@ export class Restorer extends Newcomer {
 
   /** Agrees to the restore that another member has prepared. @throws Error if a recovery would lose writes that a member has */
   async #follow(survey: Survey): Promise<void> {
-    if (![...survey.values()].every((each) => each.state === 'waiting' && each.settings === this.settings))
-      return
+    if (!this.areAllWaiting(survey)) return
     const claims = claimsIn(survey)
     checkLaterEntries(claims)
     // A development build waits for no agreement.
@@ -209,10 +213,13 @@ export class Restorer extends Newcomer {
   }
 }
 
+/** @throws Error if a member makes no claim. It may have the latest writes, so the restore must not pass over it. */
 function claimsIn(survey: Survey): Claim[] {
-  return [...survey].flatMap(([name, each]) =>
-    each.state === 'waiting' ? { ...(JSON.parse(each.restore!) as Claim), name } : [],
-  )
+  return [...survey].flatMap(([name, each]) => {
+    if (each.state !== 'waiting') return []
+    if (each.restore !== undefined) return { ...(JSON.parse(each.restore) as Claim), name }
+    throw new Error(`${name} cannot take part in the restore, and its log says why; ${UNUSABLE_DATA_ADVICE}`)
+  })
 }
 
 /** The alarm stops writes, so a member that has applied it lacks none, even if the corrupt one has a longer log. */
@@ -250,8 +257,7 @@ function checkLaterEntries(claims: readonly Claim[]): void {
   const ahead = best && withoutCorrupt(claims).find(({ log }) => log && compare(log.last, best) > 0)
   if (ahead !== undefined && !hasEveryWrite(claims))
     throw new Error(
-      `${ahead.name} has later entries, which may be acknowledged writes, but no database to apply them to; ` +
-        'stop all members and run "etcdutl recover" on their data directories, or move that one away, with any --wal-dir, to go on without its data',
+      `${ahead.name} has later entries, which may be acknowledged writes, but no database to apply them to; ${UNUSABLE_DATA_ADVICE}`,
     )
 }
 

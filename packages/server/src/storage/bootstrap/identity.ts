@@ -66,7 +66,7 @@ export async function checkIdentity(config: ServerConfig, log: StoredLog, peerHt
   throw new ConfigError(
     `the flags contradict the data directory: it holds member ${hexId(memberId)} of the cluster ${hexId(clusterId)} ` +
       `(${describe(members)}), but this is ${config.name}=${advertised.join()}. If the directory is a copy, make it a cluster ` +
-      'of its own with "etcdutl recover". If it was restored, restore it again with this member\'s --name, --initial-cluster ' +
+      'of its own with "etcdutl recover" and any --wal-dir. If it was restored, restore it again with this member\'s --name, --initial-cluster ' +
       'and --initial-advertise-peer-urls. If the member has moved, start it with --initial-cluster-state=existing, and run ' +
       '"etcdctl member update"',
   )

@@ -60,7 +60,7 @@ const steps = {
 export type StartStep = keyof typeof steps
 
 const CORRUPTION_ADVICE =
-  'keep a copy of the directory; replace the member if the cluster has a quorum, otherwise run "etcdutl recover" on it'
+  'keep a copy of the directory; replace the member if the cluster has a quorum, otherwise run "etcdutl recover" on it, with any --wal-dir'
 
 const systemAdvice: Readonly<Record<string, string>> = {
   EADDRINUSE: 'stop the process that uses this address, or choose another one in the --listen-*-urls flags',
