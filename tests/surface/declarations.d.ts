@@ -1072,6 +1072,8 @@ interface ReportResponseInit {
   prefixQuotas?: readonly PrefixQuotaInit[] | undefined;
   prefixRules?: readonly Uint8Array[] | undefined;
   leaderRanks?: readonly number[] | undefined;
+  sites?: readonly string[] | undefined;
+  foreignPeers?: readonly ForeignPeerInit[] | undefined;
 }
 interface ReportResponse {
   header: ResponseHeader | undefined;
@@ -1107,8 +1109,19 @@ interface ReportResponse {
   prefixQuotas?: PrefixQuota[];
   prefixRules?: Uint8Array[];
   leaderRanks?: number[];
+  sites?: string[];
+  foreignPeers?: ForeignPeer[];
 }
 declare const ReportResponse: Codec$1<ReportResponse, ReportResponseInit>;
+interface ForeignPeerInit {
+  url?: string | undefined;
+  clusterId?: bigint | undefined;
+}
+interface ForeignPeer {
+  url: string;
+  clusterId: bigint;
+}
+declare const ForeignPeer: Codec$1<ForeignPeer, ForeignPeerInit>;
 interface ReportedDiskInit {
   path?: string | undefined;
   freeBytes?: number | undefined;
@@ -1977,6 +1990,7 @@ interface ExaminedMember {
   readonly clientUrls: readonly string[];
   readonly isLearner: boolean;
   readonly leaderRank?: number;
+  readonly site?: string;
   readonly endpoint: string | undefined;
   readonly phase?: string;
   readonly facts: MemberFacts | undefined;
@@ -2014,6 +2028,14 @@ type Problem = {
 } | {
   readonly kind: "unreachable";
   readonly spare: number | undefined;
+  readonly replaceFirst?: readonly ExaminedMember[];
+} | {
+  readonly kind: "otherCluster";
+  readonly clusterId: bigint;
+  readonly others: readonly {
+    readonly id: bigint;
+    readonly urls: readonly string[];
+  }[];
 } | {
   readonly kind: "partitioned";
 } | {
@@ -2079,6 +2101,9 @@ type Problem = {
 } | {
   readonly kind: "evenVoters";
   readonly voters: number;
+} | {
+  readonly kind: "siteMajority";
+  readonly site: string;
 } | {
   readonly kind: "openV2";
 } | {
@@ -2680,6 +2705,7 @@ interface ValueOfKind {
   origins: readonly string[];
   strings: readonly string[];
   set: readonly string[];
+  names: readonly string[];
   choice: string;
   gates: FeatureGates;
 }
@@ -2712,9 +2738,9 @@ declare const optionTable: readonly (((FlagDefinition<"force-new-cluster", "bool
   readonly group: HelpGroup;
 }) | ((FlagDefinition<"bootstrap-defrag-threshold-megabytes", "uint"> | FlagDefinition<"compact-hash-check-time", "duration"> | FlagDefinition<"compaction-batch-limit", "int"> | FlagDefinition<"compaction-sleep-interval", "duration"> | FlagDefinition<"corrupt-check-time", "duration"> | FlagDefinition<"downgrade-check-time", "duration"> | FlagDefinition<"enable-console", "bool"> | FlagDefinition<"enable-grpc-gateway", "bool"> | FlagDefinition<"feature-gates", "gates"> | FlagDefinition<"memory-mlock", "bool"> | FlagDefinition<"scrub-interval", "duration"> | FlagDefinition<"tls-processes", "uint"> | FlagDefinition<"warning-apply-duration", "duration"> | FlagDefinition<"warning-unary-request-duration", "duration"> | FlagDefinition<"watch-progress-notify-interval", "duration">) & {
   readonly group: HelpGroup;
-}) | ((FlagDefinition<"advertise-client-urls", "urls"> | FlagDefinition<"auto-compaction-mode", "string"> | FlagDefinition<"auto-compaction-retention", "string"> | FlagDefinition<"become-voter", "bool"> | FlagDefinition<"cluster-version-max", "string"> | FlagDefinition<"discovery", "string"> | FlagDefinition<"discovery-fallback", "choice"> | FlagDefinition<"discovery-proxy", "string"> | FlagDefinition<"discovery-srv", "string"> | FlagDefinition<"discovery-srv-name", "string"> | FlagDefinition<"enable-v2", "bool"> | FlagDefinition<"experimental-enable-v2v3", "string"> | FlagDefinition<"initial-advertise-peer-urls", "urls"> | FlagDefinition<"initial-cluster", "string"> | FlagDefinition<"initial-cluster-state", "choice"> | FlagDefinition<"initial-cluster-token", "string"> | FlagDefinition<"join-password", "string"> | FlagDefinition<"join-user", "string"> | FlagDefinition<"leader-rank", "uint32"> | FlagDefinition<"max-learners", "int"> | FlagDefinition<"pre-vote", "bool"> | FlagDefinition<"replace-cluster", "string"> | FlagDefinition<"restore-from", "string"> | FlagDefinition<"strict-reconfig-check", "bool"> | FlagDefinition<"v2-deprecation", "choice">) & {
+}) | ((FlagDefinition<"advertise-client-urls", "urls"> | FlagDefinition<"auto-compaction-mode", "string"> | FlagDefinition<"auto-compaction-retention", "string"> | FlagDefinition<"become-voter", "bool"> | FlagDefinition<"cluster-version-max", "string"> | FlagDefinition<"discovery", "string"> | FlagDefinition<"discovery-fallback", "choice"> | FlagDefinition<"discovery-proxy", "string"> | FlagDefinition<"discovery-srv", "string"> | FlagDefinition<"discovery-srv-name", "string"> | FlagDefinition<"enable-v2", "bool"> | FlagDefinition<"experimental-enable-v2v3", "string"> | FlagDefinition<"initial-advertise-peer-urls", "urls"> | FlagDefinition<"initial-cluster", "string"> | FlagDefinition<"initial-cluster-state", "choice"> | FlagDefinition<"initial-cluster-token", "string"> | FlagDefinition<"join-password", "string"> | FlagDefinition<"join-user", "string"> | FlagDefinition<"leader-rank", "uint32"> | FlagDefinition<"max-learners", "int"> | FlagDefinition<"pre-vote", "bool"> | FlagDefinition<"replace-cluster", "string"> | FlagDefinition<"restore-from", "string"> | FlagDefinition<"site", "string"> | FlagDefinition<"strict-reconfig-check", "bool"> | FlagDefinition<"v2-deprecation", "choice">) & {
   readonly group: HelpGroup;
-}) | ((FlagDefinition<"auto-tls", "bool"> | FlagDefinition<"cert-file", "string"> | FlagDefinition<"cipher-suites", "strings"> | FlagDefinition<"client-cert-allowed-hostname", "set"> | FlagDefinition<"client-cert-auth", "bool"> | FlagDefinition<"client-cert-file", "string"> | FlagDefinition<"client-crl-file", "string"> | FlagDefinition<"client-key-file", "string"> | FlagDefinition<"cors", "origins"> | FlagDefinition<"host-whitelist", "set"> | FlagDefinition<"key-file", "string"> | FlagDefinition<"peer-auto-tls", "bool"> | FlagDefinition<"peer-cert-allowed-cn", "set"> | FlagDefinition<"peer-cert-allowed-hostname", "set"> | FlagDefinition<"peer-cert-file", "string"> | FlagDefinition<"peer-client-cert-auth", "bool"> | FlagDefinition<"peer-client-cert-file", "string"> | FlagDefinition<"peer-client-key-file", "string"> | FlagDefinition<"peer-crl-file", "string"> | FlagDefinition<"peer-key-file", "string"> | FlagDefinition<"peer-skip-client-san-verification", "bool"> | FlagDefinition<"peer-trusted-ca-file", "string"> | FlagDefinition<"self-signed-cert-validity", "uint"> | FlagDefinition<"tls-max-version", "string"> | FlagDefinition<"tls-min-version", "string"> | FlagDefinition<"trusted-ca-file", "string">) & {
+}) | ((FlagDefinition<"auto-tls", "bool"> | FlagDefinition<"cert-file", "string"> | FlagDefinition<"cipher-suites", "strings"> | FlagDefinition<"client-cert-allowed-cn", "names"> | FlagDefinition<"client-cert-allowed-hostname", "names"> | FlagDefinition<"client-cert-auth", "bool"> | FlagDefinition<"client-cert-file", "string"> | FlagDefinition<"client-crl-file", "string"> | FlagDefinition<"client-key-file", "string"> | FlagDefinition<"cors", "origins"> | FlagDefinition<"host-whitelist", "set"> | FlagDefinition<"key-file", "string"> | FlagDefinition<"peer-auto-tls", "bool"> | FlagDefinition<"peer-cert-allowed-cn", "names"> | FlagDefinition<"peer-cert-allowed-hostname", "names"> | FlagDefinition<"peer-cert-file", "string"> | FlagDefinition<"peer-client-cert-auth", "bool"> | FlagDefinition<"peer-client-cert-file", "string"> | FlagDefinition<"peer-client-key-file", "string"> | FlagDefinition<"peer-crl-file", "string"> | FlagDefinition<"peer-key-file", "string"> | FlagDefinition<"peer-skip-client-san-verification", "bool"> | FlagDefinition<"peer-trusted-ca-file", "string"> | FlagDefinition<"self-signed-cert-validity", "uint"> | FlagDefinition<"tls-max-version", "string"> | FlagDefinition<"tls-min-version", "string"> | FlagDefinition<"trusted-ca-file", "string">) & {
   readonly group: HelpGroup;
 }) | ((FlagDefinition<"auto-defrag", "bool"> | FlagDefinition<"auto-disarm-nospace", "bool"> | FlagDefinition<"auto-repair", "bool"> | FlagDefinition<"auto-step-aside", "bool"> | FlagDefinition<"backend-batch-interval", "duration"> | FlagDefinition<"backend-batch-limit", "int"> | FlagDefinition<"backend-bbolt-freelist-type", "string"> | FlagDefinition<"data-dir", "string"> | FlagDefinition<"disk-reserve-bytes", "int64"> | FlagDefinition<"election-timeout", "uint"> | FlagDefinition<"grpc-keepalive-interval", "duration"> | FlagDefinition<"grpc-keepalive-min-time", "duration"> | FlagDefinition<"grpc-keepalive-timeout", "duration"> | FlagDefinition<"heartbeat-interval", "uint"> | FlagDefinition<"initial-election-tick-advance", "bool"> | FlagDefinition<"listen-client-http-urls", "urls"> | FlagDefinition<"listen-client-urls", "urls"> | FlagDefinition<"listen-peer-urls", "urls"> | FlagDefinition<"max-client-memory-bytes", "uint64"> | FlagDefinition<"max-concurrent-streams", "uint32"> | FlagDefinition<"max-request-bytes", "uint"> | FlagDefinition<"max-snapshots", "uint"> | FlagDefinition<"max-txn-ops", "uint"> | FlagDefinition<"max-unread-response-bytes", "uint64"> | FlagDefinition<"max-wals", "uint"> | FlagDefinition<"name", "string"> | FlagDefinition<"quota-backend-bytes", "int64"> | FlagDefinition<"quota-prefix-bytes", "strings"> | FlagDefinition<"quota-warnings", "bool"> | FlagDefinition<"raft-read-timeout", "duration"> | FlagDefinition<"raft-write-timeout", "duration"> | FlagDefinition<"snapshot-catchup-entries", "uint64"> | FlagDefinition<"snapshot-count", "uint64"> | FlagDefinition<"socket-reuse-address", "bool"> | FlagDefinition<"socket-reuse-port", "bool"> | FlagDefinition<"wal-dir", "string">) & {
   readonly group: HelpGroup;
@@ -2734,6 +2760,7 @@ interface OptionOfKind {
   origins: readonly string[];
   strings: readonly string[];
   set: readonly string[];
+  names: readonly string[];
   choice: string;
   gates: FeatureGates;
 }

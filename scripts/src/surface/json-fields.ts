@@ -53,7 +53,7 @@ export async function jsonFields(scope: Scope): Promise<Group[]> {
   const cwd = makeTempDir(scope)
   const server = await ServerProcess.start(scope, {
     dataDir: join(cwd, 'member'),
-    flags: [`--audit-file=${join(cwd, 'audit.log')}`],
+    flags: [`--audit-file=${join(cwd, 'audit.log')}`, '--site=a'],
   })
   const request = async (path: string, init?: RequestInit) =>
     (await fetch(server.clientUrl + path, init)).text()

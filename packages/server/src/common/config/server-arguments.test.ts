@@ -521,6 +521,11 @@ for (const { args = [], env, file, error } of [
     error: '--cluster-version-max "3.4.0" must be a version such as "3.4"',
   },
   {
+    name: 'a site that no HTTP header can carry',
+    args: ['--site=a\nb'],
+    error: '--site "a\\nb" must be up to 63 letters, digits, "-", "_" or "."',
+  },
+  {
     args: ['--tls-min-version', 'TLS1.3', '--tls-max-version', 'TLS1.2'],
     error: 'min version (TLS1.3) is greater than max version (TLS1.2)',
   },
