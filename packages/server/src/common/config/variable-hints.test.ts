@@ -15,8 +15,7 @@ const ofScripts =
   names(`SNAPSHOTS_DIR SNAPSHOT_HISTORY_LIMIT INIT_SNAPSHOTS_DIR CLUSTER_DOMAIN START_FROM_SNAPSHOT
   DISASTER_RECOVERY ON_K8S INIT_SNAPSHOT_FILENAME PREUPGRADE_START_DELAY DISABLE_STORE_MEMBER_ID DISABLE_PRESTOP
   EXTRA_AUTH_FLAGS`)
-const internal =
-  names(`BASE_DIR VOLUME_DIR BIN_DIR CONF_DIR DEFAULT_CONF_DIR TMP_DIR CONF_FILE NEW_MEMBERS_ENV_FILE
+const internal = names(`BASE_DIR VOLUME_DIR BIN_DIR CONF_DIR DEFAULT_CONF_DIR TMP_DIR NEW_MEMBERS_ENV_FILE
   DAEMON_USER DAEMON_GROUP ACTIVE_ENDPOINTS PID_FILE`)
 
 function hintOf(variable: string, value = 'x'): unknown {
@@ -42,7 +41,14 @@ void test("root's password leads to require-auth", () => {
 
 void test('a variable that names a file with the value is not just renamed', () => {
   for (const variable of ofEtcd)
-    assert.equal(hintOf(`${variable}_FILE`), `set ${variable} to the content of that file`)
+    assert.equal(
+      hintOf(`${variable}_FILE`),
+      `set ${variable} to the value of its flag; no variable is read from a file`,
+    )
+})
+
+void test("the image's configuration file leads to ours", () => {
+  assert.equal(hintOf('ETCD_CONF_FILE'), 'ETCD_CONFIG_FILE')
 })
 
 void test('ETCD_CFG_ variables lead to the same setting', () => {

@@ -1,7 +1,7 @@
 import { nearestName, type Note } from './diagnostics.ts'
 
 /** The paths of Bitnami's image, which only its scripts use. They resemble variables that would move a member's files. */
-const IMAGE_PATH = /^ETCD_(?:(?:BASE|BIN|CONF|TMP)_DIR|(?:CONF|PID)_FILE)$/
+const IMAGE_PATH = /^ETCD_(?:(?:BASE|BIN|CONF|TMP)_DIR|PID_FILE)$/
 
 /**
  * The log fields that say what to set instead of an unrecognized variable. For those of Bitnami's image, the nearest
@@ -16,7 +16,8 @@ export function hintFor(variable: string, known: readonly string[]): Note['field
       advice:
         "to enable authentication, set ETCD_REQUIRE_AUTH=true, and ETCD_JOIN_PASSWORD to root's password",
     }
-  if (known.includes(stem)) return { advice: `set ${stem} to the content of that file` }
+  if (known.includes(stem))
+    return { advice: `set ${stem} to the value of its flag; no variable is read from a file` }
   // The image writes these into a configuration file, in which CLIENT_ selects the section of the client TLS settings.
   const meant = variable.startsWith('CFG_', 'ETCD_'.length)
     ? ['CFG_CLIENT_', 'CFG_'].map((part) => variable.replace(part, '')).find((name) => known.includes(name))
