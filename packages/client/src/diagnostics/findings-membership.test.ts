@@ -53,6 +53,14 @@ function majorityIn(members: readonly ExaminedMember[], isAloneToo = false): str
   })
 }
 
+/** The site whose running voters are a quorum. */
+function quorumIn(members: readonly ExaminedMember[]): string | undefined {
+  const voters = members.filter(({ isLearner }) => !isLearner)
+  return ['A', 'B', 'C'].find(
+    (name) => voters.filter(({ site, facts }) => site === name && facts).length > voters.length / 2,
+  )
+}
+
 function* layouts(): Generator<Layout> {
   const upToThree = (site: string): string[] =>
     [0, 1, 2, 3].flatMap((up) =>
@@ -82,7 +90,13 @@ void test('no selection of the offered commands gives a site a majority', () => 
     for (const outcome of outcomes) {
       const isKept = (isAloneToo: boolean): boolean =>
         [undefined, majorityIn(members, isAloneToo)].includes(majorityIn(outcome, isAloneToo))
-      if (!isKept(true) || !isKept(false))
+      // A majority that includes a dead voter is no quorum yet, and must not become one through a removal elsewhere.
+      const site = quorumIn(outcome)
+      const isGained =
+        site !== undefined &&
+        site !== quorumIn(members) &&
+        members.some((each) => !each.isLearner && each.site !== site && !outcome.includes(each))
+      if (!isKept(true) || !isKept(false) || isGained)
         assert.fail(`${JSON.stringify(layout)}: ${changes.map(({ args }) => args.join(' ')).join()}`)
     }
   }
@@ -112,6 +126,15 @@ void test('a lost voter can always be removed, or replaced first', () => {
 const CASES: readonly (readonly [name: string, Layout, expected: string])[] = [
   ['2+2 is healthy', { voters: 'AABB' }, ''],
   ['2+2 keeps a learner at one of its sites', { voters: 'AABB', learners: 'A' }, ''],
+  ['2+2 gets its tie-breaker', { voters: 'AABB', learners: 'C' }, 'evenVoters promote 5'],
+  ['1+1 is healthy', { voters: 'AB', configured: 2 }, ''],
+  ['1+1+1 without its third is not', { voters: 'AB', configured: 3 }, 'evenVoters'],
+  ['2+2+1 without its third is not', { voters: 'AABB', configured: 5 }, 'evenVoters'],
+  [
+    'a second failure during a replacement gives no site a quorum',
+    { voters: 'aAbBA' },
+    'unreachable remove 1',
+  ],
   ['2+1 is reported', { voters: 'AAB' }, 'siteMajority'],
   ['2+1 gets its learner at the smaller site', { voters: 'AAB', learners: 'AB' }, 'siteMajority promote 5'],
   ['a learner without a site may be at the larger one', { voters: 'AAB', learners: '?' }, 'siteMajority'],

@@ -50,12 +50,13 @@ export function siteMajority(view: ClusterView): Finding[] {
 export function evenVoters(view: ClusterView): Finding[] {
   const voters = view.voters.length
   if (!view.facts.isListed || voters % 2 === 1) return []
-  // Two sites are meant to have equal numbers, and `siteMajority` reports any other split.
-  if (sitesOf(view.voters).length === 2 || siteMajority(view).length > 0) return []
   const remedies = promotions(view).slice(0, 1)
+  // Two sites are meant to have equal numbers, unless the voter of a third is missing.
+  const isComplete = remedies.length === 0 && view.responding.some((member) => configuredBy(member) <= voters)
+  if ((sitesOf(view.voters).length === 2 && isComplete) || siteMajority(view).length > 0) return []
   const follower = view.working
     .slice(1)
-    .findLast((member) => !member.isLearner && !majorityAfter(view.voters, [member]))
+    .findLast((member) => !member.isLearner && !majorityAfter(view.voters, [member], view.down))
   // Two members at least keep two copies of the data.
   if (
     remedies.length === 0 &&
@@ -94,6 +95,6 @@ function safeChanges({ voters, down, working }: ClusterView): ExaminedMember[] {
   const lost = down.filter(({ isLearner, phase }) => !isLearner && phase === undefined)
   const safe: ExaminedMember[] = []
   for (const member of [...lost, ...working.filter(({ isLearner }) => isLearner)])
-    if (!majorityAfter(voters, [...safe, member])) safe.push(member)
+    if (!majorityAfter(voters, [...safe, member], down)) safe.push(member)
   return safe
 }

@@ -21,6 +21,8 @@ export const tones = {
 const BEHIND_MIN = 1000
 
 export function MemberList({ members }: { readonly members: readonly MemberView[] }): VNode {
+  // The costs hold only while all voters are running.
+  const sites = members.some(({ isLearner, state }) => !isLearner && state === 'down') ? [] : sitesOf(members)
   return (
     <section class="panel" aria-labelledby="members">
       <header>
@@ -49,7 +51,7 @@ export function MemberList({ members }: { readonly members: readonly MemberView[
           ),
         )}
       </ul>
-      {sitesOf(members).map(({ name, cost }) => (
+      {sites.map(({ name, cost }) => (
         <p key={name} class="aside">
           {words.siteCosts[cost](name)}
         </p>

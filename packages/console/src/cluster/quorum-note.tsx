@@ -13,16 +13,17 @@ interface QuorumNoteProps {
 export function QuorumNote({ members, change }: QuorumNoteProps): VNode {
   const voters = members.filter(({ isLearner }) => !isLearner).length
   const after = quorumAfter(members, change)
-  const sites = sitesOf(members)
-  const majority = majoritySiteAfter(members, change)
-  const lost = sites.find(({ name }) => name === majority)?.voters.find(({ state }) => state === 'down')
+  const site = majoritySiteAfter(members, change)
+  const isThere = 'promotes' in change && change.promotes.site === site
+  const lost = members.find(
+    (each) => isThere && each.site === site && !each.isLearner && each.state === 'down',
+  )
+  const mayBeHalves = sitesOf(members).length === 0 && voters % 2 === 0
   return (
     <>
       <p>{words.quorum(after)}</p>
-      {majority !== undefined && (
-        <p>{words.majoritySite(majority, 'promotes' in change ? lost?.label : undefined)}</p>
-      )}
-      {sites.length === 0 && voters % 2 === 0 && after.voters !== voters && <p>{words.unequalSites}</p>}
+      {site !== undefined && <p>{words.majoritySite(site, lost?.label)}</p>}
+      {mayBeHalves && after.voters !== voters && <p>{words.unequalSites}</p>}
     </>
   )
 }

@@ -38,10 +38,15 @@ export function quorumAfter(
 }
 
 /** The site that would be a quorum by itself after a change, by the rule of `etcdctl doctor`. */
-export function majoritySiteAfter(members: readonly Placed[], change: MemberChange): string | undefined {
-  if ('promotes' in change) return majorityAfter(members, [change.promotes])
+export function majoritySiteAfter(members: readonly MemberView[], change: MemberChange): string | undefined {
+  const down = members.filter(({ state }) => state === 'down')
+  if ('promotes' in change) return majorityAfter(members, [change.promotes], down)
   if ('removes' in change)
-    return change.removes.isLearner ? undefined : majorityAfter(members, [change.removes])
+    return majorityAfter(
+      members,
+      [change.removes].filter(({ isLearner }) => !isLearner),
+      down,
+    )
   if (change.adds === 'learner') return undefined
-  return majorityAfter(members, [{ isLearner: true, ...(change.site && { site: change.site }) }])
+  return majorityAfter(members, [{ isLearner: true, ...(change.site && { site: change.site }) }], down)
 }
