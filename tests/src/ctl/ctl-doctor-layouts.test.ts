@@ -118,9 +118,22 @@ void suite('etcdctl doctor', { concurrency: 2 }, () => {
     { skip: skipWithoutOracle },
     async (t) => {
       const { m1, m2, aloneId, othersId } = await splitCluster(t, oracle)
-      const [finding] = (await operatorAt(m1, m2).doctor(...PATIENT)).findings
-      const ids = [finding!['clusterId'], ...(finding!['others'] as { id: string }[]).map(({ id }) => id)]
-      assert.deepEqual(new Set(ids), new Set([aloneId, othersId]))
+      // Which cluster responds first, and which one lists the members, varies between runs.
+      for (const order of [
+        [m1, m2],
+        [m2, m1],
+        [m1, m2],
+        [m2, m1],
+      ]) {
+        const { findings } = await operatorAt(...order).doctor(...PATIENT)
+        assert.deepEqual(
+          findings.map(({ kind }) => kind),
+          ['otherCluster'],
+        )
+        const { clusterId, others } = findings[0]!
+        const ids = [clusterId, ...(others as { id: string }[]).map(({ id }) => id)]
+        assert.deepEqual(new Set(ids), new Set([aloneId, othersId]))
+      }
     },
   )
 

@@ -9,6 +9,9 @@ export interface RespondingMember extends ExaminedMember {
 
 export type LeaseCounts = Pick<etcdts.ReportResponse, 'leases' | 'leasesWithoutKeys'>
 
+/** An endpoint at which a member of another cluster has responded. */
+export type ForeignEndpoint = etcdts.ForeignPeer & { readonly memberId: bigint }
+
 export interface Difference {
   readonly members: readonly [ExaminedMember, ExaminedMember]
   readonly evidence: 'revision' | 'hash'
@@ -27,8 +30,7 @@ export interface Comparison {
 /** What takes further requests to find out. Without it, findings rest on estimates and name no clients. */
 export interface Details {
   readonly comparison?: Comparison
-  /** The endpoints at which a member of another cluster has responded. */
-  readonly foreignEndpoints?: readonly etcdts.ForeignPeer[]
+  readonly foreignEndpoints?: readonly ForeignEndpoint[]
   /** Stands in for the figures of a report. */
   readonly leases?: LeaseCounts | undefined
   /** How many revisions a compaction can keep and still free enough. */

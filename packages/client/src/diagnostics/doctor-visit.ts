@@ -114,10 +114,21 @@ export async function isV2Open(visitor: Visitor, endpoint: string): Promise<bool
   return /user name is empty|CommonName/.test(v3?.text ?? '') ? true : undefined
 }
 
-/** The member list as one of the client's endpoints knows it, which needs no quorum. */
-export function listMembers({ client, timeoutMs }: Visitor): Promise<etcdserverpb.Member[] | Error> {
-  return client.cluster.memberList({}, { timeoutMs }).then(
-    ({ members }) => members,
-    (error: Error) => error,
-  )
+/** The member list of the cluster at `endpoint`, which needs no quorum. That endpoint is only the fallback, since a learner rejects the call. */
+export function listMembers(
+  { client, timeoutMs }: Visitor,
+  endpoint: string,
+  { clusterId }: MemberFacts,
+): Promise<etcdserverpb.Member[] | Error> {
+  return client.cluster
+    .memberList({}, { timeoutMs })
+    .then((list) =>
+      clusterId === undefined || list.header?.clusterId === clusterId
+        ? list
+        : client.diagnostics.members(endpoint, { timeoutMs }),
+    )
+    .then(
+      ({ members }) => members,
+      (error: Error) => error,
+    )
 }

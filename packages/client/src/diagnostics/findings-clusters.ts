@@ -17,6 +17,11 @@ export function otherCluster({ facts, responding, down, details }: ClusterView):
     id,
     urls: [...new Set(foreign.filter((each) => each.clusterId === id).map(({ url }) => url))].sort(),
   }))
-  const members = down.filter((member) => foreign.some(({ url }) => isAt(member, url)))
+  // A host that was started with the same peer URLs and token has the same member ID in both. A client URL may only have been reused.
+  const members = down.filter(
+    ({ id, peerUrls }) =>
+      foreign.some(({ url }) => peerUrls.includes(url)) ||
+      details.foreignEndpoints?.some(({ memberId }) => memberId === id),
+  )
   return [{ kind: 'otherCluster', severity: 'critical', members, remedies: [], clusterId, others }]
 }

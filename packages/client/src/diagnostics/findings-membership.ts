@@ -3,11 +3,11 @@ import type { ClusterView, RespondingMember } from './cluster-view.ts'
 import type { ExaminedMember, Finding, Remedy } from './finding-types.ts'
 import { majorityAfter, sitesOf } from './sites.ts'
 
-/** @param explained members that another finding accounts for, and that are not to be called unreachable */
-export function absentMembers(view: ClusterView, explained: readonly ExaminedMember[]): Finding[] {
+/** @param split the finding of another cluster. Its members are running, and any other may belong to it, so none is to be removed. */
+export function absentMembers(view: ClusterView, split: Finding | undefined): Finding[] {
   const { responding, working, down, facts } = view
   if (responding.length === 0) return []
-  const members = down.filter((member) => !explained.includes(member))
+  const members = down.filter((member) => !split?.members.includes(member))
   if (working.length === 0) {
     const quorum = facts.isListed ? view.quorum : undefined
     return [{ kind: 'noLeader', severity: 'critical', members, remedies: [], quorum }]
@@ -16,7 +16,7 @@ export function absentMembers(view: ClusterView, explained: readonly ExaminedMem
   const cutOff = responding.filter((member) => !working.includes(member))
   if (members.length > 0) {
     const spare = facts.isListed ? Math.max(0, view.spareVoters([...down, ...cutOff])) : undefined
-    const lost = facts.isListed ? members.filter(({ phase }) => phase === undefined) : []
+    const lost = facts.isListed && !split ? members.filter(({ phase }) => phase === undefined) : []
     const safe = safeChanges(view)
     const replaceFirst = lost.filter((member) => !member.isLearner && !safe.includes(member))
     findings.push({

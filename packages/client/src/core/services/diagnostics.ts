@@ -1,4 +1,4 @@
-import { etcdts } from '@etcd-ts/api'
+import { etcdserverpb, etcdts } from '@etcd-ts/api'
 import type { CallOptions, Caller } from '../caller.ts'
 import type { CallerAt } from './maintenance.ts'
 
@@ -37,6 +37,11 @@ export class DiagnosticsClient {
   /** Returns a member's time series of the last hour. */
   history(endpoint: string, options?: CallOptions): Promise<etcdts.HistoryResponse> {
     return this.#at(endpoint).call(DiagnosticsService.History, {}, 'repeatable', options)
+  }
+
+  /** @internal The member list as one endpoint knows it. */
+  members(endpoint: string, options?: CallOptions): Promise<etcdserverpb.MemberListResponse> {
+    return this.#at(endpoint).call(etcdserverpb.ClusterService.MemberList, {}, 'repeatable', options)
   }
 
   /** Returns the facts from which a member's problems are derived. */

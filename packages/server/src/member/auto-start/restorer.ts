@@ -26,7 +26,7 @@ const POLL_MS = 100
 
 /** For the data of a member that a restore in place cannot use. */
 export const UNUSABLE_DATA_ADVICE =
-  'to keep its data, stop all members, remove the restore flags, and run "etcdutl recover" on their data directories, with any --wal-dir (docs/operations/recovery.md); ' +
+  'to keep its data, stop all members, remove the restore flags, and run "etcdutl recover" on their data directories, with any --wal-dir (docs/operations/recovery.md, or helm.md for the chart); ' +
   'to go on without its data, stop that member, move its data directory and any --wal-dir away, and start it again'
 
 /** What a member tells the others, as JSON. Earlier releases omit `log` and `voterIds`. */
