@@ -15,6 +15,12 @@ class Limited extends WebSocket {
   }
 }
 
+class Tiny extends WebSocket {
+  constructor(url: string, protocols: string[]) {
+    super(url, protocols, { maxPayload: 100_000 })
+  }
+}
+
 /** Like Node's WebSocket, whose error event has no message. */
 class Silent extends Limited {
   override emit(name: string, ...values: unknown[]): boolean {
@@ -48,17 +54,22 @@ test('a replay above the message limit of a WebSocket', { timeout: 120_000 }, as
     assert.equal(count, REVISIONS)
   })
 
-  await t.test('fails a watcher without fragments', async () => {
-    await assert.rejects(client.watch(replay).next(), TOO_LARGE)
-    await assert.rejects(connect(Emptying).client.watch(replay).next(), TOO_LARGE)
-  })
+  for (const [socketClass, expected] of [
+    [WebSocket, 0],
+    [Limited, 1],
+    [Emptying, 1],
+    [Silent, 2],
+  ] as const)
+    await t.test(`reaches a watcher on ${socketClass.name} after ${expected} losses`, async () => {
+      let losses = 0
+      const { value } = await connect(socketClass)
+        .client.watch(replay, { onInterrupted: () => losses++ })
+        .next()
+      assert.deepEqual([value?.events.length, losses], [REVISIONS, expected])
+    })
 
-  await t.test('is resumed in fragments if it looks like a lost connection', async () => {
-    let losses = 0
-    const { value } = await connect(Silent)
-      .client.watch(replay, { onInterrupted: () => losses++ })
-      .next()
-    assert.deepEqual([value?.events.length, losses], [REVISIONS, 1])
+  await t.test('fails a watcher if a fragment is too large as well', async () => {
+    await assert.rejects(connect(Tiny).client.watch(replay).next(), TOO_LARGE)
   })
 
   await t.test('a request that the member closes with 1009 fails too', async () => {

@@ -32,10 +32,7 @@ export interface TransportClientOptions extends Omit<CallerOptions, 'tokens'> {
   readonly authTimeoutMs?: number
   /** How many unread bytes a watcher buffers before it applies backpressure to its stream. Default: 1 MiB. */
   readonly watchBufferBytes?: number
-  /**
-   * @internal Whether the runtime limits the size of a message, so that replays need fragments. Others go without, because etcd
-   * takes quadratic time to split a response.
-   */
+  /** @internal Whether the runtime may limit the size of a message, so that a large replay needs fragments. */
   readonly limitsMessages?: boolean
   /** @deprecated Use `random`. */
   readonly chance?: Random

@@ -56,7 +56,7 @@ async function* changesFrom(
   { from, end }: { readonly from: number; readonly end: number },
 ): AsyncGenerator<mvccpb.Event, void, undefined> {
   if (from > end) return
-  const watcher = client.watch({ ...range, startRevision: BigInt(from) }, { ownStream: true, isReplay: true })
+  const watcher = client.watch({ ...range, startRevision: BigInt(from) }, { ownStream: true })
   const over = new AbortController()
   void pollProgress(client, range, watcher, over.signal)
   let responses = 0

@@ -40,7 +40,7 @@ export async function* observeLeaders(
   let shown: mvccpb.KeyValue | undefined
   for (;;) {
     const read = await range(ownerRange(name))
-    const watchOptions = { ...options, requireLeader: true, timeline: client.timeline, isReplay: true }
+    const watchOptions = { ...options, requireLeader: true, timeline: client.timeline }
     const found = read.kvs.length > 0 ? read : await firstCandidate(client, name, read, watchOptions)
     const leader = found?.kvs[0]
     if (found === undefined || leader === undefined) continue

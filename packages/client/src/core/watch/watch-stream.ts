@@ -85,6 +85,8 @@ export class WatchStream implements WatcherOwner {
   #progressWanted = false
   /** The number of streams that have broken since the last response. */
   #failures = 0
+  /** Whether a message has exceeded the transport's limit. */
+  #wasOversized = false
   /** The timeline's revision when the stream was opened; undefined once the member has been compared with it. */
   #seen: number | undefined
   #probe: Probe | undefined
@@ -202,6 +204,11 @@ export class WatchStream implements WatcherOwner {
       // Cancelled comes from a member that is shutting down, or from `#retryRejected`.
       return error.code !== Code.Unavailable && error.code !== Code.Cancelled
     }
+    if (this.#options.limitsMessages && error.message.includes('larger than max')) {
+      const hadFragments = this.#wasOversized
+      this.#wasOversized = true
+      return hadFragments
+    }
     return !(error instanceof RpcError) || (error.code !== Code.Unavailable && error.code !== Code.Internal)
   }
 
@@ -214,8 +221,10 @@ export class WatchStream implements WatcherOwner {
       this.#creating.push(watcher)
       const choosesId = !this.#isOrdered && this.#queue.size > 0
       let value = choosesId ? { ...watcher.createRequest, watchId: CHOSEN_ID } : watcher.createRequest
-      // Node's WebSocket reports an oversized message like a lost connection, so without fragments a watcher would resume for ever.
-      if (this.#options.limitsMessages && watcher.isReplay) value = { ...value, fragment: true }
+      // etcd takes quadratic time to split a response, so fragments wait for evidence. Node's WebSocket reports an oversized
+      // message like a lost connection, of which one is ordinary.
+      if (this.#options.limitsMessages && (this.#wasOversized || watcher.attempts >= 2))
+        value = { ...value, fragment: true }
       this.#stream.send({ requestUnion: { case: 'createRequest', value } })
     }
     if (this.#progressWanted && this.#creating.length === 0) {

@@ -36,8 +36,6 @@ export interface WatchOptions {
    * open, because resuming it could run into a compaction.
    */
   readonly onSilent?: () => void
-  /** @internal Asks for fragments if the transport limits messages, as a watcher that resumes always does. */
-  readonly isReplay?: boolean
   /** @internal The timeline of `startRevision`. When it ends, the watcher fails with `RestoredError`. */
   readonly timeline?: Timeline
   /** @internal Decodes the responses of a dedicated stream. It may retain the bytes. */

@@ -40,8 +40,8 @@ export class BufferedWatcher implements Watcher {
   /** Set if its token has been rejected since it was last created. */
   authRetry: AuthRetry | undefined
   owner: WatcherOwner
-  /** Whether the next create request may get many revisions in one response. */
-  isReplay: boolean
+  /** How often it has been created since its last event. */
+  attempts = 0
   readonly #request: WatchRequest
   readonly #bufferBytes: number
   readonly #options: WatchOptions
@@ -69,7 +69,6 @@ export class BufferedWatcher implements Watcher {
     this.#bufferBytes = bufferBytes
     this.#options = options
     this.#nextRevision = request.startRevision ?? 0n
-    this.isReplay = options.isReplay === true
     this.#mustDetectGap = options.noGap ?? false
     const { promise, resolve } = withResolver<void>()
     this.created = promise
@@ -107,7 +106,7 @@ export class BufferedWatcher implements Watcher {
     this.id = watchId
     this.authRetry = undefined
     this.#mustDetectGap = true
-    this.isReplay = true
+    this.attempts++
     // Pin the start revision now, so that no event is missed if the stream breaks before the first one.
     if (this.#nextRevision === 0n) this.#nextRevision = BigInt(header?.revision ?? 0) + 1n
     this.#advanceTimeline(header)
@@ -123,6 +122,7 @@ export class BufferedWatcher implements Watcher {
     if (response.fragment) return
     whole.fragment = false
     if (whole.events.length > 0 && !this.#dropKnown(whole.events)) return
+    if (whole.events.length > 0) this.attempts = 0
     this.advanceTo(whole)
     this.#deliver(whole, before + sizeBytes)
   }
