@@ -1,12 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { etcdts } from '@etcd-ts/api'
 import type { DatabaseExport } from '@etcd-ts/backend'
 import type { Message } from '@etcd-ts/raft'
-
-/** A member of another cluster, at one of its peer URLs. */
-export interface ForeignPeer {
-  readonly url: string
-  readonly clusterId: bigint
-}
 
 /**
  * The transport between members, implemented over HTTP in `peer/`. No method blocks. Every queue is bounded; a
@@ -29,7 +24,7 @@ export interface PeerTransport {
   /** Monotonic time since which the peer has been continuously reachable, or undefined if it is unreachable. */
   activeSinceMs(id: bigint): number | undefined
   /** The members of other clusters that keep dialling this one, or that it reaches in place of a peer. */
-  foreignPeers(): ForeignPeer[]
+  foreignPeers(): etcdts.ForeignPeer[]
   /** Whether the stream that carries proposals to the peer has a backlog, so that more should wait. */
   isCongested(id: bigint): boolean
   /** While there is no stream to the peer, the oldest proposal that is on its way there. */

@@ -1,19 +1,19 @@
 import type { IncomingHttpHeaders } from 'node:http'
-import { parseHexId } from '@etcd-ts/api'
+import { type etcdts, parseHexId } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
-import type { ForeignPeer } from '../../consensus/raft/transport.ts'
 import { headerOf } from './compatibility.ts'
-import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
 
 /** Any process can name any peer URL. */
 const URLS_MAX = 64
+/** Several times the longest pause between two dials of a running member. */
+const EXPIRY_MS = 5000
 
-/** The members of other clusters that have dialled this member, or responded to it. They keep doing so while they run. */
+/** The members of other clusters that have dialled this member, or responded to it. */
 export class ForeignPeers {
   readonly #clusterId: bigint
   readonly #clock: Clock
   /** By peer URL, the least recently seen first. */
-  readonly #seen = new Map<string, ForeignPeer & { readonly atMs: number }>()
+  readonly #seen = new Map<string, etcdts.ForeignPeer & { readonly atMs: number }>()
 
   constructor(clusterId: bigint, clock: Clock) {
     this.#clusterId = clusterId
@@ -29,7 +29,7 @@ export class ForeignPeers {
     if (this.#seen.size > URLS_MAX) this.#seen.delete(this.#seen.keys().next().value!)
   }
 
-  list(): ForeignPeer[] {
-    return [...this.#seen.values()].filter(({ atMs }) => this.#clock.monotonicMs() - atMs < IDLE_TIMEOUT_MS)
+  list(): etcdts.ForeignPeer[] {
+    return [...this.#seen.values()].filter(({ atMs }) => this.#clock.monotonicMs() - atMs < EXPIRY_MS)
   }
 }
