@@ -38,11 +38,12 @@ const GLOBALS = {
   URL,
 }
 
-/** Loads the client into a new context with that class as its `WebSocket`. */
+/** Loads the client into a new context with that class as its `WebSocket`, and any further globals. */
 export function clientWith(
   socketClass: new (url: string, protocols: string[]) => WebSocket,
+  globals: object = {},
 ): typeof webClient {
-  const context = createContext({ ...GLOBALS, WebSocket: socketClass })
+  const context = createContext({ ...GLOBALS, ...globals, WebSocket: socketClass })
   runInContext(script, context)
   return (context as { readonly client: typeof webClient }).client
 }

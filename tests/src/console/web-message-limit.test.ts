@@ -39,7 +39,7 @@ class Emptying extends WebSocket {
 test('a replay above the message limit of a WebSocket', { timeout: 120_000 }, async (t) => {
   const server = await ServerProcess.start(t, { flags: ['--max-request-bytes=250000'] })
   const connect = (socketClass: Parameters<typeof clientWith>[0]) => {
-    const web = clientWith(socketClass)
+    const web = clientWith(socketClass, socketClass === Silent ? { process: {} } : {})
     const client = web.Client.create({ endpoints: [server.clientUrl] })
     t.after(() => client.close())
     return { web, client }
@@ -67,6 +67,20 @@ test('a replay above the message limit of a WebSocket', { timeout: 120_000 }, as
         .next()
       assert.deepEqual([value?.events.length, losses], [REVISIONS, expected])
     })
+
+  await t.test('fails a watcher that does not resume', async () => {
+    await assert.rejects(client.watch(replay, { resume: false }).next(), TOO_LARGE)
+  })
+
+  await t.test('may recur on a stream that another watcher keeps open', async () => {
+    const { client } = connect(Limited)
+    await client.watch({ key: Uint8Array.of(1) }).created
+    for (let round = 0; round < 3; round++) {
+      let losses = 0
+      const { value } = await client.watch(replay, { onInterrupted: () => losses++ }).next()
+      assert.deepEqual([value?.events.length, losses], [REVISIONS, 1])
+    }
+  })
 
   await t.test('fails a watcher if a fragment is too large as well', async () => {
     await assert.rejects(connect(Tiny).client.watch(replay).next(), TOO_LARGE)

@@ -15,7 +15,7 @@ import type { Timeline } from './timeline.ts'
 import { Tokens, type Credentials } from './tokens.ts'
 import { WatchClient } from './watch/watch-client.ts'
 import { checkMessage } from '../options/messages.ts'
-import type { Watcher, WatchOptions, WatchRequest } from './watch/watch-types.ts'
+import type { MessageLimit, Watcher, WatchOptions, WatchRequest } from './watch/watch-types.ts'
 
 /** The options of `TransportClient`. */
 export interface TransportClientOptions extends Omit<CallerOptions, 'tokens'> {
@@ -32,8 +32,8 @@ export interface TransportClientOptions extends Omit<CallerOptions, 'tokens'> {
   readonly authTimeoutMs?: number
   /** How many unread bytes a watcher buffers before it applies backpressure to its stream. Default: 1 MiB. */
   readonly watchBufferBytes?: number
-  /** @internal Whether the runtime may limit the size of a message, so that a large replay needs fragments. */
-  readonly limitsMessages?: boolean
+  /** @internal Set if the runtime may limit the size of a message. A `silent` limit may look like a lost connection. */
+  readonly messageLimit?: MessageLimit
   /** @deprecated Use `random`. */
   readonly chance?: Random
   /** Implements `TransportClient.unavailableEndpoints`. Default: none is known. */
@@ -117,7 +117,7 @@ export class TransportClient {
     this.maintenance = new MaintenanceClient(caller, callerAt)
     this.diagnostics = new DiagnosticsClient(caller, callerAt)
     this.auth = new AuthClient(caller)
-    this.#watches = new WatchClient(caller, options.watchBufferBytes, options.limitsMessages)
+    this.#watches = new WatchClient(caller, options.watchBufferBytes, options.messageLimit)
   }
 
   /** @internal */

@@ -5,6 +5,7 @@ import { COMMON_SETTINGS } from '../options/settings.ts'
 import { type Fields, settingsShape } from '../options/shape.ts'
 import type { Credentials } from '../core/tokens.ts'
 import { TransportClient, type TransportClientOptions } from '../core/transport-client.ts'
+import { IS_SERVER_RUNTIME } from './unary-socket.ts'
 import { WebTransport } from './web-transport.ts'
 
 /** The options of `Client` in a browser. */
@@ -76,7 +77,7 @@ export class Client extends TransportClient {
   }
 
   private constructor(transport: WebTransport, options: Omit<TransportClientOptions, 'transport'>) {
-    super({ ...options, transport, limitsMessages: true })
+    super({ ...options, transport, messageLimit: IS_SERVER_RUNTIME ? 'silent' : 'reported' })
     this.#transport = transport
   }
 

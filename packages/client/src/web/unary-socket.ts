@@ -1,7 +1,8 @@
 import type { Clock } from '../core/clock.ts'
 
+export const IS_SERVER_RUNTIME = 'process' in globalThis && !('document' in globalThis)
 /** Well below the idle timeouts of members and proxies, whose close could cross a request. In Node, a socket keeps the process alive. */
-const IDLE_MS = 'process' in globalThis && !('document' in globalThis) ? 200 : 20_000
+const IDLE_MS = IS_SERVER_RUNTIME ? 200 : 20_000
 /** The close code for a message that was not read because of its size (RFC 6455 section 7.4.1). */
 export const TOO_BIG = 1009
 

@@ -1,6 +1,6 @@
 import type { Caller } from '../caller.ts'
 import { WatchStream, type WatchStreamOptions } from './watch-stream.ts'
-import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
+import type { MessageLimit, Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
 const BUFFER_BYTES = 1024 * 1024
 /**
@@ -12,15 +12,15 @@ const WATCHERS_PER_STREAM = 5_000
 export class WatchClient {
   readonly #caller: Caller
   readonly #bufferBytes: number
-  readonly #limitsMessages: boolean
+  readonly #messageLimit: MessageLimit
   /** Keyed by `shareOf(options)`. */
   readonly #shared = new Map<string, Set<WatchStream>>()
 
-  /** See `watchBufferBytes` and `limitsMessages` in `TransportClientOptions`. */
-  constructor(caller: Caller, bufferBytes = BUFFER_BYTES, limitsMessages = false) {
+  /** See `watchBufferBytes` and `messageLimit` in `TransportClientOptions`. */
+  constructor(caller: Caller, bufferBytes = BUFFER_BYTES, messageLimit?: MessageLimit) {
     this.#caller = caller
     this.#bufferBytes = bufferBytes
-    this.#limitsMessages = limitsMessages
+    this.#messageLimit = messageLimit
   }
 
   watch(request: WatchRequest, options: WatchOptions = {}): Watcher {
@@ -53,7 +53,7 @@ export class WatchClient {
     return new WatchStream({
       caller: this.#caller,
       bufferBytes: this.#bufferBytes,
-      limitsMessages: this.#limitsMessages,
+      messageLimit: this.#messageLimit,
       requireLeader,
       endWithoutLeader,
       resume,

@@ -8,7 +8,7 @@ import { MOVED } from '../moving.ts'
 import { withResolver } from '../async.ts'
 import { isTransient } from '../retry-policy.ts'
 import { probeOf } from '../timeline.ts'
-import { CompactedError, type WatchOptions, type WatchRequest } from './watch-types.ts'
+import { type MessageLimit, CompactedError, type WatchOptions, type WatchRequest } from './watch-types.ts'
 import { BufferedWatcher, type WatcherOwner } from './watcher.ts'
 
 type WatchResponse = etcdserverpb.WatchResponse
@@ -35,7 +35,7 @@ export interface WatchStreamOptions extends Pick<
   readonly decode: WatchOptions['decode']
   /** How many unread bytes a watcher buffers before the stream is paused. */
   readonly bufferBytes: number
-  readonly limitsMessages: boolean
+  readonly messageLimit: MessageLimit
   /** Called when the last watcher has ended. None may be added afterwards. */
   readonly onIdle?: () => void
   /** Takes over a watcher whose slow consumer would block the others. Default: the stream is paused for it. */
@@ -85,7 +85,7 @@ export class WatchStream implements WatcherOwner {
   #progressWanted = false
   /** The number of streams that have broken since the last response. */
   #failures = 0
-  /** Whether a message has exceeded the transport's limit. */
+  /** Whether a message has exceeded the transport's limit since the last response that came in fragments. */
   #wasOversized = false
   /** The timeline's revision when the stream was opened; undefined once the member has been compared with it. */
   #seen: number | undefined
@@ -183,7 +183,7 @@ export class WatchStream implements WatcherOwner {
     this.#progressRequester = undefined
     for (const watcher of this.#watchers.values()) {
       watcher.onStreamLost(isMoved ? undefined : error)
-      if (!resume) watcher.end()
+      if (!resume) watcher.end(this.#isOversized(error) ? error : undefined)
     }
     const creating = [...this.#rejected, ...this.#creating].filter((watcher) => this.#owns(watcher))
     this.#queue = new Set([...this.#watchers.values(), ...creating, ...this.#queue])
@@ -195,6 +195,10 @@ export class WatchStream implements WatcherOwner {
     return error
   }
 
+  #isOversized(error: Error | undefined): boolean {
+    return this.#options.messageLimit !== undefined && error?.message.includes('larger than max') === true
+  }
+
   #isFinal(error: Error): boolean {
     if (!this.#options.caller.retries) return true
     if (error instanceof ApiError) {
@@ -204,7 +208,7 @@ export class WatchStream implements WatcherOwner {
       // Cancelled comes from a member that is shutting down, or from `#retryRejected`.
       return error.code !== Code.Unavailable && error.code !== Code.Cancelled
     }
-    if (this.#options.limitsMessages && error.message.includes('larger than max')) {
+    if (this.#isOversized(error)) {
       const hadFragments = this.#wasOversized
       this.#wasOversized = true
       return hadFragments
@@ -221,9 +225,8 @@ export class WatchStream implements WatcherOwner {
       this.#creating.push(watcher)
       const choosesId = !this.#isOrdered && this.#queue.size > 0
       let value = choosesId ? { ...watcher.createRequest, watchId: CHOSEN_ID } : watcher.createRequest
-      // etcd takes quadratic time to split a response, so fragments wait for evidence. Node's WebSocket reports an oversized
-      // message like a lost connection, of which one is ordinary.
-      if (this.#options.limitsMessages && (this.#wasOversized || watcher.attempts >= 2))
+      // etcd takes quadratic time to split a response, so fragments wait for evidence. One lost connection is none.
+      if (this.#wasOversized || (this.#options.messageLimit === 'silent' && watcher.attempts >= 2))
         value = { ...value, fragment: true }
       this.#stream.send({ requestUnion: { case: 'createRequest', value } })
     }
@@ -286,6 +289,7 @@ export class WatchStream implements WatcherOwner {
     } else if (response.canceled) {
       this.#onCanceled(response, watcher)
     } else if (watcher !== undefined) {
+      if (watcher.hasPartial && !response.fragment) this.#wasOversized = false
       // A member sends a progress notification before it ends the stream. A consumer that has asked for none expects events.
       const isExpected =
         response.events.length > 0 || watcher.wantsProgress || this.#progressRequester === 'consumer'

@@ -92,3 +92,6 @@ export class CompactedError extends ApiError {
 export function isGap(error: unknown): error is CompactedError | RestoredError {
   return error instanceof CompactedError || error instanceof RestoredError
 }
+
+/** @internal */
+export type MessageLimit = 'reported' | 'silent' | undefined

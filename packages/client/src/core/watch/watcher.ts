@@ -40,7 +40,7 @@ export class BufferedWatcher implements Watcher {
   /** Set if its token has been rejected since it was last created. */
   authRetry: AuthRetry | undefined
   owner: WatcherOwner
-  /** How often it has been created since its last event. */
+  /** How often it has been created since its last response. */
   attempts = 0
   readonly #request: WatchRequest
   readonly #bufferBytes: number
@@ -98,6 +98,10 @@ export class BufferedWatcher implements Watcher {
     return { ...this.#request, startRevision: this.#nextRevision - (isEarlier ? 1n : 0n) }
   }
 
+  get hasPartial(): boolean {
+    return this.#partial !== undefined
+  }
+
   get wantsProgress(): boolean {
     return this.#request.progressNotify === true
   }
@@ -122,7 +126,7 @@ export class BufferedWatcher implements Watcher {
     if (response.fragment) return
     whole.fragment = false
     if (whole.events.length > 0 && !this.#dropKnown(whole.events)) return
-    if (whole.events.length > 0) this.attempts = 0
+    this.attempts = 0
     this.advanceTo(whole)
     this.#deliver(whole, before + sizeBytes)
   }

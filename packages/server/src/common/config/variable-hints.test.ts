@@ -43,7 +43,7 @@ void test('a variable that names a file with the value is not just renamed', () 
   for (const variable of ofEtcd)
     assert.equal(
       hintOf(`${variable}_FILE`),
-      `set ${variable} to the value of its flag; no variable is read from a file`,
+      `use ${variable}, which takes the setting itself, and not a file that contains it`,
     )
 })
 

@@ -17,7 +17,7 @@ export function hintFor(variable: string, known: readonly string[]): Note['field
         "to enable authentication, set ETCD_REQUIRE_AUTH=true, and ETCD_JOIN_PASSWORD to root's password",
     }
   if (known.includes(stem))
-    return { advice: `set ${stem} to the value of its flag; no variable is read from a file` }
+    return { advice: `use ${stem}, which takes the setting itself, and not a file that contains it` }
   // The image writes these into a configuration file, in which CLIENT_ selects the section of the client TLS settings.
   const meant = variable.startsWith('CFG_', 'ETCD_'.length)
     ? ['CFG_CLIENT_', 'CFG_'].map((part) => variable.replace(part, '')).find((name) => known.includes(name))
