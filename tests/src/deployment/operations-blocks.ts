@@ -61,6 +61,7 @@ export const EXCLUDED: Readonly<Record<string, readonly string[]>> = {
     'helm: Recovering from a lost quorum',
     'helm: Recovering from a lost quorum 2',
   ],
+  'needs Kubernetes; cluster/recovery-logs.test.ts has the wait': stepsOf('helm: A recovery that waits', 3),
   'needs Docker; see docker-engine.test.ts': ['running: Containers', 'running: Containers 2'],
   'needs Docker; directory-owners.test.ts changes the owner without it': ['migrating: Containers'],
   'changes the system; see systemd.test.ts': ['running: systemd'],

@@ -216,14 +216,16 @@ procedure(
     const servers = serversOf(await ClusterProcess.create(t, { size: 4 }))
     const folder = makeTempDir(t, 'operations')
     const startAll = (text: string, ...ns: number[]) =>
-      ns.map((n) => startAs(t, forMember(n, text), folder, servers))
+      ns.map((n) =>
+        startAs(t, forMember(n, text).replace(/(?<=--site )A/, n < 3 ? 'A' : 'B'), folder, servers),
+      )
     const fourVoters = `test $(${countVoters}) = 4\netcdctl endpoint health --cluster`
     const stops = startAll(start, 1, 2, 3, 4)
     await repeat(fourVoters, folder, servers)
     const { header } = await clientOf(t, servers[0]!).call(KVService.Put, pair)
     assert.match(
       await type('etcdctl doctor || test $? = 6', folder, servers),
-      /Keep them if each of two sites has half; otherwise use an odd number/,
+      /^ {2}B \(m3 and m4\): writes stop until you recover; the other voters together have every/m,
     )
     await Promise.all(stops.map((stop) => stop()))
 
@@ -242,6 +244,19 @@ procedure(
     await assertWhole(t, fourVoters, servers)
   },
   tier('long'),
+)
+
+procedure(
+  'two clusters are saved and compared',
+  stepsOf('troubleshooting: Two clusters', 2),
+  async (t, save, compare) => {
+    const servers = [await ServerProcess.start(t), await ServerProcess.start(t)]
+    const folder = makeTempDir(t, 'operations')
+    await clientOf(t, servers[0]!).call(KVService.Put, pair)
+    await type(`${save}test -s alone.db -a -s others.db`, folder, servers)
+    assert.match(await type(compare, folder, servers), /^\+ "?key/m)
+    assert.equal(await valueOf(clientOf(t, servers[1]!)), '')
+  },
 )
 
 procedure(
