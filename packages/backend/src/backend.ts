@@ -1,4 +1,4 @@
-import type { Borrowed } from '@etcd-ts/platform'
+import type { Borrowed, TaskSignal } from '@etcd-ts/platform'
 import type { Bucket } from './buckets.ts'
 import type { BackendError } from './error.ts'
 
@@ -40,7 +40,11 @@ export interface StoredRow {
  * @returns the row's checksum, if an earlier read has verified a row with this key and place. The value is then not
  *   read, and the visitor gets an empty one
  */
-export type KnownChecksum = (key: Borrowed, place: number) => number | undefined
+export interface KnownChecksum {
+  (key: Borrowed, place: number): number | undefined
+  /** Guesses whether a later row will be known, so that only the others are read ahead. The key is not verified. */
+  readonly expects?: (key: Borrowed) => boolean
+}
 
 /**
  * Iterates over rows in key order without allocating per row. After `next`, the key is `bytes[keyAt, valueAt)` and
@@ -112,6 +116,8 @@ export interface ExportOptions {
    * enough garbage to stall the consumer. Default: false
    */
   readonly lendsChunks?: boolean
+  /** Does not read ahead, which leaves most of a slow disk to the WAL and to requests. Default: false */
+  readonly isBackground?: boolean
 }
 
 /** `bbolt` is the file in which etcd's members and tools exchange state. `rows` is the stream of `row-stream.ts`. */
@@ -152,6 +158,19 @@ export interface RowSlot {
   readonly keyLength: number
   readonly valueAt: number
   readonly valueLength: number
+}
+
+/**
+ * Tells whether rows of the bucket `key` can be read without waiting for the disk. A key also stands for a row whose key is a
+ * prefix of it. All of this is only a hint.
+ */
+export interface PageCache {
+  /** Takes 10 to 20 µs. It ends the loan of `peek`, but not that of a scan. It is true for a row that does not exist. */
+  has(key: Uint8Array): boolean
+  /** Reads rows into the cache on other threads: the first, and as many of the others as fit into about a MiB. */
+  prefetch(keys: readonly Uint8Array[], signal?: TaskSignal): Promise<void>
+  /** Returns a number that changes whenever the process reads from a disk. */
+  diskReads(): number
 }
 
 /** Writes the next few thousand rows of a change through `reserve`. @returns whether more remain */
@@ -196,6 +215,8 @@ export interface Backend extends RowReader {
    * @param readsAhead a hint that the rows just after this one will be read next. Default: false
    */
   peek(bucket: Bucket, key: Uint8Array, readsAhead?: boolean): Borrowed | undefined
+  /** Undefined if reads never wait. */
+  readonly pageCache?: PageCache | undefined
 
   /** The hook runs just before each batch is closed, and its writes join that batch. If it returns a promise, the commit waits for it. */
   setCommitHook(hook: () => unknown): void

@@ -236,6 +236,10 @@ export class BufferedBackend implements Backend {
     return pending.bytes.subarray(pending.valueAt, pending.valueAt + pending.valueLength)
   }
 
+  get pageCache(): Backend['pageCache'] {
+    return this.#store.pageCache
+  }
+
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     return getFrom(this, bucket, key)
   }

@@ -7,6 +7,7 @@ export {
   KEY_BYTES_MAX,
   LONG_KEY_BYTES_MAX,
   type DeferredTombstones,
+  type PageCache,
   type Row,
   type RowCursor,
   type RowEditor,

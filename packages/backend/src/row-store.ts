@@ -5,6 +5,7 @@ import type {
   ExportFormat,
   ExportOptions,
   KnownChecksum,
+  PageCache,
   RowCursor,
   RowVisitor,
 } from './backend.ts'
@@ -56,6 +57,8 @@ export interface RowStore extends StoreReader {
    */
   commit(batch: RowBatch): Promise<void>
   snapshot(): StoreSnapshot
+  /** @see Backend.pageCache */
+  readonly pageCache?: PageCache | undefined
   /** True if not implemented. @see Backend.hasChecksums */
   hasChecksums?(): boolean
   /** @see Backend.corrupt */

@@ -20,6 +20,8 @@ export interface MvccStoreOptions {
   readonly prefixRules?: readonly PrefixRule[]
   readonly cacheBytes?: number
   readonly counts?: OperationCounts
+  /** Called when a read has waited for rows that were not in the page cache. Of those that block the thread, one in five is noticed. */
+  onColdRead?(waitedMs: number): void
   onHashed?(of: 'backend' | 'history', tookMs: number): void
   /** Called with the duration of each slice of a compaction, during which it blocked other work. */
   onCompactionStep?(tookMs: number): void

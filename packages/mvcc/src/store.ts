@@ -1,6 +1,6 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Backend, RowReader } from '@etcd-ts/backend'
-import { type Clock, type Limits, Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
+import { type Clock, type Limits, Scheduler, type Task, type Wait, runToCompletion } from '@etcd-ts/platform'
 import { KeyIndex, type SizeSink } from './index/key-index.ts'
 import {
   type KeyRange,
@@ -50,6 +50,7 @@ import type {
   RangeResult,
   TxnResult,
 } from './results.ts'
+import { ColdRows, PREFETCH_ROWS } from './rows/cold-rows.ts'
 import { KeyValueReader } from './rows/key-value.ts'
 import type { PackedPairs } from './rows/packed-pairs.ts'
 import { RowCache } from './rows/row-cache.ts'
@@ -65,6 +66,11 @@ const CACHE_BYTES = 16 * 1024 * 1024
 const CHANGES_PER_ROW = 2
 
 const reader = new KeyValueReader()
+
+function keyOf(pair: Uint8Array): Uint8Array {
+  reader.readKey(pair)
+  return pair.subarray(reader.keyAt, reader.keyAt + reader.keyLength)
+}
 
 /**
  * A multi-version key-value store: all revisions of all keys since the last compaction.
@@ -176,7 +182,7 @@ export class MvccStore {
   }
 
   #adopt(index: KeyIndex, restored: Restored): void {
-    this.#rows = new Rows(this.#backend, index, {
+    this.#rows = new Rows(this.#backend, index, new ColdRows(this.#options), {
       bytes: restored.bytes,
       sizes: restored.sizes,
       verified: restored.verified,
@@ -297,7 +303,8 @@ export class MvccStore {
   /**
    * Like `range`, but lends each pair to `sink`, which must not call the store.
    *
-   * @returns undefined, possibly after some pairs, if the range has many more than `rowsMax` rows, or the equivalent in bytes
+   * @returns undefined, possibly after some pairs, if the range has many more than `rowsMax` rows, or the equivalent in bytes,
+   *   or a row that is not in the page cache
    */
   smallRange(request: etcdserverpb.RangeRequest, rowsMax: number, sink: PairSink): RangeEnding | undefined {
     const main = askedRevision(request.revision, this.#revision, this.compactedRevision)
@@ -312,6 +319,11 @@ export class MvccStore {
   /** Whether a range has too many keys or bytes to be read in one event-loop iteration. */
   isLarge(range: KeyRange): boolean {
     return isLarge(this.#rows.index, range, this.#limits)
+  }
+
+  /** Whether reads have lately waited for the disk, so that even a small one may have to be a task. */
+  get mayHaveColdRows(): boolean {
+    return this.#rows.cold.areLikely
   }
 
   rangeBytes(request: etcdserverpb.RangeRequest): number {
@@ -445,12 +457,10 @@ export class MvccStore {
 
   /** Lets the caller drop the pair that the put of `revision` has replaced, and read it again later. */
   deferPrevKv(prevKv: Uint8Array, revision: number): DeferredRead<Uint8Array | undefined> {
-    reader.readKey(prevKv)
-    const key = prevKv.subarray(reader.keyAt, reader.keyAt + reader.keyLength)
-    const range = rangeAt(singleKey(key), revision - 1)
+    const range = rangeAt(singleKey(keyOf(prevKv)), revision - 1)
     const rows = this.#rows
     function* read(): Task<Uint8Array | undefined> {
-      yield
+      yield rows.prefetchKey(range.key, revision - 1)
       return readPair(range.key, revision - 1, rows)
     }
     return this.#defer({
@@ -586,12 +596,12 @@ export class MvccStore {
     return since < this.retainedRevision || hasChanged(this.#rows.index, range, since)
   }
 
-  /** Returns all changes of a range from revision `from` on, or undefined if that takes `readChanges`. */
+  /** Returns all changes of a range from revision `from` on, or undefined if that takes `readChanges`. After a wait, try again. */
   readFewChanges(
     range: KeyRange,
     from: number,
     limits: Omit<ChangeLimits, 'rowsMax'>,
-  ): PastChange[] | undefined {
+  ): PastChange[] | Wait | undefined {
     const to = this.#revision
     // A compaction may remove some rows of its own revision, and updates the index separately.
     if (from <= this.compactedRevision || this.readableUntil(from) < to) return undefined
@@ -630,6 +640,17 @@ export class MvccStore {
       return undefined
     this.#counts.ranges++
     return readPair(kv.subarray(reader.keyAt, reader.keyAt + reader.keyLength), revision - 1, this.#rows)
+  }
+
+  /** @returns undefined unless the `pairBefore` of `changes[at]` is cold. The prefetch covers the next changes too */
+  prefetchPairsBefore(changes: readonly PastChange[], at: number): Wait | undefined {
+    const rows = this.#rows
+    if (!rows.cold.areLikely) return undefined
+    return rows.prefetchKey(keyOf(changes[at]!.kv), changes[at]!.revision - 1, () =>
+      changes
+        .slice(at + 1, at + PREFETCH_ROWS)
+        .flatMap(({ kv, revision }) => rows.placeOf(keyOf(kv), revision - 1) ?? []),
+    )
   }
 
   /** Stops all background work. An unfinished compaction resumes when the store is reopened. */

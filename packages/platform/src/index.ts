@@ -28,13 +28,22 @@ export { BulkFile } from './bulk-file.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
 export { messageOf, systemTexts } from './error-texts.ts'
 export { type Network, systemNetwork } from './network.ts'
-export { memoryLimitBytes, processLimit } from './process-limit.ts'
+export { cacheTestOf, canReadAhead, diskReads, readAhead } from './page-cache.ts'
+export { memoryLimitBytes, pageCacheBytes, processLimit } from './process-limit.ts'
 export { programFiles } from './program-files.ts'
 export { type Random, systemRandom } from './random.ts'
 export { Condition } from './scheduler/condition.ts'
 export { BYTES_PER_ROW, type Limits, ROWS_PER_STEP, type SchedulerOptions } from './scheduler/limits.ts'
 export { type Priority, type RunOptions, Scheduler } from './scheduler/scheduler.ts'
-export { type Recursion, type Task, inSteps, resultOf, runToCompletion } from './scheduler/task.ts'
+export {
+  type Recursion,
+  type Task,
+  type TaskSignal,
+  type Wait,
+  inSteps,
+  resultOf,
+  runToCompletion,
+} from './scheduler/task.ts'
 export {
   MemoryPressure,
   allocateShortLived,

@@ -8,6 +8,12 @@ import { messageOf } from './error-texts.ts'
 type Argument = number | bigint | Buffer
 
 const LIBC = 'etcd-ts-libc'
+/**
+ * ffi-rs adds a function to its library's table at the first call. All threads share the tables, which have no lock. So the one
+ * function that workers call has a table to itself, which does not change once their parent has called it.
+ */
+const SHARED_FUNCTION = 'posix_fadvise'
+const SHARED_LIBC = 'etcd-ts-libc-shared'
 let ffi: typeof Ffi | undefined
 
 /** @returns 0 if the function returned 0, otherwise `errno` */
@@ -34,7 +40,7 @@ function describe(
   const typeOf = (value: Argument): Ffi.DataType =>
     typeof value === 'number' ? DataType.I32 : typeof value === 'bigint' ? DataType.BigInt : DataType.U8Array
   return {
-    library: LIBC,
+    library: name === SHARED_FUNCTION ? SHARED_LIBC : LIBC,
     funcName: name,
     retType: DataType.I32,
     paramsType: values.map(typeOf),
@@ -52,7 +58,7 @@ function loadFfi(): typeof Ffi {
     const addon = Object.keys(cache).find((path) => /ffi-rs\.[\w-]+\.node$/.test(path))
     if (addon !== undefined) loaded.open({ library: addon, path: addon })
     // An empty path opens the running executable with its loaded libraries, including libc.
-    loaded.open({ library: LIBC, path: '' })
+    for (const library of [LIBC, SHARED_LIBC]) loaded.open({ library, path: '' })
     return loaded
   } catch (cause) {
     // The error has no `code`: callers must not mistake it for a failure of the file that they lock.

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { totalmem } from 'node:os'
+import { freemem, totalmem } from 'node:os'
 
 /** Returns a soft resource limit of this process, in files or bytes. Infinity if there is none, or outside Linux. */
 export function processLimit(name: 'open files' | 'address space'): number {
@@ -16,20 +16,29 @@ export function memoryLimitBytes(): number {
   // libuv reports the lower of two limits. That suits cgroup v2, which throttles a process above `memory.high`. The soft
   // limit of v1 only says whose memory is reclaimed first. bin/etcd makes the same correction for the heap.
   const reported = process.constrainedMemory() || 0
-  if (reported !== Number(readCgroupV1('soft_limit_in_bytes')))
+  if (reported !== Number(readCgroup(1, 'soft_limit_in_bytes')))
     return Math.min(totalmem(), reported || Infinity)
-  const inherited = /^hierarchical_memory_limit (\d+)/m.exec(readCgroupV1('stat') ?? '')?.[1]
-  return Math.min(totalmem(), Number(inherited ?? readCgroupV1('limit_in_bytes') ?? Infinity))
+  const inherited = /^hierarchical_memory_limit (\d+)/m.exec(readCgroup(1, 'stat') ?? '')?.[1]
+  return Math.min(totalmem(), Number(inherited ?? readCgroup(1, 'limit_in_bytes') ?? Infinity))
 }
 
-function readCgroupV1(name: string): string | undefined {
+/** The memory that is left for the page cache now, in bytes, in this process's cgroup and on the machine. */
+export function pageCacheBytes(): number {
+  const stat = readCgroup(1, 'stat') ?? readCgroup(2, 'stat') ?? ''
+  const cgroupBytes = Number(/^(?:total_rss|anon) (\d+)/m.exec(stat)?.[1] ?? 0)
+  // On Linux, `freemem` includes the page cache.
+  return Math.min(freemem(), memoryLimitBytes() - Math.max(cgroupBytes, anonymousBytes()))
+}
+
+function readCgroup(version: 1 | 2, name: string): string | undefined {
+  const [pattern, mount] = version === 1 ? [/^\d+:memory:(.*)/m, '/memory'] : [/^0::(.*)/m, '']
   try {
-    const [, own = ''] = /^\d+:memory:(.*)/m.exec(readFileSync('/proc/self/cgroup', 'utf8')) ?? []
-    const fileIn = (cgroup: string): string => `/sys/fs/cgroup/memory${cgroup}/memory.${name}`
+    const [, own = ''] = pattern.exec(readFileSync('/proc/self/cgroup', 'utf8')) ?? []
+    const fileIn = (cgroup: string): string => `/sys/fs/cgroup${mount}${cgroup}/memory.${name}`
     // A container has its own cgroup mounted as the root.
     return readFileSync(fileIn(existsSync(fileIn(own)) ? own : ''), 'latin1')
   } catch {
-    return undefined // cgroup v2, or not Linux
+    return undefined // the other version, or not Linux
   }
 }
 

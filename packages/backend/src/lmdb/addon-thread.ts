@@ -1,5 +1,5 @@
 import { type Worker, workerData } from 'node:worker_threads'
-import { programFiles } from '@etcd-ts/platform'
+import { programFiles, readAhead } from '@etcd-ts/platform'
 import { freeAddressSpace, noAddressSpace } from './map.ts'
 
 interface Start {
@@ -35,6 +35,7 @@ const THREAD_BYTES = 192 * 1024 * 1024
 export function startAddonThread(program: URL, name: string, task: unknown): Worker {
   const missingBytes = THREAD_BYTES - freeAddressSpace()
   if (missingBytes > 0) throw noAddressSpace('to start a thread', missingBytes)
+  readAhead(-1, 0, 0) // the first call must not be a worker's
   const state = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
   const start: Start = { task, state }
   const options = { name, workerData: start, resourceLimits, loadsPackages: true }

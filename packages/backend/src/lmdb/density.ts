@@ -2,6 +2,7 @@
  * Estimates how densely a table's leaves are filled. LMDB merges a leaf with its neighbor only when it is less than a
  * quarter full, so after a compaction most of the reclaimable space can be inside pages that are still in use.
  */
+import { diskReads } from '@etcd-ts/platform'
 import type { Bucket } from '../buckets.ts'
 import { Branch } from './leaves.ts'
 import {
@@ -38,7 +39,7 @@ export function leafDensity(path: string, bucket: Bucket): number {
     let free = capacity
     let leaves = 0
     let packedBytes = 0
-    for (const { page, weight } of sampleOf(pages, buckets.tableOf(bucket))) {
+    for (const { page, weight } of readingAhead(pages, sampleOf(pages, buckets.tableOf(bucket)))) {
       let bytes = 0
       for (const size of nodeSizes(pages.read(page, 1))) {
         if (size > free) {
@@ -68,7 +69,7 @@ function sampleOf(pages: PageFile, table: PagedTable): Sample[] {
   let samples: Sample[] = table.depth === 0 ? [] : [{ page: table.root, weight: 1 }]
   for (let level = 1; level < table.depth; level++) {
     const perBranch = Math.ceil(SAMPLED_LEAVES / samples.length)
-    samples = samples.flatMap(({ page, weight }) => {
+    samples = Array.from(readingAhead(pages, samples), ({ page, weight }) => {
       const { children } = new Branch(pages, table, { page, low: undefined, high: undefined })
       const length = Math.min(children.length, perBranch)
       const step = children.length / length
@@ -76,9 +77,19 @@ function sampleOf(pages: PageFile, table: PagedTable): Sample[] {
         page: children[Math.floor((i + 0.5) * step)]!,
         weight: weight * step,
       }))
-    })
+    }).flat()
   }
   return samples
+}
+
+/** Once a sampled page has come from the disk, all the others are read at once. The caller's thread waits for them. */
+function* readingAhead(pages: PageFile, samples: readonly Sample[]): Generator<Sample> {
+  const { pageSize } = pages
+  let next = 0
+  for (const before = diskReads(); next < samples.length && diskReads() === before;) yield samples[next++]!
+  const rest = samples.slice(next)
+  for (const { page } of rest) pages.readAhead([page * pageSize, (page + 1) * pageSize])
+  yield* rest
 }
 
 /** Returns the space that each row occupies in a leaf, in key order. */

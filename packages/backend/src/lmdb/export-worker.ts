@@ -8,7 +8,7 @@ import { prepareEncoding } from '../export.ts'
 import { type ExportMessage, type ExportRequest, type ExportTask, toSent } from './thread-messages.ts'
 
 const port = parentPort!
-const { file, format } = threadTask<ExportTask>()
+const { file, format, isBackground } = threadTask<ExportTask>()
 
 function send(message: ExportMessage, transfer: ArrayBuffer[] = []): void {
   port.postMessage(message, transfer)
@@ -28,6 +28,7 @@ async function run(): Promise<void> {
     wake()
   })
   const pages = new PageFile(file.path, { owner: file, head: file.head })
+  if (isBackground) pages.readsAhead = false
   const preparing = prepareEncoding(new PagedBuckets(pages), format, spare)
   let step = preparing.next()
   while (step.done !== true) {

@@ -138,6 +138,12 @@ export class Leaves {
     return true
   }
 
+  /** Returns the pages of the current leaf, and of those that follow it under the same branch. */
+  ahead(): number[] {
+    const parent = this.#path.at(-1)
+    return parent?.branch.children.slice(parent.at) ?? []
+  }
+
   /** Reads the current leaf, and those that follow it in both the table and the file. @returns its offset in memory */
   read(): number {
     const { pageSize } = this.#pages

@@ -263,9 +263,9 @@ export class LmdbFile implements StoreReader {
     }
   }
 
-  size(): number {
+  extent(): { readonly pageSize: number; readonly fileBytes: number } {
     const { lastPageNumber, pageSize } = this.#statsOf(this.root)
-    return (lastPageNumber + 1) * pageSize
+    return { pageSize, fileBytes: (lastPageNumber + 1) * pageSize }
   }
 
   /** @see Backend.reclaimableBytes */

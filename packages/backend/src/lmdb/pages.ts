@@ -11,14 +11,16 @@
  */
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { type Borrowed, errorCode } from '@etcd-ts/platform'
+import { type Borrowed, canReadAhead, errorCode, readAhead } from '@etcd-ts/platform'
 import { type BackendError, type CorruptRow, corruptFile } from '../error.ts'
 import { type Head, newestHead } from './file.ts'
 import { compareBytes } from '../key-order.ts'
+import type { Span } from './read-plan.ts'
 
 export const HEADER_BYTES = 24
 export const NODE_HEADER_BYTES = 8
 export const TABLE_BYTES = 48
+export const ROOT_AT = 40
 /** Offsets in a page header. */
 export const TRANSACTION_AT = 8
 export const KIND_AT = 18
@@ -31,7 +33,7 @@ export const Kind = { branch: 1, leaf: 2, long: 4 } as const
 export const Flag = { long: 1, table: 2 } as const
 
 export const META_PAGES = 2
-const DEPTH_MAX = 32
+export const DEPTH_MAX = 32
 /** The most pages that are read at once, unless one value has more. */
 export const READ_PAGES_MAX = 64
 
@@ -41,6 +43,8 @@ export interface PagedTable {
   readonly depth: number
   readonly root: number
   readonly rows: number
+  /** Branches, leaves and the pages of long values. Not verified. */
+  readonly pages: number
   readonly compare: typeof compareBytes
 }
 
@@ -83,6 +87,8 @@ export class PageFile {
   onReached: ((first: number, count: number) => void) | undefined
   /** Called with each corruption that is found. */
   onCorrupt: ((error: BackendError) => void) | undefined
+  /** Whether scans may call `readAhead`. */
+  readsAhead = canReadAhead()
 
   constructor(path: string, { owner, head = newestHead, memory }: PageFileParts = {}) {
     this.#path = path
@@ -105,11 +111,11 @@ export class PageFile {
   tableOf(bytes: Uint8Array, flags = 0, compare = compareBytes): PagedTable {
     const record = Buffer.from(bytes)
     const depth = record.readUInt16LE(6)
-    const isEmpty = record.readBigInt64LE(40) === -1n
+    const isEmpty = record.readBigInt64LE(ROOT_AT) === -1n
     if ((record[4]! & 0x7f) !== flags || depth > DEPTH_MAX || isEmpty !== (depth === 0))
       throw this.corrupt('the record of a table is invalid')
-    const root = Number(record.readBigUInt64LE(40))
-    return { depth, root, rows: Number(record.readBigUInt64LE(32)), compare }
+    const field = (at: number): number => Number(record.readBigUInt64LE(at))
+    return { depth, root: field(ROOT_AT), rows: field(32), pages: field(8) + field(16) + field(24), compare }
   }
 
   /** Reads a branch to the start of `memory`, and verifies its layout. @returns its number of children */
@@ -208,6 +214,11 @@ export class PageFile {
       throw this.corruptPage(page, 'cannot be read: input/output error')
     }
     throw this.corruptPage(page, 'is cut off')
+  }
+
+  /** Starts reading a span into the page cache, and does not wait for it. */
+  readAhead([start, end]: Span): void {
+    readAhead(this.#file.descriptor, start, end - start)
   }
 
   /** Verifies a reference to a run of pages. */

@@ -14,12 +14,13 @@ import { Leaves } from './leaves.ts'
 import { LongValues } from './long-values.ts'
 import { recoverHead } from './lost-meta.ts'
 import { Flag, NODE_HEADER_BYTES, PageFile, type PagedTable, TABLE_BYTES, nodeAt, uint16 } from './pages.ts'
+import { ReadAhead } from './read-ahead.ts'
 import type { StoreReader } from '../row-store.ts'
 
 /** Beyond this many corrupt rows and pages, a table is given up. */
 const SALVAGE_ERRORS_MAX = 10_000
 
-export const NO_TABLE: PagedTable = { depth: 0, root: 0, rows: 0, compare: compareBytes }
+export const NO_TABLE: PagedTable = { depth: 0, root: 0, rows: 0, pages: 0, compare: compareBytes }
 
 export interface PagedRowsOptions {
   /** The table's bucket, and the digest that its rows must add up to. Omitted if the rows have no checksums. */
@@ -52,6 +53,9 @@ export class PagedRows implements RowCursor {
   #hasSought = false
   readonly #seen = new Digest()
   readonly #longValues: LongValues
+  readonly #readAhead: ReadAhead
+  /** Set while the cursor serves lookups, which may end at any row. Their caller prefetches what it needs. */
+  #isPeeking = false
   /** Makes `next` stay at the current row. */
   #repeats = false
   bytes: Borrowed
@@ -72,17 +76,20 @@ export class PagedRows implements RowCursor {
     this.#options = options
     this.#leaves = new Leaves(pages, table)
     this.#longValues = new LongValues(pages)
+    this.#readAhead = new ReadAhead(pages, table, this.#leaves)
     this.bytes = pages.memory
   }
 
   /** Moves to the row with `key`. @returns its value, which is valid until the next call */
   peek(key: Uint8Array): Borrowed | undefined {
+    this.#isPeeking = true
     this.#seek(key)
     return this.next() && this.#compareCurrent(key) === 0 ? this.#viewOf(this.valueAt, this.end) : undefined
   }
 
   /** Only a new cursor can scan from an empty key. @see RowReader.scan */
   scan(from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor, known?: KnownChecksum): void {
+    this.#isPeeking = false
     if (from.length > 0) this.#seek(from)
     const stored = this.#options.checksums && (this as StoredRow)
     while (this.next(stored && known) && (to === undefined || this.#compareCurrent(to) < 0)) {
@@ -165,6 +172,7 @@ export class PagedRows implements RowCursor {
       endLoan(this.bytes, this.keyAt, this.end)
       if (this.#row < this.#rows) continue
       if (!this.#leaves.next()) return this.#finish()
+      if (!this.#isPeeking) this.#readAhead.beforeLeaf(known)
       this.#enterLeaf()
     } while (!this.#readRow(known))
     return true
@@ -260,6 +268,7 @@ export class PagedRows implements RowCursor {
       this.#accept(checksum)
       return false
     }
+    if (!this.#isPeeking) this.#readAhead.beforeValue(this.#leafAt, this.#row - 1, known)
     this.valueAt = longValues.read(first, this.#leafAt, this.#row - 1, this.#rows)
     this.bytes = longValues.bytes
     this.keyAt = this.valueAt - keyLength
@@ -294,6 +303,7 @@ class RowOutlines implements RowCursor {
   readonly #table: PagedTable
   readonly #checksumBytes: number
   readonly #leaves: Leaves
+  readonly #readAhead: ReadAhead
   #leafAt = 0
   #row = 0
   #rows = 0
@@ -307,6 +317,7 @@ class RowOutlines implements RowCursor {
     this.#table = table
     this.#checksumBytes = checksumBytes
     this.#leaves = new Leaves(pages, table)
+    this.#readAhead = new ReadAhead(pages, table, this.#leaves)
     this.bytes = pages.memory
   }
 
@@ -314,6 +325,7 @@ class RowOutlines implements RowCursor {
     const pages = this.#pages
     if (this.#row === this.#rows) {
       if (!this.#leaves.next()) return false
+      this.#readAhead.beforeLeaf()
       this.#leafAt = this.#leaves.read()
       this.#row = 0
       this.#rows = pages.checkLeaf(this.#table, this.#leaves.current!, this.#leafAt)

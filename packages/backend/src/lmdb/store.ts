@@ -22,6 +22,7 @@ import { checkPages } from './check.ts'
 import { commitFailure, isCorruption, probeRoom, transactionEnd, trueCause } from './failures.ts'
 import { capacityOf, chooseMapBytes } from './map.ts'
 import { LmdbFile } from './open.ts'
+import { RowPages } from './row-pages.ts'
 import { RowWriter } from './writing.ts'
 import { discardCopyOnWriteLock, lmdbDisk, lockFileOf, newestHead, removeStrayLocks } from './file.ts'
 import { draftOf, draftsOf, replaceDatabase, writeDatabase } from './replace-database.ts'
@@ -87,6 +88,7 @@ export class LmdbStore implements RowStore {
   #isClosed = false
 
   readonly #exports = new Set<ExportThread>()
+  readonly pageCache = new RowPages(() => this.#live())
 
   /** @throws BackendError when there is a file at `path` that cannot be opened */
   constructor(path: string, options: LmdbStoreOptions = {}) {
@@ -254,7 +256,7 @@ export class LmdbStore implements RowStore {
   }
 
   size(): number {
-    return (this.#size ??= this.#file.size())
+    return (this.#size ??= this.#file.extent().fileBytes)
   }
 
   sizeMax(): number {
@@ -306,7 +308,8 @@ export class LmdbStore implements RowStore {
     let thread: ExportThread
     try {
       const file = { path, descriptor, head: newestHead(descriptor, path) }
-      thread = new ExportThread({ file, format }, options, (error) => this.#reported(error))
+      const task = { file, format, isBackground: options.isBackground === true }
+      thread = new ExportThread(task, options, (error) => this.#reported(error))
     } catch (error) {
       pinned.close()
       throw this.#reported(error)

@@ -21,6 +21,7 @@ export interface PinnedFile {
 export interface ExportTask {
   readonly file: PinnedFile
   readonly format: ExportFormat
+  readonly isBackground: boolean
 }
 
 /** Sent by the worker, in this order; an error may come at any time. It sends only as many chunks as were requested. */

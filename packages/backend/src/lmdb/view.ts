@@ -9,7 +9,7 @@ import { type Bucket, bucketIndex } from '../buckets.ts'
 import { CHECKSUM_BYTES, type Digest, checksumOf, decodeDigests } from '../checksums.ts'
 import { type BackendError, type CorruptRow, corruptRow, isCorruptFile } from '../error.ts'
 import { DIGESTS_KEY, tableKey } from './file.ts'
-import { PageFile, TABLE_BYTES } from './pages.ts'
+import { PageFile, ROOT_AT, TABLE_BYTES, uint64 } from './pages.ts'
 import { NO_TABLE, PagedRows } from './rows.ts'
 import type { Table } from './writing.ts'
 
@@ -106,6 +106,13 @@ export class LmdbView {
     if (found === undefined) return undefined
     const { bytes, view, at } = found
     return bytes.length < CHECKSUM_BYTES ? 0 : view.getUint32(at + bytes.length - CHECKSUM_BYTES, true)
+  }
+
+  /** Returns the root page of a bucket, without verifying it. */
+  rootOf(bucket: Bucket): number | undefined {
+    const record = this.#get(this.#file.root, tableKey(bucket, this.#file.hasChecksums))
+    const root = record && uint64(record.view, record.at + ROOT_AT)
+    return Number.isSafeInteger(root) ? root : undefined
   }
 
   /** Only for a file with checksums. */

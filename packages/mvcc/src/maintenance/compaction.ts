@@ -4,7 +4,7 @@ import type { Limits, Scheduler, Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { RevisionPins } from '../read/pins.ts'
 import type { HashKvResult } from '../results.ts'
-import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
+import { isRevisionKey, isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
 import { scanRows } from '../rows/scan.ts'
 import { VerifiedRows } from '../rows/verified-rows.ts'
@@ -280,12 +280,18 @@ class RowRemoval {
   }
 
   /** A row that is to be removed is read regardless, because LMDB trusts its pages when it frees them. */
-  readonly #known: KnownChecksum = (key, place) => {
-    const { verified } = this.#rows
-    return verified.startsWith(key, place) && !this.#isUnreadable(key, verified.id)
-      ? verified.checksum
-      : undefined
-  }
+  readonly #known: KnownChecksum = Object.assign(
+    (key: Uint8Array, place: number) => {
+      const { verified } = this.#rows
+      return verified.startsWith(key, place) && !this.#isUnreadable(key, verified.id)
+        ? verified.checksum
+        : undefined
+    },
+    {
+      expects: (key: Uint8Array) =>
+        isRevisionKey(key) && !this.#isUnreadable(key, this.#rows.verified.idOf(key)),
+    },
+  )
 
   #scan(from: Uint8Array, rowsMax: number): Task<Uint8Array | undefined> {
     const range = {

@@ -1,5 +1,6 @@
 import { type Task, latin1 } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
+import { PREFETCH_ROWS, type RowPlace } from '../rows/cold-rows.ts'
 import { KeyValueReader, deletedKeyValue } from '../rows/key-value.ts'
 import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
@@ -64,15 +65,23 @@ export class ChangeReading {
 
   /** Reads the revisions `from` to `to` in order. @returns the revision to continue from */
   *read(from: number, to: number, rowsPerStep: number): Task<number> {
+    const { backend, cold } = this.#rows
     const end = revisionKey(to + 1)
     this.#nextMain = from
     for (let start: Uint8Array | undefined = revisionKey(from); start !== undefined;) {
       const first: Uint8Array = start
       let rows = 0
       start = undefined
-      this.#rows.backend.scan('key', first, end, (key, value) => {
+      if (this.#isNextCold(to)) yield cold.prefetch(() => this.#nextRows(to))
+      cold.startRead()
+      backend.scan('key', first, end, (key, value) => {
+        cold.endRead()
         if (rows++ >= rowsPerStep) start = new Uint8Array(key)
-        return start === undefined && this.#add(key, value)
+        if (start !== undefined || !this.#add(key, value)) return false
+        // A scan reads a row before it visits it, so it must stop at the one before.
+        if (cold.areLikely && this.#isNextCold(to)) start = Uint8Array.of(...key, 0)
+        cold.startRead()
+        return start === undefined
       })
       if (start === undefined && !this.#isFull && from <= to) this.#checkNext(to + 1, 0)
       const last = this.found.at(-1)
@@ -89,6 +98,22 @@ export class ChangeReading {
       if (start !== undefined) yield
     }
     return to + 1
+  }
+
+  #isNextCold(to: number): boolean {
+    const { sizes, cold } = this.#rows
+    return (
+      this.#nextMain >= sizes.knownFrom && this.#nextMain <= to && cold.has(this.#nextMain, this.#nextSub)
+    )
+  }
+
+  #nextRows(to: number): RowPlace[] {
+    const rows: RowPlace[] = []
+    for (let main = this.#nextMain, sub = this.#nextSub; main <= to && rows.length < PREFETCH_ROWS;) {
+      rows.push({ main, sub })
+      if (++sub >= this.#rows.sizes.rowsOf(main)) [main, sub] = [main + 1, 0]
+    }
+    return rows
   }
 
   /** Verifies that the scan has skipped no row. A lost or misdirected write leaves only valid checksums behind. */

@@ -1,3 +1,4 @@
+import type { Wait } from '@etcd-ts/platform'
 import { type KeyRange, someChanged } from '../index/leaf-ranges.ts'
 import { TOMBSTONE_BIT } from '../index/revision-history.ts'
 import type { Change } from '../results.ts'
@@ -13,14 +14,14 @@ export interface PastChange extends Change {
  * Reads the changes of a range in the revisions `from` to `to`, in order. The index locates their rows, so the changes of
  * other keys cost nothing. None of these revisions may be compacted, or have tombstones that are still deferred.
  *
- * @returns undefined, without reading a row, if they exceed a limit
+ * @returns undefined, without reading a row, if they exceed a limit. If a row is cold, a wait after which to try again
  */
 export function readFewChanges(
   rows: Rows,
   range: KeyRange,
   { from, to }: { readonly from: number; readonly to: number },
   { changesMax, bytesMax }: Omit<ChangeLimits, 'rowsMax'>,
-): PastChange[] | undefined {
+): PastChange[] | Wait | undefined {
   const { index } = rows
   const found: { readonly id: number; readonly main: number; readonly sub: number }[] = []
   let keys = 0
@@ -33,12 +34,16 @@ export function readFewChanges(
       return found.push({ id, main, sub }) > changesMax || bytes > bytesMax
     })
   if (someChanged(index, range, from, exceedsLimits)) return undefined
-  return found
+  const places = found
     .filter(({ main }) => main <= to)
     .toSorted((a, b) => a.main - b.main || (a.sub % TOMBSTONE_BIT) - (b.sub % TOMBSTONE_BIT))
-    .map(({ id, main, sub }) => {
-      const deleted = sub >= TOMBSTONE_BIT
-      const kv = deleted ? deletedKeyValue(index.keyOf(id), main) : rows.at(id, main, sub, false)
-      return { revision: main, deleted, kv }
-    })
+  const changes: PastChange[] = []
+  for (const { id, main, sub } of places) {
+    const deleted = sub >= TOMBSTONE_BIT
+    if (!deleted && rows.isCold(id, main, sub))
+      return rows.cold.prefetch(() => places.slice(changes.length).filter((row) => row.sub < TOMBSTONE_BIT))
+    const kv = deleted ? deletedKeyValue(index.keyOf(id), main) : rows.at(id, main, sub, false)
+    changes.push({ revision: main, deleted, kv })
+  }
+  return changes
 }

@@ -56,7 +56,7 @@ export function* untilAborted<Result>(task: Task<Result>, signal: AbortSignal): 
   for (;;) {
     const next = task.next()
     if (next.done === true) return next.value
-    yield
+    yield next.value
     signal.throwIfAborted()
   }
 }

@@ -40,10 +40,11 @@ export class RangeCursor {
     let bytes = 0
     const ending = yield* this.#withRows((rows) => {
       bytes = 0
-      return readInSteps(this.#request, rows, this.revision, (id) => {
+      const take = (id: number): number => {
         bytes += 1 + sizeOfPayload(rows.index.rowLengthAt(id, this.revision))
         return 0
-      })
+      }
+      return readInSteps(this.#request, rows, this.revision, take, { mayWait: false })
     })
     return { ...ending, bytes }
   }
@@ -51,7 +52,11 @@ export class RangeCursor {
   /** @returns the next pairs, or none at the end */
   *next(): Task<PackedPairs> {
     const part = (this.#part = new PackedPairs(KVS_TAG))
-    while (part.bytes < PART_BYTES && this.#steps.next().done !== true) yield
+    while (part.bytes < PART_BYTES) {
+      const next = this.#steps.next()
+      if (next.done === true) break
+      yield next.value
+    }
     return part
   }
 }

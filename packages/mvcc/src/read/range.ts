@@ -2,6 +2,7 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { BYTES_PER_ROW, type Borrowed, ROWS_PER_STEP, SortedRuns, type Task } from '@etcd-ts/platform'
 import type { Pairs, RangeResult } from '../results.ts'
 import type { KeyRange } from '../index/leaf-ranges.ts'
+import { PREFETCH_ROWS, rowsFrom } from '../rows/cold-rows.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import { KVS_TAG, PREV_KVS_TAG, PackedPairs } from '../rows/packed-pairs.ts'
 import { CACHED_RANGE_ROWS_MAX, type Rows } from '../rows/rows.ts'
@@ -34,20 +35,21 @@ export function readRange(
   current: number,
   compacted: number,
 ): RangeResult {
-  return readSmallRange(request, rows, current, compacted, Infinity)!
+  return readSmallRange(request, rows, current, compacted, Infinity, false)!
 }
 
-/** Like `readRange`, but returns undefined if the range has many more than `rowsMax` rows, or the equivalent in bytes. */
+/** Like `readRange`, but returns undefined if the range has many more than `rowsMax` rows, or the equivalent in bytes. With `mayWait`, it also does so at a cold row. */
 function readSmallRange(
   request: etcdserverpb.RangeRequest,
   rows: Rows,
   current: number,
   compacted: number,
   rowsMax: number,
+  mayWait: boolean,
 ): RangeResult | undefined {
   const kvs: Uint8Array[] = []
   const main = askedRevision(request.revision, current, compacted)
-  const ending = takeSmallRange(request, rows, main, rowsMax, (id, at, sub) => {
+  const ending = takeSmallRange(request, rows, main, rowsMax, mayWait, (id, at, sub) => {
     const row = rows.at(id, at, sub, kvs.length < CACHED_RANGE_ROWS_MAX)
     kvs.push(request.keysOnly ? withoutValue(row) : row)
     return row.length
@@ -69,19 +71,20 @@ export function sendSmallRange(
   sink: PairSink,
 ): RangeEnding | undefined {
   let taken = 0
-  return takeSmallRange(request, rows, main, rowsMax, (id, at, sub) => {
+  return takeSmallRange(request, rows, main, rowsMax, true, (id, at, sub) => {
     const row = rows.peek(id, at, sub, taken++ < CACHED_RANGE_ROWS_MAX)
     sink.push(request.keysOnly ? withoutValue(row) : row)
     return row.length
   })
 }
 
-/** Passes the rows of a range to `take`. @returns undefined, possibly after some rows, if the range is too large */
+/** Passes the rows of a range to `take`. @returns undefined, possibly after some rows, if the range is too large or cold */
 function takeSmallRange(
   request: etcdserverpb.RangeRequest,
   rows: Rows,
   main: number,
   rowsMax: number,
+  mayWait: boolean,
   take: TakeRow,
 ): RangeEnding | undefined {
   const { index } = rows
@@ -89,10 +92,13 @@ function takeSmallRange(
   if (rangeEnd.length === 0 && !hasFilter(request)) {
     const id = index.find(key)
     if (id === 0 || !index.findLiveAt(id, main)) return NO_KEY
-    if (!request.countOnly) take(id, index.main, index.sub)
+    if (request.countOnly) return ONE_KEY
+    if (mayWait && rows.isCold(id, index.main, index.sub)) return undefined
+    take(id, index.main, index.sub)
     return ONE_KEY
   }
-  if (!isInKeyOrder(request) || hasFilter(request)) return takeSifted(request, rows, main, rowsMax, take)
+  if (!isInKeyOrder(request) || hasFilter(request))
+    return takeSifted(request, rows, main, rowsMax, mayWait, take)
   const limit = request.countOnly ? 0 : limitOf(request)
   const count = index.collect(key, rangeEnd, main, limit, rowsMax)
   if (count < 0) return undefined
@@ -100,7 +106,10 @@ function takeSmallRange(
   let bytes = rowsMax * BYTES_PER_ROW
   for (let i = 0; i < ids.length; i++) bytes -= index.rowLengthAt(ids[i]!, main)
   if (bytes < 0) return undefined
-  for (let i = 0; i < ids.length; i++) take(ids[i]!, mains[i]!, subs[i]!)
+  for (let i = 0; i < ids.length; i++) {
+    if (mayWait && rows.isCold(ids[i]!, mains[i]!, subs[i]!)) return undefined
+    take(ids[i]!, mains[i]!, subs[i]!)
+  }
   return { count, more: count > limit && !request.countOnly }
 }
 
@@ -109,14 +118,16 @@ function takeSifted(
   rows: Rows,
   main: number,
   rowsMax: number,
+  mayWait: boolean,
   take: TakeRow,
 ): RangeEnding | undefined {
   const { key, rangeEnd } = request
   if (rangeEnd.length > 0 && rows.index.collect(key, rangeEnd, main, Infinity, rowsMax) < 0) return undefined
-  const steps = readInSteps(request, rows, main, take)
+  const steps = readInSteps(request, rows, main, take, { mayWait })
   for (let rowsRead = 0; rowsRead <= rowsMax; rowsRead += ROWS_PER_STEP) {
     const next = steps.next()
     if (next.done === true) return next.value
+    if (next.value !== undefined) break
   }
   return undefined
 }
@@ -128,11 +139,12 @@ export function* readRangeInSteps(
   current: number,
   compacted: number,
   rowsPerStep: number,
+  mayWait = true,
 ): Task<RangeResult<Pairs>> {
-  const small = readSmallRange(request, rows, current, compacted, rowsPerStep)
+  const small = readSmallRange(request, rows, current, compacted, rowsPerStep, mayWait)
   if (small !== undefined) return small
   const main = askedRevision(request.revision, current, compacted)
-  return yield* readPacked(request, rows, current, main, { rowsPerStep })
+  return yield* readPacked(request, rows, current, main, { rowsPerStep, mayWait })
 }
 
 /** Reads a range of any size at revision `main`. @param current the store's revision, for the response */
@@ -204,6 +216,8 @@ export interface StepOptions {
   /** If false, keys beyond the limit are not counted, which saves time on large ranges. Default: true. */
   readonly countsAll?: boolean
   readonly rowsPerStep?: number | undefined
+  /** If false, the task yields no `Wait`, and takes the same steps whether or not its rows are cold. Default: true. */
+  readonly mayWait?: boolean
 }
 
 /**
@@ -215,7 +229,7 @@ export function* readInSteps(
   rows: Rows,
   main: number,
   take: TakeRow,
-  { countsAll = true, rowsPerStep = ROWS_PER_STEP }: StepOptions = {},
+  { countsAll = true, rowsPerStep = ROWS_PER_STEP, mayWait = true }: StepOptions = {},
 ): Task<RangeEnding> {
   const { index } = rows
   const { rangeEnd } = request
@@ -227,6 +241,9 @@ export function* readInSteps(
   let count = 0
   let passed = 0
   let bytes = 0
+  const isRead = (id: number, at: number, sub: number): boolean =>
+    (needsGeneration(request) && !rows.isNewest(id, at, sub)) ||
+    (passes(id, at, sub) && (sorting?.readsValues ?? passed < limit))
   for (let from: Uint8Array | undefined = request.key; from !== undefined;) {
     const next: Uint8Array | undefined =
       rangeEnd.length === 0 ? undefined : index.partEnd(from, rangeEnd, rowsPerStep)
@@ -238,6 +255,12 @@ export function* readInSteps(
     unread -= ids.length
     for (let i = 0; i < ids.length; i++) {
       const id = ids[i]!
+      const mayBeCold = mayWait && rows.cold.areLikely && isRead(id, mains[i]!, subs[i]!)
+      if (mayBeCold && rows.isCold(id, mains[i]!, subs[i]!)) {
+        const upcoming = rowsFrom({ ids, mains, subs }, i).filter((row) => isRead(row.id, row.main, row.sub))
+        const isLimited = sorting === undefined && !needsGeneration(request)
+        yield rows.cold.prefetch(() => upcoming.slice(0, isLimited ? limit - passed : Infinity))
+      }
       if (!passes(id, mains[i]!, subs[i]!)) continue
       passed++
       if (sorting !== undefined) bytes += sorting.consider(id, mains[i]!, subs[i]!)
@@ -251,7 +274,11 @@ export function* readInSteps(
     from = countsAll || unread > 0 ? next : undefined
   }
   if (sorting !== undefined) {
-    for (const { id, main: at, sub } of yield* sorting.sorted()) {
+    const sorted = yield* sorting.sorted()
+    for (let i = 0; i < sorted.length; i++) {
+      const { id, main: at, sub } = sorted[i]!
+      if (mayWait && rows.isCold(id, at, sub))
+        yield rows.cold.prefetch(() => sorted.slice(i, i + PREFETCH_ROWS))
       bytes += take(id, at, sub) + bytesPerRow
       if (bytes < STEP_BYTES) continue
       bytes = 0
@@ -259,6 +286,16 @@ export function* readInSteps(
     }
   }
   return { count, more: passed > limit }
+}
+
+/** Whether a range needs create revisions or versions. The index has them only for the newest row of a key. */
+function needsGeneration({
+  sortTarget,
+  minCreateRevision,
+  maxCreateRevision,
+}: etcdserverpb.RangeRequest): boolean {
+  const isSorted = sortTarget === SortTarget.CREATE || sortTarget === SortTarget.VERSION
+  return isSorted || minCreateRevision !== 0n || maxCreateRevision !== 0n
 }
 
 /** Like etcd, reads only `limit + 1` keys if there is no filter and no explicit non-key order, and sorts only those. */
@@ -318,10 +355,14 @@ class Sorting {
     )
   }
 
+  get readsValues(): boolean {
+    return this.#target === SortTarget.VALUE
+  }
+
   /** @returns the number of bytes read */
   consider(id: number, main: number, sub: number): number {
     const place = { id, main, sub, number: this.#numberOf(id, main, sub), value: NO_VALUE }
-    if (this.#target === SortTarget.VALUE) place.value = this.#rows.peekValue(id, main, sub)
+    if (this.readsValues) place.value = this.#rows.peekValue(id, main, sub)
     const { length } = place.value
     if (this.#runs.isBeyond(place)) return length
     if (length > 0) place.value = new Uint8Array(place.value)
@@ -369,10 +410,8 @@ export function heldBytesOf({ key, rangeEnd }: KeyRange): number {
 
 /** Reads the pair that a key had at `revision`. */
 export function readPair(key: Uint8Array, revision: number, rows: Rows): Uint8Array | undefined {
-  const { index } = rows
-  const id = index.find(key)
-  if (id === 0 || !index.findLiveAt(id, revision)) return undefined
-  return rows.at(id, index.main, index.sub, false)
+  const row = rows.placeOf(key, revision)
+  return row && rows.at(row.id, row.main, row.sub, false)
 }
 
 /** Reads the key-value pairs that a deletion removed. @param before the revision before the deletion */

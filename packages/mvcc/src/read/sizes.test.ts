@@ -82,8 +82,6 @@ void test('the sizes of a small range take one step', async (t) => {
   for (let i = 0; i < 2000; i++) store.put(putRequest(`k${i}`))
   const scan = store.sizesInSteps([{ key: bytes('k1998'), rangeEnd: bytes('k2') }], () => new Sizes())
   scan.next()
-  assert.deepEqual(
-    scan.next().value?.sink.found.map(([key]) => key),
-    ['k1998', 'k1999'],
-  )
+  const last = scan.next()
+  assert.deepEqual(last.done && last.value.sink.found.map(([key]) => key), ['k1998', 'k1999'])
 })

@@ -1,7 +1,8 @@
 import { type Backend, type DeferredTombstones, type RowSlot, rowBytes } from '@etcd-ts/backend'
-import { BYTES_PER_ROW, type Borrowed, type Scheduler, type Task } from '@etcd-ts/platform'
+import { BYTES_PER_ROW, type Borrowed, type Scheduler, type Task, type Wait } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import { ROW, ROW_LENGTH } from '../index/key-table.ts'
+import type { ColdRows, RowPlace } from './cold-rows.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
 import type { PackedPairs } from './packed-pairs.ts'
 import {
@@ -31,6 +32,7 @@ export class Rows {
   readonly backend: Backend
   readonly index: KeyIndex
   readonly sizes: RevisionSizes
+  readonly cold: ColdRows
   readonly #cache: RowCache
   readonly #key = new Uint8Array(REVISION_BYTES)
   /** The row that was last read from the backend, and how many reads in sequence have led to it. */
@@ -44,6 +46,7 @@ export class Rows {
   constructor(
     backend: Backend,
     index: KeyIndex,
+    cold: ColdRows,
     {
       bytes,
       sizes,
@@ -56,7 +59,27 @@ export class Rows {
     this.verified = verified
     this.backend = backend
     this.index = index
+    this.cold = cold
     this.#cache = cache
+  }
+
+  /** Whether a read of this row should be preceded by `cold.prefetch`. */
+  isCold(id: number, main: number, sub: number): boolean {
+    return this.cold.areLikely && this.#cached(id, main, sub) === undefined && this.cold.has(main, sub)
+  }
+
+  /** Finds the row that a key has at `revision`. */
+  placeOf(key: Uint8Array, revision: number): (RowPlace & { readonly id: number }) | undefined {
+    const { index } = this
+    const id = index.find(key)
+    return id !== 0 && index.findLiveAt(id, revision) ? { id, main: index.main, sub: index.sub } : undefined
+  }
+
+  /** @returns undefined unless the row that a key has at `revision` is cold @param later see `ColdRows.prefetch` */
+  prefetchKey(key: Uint8Array, revision: number, later?: () => RowPlace[]): Wait | undefined {
+    const row = this.cold.areLikely ? this.placeOf(key, revision) : undefined
+    if (row === undefined || !this.isCold(row.id, row.main, row.sub)) return undefined
+    return this.cold.prefetch(() => [row, ...(later?.() ?? [])])
   }
 
   /** Returns the encoded pair at revision (main, sub) of a key. @param keep whether it may be cached */
@@ -71,7 +94,7 @@ export class Rows {
 
   #missed(id: number, main: number, sub: number, keep: boolean): Uint8Array {
     const row = this.#stored(id, main, sub)
-    if (keep && this.#isNewest(id, main, sub)) {
+    if (keep && this.isNewest(id, main, sub)) {
       const { table } = this.index
       table.setFloat(id, ROW, this.#cache.missed(table.float(id, ROW), row))
     }
@@ -94,30 +117,32 @@ export class Rows {
 
   /** Returns the create revision of the generation that contains (main, sub). */
   createdOf(id: number, main: number, sub: number): number {
-    if (this.#isNewest(id, main, sub)) return this.index.createdOf(id)
+    if (this.isNewest(id, main, sub)) return this.index.createdOf(id)
     reader.read(this.peek(id, main, sub))
     return reader.createRevision
   }
 
   versionOf(id: number, main: number, sub: number): number {
-    if (this.#isNewest(id, main, sub)) return this.index.versionOf(id)
+    if (this.isNewest(id, main, sub)) return this.index.versionOf(id)
     reader.read(this.peek(id, main, sub))
     return reader.version
   }
 
-  #isNewest(id: number, main: number, sub: number): boolean {
+  isNewest(id: number, main: number, sub: number): boolean {
     return this.index.mainOf(id) === main && this.index.subOf(id) === sub
   }
 
   #cached(id: number, main: number, sub: number): Uint8Array | undefined {
-    if (!this.#isNewest(id, main, sub)) return undefined
+    if (!this.isNewest(id, main, sub)) return undefined
     const { table } = this.index
     return this.#cache.view(table.float(id, ROW), table.word(id, ROW_LENGTH))
   }
 
   #stored(id: number, main: number, sub: number): Uint8Array {
     writeRevisionKey(this.#key, 0, main, sub)
+    this.cold.startRead()
     const row = this.backend.peek(BUCKET, this.#key, this.#isSequential(main, sub))
+    this.cold.endRead()
     if (row !== undefined) return row
     const key = JSON.stringify(Buffer.from(this.index.keyOf(id)).toString())
     throw this.backend.corrupt(`revision ${main} of the key ${key} is missing`)

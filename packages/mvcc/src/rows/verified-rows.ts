@@ -65,6 +65,18 @@ export class VerifiedRows {
     return this.#word(CHECKSUM)
   }
 
+  /** Returns the `id` of the row with `key`, or 0. It searches from the front. */
+  idOf(key: Uint8Array): number {
+    const [main, sub] = [readMain(key), readSub(key)]
+    for (let block = this.#first; block !== undefined; block = block.next) {
+      for (let at = block.start; at < block.end; at += WORDS) {
+        const difference = block.floats[at / 2]! - main || block.words[at + SUB]! - sub
+        if (difference >= 0) return difference === 0 ? block.words[at + ID]! : 0
+      }
+    }
+    return 0
+  }
+
   /** Drops the rows up to and including `key`. */
   dropThrough(key: Uint8Array): void {
     while (this.#compareFirst(key) <= 0) {

@@ -5,9 +5,10 @@
  *     Event: [08 01] 12 len kv [1a len prev_kv]        08 01: type DELETE; a PUT has none
  */
 import { sizeOfPayload, writeVarint } from '@etcd-ts/api'
-import { type Task, runToCompletion, latin1 } from '@etcd-ts/platform'
+import { type Task, type Wait, latin1 } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
+import type { MvccStore } from '../store.ts'
 
 const EVENTS_TAG = 0x5a
 const TYPE_TAG = 0x08
@@ -22,8 +23,7 @@ export const WANTS_END = 8
 /** Headroom before the events of a batch, into which each watcher's response header is written. */
 export const BATCH_HEAD_BYTES = 80
 
-/** Returns the pair that a change replaced or deleted. */
-export type PrevKvReader = (change: Change, revision: number) => Uint8Array | undefined
+export type PrevKvReader = Pick<MvccStore, 'pairBefore' | 'prefetchPairsBefore'>
 
 const reader = new KeyValueReader()
 
@@ -32,7 +32,7 @@ export class WatchEvent implements Change {
   readonly deleted: boolean
   readonly kv: Uint8Array
   #prevKv: Uint8Array | undefined
-  #isPrevKvRead = false
+  isPrevKvRead = false
 
   constructor(revision: number, { deleted, kv }: Change) {
     this.revision = revision
@@ -47,10 +47,10 @@ export class WatchEvent implements Change {
   }
 
   /** Returns the pair before the change, reading it on first use. */
-  prevKv(read: PrevKvReader): Uint8Array | undefined {
-    if (!this.#isPrevKvRead) {
-      this.#isPrevKvRead = true
-      this.#prevKv = read(this, this.revision)
+  prevKv(store: PrevKvReader): Uint8Array | undefined {
+    if (!this.isPrevKvRead) {
+      this.isPrevKvRead = true
+      this.#prevKv = store.pairBefore(this, this.revision)
     }
     return this.#prevKv
   }
@@ -95,8 +95,14 @@ export const MESSAGE_BYTES_MAX = 2 ** 31 - 1
 
 export const EVENTS_PER_STEP = 250
 
-export function encodeBatch(...parameters: Parameters<typeof encodeBatchInSteps>): WatchBatch | undefined {
-  return runToCompletion(encodeBatchInSteps(...parameters))
+/** Like `encodeBatchInSteps`, but gives up at a cold `prev_kv`, and returns the wait for it. */
+export function encodeBatch(
+  ...parameters: Parameters<typeof encodeBatchInSteps>
+): WatchBatch | Wait | undefined {
+  for (const steps = encodeBatchInSteps(...parameters); ;) {
+    const next = steps.next()
+    if (next.done === true || next.value !== undefined) return next.value ?? undefined
+  }
 }
 
 /**
@@ -110,12 +116,12 @@ export function* encodeBatchInSteps(
   from: number,
   wants: number,
   revision: number | undefined,
-  readPrevKv: PrevKvReader,
+  store: PrevKvReader,
 ): Task<WatchBatch | undefined> {
   const isWanted = (event: WatchEvent): boolean =>
     (wants & (event.deleted ? Wants.noDelete : Wants.noPut)) === 0
   const prevKvOf = (event: WatchEvent): Uint8Array | undefined =>
-    (wants & Wants.prevKv) === 0 ? undefined : event.prevKv(readPrevKv)
+    (wants & Wants.prevKv) === 0 ? undefined : event.prevKv(store)
   const isCatchUp = revision !== undefined
   const parts: BatchPart[] = []
   let count = 0
@@ -131,6 +137,9 @@ export function* encodeBatchInSteps(
       const event = events[next]!
       if ((next - from + 1) % EVENTS_PER_STEP === 0) yield
       if (!isWanted(event)) continue
+      const isUnread = (wants & Wants.prevKv) !== 0 && !event.isPrevKvRead
+      const wait = isUnread ? store.prefetchPairsBefore(events, next) : undefined
+      if (wait !== undefined) yield wait
       added++
       end += 1 + sizeOfPayload(eventSize(event, prevKvOf(event)))
     }

@@ -5,6 +5,7 @@ import {
   MESSAGE_BYTES_MAX,
   type PrevKvReader,
   type Round,
+  Wants,
   type WatchBatch,
   encodeBatchInSteps,
 } from './event.ts'
@@ -19,7 +20,8 @@ export function batchesOf(round: Round, { next, batchKind }: Watcher): (WatchBat
 }
 
 /**
- * Incrementally encodes a watcher's first batch of a large round. Only the first, because it may fill the receiver.
+ * Incrementally encodes a watcher's first batch of a round that is large or may have a cold `prev_kv`. Only the first, because it may
+ * fill the receiver.
  *
  * @param revision see `encodeBatchInSteps`
  */
@@ -27,14 +29,14 @@ export function* encodeFirstBatch(
   round: Round,
   watcher: Watcher,
   revision: number | undefined,
-  readPrevKv: PrevKvReader,
+  store: PrevKvReader,
 ): Task<void> {
   const { events } = round
   const { next, wants, receiver } = watcher
-  if (events.length < EVENTS_PER_STEP || receiver.isFull) return
+  if ((events.length < EVENTS_PER_STEP && (wants & Wants.prevKv) === 0) || receiver.isFull) return
   const from = events.findIndex((event) => event.revision >= next)
   if (from >= 0)
-    batchesOf(round, watcher)[0] ??= yield* encodeBatchInSteps(events, from, wants, revision, readPrevKv)
+    batchesOf(round, watcher)[0] ??= yield* encodeBatchInSteps(events, from, wants, revision, store)
 }
 
 /** How many revisions from `from` on have events in the round. */
@@ -103,7 +105,7 @@ export class LargeRound {
   readonly #first: LargeBatch | undefined
   #otherBytes = 0
 
-  constructor(revision: number, watchers: readonly Watcher[], storeRevision: number) {
+  constructor(revision: number, watchers: Iterable<Watcher>, storeRevision: number) {
     this.revision = revision
     for (const watcher of watchers) {
       const { group, batchKind, next } = watcher
@@ -116,14 +118,14 @@ export class LargeRound {
   }
 
   /** Encodes the next events of each group. */
-  *add(rounds: ReadonlyMap<WatchGroup, Round>, readPrevKv: PrevKvReader): Task<void> {
+  *add(rounds: ReadonlyMap<WatchGroup, Round>, store: PrevKvReader): Task<void> {
     for (const [group, { events }] of rounds) {
       const batches = this.#batches.get(group)
       if (batches === undefined) continue
       for (const [kind, batch] of batches) {
         if (batch.isTooLarge) continue
         const bytesBefore = batch.sizeBytes
-        batch.add(yield* encodeBatchInSteps(events, 0, batch.wants, undefined, readPrevKv))
+        batch.add(yield* encodeBatchInSteps(events, 0, batch.wants, undefined, store))
         if (batch !== this.#first) this.#otherBytes += batch.sizeBytes - bytesBefore
         if (this.#otherBytes > OTHER_BATCHES_BYTES_MAX) {
           this.#otherBytes -= batch.sizeBytes

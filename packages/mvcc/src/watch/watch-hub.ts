@@ -1,13 +1,14 @@
-import { type Clock, Scheduler, type Task, type Timer, runToCompletion } from '@etcd-ts/platform'
+import { type Clock, Scheduler, type Task, type Timer, type Wait, runToCompletion } from '@etcd-ts/platform'
 import type { MovingPin } from '../read/pins.ts'
 import type { Change } from '../results.ts'
 import type { MvccStore } from '../store.ts'
+import { ColdWatchers } from './cold-watchers.ts'
 import { EVENTS_PER_STEP, type Round, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
 import { GatheredWatchers } from './gathered-watchers.ts'
 import { HeldWatchers } from './held-watchers.ts'
 import { LargeRound, batchesOf, encodeFirstBatch, revisionsIn } from './round.ts'
 import { WatchIndex } from './watch-index.ts'
-import type { WatchGroup, WatchReceiver, Watcher, WatcherState } from './watcher.ts'
+import type { WatchGroup, WatchReceiver, Watcher } from './watcher.ts'
 
 export interface WatchHubOptions {
   readonly store: MvccStore
@@ -30,6 +31,16 @@ const MATCHES_PER_DELIVERY_MAX = 2 ** 21
  * It is below the 5 s timeout of `etcdctl compaction --physical`.
  */
 export const GRACE_MS = 3000
+/** A new watcher reads the history after this many waits. Its few rows may be evicted as fast as they are prefetched. */
+const COLD_TRIES_MAX = 16
+
+/** A span of history that is being read. */
+interface Span {
+  readonly from: number
+  /** The watchers that it serves, and their groups. */
+  readonly readers: Set<Watcher>
+  readonly groups: Set<WatchGroup>
+}
 
 /**
  * Delivers a store's changes to watchers. Each watcher gets every event for its keys from its start revision, exactly
@@ -42,6 +53,8 @@ export const GRACE_MS = 3000
  *
  * A client recreates its watchers one at a time after a reconnection, so they could share few spans, and each creation would
  * wait for one. A new watcher that has missed few events therefore gets them through the store's index instead.
+ *
+ * A watcher whose events or `prev_kv` are not in the page cache waits for them in a task of its own (`ColdWatchers`).
  *
  * etcd queues a synced watcher's events as they happen, so a compaction cannot lose them. To match that, compactions
  * here wait for a formerly synced watcher until it has caught up, its receiver has been full for `GRACE_MS`, or
@@ -66,7 +79,7 @@ export class WatchHub {
   #hasFailed = false
   /** Set while the catch-up task runs, and aborts it. */
   #history: AbortController | undefined
-  /** The sequence number of the span of history being read. */
+  /** The sequence number of the latest span of history. */
   #span = 0
   /** Unsynced watchers that are not held. They stay here between spans: moving them would keep reallocating the set. */
   readonly #waiting = new Set<Watcher>()
@@ -74,6 +87,7 @@ export class WatchHub {
   readonly #added = new Set<Watcher>()
   readonly #gathered: GatheredWatchers
   readonly #held: HeldWatchers
+  readonly #cold: ColdWatchers
   readonly #pin: MovingPin
   /** Wakes a waiting compaction when a grace period ends. */
   #graceTimer: Timer | undefined
@@ -100,6 +114,14 @@ export class WatchHub {
       release: (watcher) => this.#addWaiting(watcher),
     })
     this.#held = new HeldWatchers(options.clock)
+    this.#cold = new ColdWatchers({
+      scheduler: this.#scheduler,
+      released: () => {
+        this.#pin.moved()
+        this.#schedule()
+      },
+      failed: (error) => this.#fail(error),
+    })
     this.#pin = options.store.pinMoving((revision) => this.#readsBelow(revision))
   }
 
@@ -181,6 +203,7 @@ export class WatchHub {
   storeReplaced(): void {
     this.#history?.abort() // it was reading the old rows
     this.#history = undefined
+    this.#cold.abort()
     this.#changedUnlisted()
     this.#schedule()
   }
@@ -197,6 +220,7 @@ export class WatchHub {
   stop(): void {
     this.#stopped = true
     this.#history?.abort()
+    this.#cold.abort()
     this.#store.setChangeListener(undefined)
     this.#graceTimer?.cancel()
     this.#gathered.stop()
@@ -204,13 +228,14 @@ export class WatchHub {
   }
 
   /**
-   * Whether a watcher that is synced or within its grace period still needs history below `revision`. The event at `revision`
-   * itself counts, because its `prev_kv` is older.
+   * Whether a watcher that is synced, within its grace period or waiting for the disk still needs history below `revision`. The event
+   * at `revision` itself counts, because its `prev_kv` is older.
    */
   #readsBelow(revision: number): boolean {
     if (revision <= this.#store.retainedRevision) return false
     if ((this.#changes[0]?.revision ?? Infinity) <= revision) return true
-    for (const { graceMs, next } of this.#waiting) if (graceMs > 0 && next <= revision) return true
+    for (const { graceMs, coldTasks, next } of this.#waiting)
+      if ((graceMs > 0 || coldTasks > 0) && next <= revision) return true
     const graceMs = this.#held.graceLeftMs(revision)
     this.#graceTimer?.cancel()
     if (graceMs > 0) this.#graceTimer = this.#clock.setTimer(graceMs, () => this.#pin.moved())
@@ -295,7 +320,7 @@ export class WatchHub {
           watcher.next = last + 1
         } else {
           this.#unsync(watcher, left)
-          this.#hold(watcher)
+          this.#postpone(watcher)
         }
       }
       group.endRound()
@@ -328,32 +353,34 @@ export class WatchHub {
   /** Nothing else runs between its steps, and it may be abandoned after any of them. */
   *#serveAdded(): Task<void> {
     const { revision } = this.#store
-    const reads = new Map<WatchGroup, { readonly from: number; readonly round: Round | undefined }>()
+    const reads = new Map<WatchGroup, { readonly from: number; readonly round: Round | Wait | undefined }>()
     let served = 0
     for (const watcher of this.#added) {
+      if (watcher.coldTasks > 0) continue
       const group = watcher.group!
       let read = reads.get(group)
       if (served++ > 0 && (read?.from !== watcher.next || served % this.#watchersPerStep === 0)) yield
       if (read?.from !== watcher.next)
         reads.set(group, (read = { from: watcher.next, round: this.#readFew(group, watcher.next) }))
       const { round } = read
-      let left: number | undefined
-      if (round === undefined) left = watcher.next
-      else if (round.events.length > 0) left = this.#send(watcher, group, round, revision)
+      let left: number | undefined = watcher.next
+      if (typeof round === 'function') this.#cold.add(round, watcher, round)
+      else if (round?.events.length === 0) left = undefined
+      else if (round !== undefined) left = this.#send(watcher, group, round, revision)
       if (!advance(watcher, left ?? revision + 1)) continue
+      if (watcher.coldTasks > 0 && ++watcher.coldTries < COLD_TRIES_MAX) continue
       this.#added.delete(watcher)
       if (left === undefined) this.#sync(watcher)
       else if (round === undefined) this.#gathered.add(watcher)
-      else this.#hold(watcher)
+      else this.#postpone(watcher)
     }
   }
 
-  #readFew(group: WatchGroup, from: number): Round | undefined {
+  #readFew(group: WatchGroup, from: number): Round | Wait | undefined {
     const limits = { changesMax: this.#scheduler.limits.largeRows / 4, bytesMax: STEP_LIMITS.bytesMax }
     const changes = this.#store.readFewChanges(group.range, from, limits)
-    return (
-      changes && { events: changes.map((change) => new WatchEvent(change.revision, change)), batches: [] }
-    )
+    if (!Array.isArray(changes)) return changes
+    return { events: changes.map((change) => new WatchEvent(change.revision, change)), batches: [] }
   }
 
   /** Starts the catch-up task: its first step runs now, and the rest in the scheduler. */
@@ -371,7 +398,7 @@ export class WatchHub {
   *#readHistory(): Task<void> {
     let from = this.#nextWanted(false)
     for (let spans = 1; from !== undefined; spans++) {
-      yield* this.#readSpan(from)
+      yield* this.#readUntilCold(this.#beginSpan(from))
       // A compaction may run during the yield, so choose the next revision only after it.
       if (this.#waiting.size > 0) yield
       from = this.#nextWanted(spans % 2 === 0)
@@ -379,23 +406,55 @@ export class WatchHub {
     this.#history = undefined
   }
 
-  /** Reads one span of history from `from`, and delivers it to all waiting watchers whose next revision is in it. */
-  *#readSpan(from: number): Task<void> {
+  /** Reads a span. Once that has to wait for the disk, it goes on as a task of its own. */
+  *#readUntilCold(span: Span): Task<void> {
+    let steps: Task<void> | undefined = this.#readSpan(span)
+    try {
+      for (let next = steps.next(); next.done !== true; next = steps.next()) {
+        if (next.value !== undefined) {
+          this.#setAside(span, steps, next.value)
+          return void (steps = undefined)
+        }
+        yield
+      }
+    } finally {
+      steps?.return()
+    }
+  }
+
+  /** The span keeps only the watchers that it began for, and the replays that it is likely to reach. No other has to wait with it. */
+  #setAside({ from, readers }: Span, steps: Task<void>, wait: Wait): void {
+    for (const watcher of readers) {
+      const reach = watcher.graceMs > 0 ? 0 : STEP_LIMITS.rowsMax
+      if (watcher.state !== 'waiting' || watcher.next > from + reach) readers.delete(watcher)
+    }
+    this.#cold.addSpan([...readers], wait, steps)
+  }
+
+  /** Reads a span of history, and delivers it to those of its watchers whose next revision is in it. */
+  *#readSpan({ from, readers, groups }: Span): Task<void> {
     const { revision } = this.#store
-    const readers = this.#beginSpan(from)
     const found: { readonly at: number; readonly made: readonly Change[] }[] = []
     let large: LargeRound | undefined
     const visit = (at: number, made: readonly Change[]): unknown => found.push({ at, made })
-    const to = yield* this.#store.readChanges(from, STEP_LIMITS, this.#isReadFor, visit, {
-      changesMax: this.#scheduler.limits.largeRows / 2, // an event may carry two key-value pairs
-      take: (at, made) => this.#addPart(made, (large ??= new LargeRound(at, readers, revision))),
-    })
+    const to = yield* this.#store.readChanges(
+      from,
+      STEP_LIMITS,
+      (key) => this.#isReadFor(groups, key),
+      visit,
+      {
+        changesMax: this.#scheduler.limits.largeRows / 2, // an event may carry two key-value pairs
+        take: (at, made) => this.#addPart(groups, made, (large ??= new LargeRound(at, readers, revision))),
+      },
+    )
     const rounds = new Map<WatchGroup, Round>()
-    for (const { at, made } of found) yield* this.#matchHistory(at, made, rounds)
+    for (const { at, made } of found) yield* this.#matchHistory(groups, at, made, rounds)
     let served = 0
-    for (const watcher of yield* byReceiver(readers, to)) {
+    // The only possible changes during a yield are that a watcher was removed, or left to another span.
+    const isServed = (watcher: Watcher): boolean => watcher.state === 'waiting' && readers.has(watcher)
+    for (const watcher of yield* byReceiver([...readers], to)) {
       const { group } = watcher
-      if (watcher.state !== 'waiting' || group === undefined) continue
+      if (!isServed(watcher) || group === undefined) continue
       if (++served % this.#watchersPerStep === 0) yield
       const round = rounds.get(group)
       let header: number | undefined
@@ -405,10 +464,10 @@ export class WatchHub {
           watcher.lateUntil = Math.max(to, watcher.lateUntil)
         }
         if (!watcher.keepsUp) header = revision
-        yield* encodeFirstBatch(round, watcher, header, this.#readPrevKv)
+        yield* encodeFirstBatch(round, watcher, header, this.#store)
       }
-      // The only possible change during the yields is that the watcher was removed.
-      if ((watcher.state as WatcherState) !== 'waiting') continue
+      if (!isServed(watcher)) continue
+      readers.delete(watcher)
       let left: number | undefined
       if (large !== undefined) left = this.#sendLarge(watcher, group, large)
       else if (round !== undefined) left = this.#send(watcher, group, round, header)
@@ -425,17 +484,18 @@ export class WatchHub {
     }
   }
 
-  /** Selects the waiting watchers that the span starting at `from` serves, and marks their groups. */
-  #beginSpan(from: number): Watcher[] {
+  /** Selects the waiting watchers that the span starting at `from` serves. */
+  #beginSpan(from: number): Span {
     const last = this.#store.readableUntil(from)
-    const span = ++this.#span
-    const readers: Watcher[] = []
+    this.#span++
+    const [readers, groups] = [new Set<Watcher>(), new Set<WatchGroup>()]
     let ranges = 0
     const select = (watcher: Watcher): void => {
       const group = watcher.group!
-      if (group.span !== span && group.end !== '' && ++ranges > RANGES_PER_SPAN_MAX) return
-      group.span = span
-      readers.push(watcher)
+      if (watcher.coldTasks > 0) return
+      if (!groups.has(group) && group.end !== '' && ++ranges > RANGES_PER_SPAN_MAX) return
+      groups.add(group)
+      readers.add(watcher)
     }
     // The span may end before the later watchers, so they get only the ranges that are left.
     const later: Watcher[] = []
@@ -444,13 +504,13 @@ export class WatchHub {
       else if (watcher.next > from && watcher.next <= last) later.push(watcher)
     }
     for (const watcher of later) select(watcher)
-    return readers
+    return { from, readers, groups }
   }
 
-  *#addPart(changes: readonly Change[], large: LargeRound): Task<void> {
+  *#addPart(groups: Span['groups'], changes: readonly Change[], large: LargeRound): Task<void> {
     const rounds = new Map<WatchGroup, Round>()
-    yield* this.#matchHistory(large.revision, changes, rounds)
-    yield* large.add(rounds, this.#readPrevKv)
+    yield* this.#matchHistory(groups, large.revision, changes, rounds)
+    yield* large.add(rounds, this.#store)
   }
 
   /** Like `#send`, for a large revision. */
@@ -463,15 +523,20 @@ export class WatchHub {
     return undefined
   }
 
-  /** Adds the changes of a revision to the rounds of the marked groups that they match. */
-  *#matchHistory(revision: number, changes: readonly Change[], rounds: Map<WatchGroup, Round>): Task<void> {
+  /** Adds the changes of a revision to the rounds of those `groups` that they match. */
+  *#matchHistory(
+    groups: Span['groups'],
+    revision: number,
+    changes: readonly Change[],
+    rounds: Map<WatchGroup, Round>,
+  ): Task<void> {
     for (let i = 0; i < changes.length; i++) {
       const event = new WatchEvent(revision, changes[i]!)
       const found = this.#found
       found.length = 0
       this.#index.find(event.key, found)
       for (const group of found) {
-        if (!this.#isInSpan(group)) continue
+        if (!groups.has(group)) continue
         let round = rounds.get(group)
         if (round === undefined) rounds.set(group, (round = { events: [], batches: [] }))
         round.events.push(event)
@@ -480,14 +545,12 @@ export class WatchHub {
     }
   }
 
-  readonly #isReadFor = (key: string): boolean => {
+  #isReadFor(groups: Span['groups'], key: string): boolean {
     const found = this.#found
     found.length = 0
     this.#index.find(key, found)
-    return found.some(this.#isInSpan)
+    return found.some((group) => groups.has(group))
   }
-
-  readonly #isInSpan = ({ span }: WatchGroup): boolean => span === this.#span
 
   /**
    * Returns the next revision of the watcher that has waited longest and can make progress. Along the way, it cancels
@@ -501,6 +564,7 @@ export class WatchHub {
     let wanted: number | undefined
     let rankMin = Infinity
     for (const watcher of this.#waiting) {
+      if (watcher.coldTasks > 0) continue
       if (watcher.next < (watcher.graceMs > 0 ? retainedRevision : compactedRevision)) {
         this.remove(watcher)
         watcher.receiver.compacted(watcher, compactedRevision)
@@ -509,7 +573,7 @@ export class WatchHub {
       } else if (watcher.receiver.isFull && watcher.busyAt === watcher.next) {
         this.#removeWaiting(watcher)
         this.#hold(watcher)
-      } else {
+      } else if (this.#cold.hasRoomFor(watcher)) {
         const rank = isOldest ? watcher.next : watcher.waitsSinceSpan
         if (rank >= rankMin || watcher.next > this.#store.readableUntil(watcher.next)) continue
         rankMin = rank
@@ -553,7 +617,7 @@ export class WatchHub {
   }
 
   /**
-   * Sends a watcher its outstanding events of the round, until its receiver is full or it is removed.
+   * Sends a watcher its outstanding events of the round, until its receiver is full, it is removed, or it has to wait for a `prev_kv`.
    *
    * @param revision see `encodeBatchInSteps`
    * @returns the revision of the first unsent event, if any
@@ -566,7 +630,12 @@ export class WatchHub {
     for (let i = 0; from >= 0 && from < events.length && watcher.group === group; i++) {
       if (receiver.isFull && (batches[i] === undefined || receiver.takesAgain?.(batches[i]!) !== true))
         return events[from]!.revision
-      const batch = (batches[i] ??= encodeBatch(events, from, wants, revision, this.#readPrevKv))
+      const batch = batches[i] ?? encodeBatch(events, from, wants, revision, this.#store)
+      if (typeof batch === 'function') {
+        this.#cold.add(events[from]!, watcher, batch)
+        return events[from]!.revision
+      }
+      batches[i] = batch
       if (batch !== undefined && !isReadyFor(receiver, batch)) return events[from]!.revision
       this.#sendBatch(watcher, batch)
       if (batch === undefined) break
@@ -585,9 +654,6 @@ export class WatchHub {
       if (!receiver.send(watcher, batch)) receiver.isFull = true
     }
   }
-
-  readonly #readPrevKv = (change: Change, revision: number): Uint8Array | undefined =>
-    this.#store.pairBefore(change, revision)
 
   // ---- states
 
@@ -640,6 +706,12 @@ export class WatchHub {
     watcher.state = 'moving'
     if (!this.#waiting.delete(watcher) && !this.#added.delete(watcher)) this.#gathered.delete(watcher)
     this.#pin.moved()
+  }
+
+  /** For a watcher that `#send` has left events. */
+  #postpone(watcher: Watcher): void {
+    if (watcher.receiver.isFull) this.#hold(watcher)
+    else this.#addWaiting(watcher)
   }
 
   #hold(watcher: Watcher): void {

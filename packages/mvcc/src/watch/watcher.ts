@@ -63,6 +63,10 @@ export class Watcher {
   waitsSinceSpan = 0
   /** While this equals `next`, the watcher has more events outstanding, or is likely to. */
   busyAt = 0
+  /** The number of tasks in `ColdWatchers` that it waits for. */
+  coldTasks = 0
+  /** How often it has waited for the disk while it was new. */
+  coldTries = 0
   /** Cleared whenever events are sent. */
   isQuiet = true
   /** Set while the watcher is registered with the hub. */
@@ -100,8 +104,6 @@ export class WatchGroup implements Round {
   readonly end: string
   /** The head of a linked list of its synced watchers. Most groups have only one, so an array would waste memory. */
   synced: Watcher | undefined = undefined
-  /** The last span of history that was read for any of its watchers. */
-  span = 0
   members = 0
   events: WatchEvent[] = NO_EVENTS
   batches: ((WatchBatch | undefined)[] | undefined)[] = NO_BATCHES

@@ -4,6 +4,7 @@ import { CREATED, MAIN, VERSION } from '../index/key-table.ts'
 import type { NumberField } from '../index/leaf-numbers.ts'
 import { checkNumbers } from '../index/leaf-ranges.ts'
 import { toBound } from '../read/range.ts'
+import { rowsFrom } from '../rows/cold-rows.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import type { Rows } from '../rows/rows.ts'
 import { Pace } from './pace.ts'
@@ -30,8 +31,16 @@ export interface Path {
   readonly operations: readonly etcdserverpb.RequestOp[]
 }
 
-/** Evaluates the compares along the path that `request` takes. Nested compares also see the state before the txn. */
-export function* choosePath(request: etcdserverpb.TxnRequest, view: CompareView): Task<Path> {
+/**
+ * Evaluates the compares along the path that `request` takes. Nested compares also see the state before the txn.
+ *
+ * @param mayWait see `StepOptions.mayWait`
+ */
+export function* choosePath(
+  request: etcdserverpb.TxnRequest,
+  view: CompareView,
+  mayWait: boolean,
+): Task<Path> {
   const pace = new Pace(view.limits)
   const outcomes: boolean[] = []
   const operations: etcdserverpb.RequestOp[] = []
@@ -42,8 +51,13 @@ export function* choosePath(request: etcdserverpb.TxnRequest, view: CompareView)
     for (let i = 0; succeeded && i < txn.compare.length; i++, compares++) {
       if (pace.isDue()) yield
       const compare = txn.compare[i]!
-      succeeded =
-        compare.rangeEnd.length === 0 ? holdsForKey(compare, view, pace) : yield* holdsForRange(compare, view)
+      const waits = mayWait && fieldOf(compare.target) === undefined
+      if (compare.rangeEnd.length > 0) succeeded = yield* holdsForRange(compare, view, waits)
+      else {
+        const wait = waits ? view.rows.prefetchKey(compare.key, view.current) : undefined
+        if (wait !== undefined) yield wait
+        succeeded = holdsForKey(compare, view, pace)
+      }
       pace.addRange(compare.rangeEnd)
     }
     outcomes.push(succeeded)
@@ -73,6 +87,7 @@ function holdsForKey(compare: etcdserverpb.Compare, { rows, current }: CompareVi
 function* holdsForRange(
   compare: etcdserverpb.Compare,
   { rows, current, limits: { rowsPerStep } }: CompareView,
+  mayWait: boolean,
 ): Task<boolean> {
   const { index } = rows
   const { result, rangeEnd } = compare
@@ -102,8 +117,11 @@ function* holdsForRange(
     }
     from = index.collectPart(from, rangeEnd, current, rowsPerStep)
     const { ids, mains, subs } = index
-    for (let i = 0; i < ids.length; i++)
+    for (let i = 0; i < ids.length; i++) {
+      if (mayWait && rows.isCold(ids[i]!, mains[i]!, subs[i]!))
+        yield rows.cold.prefetch(() => rowsFrom({ ids, mains, subs }, i))
       if (!holdsFor(compare, given, rows, ids[i]!, mains[i]!, subs[i]!, false)) return false
+    }
     isEmpty &&= ids.length === 0
     if (from !== undefined) yield
   }

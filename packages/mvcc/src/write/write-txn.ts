@@ -116,8 +116,9 @@ export class WriteTxn {
     return this.changed === 0 ? this.#base : this.#base + 1
   }
 
+  /** It does not wait for a prefetch, because all later entries would then queue behind the reads of clients. */
   range(request: etcdserverpb.RangeRequest): Task<RangeResult<Pairs>> {
-    return readRangeInSteps(request, this.#rows, this.revision, this.#compacted, this.#rowsPerStep)
+    return readRangeInSteps(request, this.#rows, this.revision, this.#compacted, this.#rowsPerStep, false)
   }
 
   /** @throws ApiError `leaseNotFound`, `keyNotFound`, before anything is changed */

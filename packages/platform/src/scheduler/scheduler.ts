@@ -1,6 +1,6 @@
 import type { Clock } from '../clock.ts'
 import { type Limits, type SchedulerOptions, limitsOf } from './limits.ts'
-import type { Task } from './task.ts'
+import type { Task, TaskSignal, Wait } from './task.ts'
 
 /** Highest first. */
 const PRIORITIES = ['raft', 'watch', 'request', 'background'] as const
@@ -17,9 +17,6 @@ const ITERATIONS_SKIPPED_MAX = 8
 const REST_MS_MAX = 20
 /** How much rest each Raft or watch batch buys. A few dozen writes per second are enough to halve background work. */
 const REST_MS_PER_BATCH = 10
-
-/** The part of an `AbortSignal` that the scheduler reads. A call that already has an "ended" flag needs no controller. */
-export type TaskSignal = Pick<AbortSignal, 'aborted' | 'reason'>
 
 export interface RunOptions {
   readonly priority: Priority
@@ -97,6 +94,7 @@ export class Scheduler {
     for (let rows = 0; rows <= inlineRows; rows += rowsPerStep) {
       const next = task.next()
       if (next.done === true) return next
+      if (next.value !== undefined) break
     }
     return undefined
   }
@@ -107,7 +105,8 @@ export class Scheduler {
    * @returns undefined if steps are left
    */
   runSlice<Result>(task: Task<Result>): IteratorReturnResult<Result> | undefined {
-    return this.#runUntil(task, this.#clock.monotonicMs() + this.limits.sliceMs)
+    const next = this.#runUntil(task, this.#clock.monotonicMs() + this.limits.sliceMs)
+    return next.done === true ? next : undefined
   }
 
   /** The `yield` of an async loop that cannot be a generator: resolves after the next slice in which its priority is served. */
@@ -191,7 +190,7 @@ export class Scheduler {
     }
   }
 
-  /** Runs the first job of a queue until it is done or the slice is over. @returns the time at which it stopped */
+  /** Runs the first job of a queue until it is done, waits, or the slice is over. @returns the time at which it stopped */
   #serve({ jobs }: Queue, startMs: number, endMs: number): number {
     const job = jobs.shift()!
     const { signal, onSlice } = job.options
@@ -200,23 +199,31 @@ export class Scheduler {
         job.task.return(undefined)
         throw signal.reason
       }
-      const done = this.#runUntil(job.task, endMs)
+      const next = this.#runUntil(job.task, endMs)
       onSlice?.(this.#clock.monotonicMs() - startMs)
-      if (done === undefined) jobs.push(job)
-      else job.resolve(done.value)
+      if (next.done === true) job.resolve(next.value)
+      else if (next.value === undefined) jobs.push(job)
+      else this.#park(job, jobs, next.value)
     } catch (error) {
       job.reject(error)
     }
     return this.#clock.monotonicMs()
   }
 
+  #park(job: Job, jobs: Job[], wait: Wait): void {
+    const resume = (): void => {
+      jobs.push(job)
+      this.#wake()
+    }
+    wait(job.options.signal).then(resume, resume)
+  }
+
   /** Runs at least one step. */
-  #runUntil<Result>(task: Task<Result>, endMs: number): IteratorReturnResult<Result> | undefined {
-    do {
+  #runUntil<Result>(task: Task<Result>, endMs: number): IteratorResult<Wait | void, Result> {
+    for (;;) {
       const next = task.next()
-      if (next.done === true) return next
-    } while (this.#clock.monotonicMs() < endMs)
-    return undefined
+      if (next.done === true || next.value !== undefined || this.#clock.monotonicMs() >= endMs) return next
+    }
   }
 
   /** All members compact at the same time and may share a machine, so a rest also frees the CPU for the others. */

@@ -2,7 +2,16 @@
  * Long work, written as a generator that yields after each step. A step should take well below a millisecond. The task never reads
  * a clock: the `Scheduler` decides at which yields other work runs, so state that was read before a yield may be stale after it.
  */
-export type Task<Result> = Generator<void, Result, void>
+export type Task<Result> = Generator<Wait | void, Result, void>
+
+/** The part of an `AbortSignal` that the scheduler reads. A call that already has an "ended" flag needs no controller. */
+export type TaskSignal = Pick<AbortSignal, 'aborted' | 'reason'>
+
+/**
+ * Work on other threads that makes a task's next step fast. The `Scheduler` calls it with the task's signal, and queues the task
+ * again once it has settled. It must settle soon after an abort. Whoever runs a task synchronously may ignore it.
+ */
+export type Wait = (signal?: TaskSignal) => Promise<void>
 
 export function runToCompletion<Result>(task: Task<Result>): Result {
   for (;;) {

@@ -40,7 +40,7 @@ export async function runScrubs(parts: ScrubParts, signal: AbortSignal): Promise
 
 /** An export verifies the rows as it yields them. */
 async function scrubDatabase({ backend, clock }: ScrubParts, signal: AbortSignal): Promise<void> {
-  const rows = await backend.exportRows({ lendsChunks: true })
+  const rows = await backend.exportRows({ lendsChunks: true, isBackground: true })
   let bytes = 0
   for await (const { length } of rows.chunks()) {
     if ((bytes += length) < STEP_BYTES) continue

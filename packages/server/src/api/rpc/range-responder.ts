@@ -26,6 +26,8 @@ const WRITTEN_BUT_NOT_READING: Status = {
 
 /** The memory of a call on the slow path, before its response is built. */
 const SLOW_CALL_BYTES = 1024
+/** What such a call takes on top while it waits for the disk. */
+const COLD_CALL_BYTES = 8 * 1024
 
 export interface RangeParts {
   readonly store: MvccStore
@@ -68,7 +70,7 @@ interface LargeResponse<Result> {
  *
  * The fast path (`tryRange`) reads and responds synchronously. The slow path (`respondLarge`) estimates the size of the response,
  * reserves that much of the `ResponseBudget`, reads in scheduler slices and sends the response in chunks. Large ranges, large
- * read-only transactions and the deferred reads of writes all take it.
+ * read-only transactions, the deferred reads of writes, and reads of rows that are not in the page cache all take it.
  */
 export class RangeResponder {
   readonly #parts: RangeParts
@@ -155,6 +157,7 @@ export class RangeResponder {
   /** Whether a response with these ranges may bypass the slow path. */
   areSmall(call: UnaryCall, ranges: readonly etcdserverpb.RangeRequest[]): boolean {
     const { store, scheduler } = this.#parts
+    if (store.mayHaveColdRows) return false
     let bytes = 0
     for (const range of ranges) {
       if (store.isLarge(range)) return false
@@ -176,9 +179,9 @@ export class RangeResponder {
    * @returns false if the client has gone, or if the call was failed because no memory became available
    */
   async respondLarge<Result>(call: UnaryCall, response: LargeResponse<Result>): Promise<boolean> {
-    const { scheduler, responseBudget } = this.#parts
+    const { store, scheduler, responseBudget } = this.#parts
     const { ranges, name, writeOutcome } = response
-    call.hold(SLOW_CALL_BYTES)
+    call.hold(SLOW_CALL_BYTES + (store.mayHaveColdRows ? COLD_CALL_BYTES : 0))
     try {
       const bytes = await (name === undefined
         ? scheduler.run(this.#estimate(ranges), onBehalfOf(call))

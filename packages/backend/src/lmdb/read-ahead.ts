@@ -1,0 +1,119 @@
+/** Keeps the disk busy with what a scan reads next. The pages of an aged file are scattered, so it would wait for one at a time. */
+import { diskReads } from '@etcd-ts/platform'
+import type { KnownChecksum } from '../backend.ts'
+import type { Leaves } from './leaves.ts'
+import {
+  Flag,
+  HEADER_BYTES,
+  NODE_HEADER_BYTES,
+  OFFSETS_END_AT,
+  type PageFile,
+  type PagedTable,
+  nodeAt,
+  uint16,
+} from './pages.ts'
+import { READS_AT_ONCE, ReadPlan, type Span, fitsIntoCache } from './read-plan.ts'
+
+/** While nothing comes from the disk, a scan checks for that once in this many leaves or values. A shorter scan never does. */
+const CHECK_INTERVAL = 4
+/** A file may be cached in part, so a scan keeps reading ahead for this many checks that find no read from the disk. */
+const QUIET_CHECKS_MAX = 8
+const PLANNED_MAX = 16_384
+
+/** These belong to the thread, because each commit gives a scan a new cursor. */
+let seenReads = 0
+let quietChecks = 0
+
+function isReadingFromDisk(): boolean {
+  const reads = diskReads()
+  quietChecks = reads === seenReads ? quietChecks + 1 : 0
+  seenReads = reads
+  return quietChecks < QUIET_CHECKS_MAX
+}
+
+/** Reads ahead of one cursor. When the cursor reaches the first of the reads that were started last, the next ones start. */
+export class ReadAhead {
+  readonly #pages: PageFile
+  readonly #table: PagedTable
+  readonly #leaves: Leaves
+  #planned: Set<number> | undefined
+  /** How many leaves and values the cursor reads before there is more to do. */
+  #leavesLeft = CHECK_INTERVAL
+  #valuesLeft = CHECK_INTERVAL
+
+  constructor(pages: PageFile, table: PagedTable, leaves: Leaves) {
+    this.#pages = pages
+    this.#table = table
+    this.#leaves = leaves
+  }
+
+  /** Called before the current leaf is read. @param known that of the scan */
+  beforeLeaf(known?: KnownChecksum): void {
+    if (--this.#leavesLeft > 0) return
+    this.#leavesLeft = this.#isDue()
+      ? this.#start(this.#spansOf(this.#leaves.ahead()), known)
+      : CHECK_INTERVAL
+  }
+
+  /** Called before the long value in `row` of the leaf at `leafAt` is read. */
+  beforeValue(leafAt: number, row: number, known?: KnownChecksum): void {
+    if (--this.#valuesLeft > 0) return
+    this.#valuesLeft = this.#isDue()
+      ? this.#start(this.#valuesFrom(leafAt, row, known), known)
+      : CHECK_INTERVAL
+  }
+
+  #isDue(): boolean {
+    return this.#pages.readsAhead && isReadingFromDisk()
+  }
+
+  /** Starts the next few reads. @returns how many of `upcoming` precede them */
+  #start(upcoming: Iterable<Span>, known: KnownChecksum | undefined): number {
+    const { filePages, pageSize } = this.#pages
+    if (this.#planned === undefined || this.#planned.size > PLANNED_MAX) this.#planned = new Set()
+    // Whole blocks pay only if the scan comes back for most of each.
+    const readsMost = known === undefined && 2 * this.#table.pages >= filePages
+    const plan = new ReadPlan(this.#planned, readsMost && fitsIntoCache(filePages * pageSize))
+    let preceding = 0
+    for (const span of upcoming) {
+      if (span[1] <= filePages * pageSize) plan.add(span)
+      if (plan.reads.length === 0) preceding++
+      else if (plan.reads.length >= READS_AT_ONCE) break
+    }
+    for (const span of plan.reads) this.#pages.readAhead(span)
+    return preceding
+  }
+
+  #spansOf(leaves: readonly number[]): Span[] {
+    const { pageSize } = this.#pages
+    return leaves.map((page) => [page * pageSize, (page + 1) * pageSize])
+  }
+
+  /** Yields the long values from `row` on, and then those of the next leaves that have had time to arrive. */
+  *#valuesFrom(leafAt: number, row: number, known: KnownChecksum | undefined): Generator<Span> {
+    const pages = this.#pages
+    const { view, scratchAt, pageSize } = pages
+    const leaves = this.#leaves.ahead().slice(1, 1 + 2 * READS_AT_ONCE)
+    this.#start(this.#spansOf(leaves), known)
+    yield* this.#valuesOf(leafAt, row, known)
+    for (const leaf of leaves.slice(0, READS_AT_ONCE)) {
+      // With no bytes needed, a bad sector is not reported before the cursor reaches it. Each attempt can take seconds.
+      pages.readsAhead &&= pages.readTo(view, scratchAt, leaf, 0, pageSize) === pageSize
+      if (pages.readsAhead) yield* this.#valuesOf(scratchAt, 0, known)
+    }
+  }
+
+  /** The leaf need not be verified: a corrupt one only leads to useless reads. */
+  *#valuesOf(leafAt: number, row: number, known: KnownChecksum | undefined): Generator<Span> {
+    const { memory, pageSize } = this.#pages
+    const uint32 = (at: number): number => uint16(memory, at) + uint16(memory, at + 2) * 2 ** 16
+    for (; 2 * row < uint16(memory, leafAt + OFFSETS_END_AT); row++) {
+      const node = nodeAt(memory, leafAt, row)
+      if (uint16(memory, node + 4) !== Flag.long) continue
+      const referenceAt = node + NODE_HEADER_BYTES + uint16(memory, node + 6)
+      if (known?.expects?.(memory.subarray(node + NODE_HEADER_BYTES, referenceAt)) === true) continue
+      const start = uint32(referenceAt) * pageSize
+      yield [start, start + HEADER_BYTES + uint32(node)]
+    }
+  }
+}

@@ -1,0 +1,105 @@
+import type { PageCache } from '@etcd-ts/backend'
+import type { Wait } from '@etcd-ts/platform'
+import type { KeyIndex } from '../index/key-index.ts'
+import type { MvccStoreOptions } from '../store-options.ts'
+import { TOMBSTONE_BYTES, writeTombstoneKey } from './revision-key.ts'
+
+/** Timing all reads would add 5% to a list. */
+const READS_PER_SAMPLE = 5
+/** A shorter read has not waited for a disk. */
+const SLOW_READ_MS = 0.05
+/** About what it costs to ask whether a row is cached. */
+const CHECK_MS = 0.02
+const CREDIT_MS_MAX = 100
+/** The most rows that one prefetch takes. */
+export const PREFETCH_ROWS = 64
+
+export interface RowPlace {
+  readonly main: number
+  readonly sub: number
+}
+
+/**
+ * Keeps the member's thread from waiting for cold rows: those that are not in the page cache. A task that meets one yields a
+ * `prefetch`, and a synchronous reader gives way to a task. No result depends on any of this.
+ *
+ * Checking a row costs several times as much as reading a cached one. So rows are checked only on credit: for as much time as
+ * reads have lately waited for the disk. See docs/internals/decisions/0035-cold-reads.md.
+ */
+export class ColdRows {
+  readonly #options: Pick<MvccStoreOptions, 'clock' | 'onColdRead'>
+  readonly #cache: PageCache | undefined
+  readonly #key = new Uint8Array(TOMBSTONE_BYTES)
+  #creditMs = 0
+  #untimedReads = 0
+  /** When the current read began, or -1 if it is not timed. */
+  #startMs = -1
+  #diskReads = 0
+
+  constructor(options: Pick<MvccStoreOptions, 'backend' | 'clock' | 'onColdRead'>) {
+    this.#options = options
+    this.#cache = options.backend.pageCache
+    this.#diskReads = this.#cache?.diskReads() ?? 0
+  }
+
+  /** If false, no row counts as cold. */
+  get areLikely(): boolean {
+    return this.#creditMs > 0
+  }
+
+  startRead(): void {
+    if (++this.#untimedReads < READS_PER_SAMPLE || this.#cache === undefined) this.#startMs = -1
+    else [this.#untimedReads, this.#startMs] = [0, this.#options.clock.monotonicMs()]
+  }
+
+  endRead(): void {
+    if (this.#startMs < 0) return
+    const tookMs = this.#options.clock.monotonicMs() - this.#startMs
+    if (tookMs < SLOW_READ_MS) return
+    // A read is also slow if its row is large, or the thread was descheduled.
+    const before = this.#diskReads
+    this.#diskReads = this.#cache!.diskReads()
+    if (this.#diskReads !== before) this.#waited(tookMs)
+  }
+
+  #waited(tookMs: number): void {
+    this.#creditMs = Math.min(this.#creditMs + tookMs, CREDIT_MS_MAX)
+    this.#options.onColdRead?.(tookMs)
+  }
+
+  has(main: number, sub: number): boolean {
+    if (this.#creditMs <= 0) return false
+    this.#creditMs -= CHECK_MS
+    return !this.#cache!.has(lookupKey(this.#key, main, sub))
+  }
+
+  /** @param upcoming returns the row that `has` found cold, and those that the reader needs after it */
+  prefetch(upcoming: () => readonly RowPlace[]): Wait {
+    return async (signal) => {
+      const { clock } = this.#options
+      const keys = upcoming()
+        .slice(0, PREFETCH_ROWS)
+        .map(({ main, sub }) => lookupKey(new Uint8Array(TOMBSTONE_BYTES), main, sub))
+      const startMs = clock.monotonicMs()
+      await this.#cache!.prefetch(keys, signal)
+      if (signal?.aborted === true) return
+      this.#waited(clock.monotonicMs() - startMs)
+      // On macOS and ZFS, a row that has been read does not show as cached. The reader must not wait again for each of its rows.
+      if (!this.#cache!.has(keys[0]!)) this.#creditMs = 0
+    }
+  }
+}
+
+/** Returns the rows that the index has collected, from position `at` on. */
+export function rowsFrom(
+  { ids, mains, subs }: Pick<KeyIndex, 'ids' | 'mains' | 'subs'>,
+  at: number,
+): (RowPlace & { readonly id: number })[] {
+  return ids.slice(at).map((id, i) => ({ id, main: mains[at + i]!, sub: subs[at + i]! }))
+}
+
+/** The key of a put is a prefix of the key that a deletion would have in its place, so this finds either. */
+function lookupKey(out: Uint8Array, main: number, sub: number): Uint8Array {
+  writeTombstoneKey(out, 0, main, sub)
+  return out
+}
