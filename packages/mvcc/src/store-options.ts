@@ -2,9 +2,10 @@ import type { Backend } from '@etcd-ts/backend'
 import type { Clock, Random, Scheduler } from '@etcd-ts/platform'
 import type { PrefixRule } from './index/prefix-rules.ts'
 import type { LeaseIndex } from './lease-index.ts'
+import type { ColdRowsOptions } from './rows/cold-rows.ts'
 import type { OperationCounts } from './write/operation-counts.ts'
 
-export interface MvccStoreOptions {
+export interface MvccStoreOptions extends ColdRowsOptions {
   /** The store does not close the backend. */
   readonly backend: Backend
   readonly clock: Clock
@@ -20,8 +21,6 @@ export interface MvccStoreOptions {
   readonly prefixRules?: readonly PrefixRule[]
   readonly cacheBytes?: number
   readonly counts?: OperationCounts
-  /** Called when a read has waited for rows that were not in the page cache. Of those that block the thread, one in five is noticed. */
-  onColdRead?(waitedMs: number): void
   onHashed?(of: 'backend' | 'history', tookMs: number): void
   /** Called with the duration of each slice of a compaction, during which it blocked other work. */
   onCompactionStep?(tookMs: number): void

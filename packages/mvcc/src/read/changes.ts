@@ -79,7 +79,7 @@ export class ChangeReading {
         if (rows++ >= rowsPerStep) start = new Uint8Array(key)
         if (start !== undefined || !this.#add(key, value)) return false
         // A scan reads a row before it visits it, so it must stop at the one before.
-        if (cold.areLikely && this.#isNextCold(to)) start = Uint8Array.of(...key, 0)
+        if (this.#isNextCold(to)) start = Uint8Array.of(...key, 0)
         cold.startRead()
         return start === undefined
       })

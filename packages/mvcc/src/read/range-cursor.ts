@@ -44,7 +44,7 @@ export class RangeCursor {
         bytes += 1 + sizeOfPayload(rows.index.rowLengthAt(id, this.revision))
         return 0
       }
-      return readInSteps(this.#request, rows, this.revision, take, { mayWait: false })
+      return readInSteps(this.#request, rows, this.revision, take, { takesRows: false })
     })
     return { ...ending, bytes }
   }

@@ -35,21 +35,20 @@ export function readRange(
   current: number,
   compacted: number,
 ): RangeResult {
-  return readSmallRange(request, rows, current, compacted, Infinity, false)!
+  return rows.cold.ignoredIn(() => readSmallRange(request, rows, current, compacted, Infinity)!)
 }
 
-/** Like `readRange`, but returns undefined if the range has many more than `rowsMax` rows, or the equivalent in bytes. With `mayWait`, it also does so at a cold row. */
+/** Like `readRange`, but returns undefined if the range has a cold row, many more than `rowsMax` rows, or the equivalent in bytes. */
 function readSmallRange(
   request: etcdserverpb.RangeRequest,
   rows: Rows,
   current: number,
   compacted: number,
   rowsMax: number,
-  mayWait: boolean,
 ): RangeResult | undefined {
   const kvs: Uint8Array[] = []
   const main = askedRevision(request.revision, current, compacted)
-  const ending = takeSmallRange(request, rows, main, rowsMax, mayWait, (id, at, sub) => {
+  const ending = takeSmallRange(request, rows, main, rowsMax, (id, at, sub) => {
     const row = rows.at(id, at, sub, kvs.length < CACHED_RANGE_ROWS_MAX)
     kvs.push(request.keysOnly ? withoutValue(row) : row)
     return row.length
@@ -71,7 +70,7 @@ export function sendSmallRange(
   sink: PairSink,
 ): RangeEnding | undefined {
   let taken = 0
-  return takeSmallRange(request, rows, main, rowsMax, true, (id, at, sub) => {
+  return takeSmallRange(request, rows, main, rowsMax, (id, at, sub) => {
     const row = rows.peek(id, at, sub, taken++ < CACHED_RANGE_ROWS_MAX)
     sink.push(request.keysOnly ? withoutValue(row) : row)
     return row.length
@@ -84,7 +83,6 @@ function takeSmallRange(
   rows: Rows,
   main: number,
   rowsMax: number,
-  mayWait: boolean,
   take: TakeRow,
 ): RangeEnding | undefined {
   const { index } = rows
@@ -93,12 +91,11 @@ function takeSmallRange(
     const id = index.find(key)
     if (id === 0 || !index.findLiveAt(id, main)) return NO_KEY
     if (request.countOnly) return ONE_KEY
-    if (mayWait && rows.isCold(id, index.main, index.sub)) return undefined
+    if (rows.isCold(id, index.main, index.sub)) return undefined
     take(id, index.main, index.sub)
     return ONE_KEY
   }
-  if (!isInKeyOrder(request) || hasFilter(request))
-    return takeSifted(request, rows, main, rowsMax, mayWait, take)
+  if (!isInKeyOrder(request) || hasFilter(request)) return takeSifted(request, rows, main, rowsMax, take)
   const limit = request.countOnly ? 0 : limitOf(request)
   const count = index.collect(key, rangeEnd, main, limit, rowsMax)
   if (count < 0) return undefined
@@ -107,7 +104,7 @@ function takeSmallRange(
   for (let i = 0; i < ids.length; i++) bytes -= index.rowLengthAt(ids[i]!, main)
   if (bytes < 0) return undefined
   for (let i = 0; i < ids.length; i++) {
-    if (mayWait && rows.isCold(ids[i]!, mains[i]!, subs[i]!)) return undefined
+    if (rows.isCold(ids[i]!, mains[i]!, subs[i]!)) return undefined
     take(ids[i]!, mains[i]!, subs[i]!)
   }
   return { count, more: count > limit && !request.countOnly }
@@ -118,12 +115,11 @@ function takeSifted(
   rows: Rows,
   main: number,
   rowsMax: number,
-  mayWait: boolean,
   take: TakeRow,
 ): RangeEnding | undefined {
   const { key, rangeEnd } = request
   if (rangeEnd.length > 0 && rows.index.collect(key, rangeEnd, main, Infinity, rowsMax) < 0) return undefined
-  const steps = readInSteps(request, rows, main, take, { mayWait })
+  const steps = readInSteps(request, rows, main, take)
   for (let rowsRead = 0; rowsRead <= rowsMax; rowsRead += ROWS_PER_STEP) {
     const next = steps.next()
     if (next.done === true) return next.value
@@ -139,12 +135,11 @@ export function* readRangeInSteps(
   current: number,
   compacted: number,
   rowsPerStep: number,
-  mayWait = true,
 ): Task<RangeResult<Pairs>> {
-  const small = readSmallRange(request, rows, current, compacted, rowsPerStep, mayWait)
+  const small = readSmallRange(request, rows, current, compacted, rowsPerStep)
   if (small !== undefined) return small
   const main = askedRevision(request.revision, current, compacted)
-  return yield* readPacked(request, rows, current, main, { rowsPerStep, mayWait })
+  return yield* readPacked(request, rows, current, main, { rowsPerStep })
 }
 
 /** Reads a range of any size at revision `main`. @param current the store's revision, for the response */
@@ -216,8 +211,8 @@ export interface StepOptions {
   /** If false, keys beyond the limit are not counted, which saves time on large ranges. Default: true. */
   readonly countsAll?: boolean
   readonly rowsPerStep?: number | undefined
-  /** If false, the task yields no `Wait`, and takes the same steps whether or not its rows are cold. Default: true. */
-  readonly mayWait?: boolean
+  /** False if `take` needs only the index, so that its rows are not prefetched. Default: true. */
+  readonly takesRows?: boolean
 }
 
 /**
@@ -229,7 +224,7 @@ export function* readInSteps(
   rows: Rows,
   main: number,
   take: TakeRow,
-  { countsAll = true, rowsPerStep = ROWS_PER_STEP, mayWait = true }: StepOptions = {},
+  { countsAll = true, rowsPerStep = ROWS_PER_STEP, takesRows = true }: StepOptions = {},
 ): Task<RangeEnding> {
   const { index } = rows
   const { rangeEnd } = request
@@ -243,7 +238,7 @@ export function* readInSteps(
   let bytes = 0
   const isRead = (id: number, at: number, sub: number): boolean =>
     (needsGeneration(request) && !rows.isNewest(id, at, sub)) ||
-    (passes(id, at, sub) && (sorting?.readsValues ?? passed < limit))
+    (passes(id, at, sub) && (sorting?.readsValues ?? (takesRows && passed < limit)))
   for (let from: Uint8Array | undefined = request.key; from !== undefined;) {
     const next: Uint8Array | undefined =
       rangeEnd.length === 0 ? undefined : index.partEnd(from, rangeEnd, rowsPerStep)
@@ -255,9 +250,8 @@ export function* readInSteps(
     unread -= ids.length
     for (let i = 0; i < ids.length; i++) {
       const id = ids[i]!
-      const mayBeCold = mayWait && rows.cold.areLikely && isRead(id, mains[i]!, subs[i]!)
-      if (mayBeCold && rows.isCold(id, mains[i]!, subs[i]!)) {
-        const upcoming = rowsFrom({ ids, mains, subs }, i).filter((row) => isRead(row.id, row.main, row.sub))
+      if (rows.cold.areLikely && isRead(id, mains[i]!, subs[i]!) && rows.isCold(id, mains[i]!, subs[i]!)) {
+        const upcoming = rowsFrom(ids, mains, subs, i).filter((row) => isRead(row.id, row.main, row.sub))
         const isLimited = sorting === undefined && !needsGeneration(request)
         yield rows.cold.prefetch(() => upcoming.slice(0, isLimited ? limit - passed : Infinity))
       }
@@ -277,7 +271,7 @@ export function* readInSteps(
     const sorted = yield* sorting.sorted()
     for (let i = 0; i < sorted.length; i++) {
       const { id, main: at, sub } = sorted[i]!
-      if (mayWait && rows.isCold(id, at, sub))
+      if (takesRows && rows.isCold(id, at, sub))
         yield rows.cold.prefetch(() => sorted.slice(i, i + PREFETCH_ROWS))
       bytes += take(id, at, sub) + bytesPerRow
       if (bytes < STEP_BYTES) continue
@@ -289,13 +283,9 @@ export function* readInSteps(
 }
 
 /** Whether a range needs create revisions or versions. The index has them only for the newest row of a key. */
-function needsGeneration({
-  sortTarget,
-  minCreateRevision,
-  maxCreateRevision,
-}: etcdserverpb.RangeRequest): boolean {
-  const isSorted = sortTarget === SortTarget.CREATE || sortTarget === SortTarget.VERSION
-  return isSorted || minCreateRevision !== 0n || maxCreateRevision !== 0n
+function needsGeneration(request: etcdserverpb.RangeRequest): boolean {
+  const isSorted = request.sortTarget === SortTarget.CREATE || request.sortTarget === SortTarget.VERSION
+  return isSorted || request.minCreateRevision !== 0n || request.maxCreateRevision !== 0n
 }
 
 /** Like etcd, reads only `limit + 1` keys if there is no filter and no explicit non-key order, and sorts only those. */

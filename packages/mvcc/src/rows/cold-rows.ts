@@ -1,7 +1,5 @@
-import type { PageCache } from '@etcd-ts/backend'
-import type { Wait } from '@etcd-ts/platform'
-import type { KeyIndex } from '../index/key-index.ts'
-import type { MvccStoreOptions } from '../store-options.ts'
+import type { Backend, PageCache } from '@etcd-ts/backend'
+import type { Clock, Wait } from '@etcd-ts/platform'
 import { TOMBSTONE_BYTES, writeTombstoneKey } from './revision-key.ts'
 
 /** Timing all reads would add 5% to a list. */
@@ -19,6 +17,16 @@ export interface RowPlace {
   readonly sub: number
 }
 
+/** A row, and the id of its key in the index. */
+export type KeyRow = RowPlace & { readonly id: number }
+
+export interface ColdRowsOptions {
+  readonly backend: Backend
+  readonly clock: Clock
+  /** Called when a read has waited for rows that were not in the page cache. Of those that block the thread, one in five is noticed. */
+  onColdRead?(waitedMs: number): void
+}
+
 /**
  * Keeps the member's thread from waiting for cold rows: those that are not in the page cache. A task that meets one yields a
  * `prefetch`, and a synchronous reader gives way to a task. No result depends on any of this.
@@ -27,29 +35,40 @@ export interface RowPlace {
  * reads have lately waited for the disk. See docs/internals/decisions/0035-cold-reads.md.
  */
 export class ColdRows {
-  readonly #options: Pick<MvccStoreOptions, 'clock' | 'onColdRead'>
+  readonly #options: ColdRowsOptions
   readonly #cache: PageCache | undefined
   readonly #key = new Uint8Array(TOMBSTONE_BYTES)
   #creditMs = 0
+  #areIgnored = false
   #untimedReads = 0
   /** When the current read began, or -1 if it is not timed. */
   #startMs = -1
   #diskReads = 0
 
-  constructor(options: Pick<MvccStoreOptions, 'backend' | 'clock' | 'onColdRead'>) {
+  constructor(options: ColdRowsOptions) {
     this.#options = options
     this.#cache = options.backend.pageCache
-    this.#diskReads = this.#cache?.diskReads() ?? 0
   }
 
   /** If false, no row counts as cold. */
   get areLikely(): boolean {
-    return this.#creditMs > 0
+    return this.#creditMs > 0 && !this.#areIgnored
+  }
+
+  /** Runs a read that cannot wait. */
+  ignoredIn<Result>(read: () => Result): Result {
+    this.#areIgnored = true
+    try {
+      return read()
+    } finally {
+      this.#areIgnored = false
+    }
   }
 
   startRead(): void {
-    if (++this.#untimedReads < READS_PER_SAMPLE || this.#cache === undefined) this.#startMs = -1
-    else [this.#untimedReads, this.#startMs] = [0, this.#options.clock.monotonicMs()]
+    this.#untimedReads = (this.#untimedReads + 1) % READS_PER_SAMPLE
+    const isTimed = this.#untimedReads === 0 && this.#cache !== undefined
+    this.#startMs = isTimed ? this.#options.clock.monotonicMs() : -1
   }
 
   endRead(): void {
@@ -68,7 +87,7 @@ export class ColdRows {
   }
 
   has(main: number, sub: number): boolean {
-    if (this.#creditMs <= 0) return false
+    if (!this.areLikely) return false
     this.#creditMs -= CHECK_MS
     return !this.#cache!.has(lookupKey(this.#key, main, sub))
   }
@@ -91,10 +110,7 @@ export class ColdRows {
 }
 
 /** Returns the rows that the index has collected, from position `at` on. */
-export function rowsFrom(
-  { ids, mains, subs }: Pick<KeyIndex, 'ids' | 'mains' | 'subs'>,
-  at: number,
-): (RowPlace & { readonly id: number })[] {
+export function rowsFrom(ids: number[], mains: number[], subs: number[], at: number): KeyRow[] {
   return ids.slice(at).map((id, i) => ({ id, main: mains[at + i]!, sub: subs[at + i]! }))
 }
 

@@ -2,7 +2,7 @@ import { type Backend, type DeferredTombstones, type RowSlot, rowBytes } from '@
 import { BYTES_PER_ROW, type Borrowed, type Scheduler, type Task, type Wait } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import { ROW, ROW_LENGTH } from '../index/key-table.ts'
-import type { ColdRows, RowPlace } from './cold-rows.ts'
+import type { ColdRows, KeyRow, RowPlace } from './cold-rows.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
 import type { PackedPairs } from './packed-pairs.ts'
 import {
@@ -69,7 +69,7 @@ export class Rows {
   }
 
   /** Finds the row that a key has at `revision`. */
-  placeOf(key: Uint8Array, revision: number): (RowPlace & { readonly id: number }) | undefined {
+  placeOf(key: Uint8Array, revision: number): KeyRow | undefined {
     const { index } = this
     const id = index.find(key)
     return id !== 0 && index.findLiveAt(id, revision) ? { id, main: index.main, sub: index.sub } : undefined

@@ -1,80 +1,77 @@
 import type { Scheduler, Task, Wait } from '@etcd-ts/platform'
+import type { Span } from './span.ts'
 import type { Watcher } from './watcher.ts'
 
-export interface ColdWatchersOptions {
-  readonly scheduler: Scheduler
-  /** Called when a task has ended, and its watchers can be served again. */
-  released(): void
-  failed(error: unknown): void
-}
-
-/** Bounds the memory of the spans of history that wait. Half of them are kept for formerly synced watchers. */
+/** Bounds the memory of the spans that wait. Half of them are kept for formerly synced watchers. */
 const SPANS_MAX = 8
-const ABANDONED = new Error('the watchers are gone, or their history was replaced')
 
-/**
- * Unsynced watchers that wait for the disk, in tasks of their own. The hub passes over them meanwhile, so that no other watcher
- * waits with them.
- */
+/** Unsynced watchers that wait for the disk, in tasks of their own. The hub passes over them, so that no other waits with them. */
 export class ColdWatchers {
-  readonly #options: ColdWatchersOptions
+  readonly #scheduler: Scheduler
+  readonly #onEnded: (error?: unknown) => void
   readonly #bySubject = new Map<object, Watcher[]>()
   #spans = 0
   #generation = 0
 
-  constructor(options: ColdWatchersOptions) {
-    this.#options = options
+  /** @param onEnded called when a task has ended or failed, and its watchers can be served again */
+  constructor(scheduler: Scheduler, onEnded: (error?: unknown) => void) {
+    this.#scheduler = scheduler
+    this.#onEnded = onEnded
   }
 
-  /** Sets a watcher aside for the length of a wait. @param subject what it waits for. Watchers with the same one share a wait */
+  /** Sets a watcher aside for the length of a wait. Watchers with the same `subject` share one. */
   add(subject: object, watcher: Watcher, wait: Wait): void {
     watcher.coldTasks++
-    const others = this.#bySubject.get(subject)
-    if (others !== undefined) return void others.push(watcher)
-    const watchers = [watcher]
+    const watchers = this.#bySubject.get(subject) ?? []
+    if (watchers.push(watcher) > 1) return
     this.#bySubject.set(subject, watchers)
     this.#run(watchers, after(wait, []), () => this.#bySubject.delete(subject))
   }
 
-  /** Sets the watchers of a span aside, until its wait and its remaining steps are over. */
-  addSpan(watchers: readonly Watcher[], wait: Wait, steps: Task<void>): void {
-    for (const watcher of watchers) watcher.coldTasks++
+  /** Takes the steps of a span. From its first wait on, they are a task of its own, and this one ends. */
+  *untilCold(span: Span, steps: Task<void>): Task<void> {
+    let next = steps.next()
+    try {
+      for (; next.done !== true && next.value === undefined; next = steps.next()) yield
+    } finally {
+      if (next.value === undefined) steps.return() // releases its pin if it was cancelled
+    }
+    if (next.value === undefined) return
+    span.narrow()
+    for (const watcher of span.watchers) watcher.coldTasks++
     this.#spans++
-    this.#run(watchers, after(wait, steps), () => {
+    this.#run([...span.watchers], after(next.value, steps), () => {
       this.#spans--
-      steps.return() // releases its pin if it was cancelled
+      steps.return()
     })
   }
 
-  /** Whether a span may begin for a watcher. It is not known beforehand whether it will be cold. */
+  /** Whether a span may begin for a watcher. Any span may turn out to be cold. */
   hasRoomFor({ graceMs }: Watcher): boolean {
     return this.#spans < (graceMs > 0 ? SPANS_MAX : SPANS_MAX / 2)
   }
 
-  /** The task is cancelled once its watchers are all gone. */
-  #run(watchers: readonly Watcher[], task: Task<void>, ended: () => void): void {
+  /** Cancels all tasks. Each is also cancelled once its watchers are all gone. */
+  abort(): void {
+    this.#generation++
+  }
+
+  #run(watchers: readonly Watcher[], task: Task<void>, cleanUp: () => void): void {
     const generation = this.#generation
-    const isAbandoned = (): boolean =>
+    const isAborted = (): boolean =>
       generation !== this.#generation || watchers.every(({ state }) => state === 'gone')
     const signal = {
       get aborted() {
-        return isAbandoned()
+        return isAborted()
       },
-      reason: ABANDONED,
+      reason: undefined,
     }
-    void this.#options.scheduler
-      .run(task, { priority: 'watch', signal })
-      .catch((error: unknown) => error === ABANDONED || this.#options.failed(error))
-      .then(() => {
-        ended()
-        for (const watcher of watchers) watcher.coldTasks--
-        this.#options.released()
-      })
-  }
-
-  /** Cancels all tasks. */
-  abort(): void {
-    this.#generation++
+    const end = (error: unknown): void => {
+      cleanUp()
+      for (const watcher of watchers) watcher.coldTasks--
+      this.#onEnded(error)
+    }
+    this.#scheduler.run(task, { priority: 'watch', signal }).then(end, end)
   }
 }
 

@@ -7,6 +7,7 @@ import { EVENTS_PER_STEP, type Round, type WatchBatch, WatchEvent, encodeBatch }
 import { GatheredWatchers } from './gathered-watchers.ts'
 import { HeldWatchers } from './held-watchers.ts'
 import { LargeRound, batchesOf, encodeFirstBatch, revisionsIn } from './round.ts'
+import { SPAN_LIMITS, Span } from './span.ts'
 import { WatchIndex } from './watch-index.ts'
 import type { WatchGroup, WatchReceiver, Watcher } from './watcher.ts'
 
@@ -19,12 +20,9 @@ export interface WatchHubOptions {
   onFailed(error: unknown): void
 }
 
-/** A span of history ends with the revision that reaches one of these limits. Its events usually fit into one batch. */
-const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 240 * 1024 }
 const WATCHERS_PER_STEP = 16
 const ORDERED_PER_STEP = 1024
-/** An event takes memory in every range that it matches, so ranges per span and matches per delivery are bounded. */
-const RANGES_PER_SPAN_MAX = 2048
+/** An event takes memory in every range that it matches, so the matches of a delivery are bounded. */
 const MATCHES_PER_DELIVERY_MAX = 2 ** 21
 /**
  * The total time for which a formerly synced watcher's receiver may be full before compactions stop waiting for it.
@@ -33,14 +31,6 @@ const MATCHES_PER_DELIVERY_MAX = 2 ** 21
 export const GRACE_MS = 3000
 /** A new watcher reads the history after this many waits. Its few rows may be evicted as fast as they are prefetched. */
 const COLD_TRIES_MAX = 16
-
-/** A span of history that is being read. */
-interface Span {
-  readonly from: number
-  /** The watchers that it serves, and their groups. */
-  readonly readers: Set<Watcher>
-  readonly groups: Set<WatchGroup>
-}
 
 /**
  * Delivers a store's changes to watchers. Each watcher gets every event for its keys from its start revision, exactly
@@ -114,13 +104,10 @@ export class WatchHub {
       release: (watcher) => this.#addWaiting(watcher),
     })
     this.#held = new HeldWatchers(options.clock)
-    this.#cold = new ColdWatchers({
-      scheduler: this.#scheduler,
-      released: () => {
-        this.#pin.moved()
-        this.#schedule()
-      },
-      failed: (error) => this.#fail(error),
+    this.#cold = new ColdWatchers(this.#scheduler, (error) => {
+      if (error !== undefined) this.#fail(error)
+      this.#pin.moved()
+      this.#schedule()
     })
     this.#pin = options.store.pinMoving((revision) => this.#readsBelow(revision))
   }
@@ -377,7 +364,7 @@ export class WatchHub {
   }
 
   #readFew(group: WatchGroup, from: number): Round | Wait | undefined {
-    const limits = { changesMax: this.#scheduler.limits.largeRows / 4, bytesMax: STEP_LIMITS.bytesMax }
+    const limits = { changesMax: this.#scheduler.limits.largeRows / 4, bytesMax: SPAN_LIMITS.bytesMax }
     const changes = this.#store.readFewChanges(group.range, from, limits)
     if (!Array.isArray(changes)) return changes
     return { events: changes.map((change) => new WatchEvent(change.revision, change)), batches: [] }
@@ -398,7 +385,9 @@ export class WatchHub {
   *#readHistory(): Task<void> {
     let from = this.#nextWanted(false)
     for (let spans = 1; from !== undefined; spans++) {
-      yield* this.#readUntilCold(this.#beginSpan(from))
+      const span = new Span(this.#index, this.#waiting, from, this.#store.readableUntil(from))
+      this.#span++
+      yield* this.#cold.untilCold(span, this.#readSpan(span))
       // A compaction may run during the yield, so choose the next revision only after it.
       if (this.#waiting.size > 0) yield
       from = this.#nextWanted(spans % 2 === 0)
@@ -406,55 +395,22 @@ export class WatchHub {
     this.#history = undefined
   }
 
-  /** Reads a span. Once that has to wait for the disk, it goes on as a task of its own. */
-  *#readUntilCold(span: Span): Task<void> {
-    let steps: Task<void> | undefined = this.#readSpan(span)
-    try {
-      for (let next = steps.next(); next.done !== true; next = steps.next()) {
-        if (next.value !== undefined) {
-          this.#setAside(span, steps, next.value)
-          return void (steps = undefined)
-        }
-        yield
-      }
-    } finally {
-      steps?.return()
-    }
-  }
-
-  /** The span keeps only the watchers that it began for, and the replays that it is likely to reach. No other has to wait with it. */
-  #setAside({ from, readers }: Span, steps: Task<void>, wait: Wait): void {
-    for (const watcher of readers) {
-      const reach = watcher.graceMs > 0 ? 0 : STEP_LIMITS.rowsMax
-      if (watcher.state !== 'waiting' || watcher.next > from + reach) readers.delete(watcher)
-    }
-    this.#cold.addSpan([...readers], wait, steps)
-  }
-
   /** Reads a span of history, and delivers it to those of its watchers whose next revision is in it. */
-  *#readSpan({ from, readers, groups }: Span): Task<void> {
+  *#readSpan(span: Span): Task<void> {
     const { revision } = this.#store
     const found: { readonly at: number; readonly made: readonly Change[] }[] = []
     let large: LargeRound | undefined
     const visit = (at: number, made: readonly Change[]): unknown => found.push({ at, made })
-    const to = yield* this.#store.readChanges(
-      from,
-      STEP_LIMITS,
-      (key) => this.#isReadFor(groups, key),
-      visit,
-      {
-        changesMax: this.#scheduler.limits.largeRows / 2, // an event may carry two key-value pairs
-        take: (at, made) => this.#addPart(groups, made, (large ??= new LargeRound(at, readers, revision))),
-      },
-    )
+    const to = yield* this.#store.readChanges(span.from, SPAN_LIMITS, span.isWanted, visit, {
+      changesMax: this.#scheduler.limits.largeRows / 2, // an event may carry two key-value pairs
+      take: (at, made) => this.#addPart(span, made, (large ??= new LargeRound(at, span.watchers, revision))),
+    })
     const rounds = new Map<WatchGroup, Round>()
-    for (const { at, made } of found) yield* this.#matchHistory(groups, at, made, rounds)
+    for (const { at, made } of found) yield* span.match(at, made, rounds)
     let served = 0
-    // The only possible changes during a yield are that a watcher was removed, or left to another span.
-    const isServed = (watcher: Watcher): boolean => watcher.state === 'waiting' && readers.has(watcher)
-    for (const watcher of yield* byReceiver([...readers], to)) {
+    for (const watcher of yield* byReceiver([...span.watchers], to)) {
       const { group } = watcher
-      if (!isServed(watcher) || group === undefined) continue
+      if (!span.serves(watcher) || group === undefined) continue
       if (++served % this.#watchersPerStep === 0) yield
       const round = rounds.get(group)
       let header: number | undefined
@@ -466,8 +422,9 @@ export class WatchHub {
         if (!watcher.keepsUp) header = revision
         yield* encodeFirstBatch(round, watcher, header, this.#store)
       }
-      if (!isServed(watcher)) continue
-      readers.delete(watcher)
+      // The only possible changes during the yields are that the watcher was removed, or left to another span.
+      if (!span.serves(watcher)) continue
+      span.watchers.delete(watcher)
       let left: number | undefined
       if (large !== undefined) left = this.#sendLarge(watcher, group, large)
       else if (round !== undefined) left = this.#send(watcher, group, round, header)
@@ -484,32 +441,9 @@ export class WatchHub {
     }
   }
 
-  /** Selects the waiting watchers that the span starting at `from` serves. */
-  #beginSpan(from: number): Span {
-    const last = this.#store.readableUntil(from)
-    this.#span++
-    const [readers, groups] = [new Set<Watcher>(), new Set<WatchGroup>()]
-    let ranges = 0
-    const select = (watcher: Watcher): void => {
-      const group = watcher.group!
-      if (watcher.coldTasks > 0) return
-      if (!groups.has(group) && group.end !== '' && ++ranges > RANGES_PER_SPAN_MAX) return
-      groups.add(group)
-      readers.add(watcher)
-    }
-    // The span may end before the later watchers, so they get only the ranges that are left.
-    const later: Watcher[] = []
-    for (const watcher of this.#waiting) {
-      if (watcher.next === from) select(watcher)
-      else if (watcher.next > from && watcher.next <= last) later.push(watcher)
-    }
-    for (const watcher of later) select(watcher)
-    return { from, readers, groups }
-  }
-
-  *#addPart(groups: Span['groups'], changes: readonly Change[], large: LargeRound): Task<void> {
+  *#addPart(span: Span, changes: readonly Change[], large: LargeRound): Task<void> {
     const rounds = new Map<WatchGroup, Round>()
-    yield* this.#matchHistory(groups, large.revision, changes, rounds)
+    yield* span.match(large.revision, changes, rounds)
     yield* large.add(rounds, this.#store)
   }
 
@@ -521,35 +455,6 @@ export class WatchHub {
     if (!isReadyFor(watcher.receiver, batch)) return large.revision
     this.#sendBatch(watcher, batch.isTooLarge ? undefined : batch)
     return undefined
-  }
-
-  /** Adds the changes of a revision to the rounds of those `groups` that they match. */
-  *#matchHistory(
-    groups: Span['groups'],
-    revision: number,
-    changes: readonly Change[],
-    rounds: Map<WatchGroup, Round>,
-  ): Task<void> {
-    for (let i = 0; i < changes.length; i++) {
-      const event = new WatchEvent(revision, changes[i]!)
-      const found = this.#found
-      found.length = 0
-      this.#index.find(event.key, found)
-      for (const group of found) {
-        if (!groups.has(group)) continue
-        let round = rounds.get(group)
-        if (round === undefined) rounds.set(group, (round = { events: [], batches: [] }))
-        round.events.push(event)
-      }
-      if ((i + 1) % EVENTS_PER_STEP === 0) yield
-    }
-  }
-
-  #isReadFor(groups: Span['groups'], key: string): boolean {
-    const found = this.#found
-    found.length = 0
-    this.#index.find(key, found)
-    return found.some((group) => groups.has(group))
   }
 
   /**

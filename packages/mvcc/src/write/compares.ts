@@ -31,16 +31,8 @@ export interface Path {
   readonly operations: readonly etcdserverpb.RequestOp[]
 }
 
-/**
- * Evaluates the compares along the path that `request` takes. Nested compares also see the state before the txn.
- *
- * @param mayWait see `StepOptions.mayWait`
- */
-export function* choosePath(
-  request: etcdserverpb.TxnRequest,
-  view: CompareView,
-  mayWait: boolean,
-): Task<Path> {
+/** Evaluates the compares along the path that `request` takes. Nested compares also see the state before the txn. */
+export function* choosePath(request: etcdserverpb.TxnRequest, view: CompareView): Task<Path> {
   const pace = new Pace(view.limits)
   const outcomes: boolean[] = []
   const operations: etcdserverpb.RequestOp[] = []
@@ -51,13 +43,11 @@ export function* choosePath(
     for (let i = 0; succeeded && i < txn.compare.length; i++, compares++) {
       if (pace.isDue()) yield
       const compare = txn.compare[i]!
-      const waits = mayWait && fieldOf(compare.target) === undefined
-      if (compare.rangeEnd.length > 0) succeeded = yield* holdsForRange(compare, view, waits)
-      else {
-        const wait = waits ? view.rows.prefetchKey(compare.key, view.current) : undefined
-        if (wait !== undefined) yield wait
-        succeeded = holdsForKey(compare, view, pace)
-      }
+      const readsOneRow = compare.rangeEnd.length === 0 && fieldOf(compare.target) === undefined
+      const wait = readsOneRow ? view.rows.prefetchKey(compare.key, view.current) : undefined
+      if (wait !== undefined) yield wait
+      succeeded =
+        compare.rangeEnd.length === 0 ? holdsForKey(compare, view, pace) : yield* holdsForRange(compare, view)
       pace.addRange(compare.rangeEnd)
     }
     outcomes.push(succeeded)
@@ -87,7 +77,6 @@ function holdsForKey(compare: etcdserverpb.Compare, { rows, current }: CompareVi
 function* holdsForRange(
   compare: etcdserverpb.Compare,
   { rows, current, limits: { rowsPerStep } }: CompareView,
-  mayWait: boolean,
 ): Task<boolean> {
   const { index } = rows
   const { result, rangeEnd } = compare
@@ -118,8 +107,8 @@ function* holdsForRange(
     from = index.collectPart(from, rangeEnd, current, rowsPerStep)
     const { ids, mains, subs } = index
     for (let i = 0; i < ids.length; i++) {
-      if (mayWait && rows.isCold(ids[i]!, mains[i]!, subs[i]!))
-        yield rows.cold.prefetch(() => rowsFrom({ ids, mains, subs }, i))
+      if (field === undefined && rows.isCold(ids[i]!, mains[i]!, subs[i]!))
+        yield rows.cold.prefetch(() => rowsFrom(ids, mains, subs, i))
       if (!holdsFor(compare, given, rows, ids[i]!, mains[i]!, subs[i]!, false)) return false
     }
     isEmpty &&= ids.length === 0

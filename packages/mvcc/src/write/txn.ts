@@ -88,7 +88,7 @@ function bytesIn(result: OperationResult): number {
 /** Runs a read-only txn. @throws ApiError `futureRevision`, `compacted` */
 export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Task<TxnResult> {
   const { rows, current, compacted, limits } = view
-  const path = yield* choosePath(request, view, true)
+  const path = yield* choosePath(request, view)
   yield* checkPath(path, view)
   countRanges(view.counts, path.compares + path.operations.length)
   const responses: OperationResult[] = []
@@ -123,7 +123,7 @@ export function* writeTxn(
   view: TxnView,
   defersReads: boolean,
 ): Task<WrittenTxn> {
-  const path = yield* choosePath(request, view, false)
+  const path = yield* choosePath(request, view)
   countRanges(view.counts, checksOf(path))
   yield* checkPath(path, view)
   if (path.operations.some(needsKey)) yield* checkKept(path, view)

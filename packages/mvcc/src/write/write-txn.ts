@@ -70,12 +70,15 @@ export class WriteTxn {
     this.#defersTombstones = false
   }
 
-  /** If the process crashes between two steps, the backend discards the partial change. */
+  /**
+   * If the process crashes between two steps, the backend discards the partial change. A write does not wait for a prefetch: all
+   * later entries would queue behind the reads of clients, and its steps would differ between members.
+   */
   *run<Result>(steps: Task<Result>): Task<Result> {
-    const { backend } = this.#rows
+    const { backend, cold } = this.#rows
     let hasBegun = false
     for (;;) {
-      const next = steps.next()
+      const next = cold.ignoredIn(() => steps.next())
       if (!hasBegun && (this.#defersTombstones || (next.done !== true && this.changed > 0))) {
         backend.beginChange('key', revisionKey(this.#base + 1))
         hasBegun = true
@@ -116,9 +119,8 @@ export class WriteTxn {
     return this.changed === 0 ? this.#base : this.#base + 1
   }
 
-  /** It does not wait for a prefetch, because all later entries would then queue behind the reads of clients. */
   range(request: etcdserverpb.RangeRequest): Task<RangeResult<Pairs>> {
-    return readRangeInSteps(request, this.#rows, this.revision, this.#compacted, this.#rowsPerStep, false)
+    return readRangeInSteps(request, this.#rows, this.revision, this.#compacted, this.#rowsPerStep)
   }
 
   /** @throws ApiError `leaseNotFound`, `keyNotFound`, before anything is changed */
