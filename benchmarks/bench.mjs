@@ -13,13 +13,13 @@ const USAGE = `npm run bench [-- OPTIONS]
 
   --etcd ETCD     the etcd to compare with: a command, a path, or a version from 3.5.0 on, such as 3.7.5, which is then
                   built with Go (default etcd)
-  --baseline PATH bin/etcd of another build of etcd-ts, with which the typical loads are compared too
+  --baseline PATH bin/etcd of another build of etcd-ts, with which the typical loads and --cold are compared too
   --beside OTHER  only the CPU time at 200 requests per second, while OTHER serves the same load at the same time: bin/etcd
                   of any build, or an etcd as for --etcd. This build's own bin/etcd shows the error of the method
   --rounds N      rounds per load; the median is reported (default 7)
   --seconds S     approximate length of a round (default 1)
-  --only TEXT     only the loads, rows of --fair or runs of --scale, --containers and --faults whose name
-                  contains TEXT
+  --only TEXT     only the loads, rows of --fair or runs of --scale, --containers, --cold and --faults whose
+                  name contains TEXT
   --typical-only  only the typical loads of etcd's Go client, which take about 25 minutes (at most three rounds, of at
                   least 5 s)
   --readme        only the typical loads in the README's table, which take about four minutes
@@ -35,11 +35,19 @@ const USAGE = `npm run bench [-- OPTIONS]
   --big           add a store of a million keys: memory, start-up time, ranges
   --large         add the latency of small writes during large requests, on three members
   --fair          the same, without the single-member loads
-  --keys N        keys in the store for --fair (default 1000000)
+  --keys N        keys in the store for --fair (default 1000000) or --cold (default 30000)
   --scale         only large stores, many watchers and leases, and distant members; see benchmarks/README.md
   --until STEP    with --scale: end each run after the step with this name
   --containers    only members with a CPU quota and mutual TLS, which takes about five minutes
-  --cgroup DIR    with --containers: a cpu cgroup in which this user may create others (default: that of this process)
+  --cold          only a database that is not in memory, on a slow volume; needs root, see benchmarks/README.md
+  --read-latency MS
+                  with --cold: what each read takes on top of the volume's limits (default 0)
+  --time-limit S  with --cold: when a case is given up (default 45)
+  --columns LIST  with --cold: which of etcd, baseline and etcd-ts run, separated by commas (default: all that exist)
+  --keep DIR      with --cold: keep the aged databases there, and use them again
+  --port N        with --cold: the first of the members' six ports (default 23790)
+  --cgroup DIR    with --containers a cpu cgroup, with --cold a memory cgroup, in which this user may create others
+                  (default: that of this process)
   --faults        only what a fault of one member costs the clients; needs root, see benchmarks/README.md
   --mild-only, --severe-only
                   with --faults: only that table
@@ -49,7 +57,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --minutes N     length of --saturation (default 10)
   --docs          write the results that the manual has to docs/reference and README.md
 
-The typical loads, --beside, --containers and --faults need Go, and the others, except --scale, h2load (Debian: nghttp2-client).
+The typical loads, --beside, --containers and --faults need Go, and the others, except --scale and --cold, h2load (Debian: nghttp2-client).
 `
 
 const { values: options } = parseOptions({
@@ -78,10 +86,16 @@ const { values: options } = parseOptions({
     'tls-only': { type: 'boolean', default: false },
     big: { type: 'boolean', default: false },
     fair: { type: 'boolean', default: false },
-    keys: { type: 'string', default: '1000000' },
+    keys: { type: 'string' },
     scale: { type: 'boolean', default: false },
     until: { type: 'string' },
     containers: { type: 'boolean', default: false },
+    cold: { type: 'boolean', default: false },
+    'read-latency': { type: 'string' },
+    'time-limit': { type: 'string' },
+    columns: { type: 'string' },
+    keep: { type: 'string' },
+    port: { type: 'string' },
     cgroup: { type: 'string' },
     faults: { type: 'boolean', default: false },
     'mild-only': { type: 'boolean', default: false },
@@ -100,7 +114,7 @@ if (options.help) {
 }
 const rounds = Number(options.rounds)
 const seconds = Number(options.seconds)
-const keys = Number(options.keys)
+const keys = Number(options.keys ?? 1_000_000)
 const minutes = Number(options.minutes)
 if (!(minutes > 0 && minutes < Infinity)) fail('--minutes: a number above 0')
 const runs = Number(options.runs)
@@ -111,7 +125,13 @@ const faultModes = ['mild-only', 'severe-only', 'saturation'].filter((mode) => o
 if (faultModes.length > 0 && !options.faults) fail(`--${faultModes[0]} needs --faults`)
 if (faultModes.length > 1) fail(`--${faultModes[0]} and --${faultModes[1]} exclude each other`)
 if (options.until !== undefined && !options.scale) fail('--until needs --scale')
-if (options.cgroup !== undefined && !options.containers) fail('--cgroup needs --containers')
+if (options.cgroup !== undefined && !options.containers && !options.cold)
+  fail('--cgroup needs --containers or --cold')
+for (const name of ['read-latency', 'time-limit', 'columns', 'keep', 'port'])
+  if (options[name] !== undefined && !options.cold) fail(`--${name} needs --cold`)
+if (options.cold && process.getuid?.() !== 0)
+  fail('--cold needs root on Linux, for cgroups, mounts and loop devices')
+if (options.cold && options.docs) fail('--cold has no table that --docs writes')
 if (options.containers && options.docs && options.only !== '')
   fail('--containers --docs writes the whole table: omit --only')
 if (!(rounds >= 1) || !(seconds > 0)) fail('--rounds and --seconds: numbers above 0')
@@ -221,7 +241,9 @@ async function measureWithoutLeader(clusters) {
 }
 
 if (
-  !['typical-only', 'readme', 'beside', 'scale', 'containers', 'faults'].some((mode) => options[mode]) &&
+  !['typical-only', 'readme', 'beside', 'scale', 'containers', 'cold', 'faults'].some(
+    (mode) => options[mode],
+  ) &&
   !isInstalled('h2load')
 )
   fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
@@ -238,6 +260,7 @@ if (options.beside !== undefined) {
 const etcd = theirEtcd()
 const theirs = etcd === undefined ? undefined : new Server('etcd', [etcd])
 const servers = theirs === undefined ? [ours] : [theirs, ours]
+const baselines = options.baseline === undefined ? [] : [{ name: 'baseline', command: [options.baseline] }]
 const report = {
   date: new Date().toISOString().slice(0, 10),
   machine: `${cpus()[0].model.trim()}, ${cpus().length} cores, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.versions.node}`,
@@ -270,6 +293,13 @@ if (options.containers) {
   process.stdout.write(`${lines}\n`)
   if (options.docs) replaceTable(join(root, 'docs', 'reference', 'measurements.md'), lines, 'containers')
   process.exit(0)
+}
+
+if (options.cold) {
+  const { measureCold } = await import('./cold/measure.mjs')
+  const programs = [theirs ?? [], baselines, ours].flat()
+  const isComplete = await measureCold(programs, report, options).catch((error) => fail(error.message))
+  process.exit(isComplete ? 0 : 1)
 }
 
 if (options.faults) {
@@ -305,7 +335,6 @@ const alone = [
 ]
 const isWhole = !alone.some((only) => options[only])
 if ((isWhole && !options['no-typical']) || options['typical-only']) {
-  const baselines = options.baseline === undefined ? [] : [{ name: 'baseline', command: [options.baseline] }]
   const typical = await measureWorkloads([...servers, ...baselines], { rounds, seconds, only: options.only })
   if (typical !== undefined && baselines.length > 0) reportBaseline([...typical.fresh, ...typical.warm])
   report.typical = typical && { date: report.date, machine: report.machine, etcd: report.etcd, ...typical }

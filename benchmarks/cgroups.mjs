@@ -22,16 +22,21 @@ export function limitedToCores(parent, name, cores) {
   return create(parent, name, { 'cpu.max': `${quotaUs} ${PERIOD_US}`, 'cpu.cfs_quota_us': quotaUs })
 }
 
-/** The directory of this process's cpu cgroup, at the usual mount point. */
-export function ownCpuCgroup() {
+/** The directory of this process's cgroup, at the usual mount point. @param controller `cpu` or `memory` */
+export function ownCgroup(controller) {
   const own = readFileSync('/proc/self/cgroup', 'utf8')
-  const v1 = /[:,]cpu(?:,\w+)*:(.*)/.exec(own)
-  return v1 === null ? join('/sys/fs/cgroup', /^0::(.*)/m.exec(own)[1]) : join('/sys/fs/cgroup/cpu', v1[1])
+  const v1 = new RegExp(`[:,]${controller}(?:,\\w+)*:(.*)`).exec(own)
+  return v1 === null
+    ? join('/sys/fs/cgroup', /^0::(.*)/m.exec(own)[1])
+    : join('/sys/fs/cgroup', controller, v1[1])
 }
+
+/** The directory of the cgroup that is created with this name. */
+export const cgroupOf = (parent, name) => join(parent, `etcd-ts-${process.pid}-${name}`)
 
 /** @param limit its value by the name of its file, in v2 and in v1 */
 function create(parent, name, limit) {
-  const cgroup = join(parent, `etcd-ts-${process.pid}-${name}`)
+  const cgroup = cgroupOf(parent, name)
   mkdirSync(cgroup)
   // This runs after the handler of started.mjs, which kills the servers. A cgroup is busy until its process has gone.
   process.once('exit', () => {

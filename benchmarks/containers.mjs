@@ -1,7 +1,7 @@
 // @ts-check
 // `npm run bench -- --containers`: the typical loads on members with a CPU quota and mutual TLS, one product at a time.
 import { cpus } from 'node:os'
-import { limitedToCores, ownCpuCgroup } from './cgroups.mjs'
+import { limitedToCores, ownCgroup } from './cgroups.mjs'
 import { medianOf } from './loads.mjs'
 import { ClusterServer } from './servers.mjs'
 import { started } from './started.mjs'
@@ -44,16 +44,6 @@ const ROWS = [
 ]
 
 /**
- * The leader stops last: etcd would wait for seconds to hand over to a follower that is stopping too.
- *
- * @param {ClusterServer} cluster
- */
-async function stop({ members, leader }) {
-  await Promise.all(members.filter((member) => member !== leader).map((member) => member.stop()))
-  await leader?.stop()
-}
-
-/**
  * @param {Program} program
  * @param {string[][]} limits for each member, the words that run a command in its cgroup
  * @param {string} generator
@@ -71,7 +61,7 @@ async function measure({ name, command }, limits, generator, plan) {
 
   const starts = [await cluster.start()]
   while (starts.length < plan.starts) {
-    await stop(cluster)
+    await cluster.stopLeaderLast()
     cluster.remove()
     starts.push(await cluster.start())
   }
@@ -79,14 +69,14 @@ async function measure({ name, command }, limits, generator, plan) {
   // Before the other loads, so that both products have the same log to replay.
   const restarts = []
   while (restarts.length < plan.starts) {
-    await stop(cluster)
+    await cluster.stopLeaderLast()
     restarts.push(await cluster.start())
   }
   await run({ load: 'steady', 'in-flight': 8 }, plan.warmUpSeconds)
   const steady = await run({ load: 'steady', rate: 200 }, plan.steadySeconds)
   const gets = await run({ load: 'get' }, plan.peakSeconds)
   const puts = await run({ load: 'put' }, plan.peakSeconds)
-  await stop(cluster)
+  await cluster.stopLeaderLast()
   cluster.remove()
   return { startSeconds: medianOf(starts), restartSeconds: medianOf(restarts), steady, gets, puts }
 }
@@ -100,7 +90,7 @@ async function measure({ name, command }, limits, generator, plan) {
  * @throws Error if `only` selects nothing, or no cgroup with a CPU quota can be created
  */
 export async function measureContainers(programs, generator, report, options) {
-  const { only, cgroup = ownCpuCgroup(), plan = PLAN } = options
+  const { only, cgroup = ownCgroup('cpu'), plan = PLAN } = options
   const setups = SETUPS.filter(({ label }) => label.includes(only))
   if (setups.length === 0)
     throw new Error(`--only matches none of:\n${SETUPS.map(({ label }) => label).join('\n')}`)

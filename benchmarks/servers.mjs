@@ -349,6 +349,12 @@ export class ClusterServer {
     await Promise.all(this.members.map((member) => member.stop()))
   }
 
+  /** etcd's leader would wait for seconds to hand over to a follower that is stopping too. */
+  async stopLeaderLast() {
+    await Promise.all(this.members.filter((member) => member !== this.leader).map((member) => member.stop()))
+    await this.leader.stop()
+  }
+
   kill() {
     this.isKilled = true
     for (const member of this.members) member.kill()

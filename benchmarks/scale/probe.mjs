@@ -38,9 +38,12 @@ async function probe(port) {
   const timer = setInterval(() => requests.push(timed(requests.length % 2 === 0 ? Put : Range)), EVERY_MS)
   await exchange(parentPort, 'started')
   clearInterval(timer)
-  const times = (await Promise.all(requests)).sort((a, b) => a - b)
+  const inTurn = await Promise.all(requests)
   client.close()
-  return { p99Ms: times[Math.floor(times.length * 0.99)], slowestMs: times.at(-1), failedRequests }
+  const [putsMs, getsMs] = [0, 1].map((turn) => inTurn.filter((_, i) => i % 2 === turn))
+  const times = inTurn.sort((a, b) => a - b)
+  const p99Ms = times[Math.floor(times.length * 0.99)]
+  return { p99Ms, slowestMs: times.at(-1), failedRequests, putsMs, getsMs }
 }
 
 if (!isMainThread) {

@@ -46,10 +46,10 @@ export async function step(name, cluster, work) {
   const result = await work()
   const seconds = (performance.now() - began) / 1000
   const usage = stopUsage()
-  const latency = await stopProbe?.()
+  const { p99Ms, slowestMs, failedRequests } = (await stopProbe?.()) ?? {}
   const changes = await leaderChangesOf(members)
   const elections = cluster && Math.max(...changes.map((count, i) => count - changesBefore[i]))
-  await send({ name, seconds, ...usage, ...latency, elections })
+  await send({ name, seconds, ...usage, p99Ms, slowestMs, failedRequests, elections })
   current = `preparation after "${name}"`
   return result
 }
