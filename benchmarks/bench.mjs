@@ -35,7 +35,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --big           add a store of a million keys: memory, start-up time, ranges
   --large         add the latency of small writes during large requests, on three members
   --fair          the same, without the single-member loads
-  --keys N        keys in the store for --fair (default 1000000) or --cold (default 30000)
+  --keys N        keys in the store for --fair (default 1000000) or --cold (default 35000)
   --scale         only large stores, many watchers and leases, and distant members; see benchmarks/README.md
   --until STEP    with --scale: end each run after the step with this name
   --containers    only members with a CPU quota and mutual TLS, which takes about five minutes

@@ -83,7 +83,7 @@ function parse(all, options) {
     programs: all.filter(({ name }) => columns.includes(name)),
     selected,
     // More would exceed the default quota.
-    keys: numberOf('keys', 30_000, KEYS_MIN, 150_000),
+    keys: numberOf('keys', 35_000, KEYS_MIN, 150_000),
     port: Math.floor(numberOf('port', 23_790, 1024, 65_530)),
     readLatencyMs: numberOf('read-latency', 0, 0, 1000),
     limitSeconds: numberOf('time-limit', 45, 1, 3600),

@@ -19,18 +19,26 @@ export async function watchStability(members) {
   const leases = await Promise.all(members.map((member) => call(member, LeaseGrant, { TTL: TTL_SECONDS })))
   const firstTerm = Number((await statusOf(members[0])).raftTerm)
   let term = firstTerm
+  /** @type {Set<number>} */
   const lost = new Set()
-  // A request that fails proves nothing, and a later one tells.
-  const check = () =>
+  // A request that fails proves nothing, and a later one tells. `onResponse` is called for each lease that gets one.
+  const check = (onResponse = () => {}) =>
     Promise.allSettled(
       members.flatMap((member, i) => [
         statusOf(member).then(({ raftTerm }) => (term = Math.max(term, Number(raftTerm)))),
-        call(member, LeaseKeepAlive, { ID: leases[i].ID }).then(({ TTL }) => TTL <= 0n && lost.add(i)),
+        call(member, LeaseKeepAlive, { ID: leases[i].ID }).then(({ TTL }) => {
+          if (TTL <= 0n) lost.add(i)
+          onResponse()
+        }),
       ]),
     )
   setInterval(() => void check(), CHECK_EVERY_MS)
   return async () => {
-    await Promise.race([check(), sleep(LAST_CHECK_MS_MAX)])
-    return { elections: String(term - firstTerm), 'lost leases': String(lost.size) }
+    let unknown = leases.length
+    await Promise.race([check(() => unknown--), sleep(LAST_CHECK_MS_MAX)])
+    return {
+      elections: String(term - firstTerm),
+      'lost leases': unknown === 0 ? String(lost.size) : `${lost.size}, ${unknown} unknown`,
+    }
   }
 }

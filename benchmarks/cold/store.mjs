@@ -75,7 +75,7 @@ export class Store {
   /** @returns the mod revision of each key, by its number */
   async modRevisions() {
     const { kvs } = await this.call(KVService.Range, { ...rangeOf(0, this.keys), keysOnly: true })
-    return kvs.map(({ modRevision }) => Number(modRevision))
+    return kvs.map(({ modRevision }) => modRevision)
   }
 
   /** As Kubernetes updates: a put if the key is unchanged, and otherwise a get. @param {number} n @param {number} modRevision */

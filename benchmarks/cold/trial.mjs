@@ -78,17 +78,17 @@ export async function startTrial(setting, { fits = false, iops = VOLUME.iops, is
     store: new Store(cluster, dataSet.keys, 2),
 
     /** Makes the database cold. */
-    evict() {
+    evict: () => {
       for (const { cache } of running) cache.evict()
     },
 
     /** Waits for concurrent requests, and counts those that fail. @param {Promise<unknown>[]} requests */
-    async settle(requests) {
+    settle: async (requests) => {
       await Promise.all(requests.map((request) => request.catch(() => failedRequests++)))
     },
 
     /** Throttles the volumes, and measures `work` beside small requests. @param {() => Promise<Figures | void>} work */
-    async measure(work) {
+    measure: async (work) => {
       const stability = await watchStability(running.map(({ member }) => member))
       const stopProbe = await startProbe(cluster.port)
       for (const { volume } of machines) volume.limit({ ...VOLUME, iops, readLatencyMs })
