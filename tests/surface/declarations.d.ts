@@ -1074,6 +1074,7 @@ interface ReportResponseInit {
   leaderRanks?: readonly number[] | undefined;
   sites?: readonly string[] | undefined;
   foreignPeers?: readonly ForeignPeerInit[] | undefined;
+  hasColdReads?: boolean | undefined;
 }
 interface ReportResponse {
   header: ResponseHeader | undefined;
@@ -1111,6 +1112,7 @@ interface ReportResponse {
   leaderRanks?: number[];
   sites?: string[];
   foreignPeers?: ForeignPeer[];
+  hasColdReads?: boolean;
 }
 declare const ReportResponse: Codec$1<ReportResponse, ReportResponseInit>;
 interface ForeignPeerInit {
@@ -2050,6 +2052,8 @@ type Problem = {
 } | {
   readonly kind: "slowDisk";
   readonly syncMs: number;
+} | {
+  readonly kind: "coldReads";
 } | {
   readonly kind: "diskSpace";
   readonly path: string;

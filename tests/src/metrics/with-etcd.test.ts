@@ -35,7 +35,7 @@ const MAY_REST = anyOf(
   /^etcd_ts_(certificate_expiry_timestamp_seconds|v2_api_state)$/,
   // They need a bug, or clients that hold too much: see hostile/, and http/node-server.test.ts of the server.
   /^etcd_ts_(internal_errors_total|client_memory_(limit_bytes|evictions_total))$/,
-  // They need a small or corrupt disk: see crash/full-disk.test.ts and corruption/.
+  // They need a small or corrupt disk, or a cold database: see crash/full-disk.test.ts, corruption/ and cold-reads.test.ts.
   /^etcd_ts_disk_/,
   // They need a flag that etcd lacks: see requests/prefix-quotas.test.ts.
   /^etcd_ts_prefix_/,

@@ -34,6 +34,7 @@ export function openStore(config: ServerConfig, parts: StoreParts): Promise<Mvcc
     onHashed: (of, tookMs) =>
       (of === 'backend' ? metrics.mvcc.hashSeconds : metrics.mvcc.hashRevSeconds).observe(tookMs / 1000),
     onCompactionStep: (tookMs) => metrics.mvcc.compactionPauseMs.observe(tookMs),
+    onColdRead: (waitedMs) => (metrics.disk.coldReadSeconds += waitedMs / 1000),
     onFailed: (error) => tasks.fail(error),
     onCompacted: ({ revision, tookMs, removedRows, indexPauseMs }) => {
       metrics.mvcc.lastCompactionSeconds = clock.wallMs() / 1000

@@ -7,7 +7,7 @@ import { createMetrics } from '../../common/metrics/index.ts'
 import { Tasks } from '../../consensus/raft/tasks.ts'
 import { History } from './history.ts'
 
-void test('the history has points from the first second, and keeps one hour', async () => {
+function start() {
   const clock = new SimClock()
   const metrics = createMetrics()
   const history = new History({
@@ -19,6 +19,11 @@ void test('the history has points from the first second, and keeps one hour', as
     watches: { sent: 0, watchers: 3, behind: 1 },
   })
   history.start()
+  return { clock, metrics, history }
+}
+
+void test('the history has points from the first second, and keeps one hour', async () => {
+  const { clock, metrics, history } = start()
   for (let i = 0; i < 100; i++) metrics.requests.ofType('Put').observe(true, i < 95 ? 0.2 : 50)
   metrics.server.leaderChangesSeen++
   await clock.advance(5000)
@@ -38,3 +43,35 @@ void test('the history has points from the first second, and keeps one hour', as
   assert.equal(points[0]!.timeMs - points[0]!.durationMs, clock.wallMs() - 3_600_000)
   assert.equal(history.recent().writes?.count, 0)
 })
+
+for (const { name, secondsByMinute, isReported } of [
+  { name: 'a new member has no cold reads', secondsByMinute: [], isReported: false },
+  {
+    name: 'a burst of cold reads across two minutes is not reported',
+    secondsByMinute: [500, 500, 0],
+    isReported: false,
+  },
+  {
+    name: 'a few cold reads in every minute are not reported',
+    secondsByMinute: [0.9, 0.9, 0.9, 0.9, 0.9],
+    isReported: false,
+  },
+  {
+    name: 'cold reads in three of five minutes are reported',
+    secondsByMinute: [0, 0, 1, 0, 1, 0, 1],
+    isReported: true,
+  },
+  {
+    name: 'cold reads that have ended are forgotten',
+    secondsByMinute: [9, 9, 9, 9, 0, 0, 0],
+    isReported: false,
+  },
+])
+  void test(name, async () => {
+    const { clock, metrics, history } = start()
+    for (const seconds of secondsByMinute) {
+      metrics.disk.coldReadSeconds += seconds
+      await clock.advance(60_000)
+    }
+    assert.equal(history.hasColdReads(), isReported)
+  })

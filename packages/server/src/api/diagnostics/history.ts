@@ -23,6 +23,8 @@ const SECONDS_PER_POINT = 10
 const POINTS_MAX = 3600 / SECONDS_PER_POINT
 /** A new member's first points are closer together, so that its charts soon have lines. */
 const EARLY = { seconds: 30, secondsPerPoint: 2 }
+/** A single burst of cold reads, such as the warm-up after a start, can span two minutes. */
+const COLD = { secondsPerMinute: 1, minutes: 3, ofMinutes: 5 }
 
 /** The member's counters at one moment. */
 interface Totals {
@@ -44,6 +46,7 @@ export class History {
   #pointStart: Totals
   readonly #points: etcdts.Load[] = []
   #seconds = 0
+  readonly #coldTotalsByMinute = [0]
 
   constructor(parts: HistoryParts) {
     this.#parts = parts
@@ -67,11 +70,18 @@ export class History {
     return [...this.#points, this.#load(this.#pointStart, latest)]
   }
 
+  hasColdReads(): boolean {
+    const waits = this.#coldTotalsByMinute.slice(1).map((total, i) => total - this.#coldTotalsByMinute[i]!)
+    return waits.filter((seconds) => seconds >= COLD.secondsPerMinute).length >= COLD.minutes
+  }
+
   #nextSecond(): void {
     const now = this.#totals()
     this.#parts.activity.nextSecond()
     if (this.#recent.push(now) > RECENT_SECONDS + 1) this.#recent.shift()
     const seconds = ++this.#seconds
+    if (seconds % 60 === 0) this.#coldTotalsByMinute.push(this.#parts.metrics.disk.coldReadSeconds)
+    if (this.#coldTotalsByMinute.length > COLD.ofMinutes + 1) this.#coldTotalsByMinute.shift()
     if (seconds % (seconds < EARLY.seconds ? EARLY.secondsPerPoint : SECONDS_PER_POINT) !== 0) return
     if (this.#points.push(this.#load(this.#pointStart, now)) > POINTS_MAX) this.#points.shift()
     this.#pointStart = now

@@ -132,6 +132,7 @@ class DiskMetrics {
   walBytes = 0
   readonly corruptions = { database: 0, wal: 0 }
   scrubs = 0
+  coldReadSeconds = 0
   /** The file systems of the data directory and of the WAL. */
   watched: readonly { directory: string; freeBytes: number; reserveBytes: number; isFull: boolean }[] = [
     'data',

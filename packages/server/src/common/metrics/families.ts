@@ -388,6 +388,11 @@ const disk: readonly Family[] = [
     'Completed verifications of the database and the WAL.',
     (m) => m.disk.scrubs,
   ),
+  counter(
+    'etcd_ts_disk_cold_read_seconds_total',
+    'Time that reads have waited for rows that were not in the page cache. Concurrent waits add up, and those that block the member are only sampled.',
+    (m) => m.disk.coldReadSeconds,
+  ),
   perDisk(
     'etcd_ts_disk_free_bytes',
     'Free space on the file system of the `data` or `wal` directory; +Inf if it reports none.',
