@@ -558,6 +558,11 @@ export class MvccStore {
     return this.#compactions.assist()
   }
 
+  /** Returns a pause if reads have blocked the thread on the disk. A writer takes it between two writes, so that heartbeats go on. */
+  pauseAfterColdReads(): Wait | undefined {
+    return this.#rows.cold.pause()
+  }
+
   /** The hashes of the last ten compactions since start-up, oldest first. Each covers what it compacted. */
   compactionHashes(): readonly HashKvResult[] {
     return this.#compactions.hashes

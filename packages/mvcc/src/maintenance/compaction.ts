@@ -152,7 +152,7 @@ export class Compactions {
     await rows.index.deletions.written(revision, signal)
     const scheduler = this.#scheduler
     const putSteps = (): number => rows.putWeight / scheduler.limits.rowsPerStep
-    const pacer = new Pacer({ scheduler, mutex: this.#mutex, signal, putSteps })
+    const pacer = new Pacer({ scheduler, mutex: this.#mutex, signal, cold: rows.cold, putSteps })
     this.#pacer = pacer
     const kept = await pacer.run(leftBy(rows.index, revision))
     const hash = new HistoryHash(rows.index, revision, previous, kept)

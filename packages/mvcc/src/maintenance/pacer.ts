@@ -1,4 +1,5 @@
 import type { Scheduler, Task } from '@etcd-ts/platform'
+import type { ColdRows } from '../rows/cold-rows.ts'
 import type { Mutex } from './mutex.ts'
 
 type Pause = () => Promise<unknown>
@@ -17,6 +18,7 @@ export interface PacerOptions {
   /** No step is taken while another party holds it. */
   readonly mutex: Mutex
   readonly signal: AbortSignal
+  readonly cold: ColdRows
   /** A counter of the puts so far, in the steps that scanning their rows takes. */
   putSteps(): number
 }
@@ -106,8 +108,10 @@ export class Pacer {
       // A hash can take seconds. Making up for all of them afterwards would stop the writes for as long.
       if (options.mutex.excludes(this)) this.#coveredSteps = options.putSteps()
       else {
+        options.cold.startRead()
         this.#job!.step()
-        yield
+        options.cold.endRead()
+        yield options.cold.pause()
       }
     }
   }

@@ -35,7 +35,7 @@ export function readRange(
   current: number,
   compacted: number,
 ): RangeResult {
-  return rows.cold.ignoredIn(() => readSmallRange(request, rows, current, compacted, Infinity)!)
+  return rows.cold.readAs('synchronous', () => readSmallRange(request, rows, current, compacted, Infinity)!)
 }
 
 /** Like `readRange`, but returns undefined if the range has a cold row, many more than `rowsMax` rows, or the equivalent in bytes. */

@@ -9,6 +9,8 @@ const SLOW_READ_MS = 0.05
 /** About what it costs to ask whether a row is cached. */
 const CHECK_MS = 0.02
 const CREDIT_MS_MAX = 100
+/** Writes pause whenever direct reads have waited for this long. */
+const BLOCKED_MS_MAX = 5
 /** The most rows that one prefetch takes. */
 export const PREFETCH_ROWS = 64
 
@@ -23,7 +25,7 @@ export type KeyRow = RowPlace & { readonly id: number }
 export interface ColdRowsOptions {
   readonly backend: Backend
   readonly clock: Clock
-  /** Called when a read has waited for rows that were not in the page cache. Of those that block the thread, one in five is noticed. */
+  /** Called when a read has waited for rows that were not in the page cache. The first few may go unnoticed. */
   onColdRead?(waitedMs: number): void
 }
 
@@ -39,7 +41,8 @@ export class ColdRows {
   readonly #cache: PageCache | undefined
   readonly #key = new Uint8Array(TOMBSTONE_BYTES)
   #creditMs = 0
-  #areIgnored = false
+  #reader: 'request' | 'write' | 'synchronous' = 'request'
+  #blockedMs = 0
   #untimedReads = 0
   /** When the current read began, or -1 if it is not timed. */
   #startMs = -1
@@ -52,22 +55,36 @@ export class ColdRows {
 
   /** If false, no row counts as cold. */
   get areLikely(): boolean {
-    return this.#creditMs > 0 && !this.#areIgnored
+    return this.#creditMs > 0
   }
 
-  /** Runs a read that cannot wait. */
-  ignoredIn<Result>(read: () => Result): Result {
-    this.#areIgnored = true
+  /**
+   * Runs a read that does not wait for a prefetch. For a step of a write, every row counts as cold once a `pause` is due, which
+   * ends the step. For a synchronous read, none does.
+   */
+  readAs<Result>(reader: 'write' | 'synchronous', read: () => Result): Result {
+    this.#reader = reader
     try {
       return read()
     } finally {
-      this.#areIgnored = false
+      this.#reader = 'request'
     }
+  }
+
+  get isPauseDue(): boolean {
+    return this.#blockedMs >= BLOCKED_MS_MAX
+  }
+
+  /** If one is due, returns a wait that only lets the event loop run. */
+  pause(): Wait | undefined {
+    if (!this.isPauseDue) return undefined
+    this.#blockedMs = 0
+    return () => Promise.resolve()
   }
 
   startRead(): void {
     this.#untimedReads = (this.#untimedReads + 1) % READS_PER_SAMPLE
-    const isTimed = this.#untimedReads === 0 && this.#cache !== undefined
+    const isTimed = (this.#untimedReads === 0 || this.areLikely) && this.#cache !== undefined
     this.#startMs = isTimed ? this.#options.clock.monotonicMs() : -1
   }
 
@@ -78,7 +95,9 @@ export class ColdRows {
     // A read is also slow if its row is large, or the thread was descheduled.
     const before = this.#diskReads
     this.#diskReads = this.#cache!.diskReads()
-    if (this.#diskReads !== before) this.#waited(tookMs)
+    if (this.#diskReads === before) return
+    this.#blockedMs += tookMs
+    this.#waited(tookMs)
   }
 
   #waited(tookMs: number): void {
@@ -88,6 +107,7 @@ export class ColdRows {
 
   has(main: number, sub: number): boolean {
     if (!this.areLikely) return false
+    if (this.#reader !== 'request') return this.#reader === 'write' && this.isPauseDue
     this.#creditMs -= CHECK_MS
     return !this.#cache!.has(lookupKey(this.#key, main, sub))
   }

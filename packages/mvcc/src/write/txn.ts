@@ -180,7 +180,7 @@ class TxnRun {
 
   *write(request: etcdserverpb.TxnRequest): Task<TxnResult> {
     const { outcomes, operations } = this.#path
-    const { counts, limits } = this.#view
+    const { rows, counts, limits } = this.#view
     const txn = this.#txn
     const pace = new Pace(limits)
     const open = [openTxn(request, outcomes[0]!)]
@@ -194,7 +194,7 @@ class TxnRun {
         open.at(-1)!.responses.push(result)
         continue
       }
-      if (pace.isDue()) yield
+      if (pace.isDue() || rows.cold.isPauseDue) yield
       const position = next++
       const inner = operations[position]!.request
       switch (inner?.case) {

@@ -71,14 +71,14 @@ export class WriteTxn {
   }
 
   /**
-   * If the process crashes between two steps, the backend discards the partial change. A write does not wait for a prefetch: all
-   * later entries would queue behind the reads of clients, and its steps would differ between members.
+   * If the process crashes between two steps, the backend discards the partial change. A write reads cold rows itself, and
+   * pauses between them. If it waited for a prefetch, all later entries would queue behind the reads of clients.
    */
   *run<Result>(steps: Task<Result>): Task<Result> {
     const { backend, cold } = this.#rows
     let hasBegun = false
     for (;;) {
-      const next = cold.ignoredIn(() => steps.next())
+      const next = cold.readAs('write', () => steps.next())
       if (!hasBegun && (this.#defersTombstones || (next.done !== true && this.changed > 0))) {
         backend.beginChange('key', revisionKey(this.#base + 1))
         hasBegun = true
@@ -89,7 +89,7 @@ export class WriteTxn {
         return next.value
       }
       if (this.changed > this.#scheduler.limits.largeRows) this.#becomeLarge()
-      yield
+      yield cold.pause()
     }
   }
 
@@ -183,7 +183,10 @@ export class WriteTxn {
           from = index.collectPart(from, rangeEnd, Infinity, this.#rowsPerStep)
           const { ids } = index
           if (prevKv && from !== undefined && this.changed === before) prevKvs = new PackedPairs(PREV_KVS_TAG)
-          if (prevKv) for (const id of ids) prevKvs.push(this.#rows.newest(id))
+          for (const id of prevKv ? ids : []) {
+            if (this.#rows.cold.isPauseDue) yield
+            prevKvs.push(this.#rows.newest(id))
+          }
           this.#deleteAll(ids)
         }
         if (from !== undefined) yield

@@ -390,7 +390,7 @@ const disk: readonly Family[] = [
   ),
   counter(
     'etcd_ts_disk_cold_read_seconds_total',
-    'Time that reads have waited for rows that were not in the page cache. Concurrent waits add up, and those that block the member are only sampled.',
+    'Time that reads have waited for rows that were not in the page cache. Concurrent waits add up.',
     (m) => m.disk.coldReadSeconds,
   ),
   perDisk(

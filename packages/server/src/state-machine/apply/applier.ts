@@ -139,6 +139,11 @@ export class Applier implements EntryApplier {
     const { slowApplies, tracer, store } = this.#parts
     let startMs = slowApplies.begin()
     for (const entry of entries) {
+      const pause = store.pauseAfterColdReads()
+      if (pause !== undefined) {
+        yield pause
+        startMs = slowApplies.begin()
+      }
       const compacting = store.assistCompaction()
       if (compacting !== undefined) {
         yield* compacting
